@@ -55,6 +55,8 @@ export const featureVersions = {
   scaledRetention: 4,
   /** The fields `predicate`, `labels` and `yields` of operations. */
   validatedReads: 4,
+  /** Workflows, queues, restarted sagas, and ready sagas without a timer. */
+  workflows: 4,
 } as const
 
 export type Feature = keyof typeof featureVersions

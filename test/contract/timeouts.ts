@@ -21,7 +21,7 @@ const timeouts: Readonly<Record<string, readonly string[]>> = {
   'cluster/src/app/model/sagas/journal.ts': ['leaseMs', 'definitionWaitMs'],
   'cluster/src/app/timers/timer-scheduler.ts': ['lateMs'],
   'cluster/src/app/application/background.ts': ['offerAfterMs'],
-  'cluster/src/app/groups/work-offers.ts': ['presenceMs', 'resendMs.first', 'resendMs.max'],
+  'cluster/src/app/groups/ready-work.ts': ['presenceMs', 'resendMs.first', 'resendMs.max'],
   'cluster/src/app/erasure/marker.ts': ['leaseMs.first', 'leaseMs.max'],
   // Requests
   'cluster/src/app/application/wiring.ts': ['catchUpTimeoutMs'],

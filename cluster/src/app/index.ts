@@ -5,6 +5,7 @@ export type { App as Application } from './application/application.ts'
 export type { Logger, PinoLogger } from './application/logger.ts'
 export { type Connected, type ConnectionOptions, connect } from './connect/connect.ts'
 export type { EraseOptions, EraseResult } from './erasure/erase.ts'
+export type { RunSummary } from './groups/remote/run-queries.ts'
 export { join } from './join/join.ts'
 export type { JoinOptions } from './join/join-options.ts'
 export type { Joined, LeaveOptions } from './join/member.ts'
@@ -33,6 +34,7 @@ export { type Collection, collection } from './model/collections/collection.ts'
 export { ErasureBlocked, ErasureIncomplete, KeyErased } from './model/erasure/errors.ts'
 export { CapacityExceeded, type IdempotencyOptions, ResultExpired } from './model/idempotency/records.ts'
 export type { IndexKey } from './model/indexes/encoding.ts'
+export { type Queue, type QueueDefinition, type QueueLimits, queue } from './model/queues/definition.ts'
 export {
   type ArgsOf,
   type Backoff,
@@ -41,6 +43,7 @@ export {
   type RunOptions,
   type Saga,
   type SagaDefinition,
+  type SignalOptions,
   type StepContext,
   type StepOptions,
   saga,
@@ -49,8 +52,10 @@ export {
 export {
   Impossible,
   ResultUnavailable,
+  RetryAfter,
   SagaCommandRejected,
   SagaParked,
+  StepFailed,
   Undone,
 } from './model/sagas/errors.ts'
 export type { SagaFailure, SagaState, StepState } from './model/sagas/journal.ts'
@@ -59,12 +64,25 @@ export type { SignalOutcome } from './model/sagas/waits.ts'
 export type { TimerDue } from './model/schedules/agenda.ts'
 export type { CronSchedule } from './model/schedules/cron.ts'
 export type { TakeOptions, Transaction } from './model/transaction.ts'
+export {
+  type ReceiveOptions,
+  type UndoContext,
+  type Workflow,
+  type WorkflowContext,
+  type WorkflowDefinition,
+  type WorkflowStepContext,
+  type WorkflowStepOptions,
+  workflow,
+} from './model/workflows/definition.ts'
 export type { EntriesOptions, EntryPage } from './queries/entries.ts'
 export type { Listing, ListOptions } from './queries/list.ts'
 export type { IndexRange } from './queries/query.ts'
 export type { ReadResult } from './queries/read.ts'
 export type { Listed, Unreadable } from './queries/readable.ts'
-export type { SagaControl } from './sagas/control.ts'
+export type { QueueStatus } from './queues/queue-store.ts'
+export type { CheckResult, HistoryOptions, HistoryPage, RestartResult, SagaControl } from './sagas/control.ts'
+export type { RunList, RunListOptions, TimeRange } from './sagas/run-list.ts'
 export { type SimulateOptions, simulate } from './simulation/simulate.ts'
 export { AccessDenied } from './store/access-errors.ts'
 export type { Update, WatchOptions } from './watch/watch.ts'
+export type { Emitted, StreamOptions } from './workflows/histories.ts'

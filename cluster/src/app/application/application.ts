@@ -1,6 +1,7 @@
 /** The API that `join`, `connect` and `simulate` return. `wiring.ts` builds the components behind it. */
 import type { ReadOptions } from '../../client/read-options.ts'
 import { withCallSite } from '../calls/call-site.ts'
+import { refuseInBody } from '../calls/nested-calls.ts'
 import { argumentBytesOf } from '../calls/open-calls.ts'
 import { type EraseOptions, type EraseResult, erase } from '../erasure/erase.ts'
 import type {
@@ -25,6 +26,7 @@ import type { IndexRange } from '../queries/query.ts'
 import { type ReadResult, readState } from '../queries/read.ts'
 import { type SagaControl, sagaControl } from '../sagas/control.ts'
 import type { Update, WatchOptions } from '../watch/watch.ts'
+import type { Emitted, StreamOptions } from '../workflows/histories.ts'
 import { type ApplicationPorts, Wiring } from './wiring.ts'
 
 export class Application {
@@ -35,7 +37,7 @@ export class Application {
   /** @internal */
   constructor(ports: ApplicationPorts) {
     this.#wiring = new Wiring(ports)
-    this.sagas = sagaControl(this.#wiring.journals, (name, key, call) =>
+    this.sagas = sagaControl(this.#wiring, (name, key, call) =>
       withCallSite(() => this.#wiring.calls.run(name, key, call)),
     )
   }
@@ -98,6 +100,23 @@ export class Application {
   once<Result>(key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result> {
     const attempt = this.#wiring.transact(tx => runOnce(tx, this.#wiring.once, key, body))
     return withCallSite(() => this.#wiring.calls.run('once', key, attempt, { kind: 'transaction' }))
+  }
+
+  /**
+   * Yields the values that the steps of a workflow emit, and ends with the run. It waits for a run that has not started.
+   * To resume on any process, pass the last `index` as `after`.
+   */
+  stream<Value = unknown>(
+    workflow: { readonly type: string },
+    key: string,
+    options?: StreamOptions,
+  ): AsyncGenerator<Emitted<Value>, void, undefined> {
+    refuseInBody(this.#wiring.cluster, `${workflow.type} stream`)
+    return this.#wiring.histories.stream({ type: workflow.type, key }, options) as AsyncGenerator<
+      Emitted<Value>,
+      void,
+      undefined
+    >
   }
 
   /**
@@ -215,6 +234,7 @@ export interface App
     | 'list'
     | 'find'
     | 'watch'
+    | 'stream'
     | 'erase'
     | 'sagas'
   > {}

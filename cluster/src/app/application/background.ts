@@ -1,5 +1,6 @@
 /** Starts and dispatches background work: due timers, resumed sagas and erasures, and garbage collection. */
 import { usageError } from '@synod/runtime/protocol'
+import { currentContext } from '../../client/async-context.ts'
 import { detached, inSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
 import type { ApplicationBudget } from '../budget/application-budget.ts'
@@ -11,7 +12,6 @@ import { ErasureResumer } from '../erasure/resumption.ts'
 import { nowhereIn } from '../groups/catch-up.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
-import { pollForWork, type WorkPollPorts } from '../groups/work-offers.ts'
 import type { Retention } from '../idempotency/retention.ts'
 import type { TimerFailure } from '../model/actors/draft.ts'
 import { actorIn } from '../model/actors/keys.ts'
@@ -21,15 +21,20 @@ import { isMarkerKey } from '../model/collections/format.ts'
 import type { Caller, SessionNode } from '../model/environment.ts'
 import { isErasureKey } from '../model/erasure/marker-format.ts'
 import { type OnceActor, onceType } from '../model/idempotency/once.ts'
+import { queueActor, queueType } from '../model/queues/queue-actor.ts'
+import { messageOf } from '../model/sagas/errors.ts'
 import { timerNames } from '../model/sagas/journal-format.ts'
 import { restoredSpan } from '../model/sagas/step-spans.ts'
 import { dueTimers } from '../model/schedules/timers.ts'
 import type { Transaction } from '../model/transaction.ts'
+import { QueueDispatcher } from '../queues/dispatcher.ts'
+import type { QueueStore } from '../queues/queue-store.ts'
 import type { SagaEngine } from '../sagas/engine.ts'
 import type { Store } from '../store/store.ts'
 import { MemberWorkers } from '../timers/member-workers.ts'
 import { drainOutbox, type OutboxPorts } from '../timers/outbox.ts'
 import { TimerScheduler } from '../timers/timer-scheduler.ts'
+import { pollForWork, type WorkPollPorts } from '../timers/work-poller.ts'
 
 export interface BackgroundPorts {
   readonly budget: ApplicationBudget
@@ -43,6 +48,7 @@ export interface BackgroundPorts {
   readonly engine: SagaEngine
   readonly retention: Retention
   readonly once: OnceActor
+  readonly queues: QueueStore
   readonly erasure: Omit<ErasurePorts, 'call'>
   readonly log: Log
   /** Whether this process runs saga steps. */
@@ -53,6 +59,7 @@ export interface BackgroundPorts {
 }
 
 const offerAfterMs = 1_000
+const sweepIntervalMs = 1_000
 const timersWithoutCode: readonly string[] = Object.values(timerNames).filter(
   name => name !== timerNames.wake,
 )
@@ -60,6 +67,8 @@ const timersWithoutCode: readonly string[] = Object.values(timerNames).filter(
 export class BackgroundWork {
   readonly #ports: BackgroundPorts
   readonly #memberWorkers: MemberWorkers
+  /** A turn of the node can start a poll. In `simulate`, a turn lacks the virtual clock that steps need. */
+  readonly #context = detached(currentContext)
   #hasStarted = false
 
   constructor(ports: BackgroundPorts) {
@@ -88,6 +97,7 @@ export class BackgroundWork {
       if (isMarkerKey(row)) return garbage.collect(row, () => mayLead && replica.leads)
       return isErasureKey(row) ? resumer.onTimer(row) : this.#fireOrOffer(group, row)
     }
+    const dispatch = this.#dispatch(group, () => mayLead && replica.leads)
     const scheduler = new TimerScheduler({
       feed,
       environment: store.environment,
@@ -102,12 +112,56 @@ export class BackgroundWork {
         budget.storage.refresh()
         group.offers.expire()
         group.records.sample()
+        dispatch()
         if (groups.remoteClient !== undefined) feed.notice()
         if (mayLead && replica.leads) void retention.trim(group)
       },
     })
     this.#hasStarted = true
     void detached(() => scheduler.run())
+  }
+
+  /** [SG41, SG42, QU1] Finds workers and slots for the sagas that have no timer. Call the result about once a second. */
+  #dispatch(group: Group, leads: () => boolean): () => void {
+    const { store, queues, budget, log } = this.#ports
+    const { environment } = store
+    const { feed, ready, offers } = group
+    const summon = (type: string): void => {
+      this.#memberWorkers.invite(group, type)
+      this.onWorkerWanted(group, type)
+    }
+    ready.isPaused = () => budget.storage.pauses('sagas')
+    ready.onReady = (type, row, isAttended) => {
+      if (!leads()) return
+      offers.wake()
+      queueMicrotask(() => {
+        summon(type)
+        if (!isAttended && !budget.storage.isFull) offers.offer(type, row)
+      })
+    }
+    const dispatcher = new QueueDispatcher({
+      feed,
+      environment,
+      log,
+      isActive: () => leads() && !budget.storage.isFull,
+      admit: async name => detached(async () => queues.admit(name, { dueAt: await this.#ports.begin() })),
+    })
+    let sweptMs = Number.NEGATIVE_INFINITY
+    return () => {
+      if (environment.nowMs() < sweptMs + 0.9 * sweepIntervalMs || !Number.isFinite(group.now().earliestMs))
+        return
+      sweptMs = environment.nowMs()
+      dispatcher.tick()
+      const lanes = (leads() && feed.runs?.lanes()) || []
+      for (const { name } of lanes) summon(name.slice(0, name.indexOf(' ')))
+      for (const row of ready.sweep(lanes)) {
+        const stored = feed.kept(row)?.row
+        if (!group.journals.isJournal(row, stored) || stored.timers?.[timerNames.wake] !== undefined) continue
+        this.#fireOrOffer(group, row, ready.asDue(row, stored)).catch((error: unknown) =>
+          log('warn', `a saga without a worker will be examined again: ${messageOf(error)}`, actorIn(row)),
+        )
+      }
+    }
   }
 
   /** In a client. */
@@ -123,7 +177,12 @@ export class BackgroundWork {
 
   #runs(type: string): boolean {
     const { isWorker, registry } = this.#ports
-    return type === onceType || registry.actors.has(type) || (isWorker && registry.sagas.has(type))
+    return (
+      type === onceType ||
+      type === queueType ||
+      registry.actors.has(type) ||
+      (isWorker && registry.sagas.has(type))
+    )
   }
 
   #poll(group: Group, types: WorkPollPorts['types']): void {
@@ -132,14 +191,20 @@ export class BackgroundWork {
       remote,
       environment: store.environment,
       log,
-      types,
+      types: () => {
+        engine.publishQueues()
+        return types()
+      },
+      lanes: () => engine.lanes(),
+      onFreeSlot: listener => engine.limiter.onFreeSlot(listener),
+      onBacklog: lanes => engine.limiter.setBacklog(group.name, lanes),
       activeSagas: () => engine.activeCount,
       fire: async ({ row, kept }) => {
         await group.timeFor(kept, { dueAt: await begin() })
         return this.#fire(row, kept)
       },
     }
-    void detached(() => pollForWork(group, ports))
+    void this.#context.runInAsyncScope(() => detached(() => pollForWork(group, ports)))
   }
 
   /** [BW2, BW5] A large row stays due while it waits for a worker or for space, and is not loaded for each retry. */
@@ -156,21 +221,27 @@ export class BackgroundWork {
   }
 
   /** [CN6] A row that stays due is offered too, because a client may have newer code or free capacity. */
-  async #fireOrOffer(group: Group, row: string): Promise<TimerFailure | undefined> {
+  async #fireOrOffer(group: Group, row: string, unattended?: Row): Promise<TimerFailure | undefined> {
     const { type = '' } = actorIn(row) ?? {}
-    const stored = group.feed.kept(row)?.row
+    const stored = unattended ?? group.feed.kept(row)?.row
     const isSagaDue = (): boolean =>
       group.journals.isJournal(row, stored) &&
       dueTimers(stored, group.now).every(name => name === timerNames.wake)
     const { storage } = this.#ports.budget
     if (storage.isFull && isSagaDue() && storage.pauses('sagas')) return undefined
+    if (
+      !unattended &&
+      isSagaDue() &&
+      this.#ports.engine.wakesWithoutWorker(type, group.journals.decode(row, stored))
+    )
+      return await this.#fire(row)
     const runsHere = this.#runs(type)
     const isOverdue = group.now().earliestMs - firstDue(stored, group.now()) > offerAfterMs
     const needsCode = (): boolean =>
       !group.journals.isJournal(row, stored) || dueTimers(stored, group.now).includes(timerNames.wake)
     if (!runsHere && group.replica.leads && needsCode()) this.#memberWorkers.invite(group, type)
     const hasClient = (!runsHere || isOverdue) && group.offers.offer(type, row)
-    if (runsHere || !hasClient) return await this.#fire(row)
+    if (runsHere || !hasClient) return await this.#fire(row, unattended)
     // The other timers of a saga need no application code. Its wake timer would park it while the clients are busy.
     const needsNoCode =
       group.journals.isJournal(row, stored) &&
@@ -183,13 +254,13 @@ export class BackgroundWork {
     const { groups, registry, engine, calls, actorCalls, once, log, transact } = this.#ports
     const { type = '', key = '' } = actorIn(row) ?? {}
     if (await engine.onTimer({ type, key }, offered)) return undefined
-    const actor = type === onceType ? once : registry.actors.get(type)
+    const actor = type === onceType ? once : type === queueType ? queueActor : registry.actors.get(type)
     if (actor === undefined)
       throw usageError(`this process does not define ${type}: add it to \`actors\` of \`join\``)
     const fire = (caller: Caller) =>
       actorCalls.call(actor, key, undefined, caller) as Promise<TimerFailure | undefined>
-    // The expiry of an idempotency key runs no application code, and needs no span.
-    if (type === onceType) return await calls.admit(`${type} timer`, key, fire)
+    // These run no application code, and need no span.
+    if (actor.isInternal) return await calls.admit(`${type} timer`, key, fire)
     const { feed, now } = groups.of(row)
     const stored = offered ?? feed.kept(row)?.row
     const transaction: OutboxPorts['transaction'] = (body, trace) => {

@@ -2,6 +2,7 @@
 import { warnOnce } from '../../config/warnings.ts'
 import type { Methods, Ref } from '../model/actors/definition.ts'
 import { refTo } from '../model/actors/ref.ts'
+import { controlMethods } from '../sagas/control.ts'
 import type { App } from './application.ts'
 
 export function isBuilding(): boolean {
@@ -51,11 +52,11 @@ export function deferredApp(open: () => Promise<App>): App {
     list: deferredMethod(open, 'list'),
     find: deferredMethod(open, 'find'),
     erase: deferredMethod(open, 'erase'),
-    sagas: {
-      status: deferredMethod(sagas, 'status'),
-      cancel: deferredMethod(sagas, 'cancel'),
-      retry: deferredMethod(sagas, 'retry'),
-      skip: deferredMethod(sagas, 'skip'),
+    async *stream(workflow, key, options) {
+      yield* (await open()).stream(workflow, key, options)
     },
+    sagas: Object.fromEntries(
+      controlMethods.map(name => [name, deferredMethod(sagas, name)]),
+    ) as unknown as App['sagas'],
   }
 }

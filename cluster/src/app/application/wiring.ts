@@ -15,7 +15,7 @@ import { checkInitialStates } from '../calls/initial-state.ts'
 import { LargeStateQueues } from '../calls/large-states.ts'
 import { asBody, refuseInBody } from '../calls/nested-calls.ts'
 import type { ErasurePorts } from '../erasure/erase.ts'
-import { catchUp, mark } from '../groups/catch-up.ts'
+import { catchUp, mark, type Points } from '../groups/catch-up.ts'
 import { type Group, Groups } from '../groups/groups.ts'
 import { markAsClient } from '../groups/log-position.ts'
 import { RemoteClient } from '../groups/remote/client.ts'
@@ -34,24 +34,32 @@ import {
   type IdempotencyOptions,
   idempotencyLimits,
 } from '../model/idempotency/records.ts'
+import { queueActor, queueType } from '../model/queues/queue-actor.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import type { DropReport } from '../model/schedules/timer-pass.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { ListPorts } from '../queries/sources.ts'
+import { QueueStore } from '../queues/queue-store.ts'
 import type { OpenSaga } from '../replica/journal-index.ts'
 import type { Replica } from '../replica/replicas.ts'
 import { RetainedChanges } from '../replica/retained-changes.ts'
 import { SagaEngine } from '../sagas/engine.ts'
 import { JournalStore } from '../sagas/journal-store.ts'
+import type { WorkerOptions } from '../sagas/worker-options.ts'
 import { AccessDenied, whileAllowed } from '../store/access-errors.ts'
 import { Store } from '../store/store.ts'
 import { versionGate } from '../store/version-gate.ts'
 import { type TransactionPorts, transact } from '../transactions/execution.ts'
 import { Sequencer } from '../transactions/sequencer.ts'
 import { type Update, type WatchOptions, watch, watchGroups } from '../watch/watch.ts'
+import { Histories } from '../workflows/histories.ts'
+import { type PlannerPorts, WorkflowPlanner } from '../workflows/planner.ts'
+import { ReplayCache } from '../workflows/replay-cache.ts'
 import { BackgroundWork } from './background.ts'
 
-export interface ApplicationPorts {
+export interface ApplicationPorts extends WorkerOptions {
+  /** [WF4] */
+  readonly verifiesReplay?: boolean | undefined
   readonly actors: readonly Actor[]
   readonly sagas?: readonly Saga[] | undefined
   readonly sessionNodes: readonly SessionNode[]
@@ -113,15 +121,17 @@ export class Wiring {
   readonly retention: Retention
   readonly once: OnceActor
   readonly journals: JournalStore
+  readonly queues: QueueStore
   readonly engine: SagaEngine
+  readonly histories: Histories
   readonly erasure: Omit<ErasurePorts, 'call'>
   readonly #ports: ApplicationPorts
-  readonly #remote: RemoteClient
+  readonly remote: RemoteClient
   readonly #responder: ResponderPorts
   readonly #transactions: TransactionPorts
   readonly #backlogs = new RetainedChanges()
   readonly #deadlineMs: number
-  readonly #cluster: object
+  readonly cluster: object
 
   /** Builds the layers from the bottom up. Callbacks connect a lower layer to a higher one. */
   constructor(ports: ApplicationPorts) {
@@ -145,7 +155,7 @@ export class Wiring {
     const node = sessionNodes[0] as SessionNode
     this.#ports = ports
     this.#deadlineMs = deadlineMs
-    this.#cluster = ports.cluster ?? this
+    this.cluster = ports.cluster ?? this
     this.registry = new Registry({ warn, replaced: () => ports.onReplaced?.() })
     this.define(ports.actors, ports.sagas)
     const budget = applicationBudget(ports.budget, capacityError)
@@ -163,8 +173,8 @@ export class Wiring {
       node,
       log,
     }
-    this.#remote = new RemoteClient(sessionNodes, this.#responder)
-    const remoteClient = ports.isPartial ? this.#remote : undefined
+    this.remote = new RemoteClient(sessionNodes, this.#responder)
+    const remoteClient = ports.isPartial ? this.remote : undefined
     const isActorType = (type: string): boolean => this.registry.actors.has(type)
     this.groups = new Groups(replicas, { environment, remoteClient, waits, isActorType })
     const groupOf = replicas.length > 1 ? (row: string): Group => groups.of(row) : undefined
@@ -173,7 +183,7 @@ export class Wiring {
 
     this.actorCalls = new ActorCalls(store, groups, level, drops)
     this.calls = new CallRunner({
-      cluster: this.#cluster,
+      cluster: this.cluster,
       log: callLog,
       spanAttributes,
       environment,
@@ -198,7 +208,20 @@ export class Wiring {
     this.once = onceActor(this.retention)
     this.journals = this.#journalStore()
     const { journals, retention, calls, actorCalls } = this
+    this.queues = new QueueStore({
+      store,
+      groups,
+      remote: this.remote,
+      journals: type => journals.actor(type),
+      publish: (key, limits) => this.#internalRef(queueActor, key).publish(limits),
+      transact: (body, caller) => this.transact(body)(caller),
+    })
     this.engine = new SagaEngine(registry, {
+      once: this.once,
+      queues: this.queues,
+      drainMs: ports.drainMs,
+      leaseMs: ports.leaseMs,
+      workflowPlanner: (workflow, key, client) => new WorkflowPlanner(workflow, key, client, planning),
       store: journals,
       budget,
       isWorker,
@@ -210,6 +233,8 @@ export class Wiring {
         calls.record(name, key, this.transact(body, { hasFastReads: true }), span),
       transact: (body, caller, skipsQueue = false) => this.transact(body, { skipsQueue })(caller),
     })
+    this.histories = new Histories({ store, journals, caller: async () => ({ dueAt: await this.#begin() }) })
+    const planning = this.#plannerPorts()
     const shared = { store, groups, registry, actorCalls }
     this.#transactions = {
       ...shared,
@@ -235,11 +260,12 @@ export class Wiring {
       ...shared,
       budget,
       node,
-      remote: this.#remote,
+      remote: this.remote,
       calls,
       engine: this.engine,
       retention,
       once: this.once,
+      queues: this.queues,
       erasure: this.erasure,
       log,
       isWorker,
@@ -258,7 +284,7 @@ export class Wiring {
 
   /** [AP91] Adds or replaces definitions. */
   define(actors: readonly Actor[], sagas: readonly Saga[] = []): void {
-    byType([...actors, ...sagas, { type: onceType }])
+    byType([...actors, ...sagas, { type: onceType }, { type: queueType }])
     this.registry.register([...actors, ...sagas])
   }
 
@@ -266,6 +292,34 @@ export class Wiring {
   async checkInitialStates(report: (message: string) => void): Promise<void> {
     const caller = { dueAt: this.store.environment.nowMs() + checkTimeoutMs }
     await checkInitialStates(this.store, [...this.registry.actors.values()], caller, report)
+  }
+
+  #plannerPorts(): PlannerPorts {
+    const { journals, engine, queues, histories } = this
+    const { environment, verifiesReplay = false } = this.#ports
+    return {
+      environment,
+      journals,
+      engine,
+      queues,
+      histories,
+      verifiesReplay,
+      cache: new ReplayCache(),
+      syncClock: name =>
+        journals.locate(name).group.timeFor(undefined, { dueAt: environment.nowMs() + this.#deadlineMs }),
+      wallMs: name => Math.ceil(journals.locate(name).group.now().wallMs),
+    }
+  }
+
+  /** The log positions that include all acknowledged changes. A read-only client can find them too. */
+  readonly points = async (caller: Caller): Promise<Points> => {
+    const { store, groups } = this
+    if (this.#ports.access === undefined) return catchUp(store, groups, caller)
+    return new Map(
+      await Promise.all(
+        groups.all.map(async group => [group, await markAsClient(store, groups, group, caller)] as const),
+      ),
+    )
   }
 
   #journalStore(): JournalStore {
@@ -296,7 +350,8 @@ export class Wiring {
   #expireResult(row: string): Promise<void> {
     const { type = '', key = '' } = actorIn(row) ?? {}
     if (type === onceType) return this.#internalRef(this.once, key).expireResult()
-    return this.#internalRef(this.journals.actor(type), key).expireResult()
+    const isWorkflow = this.groups.of(row).journals.current(row)?.workflow !== undefined
+    return this.#internalRef(this.journals.actor(type, isWorkflow), key).expireResult()
   }
 
   /** The unfinished sagas in the groups of this process. */
@@ -316,7 +371,7 @@ export class Wiring {
     options?: Pick<TransactionPorts, 'hasFastReads' | 'skipsQueue'>,
   ): (caller: Caller) => Promise<Result> {
     const parts = options === undefined ? this.#transactions : { ...this.#transactions, ...options }
-    return caller => transact(parts, tx => asBody(this.#cluster, () => body(tx)), caller)
+    return caller => transact(parts, tx => asBody(this.cluster, () => body(tx)), caller)
   }
 
   listPorts(caller: Caller): ListPorts {
@@ -324,7 +379,7 @@ export class Wiring {
     return {
       store: this.store,
       groups: this.groups,
-      members: this.#remote,
+      members: this.remote,
       catchUp: prefix => catchUp(this.store, this.groups, { ...caller, dueAt }, prefix),
     }
   }
@@ -334,7 +389,7 @@ export class Wiring {
     keys: string,
     options: WatchOptions,
   ): AsyncGenerator<Update<State>, void, undefined> {
-    refuseInBody(this.#cluster, `${actor.type} watch`)
+    refuseInBody(this.cluster, `${actor.type} watch`)
     const { all, remoteClient } = this.groups
     if (remoteClient !== undefined) return this.#watchGroups(remoteClient, actor, keys, options)
     const caughtUp = () => this.calls.run(`${actor.type} watch`, keys, this.#transactions.catchUp)

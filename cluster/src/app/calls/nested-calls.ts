@@ -10,6 +10,8 @@ interface Body {
   readonly cluster: object
   /** Code that the body has started may go on, and then it may call. */
   isOver: boolean
+  /** [WF4] The replay whose function is running. */
+  readonly workflow?: object
 }
 
 const bodies = new AsyncLocalStorage<Body>()
@@ -27,9 +29,21 @@ export async function asBody<Result>(cluster: object, run: () => Promise<Result>
 /** `name`: of the call, like `seats.hold`. */
 export function refuseInBody(cluster: object, name: string): void {
   const body = bodies.getStore()
+  if (body?.workflow !== undefined)
+    throw usageError(
+      `${name} was called on the application in a workflow, and every replay would repeat it: use ctx.transaction or ctx.step`,
+    )
   if (body === undefined || body.isOver || body.cluster !== cluster) return
   throw usageError(
     `${name} was called on the application inside a transaction, and would not be part of it: ` +
       'write tx.get(…) instead of app.get(…), or call it before the transaction',
   )
+}
+
+export function asWorkflow<Result>(workflow: object, run: () => Result): Result {
+  return bodies.run({ cluster: workflow, isOver: false, workflow }, run)
+}
+
+export function currentWorkflow(): object | undefined {
+  return bodies.getStore()?.workflow
 }

@@ -11,13 +11,14 @@ import { releasableTimers, environment as system } from '../application/releasab
 import { checkWorker, path } from '../join/join-options.ts'
 import { type Actor, byType } from '../model/actors/definition.ts'
 import type { Saga } from '../model/sagas/definition.ts'
+import { type WorkerOptions, workerSettings } from '../sagas/worker-options.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { MemberPool } from './member-pool.ts'
 import { clientPorts, readOnly } from './remote-node.ts'
 import { SocketLink } from './socket-link.ts'
 
 /** The options of `connect`. */
-export interface ConnectionOptions {
+export interface ConnectionOptions extends WorkerOptions {
   /** The servers of one or more members, or a load balancer in front of them: `http://10.0.0.1:3001`. */
   readonly urls: readonly string[]
   /** A token with permission on the keyspace `app`: `synod token create web --write app`. */
@@ -93,6 +94,8 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
       sagas,
       deadlineMs,
       worker: worker ?? info.canWrite,
+      drainMs: options.drainMs,
+      leaseMs: options.leaseMs,
       spanAttributes: {},
       logger: log,
       warn: warningsTo(log, () => true),
@@ -116,6 +119,8 @@ const checkOptionNames = warnOnUnknownOptions<ConnectionOptions>('connect', {
   actors: true,
   sagas: true,
   worker: true,
+  drainMs: true,
+  leaseMs: true,
   ca: true,
   deadlineMs: true,
   logger: true,
@@ -134,6 +139,7 @@ function checkOptions(options: ConnectionOptions): void {
   byType([...options.actors, ...(options.sagas ?? [])])
   checkLogger(options.logger)
   checkWorker(options.worker)
+  workerSettings(options)
 }
 
 /** Accepts the URL of a server, or the one that the CLI takes. */

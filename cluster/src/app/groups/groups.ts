@@ -10,6 +10,7 @@ import { JournalIndex } from '../replica/journal-index.ts'
 import { RecordIndex } from '../replica/record-index.ts'
 import type { Replica } from '../replica/replicas.ts'
 import { ScanCounters } from '../replica/scan-reports.ts'
+import { ReadyWork } from './ready-work.ts'
 import type { RemoteClient } from './remote/client.ts'
 import { WorkOffers } from './work-offers.ts'
 
@@ -35,6 +36,7 @@ export class Group {
   readonly choices: Choices
   readonly journals: JournalIndex
   readonly records: RecordIndex
+  readonly ready: ReadyWork
   readonly offers: WorkOffers
   readonly clock: ClusterClock
   readonly #ports: GroupPorts
@@ -50,7 +52,8 @@ export class Group {
     this.choices = new Choices(this.feed, () => shareOf(replica), ports.environment)
     this.journals = new JournalIndex(this.feed, ports.isActorType)
     this.records = new RecordIndex(this.feed, this.journals, () => ports.environment.nowMs())
-    this.offers = new WorkOffers(this.feed, ports.environment)
+    this.ready = new ReadyWork(this.feed, ports.environment, this.now)
+    this.offers = new WorkOffers(this.feed, ports.environment, this.ready)
     this.clock = new ClusterClock(
       ports.environment,
       () => (this.isHere ? replica.time : undefined),

@@ -1,14 +1,11 @@
 /** [CN6] Passes due timers and sagas from the leader of a group to the clients that have their code. */
 import { heapSizeOf } from '@synod/actors'
-import type { Log } from '../../node/logging/log.ts'
-import type { TimerFailure } from '../model/actors/draft.ts'
-import { actorIn } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
-import { messageOf } from '../model/sagas/errors.ts'
+import { needsWorkflowSupport } from '../model/sagas/journal.ts'
+import { currentJournalIn } from '../model/sagas/lanes.ts'
 import type { ChangeFeed } from '../replica/change-feed.ts'
-import type { Group } from './groups.ts'
-import type { RemoteClient } from './remote/client.ts'
+import { type Loan, nextLoan, presenceMs, type ReadyWork } from './ready-work.ts'
 import type { WorkQuery, WorkResponse } from './remote/client-protocol.ts'
 import { maxQueryWaitMs } from './remote/protocol.ts'
 
@@ -20,21 +17,14 @@ export const workLimits = {
   batch: 32,
   /** [BW1] Their heap size. The last row of each type may exceed it. */
   batchBytes: 2 << 20,
-  /** A client takes no work while it has this many sagas in progress. */
+  /** A client takes only ready sagas (SG41) while it has this many sagas in progress. */
   activeSagas: 1_000,
 } as const
-
-/** A type has a worker for this long after its latest poll. */
-const presenceMs = 10_000
-const announceMs = 3_000
-/** Before a row that has not changed is sent again. */
-const resendMs = { first: 1_000, max: 16_000 } as const
-const pollPauseMs = 100
 
 interface Queue {
   polledMs: number
   readonly rows: Set<string>
-  readonly sent: Map<string, { readonly version: number; readonly count: number; readonly resendAt: number }>
+  readonly sent: Map<string, Loan & { readonly version: number }>
   readonly polls: Set<() => void>
 }
 
@@ -44,8 +34,12 @@ export class WorkOffers {
   readonly #environment: Environment
   /** By type, for the types that clients poll. */
   readonly #queues = new Map<string, Queue>()
+  readonly #ready: ReadyWork | undefined
+  /** By worker: the open polls with lanes. */
+  readonly #pulls = new Map<string, { isOver: boolean; wake: () => void }>()
 
-  constructor(feed: Pick<ChangeFeed, 'kept'>, environment: Environment) {
+  constructor(feed: Pick<ChangeFeed, 'kept'>, environment: Environment, ready?: ReadyWork) {
+    this.#ready = ready
     this.#feed = feed
     this.#environment = environment
   }
@@ -73,18 +67,48 @@ export class WorkOffers {
     for (const type of types) this.#queueOf(type)
   }
 
-  async poll({ types, limit }: WorkQuery): Promise<WorkResponse> {
-    const queues = types.flatMap(type => this.#queueOf(type) ?? [])
-    if (queues.every(({ rows }) => rows.size === 0)) {
-      const { promise, resolve } = Promise.withResolvers<void>()
-      for (const { polls } of queues) polls.add(resolve)
-      await promise.finally(this.#environment.schedule(maxQueryWaitMs, resolve))
-      for (const { polls } of queues) polls.delete(resolve)
+  /** A saga has become ready. The polls resume in random order, which spreads the work. */
+  wake(): void {
+    const pulls = [...this.#pulls.values()]
+    const first = Math.floor(this.#environment.random() * pulls.length)
+    for (const pull of [...pulls.slice(first), ...pulls.slice(0, first)]) pull.wake()
+  }
+
+  async poll({ types, limit, lanes, worker }: WorkQuery): Promise<WorkResponse> {
+    const announced = types.flatMap(type => this.#queueOf(type) ?? [])
+    const queues = limit > 0 ? announced : []
+    const pull = { isOver: false, wake: (): void => undefined }
+    const wake = (): void => pull.wake()
+    const resolve = (): void => {
+      pull.isOver = true
+      wake()
     }
-    const waiting = queues.filter(({ rows }) => rows.size > 0)
-    const share = Math.ceil(Math.min(limit, workLimits.batch) / waiting.length)
-    return {
-      items: waiting.flatMap(queue => this.#take(queue, share, workLimits.batchBytes / waiting.length)),
+    if (worker !== undefined) {
+      this.#pulls.get(worker)?.wake()
+      this.#pulls.set(worker, pull)
+    }
+    for (const { polls } of queues) polls.add(resolve)
+    let cancel: (() => void) | undefined
+    try {
+      while (worker === undefined || this.#pulls.get(worker) === pull) {
+        const ready = lanes && this.#ready?.take(lanes)
+        const waiting = queues.filter(({ rows }) => rows.size > 0)
+        const share = Math.ceil(Math.min(limit, workLimits.batch) / waiting.length)
+        const due = waiting.flatMap(queue =>
+          this.#take(queue, share, workLimits.batchBytes / waiting.length, lanes === undefined),
+        )
+        const items = [...(ready?.items ?? []), ...due]
+        if (items.length > 0 || pull.isOver) return { ...ready, items }
+        cancel ??= this.#environment.schedule(maxQueryWaitMs, resolve)
+        await new Promise<void>(resume => {
+          pull.wake = resume
+        })
+      }
+      return { items: [] }
+    } finally {
+      cancel?.()
+      for (const { polls } of queues) polls.delete(resolve)
+      if (worker !== undefined && this.#pulls.get(worker) === pull) this.#pulls.delete(worker)
     }
   }
 
@@ -107,7 +131,7 @@ export class WorkOffers {
     return queue
   }
 
-  #take({ rows, sent }: Queue, limit: number, maxBytes: number): Change[] {
+  #take({ rows, sent }: Queue, limit: number, maxBytes: number, isEarlierRelease: boolean): Change[] {
     let bytes = 0
     const items: Change[] = []
     if (sent.size >= workLimits.offers) sent.clear()
@@ -116,52 +140,13 @@ export class WorkOffers {
       rows.delete(row)
       const { row: kept, version = 0 } = this.#feed.kept(row) ?? {}
       if (kept === undefined) continue
-      const count = sent.get(row)?.count ?? 0
-      const resendAt = this.#environment.nowMs() + Math.min(resendMs.first * 2 ** count, resendMs.max)
-      sent.set(row, { version, count: count + 1, resendAt })
+      const journal = currentJournalIn(kept)
+      // [SG46]
+      if (isEarlierRelease && journal !== undefined && needsWorkflowSupport(journal)) continue
+      sent.set(row, { version, ...nextLoan(sent.get(row), this.#environment.nowMs()) })
       bytes += heapSizeOf(kept)
-      items.push({ row, kept })
+      items.push({ row, kept: this.#ready?.asDue(row, kept) ?? kept })
     }
     return items
-  }
-}
-
-export interface WorkPollPorts {
-  readonly remote: RemoteClient
-  readonly environment: Environment
-  readonly log: Log
-  types(): readonly string[]
-  activeSagas(): number
-  fire(change: Change): Promise<TimerFailure | undefined>
-}
-
-/** The worker's side. Runs until the application ends or has no types, and never rejects. */
-export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<void> {
-  const { remote, environment, log } = ports
-  let hasEnded = false
-  const ended = (): void => {
-    hasEnded = true
-  }
-  const unfollow = group.feed.follow({ changed() {}, skipped() {}, ended })
-  const fire = async (change: Change): Promise<void> => {
-    const failure = await ports.fire(change).catch((error: unknown) => ({ error }))
-    if (failure === undefined || hasEnded) return
-    const { type, key } = actorIn(change.row) ?? {}
-    log('warn', `a timer of ${type} ${key} failed and will be retried: ${messageOf(failure.error)}`, {
-      actor: type,
-      key,
-    })
-  }
-  for (let announceAt = environment.nowMs(); !hasEnded; ) {
-    const types = ports.types()
-    if (types.length === 0) return unfollow()
-    if (environment.nowMs() >= announceAt) {
-      announceAt = environment.nowMs() + announceMs
-      void remote.round(group, { type: 'work', types, limit: 0 })
-    }
-    const limit = Math.max(0, workLimits.activeSagas - ports.activeSagas())
-    const work = limit === 0 ? undefined : await remote.round(group, { type: 'work', types, limit })
-    if (hasEnded) return
-    await (work === undefined ? environment.sleep(pollPauseMs) : Promise.all(work.items.map(fire)))
   }
 }

@@ -27,6 +27,7 @@ export class Retention implements RecordSettings {
   readonly counters = { rejectedKeys: 0, expiredResults: 0 }
   readonly #ports: RetentionPorts
   readonly #trimming = new Set<Group>()
+  #order = 0
 
   constructor(ports: RetentionPorts) {
     this.#ports = ports
@@ -49,6 +50,20 @@ export class Retention implements RecordSettings {
 
   nowMs(type: string, key: string): number {
     return Math.floor(this.#ports.groups.of(rowKey(type, key)).now().earliestMs)
+  }
+
+  supportsWorkflows(): boolean {
+    return supports(this.#ports.level(), 'workflows')
+  }
+
+  wallMs(type: string, key: string): number | undefined {
+    const { wallMs } = this.#ports.groups.of(rowKey(type, key)).now()
+    return Number.isFinite(wallMs) ? Math.floor(wallMs) : undefined
+  }
+
+  order(wallMs: number): number {
+    this.#order = Math.max(this.#order + 1, wallMs * 1_000)
+    return this.#order
   }
 
   hasCapacity(group: Group): boolean {

@@ -40,6 +40,11 @@ const requestSchema = z.discriminatedUnion('type', [
         question: z.looseObject({
           type: z.string(),
           types: z.array(z.string().max(256)).max(10_000).optional(),
+          lanes: z
+            .array(z.object({ name: z.string(), version: z.number(), free: z.number() }))
+            .max(100_000)
+            .optional(),
+          worker: z.string().max(256).optional(),
         }),
       }),
     ]),

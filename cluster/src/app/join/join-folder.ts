@@ -1,10 +1,12 @@
 /** Checks that a member can use its data folder, and explains the remedy in terms of the options of `join`. */
 
+import { statfsSync } from 'node:fs'
 import type { ShardMap } from '@synod/actors'
 import { tryLockFolder } from '@synod/runtime/host'
 import { nodesOf, readLayout } from '../../config/stored-layout.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { isBuilding } from '../application/build-phase.ts'
+import type { IdempotencyOptions } from '../model/idempotency/records.ts'
 
 /** [AP115] Returns the function that releases the folder. */
 export function lockFolder(data: string): () => void {
@@ -43,4 +45,19 @@ export function requireInitialMembers(data: string, map: ShardMap): void {
       `Keep this folder: in every process, use members: ${addresses(initial)}${growth}.`,
     exitCode.usage,
   )
+}
+
+const minResultBytes = 32 << 20
+
+/** [IK3] By default, results may use a tenth of the disk. Free space would shrink the budget as they fill it. */
+export function withResultBudget(
+  options: IdempotencyOptions | undefined,
+  folder: string,
+): IdempotencyOptions {
+  const { blocks, bsize } = statfsSync(folder)
+  const budget = Math.min(
+    Math.max(minResultBytes, Math.floor((blocks * bsize) / 10)),
+    Number.MAX_SAFE_INTEGER,
+  )
+  return { ...options, maxResultBytes: options?.maxResultBytes ?? budget }
 }

@@ -17,9 +17,10 @@ import { carried, layoutFor } from '../groups/layout.ts'
 import { type Actor, byType } from '../model/actors/definition.ts'
 import { type IdempotencyOptions, idempotencyLimits } from '../model/idempotency/records.ts'
 import type { Saga } from '../model/sagas/definition.ts'
+import { type WorkerOptions, workerSettings } from '../sagas/worker-options.ts'
 
 /** The options of `join`. */
-export interface JoinOptions {
+export interface JoinOptions extends WorkerOptions {
   /**
    * All actor types of the application. Include those that this process does not call, because it may fire their
    * timers.
@@ -133,6 +134,8 @@ const checkOptionNames = warnOnUnknownOptions<JoinOptions>('join', {
   actors: true,
   sagas: true,
   worker: true,
+  drainMs: true,
+  leaseMs: true,
   data: true,
   name: true,
   members: true,
@@ -170,6 +173,7 @@ export function configOf(options: JoinOptions): NodeConfig {
   idempotencyLimits(options.idempotency)
   checkLogger(options.logger)
   checkWorker(options.worker)
+  workerSettings(options)
   const { recordValues = true, finalizeUpgrade = false } = options
   if (typeof finalizeUpgrade !== 'boolean') throw usageError('finalizeUpgrade must be true or false')
   if (typeof recordValues !== 'boolean') throw usageError('recordValues must be true or false')

@@ -34,7 +34,7 @@ import { defineIndexes, listenerFor, type Replica, replicasOf } from '../replica
 import { WallClock } from '../timers/wall-clock.ts'
 import { attachAdmin } from './admin.ts'
 import { ClientService } from './client-service.ts'
-import { requireInitialMembers } from './join-folder.ts'
+import { requireInitialMembers, withResultBudget } from './join-folder.ts'
 import { type JoinOptions, path, restoreOf } from './join-options.ts'
 import { mount } from './mount.ts'
 import { AlreadyJoined } from './open-folders.ts'
@@ -184,7 +184,8 @@ export class Member {
 
   #createApplication(options: JoinOptions, hosted: HostedNode, started: Promise<void>): Application {
     const { running, calls, capacityError, budget, part } = hosted
-    const { actors, sagas, worker, deadlineMs, idempotency } = options
+    const { actors, sagas, worker, deadlineMs, drainMs, leaseMs } = options
+    const idempotency = withResultBudget(options.idempotency, this.#config.data)
     const { node } = running
     const { host, port } = this.#config.listen
     const ask: SessionNode['ask'] = (to, message, timeoutMs, open) =>
@@ -195,6 +196,8 @@ export class Member {
       actors,
       sagas,
       worker,
+      drainMs,
+      leaseMs,
       deadlineMs,
       idempotency,
       capacityError,

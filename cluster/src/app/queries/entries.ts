@@ -121,7 +121,7 @@ function indexesOf(head: Head, { limit, step, after, generation }: Query): reado
 }
 
 /** The values of as many leading `indexes` as fit in one response. */
-async function readValues(
+export async function readValues(
   store: Store,
   prefix: string,
   head: Head,

@@ -18,6 +18,7 @@ import type { Change, Row, StoredActor } from '../model/actors/row.ts'
 import type { LogPosition } from './cursor.ts'
 import { IndexDefinitions } from './index-definitions.ts'
 import { type ChangeHolder, RetainedChanges } from './retained-changes.ts'
+import { RunIndex, runIndex } from './run-index.ts'
 
 /** What changed at once. Its place in the history of all actors is the same in every process. */
 export interface Commit extends LogPosition {
@@ -206,6 +207,12 @@ export class ChangeFeed implements ChangeListener, ChangeHolder {
   index(name: string): IndexReader | undefined {
     const index = this.storedIndex(name)
     return index?.isReady ? index : undefined
+  }
+
+  /** Undefined unless the index is ready. */
+  get runs(): RunIndex | undefined {
+    const index = this.index(runIndex.name)
+    return index && new RunIndex(index)
   }
 
   /** It may still be building. */

@@ -86,6 +86,8 @@ export class JournalIndex {
     return type !== undefined && type !== onceType && !this.#isActorType(type)
   }
 
+  readonly isSagaType = (type: string): boolean => !this.#isActorType(type)
+
   decode(row: string, kept: Row | undefined): StoredJournal | undefined {
     return this.isJournal(row, kept) ? decodeJournal(kept.state as object) : undefined
   }

@@ -20,7 +20,7 @@ const oneKey = [['keys', 1]] as const
 /** Only large results have an entry. They are ordered by the expiry of their keys. */
 export const recordIndex: IndexDefinition = rowIndex({
   name: 'records',
-  version: 1,
+  version: 2,
   position: (row, kept) =>
     (bytesOf(row, kept) ?? 0) > maxSmallResultBytes
       ? sortable(kept.timers?.[timerNames.expire] ?? 0) + row
@@ -102,5 +102,7 @@ function bytesOf(row: string, kept: Row | undefined): number | undefined {
   if (!isJournalState(state)) return undefined
   // A journal row without a saga holds early signals.
   const journal = decodeJournal(state)
-  return journal !== undefined && isFinished(journal) ? payloadBytes(journal) : 0
+  // [SG44] A failed saga keeps its arguments.
+  if (journal?.failure !== null || !isFinished(journal)) return 0
+  return payloadBytes(journal) + (journal.workflow?.bytes ?? 0) + (journal.workflow?.stream?.bytes ?? 0)
 }

@@ -2,6 +2,12 @@
 import type { IndexDefinition } from '@synod/actors'
 import { journalIndex } from './journal-index.ts'
 import { recordIndex } from './record-index.ts'
+import { runIndex } from './run-index.ts'
 import { timerIndexes } from './timer-index.ts'
 
-export const systemIndexes: readonly IndexDefinition[] = [...timerIndexes, journalIndex, recordIndex]
+export const systemIndexes: readonly IndexDefinition[] = [
+  ...timerIndexes,
+  journalIndex,
+  recordIndex,
+  runIndex,
+]

@@ -3,7 +3,8 @@ import { type HeapAllowance, smallRowBytes } from '../budget/heap-allowance.ts'
 import { Overcommit } from '../budget/overcommit.ts'
 import type { Environment } from '../model/environment.ts'
 import { type Saga, workOf } from '../model/sagas/definition.ts'
-import type { Task } from '../model/sagas/journal.ts'
+import type { StepSpec, Task } from '../model/sagas/journal.ts'
+import { laneName } from '../model/sagas/lanes.ts'
 
 export interface Pool {
   readonly name: string
@@ -38,6 +39,9 @@ const resultDecay = 0.9
 
 export class ConcurrencyLimiter {
   readonly #pools = new Map<string, Slots>()
+  /** By group. */
+  readonly #backlogs = new Map<string, readonly string[]>()
+  readonly #listeners = new Set<() => void>()
   readonly #allowance: HeapAllowance
   readonly #overcommit: Overcommit
 
@@ -46,9 +50,36 @@ export class ConcurrencyLimiter {
     this.#allowance = allowance
   }
 
-  hasFreeSlot({ name, size }: Pool): boolean {
+  /** [BW2] Large sagas that wait for memory leave the other slots to small ones. */
+  freeSlots({ name, size }: Pool): number {
     const slots = this.#pools.get(name)
-    return slots === undefined || (slots.holders.size < size && slots.queue.size === 0)
+    return slots === undefined ? size : Math.max(0, size - slots.holders.size - slots.queue.size)
+  }
+
+  /** For a saga that has not waited in its lane. */
+  hasFreeSlot(pool: Pool): boolean {
+    return this.freeSlots(pool) > 0 && !this.#pools.get(pool.name)?.queue.size && !this.hasBacklog(pool)
+  }
+
+  /** [SG43] */
+  hasBacklog({ name }: Pool): boolean {
+    for (const lanes of this.#backlogs.values()) if (lanes.includes(name)) return true
+    return false
+  }
+
+  setBacklog(group: string, lanes: readonly string[]): void {
+    if (lanes.length === 0) this.#backlogs.delete(group)
+    else this.#backlogs.set(group, lanes)
+  }
+
+  /** Returns the function that unsubscribes. */
+  onFreeSlot(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
+  }
+
+  isQueued(holder: SlotHolder): boolean {
+    return [...this.#pools.values()].some(({ queue }) => queue.has(holder))
   }
 
   /** Whether the holder is queued, and the queue exceeds its limit. */
@@ -95,6 +126,7 @@ export class ConcurrencyLimiter {
       this.#allowance.remove(bytes, () => {
         for (const each of this.#pools.values()) this.#advance(each)
       })
+    for (const listener of this.#listeners) listener()
   }
 
   #advance(slots: Slots): void {
@@ -147,6 +179,20 @@ function weightOf({ isWeightless, resultBytes }: Slots, holder: SlotHolder): num
 
 /** @internal */
 export function poolOf(saga: Saga, task: Task): Pool {
-  const size = workOf(saga, task).concurrency ?? defaultConcurrency
-  return { name: `${saga.type} ${task.type} ${task.steps[0]}`, size }
+  const { type, specs, workflow } = saga
+  const spec = (
+    workflow === undefined ? specs.find(({ name }) => name === task.steps[0]) : specs[0]
+  ) as StepSpec
+  const own: Task = workflow === undefined ? task : { type: 'execute', steps: [spec.name] }
+  const size = workOf(saga, own).concurrency ?? defaultConcurrency
+  return { name: laneName(type, own.type, spec) ?? `${type} rollback ${spec.name}`, size }
+}
+
+/** [SG41] A pool has the name of its lane. */
+export function lanesOf(saga: Saga): Pool[] {
+  return saga.specs.flatMap(spec =>
+    (spec.undo === undefined ? (['execute'] as const) : (['execute', 'compensate'] as const))
+      .filter(type => laneName(saga.type, type, spec) !== undefined)
+      .map(type => poolOf(saga, { type, steps: [spec.name] })),
+  )
 }

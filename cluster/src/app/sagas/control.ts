@@ -1,13 +1,56 @@
-/** [SG15] Status, cancel, retry and skip, for applications and operators. */
+/** [SG15] Inspects and repairs runs, for applications and operators. */
+
+import { usageError } from '@synod/runtime/protocol'
+import type { RunSummary } from '../groups/remote/run-queries.ts'
+import { checkType } from '../model/actors/definition.ts'
 import { checkKey } from '../model/actors/keys.ts'
+import type { Caller } from '../model/environment.ts'
+import { requireKnownOptions } from '../model/queues/definition.ts'
+import type { Saga } from '../model/sagas/definition.ts'
 import { messageOf, SagaCommandRejected } from '../model/sagas/errors.ts'
 import type { SagaCommand } from '../model/sagas/events.ts'
-import { type SagaStatus, statusOf } from '../model/sagas/status.ts'
+import { type SagaStatus, type StepStatus, statusOf } from '../model/sagas/status.ts'
+import type { QueueStatus, QueueStore } from '../queues/queue-store.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
+import { listRuns, type RunList, type RunListOptions, type RunListPorts, type TimeRange } from './run-list.ts'
 
 /** A saga definition, or `{ type: 'orders' }`. */
 interface SagaType {
   readonly type: string
+}
+
+/** The options of `sagas.history`. */
+export interface HistoryOptions {
+  /** Continues after the operation with this index, such as `next` of a page. The first index is 0. */
+  readonly after?: number | undefined
+  /** From 1 to 500. Default: 100. */
+  readonly limit?: number | undefined
+}
+
+/** The result of `sagas.history`. */
+export interface HistoryPage {
+  /** In the order in which they finished. */
+  readonly steps: readonly StepStatus[]
+  /** The value to pass as `after`. Undefined on the last page. */
+  readonly next: number | undefined
+}
+
+/** The result of `sagas.restartAll`. */
+export interface RestartResult {
+  /** How many runs it has restarted. */
+  readonly restarted: number
+  /** Cancelled runs, children, and runs that have changed meanwhile. */
+  readonly skipped: number
+}
+
+/** The result of `sagas.check`. */
+export interface CheckResult {
+  /** How many open runs it has replayed. */
+  readonly checked: number
+  /** How many of them this code would park. */
+  readonly incompatible: number
+  /** The first 100 of those, with the reason. */
+  readonly problems: readonly { readonly key: string; readonly message: string }[]
 }
 
 /** Commands resolve to the new status once they are durable. They throw `SagaCommandRejected` if they do not apply. */
@@ -23,12 +66,75 @@ export interface SagaControl {
    * In a final state, it waives an `onFailure` call that no process has the code for.
    */
   skip(saga: SagaType, key: string): Promise<SagaStatus>
+  /** Runs a compensated saga or workflow again. Steps that still have their effect are not repeated, and compensated or skipped calls get new keys. */
+  restart(saga: SagaType, key: string): Promise<SagaStatus>
+  /** Restarts the runs of a type that failed in a time range. After an error, call it again with the same `until`. */
+  restartAll(saga: SagaType, range?: TimeRange): Promise<RestartResult>
+  /** Lists runs, including finished ones until their keys expire. */
+  list(options?: RunListOptions): Promise<RunList>
+  /** Reads the finished operations of a workflow, since its latest restart or `continueAs`. */
+  history(saga: SagaType, key: string, options?: HistoryOptions): Promise<HistoryPage>
+  /** Replays all open runs with this code, without effects. The workflow need not be registered, and a read-only token is enough. */
+  // biome-ignore lint/suspicious/noExplicitAny: the types of its arguments do not matter.
+  check(workflow: Saga<any>): Promise<CheckResult>
+  /** Resolves to the state of all queues. */
+  queues(): Promise<readonly QueueStatus[]>
 }
 
-/** Runs an API call. `name`: for its trace. */
-type RunCall = <Result>(name: string, key: string, call: () => Promise<Result>) => Promise<Result>
+export const controlMethods = [
+  'status',
+  'cancel',
+  'retry',
+  'skip',
+  'restart',
+  'restartAll',
+  'list',
+  'history',
+  'check',
+  'queues',
+] as const
 
-export function sagaControl(store: JournalStore, run: RunCall): SagaControl {
+/** Runs an API call. `name`: for its trace. */
+type RunCall = <Result>(
+  name: string,
+  key: string,
+  call: (caller: Caller) => Promise<Result>,
+) => Promise<Result>
+
+export interface ControlPorts extends RunListPorts {
+  readonly journals: JournalStore
+  readonly queues: Pick<QueueStore, 'statuses'>
+  readonly engine: { requireWorkflows(type: string): Promise<void> }
+  readonly histories: {
+    history(name: SagaName, options?: HistoryOptions): Promise<HistoryPage>
+    check(saga: Saga, key: string): Promise<string | undefined>
+  }
+}
+
+const bulkLimits = { restarts: 64, replays: 4, problems: 100 } as const
+
+export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
+  const { journals: store, engine, histories } = ports
+  /** A run that changes meanwhile moves to the front of the list, so it is not visited twice. */
+  const forEach = async (
+    options: RunListOptions,
+    concurrency: number,
+    visit: (one: RunSummary) => Promise<void>,
+  ): Promise<void> => {
+    let after: string | undefined
+    do {
+      const page = await run('sagas list', '', caller =>
+        listRuns(ports, { ...options, after }, caller, options.state === undefined),
+      )
+      for (let at = 0; at < page.runs.length; at += concurrency)
+        await Promise.all(page.runs.slice(at, at + concurrency).map(visit))
+      after = page.next
+    } while (after !== undefined)
+  }
+  const restart = async (saga: SagaType, key: string): Promise<SagaStatus> => {
+    await engine.requireWorkflows(saga.type)
+    return send(saga, key, { type: 'restart' })
+  }
   const send = ({ type }: SagaType, key: string, command: SagaCommand): Promise<SagaStatus> =>
     run(`${type} ${command.type}`, key, () => execute(store, { type, key }, command))
   return {
@@ -42,12 +148,51 @@ export function sagaControl(store: JournalStore, run: RunCall): SagaControl {
       send(saga, key, { type: 'cancel', message: messageOf(reason) }),
     retry: (saga, key) => send(saga, key, { type: 'retry' }),
     skip: (saga, key) => send(saga, key, { type: 'skip' }),
+    restart,
+    async restartAll({ type }, range = {}) {
+      checkType(type)
+      requireKnownOptions('restartAll', range, ['since', 'until'])
+      const result = { restarted: 0, skipped: 0 }
+      await forEach({ ...range, type, state: 'compensated' }, bulkLimits.restarts, async one => {
+        try {
+          // [SG46]
+          const applies = !one.isChild && one.failure?.cause !== 'cancelled'
+          if (applies) await restart(one, one.key)
+          result[applies ? 'restarted' : 'skipped'] += 1
+        } catch (error) {
+          if (!(error instanceof SagaCommandRejected)) throw error
+          result.skipped += 1
+        }
+      })
+      return result
+    },
+    list: (options = {}) => run('sagas list', '', caller => listRuns(ports, options, caller)),
+    history: ({ type }, key, options) =>
+      run(`${type} history`, key, async () => {
+        checkKey(type, key)
+        return histories.history({ type, key }, options)
+      }),
+    async check(workflow) {
+      if (workflow?.workflow === undefined) throw usageError('sagas.check needs the result of workflow()')
+      const result = { checked: 0, incompatible: 0, problems: [] as CheckResult['problems'][number][] }
+      await forEach({ type: workflow.type }, bulkLimits.replays, async ({ key }) => {
+        const message = await histories.check(workflow, key)
+        result.checked += 1
+        if (message !== undefined && ++result.incompatible <= bulkLimits.problems)
+          result.problems.push({ key, message })
+      })
+      return result
+    },
+    queues: () =>
+      run('queues list', '', async caller => ports.queues.statuses(await ports.points(caller), caller)),
   }
 }
 
 const preconditions: Readonly<Record<SagaCommand['type'], string>> = {
   cancel: 'cancel applies only until it completes or its irreversible step starts',
   retry: 'retry applies only to steps that are parked or waiting for a retry',
+  restart:
+    'restart applies only to a compensated run whose failure has been reported, and a child restarts with its parent',
   skip: 'skip applies only to the parked compensations of a failed or cancelled saga',
 }
 

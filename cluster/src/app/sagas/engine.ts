@@ -1,37 +1,59 @@
 /** Starts sagas, and gives a worker to those that this process has started, or whose timer it fires. */
 
 import type { Attributes } from '@opentelemetry/api'
+import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { type CallSpan, detached, inSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
 import type { ApplicationBudget } from '../budget/application-budget.ts'
+import type { LaneCapacity } from '../groups/remote/client-protocol.ts'
 import { checkKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import type { Row } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import { requireSagaNotErased } from '../model/erasure/tombstones.ts'
-import { type RescheduleOptions, type RunOptions, type Saga, workOf } from '../model/sagas/definition.ts'
+import type { OnceActor } from '../model/idempotency/once.ts'
+import {
+  type RescheduleOptions,
+  type RunOptions,
+  type Saga,
+  type SignalOptions,
+  workOf,
+} from '../model/sagas/definition.ts'
 import { messageOf } from '../model/sagas/errors.ts'
-import type { Start } from '../model/sagas/events.ts'
-import { awaitsReporter, hasIncident, sagaLimits, type Task } from '../model/sagas/journal.ts'
-import { needsLibraryRecords, newJournal } from '../model/sagas/journal-actor.ts'
+import type { Claim, Start } from '../model/sagas/events.ts'
+import { awaitsReporter, hasIncident, type Parent, sagaLimits, type Task } from '../model/sagas/journal.ts'
+import {
+  needsLibraryRecords,
+  needsWorkflows,
+  newJournal,
+  requireWorkflows,
+} from '../model/sagas/journal-actor.ts'
 import { bufferedSignals, type StoredJournal, timerNames } from '../model/sagas/journal-format.ts'
+import { readinessOf } from '../model/sagas/lanes.ts'
 import { statusOf } from '../model/sagas/status.ts'
 import { type StepOrigin, spanContextOf, startStepSpan, storedTraceOf } from '../model/sagas/step-spans.ts'
 import { noEffects, preview } from '../model/sagas/transitions.ts'
 import type { SignalOutcome } from '../model/sagas/waits.ts'
 import { overdueMs as timerOverdueMs } from '../model/schedules/timers.ts'
 import type { Transaction } from '../model/transaction.ts'
+import type { QueueStore } from '../queues/queue-store.ts'
 import type { SagaCommands, SagaTarget } from '../transactions/drafts.ts'
-import { ConcurrencyLimiter, poolOf } from './concurrency.ts'
+import { notifyParent } from './children.ts'
+import { ConcurrencyLimiter, lanesOf, poolOf } from './concurrency.ts'
 import { DeferredStart, type StartPorts } from './deferred-start.ts'
 import { JournalClient, maxDeferralMs } from './journal-client.ts'
 import type { SagaName } from './journal-store.ts'
 import { Outcomes } from './outcomes.ts'
-import { reschedule, sendSignal } from './signals.ts'
-import { checkedStart, firstTask, isDeferrable } from './start-request.ts'
-import { claimFor, Worker } from './worker.ts'
+import { type Planner, stepListPlanner } from './planner.ts'
+import { reschedule, sendSignal, sendSignalOnce } from './signals.ts'
+import { checkedStart, firstTask, isDeferrable, queuesOf } from './start-request.ts'
+import { Worker } from './worker.ts'
+import { type WorkerOptions, workerSettings } from './worker-options.ts'
 
-export interface SagaEnginePorts extends StartPorts {
+export interface SagaEnginePorts extends StartPorts, WorkerOptions {
+  readonly once: OnceActor
+  readonly queues: Pick<QueueStore, 'publish'>
+  workflowPlanner(workflow: Saga, key: string, client: JournalClient): Planner
   readonly budget: Pick<ApplicationBudget, 'sagas' | 'storage'>
   readonly log: Log
   /** Whether this process runs steps. Otherwise it only starts sagas, and applies their deadlines. */
@@ -58,13 +80,15 @@ export interface Assignment extends StepOrigin {
   readonly sinceMs: number
   /** [SG36] Set if `journal` is only a preview. */
   readonly deferred?: DeferredStart
+  /** [SG41] The leader has sent it. */
+  readonly isPulled?: boolean
 }
 
 /** What the workers of this process have seen since it started. */
 export type SagaCounters = Record<'completed' | 'failed' | 'parked' | 'failedAttempt', number>
 
-/** [SG10] For sagas to finish; then for running calls to return; then for their outcomes to commit. */
-const shutdown = { drainMs: 1_000, callsMs: 4_000, commitMs: 1_000 } as const
+/** [SG10] For sagas to finish, as part of `drainMs`; after that, for the last outcomes to commit. */
+const shutdown = { finishMs: 1_000, commitMs: 1_000 } as const
 /** [SG39] */
 const maxFollowDelayMs = 500
 const versionWait = { timeoutMs: 8_000, pollMs: 50 } as const
@@ -75,9 +99,13 @@ export class SagaEngine implements SagaCommands {
   readonly counters = new Map<string, SagaCounters>()
   readonly #ports: SagaEnginePorts
   readonly #registry: Registry
-  readonly #limiter: ConcurrencyLimiter
+  readonly limiter: ConcurrencyLimiter
+  readonly #settings: Record<keyof WorkerOptions, number>
   /** By row. One worker per saga, so that a process never takes over its own running call. */
-  readonly #workers = new Map<string, { readonly client: JournalClient; readonly ended: Promise<void> }>()
+  readonly #workers = new Map<
+    string,
+    { readonly client: JournalClient; readonly ended: Promise<void>; next?: Assignment }
+  >()
   #shutdownMs = Number.POSITIVE_INFINITY
   #hasStopped = false
   #versionWaitEndsMs: number | undefined
@@ -85,7 +113,8 @@ export class SagaEngine implements SagaCommands {
   constructor(registry: Registry, ports: SagaEnginePorts) {
     this.#registry = registry
     this.#ports = ports
-    this.#limiter = new ConcurrencyLimiter(ports.budget.sagas, ports.environment)
+    this.#settings = workerSettings(ports)
+    this.limiter = new ConcurrencyLimiter(ports.budget.sagas, ports.environment)
     this.outcomes = new Outcomes(ports.store, ports.environment)
     for (const type of registry.sagas.keys()) this.#countersOf(type)
   }
@@ -106,11 +135,12 @@ export class SagaEngine implements SagaCommands {
     key: string,
     args?: object,
     options?: RunOptions,
-  ): Promise<Record<string, unknown>> {
+  ): Promise<unknown> {
     const { store } = this.#ports
     const saga = this.#registry.require(requested)
-    const start = checkedStart(saga, args, options)
+    const start = checkedStart(saga, key, args, options)
     checkKey(saga.type, key)
+    if (needsWorkflows(start)) await this.#prepare(saga)
     const name = { type: saga.type, key }
     const { row } = store.locate(name)
     const journal = await this.#startAwaited(caller, saga, key, start)
@@ -146,7 +176,12 @@ export class SagaEngine implements SagaCommands {
     const { environment } = this.#ports
     const span = caller.spans?.[0]
     const [owner, sinceMs] = [environment.unique(), environment.nowMs()]
-    const request = { ...start, id: owner, claim: claimFor(saga, owner), trace: span && storedTraceOf(span) }
+    const request = {
+      ...start,
+      id: owner,
+      claim: this.#claimFor(saga, owner),
+      trace: span && storedTraceOf(span),
+    }
     const deferred = new DeferredStart(this.#ports, { type: saga.type, key }, request, caller)
     const journal = newJournal(request, noEffects)
     this.assign({ saga, key, owner, sinceMs, journal, context: span?.context, isAwaited: true, deferred })
@@ -154,9 +189,25 @@ export class SagaEngine implements SagaCommands {
   }
 
   /** Starts a saga in a transaction, or finds the one with this key. */
-  async start(target: SagaTarget, args?: object, options?: RunOptions, span?: CallSpan): Promise<void> {
+  async start(
+    target: SagaTarget,
+    args?: object,
+    options?: RunOptions,
+    span?: CallSpan,
+    parent?: Parent,
+  ): Promise<void> {
     const saga = this.#registry.require(target.saga)
-    const started = await this.#startIn(target.tx, saga, target.key, checkedStart(saga, args, options), span)
+    const start = checkedStart(saga, target.key, args, options)
+    if (needsWorkflows(start)) await this.#prepare(saga)
+    const started = await this.#startIn(
+      target.tx,
+      saga,
+      target.key,
+      parent ? { ...start, parent } : start,
+      span,
+    )
+    // [SG41] Children go through their lane, so that a fan-out uses all workers.
+    if (parent !== undefined && readinessOf(saga.type, started.journal) !== undefined) return
     target.afterCommit(() => this.assign(started))
   }
 
@@ -170,7 +221,8 @@ export class SagaEngine implements SagaCommands {
     const { environment, store } = this.#ports
     if (needsLibraryRecords(start)) await this.#awaitVersion()
     const [owner, sinceMs] = [environment.unique(), environment.nowMs()]
-    const claim = this.#canStartAtOnce(saga) ? claimFor(saga, owner) : undefined
+    const claim =
+      start.parent === undefined && this.#canStartAtOnce(saga) ? this.#claimFor(saga, owner) : undefined
     const request = { ...start, id: owner, claim, trace: span && storedTraceOf(span) }
     await requireSagaNotErased(tx, store.actor(saga.type), key)
     const journal = linked(span, await tx.get(store.actor(saga.type), key).start(request))
@@ -178,12 +230,20 @@ export class SagaEngine implements SagaCommands {
   }
 
   /** [SG23] */
-  async signal(target: SagaTarget, name: string, value: unknown): Promise<SignalOutcome> {
-    const { store, environment } = this.#ports
+  async signal(
+    target: SagaTarget,
+    name: string,
+    value: unknown,
+    options?: SignalOptions,
+  ): Promise<SignalOutcome> {
+    const { store, environment, once } = this.#ports
     const { tx, key } = target
     const saga = this.#registry.require(target.saga)
     await this.#awaitVersion()
-    const { outcome, journal } = await sendSignal({ tx, store, saga, key }, name, value)
+    const own = { tx, store, saga, key }
+    const { outcome, journal } = await (saga.workflow && options
+      ? sendSignalOnce(own, once, name, value, options)
+      : sendSignal(own, name, value))
     if (outcome !== 'accepted' || journal === undefined) return outcome
     const assignment = { saga, key, journal, owner: environment.unique(), sinceMs: environment.nowMs() }
     target.afterCommit(() => this.assign(assignment))
@@ -196,11 +256,77 @@ export class SagaEngine implements SagaCommands {
   }
 
   /** [SG29] A new member needs a few seconds to learn the cluster version. Only the first calls wait for that. */
-  async #awaitVersion(): Promise<void> {
-    const { store, environment } = this.#ports
+  async #awaitVersion(isReached = (): boolean => !this.#ports.store.writesLegacyFormat): Promise<void> {
+    const { environment } = this.#ports
     this.#versionWaitEndsMs ??= environment.nowMs() + versionWait.timeoutMs
-    while (store.writesLegacyFormat && environment.nowMs() < this.#versionWaitEndsMs)
+    while (!isReached() && environment.nowMs() < this.#versionWaitEndsMs)
       await environment.sleep(versionWait.pollMs)
+  }
+
+  /** [SG46] */
+  async requireWorkflows(type: string): Promise<void> {
+    const { store } = this.#ports
+    if (!store.supportsWorkflows()) await this.#awaitVersion(() => store.supportsWorkflows())
+    requireWorkflows(type, store)
+  }
+
+  /** [QU6] */
+  async #prepare(saga: Saga): Promise<void> {
+    await this.requireWorkflows(saga.type)
+    try {
+      for (const queue of queuesOf(saga)) await this.#ports.queues.publish(queue)
+    } catch (error) {
+      if (!(error instanceof IndefiniteError)) throw error
+      throw new Unavailable(
+        `the limits of a queue of ${saga.type} could not be stored in time; the saga did not start`,
+      )
+    }
+  }
+
+  /** [QU6] For a worker that polls, so that a deployment changes the limits of a backlog. */
+  publishQueues(): void {
+    const { store, queues, log } = this.#ports
+    for (const queue of store.supportsWorkflows()
+      ? [...this.#registry.sagas.values()].flatMap(queuesOf)
+      : []) {
+      queues.publish(queue)?.catch((error: unknown) => {
+        if (!this.#hasStopped)
+          log('warn', `the limits of queue ${queue.name} will be stored later: ${messageOf(error)}`)
+      })
+    }
+  }
+
+  /** [SG41] */
+  lanes(): LaneCapacity[] {
+    if (this.#ports.isWorker === false) return []
+    return [...this.#registry.sagas.values()].flatMap(saga =>
+      lanesOf(saga).map(pool => ({
+        name: pool.name,
+        version: saga.workflow?.version ?? 0,
+        free: this.limiter.freeSlots(pool),
+      })),
+    )
+  }
+
+  #claimFor({ specs, onFailure }: Saga, owner: string, isLastResort = false): Claim {
+    const { leaseMs } = this.#ports
+    return {
+      type: 'claim',
+      owner,
+      definition: specs,
+      hasOnFailure: onFailure !== undefined,
+      isLastResort,
+      leaseMs,
+    }
+  }
+
+  /** [SG42] Whether the due wake timer of a journal only moves it to its lane or queue, which needs no worker. */
+  wakesWithoutWorker(type: string, stored: StoredJournal | undefined): boolean {
+    const journal = stored && preview(stored, { type: 'wake' })
+    if (journal === undefined) return false
+    return (
+      !journal.isDue || (this.#ports.store.supportsWorkflows() && readinessOf(type, journal) !== undefined)
+    )
   }
 
   /** [SG9] A slot cannot be reserved for a transaction that may not commit. So a step with a limit claims later. */
@@ -214,7 +340,7 @@ export class SagaEngine implements SagaCommands {
       task !== undefined &&
       this.#ports.isWorker !== false &&
       this.#shutdownMs === Number.POSITIVE_INFINITY &&
-      this.#limiter.hasFreeSlot(poolOf(saga, task))
+      this.limiter.hasFreeSlot(poolOf(saga, task))
     )
   }
 
@@ -227,11 +353,13 @@ export class SagaEngine implements SagaCommands {
     const overdueMs = (timer: keyof typeof timerNames): number =>
       timerOverdueMs(kept, timerNames[timer], group.now())
     const needsCommit = overdueMs('deadline') >= 0 || overdueMs('expire') >= 0 || overdueMs('wait') >= 0
-    if (!needsCommit && (this.#workers.has(row) || overdueMs('wake') < 0)) return true
     // The wake timer fires with the claim. If this process does not claim, it stays due, and others will try (AP20).
     const stored = group.journals.decode(row, kept)
+    const isPulled =
+      offered !== undefined && stored !== undefined && readinessOf(name.type, stored) !== undefined
+    if (!needsCommit && !isPulled && (this.#workers.has(row) || overdueMs('wake') < 0)) return true
     const journal = stored && preview(stored, { type: 'wake' })
-    if (needsCommit || journal === undefined) {
+    if (needsCommit || journal === undefined || (!isPulled && this.wakesWithoutWorker(name.type, stored))) {
       await store.apply(name, { id: '', events: [] })
       await this.#logExpiredSignals(name, kept)
       return true
@@ -242,7 +370,14 @@ export class SagaEngine implements SagaCommands {
       (isLastResort && !awaitsReporter(journal) ? { type: name.type, steps: {}, specs: [] } : undefined)
     if (saga !== undefined) {
       this.assign(
-        { saga, key: name.key, journal, owner: environment.unique(), sinceMs: environment.nowMs() },
+        {
+          saga,
+          key: name.key,
+          journal,
+          owner: environment.unique(),
+          sinceMs: environment.nowMs(),
+          isPulled: isPulled && kept.timers?.[timerNames.wake] === undefined,
+        },
         isLastResort,
       )
     }
@@ -265,7 +400,18 @@ export class SagaEngine implements SagaCommands {
     const { store, environment, log, traced, transaction, spanAttributes } = this.#ports
     const name = { type: saga.type, key }
     const { row, group } = store.locate(name)
-    if (journal.lease?.owner !== owner && (!journal.isDue || this.#workers.has(row))) return
+    const current = this.#workers.get(row)
+    if (journal.lease?.owner !== owner && (!journal.isDue || current !== undefined)) {
+      // That worker may be about to end, and the leader would wait before it sends the row again.
+      if (
+        current !== undefined &&
+        assignment.isPulled &&
+        journal.revision >= current.client.journal.revision &&
+        !this.limiter.isQueued(current.client)
+      )
+        current.next = assignment
+      return
+    }
     const onError = (error: unknown): void => {
       const text = `its journal could not be updated, and another worker will retry: ${messageOf(error)}`
       log('warn', `saga ${saga.type} ${key}: ${text}`, { saga: saga.type, key })
@@ -276,6 +422,7 @@ export class SagaEngine implements SagaCommands {
         apply: (batch, tx) => store.apply(name, batch, tx),
         transaction: (step, span, body) => inSpan(span, () => transaction(step, key, body, span)),
         onCommitted: committed => group.journals.publish(row, committed),
+        leaseMs: this.#settings.leaseMs,
         storage: this.#ports.budget.storage,
         hasStopped: () => this.#hasStopped,
         onError,
@@ -288,7 +435,14 @@ export class SagaEngine implements SagaCommands {
     const worker = new Worker(saga, key, client, {
       environment,
       log,
-      limiter: this.#limiter,
+      limiter: this.limiter,
+      planner:
+        saga.workflow === undefined
+          ? stepListPlanner(saga, key)
+          : this.#ports.workflowPlanner(saga, key, client),
+      claim: isOverdue => this.#claimFor(saga, owner, isOverdue),
+      usesLanes: () => store.supportsWorkflows(),
+      notify: async (tx, child) => (await notifyParent(store, tx, key, child)).isAccepted,
       shutdownMs: () => this.#shutdownMs,
       traced: (step, span, run) => inSpan(span, () => traced(step, key, run, span)),
       startSpan: task =>
@@ -300,12 +454,16 @@ export class SagaEngine implements SagaCommands {
     })
     const unsubscribe = store.subscribe(name, newer => client.observe(newer))
     const unpin = store.pin(name)
-    const ended = detached(() => worker.run(isLastResort)).then(() => {
+    const ended = detached(() => worker.run(isLastResort, assignment.isPulled === true)).then(() => {
       unsubscribe()
       unpin()
       // The caller needs an outcome, even if the worker has stopped before its first commit.
       void deferred?.commit()
-      if (this.#workers.get(row)?.client === client) this.#workers.delete(row)
+      const entry = this.#workers.get(row)
+      if (entry?.client !== client) return
+      this.#workers.delete(row)
+      if (entry.next !== undefined && entry.next.journal.revision >= client.journal.revision)
+        this.assign(entry.next)
     })
     this.#workers.set(row, { client, ended })
   }
@@ -313,11 +471,12 @@ export class SagaEngine implements SagaCommands {
   /** [SG10] */
   async leave(): Promise<void> {
     const workers = (): Promise<void>[] => Array.from(this.#workers.values(), ({ ended }) => ended)
-    await this.#waitAtMost(shutdown.drainMs, [...workers(), ...this.outcomes.pending])
+    await this.#waitAtMost(shutdown.finishMs, [...workers(), ...this.outcomes.pending])
     this.outcomes.close()
-    this.#shutdownMs = this.#ports.environment.nowMs() + shutdown.callsMs
+    const callsMs = this.#settings.drainMs - shutdown.finishMs
+    this.#shutdownMs = this.#ports.environment.nowMs() + callsMs
     for (const { client } of this.#workers.values()) client.wake()
-    await this.#waitAtMost(shutdown.callsMs + shutdown.commitMs, workers())
+    await this.#waitAtMost(callsMs + shutdown.commitMs, workers())
     this.#hasStopped = true
     for (const { client } of this.#workers.values()) client.wake()
   }
@@ -346,7 +505,7 @@ export class SagaEngine implements SagaCommands {
     const isCounted = journal.isReportDeferred === true
     if (failure !== undefined && !isCounted) this.#countersOf(type).failed += 1
     if (isParked && !isCounted) this.#countersOf(type).parked += 1
-    const fields = { saga: type, key, state }
+    const fields = { saga: type, key, state, ...(status.stack && { stack: status.stack }) }
     const texts = [
       ...(failure === undefined ? [] : [`failed at step ${failure.step}: ${failure.message}`]),
       ...(isParked ? [`is parked at ${waitingFor}`] : []),

@@ -6,7 +6,6 @@ import { isStorageFull, type StoragePause } from '../budget/storage-pause.ts'
 import type { Environment } from '../model/environment.ts'
 import { Fenced } from '../model/sagas/errors.ts'
 import type { Fence, SagaEvent } from '../model/sagas/events.ts'
-import { sagaLimits } from '../model/sagas/journal.ts'
 import type { Applied, EventBatch } from '../model/sagas/journal-actor.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { holdsLease, preview } from '../model/sagas/transitions.ts'
@@ -16,6 +15,8 @@ import type { DeferredStart } from './deferred-start.ts'
 export interface JournalPorts {
   readonly environment: Environment
   readonly storage: StoragePause
+  /** [SG6] */
+  readonly leaseMs: number
   /** Within `tx`, or in a commit of its own. */
   apply(batch: EventBatch, tx?: Transaction): Promise<Applied>
   /** `name`: for the trace, like `orders.hold`. */
@@ -38,8 +39,6 @@ type Deferred = { flushed?: Promise<void> } & (
   | { readonly start?: undefined; readonly events: readonly SagaEvent[] }
 )
 
-/** [SG6] */
-export const renewIntervalMs = 3_000
 /** [SG37] */
 export const maxDeferralMs = 250
 const commitRetryMs = 200
@@ -56,7 +55,7 @@ export class JournalClient {
   #isRenewing = false
   /** The latest copy without a payload, and the size of that payload. */
   #unloaded: { readonly journal: StoredJournal; readonly bytes: number } | undefined
-  #wake: (() => void) | undefined
+  readonly #waiters = new Set<() => void>()
 
   /** With `start`, the journal is a preview. */
   constructor(
@@ -79,8 +78,11 @@ export class JournalClient {
 
   get payloadBytes(): number {
     if (this.#unloaded?.journal === this.#journal) return this.#unloaded.bytes
-    const { args, steps, signals } = this.#journal
-    return steps.reduce((sum, { result }) => sum + heapSizeOf(result), heapSizeOf(args) + heapSizeOf(signals))
+    const { args, steps, signals, workflow } = this.#journal
+    return steps.reduce(
+      (sum, { result }) => sum + heapSizeOf(result),
+      heapSizeOf(args) + heapSizeOf(signals) + (workflow?.bytes ?? 0),
+    )
   }
 
   /** [BW2] Only without a lease. Claims do not depend on the payload, and the response to a claim restores it. */
@@ -98,7 +100,21 @@ export class JournalClient {
 
   /** By the clock of this process. */
   get leaseEndsMs(): number {
-    return this.#leaseFromMs + sagaLimits.leaseMs
+    return this.#leaseFromMs + this.#ports.leaseMs
+  }
+
+  get renewIntervalMs(): number {
+    return 0.3 * this.#ports.leaseMs
+  }
+
+  /** [SG6] The claim may have been acknowledged late, for example after a pause. */
+  get isLeaseFresh(): boolean {
+    return this.leaseEndsMs - this.#ports.environment.nowMs() >= this.renewIntervalMs
+  }
+
+  /** Its journal may then be a preview that was never stored. */
+  get isDetached(): boolean {
+    return this.#journal.revision === Number.POSITIVE_INFINITY
   }
 
   holds(fence: Fence): boolean {
@@ -145,18 +161,19 @@ export class JournalClient {
   }
 
   wake(): void {
-    this.#wake?.()
+    for (const resume of this.#waiters) resume()
   }
 
-  /** Resolves at `wake`, which a newer journal also causes, or at `untilMs`. Only one caller may wait at a time. */
+  /** Resolves at `wake`, which a newer journal also causes, or at `untilMs`. */
   async wait(untilMs = Number.POSITIVE_INFINITY): Promise<void> {
     const { environment } = this.#ports
     const { promise, resolve } = Promise.withResolvers<void>()
-    this.#wake = resolve
+    this.#waiters.add(resolve)
     const cancel = Number.isFinite(untilMs)
       ? environment.schedule(Math.max(1, untilMs - environment.nowMs()), resolve)
       : undefined
     await promise
+    this.#waiters.delete(resolve)
     cancel?.()
   }
 
@@ -165,7 +182,7 @@ export class JournalClient {
     if (this.#isRenewing || !this.holds(fence)) return this.wait(untilMs)
     // [SG37] A renewal first commits the deferred write.
     const flushAtMs = this.#deferred?.start?.flushAtMs ?? Number.POSITIVE_INFINITY
-    const renewMs = Math.min(this.#leaseFromMs + renewIntervalMs, flushAtMs)
+    const renewMs = Math.min(this.#leaseFromMs + this.renewIntervalMs, flushAtMs)
     if (this.#ports.environment.nowMs() < renewMs) return this.wait(Math.min(untilMs, renewMs))
     this.#isRenewing = true
     this.commit([{ type: 'renew', ...fence }]).then(
@@ -244,7 +261,7 @@ export class JournalClient {
   }
 
   #onResponse({ journal, isAccepted }: Applied, events: readonly SagaEvent[], sentMs: number): void {
-    if (isAccepted && events.some(({ type }) => type === 'claim' || type === 'renew')) {
+    if (isAccepted && events.some(({ type }) => type === 'claim' || type === 'renew' || type === 'advance')) {
       this.#leaseFromMs = Math.max(this.#leaseFromMs, sentMs)
     }
     if (journal === undefined) this.#detach()

@@ -42,7 +42,7 @@ export interface JournalStorePorts {
 
 export class JournalStore {
   readonly #ports: JournalStorePorts
-  readonly #actors = new Map<string, JournalActor>()
+  readonly #actors = new Map<string, { readonly actor: JournalActor; readonly hasHistory: boolean }>()
 
   constructor(ports: JournalStorePorts) {
     this.#ports = ports
@@ -61,10 +61,18 @@ export class JournalStore {
     return this.#ports.watch !== undefined
   }
 
-  actor(type: string): JournalActor {
-    const actor =
-      this.#actors.get(type) ?? journalActor(type, this.#ports.settings, () => this.#ports.definitionOf(type))
-    this.#actors.set(type, actor)
+  supportsWorkflows(): boolean {
+    return this.#ports.settings.supportsWorkflows()
+  }
+
+  /** `isWorkflow`: the caller needs the collections of a journal whose code this process may lack. */
+  actor(type: string, isWorkflow = false): JournalActor {
+    const { settings, definitionOf } = this.#ports
+    const known = this.#actors.get(type)
+    const hasHistory = isWorkflow || definitionOf(type)?.[0]?.kind === 'workflow'
+    if (known !== undefined && (known.hasHistory || !hasHistory)) return known.actor
+    const actor = journalActor(type, settings, () => definitionOf(type), hasHistory)
+    this.#actors.set(type, { actor, hasHistory })
     return actor
   }
 

@@ -1,8 +1,10 @@
 /** The callers of `run`: each waits until its saga has an outcome, whichever process works on it. */
+
+import { withoutUndefined } from '@synod/runtime/protocol'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Environment } from '../model/environment.ts'
 import { ResultExpired } from '../model/idempotency/records.ts'
-import { messageOf, SagaParked, Undone } from '../model/sagas/errors.ts'
+import { messageOf, restoredError, SagaParked, Undone } from '../model/sagas/errors.ts'
 import { hasOutcome, isTerminal, outstanding } from '../model/sagas/journal.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { resultsOf } from '../model/sagas/results.ts'
@@ -27,20 +29,31 @@ export class Outcomes {
     this.#store = store
   }
 
-  /** Resolves to the results of the steps. `started`: the journal as the caller's own transaction saw it. */
-  async of(name: SagaName, started: StoredJournal, worker?: LocalWorker): Promise<Record<string, unknown>> {
+  /** Resolves to the results of the steps, or to that of a workflow. `started`: the journal as the caller's own transaction saw it. */
+  async of(name: SagaName, started: StoredJournal, worker?: LocalWorker): Promise<unknown> {
     const journal = hasOutcome(started) ? started : await this.#wait(name, started, worker)
     const { failure } = journal
     const saga = `saga ${name.type} ${name.key}`
     if (failure !== null) {
       const pending = outstanding(journal).map(step => step.name)
-      throw new Undone(failure.message, failure.step, pending)
+      const { stack } = journal
+      const options =
+        stack === undefined
+          ? undefined
+          : {
+              cause: restoredError({
+                name: stack.slice(0, stack.indexOf(':')),
+                message: failure.message,
+                stack,
+              }),
+            }
+      throw new Undone(failure.message, failure.step, pending, options)
     }
     if (!isTerminal(journal)) {
       throw new SagaParked(`${saga} is parked until it is retried or cancelled (${waitingFor(journal)})`)
     }
     if (journal.argsDigest !== undefined) throw new ResultExpired(saga)
-    return resultsOf(journal)
+    return journal.workflow === undefined ? resultsOf(journal) : withoutUndefined(journal.steps[0]?.result)
   }
 
   get pending(): Promise<unknown>[] {

@@ -2,8 +2,11 @@
 import { sizeOf } from '@synod/actors'
 import { type Json, usageError } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
+import { checked } from '../model/actors/schema.ts'
 import { requireSagaNotErased } from '../model/erasure/tombstones.ts'
-import type { RescheduleOptions, Saga } from '../model/sagas/definition.ts'
+import type { OnceActor } from '../model/idempotency/once.ts'
+import { requireKnownOptions } from '../model/queues/definition.ts'
+import type { RescheduleOptions, Saga, SignalOptions } from '../model/sagas/definition.ts'
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import { unixMsOf } from '../model/sagas/evaluation.ts'
 import { type Journal, sagaLimits, sagaState } from '../model/sagas/journal.ts'
@@ -11,6 +14,7 @@ import { digestOf, type Signalled } from '../model/sagas/journal-actor.ts'
 import { checkRescheduleOptions } from '../model/sagas/option-names.ts'
 import { requireJson } from '../model/sagas/results.ts'
 import type { Transaction } from '../model/transaction.ts'
+import { workflowLimits } from '../model/workflows/state.ts'
 import type { JournalStore } from './journal-store.ts'
 
 interface Target {
@@ -29,7 +33,10 @@ export async function sendSignal(
   const { type, specs } = saga
   if (typeof name !== 'string') throw usageError(`the name of a signal of ${type} must be a string`)
   const what = `the value of signal ${name} of ${type}`
-  const value = requireJson(given, what) as Json
+  const value = requireJson(
+    saga.workflow === undefined ? given : checkedSignal(saga, name, given, what),
+    what,
+  ) as Json
   if (sizeOf(value) > sagaLimits.maxSignalBytes) {
     throw new Refused(
       'tooLarge',
@@ -37,10 +44,50 @@ export async function sendSignal(
       `${what} exceeds ${sagaLimits.maxSignalBytes} bytes, and was not sent: send a reference instead`,
     )
   }
+  if (saga.workflow !== undefined) {
+    await requireSagaNotErased(tx, store.actor(type, true), key)
+    return await tx.get(store.actor(type), key).signal({ name, value, digest: '' })
+  }
   const waits = specs.filter(({ signal }) => signal === name)
   const step = (waits.find(({ retired }) => !retired) ?? waits[0])?.name
   await requireSagaNotErased(tx, store.actor(type), key)
   return await tx.get(store.actor(type), key).signal({ name, step, value, digest: digestOf(value) })
+}
+
+function checkedSignal({ type, workflow }: Saga, name: string, value: unknown, what: string): unknown {
+  const schemas = workflow?.signals
+  if (
+    name.length > workflowLimits.nameLength ||
+    !name.isWellFormed() ||
+    (schemas !== undefined && !Object.hasOwn(schemas, name))
+  )
+    throw usageError(
+      `workflow ${type} has no signal ${name}${schemas ? `: use ${Object.keys(schemas).join(', ')}` : ''}`,
+    )
+  return checked(schemas?.[name], value, what) ?? null
+}
+
+/** [WF8] The ID is an idempotency key in the run's partition. */
+export async function sendSignalOnce(
+  target: Target,
+  records: OnceActor,
+  name: string,
+  value: unknown,
+  options: SignalOptions,
+): Promise<Signalled> {
+  const { tx, saga, key } = target
+  requireKnownOptions('signal', options, ['id'])
+  if (options.id === undefined) return sendSignal(target, name, value)
+  if (typeof options.id !== 'string')
+    throw usageError(`the id of signal ${name} of ${saga.type} must be a string`)
+  const record = tx.get(
+    records,
+    `${key.split('/')[0]}/signal.${digestOf([saga.type, key, name, options.id])}`,
+  )
+  if ((await record.admit()) !== undefined) return { journal: undefined, outcome: 'duplicate' }
+  const signalled = await sendSignal(target, name, value)
+  if (signalled.outcome !== 'late') await record.record(undefined)
+  return signalled
 }
 
 /** [SG27] */

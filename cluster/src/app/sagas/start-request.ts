@@ -1,19 +1,21 @@
 /** Validates the parameters of `run`, and decides whether its start can commit with the first step. */
 import { heapSizeOf, sizeOf } from '@synod/actors'
-import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
+import { type Json, milliseconds, usageError, withoutUndefined } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
-import type { RunOptions, Saga } from '../model/sagas/definition.ts'
+import { type Queue, ticketFor } from '../model/queues/definition.ts'
+import type { RunOptions, Saga, Step } from '../model/sagas/definition.ts'
 import { unixMsOf } from '../model/sagas/evaluation.ts'
 import type { Start } from '../model/sagas/events.ts'
-import { isPlain, type Task } from '../model/sagas/journal.ts'
+import { isPlain, type StepSpec, type Task } from '../model/sagas/journal.ts'
 import { checkRunOptions } from '../model/sagas/option-names.ts'
 import { maxPayloadBytes, requireJson } from '../model/sagas/results.ts'
+import { workflowLimits } from '../model/workflows/state.ts'
 import { maxDeferralMs } from './journal-client.ts'
 
 /** Throws a `TypeError` for invalid parameters, and `Refused` if the arguments are too large. */
-export function checkedStart(saga: Saga, given: object = {}, options: RunOptions = {}): Start {
-  const { type, specs: definition } = saga
+export function checkedStart(saga: Saga, key: string, given: object = {}, options: RunOptions = {}): Start {
+  const { type, specs } = saga
   checkRunOptions(options)
   const { delayMs, withinMs, at } = options
   if (delayMs !== undefined) milliseconds('delayMs', delayMs, { least: 0 })
@@ -22,7 +24,7 @@ export function checkedStart(saga: Saga, given: object = {}, options: RunOptions
   if (at !== undefined && delayMs !== undefined)
     throw usageError(`saga ${type}: use either delayMs or \`at\``)
   const args = requireJson(given, `the arguments of ${type}`) as Json
-  const maxBytes = maxPayloadBytes(definition.length)
+  const maxBytes = saga.workflow === undefined ? maxPayloadBytes(specs.length) : workflowLimits.payloadBytes
   if (sizeOf(args) > maxBytes) {
     throw new Refused(
       'tooLarge',
@@ -30,19 +32,42 @@ export function checkedStart(saga: Saga, given: object = {}, options: RunOptions
       `the arguments of ${type} exceed ${maxBytes} bytes; the saga did not start`,
     )
   }
+  const definition = specs.some(({ queue }) => queue)
+    ? specs.map(spec => withTicket(saga, spec, key, args))
+    : specs
   return { args, definition, hasOnFailure: saga.onFailure !== undefined, delayMs, withinMs, atMs }
 }
 
-/** Undefined if the first step is a wait, or has a condition. */
+function withTicket({ type, steps }: Saga, spec: StepSpec, key: string, args: Json): StepSpec {
+  if (spec.queue === undefined || spec.retired) return spec
+  const { queue, queueKey, priority } = steps[spec.name] as Step
+  const input = withoutUndefined(args) as never
+  const given = typeof priority === 'function' ? priority(input, key) : priority
+  return {
+    ...spec,
+    queue: ticketFor(`saga ${type}, step ${spec.name}`, queue as Queue, queueKey?.(input, key), given),
+  }
+}
+
+export function queuesOf({ specs, steps }: Saga): Queue[] {
+  return specs.flatMap(({ name, queue }) =>
+    queue === undefined ? [] : ((steps[name] as Step).queue as Queue),
+  )
+}
+
+/** Undefined if the first step is a wait, or has a condition or a queue. */
 export function firstTask({ specs }: Saga): Task | undefined {
   const first = specs.find(({ retired }) => !retired)
-  return first !== undefined && isPlain(first) ? { type: 'execute', steps: [first.name] } : undefined
+  return first !== undefined && isPlain(first) && first.queue === undefined
+    ? { type: 'execute', steps: [first.name] }
+    : undefined
 }
 
 /** [SG36] */
 export function isDeferrable({ args, definition, delayMs, withinMs, atMs }: Start): boolean {
+  const first = definition.find(({ retired }) => !retired)?.kind
   return (
-    definition.find(({ retired }) => !retired)?.kind === 'change' &&
+    (first === 'change' || first === 'workflow') &&
     definition.every(({ kind }) => kind !== 'wait') &&
     delayMs === undefined &&
     atMs === undefined &&

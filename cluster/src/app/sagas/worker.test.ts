@@ -167,11 +167,10 @@ test('[SG9] a process runs no more instances of a step than its concurrency', ()
 test('[SG9] a saga that times out while it waits for a slot never makes its call', () =>
   withService(async service => {
     const call = vi.fn(() => service.sleep(5_000))
-    service.deploy({ send: { call, concurrency: 1, undo: { call } } })
-    await service.until(() => service.leader >= 0)
-    const first = service.run('a', { at: service.leader })
+    service.deploy(at => (at === 0 ? { send: { call, concurrency: 1, undo: { call } } } : undefined))
+    const first = service.run('a')
     await service.until(() => call.mock.calls.length > 0)
-    expect(await service.run('b', { at: service.leader, withinMs: 1_000 })).toMatchObject({
+    expect(await service.run('b', { withinMs: 1_000 })).toMatchObject({
       pendingSteps: [],
     })
     await first

@@ -3,17 +3,11 @@
  * It decides nothing about the saga itself; ../model/sagas/transitions.ts does.
  */
 import { heapSizeOf } from '@synod/actors'
-import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { type CallSpan, inSpan } from '../../client/tracing.ts'
 import { oldLimitBytes } from '../../node/capacity/heap-limit.ts'
-import type { Log } from '../../node/logging/log.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
-import { isStorageFull } from '../budget/storage-pause.ts'
-import { NewerState } from '../model/actors/row.ts'
-import type { Environment } from '../model/environment.ts'
-import { CapacityExceeded } from '../model/idempotency/records.ts'
-import { backoffMs, defaultTimeoutMs, type Saga, workOf } from '../model/sagas/definition.ts'
-import { Fenced, Impossible, messageOf, ResultUnavailable } from '../model/sagas/errors.ts'
+import type { Saga } from '../model/sagas/definition.ts'
+import { Fenced, Impossible, messageOf, ResultUnavailable, stackOf } from '../model/sagas/errors.ts'
 import { evaluate } from '../model/sagas/evaluation.ts'
 import type { Claim, Failed, Fence, SagaEvent, Succeeded, TaskOutcome } from '../model/sagas/events.ts'
 import {
@@ -29,34 +23,33 @@ import {
   type Task,
 } from '../model/sagas/journal.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
+import { readinessOf } from '../model/sagas/lanes.ts'
 import { callSucceeded, inputFor, requireResult } from '../model/sagas/results.ts'
 import { preview } from '../model/sagas/transitions.ts'
-import { AccessDenied } from '../store/access-errors.ts'
+import type { Transaction } from '../model/transaction.ts'
+import { bodyName } from '../model/workflows/state.ts'
+import { type Attempt, type AttemptPorts, Attempts, failureKind, isInterruption } from './attempts.ts'
 import { type ConcurrencyLimiter, type Pool, poolOf } from './concurrency.ts'
 import { Invocation } from './invocation.ts'
-import { type JournalClient, renewIntervalMs } from './journal-client.ts'
+import type { JournalClient } from './journal-client.ts'
+import type { Planner } from './planner.ts'
 
-export interface WorkerPorts {
-  readonly environment: Environment
+export interface WorkerPorts extends AttemptPorts {
   readonly limiter: ConcurrencyLimiter
-  readonly log: Log
-  /** [SG10] When running calls are abandoned. Infinite until the process leaves. */
-  shutdownMs(): number
-  /** Records a call in the node's traces. */
-  traced<Result>(name: string, span: CallSpan | undefined, run: () => Promise<Result>): Promise<Result>
-  startSpan(task: Task): CallSpan | undefined
+  readonly planner: Planner
+  claim(isLastResort: boolean): Claim
+  /** [SG42] Whether a ready saga waits in its lane, and not in this process. */
+  usesLanes(): boolean
   /** [SG14] */
   report(journal: StoredJournal, span: CallSpan | undefined): Promise<void>
-  count(event: 'completed' | 'failedAttempt'): void
-  onError(error: unknown): void
+  /** [WF9] Resolves to false if the parent cannot take the outcome yet. */
+  notify(tx: Transaction, journal: StoredJournal): Promise<boolean>
 }
 
 /** [SG8] */
 const quarantine: Pool = { name: 'quarantine', size: 1 }
 /** [BW8] For the results of one step and size class that are being committed. */
 const committingBytes = oldLimitBytes() / 64
-/** [SG10] */
-const shutdownGraceMs = 1_000
 const never = Number.POSITIVE_INFINITY
 
 export class Worker {
@@ -64,6 +57,7 @@ export class Worker {
   readonly #saga: Saga
   readonly #key: string
   readonly #ports: WorkerPorts
+  readonly #attempts: Attempts
   /** Those in which it has a slot, or waits for one. */
   readonly #pools = new Set<string>()
   /** [SG13] By step. */
@@ -74,13 +68,14 @@ export class Worker {
     this.#key = key
     this.client = client
     this.#ports = ports
+    this.#attempts = new Attempts({ type: saga.type, key }, client, ports)
   }
 
-  /** Never rejects. If it stops early, its lease expires, and another worker continues. */
-  async run(isLastResort: boolean): Promise<void> {
+  /** Never rejects. If it stops early, its lease expires, and another worker continues. `isPulled`: it has had its turn in its lane. */
+  async run(isLastResort: boolean, isPulled: boolean): Promise<void> {
     const { client } = this
     // Other processes have had their time only for the task that was due at the start.
-    const overdueAttempt = isLastResort ? leaseOf(client).attempt : undefined
+    const firstAttempt = leaseOf(client).attempt
     try {
       for (;;) {
         const { lease, attempt } = leaseOf(client)
@@ -88,22 +83,29 @@ export class Worker {
         // [SG37] Only a change may start from a preview.
         if (client.hasDeferredWrite && !this.#isChange(lease?.task)) await client.flush()
         else if (lease !== null && client.holds(fence)) await this.#perform(lease.task, fence)
-        else if (!(await this.#claim(attempt === overdueAttempt))) return
+        else if (
+          !(await this.#claim(isLastResort && attempt === firstAttempt, isPulled && attempt === firstAttempt))
+        )
+          return
       }
     } catch (error) {
       this.#ports.onError(error)
     } finally {
+      this.#ports.planner.close?.()
       this.#releaseExcept([])
     }
   }
 
   /** Returns false if there is nothing to claim, or no room to wait (SG31). */
-  #claim(isLastResort: boolean): Promise<boolean> | false {
-    const claim = claimFor(this.#saga, this.client.owner, isLastResort)
-    const claimed = this.#isLeaving ? undefined : preview(this.client.journal, claim)
+  #claim(isLastResort: boolean, isPulled: boolean): Promise<boolean> | false {
+    const claim = this.#ports.claim(isLastResort)
+    const claimed = this.#attempts.isLeaving ? undefined : preview(this.client.journal, claim)
     if (claimed === undefined) return false
     const pools = this.#poolsFor(claimed)
     this.#releaseExcept(pools)
+    const waitsInLane =
+      !isPulled && this.#ports.usesLanes() && readinessOf(this.#saga.type, this.client.journal) !== undefined
+    if (waitsInLane && (this.#wouldOvertake(pools) || !this.#acquire(pools))) return false
     // No `await`, which would retain `claimed`.
     if (this.#acquire(pools))
       return this.client.commit([{ ...claim, only: claimed.lease?.task ?? null }]).then(() => true)
@@ -120,16 +122,23 @@ export class Worker {
   /** `claimed`: the journal after the events, if they include a claim. */
   #plan(outcome: TaskOutcome, fence: Fence): { events: SagaEvent[]; claimed?: StoredJournal } {
     const event = { ...outcome, ...fence }
-    const claim = claimFor(this.#saga, fence.owner)
-    const claimed = this.#isLeaving ? undefined : preview(this.client.journal, event, claim)
-    if (!claimed?.lease || !this.#acquire(this.#poolsFor(claimed))) return { events: [event] }
+    const claim = this.#ports.claim(false)
+    const claimed = this.#attempts.isLeaving ? undefined : preview(this.client.journal, event, claim)
+    const pools = claimed === undefined ? [] : this.#poolsFor(claimed)
+    if (!claimed?.lease || this.#wouldOvertake(pools) || !this.#acquire(pools)) return { events: [event] }
     return { events: [event, { ...claim, only: claimed.lease.task }], claimed }
+  }
+
+  /** [SG43] */
+  #wouldOvertake(pools: readonly Pool[]): boolean {
+    return pools.some(pool => this.#ports.limiter.hasBacklog(pool))
   }
 
   #isChange(task: Task | undefined): boolean {
     const { steps } = this.client.journal
     return (
-      task?.type === 'execute' && steps.some(({ name, kind }) => name === task.steps[0] && kind === 'change')
+      task?.type === 'execute' &&
+      steps.some(({ name, kind }) => name === task.steps[0] && (kind === 'change' || kind === 'workflow'))
     )
   }
 
@@ -137,18 +146,54 @@ export class Worker {
     const { client } = this
     const pools = this.#poolsFor(client.journal)
     this.#releaseExcept(pools)
-    // [SG6] The claim may have been acknowledged late, for example after a pause.
-    while (!this.#acquire(pools) || client.leaseEndsMs - this.#ports.environment.nowMs() < renewIntervalMs) {
+    while (!this.#acquire(pools) || !client.isLeaseFresh) {
       await this.#wait(fence, never)
       if (!client.holds(fence)) return
     }
     if (task.type === 'report') await this.#report(task, fence)
     else if (task.type === 'evaluate') await this.#evaluate(task, fence)
-    else if (workOf(this.#saga, task).call !== undefined) await this.#call(task, fence)
-    else await this.#underLease(fence, new Invocation(client, () => this.#change(task, fence)))
+    else if (task.type === 'notify')
+      await this.#underLease(fence, new Invocation(client, () => this.#notify(fence)))
+    else await this.#execute(task, fence)
     const { attempt, failure } = client.journal
     const isCompleted = failure === null && isFinished(client.journal)
     if (isCompleted && attempt === fence.attempt) this.#ports.count('completed')
+  }
+
+  async #execute(task: Task, fence: Fence): Promise<void> {
+    const { client } = this
+    const { planner } = this.#ports
+    if (planner.drive !== undefined && task.steps[0] === bodyName) {
+      const eventsFor = (outcome: TaskOutcome): SagaEvent[] => this.#eventsFor(outcome, fence)
+      return this.#underLease(
+        fence,
+        new Invocation(client, async () =>
+          planner.drive?.({ client, fence, attempts: this.#attempts, eventsFor }),
+        ),
+      )
+    }
+    if (planner.load !== undefined) {
+      await this.#underLease(fence, new Invocation(client, async () => planner.load?.()))
+      if (!client.holds(fence) || !client.isLeaseFresh) return
+    }
+    if (planner.work(task).call !== undefined) return this.#call(task, fence)
+    return this.#underLease(fence, new Invocation(client, () => this.#change(task, fence)))
+  }
+
+  /** [WF9] */
+  async #notify(fence: Fence): Promise<void> {
+    const { client } = this
+    const notified = (isDelivered: boolean): SagaEvent[] =>
+      this.#eventsFor({ type: 'notified', isDelivered }, fence)
+    try {
+      await client.commitWith(`${this.#saga.type} notify`, undefined, async tx =>
+        notified(await this.#ports.notify(tx, client.journal)),
+      )
+    } catch (error) {
+      if (!(error instanceof Fenced))
+        this.#attempts.warn(`its parent will be notified later: ${messageOf(error)}`)
+      await client.commit(notified(false))
+    }
   }
 
   /** [SG26] */
@@ -172,8 +217,10 @@ export class Worker {
         let value: unknown
         for (const name of task.steps) {
           culprits = [name]
-          const input = inputFor(this.#saga, journal, name, this.#unstored)
-          value = await workOf(this.#saga, { type: task.type, steps: [name] }).change?.(tx, input, this.#key)
+          const input = this.#ports.planner.input(journal, name, this.#unstored)
+          value = await this.#ports.planner
+            .work({ type: task.type, steps: [name] })
+            .change?.(tx, input, this.#key)
         }
         culprits = task.steps
         if (!isForward) return this.#eventsFor({ type: 'compensated', steps: task.steps }, fence)
@@ -192,7 +239,7 @@ export class Worker {
       const outcome: TaskOutcome = isInterruption(error)
         ? this.#failed(task, 'interrupted', error)
         : isForward && !(error instanceof ResultUnavailable)
-          ? { type: 'rejected', message: messageOf(error) }
+          ? rejection(error)
           : this.#failed({ type: task.type, steps: culprits }, failureKind(error), error)
       await client.commit(this.#eventsFor(outcome, fence))
     }
@@ -201,24 +248,24 @@ export class Worker {
   /** [SG4, SG7] */
   async #call(task: Task, fence: Fence): Promise<void> {
     const { client } = this
-    const { type } = this.#saga
-    const step = stepNamed(client.journal, task.steps[0])
-    const work = workOf(this.#saga, task)
+    const { planner } = this.#ports
+    const attempt = this.#attemptOf(task)
     const isForward = task.type === 'execute'
-    const attempt = 1 + ((isForward ? step.failures : step.undoFailures) ?? 0)
-    const input = inputFor(this.#saga, client.journal, step.name, this.#unstored)
-    const span = this.#ports.startSpan(task)
-    const call = new Invocation(client, ({ signal }) =>
-      this.#ports.traced(`${type}.${step.name}${isForward ? '' : ' undo'}`, span, async () =>
-        work.call?.(input, `${type}/${this.#key}/${step.name}`, { signal, attempt }),
-      ),
+    const input = planner.input(client.journal, attempt.step.name, this.#unstored)
+    const hadFailed = client.journal.failure !== null
+    let rollback: Invocation | undefined
+    const call = await this.#attempts.call(
+      attempt,
+      fence,
+      context => planner.work(task).call?.(input, planner.idempotencyKey(attempt.step), context),
+      () => {
+        if (rollback === undefined || rollback.hasSucceeded) rollback = this.#startRollback(fence)
+        return hadFailed ? undefined : client.journal.failure?.message
+      },
     )
-    try {
-      await this.#supervise(call, fence, work.timeoutMs ?? defaultTimeoutMs(step), step.undo !== undefined)
-    } finally {
-      if (!call.hasSucceeded) span?.fail(call.abortReason ?? call.error)
-      span?.end()
-    }
+    if (rollback !== undefined) await this.#underLease(fence, rollback)
+    // The steps of a workflow are replaced as its compensation proceeds.
+    if (!client.journal.steps.some(({ name }) => name === attempt.step.name)) return
     const isAbandoned = call.end === undefined
     const committed = this.#commitOutcome(this.#outcomeOf(call, task), task, fence)
     call.dropValue()
@@ -226,7 +273,7 @@ export class Worker {
     if (!isAbandoned || !isForward) return committed
     await committed
     call.ended
-      .then(() => client.commit([{ type: 'returned', attempt: fence.attempt }]))
+      .then(() => client.commit([{ type: 'returned', attempt: fence.attempt, step: attempt.step.name }]))
       .catch(this.#ports.onError)
   }
 
@@ -259,32 +306,6 @@ export class Worker {
     return this.client.commit(this.#eventsFor(JSON.parse(outcome.toString()), fence))
   }
 
-  /** Resolves when the call has returned, or must be abandoned. */
-  async #supervise(call: Invocation, fence: Fence, timeoutMs: number, hasUndo: boolean): Promise<void> {
-    const { client } = this
-    const { environment, shutdownMs } = this.#ports
-    const timeoutAtMs = environment.nowMs() + timeoutMs
-    const hadFailed = client.journal.failure !== null
-    let rollback: Invocation | undefined
-    while (call.end === undefined) {
-      const nowMs = environment.nowMs()
-      const graceEndsMs = nowMs + sagaLimits.leaseMs
-      const leaveAtMs = shutdownMs() - shutdownGraceMs
-      const { failure } = client.journal
-      if (nowMs >= timeoutAtMs) call.abort(`it timed out after ${timeoutMs} ms`, graceEndsMs, 'TimeoutError')
-      if (nowMs >= leaveAtMs) call.abort('its process was shutting down', shutdownMs())
-      if (!client.holds(fence)) call.abort('another process took over the saga', graceEndsMs)
-      if (nowMs >= client.leaseEndsMs) call.abort('its lease could not be renewed', never)
-      // A compensation must not overtake its own call, so that call keeps its whole timeout.
-      if (failure !== null && !hadFailed) call.abort(failure.message, hasUndo ? never : graceEndsMs)
-      if (nowMs >= call.abandonAtMs) break
-      if (rollback === undefined || rollback.hasSucceeded) rollback = this.#startRollback(fence)
-      const times = [timeoutAtMs, leaveAtMs, client.leaseEndsMs, call.abandonAtMs]
-      await this.#wait(fence, Math.min(...times.filter(ms => ms > nowMs)))
-    }
-    if (rollback !== undefined) await this.#underLease(fence, rollback)
-  }
-
   /** [SG11] Releases what the saga holds, without waiting for its running call. */
   #startRollback(fence: Fence): Invocation | undefined {
     const { journal } = this.client
@@ -292,50 +313,36 @@ export class Worker {
     if (steps.length === 0 || !this.client.holds(fence)) return undefined
     if (!steps.every(step => supports(this.#saga.specs, journal, step))) return undefined
     return new Invocation(this.client, async () => {
-      if (!steps.every(isRunnable)) await this.#ports.environment.sleep(renewIntervalMs)
+      if (!steps.every(isRunnable)) await this.#ports.environment.sleep(this.client.renewIntervalMs)
       await this.#change({ type: 'compensate', steps: steps.map(({ name }) => name) }, fence)
     })
   }
 
-  #outcomeOf({ end, abortReason }: Invocation, task: Task): TaskOutcome {
+  #outcomeOf(call: Invocation, task: Task): TaskOutcome {
+    const { end, error } = call
     const [name = ''] = task.steps
-    if (end === undefined) {
-      const failed = this.#failed(
-        task,
-        'abandoned',
-        `${abortReason?.message}, and it ignored the abort signal`,
-      )
-      // At shutdown, the call has not had its grace period yet.
-      return this.#isLeaving ? { ...failed, backoffMs: sagaLimits.leaseMs } : failed
-    }
-    if ('value' in end) {
+    if (end !== undefined && 'value' in end) {
       if (task.type !== 'execute') return { type: 'compensated', steps: task.steps }
       const succeeded = callSucceeded(this.#saga, this.client.journal, name, end.value)
       if (succeeded.resultError === undefined) return succeeded
       this.#unstored.set(name, end.value)
-      this.#warn(`step ${name} succeeded, but its result was not stored: ${succeeded.resultError}`)
+      this.#attempts.warn(`step ${name} succeeded, but its result was not stored: ${succeeded.resultError}`)
       return succeeded
     }
-    const { error } = end
-    if (task.type === 'execute' && error instanceof Impossible) {
-      return { type: 'rejected', message: messageOf(error) }
-    }
-    if (abortReason?.name === 'TimeoutError') return this.#failed(task, 'timeout', abortReason)
-    return this.#failed(task, failureKind(error), abortReason ?? error)
+    if (task.type === 'execute' && error instanceof Impossible) return rejection(error)
+    return this.#attempts.failureOf(call, this.#attemptOf(task))
   }
 
   #failed(task: Task, kind: Failed['kind'], error: unknown): Failed {
-    const step = stepNamed(this.client.journal, task.steps[0])
-    const isForward = task.type === 'execute'
-    const message = messageOf(error)
-    if (!(error instanceof Fenced)) {
-      this.#ports.count('failedAttempt')
-      const what = `${isForward ? 'step' : 'the compensation of step'} ${step.name}`
-      if (step.error !== message) this.#warn(`${what} failed: ${message}`)
+    return this.#attempts.failed(this.#attemptOf(task), kind, error)
+  }
+
+  #attemptOf(task: Task): Attempt {
+    return {
+      task,
+      step: stepNamed(this.client.journal, task.steps[0]),
+      options: this.#ports.planner.work(task),
     }
-    const earlier = ((isForward ? step.failures : step.undoFailures) ?? 0) + (step.interruptions ?? 0)
-    const delayMs = backoffMs(workOf(this.#saga, task), earlier, this.#ports.environment.random())
-    return { type: 'failed', steps: task.steps, kind, message, backoffMs: delayMs }
   }
 
   /** [SG14] A callback that hangs must not hold the lease forever. */
@@ -361,7 +368,7 @@ export class Worker {
 
   #poolsFor(journal: Journal): Pool[] {
     const task = journal.lease?.task
-    if (task === undefined || task.type === 'report' || task.type === 'evaluate') return []
+    if (task === undefined || task.steps.length === 0 || task.type === 'evaluate') return []
     const { crashes = 0 } = stepNamed(journal, task.steps[0])
     return [...(crashes >= sagaLimits.maxCrashes - 1 ? [quarantine] : []), poolOf(this.#saga, task)]
   }
@@ -382,15 +389,6 @@ export class Worker {
       this.#ports.limiter.release(name, this.client)
     }
   }
-
-  get #isLeaving(): boolean {
-    return this.#ports.shutdownMs() !== never
-  }
-
-  #warn(text: string): void {
-    const { type } = this.#saga
-    this.#ports.log('warn', `saga ${type} ${this.#key}: ${text}`, { saga: type, key: this.#key })
-  }
 }
 
 function resultPool({ name }: Pool, bytes: number): Pool {
@@ -407,18 +405,6 @@ function leaseOf({ journal: { lease, attempt } }: JournalClient): Pick<Journal, 
   return { lease, attempt }
 }
 
-export function claimFor({ specs, onFailure }: Saga, owner: string, isLastResort = false): Claim {
-  return { type: 'claim', owner, definition: specs, hasOnFailure: onFailure !== undefined, isLastResort }
-}
-
-/** The change was not committed, for a reason that says nothing about the step. */
-function isInterruption(error: unknown): boolean {
-  if (isStorageFull(error)) return true
-  return [Unavailable, IndefiniteError, NewerState, CapacityExceeded, AccessDenied, Fenced].some(
-    kind => error instanceof kind,
-  )
-}
-
-function failureKind(error: unknown): Failed['kind'] {
-  return error instanceof Impossible || error instanceof ResultUnavailable ? 'permanent' : 'error'
+function rejection(error: unknown): TaskOutcome {
+  return { type: 'rejected', message: messageOf(error), stack: stackOf(error) }
 }

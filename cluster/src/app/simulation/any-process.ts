@@ -9,6 +9,7 @@ import type { Transaction } from '../model/transaction.ts'
 import type { Listing, ListOptions } from '../queries/list.ts'
 import type { IndexRange } from '../queries/query.ts'
 import type { ReadResult } from '../queries/read.ts'
+import { controlMethods } from '../sagas/control.ts'
 import type { Update, WatchOptions } from '../watch/watch.ts'
 import type { Process } from './process.ts'
 import type { Program } from './program.ts'
@@ -22,11 +23,17 @@ export class AnyProcess implements App {
   readonly #random: Random
   readonly entries: App['entries'] = (...args) =>
     this.#program.calling(this.#one().application.entries(...args))
-  readonly sagas: App['sagas'] = {
-    status: (...args) => this.#program.calling(this.#one().application.sagas.status(...args)),
-    cancel: (...args) => this.#program.calling(this.#one().application.sagas.cancel(...args)),
-    retry: (...args) => this.#program.calling(this.#one().application.sagas.retry(...args)),
-    skip: (...args) => this.#program.calling(this.#one().application.sagas.skip(...args)),
+  readonly sagas = Object.fromEntries(
+    controlMethods.map(name => [
+      name,
+      (...args: unknown[]) =>
+        this.#program.calling(Reflect.apply(this.#one().application.sagas[name], undefined, args)),
+    ]),
+  ) as unknown as App['sagas']
+  readonly stream: App['stream'] = (...args) => {
+    const values = this.#one().application.stream<never>(...args)
+    const { next } = values
+    return Object.assign(values, { next: () => this.#program.watching(next.call(values)) })
   }
 
   constructor(processes: readonly Pick<Process, 'application' | 'isUp'>[], program: Calling, random: Random) {

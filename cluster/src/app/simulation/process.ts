@@ -34,6 +34,9 @@ export interface ProcessOptions
     ApplicationPorts,
     | 'budget'
     | 'clusterId'
+    | 'drainMs'
+    | 'leaseMs'
+    | 'verifiesReplay'
     | 'idempotency'
     | 'level'
     | 'logger'
@@ -168,6 +171,7 @@ export class Process {
     const sessionNodes = [node, ...sim.nodes.filter(other => other !== node)]
     const sleep = (ms: number): Promise<void> => caller.hears(environment.sleep(Math.max(ms, asleepMs())))
     return {
+      verifiesReplay: true,
       ...this.#options,
       ...code,
       replicas: this.replicas,
@@ -237,7 +241,7 @@ export function hasDelays({ node, members, feed }: Replica): boolean {
 
 function idleMs({ node, members, feed, time }: Replica): number {
   if (!members.includes(node)) return Number.POSITIVE_INFINITY
-  if (time === undefined) return 0
+  if (time === undefined || feed.runs?.lanes().length !== 0) return 0
   return timerIndex.nextDueMs(feed, time) - time.earliestMs
 }
 

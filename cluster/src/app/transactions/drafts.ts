@@ -19,7 +19,14 @@ import type { Caller } from '../model/environment.ts'
 import { foldTombstoneChecks } from '../model/erasure/tombstones.ts'
 import { encode, type IndexKey, sameValue } from '../model/indexes/encoding.ts'
 import { checkIndex, positionIn } from '../model/indexes/index-values.ts'
-import type { RescheduleOptions, RunInput, RunOptions, Saga, Steps } from '../model/sagas/definition.ts'
+import type {
+  RescheduleOptions,
+  RunInput,
+  RunOptions,
+  Saga,
+  SignalOptions,
+  Steps,
+} from '../model/sagas/definition.ts'
 import type { SignalOutcome } from '../model/sagas/waits.ts'
 import type { TakeOptions, Transaction } from '../model/transaction.ts'
 import type { Taking, Wanted } from './take.ts'
@@ -47,7 +54,7 @@ export interface SagaTarget {
 /** The saga engine implements the saga methods of `Transaction`. */
 export interface SagaCommands {
   start(target: SagaTarget, args?: object, options?: RunOptions, span?: CallSpan): Promise<void>
-  signal(target: SagaTarget, name: string, value: unknown): Promise<SignalOutcome>
+  signal(target: SagaTarget, name: string, value: unknown, options?: SignalOptions): Promise<SignalOutcome>
   reschedule(target: SagaTarget, options: RescheduleOptions): Promise<void>
 }
 
@@ -220,18 +227,18 @@ export class Drafts implements Transaction {
   async run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<void> {
     const [args, options] = input as [args?: object, options?: RunOptions]
     const { sagas, caller } = this.#ports
-    await sagas.start(this.#target(saga, key), args, options, caller.spans?.[0])
+    await sagas.start(this.target(saga, key), args, options, caller.spans?.[0])
   }
 
-  signal(saga: Saga, key: string, name: string, ...[value]: unknown[]): Promise<SignalOutcome> {
-    return this.#ports.sagas.signal(this.#target(saga, key), name, value)
+  signal(saga: Saga, key: string, name: string, ...[value, options]: unknown[]): Promise<SignalOutcome> {
+    return this.#ports.sagas.signal(this.target(saga, key), name, value, options as SignalOptions | undefined)
   }
 
   reschedule(saga: Saga, key: string, options: RescheduleOptions): Promise<void> {
-    return this.#ports.sagas.reschedule(this.#target(saga, key), options)
+    return this.#ports.sagas.reschedule(this.target(saga, key), options)
   }
 
-  #target(saga: Saga, key: string): SagaTarget {
+  target(saga: Saga, key: string): SagaTarget {
     return { tx: this, saga, key, afterCommit: work => void this.afterCommit.push(work) }
   }
 

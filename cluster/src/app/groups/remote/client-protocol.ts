@@ -54,8 +54,21 @@ export interface WorkQuery {
   readonly dropped?: DropReport
   /** [CN15] From the leader to another member: a type to poll for. 0.3.0 ignores it. */
   readonly wanted?: string
+  /** [SG41] The leader responds to these even with a `limit` of 0. 0.3.0 neither sends nor observes them. */
+  readonly lanes?: readonly LaneCapacity[]
+  /** A poll replaces the previous one of the same worker. */
+  readonly worker?: string
+}
+
+export interface LaneCapacity {
+  readonly name: string
+  /** [WF5] Of the worker's code; 0 for a saga. */
+  readonly version: number
+  readonly free: number
 }
 
 export interface WorkResponse {
   readonly items: readonly Change[]
+  /** [SG43] The requested lanes in which more sagas wait. */
+  readonly backlog?: readonly string[]
 }

@@ -27,6 +27,7 @@ import {
   type QueryOf,
   type QueryResponses,
 } from './protocol.ts'
+import { isRunQuery, readRuns } from './run-queries.ts'
 
 export interface HandlerPorts {
   readonly environment: Environment
@@ -56,6 +57,11 @@ export async function handleQuery(
   const respond = (): AnyResponse | undefined => read(group, query, ports)
   const dueAt = ports.environment.nowMs() + indexWaitMs
   try {
+    if (isRunQuery(query)) {
+      const index = feed.runs
+      if (index === undefined) throw new Unavailable('the index of runs is being built: retry later')
+      return readRuns(group, index, query)
+    }
     if (query.type === 'snapshot' && (query.range.keys !== '' || query.maxBytes === 0)) return respond()
     // A reload may replace the definition meanwhile.
     const wanted = indexFor(query, ports)

@@ -12,6 +12,7 @@ import type { LogPosition } from '../../replica/cursor.ts'
 import type { Mismatch, ScanNotice } from '../../replica/scan-reports.ts'
 import type { Seek } from '../../replica/seek.ts'
 import type { RangeName } from '../range.ts'
+import type { RunQuery, RunResponses } from './run-queries.ts'
 
 export interface IndexId {
   readonly type: string
@@ -67,6 +68,7 @@ export interface Barrier {
 }
 
 type QueryBody =
+  | RunQuery
   | { readonly type: 'time' }
   /** All rows of a subscription, at one log position. */
   | {
@@ -108,7 +110,7 @@ type QueryBody =
     }
 
 /** By query type. `items` are sent in chunks, and `place` is a log position with its history. */
-export interface QueryResponses {
+export interface QueryResponses extends RunResponses {
   /** 0.2.0 sends no `keyCount`, and takes the retention of idempotency keys from `rememberMs`. */
   readonly time: ClusterTime & { readonly rememberMs: number; readonly keyCount?: number }
   readonly snapshot: {

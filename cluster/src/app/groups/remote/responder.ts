@@ -43,7 +43,7 @@ async function responseTo(
     ports.drops?.receive(query.dropped)
     return { items: [] }
   }
-  if (replica.leads && query.limit > 0) return await offers.poll(query)
+  if (replica.leads && (query.limit > 0 || query.lanes !== undefined)) return await offers.poll(query)
   offers.announce(query.types)
   return undefined
 }

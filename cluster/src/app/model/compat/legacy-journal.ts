@@ -4,6 +4,7 @@
  */
 import { type Json, sameJson } from '@synod/runtime/protocol'
 import {
+  isCompensated,
   isPassed,
   isPlain,
   isTerminal,
@@ -118,10 +119,6 @@ function toLegacy(journal: StoredJournal): LegacyJournal {
         ? null
         : { step: failing.name, message: failing.error, sinceMs: progressMs, times: failing.failures ?? 0 },
   }
-}
-
-function isCompensated({ state }: StepRecord): boolean {
-  return state === 'compensated' || state === 'skipped'
 }
 
 /** `outdated`: the journal before 0.2.0 changed the row. */

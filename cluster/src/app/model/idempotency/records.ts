@@ -12,7 +12,7 @@ export interface IdempotencyOptions {
   readonly retentionMs?: number | undefined
   /** With this many keys, new ones are rejected with `CapacityExceeded`; default 20,000,000. */
   readonly maxKeys?: number | undefined
-  /** Above this total, the oldest results over 1 KiB expire before their keys; default 32 MiB. */
+  /** Above this total, the oldest results over 1 KiB expire before their keys; default 10 % of the data folder's disk. */
   readonly maxResultBytes?: number | undefined
 }
 
@@ -45,6 +45,12 @@ export interface RecordSettings {
   requireCapacity(type: string, key: string): void
   /** By the clock of the record's group. */
   nowMs(type: string, key: string): number
+  /** The cluster's wall clock. Undefined while it is unknown. */
+  wallMs(type: string, key: string): number | undefined
+  /** [QU4] The same in microseconds, but higher than in the previous call. */
+  order(wallMs: number): number
+  /** [SG46] */
+  supportsWorkflows(): boolean
 }
 
 /** The work for this key succeeded earlier, and was not repeated. Its result is no longer stored. */

@@ -3,8 +3,9 @@ import { isPlain, type Journal, type StepRecord, type StepSpec } from './journal
 
 /** [SG5, SG17] Takes from the worker's code what may change while the saga runs. */
 export function adopt(journal: Journal, definition: readonly StepSpec[]): void {
+  if (journal.workflow !== undefined || definition[0]?.kind === 'workflow') return
   if (!journal.hasStepList) {
-    const specs = new Map(definition.map(spec => [spec.name, spec]))
+    const specs = new Map(definition.map(({ queue: _, ...spec }) => [spec.name, spec]))
     // [SG28]
     for (const { name, kind } of definition) if (kind === 'wait') specs.delete(name)
     if (journal.steps.every(({ name }) => specs.has(name))) completeStepList(journal, specs)
@@ -13,7 +14,9 @@ export function adopt(journal: Journal, definition: readonly StepSpec[]): void {
   if (journal.attempt === 0 && definition.length > journal.steps.length && journal.steps.every(isPlain)) {
     const steps = activeSteps(definition).filter(({ name }) => !journal.retiredSteps?.includes(name))
     const keepsAll = journal.steps.every(({ name }) => steps.some(step => step.name === name))
-    if (keepsAll && steps.length > journal.steps.length && steps.every(isPlain)) {
+    // Tickets are computed from the arguments at the start.
+    const hasQueue = [...steps, ...journal.steps].some(({ queue }) => queue !== undefined)
+    if (keepsAll && steps.length > journal.steps.length && steps.every(isPlain) && !hasQueue) {
       journal.steps = steps.map(step => journal.steps.find(({ name }) => name === step.name) ?? step)
     }
   }

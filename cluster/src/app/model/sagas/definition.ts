@@ -2,8 +2,11 @@
 
 import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
+import { warnOnce } from '../../../config/warnings.ts'
 import { checkType } from '../actors/definition.ts'
+import { isQueue, type Queue } from '../queues/definition.ts'
 import type { Transaction } from '../transaction.ts'
+import type { WorkflowCode, WorkflowStep } from '../workflows/definition.ts'
 import { type StepRecord, type StepSpec, sagaLimits, type Task, type WorkKind } from './journal.ts'
 import { checkSagaOptions, checkStepOptions, checkUndoOptions } from './option-names.ts'
 import type { SagaStatus } from './status.ts'
@@ -49,7 +52,7 @@ export interface StepOptions {
   readonly concurrency?: number | undefined
 }
 
-type Work = StepOptions &
+export type Work = StepOptions &
   ({ readonly change: Change; readonly call?: never } | { readonly call: Call; readonly change?: never })
 
 /** The `undo` of a step: an object with either `change` or `call`, and any `StepOptions`. */
@@ -73,6 +76,12 @@ export type Step = Work & {
   readonly irreversible?: boolean | undefined
   /** New sagas omit the step, and running ones keep it. Delete it once they have finished. */
   readonly retired?: boolean | undefined
+  /** Each attempt of the `call` first waits for a slot in this queue. */
+  readonly queue?: Queue | undefined
+  /** Steps with different keys take turns in the queue. It is computed at the start, from the saga's arguments. */
+  readonly queueKey?: ((args: never, key: string) => string) | undefined
+  /** From -100 to 100; higher goes first. A function is called like `queueKey`. Default: 0. */
+  readonly priority?: number | ((args: never, key: string) => number) | undefined
 }
 
 /**
@@ -113,6 +122,8 @@ type ArgsOfWork<W> = ArgsIn<Field<W, 'change'>> & CallArgsIn<Field<W, 'call'>>
 type ArgsOfStep<S> = ArgsOfWork<S> &
   ArgsOfWork<Field<S, 'undo'>> &
   CallArgsIn<Field<S, 'when'>> &
+  CallArgsIn<Field<S, 'queueKey'>> &
+  CallArgsIn<Field<S, 'priority'>> &
   CallArgsIn<Field<S, 'at'>>
 type All<T> = { [Name in keyof T]: (args: ArgsOfStep<T[Name]>) => void }[keyof T] extends (
   args: infer Args,
@@ -134,20 +145,32 @@ type ResultOf<Of, Name extends keyof Of> = Of[Name] extends { readonly wait: str
 /** `undefined` if a saga can pass the step without a result. */
 type Missing<S> = S extends { readonly when: object } | { readonly onTimeout: 'continue' } ? undefined : never
 
+/** The options of `tx.signal`, for a workflow. */
+export interface SignalOptions {
+  /** A signal with the same name and ID is a `duplicate`, for as long as an idempotency key is kept. */
+  readonly id?: string | undefined
+}
+
 /** The signal names of a saga. */
 export type SignalName<Of extends Steps> = Steps extends Of
   ? string
-  : Extract<Field<Of[keyof Of], 'wait'>, string>
+  : Of extends { readonly $workflow: WorkflowStep<never, unknown, infer Signals> }
+    ? keyof Signals & string
+    : Extract<Field<Of[keyof Of], 'wait'>, string>
 /** The last parameter of `signal`: its value, which is optional unless a step declares its type. */
 export type SignalInput<Of extends Steps, Signal> = Steps extends Of
-  ? [value?: unknown]
-  : {
-      [Name in keyof Of]: Of[Name] extends { readonly wait: Signal }
-        ? true extends SignalValue<Of, Name>
-          ? [value?: SignalValue<Of, Name>]
-          : [value: SignalValue<Of, Name>]
-        : never
-    }[keyof Of]
+  ? [value?: unknown, options?: SignalOptions]
+  : Of extends { readonly $workflow: WorkflowStep<never, unknown, infer Signals> }
+    ? true extends Signals[Signal & keyof Signals]
+      ? [value?: Signals[Signal & keyof Signals], options?: SignalOptions]
+      : [value: Signals[Signal & keyof Signals], options?: SignalOptions]
+    : {
+        [Name in keyof Of]: Of[Name] extends { readonly wait: Signal }
+          ? true extends SignalValue<Of, Name>
+            ? [value?: SignalValue<Of, Name>]
+            : [value: SignalValue<Of, Name>]
+          : never
+      }[keyof Of]
 
 /** The names of the steps that return something. */
 type Returning<Of> = {
@@ -155,10 +178,12 @@ type Returning<Of> = {
   [Name in keyof Of]: [ResultOf<Of, Name>] extends [void] ? never : Name
 }[keyof Of]
 
-/** The results of a saga by step name: `ResultsOf<typeof Order>`. */
+/** The results of a saga by step name, or the result of a workflow: `ResultsOf<typeof Order>`. */
 export type ResultsOf<Type> =
   Type extends Saga<infer Of>
-    ? { readonly [Name in keyof Of]: ResultOf<Of, Name> | Missing<Of[Name]> }
+    ? keyof Of extends '$workflow'
+      ? WorkResult<Of[keyof Of]>
+      : { readonly [Name in keyof Of]: ResultOf<Of, Name> | Missing<Of[Name]> }
     : never
 /** The arguments of a saga, inferred from its steps: `ArgsOf<typeof Order>`. */
 export type ArgsOf<Type> =
@@ -226,6 +251,8 @@ export interface Saga<Of extends Steps = Steps> {
   readonly specs: readonly StepSpec[]
   /** @internal */
   readonly onFailure?: SagaDefinition['onFailure']
+  /** @internal */
+  readonly workflow?: WorkflowCode
   /** For the compiler only. */
   readonly [steps]?: Of
 }
@@ -291,9 +318,22 @@ export function isWait(step: Work | WaitStep): step is WaitStep {
   return typeof step === 'object' && (wait !== undefined || at !== undefined)
 }
 
-function workSpecOf(where: string, work: Work): Omit<StepSpec, 'name'> {
+function workSpecOf(where: string, work: Step): Omit<StepSpec, 'name'> {
   const kind = checkWork(where, work)
-  const { maxAttempts } = work
+  const { maxAttempts, queue, queueKey, priority } = work
+  if (isQueue(queue)) {
+    if (kind !== 'call') throw usageError(`${where}: queue applies to a \`call\``)
+    if (queueKey === undefined ? queue.limits.perKey !== undefined : typeof queueKey !== 'function')
+      throw usageError(`${where}: queue ${queue.name} needs queueKey, a function of the saga's arguments`)
+    // The start computes the key and the priority.
+    return { kind, maxAttempts, queue: { name: queue.name, key: '', priority: 0 } }
+  }
+  // Earlier releases ignored these names.
+  if ((queue ?? queueKey ?? priority) !== undefined)
+    warnOnce(
+      'SYNOD_UNKNOWN_OPTION',
+      `${where}: queue, queueKey and priority are ignored unless queue is the result of queue()`,
+    )
   if (kind === 'call' || maxAttempts === undefined) return { kind, maxAttempts }
   throw usageError(`${where}: maxAttempts applies to a \`call\`; a \`change\` that throws fails the saga`)
 }
@@ -347,7 +387,8 @@ function checkSignals(type: string, specs: readonly StepSpec[]): void {
   }
 }
 
-function checkWork(where: string, work: Work): WorkKind {
+/** @internal */
+export function checkWork(where: string, work: Work): WorkKind {
   const given = [work?.change, work?.call].filter(part => part !== undefined)
   // A function has a `call` of its own.
   if (given.length !== 1 || typeof given[0] !== 'function' || typeof work === 'function') {
@@ -389,7 +430,7 @@ export function defaultTimeoutMs({ timeouts = 0 }: StepRecord): number {
 }
 
 /** `random`: uniform in [0, 1). @internal */
-export function backoffMs({ backoff = {} }: Work, earlierFailures: number, random: number): number {
+export function backoffMs({ backoff = {} }: StepOptions, earlierFailures: number, random: number): number {
   const { initialMs = defaultBackoff.initialMs, factor = defaultBackoff.factor } = backoff
   const maxMs = backoff.maxMs ?? Math.max(initialMs, defaultBackoff.maxMs)
   return Math.round(Math.min(initialMs * factor ** earlierFailures * (1 + random / 10), maxMs))

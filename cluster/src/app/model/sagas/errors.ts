@@ -1,6 +1,8 @@
 /** The errors of sagas. */
 import { inspect, types } from 'node:util'
+import { milliseconds } from '@synod/runtime/protocol'
 import { DefiniteError, IndefiniteError, SynodError } from '../../../client/errors.ts'
+import type { StoredError } from '../workflows/state.ts'
 
 /**
  * Throw it from a `call` that did not happen and never will, for any attempt with its key. The saga then compensates the
@@ -11,7 +13,7 @@ export class Impossible extends SynodError {
   override readonly name = 'Impossible'
 }
 
-/** The saga failed. Its steps are compensated, except for `pendingSteps`. `message` is that of the original error. */
+/** The saga failed. Its steps are compensated, except for `pendingSteps`. `message` is that of the original error, and `cause` has its stack. */
 export class Undone extends SynodError {
   static override readonly code: string = 'SYNOD_UNDONE'
   override readonly name = 'Undone'
@@ -20,8 +22,8 @@ export class Undone extends SynodError {
   /** The steps whose compensation is still in progress, or parked. */
   readonly pendingSteps: readonly string[]
 
-  constructor(message: string, step: string, pendingSteps: readonly string[] = []) {
-    super(message)
+  constructor(message: string, step: string, pendingSteps: readonly string[] = [], options?: ErrorOptions) {
+    super(message, options)
     this.step = step
     this.pendingSteps = pendingSteps
   }
@@ -50,6 +52,38 @@ export class SagaCommandRejected extends DefiniteError {
   override readonly name = 'SagaCommandRejected'
 }
 
+/** Throw it from a call to retry after this delay, instead of the backoff. It counts towards `maxAttempts`, and is not logged. */
+export class RetryAfter extends SynodError {
+  static override readonly code: string = 'SYNOD_RETRY_AFTER'
+  override readonly name = 'RetryAfter'
+  /** The delay before the next attempt. */
+  readonly delayMs: number
+
+  constructor(delayMs: number) {
+    super(`it asked for a retry after ${delayMs} ms`)
+    this.delayMs = Math.ceil(milliseconds('the delay of RetryAfter', delayMs, { least: 0 }))
+  }
+}
+
+/** A step, transaction or child of a workflow has failed. Unless the workflow catches this error, it is compensated. */
+export class StepFailed extends SynodError {
+  static override readonly code: string = 'SYNOD_STEP_FAILED'
+  override readonly name = 'StepFailed'
+  /** The ID of the operation, like `charge#1`. */
+  readonly step: string
+  /** Whether it may have taken effect, like a call that has used all its attempts. */
+  readonly isInDoubt: boolean
+  /** A copy of the original error, with its `name`, `message`, `code` and `stack`, but not its class. */
+  declare readonly cause: Error & { readonly code?: string | number }
+
+  /** @internal */
+  constructor(step: string, error: StoredError, isInDoubt: boolean) {
+    super(error.message, { cause: restoredError(error) })
+    this.step = step
+    this.isInDoubt = isInDoubt
+  }
+}
+
 /** [SG3] Aborts a transaction whose event the journal did not accept. */
 export class Fenced extends Error {}
 
@@ -59,4 +93,43 @@ export const maxMessageLength = 1_000
 export function messageOf(error: unknown): string {
   const message: unknown = error instanceof Error || types.isNativeError(error) ? error.message : error
   return (typeof message === 'string' ? message : inspect(message)).slice(0, maxMessageLength).toWellFormed()
+}
+
+const stackLimits = { errors: 4, frames: 6, length: 2 * maxMessageLength } as const
+
+/** [SG44] The stack of an error and of its causes. It omits their other properties, which often hold credentials. */
+export function stackOf(thrown: unknown): string | undefined {
+  const chain: Error[] = []
+  for (
+    let error = thrown;
+    (error instanceof Error || types.isNativeError(error)) && chain.length < stackLimits.errors;
+  ) {
+    chain.push(error)
+    error = error.cause ?? (error as Partial<AggregateError>).errors?.[0]
+  }
+  const share = Math.floor(stackLimits.length / chain.length)
+  const parts = chain.map(error => {
+    const frames = String(error.stack)
+      .split('\n')
+      .filter(line => /^\s+at |^Caused by: /.test(line))
+    return [`${error.name}: ${messageOf(error)}`.slice(0, share / 2), ...frames.slice(0, stackLimits.frames)]
+      .join('\n')
+      .slice(0, share)
+  })
+  return parts.join('\nCaused by: ').toWellFormed() || undefined
+}
+
+export function storedError(error: unknown): StoredError {
+  const { name = 'Error', code } = Object(error) as { name?: unknown; code?: unknown }
+  return {
+    name: messageOf(name),
+    message: messageOf(error),
+    code:
+      typeof code === 'string' ? messageOf(code) : Number.isSafeInteger(code) ? (code as number) : undefined,
+    stack: stackOf(error),
+  }
+}
+
+export function restoredError({ name, message, code, stack = `${name}: ${message}` }: StoredError): Error {
+  return Object.assign(new Error(message), { name, stack }, code !== undefined && { code })
 }

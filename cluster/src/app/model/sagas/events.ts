@@ -1,8 +1,10 @@
 /** The inputs and effects of the saga state machine (transitions.ts). */
 import type { Json } from '@synod/runtime/protocol'
-import type { Signal, StepSpec, Task } from './journal.ts'
+import type { Advance, ChildEnded, HistoryEntry, StreamEntry } from '../workflows/state.ts'
+import type { Parent, Signal, StepSpec, Task } from './journal.ts'
 
 export interface Start {
+  readonly parent?: Parent | undefined
   readonly args: Json
   readonly definition: readonly StepSpec[]
   readonly hasOnFailure?: boolean | undefined
@@ -31,6 +33,8 @@ export interface Claim {
   readonly only?: Task | null
   /** [SG5] No other process has claimed the saga for a long time, so steps that this one lacks are parked. */
   readonly isLastResort?: boolean
+  /** Default: `sagaLimits.leaseMs`. */
+  readonly leaseMs?: number | undefined
 }
 
 /** Worker: an attempt ended with an error that does not reject the step. */
@@ -38,7 +42,10 @@ export interface Failed {
   readonly type: 'failed'
   readonly steps: readonly string[]
   readonly message: string
+  readonly stack?: string | undefined
   readonly backoffMs: number
+  /** [SG40] */
+  readonly isShutdown?: boolean | undefined
   /**
    * `interrupted`: the cluster did not commit a change. `permanent`: a retry with the same code cannot succeed.
    * `abandoned`: the call is still running.
@@ -74,7 +81,10 @@ export type TaskOutcome =
   | Succeeded
   | Failed
   /** The step did not happen, and never will. */
-  | { readonly type: 'rejected'; readonly message: string }
+  | { readonly type: 'rejected'; readonly message: string; readonly stack?: string | undefined }
+  | Advance
+  /** [WF9] */
+  | { readonly type: 'notified'; readonly isDelivered: boolean }
   | { readonly type: 'compensated'; readonly steps: readonly string[] }
   | { readonly type: 'reported' }
 
@@ -92,13 +102,20 @@ export interface Cancel extends Abort {
 }
 
 /** [SG15] Operator or application. */
-export type SagaCommand = Cancel | { readonly type: 'retry' } | { readonly type: 'skip' }
+export type SagaCommand =
+  | Cancel
+  | { readonly type: 'retry' }
+  | { readonly type: 'skip' }
+  | { readonly type: 'restart' }
 
 export type SagaEvent =
   | Claim
   | (Fence & (TaskOutcome | { readonly type: 'renew' }))
   /** Worker: an abandoned attempt has returned. */
-  | { readonly type: 'returned'; readonly attempt: number }
+  | { readonly type: 'returned'; readonly attempt: number; readonly step?: string }
+  /** [QU1] Dispatcher: gives a slot to the step with this ticket. */
+  | { readonly type: 'admit'; readonly queuedAt: number }
+  | ChildEnded
   | (Abort & { readonly type: SagaTimer })
   | { readonly type: 'signal'; readonly signal: Signal }
   | Reschedule
@@ -110,7 +127,14 @@ export type SagaTimer = 'wake' | 'deadline' | 'wait'
 /** They commit atomically with the journal. */
 export interface SagaEffects {
   setTimer(name: SagaTimer, due: number | { readonly at: number }): void
-  cancelTimer(name: SagaTimer): void
+  cancelTimer(name: SagaTimer | 'expire'): void
   /** Starts the retention period of the saga's key. */
   retain(): void
+  /** The cluster's wall clock. Previews and models have none. */
+  readonly wallMs?: number | undefined
+  /** The same in microseconds. Each call in a process returns a higher number. */
+  order?(): number
+  /** The collections of a workflow. */
+  readonly history?: { append(entry: HistoryEntry): unknown; clear(): void } | undefined
+  readonly stream?: { append(entry: StreamEntry): unknown; clear(): void } | undefined
 }

@@ -1,18 +1,23 @@
 /** Hosts the saga state machine in an actor, so that it commits with other actors, and has durable timers. */
 import { createHash } from 'node:crypto'
-import { type Json, sameJson, usageError, withCode } from '@synod/runtime/protocol'
+import { sizeOf } from '@synod/actors'
+import { assert, type Json, sameJson, usageError, withCode } from '@synod/runtime/protocol'
 import { Unavailable } from '../../../client/errors.ts'
 import { type Actor, actor, type Context } from '../actors/definition.ts'
-import { type RecordSettings, replaceState } from '../idempotency/records.ts'
+import { collection } from '../collections/collection.ts'
+import { CapacityExceeded, type RecordSettings, replaceState } from '../idempotency/records.ts'
+import { workflowLimits } from '../workflows/state.ts'
+import { hasInboxSpace, isWorkflow } from '../workflows/transitions.ts'
 import type { Abort, Claim, SagaEffects, SagaEvent, SagaTimer, Start } from './events.ts'
 import {
   isDeletable,
   isFinished,
   isPlain,
-  isWaiting,
+  isTerminal,
   type Journal,
   type Signal,
   sagaLimits,
+  sagaState,
 } from './journal.ts'
 import {
   bufferedSignals,
@@ -22,7 +27,9 @@ import {
   type StoredTrace,
   timerNames,
 } from './journal-format.ts'
+import { readinessOf } from './lanes.ts'
 import { requireSignalSpace } from './results.ts'
+import { endAttempt } from './step-transitions.ts'
 import { startSaga, transition } from './transitions.ts'
 import { repetitionOf, type SignalOutcome, signalOutcome, stepFor } from './waits.ts'
 
@@ -54,30 +61,61 @@ export interface Signalled {
   readonly outcome: SignalOutcome
 }
 
+type Collections = Pick<SagaEffects, 'history' | 'stream'>
+
 export type JournalActor = Actor<{
   start(state: object, request: StartRequest): StoredJournal
   apply(state: object, batch: EventBatch): Applied
   signal(state: object, signal: Signal): Signalled
+  /** [QU1] Returns whether the step was waiting. */
+  admit(state: object, queuedAt: number): boolean
   read(state: object): StoredJournal | undefined
   expireResult(state: object): void
 }>
 
-/** `deployed`: the steps of this type in the code of this process. */
+/** `deployed`: the steps of this type in the code of this process. Without `hasHistory`, it preserves the collections of a workflow (CO7). */
 export function journalActor(
   type: string,
   settings: RecordSettings,
   deployed: () => Abort['definition'] = () => undefined,
+  hasHistory = false,
 ): JournalActor {
-  const save = (state: object, journal: StoredJournal): void => {
+  const store = (state: object, fields: object): void => {
+    const { history, stream } = state as Collections
+    replaceState(state, hasHistory ? { ...fields, history, stream } : fields)
+  }
+  const save = (state: object, journal: StoredJournal, out: SagaEffects): void => {
     journal.revision += 1
-    if (journal.trace !== undefined && isFinished(journal)) delete journal.trace
-    replaceState(state, encodeJournal(journal, settings.writesLegacyFormat()))
+    stampTimes(journal, out)
+    const isReady = readinessOf(type, journal) !== undefined
+    if (isReady !== (journal.readyAt !== undefined)) journal.readyAt = isReady ? out.order?.() : undefined
+    // [SG42]
+    if (isReady && settings.supportsWorkflows()) out.cancelTimer('wake')
+    if (journal.trace !== undefined && isFinished(journal)) {
+      if (journal.workflow ?? journal.failure) journal.traceId = journal.trace.traceparent.split('-')[1]
+      delete journal.trace
+    }
+    store(state, encodeJournal(journal, settings.writesLegacyFormat()))
+  }
+  const effectsOn = (state: object, { key, timer, cancelTimer }: Context): SagaEffects => {
+    const { history, stream } = state as Collections
+    const wallMs = settings.wallMs(type, key)
+    return {
+      setTimer: (name, due) => timer(timerNames[name], due),
+      cancelTimer: name => cancelTimer(timerNames[name]),
+      retain: () => timer(timerNames.expire, settings.retentionMs),
+      wallMs,
+      order: () => settings.order(wallMs ?? 0),
+      history,
+      stream,
+    }
   }
   const applyBatch = (
     journal: Journal,
     [first, ...others]: readonly SagaEvent[],
     out: SagaEffects,
   ): boolean => {
+    assert(hasHistory || first?.type !== 'advance', 'only a process with the workflow advances it')
     const isAbort = first?.type === 'cancel' || first?.type === 'deadline'
     const leading = isAbort ? { ...first, definition: deployed() } : first
     if (leading === undefined || !transition(journal, leading, out)) return false
@@ -91,7 +129,7 @@ export function journalActor(
     context: Context,
     deferred: readonly SagaEvent[] = [],
   ): boolean => {
-    const out = effectsOn(context, settings)
+    const out = effectsOn(state, context)
     const before = progressOf(journal)
     const isChanged = applyBatch(journal, deferred, out)
     const isAccepted = applyBatch(journal, events, out)
@@ -99,48 +137,49 @@ export function journalActor(
     if (journal.progressMs === undefined || progressOf(journal) !== before) {
       journal.progressMs = settings.nowMs(type, context.key)
     }
-    save(state, journal)
+    save(state, journal, out)
     return isAccepted
   }
   const create = (state: object, request: StartRequest, context: Context): StoredJournal => {
     if (needsLibraryRecords(request)) requireVersion(type, settings)
+    if (needsWorkflows(request)) requireWorkflows(type, settings)
     const signals = bufferedSignals(state)
     if (signals === undefined) settings.requireCapacity(type, context.key)
     else context.cancelTimer(timerNames.expire)
-    const journal = newJournal(request, effectsOn(context, settings), signals)
+    const journal = newJournal(request, effectsOn(state, context), signals)
     journal.progressMs = settings.nowMs(type, context.key) + (request.delayMs ?? 0)
+    journal.startedAtMs = settings.wallMs(type, context.key)
     if (signals !== undefined || !journal.steps.every(isPlain)) requireSignalSpace(type, journal)
     return journal
   }
   const onTimer = (timer: SagaTimer) => (state: object, context: Context) => {
     const journal = decodeJournal(state)
-    if (journal === undefined) replaceState(state, {})
+    if (journal === undefined) store(state, {})
     else update(state, journal, [{ type: timer }], context)
   }
   const defined = actor({
     type,
-    state: (): object => ({}),
+    state: (): object => (hasHistory ? { history: collection(), stream: collection() } : {}),
     timers: {
       [timerNames.wake]: onTimer('wake'),
       [timerNames.deadline]: onTimer('deadline'),
       [timerNames.wait]: onTimer('wait'),
-      [timerNames.expire](state: object, { cancelTimer }: Context): void {
+      [timerNames.expire](state: object, { deleteActor }: Context): void {
         const journal = decodeJournal(state)
-        if (journal !== undefined && !isDeletable(journal)) return
-        replaceState(state, {})
-        for (const name of Object.values(timerNames)) cancelTimer(name)
+        if (journal === undefined || isDeletable(journal)) deleteActor()
       },
     },
     on: {
       start(state, request: StartRequest, context: Context): StoredJournal {
         const existing = decodeJournal(state)
         if (existing !== undefined) {
-          if (hasArguments(existing, request.args)) return existing
+          // [WF13] `continueAs` has replaced the arguments.
+          if (existing.workflow?.epoch || hasArguments(existing, request.args)) return existing
           const message = `${type} ${context.key} was already started with other arguments: use another key`
           throw withCode(new TypeError(message), 'SYNOD_KEY_REUSED')
         }
         const journal = create(state, request, context)
-        save(state, journal)
+        save(state, journal, effectsOn(state, context))
         return journal
       },
       apply(state, { id, events, start, deferred }: EventBatch, context: Context): Applied {
@@ -150,6 +189,22 @@ export function journalActor(
       },
       signal(state, signal: Signal, context: Context): Signalled {
         const journal = decodeJournal(state)
+        if (journal !== undefined && isWorkflow(journal)) {
+          if (journal.failure === null && !isTerminal(journal) && !hasInboxSpace(journal, signal))
+            throw fullInbox(type, context.key)
+          const isAccepted = update(state, journal, [{ type: 'signal', signal }], context)
+          return { journal, outcome: isAccepted ? 'accepted' : 'late' }
+        }
+        if (journal === undefined && hasHistory) {
+          requireWorkflows(type, settings)
+          const $signals = [...(bufferedSignals(state) ?? []), signal]
+          if ($signals.length === 1) settings.requireCapacity(type, context.key)
+          if (sizeOf($signals as unknown as Json) > workflowLimits.inboxBytes)
+            throw fullInbox(type, context.key)
+          store(state, { $signals })
+          context.timer(timerNames.expire, settings.retentionMs)
+          return { journal, outcome: 'buffered' }
+        }
         if (signal.step === undefined && !(journal && stepFor(journal, signal))) {
           throw usageError(`saga ${type} has no step that waits for signal ${signal.name}`)
         }
@@ -158,13 +213,24 @@ export function journalActor(
         update(state, journal, [{ type: 'signal', signal }], context)
         return { journal, outcome }
       },
+      admit(state, queuedAt: number, context: Context): boolean {
+        const journal = decodeJournal(state)
+        return journal !== undefined && update(state, journal, [{ type: 'admit', queuedAt }], context)
+      },
       read: (state): StoredJournal | undefined => decodeJournal(state),
-      expireResult(state): void {
+      expireResult(state, _, context: Context): void {
         const journal = decodeJournal(state)
         if (journal === undefined || !isFinished(journal) || journal.argsDigest !== undefined) return
+        // [SG44]
+        if (journal.failure !== null) return
+        const out = effectsOn(state, context)
+        out.history?.clear()
+        out.stream?.clear()
+        if (journal.workflow !== undefined)
+          Object.assign(journal.workflow, { start: 0, length: 0, bytes: 0, stream: undefined })
         const steps = journal.steps.map(step => ({ ...step, result: undefined }))
         const signals = journal.signals?.map(signal => ({ ...signal, value: undefined }))
-        save(state, { ...journal, signals, args: null, argsDigest: digestOf(journal.args), steps })
+        save(state, { ...journal, signals, args: null, argsDigest: digestOf(journal.args), steps }, out)
       },
     },
   })
@@ -220,19 +286,39 @@ function requireVersion(type: string, settings: RecordSettings): void {
   )
 }
 
-function effectsOn({ timer, cancelTimer }: Context, { retentionMs }: RecordSettings): SagaEffects {
-  return {
-    setTimer: (name, due) => timer(timerNames[name], due),
-    cancelTimer: name => cancelTimer(timerNames[name]),
-    retain: () => timer(timerNames.expire, retentionMs),
-  }
+export function needsWorkflows({ definition }: Start): boolean {
+  return definition.some(
+    ({ kind, queue, retired }) => kind === 'workflow' || (queue !== undefined && !retired),
+  )
+}
+
+/** [SG46] Retryable, like `requireVersion`. */
+export function requireWorkflows(type: string, settings: Pick<RecordSettings, 'supportsWorkflows'>): void {
+  if (settings.supportsWorkflows()) return
+  throw new Unavailable(
+    `${type}: workflows, queues and restarts need cluster version 4; no changes were applied. ` +
+      'Upgrade all members and workers to 0.4.0, and run: synod upgrade --confirm',
+  )
+}
+
+function fullInbox(type: string, key: string): CapacityExceeded {
+  return new CapacityExceeded(
+    `workflow ${type} ${key} cannot store more than ${workflowLimits.inboxBytes} bytes of unreceived signals; the signal was not sent. Retry later`,
+  )
+}
+
+/** [SG44] */
+function stampTimes(journal: StoredJournal, { wallMs }: SagaEffects): void {
+  const hasEnded = isTerminal(journal)
+  if (hasEnded !== (journal.endedAtMs !== undefined)) journal.endedAtMs = hasEnded ? wallMs : undefined
+  for (const step of journal.steps)
+    if (step.kind === 'wait' && step.state !== 'waiting') endAttempt(step, wallMs)
 }
 
 /** Starting a call is not progress; concluding a step is. */
 function progressOf(journal: Journal): string {
-  return isWaiting(journal)
-    ? 'waiting'
-    : journal.steps.map(({ state }) => (state === 'inDoubt' ? 'pending' : state)).join()
+  if (sagaState(journal) === 'waiting') return 'waiting'
+  return `${journal.steps.map(({ state }) => (state === 'inDoubt' ? 'pending' : state))} ${journal.workflow?.length}`
 }
 
 function hasArguments({ args, argsDigest }: StoredJournal, given: Json): boolean {

@@ -1,6 +1,6 @@
 /** [SG17] From cluster version 3, a journal is stored as `{ $saga: journal }`. Below it, see ../compat/legacy-journal.ts. */
 import { decodeLegacyJournal, encodeLegacyJournal, isLegacyJournal } from '../compat/legacy-journal.ts'
-import type { Journal, Signal } from './journal.ts'
+import { type Journal, needsWorkflowSupport, type Signal } from './journal.ts'
 
 export interface StoredJournal extends Journal {
   /** Distinguishes sagas that use the same key after its retention. Empty for those that 0.2.0 started. */
@@ -13,6 +13,13 @@ export interface StoredJournal extends Journal {
   argsDigest?: string | undefined
   /** [OT5] The span that started the saga, until the saga has finished. */
   trace?: StoredTrace | undefined
+  /** Replaces `trace` in a finished workflow or a failed saga. */
+  traceId?: string | undefined
+  /** [SG44] In Unix milliseconds. Releases before 0.4.0 store neither. */
+  startedAtMs?: number | undefined
+  endedAtMs?: number | undefined
+  /** [SG41] When it became ready, as `SagaEffects.order`. */
+  readyAt?: number | undefined
 }
 
 /** W3C Trace Context. */
@@ -37,7 +44,12 @@ export function bufferedSignals(state: object): readonly Signal[] | undefined {
 
 export function encodeJournal(journal: StoredJournal, isLegacy: boolean): object {
   // A wait implies cluster version 3, although a member that has just joined may not know that yet.
-  if (!isLegacy || journal.startAtMs !== undefined || journal.steps.some(({ kind }) => kind === 'wait'))
+  if (
+    !isLegacy ||
+    needsWorkflowSupport(journal) ||
+    journal.startAtMs !== undefined ||
+    journal.steps.some(({ kind }) => kind === 'wait')
+  )
     return { $saga: journal }
   return encodeLegacyJournal(journal)
 }

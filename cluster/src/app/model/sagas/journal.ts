@@ -1,5 +1,6 @@
 /** The state of one saga (../../sagas/SPEC.md), and what follows from it. Pure; transitions.ts changes it. */
 import type { Json } from '@synod/runtime/protocol'
+import type { WorkflowState } from '../workflows/state.ts'
 
 export const sagaLimits = {
   /** [SG6] */
@@ -19,10 +20,22 @@ export const sagaLimits = {
 
 export type WorkKind = 'change' | 'call'
 
+/** The place of a step in a queue. */
+export interface Ticket {
+  readonly name: string
+  /** A digest of the step's `queueKey`. Empty without one. */
+  readonly key: string
+  readonly priority: number
+}
+
 /** The part of a step's definition that the protocol depends on. */
 export interface StepSpec {
   readonly name: string
-  kind: WorkKind | 'wait'
+  /** `workflow`: the body of a workflow. `child`: one of its operations. */
+  kind: WorkKind | 'wait' | 'workflow' | 'child'
+  /** [WF5] Of a body. */
+  version?: number | undefined
+  readonly queue?: Ticket | undefined
   /** [SG22] The name of the signal. A wait without one waits for its date. */
   readonly signal?: string | undefined
   readonly waitTimeoutMs?: number | undefined
@@ -55,7 +68,7 @@ export type StepState =
   | 'compensated'
   | 'skipped'
 
-export type ParkCause = 'maxAttempts' | 'crashes' | 'definition' | 'abandoned' | 'error'
+export type ParkCause = 'maxAttempts' | 'crashes' | 'definition' | 'abandoned' | 'error' | 'replay'
 
 /** Missing counters are 0. */
 export interface StepRecord extends StepSpec {
@@ -81,6 +94,14 @@ export interface StepRecord extends StepSpec {
   parked?: ParkCause | undefined
   /** [SG7] The numbers of attempts that may still be running. */
   abandoned?: number[] | undefined
+  /** [QU4] When the step reached its queue, as `SagaEffects.order`. */
+  queuedAt?: number | undefined
+  /** [QU1] */
+  slot?: 'admitted' | 'running' | undefined
+  /** [SG45] How many earlier idempotency keys the step has used up. */
+  generation?: number | undefined
+  /** The start and the end of the latest attempts, in Unix milliseconds. For monitoring only. */
+  times?: readonly number[] | undefined
 }
 
 /** Why a saga failed. */
@@ -94,14 +115,16 @@ export interface SagaFailure {
 }
 
 export interface Task {
-  readonly type: 'evaluate' | 'execute' | 'compensate' | 'report'
-  /** One step, or several compensating changes, or none for a report. */
+  readonly type: 'evaluate' | 'execute' | 'compensate' | 'report' | 'notify'
+  /** One step, or several compensating changes, or none for a report or a notification. */
   readonly steps: readonly string[]
 }
 
 export interface Lease {
   readonly owner: string
   readonly task: Task
+  /** Default: `sagaLimits.leaseMs`. */
+  readonly durationMs?: number
   /** The task must be repeated: a compensation during an abandoned attempt (SG7), or a report without `onFailure` (SG33). */
   readonly isProvisional?: true
 }
@@ -116,7 +139,25 @@ export interface Signal {
   readonly value?: Json | undefined
 }
 
+/** [WF9] */
+export interface Parent {
+  readonly type: string
+  readonly key: string
+  /** Of the parent's journal. */
+  readonly id: string
+  readonly isNotified?: true
+  /** Set while the notification waits for its retry. */
+  readonly backoffMs?: number | undefined
+  readonly failures?: number
+}
+
 export interface Journal {
+  workflow?: WorkflowState | undefined
+  parent?: Parent | undefined
+  /** [SG45] */
+  restarts?: number | undefined
+  /** [SG44] Of the error that failed the saga, or else of the latest failed attempt. */
+  stack?: string | undefined
   /** [SG23] In order of arrival. */
   signals?: readonly Signal[] | undefined
   /** [SG27] The start date in Unix milliseconds; null once the saga no longer waits for it. */
@@ -145,9 +186,14 @@ export interface Journal {
 export type SagaState = 'running' | 'waiting' | 'compensating' | 'parked' | 'completed' | 'compensated'
 
 /** The next step, or after a failure all steps that still need compensation, the last one first. */
-export function outstanding({ steps, failure }: Journal): StepRecord[] {
-  if (failure !== null)
-    return steps.filter(step => step.undo !== undefined && mayHaveHappened(step)).reverse()
+export function outstanding({ steps, failure, workflow }: Journal): StepRecord[] {
+  if (failure !== null) {
+    const open = steps.filter(step => step.undo !== undefined && mayHaveHappened(step)).reverse()
+    // [WF12] The body supplies the next steps to compensate.
+    return open.length === 0 && workflow !== undefined && !isCompensated(steps[0] as StepRecord)
+      ? steps.slice(0, 1)
+      : open
+  }
   const next = steps.find(step => !isPassed(step))
   return next === undefined ? [] : [next]
 }
@@ -193,8 +239,10 @@ export function sagaState(journal: Journal): SagaState {
   const steps = outstanding(journal)
   if (steps.length === 0) return journal.failure === null ? 'completed' : 'compensated'
   if (steps.every(({ parked }) => parked !== undefined)) return 'parked'
-  if (isWaiting(journal)) return 'waiting'
-  return journal.failure === null ? 'running' : 'compensating'
+  if (journal.failure !== null) return 'compensating'
+  // A call that keeps failing must count as stuck.
+  if (journal.workflow?.open.some(({ backoffMs }) => backoffMs !== undefined)) return 'running'
+  return isWaiting(journal) || isQueued(journal, steps[0] as StepRecord) ? 'waiting' : 'running'
 }
 
 export function isTerminal(journal: Journal): boolean {
@@ -203,7 +251,7 @@ export function isTerminal(journal: Journal): boolean {
 
 /** Terminal, and reported. Only the idempotency record is left. */
 export function isFinished(journal: Journal): boolean {
-  return isTerminal(journal) && journal.reportAttemptsLeft === 0
+  return isTerminal(journal) && journal.reportAttemptsLeft === 0 && !owesNotice(journal)
 }
 
 /** [SG14] Whether the saga has failed, or has a parked step. */
@@ -214,7 +262,13 @@ export function hasIncident({ failure, steps }: Journal): boolean {
 /** [SG33] Only a deferred report is left, and no worker is delivering it. */
 export function awaitsReporter(journal: Journal): boolean {
   const { isReportDeferred, isDue, reportAttemptsLeft } = journal
-  return isReportDeferred === true && isDue && reportAttemptsLeft > 0 && isTerminal(journal)
+  return (
+    isReportDeferred === true &&
+    isDue &&
+    reportAttemptsLeft > 0 &&
+    isTerminal(journal) &&
+    !owesNotice(journal)
+  )
 }
 
 /** [SG33] Whether the journal may expire or be erased. */
@@ -253,11 +307,15 @@ export function isSafeToRepeat({ crashes, failures = 0, maxAttempts }: StepRecor
 export function nextTask(journal: Journal): Task | undefined {
   const rollback = pendingRollback(journal).filter(isRunnable)
   if (rollback.length > 0) return { type: 'compensate', steps: rollback.map(({ name }) => name) }
-  const step = isWaiting(journal) ? undefined : outstanding(journal).find(isRunnable)
+  const step = isWaiting(journal)
+    ? undefined
+    : outstanding(journal).find(one => isRunnable(one) && !needsSlot(journal, one))
   if (step !== undefined) {
     const type = needsEvaluation(step) ? 'evaluate' : actionFor(journal, step)
     if (type !== 'execute' || step.kind !== 'wait') return { type, steps: [step.name] }
   }
+  if (owesNotice(journal))
+    return journal.parent?.backoffMs === undefined ? { type: 'notify', steps: [] } : undefined
   return journal.reportAttemptsLeft > 0 ? { type: 'report', steps: [] } : undefined
 }
 
@@ -265,12 +323,16 @@ export function nextTask(journal: Journal): Task | undefined {
 export function hasOutcome(journal: Journal): boolean {
   const state = sagaState(journal)
   if (state !== 'compensating') return state !== 'running' && state !== 'waiting'
+  if (journal.workflow !== undefined && !isCompensated(journal.steps[0] as StepRecord)) return false
   return journal.hasStepList && pendingRollback(journal).length === 0
 }
 
 /** [SG5] Whether code with this definition can do what the step needs next. */
 export function supports(definition: readonly StepSpec[], journal: Journal, step: StepRecord): boolean {
   if (!journal.hasStepList) return false
+  // [WF5]
+  if (journal.workflow !== undefined)
+    return (definition[0]?.version ?? 0) >= (journal.steps[0]?.version as number)
   if (step.kind === 'wait' && journal.failure === null && !needsEvaluation(step)) return true
   const own = definition.find(({ name }) => name === step.name)
   if (own === undefined) return false
@@ -287,5 +349,41 @@ export function stepNamed({ steps }: Journal, name: string | undefined): StepRec
 
 /** A copy that transitions can change. It shares arguments and results, which they only replace. */
 export function copyJournal<Of extends Journal>(journal: Of): Of {
-  return { ...journal, steps: journal.steps.map(step => ({ ...step })) }
+  const copy: Of = { ...journal, steps: journal.steps.map(step => ({ ...step })) }
+  const { workflow } = journal
+  if (workflow !== undefined) copy.workflow = { ...workflow, open: workflow.open.map(one => ({ ...one })) }
+  return copy
+}
+
+export function isCompensated({ state }: StepRecord): boolean {
+  return state === 'compensated' || state === 'skipped'
+}
+
+/** [WF9] */
+export function owesNotice(journal: Journal): boolean {
+  return journal.parent !== undefined && !journal.parent.isNotified && isTerminal(journal)
+}
+
+/** Whether the next action of an outstanding step is an attempt in a queue. */
+export function usesQueue(journal: Journal, step: StepRecord): boolean {
+  return step.queue !== undefined && actionFor(journal, step) === 'execute' && !needsEvaluation(step)
+}
+
+export function needsSlot(journal: Journal, step: StepRecord): boolean {
+  return usesQueue(journal, step) && step.slot === undefined
+}
+
+/** Whether an outstanding step waits only for its queue. */
+export function isQueued(journal: Journal, step: StepRecord): boolean {
+  return step.queuedAt !== undefined && needsSlot(journal, step) && isRunnable(step)
+}
+
+/** With the open operations of a workflow. */
+export function allSteps({ steps, workflow }: Journal): readonly StepRecord[] {
+  return workflow === undefined ? steps : [...steps, ...workflow.open]
+}
+
+/** [SG46] Whether release 0.3.0 would misread the journal. */
+export function needsWorkflowSupport({ workflow, parent, restarts, steps }: Journal): boolean {
+  return (workflow ?? parent ?? restarts) !== undefined || steps.some(({ queue }) => queue !== undefined)
 }

@@ -25,7 +25,16 @@ export const checkSagaOptions: OptionCheck = warnOnUnknownOptions<SagaDefinition
 
 export const checkStepOptions: OptionCheck = warnOnUnknownOptions<Step>(
   'a step',
-  { ...work, when: true, undo: true, irreversible: true, retired: true },
+  {
+    ...work,
+    when: true,
+    undo: true,
+    irreversible: true,
+    retired: true,
+    queue: true,
+    queueKey: true,
+    priority: true,
+  },
   {
     ...workSynonyms,
     compensate: 'undo',

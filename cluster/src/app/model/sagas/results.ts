@@ -89,7 +89,7 @@ export function callSucceeded(saga: Saga, journal: Journal, step: string, value:
   }
 }
 
-function jsonForm(journal: Journal, value: unknown): Json | undefined {
+export function jsonForm(journal: Journal, value: unknown): Json | undefined {
   try {
     const text = JSON.stringify(value)
     const json = requireJson(JSON.parse(text), 'the result') as Json

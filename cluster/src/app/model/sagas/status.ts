@@ -1,10 +1,12 @@
 /** [SG15] A saga as applications and operators see it. */
 import { type Json, withoutUndefined } from '@synod/runtime/protocol'
+import { type HistoryEntry, isCompleted, type Operation } from '../workflows/state.ts'
 import {
   actionFor,
+  allSteps,
   awaitsReporter,
+  isQueued,
   isTerminal,
-  isWaiting,
   outstanding,
   type SagaFailure,
   type SagaState,
@@ -32,6 +34,16 @@ export interface StepStatus {
   readonly result?: Json
   /** The last error while the step is retried or parked, or why its result was not stored. */
   readonly error?: string
+  /** In the history of a workflow: the stack of that error. */
+  readonly stack?: string
+  /** What the step does. `workflow` is the function of a workflow. */
+  readonly kind?: 'change' | 'call' | 'wait' | 'child' | 'workflow'
+  /** Up to four of its latest attempts, or its wait, in Unix milliseconds. */
+  readonly attempts?: readonly { readonly startedAt: number; readonly endedAt?: number }[]
+  /** Its queue, and when it arrived there. */
+  readonly queue?: { readonly name: string; readonly since?: number }
+  /** The run that it has started. */
+  readonly child?: { readonly type: string; readonly key: string }
 }
 
 /** The progress of a saga. */
@@ -52,22 +64,48 @@ export interface SagaStatus {
   readonly failure?: SagaFailure
   /** The arguments. Missing once the arguments and results have expired. */
   readonly args?: Json
-  /** The steps, in execution order. */
+  /** The steps, in execution order. A workflow has `run` with its result, then its compensations and open operations. */
   readonly steps: readonly StepStatus[]
+  /** The stack and the causes of the error that failed the saga, or else of its latest failed attempt. */
+  readonly stack?: string
+  /** In Unix milliseconds. Missing if an earlier release started the saga. */
+  readonly startedAt?: number
+  /** When it reached its final state. */
+  readonly endedAt?: number
+  /** How often it was restarted. */
+  readonly restarts?: number
+  /** The workflow that started it. */
+  readonly parent?: { readonly type: string; readonly key: string }
+  /** Of a workflow. `sagas.history` reads its finished operations. */
+  readonly workflow?: { readonly version: number; readonly historyLength: number }
+  /** Its OpenTelemetry trace, unless it is a saga that has completed. */
+  readonly traceId?: string
 }
 
-/** The result is a copy. */
-export function statusOf(type: string, key: string, journal: StoredJournal): SagaStatus {
-  const steps = journal.steps.map(step => ({
+/** `key`: of its run. The result is a copy. */
+export function stepStatus(key: string, step: Operation & Partial<HistoryEntry>): StepStatus {
+  const { times, queue, queuedAt, child } = step
+  return withoutUndefined({
     name: step.name,
     state: step.state,
     failedAttempts: (step.failures ?? 0) + (step.undoFailures ?? 0),
     isParked: step.parked !== undefined,
-    signal: step.signal,
+    signal: step.signal ?? step.received ?? step.accepts?.join(' or '),
     at: step.atMs,
     result: step.result,
-    error: step.error ?? step.resultError,
-  }))
+    error: step.thrown?.message ?? step.error ?? step.resultError,
+    stack: step.thrown?.stack,
+    kind: step.kind,
+    attempts: times?.flatMap((startedAt, at) => (at % 2 === 0 ? { startedAt, endedAt: times[at + 1] } : [])),
+    queue: queue && { name: queue.name, since: queuedAt && Math.floor(queuedAt / 1_000) },
+    child: child && { type: child.type, key: key + child.suffix },
+  }) as StepStatus
+}
+
+/** The result is a copy. */
+export function statusOf(type: string, key: string, journal: StoredJournal): SagaStatus {
+  const { workflow, parent } = journal
+  const steps = allSteps(journal).map(step => stepStatus(key, step))
   const unused = journal.signals?.filter(({ value }) => value !== undefined) ?? []
   return withoutUndefined({
     type,
@@ -80,6 +118,16 @@ export function statusOf(type: string, key: string, journal: StoredJournal): Sag
     failure: journal.failure ?? undefined,
     args: journal.argsDigest === undefined ? journal.args : undefined,
     steps,
+    stack: journal.stack,
+    startedAt: journal.startedAtMs,
+    endedAt: journal.endedAtMs,
+    restarts: journal.restarts,
+    parent: parent && { type: parent.type, key: parent.key },
+    workflow: workflow && {
+      version: journal.steps[0]?.version,
+      historyLength: workflow.length - workflow.start,
+    },
+    traceId: journal.traceId ?? journal.trace?.traceparent.split('-')[1],
   }) as SagaStatus
 }
 
@@ -90,10 +138,24 @@ export function waitingFor(journal: StoredJournal): string | undefined {
   const step = steps.find(({ parked }) => parked !== undefined) ?? steps[0]
   if (step === undefined) return undefined
   if (typeof journal.startAtMs === 'number') return `${step.name}: starts at ${dateText(journal.startAtMs)}`
+  const open = journal.workflow?.open.filter(one => !isCompleted(one)) ?? []
+  const operation = open.find(({ error }) => error !== undefined) ?? open[0]
+  if (operation !== undefined && step.error === undefined && !journal.isDue)
+    return `${operation.name}: ${operationText(operation)}${open.length > 1 ? `, and ${open.length - 1} more` : ''}`
+  if (isQueued(journal, step)) return `${step.name}: waiting in queue ${step.queue?.name}`
   if (step.state === 'waiting') return `${step.name}: ${waitText(step)}`
   const what = actionFor(journal, step) === 'execute' ? step.name : `compensation of ${step.name}`
   const idle = journal.isDue ? 'waiting for a worker' : 'scheduled'
   return `${what}: ${step.error ?? (journal.lease === null ? idle : 'in progress')}`
+}
+
+function operationText(operation: Operation): string {
+  const { kind, child, error, queue, slot, accepts } = operation
+  if (kind === 'wait') return waitText({ ...operation, signal: accepts?.join(' or ') })
+  if (child !== undefined) return `child ${child.type}`
+  return (
+    error ?? (queue !== undefined && slot === undefined ? `waiting in queue ${queue.name}` : 'in progress')
+  )
 }
 
 function waitText({ signal, atMs, waitTimeoutMs }: StepRecord): string {
@@ -114,7 +176,7 @@ export function stalledMs(journal: StoredJournal, wakeAtMs: number | undefined, 
 
 /** Infinity if the saga is not expected to make progress. */
 export function stalledSinceMs(journal: StoredJournal, wakeAtMs: number | undefined): number {
-  if (isTerminal(journal) || isWaiting(journal)) return Number.POSITIVE_INFINITY
+  if (isTerminal(journal) || sagaState(journal) === 'waiting') return Number.POSITIVE_INFINITY
   const isDelayed = journal.attempt === 0 && !journal.isDue
   return (isDelayed ? wakeAtMs : (journal.progressMs ?? wakeAtMs)) ?? Number.POSITIVE_INFINITY
 }

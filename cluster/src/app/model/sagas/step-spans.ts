@@ -10,7 +10,7 @@ import {
   trace,
 } from '@opentelemetry/api'
 import { CallSpan, callerTrace, isTracing, linkTo, startSpan } from '../../../client/tracing.ts'
-import { stepNamed, type Task } from './journal.ts'
+import { allSteps, type Task } from './journal.ts'
 import type { StoredJournal, StoredTrace } from './journal-format.ts'
 
 /** The limit that W3C Trace Context recommends. */
@@ -61,13 +61,13 @@ export function startStepSpan(
   if (!isTracing()) return undefined
   const start = journal.trace && spanContextOf(journal.trace)
   const parent = context ?? (start === undefined ? ROOT_CONTEXT : trace.setSpanContext(ROOT_CONTEXT, start))
-  const step = task.type === 'report' ? undefined : stepNamed(journal, task.steps[0])
+  const step = allSteps(journal).find(({ name }) => name === task.steps[0])
   const failures = (task.type === 'execute' ? step?.failures : step?.undoFailures) ?? 0
   const attempt = 1 + failures + (step?.interruptions ?? 0)
   const attributes = {
     ...common,
     'synod.saga.type': type,
-    ...(step && { 'synod.saga.step': task.steps.join(), 'synod.saga.attempt': attempt }),
+    ...(task.steps.length > 0 && { 'synod.saga.step': task.steps.join(), 'synod.saga.attempt': attempt }),
   }
   const mayOutliveParent = context === undefined || isAwaited !== true || journal.failure !== null
   const kind = mayOutliveParent ? SpanKind.CONSUMER : SpanKind.INTERNAL
@@ -75,7 +75,10 @@ export function startStepSpan(
   const root = depth >= maxDepth
   const links = start !== undefined && (mayOutliveParent || root) ? [linkTo(start, 'saga_start')] : []
   const options = { kind, attributes, links, root }
-  const span = startSpan(spanName(type, task), options, parent.setValue(depthKey, root ? 1 : depth + 1))
+  // Span names must have few values, so they omit the occurrence of an operation.
+  const name =
+    journal.workflow === undefined ? spanName(type, task) : spanName(type, task).replace(/#\d+/, '')
+  const span = startSpan(name, options, parent.setValue(depthKey, root ? 1 : depth + 1))
   if (attempt > 1) span?.retry(step?.crashes === undefined ? 'step_failed' : 'worker_lost')
   return span
 }

@@ -1,4 +1,15 @@
 /** The saga state machine (../../sagas/SPEC.md). Pure: time arrives as timer events, and user code runs elsewhere (../../sagas/worker.ts). */
+
+import { newWorkflow, replayDelayMs } from '../workflows/state.ts'
+import {
+  onAdvance,
+  onChildEnded,
+  onDates,
+  onWorkflowSignal,
+  retryOperations,
+  revokeOperations,
+  wakeBody,
+} from '../workflows/transitions.ts'
 import { activeSteps, adopt } from './adoption.ts'
 import type {
   Abort,
@@ -15,18 +26,20 @@ import type {
 } from './events.ts'
 import {
   actionFor,
+  allSteps,
   awaitsReporter,
   copyJournal,
   hasIncident,
   irreversibleCall,
   isFinished,
+  isRunnable,
   isTerminal,
   isWaiting,
   type Journal,
   type Lease,
+  needsSlot,
   nextTask,
   outstanding,
-  type ParkCause,
   pendingRollback,
   type SagaFailure,
   type Signal,
@@ -35,11 +48,28 @@ import {
   stepNamed,
   supports,
   type Task,
+  usesQueue,
 } from './journal.ts'
-import { advanceWaits, closeWaits, onReschedule, signalOutcome } from './waits.ts'
+import { ticketsOf } from './lanes.ts'
+import { resetForRestart } from './restart.ts'
+import {
+  beginAttempt,
+  clearErrors,
+  conclude,
+  countFailure,
+  endAttempt,
+  enqueue,
+  fail,
+  holdCompensations,
+  increment,
+  park,
+  recordStack,
+  resetReport,
+} from './step-transitions.ts'
+import { advanceWaits, onReschedule, signalOutcome } from './waits.ts'
 
 export function startSaga(
-  { args, definition, hasOnFailure, delayMs, withinMs, atMs, signals }: Start,
+  { args, definition, hasOnFailure, delayMs, withinMs, atMs, signals, parent }: Start,
   out: SagaEffects,
 ): Journal {
   out.setTimer('wake', delayMs ?? 0)
@@ -58,16 +88,20 @@ export function startSaga(
   if (retired.length > 0) journal.retiredSteps = retired.map(({ name }) => name)
   if (hasOnFailure) journal.hasOnFailure = true
   if (signals !== undefined) journal.signals = signals
+  if (parent !== undefined) journal.parent = parent
+  if (journal.steps[0]?.kind === 'workflow') journal.workflow = newWorkflow()
   if (atMs !== undefined) {
     journal.startAtMs = atMs
     out.setTimer('wait', { at: atMs })
   }
-  if (atMs !== undefined || (journal.isDue && journal.steps[0]?.kind === 'wait')) resume(journal, out)
+  if (atMs !== undefined || (journal.isDue && (journal.steps[0]?.kind === 'wait' || journal.steps[0]?.queue)))
+    resume(journal, out)
   return journal
 }
 
 /** Changes the journal in place. Returns false, and changes nothing, if the event does not apply. */
 export function transition(journal: Journal, event: SagaEvent, out: SagaEffects): boolean {
+  if (event.type === 'restart') return resetForRestart(journal, out) && resume(journal, out)
   // [SG2]
   if (isFinished(journal)) return false
   switch (event.type) {
@@ -90,7 +124,16 @@ export function transition(journal: Journal, event: SagaEvent, out: SagaEffects)
     case 'claim':
       return onClaim(journal, event, out)
     case 'returned':
-      return onReturned(journal, event.attempt, out)
+      return onReturned(journal, event.attempt, event.step, out)
+    case 'admit':
+      return onAdmit(journal, event.queuedAt, out)
+    case 'childEnded':
+      return onChildEnded(journal, event, out) && resumeBody(journal, out)
+    case 'advance':
+      if (!holdsLease(journal, event) || !onAdvance(journal, event, out)) return false
+      return extendLease(journal, out) && schedule(journal, out)
+    case 'notified':
+      return holdsLease(journal, event) && onNotified(journal, event.isDelivered, out)
     case 'renew':
       return holdsLease(journal, event) && extendLease(journal, out)
     case 'evaluated':
@@ -120,7 +163,16 @@ export function holdsLease(
 }
 
 function onWake(journal: Journal, out: SagaEffects): true {
-  if (journal.lease === null && !journal.isDue) for (const step of journal.steps) delete step.backoffMs
+  if (journal.lease === null && !journal.isDue) {
+    for (const step of journal.steps) {
+      delete step.backoffMs
+      // [WF3]
+      if (step.parked === 'replay') delete step.parked
+    }
+    if (journal.parent?.backoffMs !== undefined) journal.parent = { ...journal.parent, backoffMs: undefined }
+    if (outstanding(journal).some(step => isRunnable(step) && needsSlot(journal, step)))
+      return schedule(journal, out)
+  }
   journal.isDue = true
   // The timer stays due until a claim, so that processes keep finding the saga.
   out.setTimer('wake', 0)
@@ -129,6 +181,8 @@ function onWake(journal: Journal, out: SagaEffects): true {
 
 /** [SG22, SG27] */
 function onWaitTimer(journal: Journal, out: SagaEffects): boolean {
+  if (journal.workflow !== undefined && typeof journal.startAtMs !== 'number')
+    return onDates(journal, out) && resumeBody(journal, out)
   if (!isWaiting(journal)) return false
   const step = journal.steps.find(({ state }) => state === 'waiting')
   if (step === undefined) journal.startAtMs = null
@@ -143,6 +197,8 @@ function onWaitTimer(journal: Journal, out: SagaEffects): boolean {
 
 /** [SG23] An early signal must not disturb a delay or a backoff. */
 function onSignal(journal: Journal, signal: Signal, out: SagaEffects): boolean {
+  if (journal.workflow !== undefined)
+    return onWorkflowSignal(journal, signal, out) && resumeBody(journal, out)
   if (signalOutcome(journal, signal) !== 'accepted') return false
   journal.signals = [...(journal.signals ?? []), signal]
   return !isWaiting(journal) || resume(journal, out)
@@ -152,6 +208,36 @@ function onSignal(journal: Journal, signal: Signal, out: SagaEffects): boolean {
 function resume(journal: Journal, out: SagaEffects): true {
   advanceWaits(journal, out)
   if (journal.failure === null && isTerminal(journal)) journal.reportAttemptsLeft ||= 1
+  return schedule(journal, out)
+}
+
+function resumeBody(journal: Journal, out: SagaEffects): true {
+  return !wakeBody(journal) || schedule(journal, out)
+}
+
+/** [QU1] */
+function onAdmit(journal: Journal, queuedAt: number, out: SagaEffects): boolean {
+  const found = ticketsOf(journal).find(
+    ({ step, status }) => status === 'waiting' && step.queuedAt === queuedAt,
+  )
+  if (found === undefined) return false
+  found.step.slot = 'admitted'
+  return journal.steps.includes(found.step) ? schedule(journal, out) : resumeBody(journal, out)
+}
+
+/** [WF9] */
+function onNotified(journal: Journal, isDelivered: boolean, out: SagaEffects): boolean {
+  const { parent } = journal
+  if (parent === undefined) return false
+  const { failures = 0 } = parent
+  journal.parent = isDelivered
+    ? { ...parent, isNotified: true }
+    : {
+        ...parent,
+        failures: failures + 1,
+        backoffMs: Math.min(100 * 2 ** failures, sagaLimits.definitionWaitMs),
+      }
+  journal.lease = null
   return schedule(journal, out)
 }
 
@@ -185,7 +271,8 @@ function onAbort(journal: Journal, cause: SagaFailure['cause'], message: string,
 
 function onRetry(journal: Journal, out: SagaEffects): boolean {
   const steps = outstanding(journal).filter(step => step.parked !== undefined || step.backoffMs !== undefined)
-  if (steps.length === 0) return false
+  const hasRetried = retryOperations(journal, out)
+  if (steps.length === 0) return hasRetried && resumeBody(journal, out)
   for (const step of steps) {
     if (step.parked === 'abandoned') delete step.abandoned
     if (step.parked !== undefined) delete step[failureCounter(journal, step)]
@@ -207,8 +294,10 @@ function onSkip(journal: Journal, out: SagaEffects): boolean {
   return schedule(journal, out)
 }
 
-function onReturned(journal: Journal, attempt: number, out: SagaEffects): boolean {
-  const step = journal.steps.find(({ abandoned }) => abandoned?.includes(attempt))
+function onReturned(journal: Journal, attempt: number, name: string | undefined, out: SagaEffects): boolean {
+  const step = allSteps(journal).find(
+    one => one.abandoned?.includes(attempt) && (name ?? one.name) === one.name,
+  )
   if (step?.abandoned === undefined) return false
   step.abandoned = step.abandoned.filter(other => other !== attempt)
   if (step.abandoned.length === 0) delete step.abandoned
@@ -220,7 +309,7 @@ function onReturned(journal: Journal, attempt: number, out: SagaEffects): boolea
 function onClaim(stored: Journal, claim: Claim, out: SagaEffects): boolean {
   if (!stored.isDue || stored.lease?.owner === claim.owner) return false
   const journal = copyJournal(stored)
-  if (journal.lease !== null) revokeLease(journal, journal.lease)
+  if (journal.lease !== null) revokeLease(journal, journal.lease, out)
   if (claim.hasOnFailure) journal.hasOnFailure = true
   if (!isTerminal(journal)) adopt(journal, claim.definition)
   if (journal.failure !== null) holdCompensations(journal, stored)
@@ -262,31 +351,44 @@ function defersReport(journal: Journal, { definition, hasOnFailure, isLastResort
 }
 
 function grantLease(journal: Journal, claim: Claim, task: Task, out: SagaEffects): void {
-  const step = task.type === 'report' ? undefined : stepNamed(journal, task.steps[0])
+  const step = task.steps.length === 0 ? undefined : stepNamed(journal, task.steps[0])
   // [SG4]
   if (task.type === 'execute' && step?.kind === 'call') step.state = 'inDoubt'
+  if (task.type === 'execute' && step !== undefined && step.kind !== 'workflow')
+    beginAttempt(step, out.wallMs)
   const isProvisional =
     task.type === 'report'
       ? defersReport(journal, claim)
       : task.type === 'compensate' && step?.undo === 'call' && step.abandoned !== undefined
   journal.attempt += 1
-  journal.lease = { owner: claim.owner, task, ...(isProvisional && { isProvisional }) }
+  journal.lease = {
+    owner: claim.owner,
+    task,
+    ...(isProvisional && { isProvisional }),
+    ...(claim.leaseMs && { durationMs: claim.leaseMs }),
+  }
   extendLease(journal, out)
 }
 
 function extendLease(journal: Journal, out: SagaEffects): true {
   journal.isDue = false
-  out.setTimer('wake', sagaLimits.leaseMs)
+  out.setTimer('wake', journal.lease?.durationMs ?? sagaLimits.leaseMs)
   return true
 }
 
 /** [SG8] */
-function revokeLease(journal: Journal, { task: { type, steps }, isProvisional }: Lease): void {
+function revokeLease(
+  journal: Journal,
+  { task: { type, steps }, isProvisional }: Lease,
+  out: SagaEffects,
+): void {
   journal.lease = null
+  revokeOperations(journal, out)
+  for (const name of steps) endAttempt(stepNamed(journal, name), out.wallMs)
   if (type === 'report' && !isProvisional) journal.reportAttemptsLeft -= 1
   for (const step of outstanding(journal).filter(({ name }) => steps.includes(name))) {
     const kind = type === 'execute' ? step.kind : step.undo
-    if (type === 'evaluate' || kind === 'change') increment(step, 'interruptions')
+    if (type === 'evaluate' || kind !== 'call') increment(step, 'interruptions')
     else increment(step, type === 'execute' ? 'failures' : 'undoFailures')
     step.error = 'its process crashed or stopped responding'
     if (increment(step, 'crashes') >= sagaLimits.maxCrashes) {
@@ -310,13 +412,16 @@ function onOutcome(journal: Journal, lease: Lease, outcome: TaskOutcome, out: Sa
     case 'succeeded':
       // Unlike a call, a change can still be prevented.
       if (step.kind === 'change' && journal.failure !== null) return false
+      recordStack(journal, undefined)
       onSucceeded(journal, step, outcome)
       break
     case 'rejected':
+      recordStack(journal, outcome.stack)
       conclude(step, 'rejected')
       fail(journal, step, 'rejected', outcome.message)
       break
     case 'failed':
+      recordStack(journal, outcome.stack)
       for (const one of steps) onFailed(journal, one, outcome, endsTask && task.type === 'execute')
       break
     case 'compensated':
@@ -328,6 +433,7 @@ function onOutcome(journal: Journal, lease: Lease, outcome: TaskOutcome, out: Sa
       break
   }
   if (endsTask) journal.lease = null
+  if (endsTask && task.type === 'execute') endAttempt(step, out.wallMs)
   return schedule(journal, out)
 }
 
@@ -353,10 +459,7 @@ function onSucceeded(journal: Journal, step: StepRecord, { result, resultError }
 function onFailed(journal: Journal, step: StepRecord, failed: Failed, isForward: boolean): void {
   const { kind, message, backoffMs } = failed
   if (!outstanding(journal).includes(step)) return
-  increment(step, kind === 'interrupted' ? 'interruptions' : isForward ? 'failures' : 'undoFailures')
-  if (kind === 'timeout' || kind === 'abandoned') increment(step, 'timeouts')
-  if (kind === 'abandoned' && isForward) step.abandoned = [...(step.abandoned ?? []), journal.attempt]
-  delete step.crashes
+  countFailure(step, failed, isForward, journal.attempt)
   // With `byKey`, the errors of the call do not delay its compensation.
   if (isForward && actionFor(journal, step) === 'compensate') return
   Object.assign(step, { error: message, backoffMs })
@@ -382,8 +485,14 @@ function schedule(journal: Journal, out: SagaEffects): true {
   const steps = outstanding(journal)
   if (journal.failure !== null || steps.length === 0) out.cancelTimer('deadline')
   if (steps.length === 0) out.retain()
+  // [QU2] A deployment can add `byKey`, so that an admitted call is not repeated after all.
+  for (const step of steps) if (step.slot === 'admitted' && !usesQueue(journal, step)) delete step.slot
+  for (const step of steps) if (usesQueue(journal, step) && !isWaiting(journal)) enqueue(journal, step, out)
   if (journal.lease !== null) return true
   const delays = steps.flatMap(({ backoffMs }) => backoffMs ?? [])
+  if (journal.parent?.backoffMs !== undefined) delays.push(journal.parent.backoffMs)
+  if (journal.workflow !== undefined && steps[0]?.parked === 'replay')
+    delays.push(replayDelayMs(journal.workflow))
   journal.isDue = nextTask(journal) !== undefined
   if (journal.isDue) out.setTimer('wake', 0)
   else if (delays.length > 0) out.setTimer('wake', Math.max(...delays))
@@ -413,60 +522,4 @@ function enforceMaxAttempts(journal: Journal): void {
 
 function failureCounter(journal: Journal, step: StepRecord): 'failures' | 'undoFailures' {
   return actionFor(journal, step) === 'execute' ? 'failures' : 'undoFailures'
-}
-
-/** Only the first failure counts. */
-function fail(journal: Journal, step: StepRecord, cause: SagaFailure['cause'], message: string): void {
-  if (journal.failure !== null) return
-  journal.failure = { step: step.name, message, cause }
-  // A report in progress describes the saga before this failure, so it must not count for it.
-  if (journal.lease?.task.type === 'report') journal.lease = null
-  // An evaluation has no effect, so there is no need to wait for it.
-  if (journal.lease?.task.type === 'evaluate') journal.lease = null
-  closeWaits(journal)
-  resetReport(journal, sagaLimits.maxCrashes)
-  delete step.backoffMs
-  if (step.undo === undefined || actionFor(journal, step) === 'compensate') clearErrors(step)
-  // After an irreversible call, only an operator's cancellation gets here.
-  if (cause !== 'cancelled') holdCompensations(journal)
-}
-
-/** [SG32] For a failed saga. Compensations that were held or approved in the journal `before` stay as they are. */
-function holdCompensations(journal: Journal, before?: Journal): void {
-  const call = irreversibleCall(journal)
-  if (call === undefined) return
-  const decided = before !== undefined && irreversibleCall(before) !== undefined ? outstanding(before) : []
-  const message = `the irreversible step ${call.name} may have happened: skip the compensation, or run it with retry`
-  for (const step of outstanding(journal)) {
-    if (!decided.some(({ name }) => name === step.name)) park(journal, step, 'error', message)
-  }
-}
-
-function park(journal: Journal, step: StepRecord, cause: ParkCause, message: string): void {
-  delete step.backoffMs
-  Object.assign(step, { parked: cause, error: message })
-  resetReport(journal, sagaLimits.maxCrashes)
-}
-
-function resetReport(journal: Journal, attempts: number): void {
-  journal.reportAttemptsLeft = attempts
-  // Not deleted, because a claim copies its changes back with `Object.assign`.
-  if (journal.isReportDeferred) journal.isReportDeferred = undefined
-}
-
-function conclude(step: StepRecord, state: StepRecord['state']): void {
-  step.state = state
-  clearErrors(step)
-}
-
-function clearErrors(step: StepRecord): void {
-  for (const field of ['error', 'backoffMs', 'parked', 'crashes', 'interruptions'] as const)
-    delete step[field]
-}
-
-type Counter = 'failures' | 'undoFailures' | 'timeouts' | 'interruptions' | 'crashes'
-
-function increment(step: StepRecord, counter: Counter): number {
-  step[counter] = (step[counter] ?? 0) + 1
-  return step[counter]
 }

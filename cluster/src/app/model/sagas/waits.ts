@@ -50,6 +50,7 @@ export function advanceWaits(journal: Journal, out: SagaEffects): void {
     if (!consumeSignal(journal, step)) {
       const due = step.atMs === undefined ? step.waitTimeoutMs : { at: step.atMs }
       if (step.state === 'pending' && due !== undefined) out.setTimer('wait', due)
+      if (step.state === 'pending' && out.wallMs !== undefined) step.times = [out.wallMs]
       step.state = 'waiting'
       return
     }

@@ -1,0 +1,119 @@
+/** Reads of the run index, which any member of a group serves. */
+import { heapSizeOf } from '@synod/actors'
+import { withoutUndefined } from '@synod/runtime/protocol'
+import { actorIn } from '../../model/actors/keys.ts'
+import { type SagaFailure, type SagaState, sagaState } from '../../model/sagas/journal.ts'
+import { waitingFor } from '../../model/sagas/status.ts'
+import type { FlowHead, QueueCounts, RunFilter, RunIndex } from '../../replica/run-index.ts'
+import { sortableLength } from '../../replica/timer-index.ts'
+import type { Group } from '../groups.ts'
+
+/** A run of a saga or workflow in a list. `sagas.status` has its details. */
+export interface RunSummary {
+  /** The name of its type. */
+  readonly type: string
+  /** The key that was passed to `run`. */
+  readonly key: string
+  /** Its current state. */
+  readonly state: SagaState
+  /** In Unix milliseconds. Missing if an earlier release started the run. */
+  readonly startedAt?: number
+  /** When it reached its final state. */
+  readonly endedAt?: number
+  /** As in `SagaStatus`. */
+  readonly waitingFor?: string
+  /** Present if the run has failed. */
+  readonly failure?: SagaFailure
+  /** Whether a workflow started it. */
+  readonly isChild: boolean
+}
+
+export type RunQuery = { readonly point: number } & (
+  | { readonly type: 'runs'; readonly filter: RunFilter; readonly limit: number }
+  | { readonly type: 'queueCounts'; readonly queues: readonly string[]; readonly withAge: boolean }
+  | {
+      readonly type: 'queueFlows'
+      readonly queue: string
+      readonly from: string
+      readonly to: string
+      readonly limit: number
+    }
+  | {
+      readonly type: 'queueHeads'
+      readonly queue: string
+      readonly flows: readonly string[]
+      readonly depth: number
+      readonly perKey: number | null
+    }
+)
+
+export interface RunResponses {
+  /** `more`: older matches may follow. */
+  readonly runs: {
+    readonly items: readonly { readonly position: string; readonly run: RunSummary }[]
+    readonly more: boolean
+  }
+  readonly queueCounts: { readonly items: readonly QueueCounts[] }
+  readonly queueFlows: { readonly items: readonly string[] }
+  readonly queueHeads: { readonly items: readonly FlowHead[] }
+}
+
+export const maxRunItems = 1_000
+const maxHeads = 128
+/** [BW1] Of the journals that one page decodes. */
+const maxListedBytes = 8 << 20
+const queryTypes: readonly string[] = [
+  'runs',
+  'queueCounts',
+  'queueFlows',
+  'queueHeads',
+] satisfies RunQuery['type'][]
+
+export function isRunQuery(query: { readonly type: string }): query is RunQuery {
+  return queryTypes.includes(query.type)
+}
+
+export function readRuns(group: Group, index: RunIndex, query: RunQuery): RunResponses[RunQuery['type']] {
+  switch (query.type) {
+    case 'runs':
+      return listRuns(group, index, query.filter, Math.min(query.limit, maxRunItems))
+    case 'queueCounts':
+      return { items: query.queues.slice(0, maxRunItems).map(queue => index.counts(queue, query.withAge)) }
+    case 'queueFlows':
+      return { items: index.flows(query.queue, query.from, query.to, Math.min(query.limit, maxHeads)) }
+    case 'queueHeads':
+      return {
+        items: query.flows
+          .slice(0, maxHeads)
+          .map(flow => index.head(query.queue, flow, Math.min(query.depth, maxHeads), query.perKey)),
+      }
+  }
+}
+
+function listRuns(
+  { feed, journals }: Group,
+  index: RunIndex,
+  filter: RunFilter,
+  limit: number,
+): RunResponses['runs'] {
+  const items: RunResponses['runs']['items'][number][] = []
+  let bytes = 0
+  for (const position of index.list(filter, limit + 1, journals.isSagaType)) {
+    if (items.length === limit || bytes > maxListedBytes) return { items, more: true }
+    const row = position.slice(sortableLength)
+    const journal = journals.decode(row, feed.read(row).kept)
+    if (journal === undefined) continue
+    bytes += heapSizeOf(journal)
+    const run = withoutUndefined({
+      ...actorIn(row),
+      state: sagaState(journal),
+      startedAt: journal.startedAtMs,
+      endedAt: journal.endedAtMs,
+      waitingFor: waitingFor(journal),
+      failure: journal.failure ?? undefined,
+      isChild: journal.parent !== undefined,
+    })
+    items.push({ position, run: run as RunSummary })
+  }
+  return { items, more: false }
+}

@@ -1,0 +1,89 @@
+/** The row of a queue (../../queues/SPEC.md), and what its rate log permits. */
+import { type Actor, actor, type Context } from '../actors/definition.ts'
+import { rowKey } from '../actors/keys.ts'
+import type { ClusterTime } from '../environment.ts'
+import type { QueueLimits } from './definition.ts'
+
+export const queueType = 'synod.queue'
+
+/** All queues share a partition. */
+export function queueKey(name: string): string {
+  return `${queueType}/${name}`
+}
+
+export function queueRow(name: string): string {
+  return rowKey(queueType, queueKey(name))
+}
+
+export type RateLog = readonly (readonly [atMs: number, count: number])[]
+
+export interface QueueState {
+  /** [QU6] Null until a process has published them. */
+  limits: QueueLimits | null
+  /** [QU1] */
+  sequence: number
+  /** All admissions so far. */
+  admitted: number
+  /** [QU3] The admitted steps that are not in the log yet. */
+  unclaimed: number
+  /** By the clock of the row's group. */
+  log: RateLog
+  /** [QU4] By priority: the key that had the last turn. */
+  cursors: Readonly<Record<string, string>>
+}
+
+export interface QueueUpdate extends Omit<QueueState, 'limits'> {
+  /** When the rate limit permits more. */
+  readonly refillMs: number | undefined
+}
+
+export const queueActor: Actor<{
+  publish(state: QueueState, limits: QueueLimits): void
+  /** Returns false if the row has changed since `sequence`. */
+  update(state: QueueState, update: QueueUpdate): boolean
+}> = {
+  type: queueType,
+  isInternal: true,
+  definition: actor({
+    type: queueType,
+    state: (): QueueState => ({ limits: null, sequence: 0, admitted: 0, unclaimed: 0, log: [], cursors: {} }),
+    // The change of the row wakes the dispatcher.
+    timers: { refill(): void {} },
+    on: {
+      publish(state, limits: QueueLimits): void {
+        if (JSON.stringify(limits) !== JSON.stringify(state.limits))
+          Object.assign(state, { limits, sequence: state.sequence + 1 })
+      },
+      update(state, { refillMs, ...next }: QueueUpdate, { timer }: Context): boolean {
+        if (next.sequence !== state.sequence) return false
+        Object.assign(state, next, { sequence: state.sequence + 1 })
+        if (refillMs !== undefined) timer('refill', refillMs)
+        return true
+      },
+    },
+  }).definition,
+}
+
+/** Claims that are closer than a period divided by this share an entry, which has the later time. */
+const logEntries = 64
+
+/** [QU3] The log without expired entries, and with the steps that have been claimed since it was written. */
+export function currentLog(
+  { limits, log, unclaimed }: QueueState,
+  stillUnclaimed: number,
+  now: ClusterTime,
+): RateLog {
+  if (limits?.rate === undefined) return []
+  const { perMs } = limits.rate
+  const nowMs = Math.ceil(now.latestMs)
+  // The group's clock goes back after a restore.
+  const entries = log
+    .map(([atMs, count]): [number, number] => [atMs > nowMs + perMs ? nowMs : atMs, count])
+    .filter(([atMs]) => atMs + perMs > now.earliestMs)
+  const claimed = unclaimed - stillUnclaimed
+  if (claimed <= 0) return entries
+  const bucketOf = (atMs: number): number => Math.floor((atMs * logEntries) / perMs)
+  const last = entries.at(-1)
+  if (last === undefined || bucketOf(last[0]) < bucketOf(nowMs)) return [...entries, [nowMs, claimed]]
+  return entries.with(-1, [Math.max(last[0], nowMs), last[1] + claimed])
+}

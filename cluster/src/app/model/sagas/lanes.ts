@@ -1,0 +1,85 @@
+/** What a journal waits for: a worker in a lane (SG41), or a slot in a queue. Pure. */
+import type { Row } from '../actors/row.ts'
+import {
+  allSteps,
+  isRunnable,
+  type Journal,
+  nextTask,
+  outstanding,
+  type StepRecord,
+  type StepSpec,
+  stepNamed,
+  type Task,
+  type Ticket,
+  usesQueue,
+} from './journal.ts'
+import { type StoredJournal, timerNames } from './journal-format.ts'
+
+/** Starts with the saga type and a space. Undefined if the task needs the code of several steps, or of none. */
+export function laneName(
+  type: string,
+  action: Task['type'],
+  { name, kind, undo }: StepSpec,
+): string | undefined {
+  if (kind === 'workflow') return `${type} workflow`
+  if (kind === 'wait' || (action !== 'execute' && !(action === 'compensate' && undo === 'call')))
+    return undefined
+  return `${type} ${action} ${kind} ${encodeURIComponent(name.toWellFormed())}`
+}
+
+export interface Readiness {
+  readonly lane: string
+  /** [WF5] The lowest version of the code that can run it. */
+  readonly version: number
+  readonly step: StepRecord
+}
+
+/** Undefined unless the saga is ready. */
+export function readinessOf(type: string, journal: Journal): Readiness | undefined {
+  if (!journal.isDue || journal.lease !== null || !journal.hasStepList) return undefined
+  const task = nextTask(journal)
+  if (task === undefined || task.steps.length === 0) return undefined
+  const step =
+    journal.workflow === undefined ? stepNamed(journal, task.steps[0]) : (journal.steps[0] as StepRecord)
+  const lane = laneName(type, task.type, step)
+  return lane === undefined ? undefined : { lane, version: step.version ?? 0, step }
+}
+
+/** Without decoding, so undefined for the format of 0.2.0. The row may hold any JSON value (AP37). */
+export function currentJournalIn(row: Row | undefined): StoredJournal | undefined {
+  const state = row?.state as
+    | { readonly $saga?: StoredJournal; readonly isAsked?: boolean }
+    | null
+    | undefined
+  return state?.isAsked === undefined && Array.isArray(state?.$saga?.steps) ? state.$saga : undefined
+}
+
+/** [SG42] A ready row as it would be with a timer. */
+export function withWakeTimer(row: Row, dueMs: number): Row {
+  return { ...row, timers: { [timerNames.wake]: dueMs, ...row.timers } }
+}
+
+export interface QueuedStep {
+  readonly step: StepRecord
+  readonly ticket: Ticket
+  /** [QU5] `paused`: it waits for a retry, or is parked. */
+  readonly status: 'waiting' | 'admitted' | 'running' | 'paused'
+}
+
+export function ticketsOf(journal: Journal): QueuedStep[] {
+  const tickets: QueuedStep[] = []
+  for (const step of allSteps(journal)) {
+    if (step.queue === undefined || step.queuedAt === undefined) continue
+    const status = step.slot ?? statusWithoutSlot(journal, step)
+    if (status !== undefined) tickets.push({ step, ticket: step.queue, status })
+  }
+  return tickets
+}
+
+function statusWithoutSlot(journal: Journal, step: StepRecord): 'waiting' | 'paused' | undefined {
+  if (journal.steps.includes(step)) {
+    if (!outstanding(journal).includes(step) || !usesQueue(journal, step)) return undefined
+  } else if (journal.failure !== null) return undefined
+  else if (journal.steps[0]?.parked !== undefined) return 'paused'
+  return isRunnable(step) ? 'waiting' : 'paused'
+}

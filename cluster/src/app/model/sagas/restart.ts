@@ -1,0 +1,63 @@
+/** [SG45] The part of the saga state machine that prepares a compensated saga for another run. Pure. */
+import type { SagaEffects } from './events.ts'
+import { isCompensated, isFinished, type Journal, type StepRecord } from './journal.ts'
+import { stepFor } from './waits.ts'
+
+/** A child is restarted through its parent. */
+export function resetForRestart(journal: Journal, out: SagaEffects): boolean {
+  if (journal.failure === null || !isFinished(journal) || journal.parent !== undefined) return false
+  const { workflow } = journal
+  if (workflow === undefined) {
+    // A compensated wait needs a new signal.
+    const compensated = journal.steps.filter(isCompensated)
+    journal.signals = journal.signals?.filter(
+      one => !compensated.includes(stepFor(journal, one) as StepRecord),
+    )
+  } else {
+    // Operations that an operator skipped have no entries, so their keys are unknown.
+    if (workflow.open.length > 0) return false
+    journal.steps = journal.steps.slice(0, 1)
+    Object.assign(workflow, {
+      start: workflow.length,
+      beganMs: undefined,
+      undoneFrom: undefined,
+      hasCancelledChildren: undefined,
+    })
+  }
+  journal.steps = journal.steps.map(step => (stillHolds(step) ? step : reset(step)))
+  Object.assign(journal, {
+    failure: null,
+    stack: undefined,
+    lease: null,
+    restarts: (journal.restarts ?? 0) + 1,
+  })
+  out.cancelTimer('expire')
+  return true
+}
+
+function stillHolds({ state, continuesOnTimeout }: StepRecord): boolean {
+  return state === 'done' || (state === 'timedOut' && continuesOnTimeout === true)
+}
+
+const progressFields = [
+  'result',
+  'resultError',
+  'failures',
+  'undoFailures',
+  'timeouts',
+  'isEvaluated',
+  'queuedAt',
+  'slot',
+  'times',
+] as const
+
+function reset(before: StepRecord): StepRecord {
+  const step: StepRecord = { ...before, state: before.state === 'inDoubt' ? 'inDoubt' : 'pending' }
+  for (const field of progressFields) delete step[field]
+  if (before.state === 'timedOut') delete step.atMs
+  if (step.kind === 'call' && (isCompensated(before) || before.state === 'rejected')) {
+    step.generation = (step.generation ?? 0) + 1
+    delete step.abandoned
+  }
+  return step
+}

@@ -1,0 +1,114 @@
+import type { Failed, SagaEffects } from './events.ts'
+import {
+  actionFor,
+  allSteps,
+  irreversibleCall,
+  type Journal,
+  outstanding,
+  type ParkCause,
+  type SagaFailure,
+  type StepRecord,
+  sagaLimits,
+} from './journal.ts'
+import { closeWaits } from './waits.ts'
+
+/** Only the first failure counts. */
+export function fail(journal: Journal, step: StepRecord, cause: SagaFailure['cause'], message: string): void {
+  if (journal.failure !== null) return
+  journal.failure = { step: step.name, message, cause }
+  // A report in progress describes the saga before this failure, so it must not count for it.
+  if (journal.lease?.task.type === 'report') journal.lease = null
+  // An evaluation has no effect, so there is no need to wait for it.
+  if (journal.lease?.task.type === 'evaluate') journal.lease = null
+  closeWaits(journal)
+  // [QU2]
+  for (const one of allSteps(journal)) if (one.slot === 'admitted') delete one.slot
+  resetReport(journal, sagaLimits.maxCrashes)
+  delete step.backoffMs
+  if (step.undo === undefined || actionFor(journal, step) === 'compensate') clearErrors(step)
+  // After an irreversible call, only an operator's cancellation gets here.
+  if (cause !== 'cancelled') holdCompensations(journal)
+}
+
+/** [SG32] For a failed saga. Compensations that were held or approved in the journal `before` stay as they are. */
+export function holdCompensations(journal: Journal, before?: Journal): void {
+  const call = irreversibleCall(journal)
+  if (call === undefined) return
+  const decided = before !== undefined && irreversibleCall(before) !== undefined ? outstanding(before) : []
+  const message = `the irreversible step ${call.name} may have happened: skip the compensation, or run it with retry`
+  for (const step of outstanding(journal)) {
+    if (!decided.some(({ name }) => name === step.name)) park(journal, step, 'error', message)
+  }
+}
+
+export function park(journal: Journal, step: StepRecord, cause: ParkCause, message: string): void {
+  delete step.backoffMs
+  // [QU2]
+  for (const one of [step, ...(journal.workflow?.open ?? [])]) if (one.slot === 'admitted') delete one.slot
+  Object.assign(step, { parked: cause, error: message })
+  resetReport(journal, sagaLimits.maxCrashes)
+}
+
+export function resetReport(journal: Journal, attempts: number): void {
+  journal.reportAttemptsLeft = attempts
+  // Not deleted, because a claim copies its changes back with `Object.assign`.
+  if (journal.isReportDeferred) journal.isReportDeferred = undefined
+}
+
+export function conclude(step: StepRecord, state: StepRecord['state']): void {
+  step.state = state
+  clearErrors(step)
+}
+
+export function clearErrors(step: StepRecord): void {
+  for (const field of ['error', 'backoffMs', 'parked', 'crashes', 'interruptions'] as const)
+    delete step[field]
+}
+
+export function increment(step: StepRecord, counter: Counter): number {
+  step[counter] = (step[counter] ?? 0) + 1
+  return step[counter]
+}
+
+type Counter = 'failures' | 'undoFailures' | 'timeouts' | 'interruptions' | 'crashes'
+
+/** The start and end times of four attempts. */
+const maxTimes = 8
+
+export function beginAttempt(step: StepRecord, wallMs: number | undefined): void {
+  if (step.slot !== undefined) step.slot = 'running'
+  if (wallMs !== undefined && (step.times?.length ?? 0) % 2 === 0)
+    step.times = [...(step.times?.slice(2 - maxTimes) ?? []), wallMs]
+}
+
+/** [QU2] */
+export function endAttempt(step: StepRecord, wallMs: number | undefined): void {
+  if (step.slot !== undefined) delete step.slot
+  if (wallMs !== undefined && step.times !== undefined && step.times.length % 2 === 1)
+    step.times = [...step.times, wallMs]
+}
+
+/** [SG4, SG7, SG40] `attempt` identifies it if it was abandoned. */
+export function countFailure(
+  step: StepRecord,
+  { kind, isShutdown }: Failed,
+  isForward: boolean,
+  attempt: number,
+): void {
+  const isFree =
+    kind === 'interrupted' || (isShutdown && (isForward ? step.maxAttempts : step.maxUndoAttempts) !== 1)
+  increment(step, isFree ? 'interruptions' : isForward ? 'failures' : 'undoFailures')
+  if (!isShutdown && (kind === 'timeout' || kind === 'abandoned')) increment(step, 'timeouts')
+  if (kind === 'abandoned' && isForward) step.abandoned = [...(step.abandoned ?? []), attempt]
+  delete step.crashes
+}
+
+/** [QU4] The tickets of one journal have different times, which therefore identify them. */
+export function enqueue(journal: Journal, step: StepRecord, out: SagaEffects): void {
+  step.queuedAt ??= Math.max(out.order?.() ?? 0, ...allSteps(journal).map(({ queuedAt = 0 }) => queuedAt + 1))
+}
+
+/** [SG44] The stack of a failure stays. */
+export function recordStack(journal: Journal, stack: string | undefined): void {
+  if (journal.failure === null && journal.stack !== stack) journal.stack = stack
+}

@@ -1,0 +1,177 @@
+/** Defines workflows: async functions that survive crashes, because their operations are recorded and replayed. */
+import { inspect } from 'node:util'
+import { usageError } from '@synod/runtime/protocol'
+import { checkType } from '../actors/definition.ts'
+import type { Schema } from '../actors/schema.ts'
+import { type Queue, requireKnownOptions } from '../queues/definition.ts'
+import type {
+  ResultsOf,
+  RunInput,
+  Saga,
+  SagaDefinition,
+  StepContext,
+  StepOptions,
+  Steps,
+} from '../sagas/definition.ts'
+import type { Transaction } from '../transaction.ts'
+import { bodyName } from './state.ts'
+
+/** The parameter of a compensating call. */
+export interface UndoContext extends StepContext {
+  /** The same for all attempts of the step and for its `undo`, like `agents/a7/model#3`. Pass it on as the idempotency key. */
+  readonly key: string
+}
+
+/** The parameter of `ctx.step`. */
+export interface WorkflowStepContext extends UndoContext {
+  /** Appends a JSON value to the run's stream, which `app.stream` reads. Await it if the source can outpace the cluster. */
+  emit(value: unknown): Promise<void>
+}
+
+/** The options of `ctx.step`. */
+export interface WorkflowStepOptions<Result> extends Omit<StepOptions, 'concurrency'> {
+  /** Compensates the step if the run fails. */
+  readonly undo?: ((result: Result, context: UndoContext) => unknown) | undefined
+  /** The retry options of `undo`. With `byKey`, a call in doubt is compensated without a result, instead of being repeated first. */
+  readonly undoOptions?:
+    | (Omit<StepOptions, 'concurrency'> & { readonly byKey?: boolean | undefined })
+    | undefined
+  /** Each attempt first waits for a slot in this queue. */
+  readonly queue?: Queue | undefined
+  /** Steps with different keys take turns in the queue. */
+  readonly queueKey?: string | undefined
+  /** From -100 to 100; higher goes first. Default: 0. */
+  readonly priority?: number | undefined
+}
+
+/** When `ctx.receive` gives up: after a delay, or at a date. */
+export type ReceiveOptions = { readonly timeoutMs: number } | { readonly at: Date | number }
+
+type Named<Signals, Name> = Name extends keyof Signals
+  ? { readonly name: Name; readonly value: Signals[Name] }
+  : never
+
+/** The first parameter of a workflow. The function may await only these operations. Their results are JSON. */
+export interface WorkflowContext<Signals = Record<string, unknown>> {
+  /** The key that was passed to `run`. */
+  readonly key: string
+  /** The `version` of the definition that started this run. */
+  readonly version: number
+  /** Calls an external service, at least once. Errors are retried; `Impossible` and `maxAttempts` end in `StepFailed`. */
+  step<Result>(
+    name: string,
+    call: (context: WorkflowStepContext) => Result,
+    options?: WorkflowStepOptions<Awaited<Result>>,
+  ): Promise<Awaited<Result>>
+  /** Runs a transaction that commits exactly once. If `body` throws, it has no effect, and this throws `StepFailed`. */
+  transaction<Result>(
+    name: string,
+    body: (tx: Transaction) => Result,
+    options?: { readonly undo?: ((tx: Transaction, result: Awaited<Result>) => unknown) | undefined },
+  ): Promise<Awaited<Result>>
+  /** Waits for a number of milliseconds, or until a date. The run needs no worker meanwhile. */
+  sleep(until: number | { readonly at: Date | number }): Promise<void>
+  /** Waits for the next signal with this name. */
+  receive<Name extends keyof Signals & string>(name: Name): Promise<Signals[Name]>
+  /** Resolves to undefined at the timeout. */
+  receive<Name extends keyof Signals & string>(
+    name: Name,
+    options: ReceiveOptions,
+  ): Promise<Signals[Name] | undefined>
+  /** Waits for the next signal with one of these names. Unlike `Promise.race`, it consumes no other signal. */
+  receive<Name extends keyof Signals & string>(names: readonly Name[]): Promise<Named<Signals, Name>>
+  /** Resolves to undefined at the timeout. */
+  receive<Name extends keyof Signals & string>(
+    names: readonly Name[],
+    options: ReceiveOptions,
+  ): Promise<Named<Signals, Name> | undefined>
+  /** Runs a workflow or a saga as a child, on any worker. Throws `StepFailed` if the child is compensated. */
+  child<Of extends Steps>(name: string, child: Saga<Of>, ...input: RunInput<Of>): Promise<ResultsOf<Saga<Of>>>
+  /** When the latest operation finished, in Unix milliseconds. It is the same in every replay. */
+  now(): number
+  /** Returns a new UUID, which is the same in every replay. */
+  uuid(): string
+  /** Runs the function again with these arguments, an empty history and the current `version`. Earlier steps are no longer compensated. */
+  continueAs(args?: object): Promise<never>
+}
+
+type SchemaType<Of, Side extends 'input' | 'output'> = Of extends {
+  readonly '~standard': { readonly types?: infer Types }
+}
+  ? NonNullable<Types> extends Record<Side, infer Value>
+    ? Value
+    : unknown
+  : unknown
+type SignalValues<Schemas, Side extends 'input' | 'output'> = {
+  [Name in keyof Schemas]: SchemaType<Schemas[Name], Side>
+}
+
+/** The argument of `workflow`. */
+export interface WorkflowDefinition<Args = never, Result = unknown, Schemas = Record<string, Schema>>
+  extends Omit<SagaDefinition, 'steps'> {
+  /** Raise it when you change the operations that open runs have passed, and test `ctx.version`. Default: 1. */
+  readonly version?: number | undefined
+  /** A Standard Schema for the value of each signal. Without this option, it accepts any signal. */
+  readonly signals?: Schemas | undefined
+  /** How many runs each process executes at once. Runs that only wait do not count. Default: 1,000. */
+  readonly concurrency?: number | undefined
+  /** It is replayed, so it must be deterministic, and do all I/O in steps. */
+  run(ctx: WorkflowContext<SignalValues<Schemas, 'output'>>, args: Args): Promise<Result>
+}
+
+export interface WorkflowStep<Args, Result, Signals> {
+  readonly call: (args: Args) => Result
+  readonly signals: Signals
+}
+
+/** A workflow type, as returned by `workflow`. It is accepted wherever a saga is. */
+export type Workflow<Args = object, Result = unknown, Signals = Record<string, unknown>> = Saga<{
+  readonly $workflow: WorkflowStep<Args, Result, Signals>
+}>
+
+export interface WorkflowCode extends Pick<WorkflowDefinition, 'run' | 'signals'> {
+  readonly version: number
+}
+
+/**
+ * Defines a workflow type. List it in `sagas`, and start it with `run`. Throws a `TypeError` if the definition is invalid.
+ *
+ * @example
+ * const Trial = workflow({
+ *   type: 'trials',
+ *   async run(ctx, { email }: { email: string }) {
+ *     await ctx.step('welcome', ({ key }) => mail.send(email, 'Welcome', key))
+ *     return (await ctx.receive('paid', { timeoutMs: 14 * 86_400_000 })) !== undefined
+ *   },
+ * })
+ */
+export function workflow<
+  Args extends object,
+  Result,
+  Schemas extends Record<string, Schema> = Record<string, Schema>,
+>(
+  definition: WorkflowDefinition<Args, Result, Schemas>,
+): Workflow<Args, Result, SignalValues<Schemas, 'input'>> {
+  const { type, version = 1, signals, concurrency, run, onFailure } = Object(definition) as WorkflowDefinition
+  checkType(type)
+  const where = `workflow ${type}`
+  requireKnownOptions(where, definition, ['type', 'version', 'signals', 'concurrency', 'run', 'onFailure'])
+  if (typeof run !== 'function') throw usageError(`${where}: run is not a function`)
+  if (onFailure !== undefined && typeof onFailure !== 'function')
+    throw usageError(`${where}: onFailure is not a function`)
+  for (const [name, value = 1] of Object.entries({ version, concurrency })) {
+    if (!Number.isSafeInteger(value) || value < 1)
+      throw usageError(`${where}: ${name} is ${inspect(value)}: use an integer of at least 1`)
+  }
+  for (const [name, schema] of Object.entries(signals ?? {})) {
+    if (typeof schema?.['~standard']?.validate !== 'function')
+      throw usageError(`${where}: signal ${name} needs a Standard Schema, such as z.boolean()`)
+  }
+  return {
+    type,
+    steps: { [bodyName]: { call: run as never, concurrency } },
+    specs: [{ name: bodyName, kind: 'workflow', version }],
+    onFailure,
+    workflow: { version, run, signals },
+  }
+}

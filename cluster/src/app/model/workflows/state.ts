@@ -1,0 +1,172 @@
+/** The stored state of a workflow, and the events that change it (../../workflows/SPEC.md). */
+import type { Json } from '@synod/runtime/protocol'
+import type { Failed } from '../sagas/events.ts'
+import { type StepRecord, sagaLimits } from '../sagas/journal.ts'
+
+/** The first five keep a journal within the size of a row. */
+export const workflowLimits = {
+  openOperations: 256,
+  /** Of the arguments, and of the result of a run. */
+  payloadBytes: 256 << 10,
+  inboxBytes: 128 << 10,
+  nameLength: 100,
+  errorLength: 200,
+  stepResultBytes: 900_000,
+  historyEntries: 50_000,
+  historyBytes: 64 << 20,
+  emittedBytes: 64 << 10,
+  streamBytes: 64 << 20,
+  undoBatch: 100,
+} as const
+
+export const bodyName = 'run'
+
+export interface StoredError {
+  readonly name: string
+  readonly message: string
+  readonly code?: string | number | undefined
+  /** With the stacks of its causes. */
+  readonly stack?: string | undefined
+}
+
+/** Its `name` is its ID, like `model#3`. `atMs` ends a sleep, a receive, or the backoff of a call. */
+export interface Operation extends StepRecord {
+  /** A receive takes the first signal with one of these names. */
+  readonly accepts?: readonly string[] | undefined
+  /** The name of the signal in `result`. */
+  received?: string | undefined
+  /** `suffix` follows the parent's key. */
+  readonly child?: { readonly type: string; readonly suffix: string } | undefined
+  /** The holder of the lease has claimed an attempt. */
+  isRunning?: true | undefined
+  /** Counts all attempts, including interrupted ones. */
+  starts?: number | undefined
+}
+
+/** A finished operation. Its state is `done`, `timedOut`, `rejected`, or `inDoubt`. */
+export interface HistoryEntry extends Operation {
+  /** What the function catches. */
+  readonly thrown?: StoredError | undefined
+  /** `ctx.now()` after this entry. */
+  readonly closedMs: number
+}
+
+export interface StreamEntry {
+  readonly step: string
+  readonly attempt: number
+  readonly value: Json
+}
+
+export interface WorkflowState {
+  /** Completed operations are in order of completion. */
+  open: Operation[]
+  /** [WF2] The number of applied batches, and the lease of the last one. */
+  sequence: number
+  writer: number
+  /** Of the history. */
+  length: number
+  bytes: number
+  /** [WF14] The entries below this index precede the latest restart. */
+  start: number
+  /** [WF13] How often it has continued. */
+  epoch: number
+  /** `ctx.now()` before the first entry. */
+  beganMs?: number | undefined
+  /** [WF12] The entries from this index on have been passed to compensation. */
+  undoneFrom?: number | undefined
+  hasCancelledChildren?: true | undefined
+  /** [WF3] Consecutive replays that parked the run. */
+  parks?: number | undefined
+  /** `start`: the index of the first value that is still stored. */
+  stream?: { readonly start: number; readonly length: number; readonly bytes: number } | undefined
+}
+
+export type Action =
+  | { readonly type: 'open'; readonly operation: Operation }
+  | { readonly type: 'start'; readonly name: string }
+  | Failed
+  | { readonly type: 'close'; readonly entry: HistoryEntry; readonly bytes: number }
+  | { readonly type: 'emit'; readonly entry: StreamEntry; readonly bytes: number }
+  /** [WF11] Removes the waits, and the calls that never started. */
+  | { readonly type: 'drop' }
+  | { readonly type: 'fail'; readonly step: string; readonly error: StoredError }
+  | { readonly type: 'cancelledChildren' }
+  | Release
+
+/** Each ends the lease. */
+export type Release =
+  | { readonly type: 'suspend' }
+  /** Another worker must continue. */
+  | { readonly type: 'yield' }
+  | { readonly type: 'park'; readonly error: StoredError }
+  | { readonly type: 'complete'; readonly result: Json | undefined }
+  | { readonly type: 'continue'; readonly args: Json; readonly version: number }
+  | {
+      readonly type: 'unwind'
+      readonly steps: readonly StepRecord[]
+      readonly from: number
+      readonly isLast: boolean
+    }
+
+/** [WF2] Worker: a batch of actions, which applies as a whole or not at all. */
+export interface Advance {
+  readonly type: 'advance'
+  readonly sequence: number
+  /** Whether the worker knew that the run had failed. */
+  readonly hasFailed: boolean
+  readonly beganMs: number
+  readonly nowMs: number
+  readonly actions: readonly Action[]
+}
+
+/** [WF9] */
+export interface ChildEnded {
+  readonly type: 'childEnded'
+  readonly suffix: string
+  readonly result?: Json | undefined
+  readonly error?: string | undefined
+  /** With an error, its result could not be passed on. */
+  readonly isCompleted: boolean
+}
+
+export function newWorkflow(): WorkflowState {
+  return { open: [], sequence: 0, writer: 0, length: 0, bytes: 0, start: 0, epoch: 0 }
+}
+
+/** A signal, a date or a child has decided its outcome. */
+export function isCompleted({ state }: Operation): boolean {
+  return state === 'done' || state === 'timedOut' || state === 'rejected'
+}
+
+/** [SG4, SG7] */
+export function isExhausted({ isRunning, failures = 0, maxAttempts, abandoned = [] }: Operation): boolean {
+  return (
+    !isRunning &&
+    (failures >= (maxAttempts ?? Number.POSITIVE_INFINITY) || abandoned.length >= sagaLimits.maxAbandoned)
+  )
+}
+
+export function isStartable(operation: Operation): boolean {
+  const { kind, isRunning, backoffMs, queue, slot } = operation
+  return (
+    kind === 'call' &&
+    !isRunning &&
+    backoffMs === undefined &&
+    (queue === undefined || slot !== undefined) &&
+    !isExhausted(operation)
+  )
+}
+
+export function isDroppable({ kind, state }: Operation): boolean {
+  return kind === 'wait' || (kind === 'call' && state === 'pending')
+}
+
+/** Infinite if no operation has a date. */
+export function nextDateMs({ open }: WorkflowState): number {
+  return Math.min(...open.flatMap(one => (isCompleted(one) ? [] : (one.atMs ?? []))))
+}
+
+/** [WF3] */
+export function replayDelayMs({ parks = 1 }: WorkflowState): number {
+  return Math.min(5_000 * 2 ** (parks - 1), 600_000)
+}

@@ -1,0 +1,321 @@
+/** The part of the saga state machine that handles the operations of a workflow. Pure. */
+import { sizeOf } from '@synod/actors'
+import { assert, type Json } from '@synod/runtime/protocol'
+import type { Failed, SagaEffects } from '../sagas/events.ts'
+import { isTerminal, type Journal, type Signal, type StepRecord } from '../sagas/journal.ts'
+import {
+  beginAttempt,
+  clearErrors,
+  conclude,
+  countFailure,
+  endAttempt,
+  enqueue,
+  fail,
+  increment,
+  park,
+  recordStack,
+} from '../sagas/step-transitions.ts'
+import {
+  type Action,
+  type Advance,
+  bodyName,
+  type ChildEnded,
+  isCompleted,
+  isDroppable,
+  isExhausted,
+  isStartable,
+  nextDateMs,
+  type Operation,
+  type Release,
+  type WorkflowState,
+  workflowLimits,
+} from './state.ts'
+
+export type WorkflowJournal = Journal & { workflow: WorkflowState }
+
+export function isWorkflow<Of extends Journal>(journal: Of): journal is Of & WorkflowJournal {
+  return journal.workflow !== undefined
+}
+
+export function bodyOf({ steps }: Journal): StepRecord {
+  return steps[0] as StepRecord
+}
+
+/** [WF2] The caller has checked the fence. */
+export function onAdvance(journal: Journal, event: Advance, out: SagaEffects): boolean {
+  if (!isWorkflow(journal) || journal.lease?.task.steps[0] !== bodyName) return false
+  const { workflow } = journal
+  if (event.sequence !== workflow.sequence || event.hasFailed !== (journal.failure !== null)) return false
+  workflow.sequence += 1
+  workflow.writer = journal.attempt
+  workflow.beganMs ??= event.beganMs
+  for (const action of event.actions) applyAction(journal, action, event.nowMs, out)
+  armDates(workflow, out)
+  return true
+}
+
+export function applyAction(journal: WorkflowJournal, action: Action, nowMs: number, out: SagaEffects): void {
+  const { workflow } = journal
+  switch (action.type) {
+    case 'open':
+      onOpen(journal, { ...action.operation }, nowMs, out)
+      break
+    case 'start': {
+      const operation = operationNamed(workflow, action.name)
+      Object.assign(operation, { state: 'inDoubt', isRunning: true, starts: (operation.starts ?? 0) + 1 })
+      beginAttempt(operation, nowMs)
+      break
+    }
+    case 'failed':
+      onAttemptFailed(journal, action, nowMs)
+      break
+    case 'close':
+      workflow.open = workflow.open.filter(({ name }) => name !== action.entry.name)
+      workflow.length += 1
+      workflow.bytes += action.bytes
+      out.history?.append(action.entry)
+      onProgress(journal)
+      break
+    case 'emit': {
+      const { start = 0, length = 0, bytes = 0 } = workflow.stream ?? {}
+      workflow.stream = { start, length: length + 1, bytes: bytes + action.bytes }
+      out.stream?.append(action.entry)
+      break
+    }
+    case 'drop':
+      onDrop(journal)
+      break
+    case 'fail':
+      recordStack(journal, action.error.stack)
+      fail(journal, bodyOf(journal), 'rejected', action.error.message)
+      journal.failure = { step: action.step, message: action.error.message, cause: 'rejected' }
+      break
+    case 'cancelledChildren':
+      workflow.hasCancelledChildren = true
+      break
+    default:
+      onRelease(journal, action, out)
+  }
+}
+
+function onOpen(journal: WorkflowJournal, operation: Operation, nowMs: number, out: SagaEffects): void {
+  if (operation.queue !== undefined) enqueue(journal, operation, out)
+  if (operation.kind !== 'call') beginAttempt(operation, nowMs)
+  journal.workflow.open.push(operation)
+  const signal = journal.signals?.find(({ name }) => operation.accepts?.includes(name))
+  if (signal === undefined) return
+  journal.signals = journal.signals?.filter(one => one !== signal)
+  Object.assign(operation, { state: 'done', received: signal.name, result: signal.value })
+}
+
+function onAttemptFailed(journal: WorkflowJournal, failed: Failed, nowMs: number): void {
+  const operation = operationNamed(journal.workflow, failed.steps[0])
+  stop(operation, nowMs)
+  countFailure(operation, failed, true, operation.starts ?? 0)
+  operation.error = shortened(failed.message)
+  if (failed.backoffMs > 0)
+    Object.assign(operation, { backoffMs: failed.backoffMs, atMs: nowMs + failed.backoffMs })
+  recordStack(journal, failed.stack)
+}
+
+/** [WF8] A signal that the function has not seen returns to the inbox. */
+function onDrop(journal: WorkflowJournal): void {
+  const { workflow } = journal
+  const returned = workflow.open.flatMap(({ received, result }) =>
+    received === undefined ? [] : { name: received, digest: '', value: result },
+  )
+  if (returned.length > 0) journal.signals = [...returned, ...(journal.signals ?? [])]
+  workflow.open = workflow.open.filter(one => !isDroppable(one))
+}
+
+function onRelease(journal: WorkflowJournal, action: Release, out: SagaEffects): void {
+  const { workflow } = journal
+  const body = bodyOf(journal)
+  journal.lease = null
+  // The worker has claimed these, but has not called them.
+  for (const operation of workflow.open) if (operation.isRunning) stop(operation, out.wallMs)
+  if (action.type === 'park') {
+    // [WF3] The same cause is reported once.
+    const reports =
+      workflow.parks !== undefined && body.error === action.error.message
+        ? journal.reportAttemptsLeft
+        : undefined
+    park(journal, body, 'replay', action.error.message)
+    recordStack(journal, action.error.stack)
+    if (reports !== undefined) journal.reportAttemptsLeft = reports
+    workflow.parks = (workflow.parks ?? 0) + 1
+    return
+  }
+  onProgress(journal)
+  if (action.type === 'suspend' && !needsWorker(workflow)) body.state = 'waiting'
+  else if (action.type === 'complete') {
+    Object.assign(body, { state: 'done', result: action.result })
+    workflow.open = []
+  } else if (action.type === 'continue') {
+    journal.args = action.args
+    body.version = action.version
+    Object.assign(workflow, {
+      open: [],
+      length: 0,
+      bytes: 0,
+      start: 0,
+      epoch: workflow.epoch + 1,
+      beganMs: undefined,
+    })
+    out.history?.clear()
+    if (workflow.stream !== undefined && workflow.stream.bytes > workflowLimits.streamBytes / 2) {
+      workflow.stream = { ...workflow.stream, start: workflow.stream.length, bytes: 0 }
+      out.stream?.clear()
+    }
+  } else if (action.type === 'unwind') {
+    journal.steps = [body, ...action.steps.map(step => ({ ...step }))]
+    workflow.undoneFrom = action.from
+    if (action.isLast) conclude(body, 'compensated')
+  }
+}
+
+function onProgress(journal: WorkflowJournal): void {
+  const { workflow } = journal
+  const body = bodyOf(journal)
+  if ((body.error ?? body.crashes) !== undefined) clearErrors(body)
+  if (workflow.parks !== undefined) workflow.parks = undefined
+  if (journal.stack !== undefined && workflow.open.every(({ error }) => error === undefined))
+    recordStack(journal, undefined)
+}
+
+function needsWorker({ open }: WorkflowState): boolean {
+  return open.some(one => isCompleted(one) || isStartable(one) || isExhausted(one))
+}
+
+/** [WF7] Returns whether a suspended run has become runnable. */
+export function wakeBody(journal: Journal): boolean {
+  if (!isWorkflow(journal) || bodyOf(journal).state !== 'waiting' || !needsWorker(journal.workflow))
+    return false
+  bodyOf(journal).state = 'pending'
+  return true
+}
+
+/** The timer of the earliest date has fired. */
+export function onDates(journal: Journal, out: SagaEffects): boolean {
+  if (!isWorkflow(journal)) return false
+  const { workflow } = journal
+  const nowMs = Math.max(nextDateMs(workflow), out.wallMs ?? 0)
+  const due = workflow.open.filter(one => !isCompleted(one) && one.atMs !== undefined && one.atMs <= nowMs)
+  for (const operation of due.sort((a, b) => (a.atMs as number) - (b.atMs as number))) {
+    if (operation.kind === 'call') endBackoff(operation)
+    else complete(workflow, operation, { state: operation.accepts === undefined ? 'done' : 'timedOut' }, out)
+  }
+  if (due.length > 0) armDates(workflow, out)
+  return due.length > 0
+}
+
+/** [WF8] */
+export function onWorkflowSignal(journal: Journal, signal: Signal, out: SagaEffects): boolean {
+  if (!isWorkflow(journal) || journal.failure !== null || isTerminal(journal)) return false
+  const { workflow } = journal
+  const operation = workflow.open.find(one => !isCompleted(one) && one.accepts?.includes(signal.name))
+  if (operation === undefined) journal.signals = [...(journal.signals ?? []), signal]
+  else {
+    complete(workflow, operation, { state: 'done', received: signal.name, result: signal.value }, out)
+    armDates(workflow, out)
+  }
+  return true
+}
+
+/** [WF8] Signals of other names do not block one that the run waits for. */
+export function hasInboxSpace({ signals = [], workflow }: WorkflowJournal, signal: Signal): boolean {
+  const isAwaited = workflow.open.some(one => !isCompleted(one) && one.accepts?.includes(signal.name))
+  const stored = resultBytes(workflow, 'wait')
+  return (
+    (isAwaited && stored === 0) ||
+    stored + sizeOf([...signals, signal] as unknown as Json) <= workflowLimits.inboxBytes
+  )
+}
+
+export function awaitedChild({ workflow }: Journal, suffix: string): Operation | undefined {
+  return workflow?.open.find(one => one.child?.suffix === suffix && !isCompleted(one))
+}
+
+/** [WF9] It does not apply while earlier results fill the journal, so the child retries. */
+export function onChildEnded(
+  journal: Journal,
+  { suffix, result, error, isCompleted: isDone }: ChildEnded,
+  out: SagaEffects,
+): boolean {
+  const operation = awaitedChild(journal, suffix)
+  if (operation === undefined || !isWorkflow(journal)) return false
+  if (
+    resultBytes(journal.workflow, 'child') + (result === undefined ? 0 : sizeOf(result)) >
+    workflowLimits.payloadBytes
+  )
+    return false
+  complete(
+    journal.workflow,
+    operation,
+    { state: isDone ? 'done' : 'rejected', result, error: error && shortened(error) },
+    out,
+  )
+  return true
+}
+
+/** [SG4] After a takeover. */
+export function revokeOperations({ workflow }: Journal, out: SagaEffects): void {
+  for (const operation of workflow?.open.filter(({ isRunning }) => isRunning) ?? []) {
+    stop(operation, out.wallMs)
+    increment(operation, 'failures')
+    operation.error = 'its process crashed or stopped responding'
+  }
+}
+
+/** [SG15] Returns whether a call was waiting for its retry. */
+export function retryOperations({ workflow }: Journal, out: SagaEffects): boolean {
+  const waiting = workflow?.open.filter(({ backoffMs }) => backoffMs !== undefined) ?? []
+  if (workflow === undefined || waiting.length === 0) return false
+  for (const operation of waiting) endBackoff(operation)
+  armDates(workflow, out)
+  return true
+}
+
+/** Moves it behind those that completed earlier. */
+function complete(
+  workflow: WorkflowState,
+  operation: Operation,
+  outcome: Partial<Operation>,
+  out: SagaEffects,
+): void {
+  endAttempt(operation, out.wallMs)
+  workflow.open = [...workflow.open.filter(one => one !== operation), Object.assign(operation, outcome)]
+}
+
+function stop(operation: Operation, wallMs: number | undefined): void {
+  delete operation.isRunning
+  endAttempt(operation, wallMs)
+}
+
+function endBackoff(operation: Operation): void {
+  delete operation.backoffMs
+  delete operation.atMs
+}
+
+function armDates(workflow: WorkflowState, out: SagaEffects): void {
+  const at = nextDateMs(workflow)
+  if (Number.isFinite(at)) out.setTimer('wait', { at })
+  else out.cancelTimer('wait')
+}
+
+function resultBytes({ open }: WorkflowState, kind: Operation['kind']): number {
+  return open.reduce(
+    (sum, one) => sum + (one.kind === kind && one.result !== undefined ? sizeOf(one.result) : 0),
+    0,
+  )
+}
+
+export function operationNamed({ open }: WorkflowState, name: string | undefined): Operation {
+  const operation = open.find(one => one.name === name)
+  assert(operation !== undefined, 'a batch refers only to open operations')
+  return operation
+}
+
+function shortened(message: string): string {
+  return message.slice(0, workflowLimits.errorLength).toWellFormed()
+}

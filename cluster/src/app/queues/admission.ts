@@ -1,0 +1,141 @@
+/** Decides which waiting steps of a queue get a slot. It only reads, so a model can drive it. */
+import type { ClusterTime } from '../model/environment.ts'
+import { currentLog, type QueueState, type QueueUpdate } from '../model/queues/queue-actor.ts'
+import {
+  afterFlow,
+  type FlowHead,
+  priorityLength,
+  type QueueCounts,
+  type WaitingStep,
+} from '../replica/run-index.ts'
+
+/** The tickets of one queue in one group, read no earlier than the queue's row. */
+export interface TicketSource {
+  counts(): Promise<QueueCounts>
+  flows(from: string, to: string, limit: number): Promise<readonly string[]>
+  heads(flows: readonly string[], depth: number, perKey: number | null): Promise<readonly FlowHead[]>
+}
+
+export interface Admission {
+  readonly steps: readonly WaitingStep[]
+  readonly update: QueueUpdate
+}
+
+export const admissionLimits = {
+  /** Admitted steps that no worker has claimed. Further ones stay subject to priority and fairness. */
+  unclaimed: 64,
+  /** Of the rows in one admission. */
+  bytes: 1 << 20,
+  flowsPerPage: 64,
+}
+
+export interface AdmissionPorts {
+  readonly sources: readonly TicketSource[]
+  /** By the clock of the queue's row. */
+  now(): ClusterTime
+  /** Lets other work run between pages of keys that are at their limit. */
+  pause(): Promise<void>
+}
+
+/** Undefined if there is nothing to write. `hasTimer`: the row has its refill timer. */
+export async function planAdmission(
+  state: QueueState,
+  hasTimer: boolean,
+  ports: AdmissionPorts,
+): Promise<Admission | undefined> {
+  const { limits, sequence } = state
+  if (limits === null) return undefined
+  const { concurrency = Number.POSITIVE_INFINITY, rate, perKey } = limits
+  const counts = await Promise.all(ports.sources.map(source => source.counts()))
+  const total = (status: 'waiting' | 'admitted' | 'running'): number =>
+    counts.reduce((sum, one) => sum + one[status], 0)
+  const unclaimed = total('admitted')
+  // [QU3] After the counts, so that no claim is logged before it happened.
+  const now = ports.now()
+  const log = currentLog(state, unclaimed, now)
+  const tokens = log.reduce((left, [, count]) => left - count, rate?.count ?? Number.POSITIVE_INFINITY)
+  const free = Math.min(concurrency - total('running'), tokens, admissionLimits.unclaimed) - unclaimed
+  const selection = new Selection(ports, free, perKey?.concurrency ?? null, state.cursors)
+  for (const priority of [...new Set(counts.flatMap(one => one.priorities))].sort())
+    await selection.add(priority)
+  const { steps, cursors } = selection
+  const isThrottled = tokens - unclaimed <= steps.length && total('waiting') > steps.length
+  const refillMs =
+    rate && isThrottled && log[0] ? Math.ceil(log[0][0] + rate.perMs - now.earliestMs) : undefined
+  const hasNewClaims = rate !== undefined && state.unclaimed !== unclaimed
+  if (steps.length === 0 && !hasNewClaims && (refillMs === undefined || hasTimer)) return undefined
+  const admitted = state.admitted + steps.length
+  return {
+    steps,
+    update: { sequence, admitted, unclaimed: unclaimed + steps.length, log, cursors, refillMs },
+  }
+}
+
+interface Flow {
+  readonly key: string
+  readonly steps: WaitingStep[]
+}
+
+/** [QU4, QU5] */
+class Selection {
+  readonly steps: WaitingStep[] = []
+  readonly cursors: Record<string, string>
+  readonly #ports: AdmissionPorts
+  readonly #perKey: number | null
+  /** The selected steps by key. A key can have several priorities. */
+  readonly #selected = new Map<string, number>()
+  readonly #rows = new Set<string>()
+  #free: number
+  #bytes = 0
+
+  constructor(ports: AdmissionPorts, free: number, perKey: number | null, cursors: QueueState['cursors']) {
+    this.#ports = ports
+    this.#free = free
+    this.#perKey = perKey
+    this.cursors = { ...cursors }
+  }
+
+  /** Gives the keys of a priority their turns, starting after the one that had the last. */
+  async add(priority: string): Promise<void> {
+    const middle = afterFlow(priority + (this.cursors[priority] ?? ''))
+    let flows: Flow[] = []
+    await this.#collect(flows, middle, `${priority}~`)
+    await this.#collect(flows, priority, middle)
+    for (; flows.length > 0; flows = flows.filter(({ steps }) => steps.length > 0)) {
+      for (const { key, steps } of flows) {
+        if (this.#free <= 0) return
+        const step = steps.shift() as WaitingStep
+        this.steps.push(step)
+        this.cursors[priority] = key
+        this.#selected.set(key, (this.#selected.get(key) ?? 0) + 1)
+        if (!this.#rows.has(step.row)) this.#bytes += step.bytes
+        this.#rows.add(step.row)
+        this.#free = this.#bytes < admissionLimits.bytes ? this.#free - 1 : 0
+      }
+    }
+  }
+
+  /** Adds the flows of a range that may start a step, until each free slot has one. */
+  async #collect(flows: Flow[], start: string, to: string): Promise<void> {
+    const { sources, pause } = this.#ports
+    for (let [from, page] = [start, 0]; flows.length < this.#free; page++) {
+      const limit = Math.min((this.#free - flows.length) * 2 ** page, admissionLimits.flowsPerPage)
+      if (page > 0 && limit === admissionLimits.flowsPerPage) await pause()
+      const found = await Promise.all(sources.map(source => source.flows(from, to, limit)))
+      const names = [...new Set(found.flat())].sort().slice(0, limit)
+      if (names.length === 0) return
+      const depth = Math.max(1, this.#free - flows.length - (this.#perKey === null ? names.length - 1 : 0))
+      const heads = await Promise.all(sources.map(source => source.heads(names, depth, this.#perKey)))
+      for (const [at, name] of names.entries()) {
+        const key = name.slice(priorityLength)
+        const parts = heads.map(group => group[at] as FlowHead)
+        const held = parts.reduce((sum, part) => sum + part.held, this.#selected.get(key) ?? 0)
+        const allowed = this.#perKey === null || key === '' ? depth : Math.min(depth, this.#perKey - held)
+        const steps = parts.flatMap(part => part.steps).sort((a, b) => a.queuedAt - b.queuedAt)
+        if (allowed > 0 && steps.length > 0) flows.push({ key, steps: steps.slice(0, allowed) })
+      }
+      if (names.length < limit) return
+      from = afterFlow(names.at(-1) as string)
+    }
+  }
+}

@@ -1,0 +1,162 @@
+import { IndefiniteError, Unavailable } from '../../client/errors.ts'
+import type { CallSpan } from '../../client/tracing.ts'
+import type { Log } from '../../node/logging/log.ts'
+import { isStorageFull } from '../budget/storage-pause.ts'
+import { NewerState } from '../model/actors/row.ts'
+import type { Environment } from '../model/environment.ts'
+import { CapacityExceeded } from '../model/idempotency/records.ts'
+import { backoffMs, defaultTimeoutMs, type StepContext, type StepOptions } from '../model/sagas/definition.ts'
+import {
+  Fenced,
+  Impossible,
+  messageOf,
+  ResultUnavailable,
+  RetryAfter,
+  stackOf,
+} from '../model/sagas/errors.ts'
+import type { Failed, Fence } from '../model/sagas/events.ts'
+import { type StepRecord, sagaLimits, type Task } from '../model/sagas/journal.ts'
+import { AccessDenied } from '../store/access-errors.ts'
+import { Invocation } from './invocation.ts'
+import type { JournalClient } from './journal-client.ts'
+import type { SagaName } from './journal-store.ts'
+
+export interface AttemptPorts {
+  readonly environment: Environment
+  readonly log: Log
+  /** [SG10] When running calls are abandoned. Infinite until the process leaves. */
+  shutdownMs(): number
+  /** Records a call in the node's traces. */
+  traced<Result>(name: string, span: CallSpan | undefined, run: () => Promise<Result>): Promise<Result>
+  startSpan(task: Task): CallSpan | undefined
+  count(event: 'completed' | 'failedAttempt'): void
+  onError(error: unknown): void
+}
+
+export interface Attempt {
+  readonly task: Task
+  readonly step: StepRecord
+  readonly options: StepOptions
+}
+
+/** [SG10] */
+const shutdownGraceMs = 1_000
+const shuttingDown = 'its process was shutting down'
+const never = Number.POSITIVE_INFINITY
+
+export class Attempts {
+  readonly ports: AttemptPorts
+  readonly #name: SagaName
+  readonly #client: JournalClient
+
+  constructor(name: SagaName, client: JournalClient, ports: AttemptPorts) {
+    this.#name = name
+    this.#client = client
+    this.ports = ports
+  }
+
+  get isLeaving(): boolean {
+    return this.ports.shutdownMs() !== never
+  }
+
+  /** For traces, like `orders.hold`. It omits the occurrence of an operation. */
+  label({ type, steps: [step = ''] }: Task): string {
+    const name = this.#client.journal.workflow === undefined ? step : step.slice(0, step.lastIndexOf('#'))
+    return `${this.#name.type}.${name}${type === 'execute' ? '' : ' undo'}`
+  }
+
+  /**
+   * [SG4, SG7] Resolves when the call has returned, or must be abandoned. `onWake` runs whenever the worker wakes, and may
+   * return a reason to abort it.
+   */
+  async call(
+    { task, step, options }: Attempt,
+    fence: Fence,
+    run: (context: StepContext) => unknown,
+    onWake: () => string | undefined,
+  ): Promise<Invocation> {
+    const client = this.#client
+    const { environment, shutdownMs, traced, startSpan } = this.ports
+    const attempt = 1 + ((task.type === 'execute' ? step.failures : step.undoFailures) ?? 0)
+    const span = startSpan(task)
+    const call = new Invocation(client, ({ signal }) =>
+      traced(this.label(task), span, async () => run({ signal, attempt })),
+    )
+    const timeoutMs = options.timeoutMs ?? defaultTimeoutMs(step)
+    const timeoutAtMs = environment.nowMs() + timeoutMs
+    while (call.end === undefined) {
+      const nowMs = environment.nowMs()
+      const graceEndsMs = nowMs + sagaLimits.leaseMs
+      const leaveAtMs = shutdownMs() - shutdownGraceMs
+      if (nowMs >= timeoutAtMs) call.abort(`it timed out after ${timeoutMs} ms`, graceEndsMs, 'TimeoutError')
+      if (nowMs >= leaveAtMs) call.abort(shuttingDown, shutdownMs())
+      if (!client.holds(fence)) call.abort('another process took over the saga', graceEndsMs)
+      if (nowMs >= client.leaseEndsMs) call.abort('its lease could not be renewed', never)
+      if (nowMs >= call.abandonAtMs) break
+      const reason = onWake()
+      // A compensation must not overtake its own call, so that call keeps its whole timeout.
+      if (reason !== undefined) call.abort(reason, step.undo === undefined ? graceEndsMs : never)
+      const times = [timeoutAtMs, leaveAtMs, client.leaseEndsMs, call.abandonAtMs]
+      await client.waitRenewing(fence, Math.min(...times.filter(ms => ms > nowMs)))
+    }
+    if (!call.hasSucceeded) span?.fail(call.abortReason ?? call.error)
+    span?.end()
+    return call
+  }
+
+  /** For a call that was abandoned, or threw an error that does not reject its step. */
+  failureOf({ end, error, abortReason }: Invocation, attempt: Attempt): Failed {
+    const isShutdown = abortReason?.message === shuttingDown
+    if (end === undefined) {
+      const failed = this.failed(
+        attempt,
+        'abandoned',
+        `${abortReason?.message}, and it ignored the abort signal`,
+      )
+      // At shutdown, the call has not had its grace period yet.
+      return this.isLeaving ? { ...failed, backoffMs: sagaLimits.leaseMs, isShutdown } : failed
+    }
+    if (isShutdown)
+      return {
+        type: 'failed',
+        steps: attempt.task.steps,
+        kind: failureKind(error),
+        message: shuttingDown,
+        backoffMs: 0,
+        isShutdown,
+      }
+    if (abortReason?.name === 'TimeoutError') return this.failed(attempt, 'timeout', abortReason)
+    return this.failed(attempt, failureKind(error), abortReason ?? error)
+  }
+
+  failed({ task, step, options }: Attempt, kind: Failed['kind'], error: unknown): Failed {
+    const isForward = task.type === 'execute'
+    const failed = { type: 'failed', steps: task.steps, kind, message: messageOf(error) } as const
+    if (error instanceof RetryAfter) return { ...failed, backoffMs: error.delayMs }
+    const stack = kind === 'interrupted' ? undefined : stackOf(error)
+    if (!(error instanceof Fenced)) {
+      this.ports.count('failedAttempt')
+      const what = `${isForward ? 'step' : 'the compensation of step'} ${step.name}`
+      if (step.error !== failed.message) this.warn(`${what} failed: ${failed.message}`, stack)
+    }
+    const earlier = ((isForward ? step.failures : step.undoFailures) ?? 0) + (step.interruptions ?? 0)
+    return { ...failed, stack, backoffMs: backoffMs(options, earlier, this.ports.environment.random()) }
+  }
+
+  warn(text: string, stack?: string): void {
+    const { type, key } = this.#name
+    this.ports.log('warn', `saga ${type} ${key}: ${text}`, { saga: type, key, ...(stack && { stack }) })
+  }
+}
+
+/** The change was not committed, for a reason that says nothing about the step. */
+export function isInterruption(error: unknown): boolean {
+  if (isStorageFull(error)) return true
+  return [Unavailable, IndefiniteError, NewerState, CapacityExceeded, AccessDenied, Fenced].some(
+    kind => error instanceof kind,
+  )
+}
+
+export function failureKind(error: unknown): Failed['kind'] {
+  return error instanceof Impossible || error instanceof ResultUnavailable ? 'permanent' : 'error'
+}

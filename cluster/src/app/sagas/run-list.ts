@@ -1,0 +1,102 @@
+/** [SG44] Lists the runs of all groups. */
+import { inspect } from 'node:util'
+import { rangeError, usageError } from '@synod/runtime/protocol'
+import type { Points } from '../groups/catch-up.ts'
+import type { RemoteClient } from '../groups/remote/client.ts'
+import { maxRunItems, type RunSummary } from '../groups/remote/run-queries.ts'
+import { checkType } from '../model/actors/definition.ts'
+import type { Caller } from '../model/environment.ts'
+import { requireKnownOptions } from '../model/queues/definition.ts'
+import { unixMsOf } from '../model/sagas/evaluation.ts'
+import type { SagaState } from '../model/sagas/journal.ts'
+import type { RunFilter } from '../replica/run-index.ts'
+
+/** A range of the time at which a run ended, or started if it has not ended. */
+export interface TimeRange {
+  /** Included. */
+  readonly since?: Date | number | undefined
+  /** Excluded. */
+  readonly until?: Date | number | undefined
+}
+
+/** The options of `sagas.list`. */
+export interface RunListOptions extends TimeRange {
+  /** A definition, or the name of its type. Default: all types. */
+  readonly type?: string | { readonly type: string } | undefined
+  /** `failed` is another name for `compensated`. Default: all states. */
+  readonly state?: SagaState | 'failed' | undefined
+  /** From 1 to 1,000. A page has fewer runs if they are large. Default: 100. */
+  readonly limit?: number | undefined
+  /** Continues after a page, given its `next`. */
+  readonly after?: string | undefined
+}
+
+/** The result of `sagas.list`. */
+export interface RunList {
+  /** The newest first. */
+  readonly runs: readonly RunSummary[]
+  /** The cursor to pass as `after`. Undefined on the last page. */
+  readonly next: string | undefined
+}
+
+export interface RunListPorts {
+  readonly remote: RemoteClient
+  /** The log positions that include all acknowledged changes. */
+  points(caller: Caller): Promise<Points>
+}
+
+const states: readonly string[] = [
+  'running',
+  'waiting',
+  'compensating',
+  'parked',
+  'completed',
+  'compensated',
+  'failed',
+]
+
+export async function listRuns(
+  { remote, points }: RunListPorts,
+  options: RunListOptions,
+  caller: Caller,
+  isOpen = false,
+): Promise<RunList> {
+  const filter = { ...filterOf(options), isOpen }
+  const { limit = 100 } = options
+  if (!Number.isInteger(limit) || limit < 1 || limit > maxRunItems)
+    throw rangeError(`limit is ${inspect(limit)}: use an integer from 1 to ${maxRunItems}`)
+  const pages = await Promise.all(
+    Array.from(await points(caller), ([group, point]) =>
+      remote.ask(group, { type: 'runs', point, filter, limit }, caller),
+    ),
+  )
+  // Below the end of a partial page, its group may have further runs.
+  const end = pages
+    .flatMap(({ items, more }) => (more ? (items.at(-1)?.position ?? []) : []))
+    .sort()
+    .at(-1)
+  const all = pages.flatMap(({ items }) => items).filter(({ position }) => position >= (end ?? ''))
+  const page = all.sort((a, b) => (a.position < b.position ? 1 : -1)).slice(0, limit)
+  return {
+    runs: page.map(({ run }) => run),
+    next: end !== undefined || all.length > limit ? page.at(-1)?.position : undefined,
+  }
+}
+
+function filterOf(options: RunListOptions): RunFilter {
+  requireKnownOptions('sagas.list', options, ['type', 'state', 'since', 'until', 'limit', 'after'])
+  const { state, since, until, after } = options
+  const type = typeof options.type === 'object' ? (options.type?.type ?? '') : options.type
+  if (type !== undefined) checkType(type)
+  if (state !== undefined && !states.includes(state))
+    throw usageError(`state is ${inspect(state)}: use ${states.join(', ')}`)
+  if (after !== undefined && !(typeof after === 'string' && /^[0-9a-z]{11}./s.test(after)))
+    throw usageError(`after is ${inspect(after)}: use \`next\` of a page`)
+  return {
+    ...(type !== undefined && { type }),
+    ...(state !== undefined && { state: state === 'failed' ? 'compensated' : state }),
+    ...(since !== undefined && { sinceMs: unixMsOf('since', since) }),
+    ...(until !== undefined && { untilMs: unixMsOf('until', until) }),
+    ...(after !== undefined && { before: after }),
+  }
+}

@@ -1,0 +1,212 @@
+/** Reads the histories and streams of workflows. It needs neither their code nor write permission. */
+import { inspect } from 'node:util'
+import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
+import { DefiniteError, Unavailable } from '../../client/errors.ts'
+import { checkKey, keyspace } from '../model/actors/keys.ts'
+import type { Row } from '../model/actors/row.ts'
+import { entryPrefix, headIn } from '../model/collections/format.ts'
+import type { Caller } from '../model/environment.ts'
+import { ResultExpired } from '../model/idempotency/records.ts'
+import { requireKnownOptions } from '../model/queues/definition.ts'
+import type { Saga } from '../model/sagas/definition.ts'
+import { isTerminal, type Journal } from '../model/sagas/journal.ts'
+import { type StepStatus, stepStatus } from '../model/sagas/status.ts'
+import type { HistoryEntry, StreamEntry } from '../model/workflows/state.ts'
+import { bodyOf } from '../model/workflows/transitions.ts'
+import { readValues } from '../queries/entries.ts'
+import type { HistoryOptions, HistoryPage } from '../sagas/control.ts'
+import type { JournalStore, SagaName } from '../sagas/journal-store.ts'
+import type { Store } from '../store/store.ts'
+import { identityOf, Replay, type Run } from './replay.ts'
+
+/** The options of `stream`. */
+export interface StreamOptions {
+  /** Resumes after the value with this `index`. Default: from the oldest stored value. */
+  readonly after?: number | undefined
+  /** Ends the stream. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** A value that a step has emitted. */
+export interface Emitted<Value = unknown> {
+  /** Its position in the stream of the run, starting at 0. */
+  readonly index: number
+  /** The ID of the step, like `model#3`. */
+  readonly step: string
+  /** A step that is retried emits again with a higher number. Discard the values of its earlier attempts. */
+  readonly attempt: number
+  /** The argument of `emit`. */
+  readonly value: Value
+}
+
+export interface HistoryPorts {
+  readonly store: Store
+  readonly journals: JournalStore
+  caller(): Promise<Caller>
+}
+
+interface Page<Entry> {
+  readonly run: Run | undefined
+  readonly from: number
+  readonly entries: readonly Entry[]
+}
+
+const pageLimits = { entries: 500, bytes: 1 << 20 } as const
+const streamRetryMs = 500
+
+export class Histories {
+  readonly #ports: HistoryPorts
+
+  constructor(ports: HistoryPorts) {
+    this.#ports = ports
+  }
+
+  /** The journal, and the entries from an index that depends on it. Throws `Unavailable` if they were deleted meanwhile. */
+  async #page<Entry>(
+    name: SagaName,
+    field: 'history' | 'stream',
+    startOf: (run: Run) => number,
+    limit: number = pageLimits.entries,
+  ): Promise<Page<Entry>> {
+    const { store, journals } = this.#ports
+    const caller = await this.#ports.caller()
+    const { row, group } = journals.locate(name)
+    const read = async (): Promise<Row | undefined> =>
+      ((await store.readRows([{ keyspace, key: row }], caller))[0]?.value ?? undefined) as Row | undefined
+    const stored = await read()
+    const run = group.journals.decode(row, stored) as Run | undefined
+    if (run?.workflow === undefined) return { run: undefined, from: 0, entries: [] }
+    const from = startOf(run)
+    const head = headIn(stored?.collections, field)
+    if (head === undefined || from < 0) return { run, from, entries: [] }
+    const bytes = (field === 'history' ? run.workflow : run.workflow.stream)?.bytes ?? 0
+    const length = Math.min(limit, head.length - from, Math.ceil((pageLimits.bytes * head.length) / bytes))
+    const indexes = Array.from({ length }, (_, offset) => from + offset)
+    const entries = await readValues(store, entryPrefix(name.type, name.key, field), head, indexes, caller)
+    if (entries.every(entry => typeof entry === 'object')) return { run, from, entries: entries as Entry[] }
+    const subject = `the ${field} of workflow ${name.type} ${name.key}`
+    if (headIn((await read())?.collections, field)?.generation !== head.generation)
+      throw new Unavailable(`${subject} was cleared while it was read: retry`)
+    throw new DefiniteError(`${subject} lacks entries: restore a backup, or cancel the run`)
+  }
+
+  /** The entries of `run` from an index. Throws `Unavailable` if the run has been replaced since. */
+  async *entries(name: SagaName, run: Run, start: number): AsyncGenerator<HistoryEntry> {
+    for (let from = start; from < run.workflow.length; ) {
+      const page = await this.#page<HistoryEntry>(
+        name,
+        'history',
+        () => from,
+        Math.min(pageLimits.entries, run.workflow.length - from),
+      )
+      if (page.run === undefined || identityOf(page.run) !== identityOf(run) || page.entries.length === 0)
+        throw new Unavailable(`workflow ${name.type} ${name.key} changed while its history was read: retry`)
+      yield* page.entries
+      from += page.entries.length
+    }
+  }
+
+  /** Since the latest restart. */
+  async history(name: SagaName, options: HistoryOptions = {}): Promise<HistoryPage> {
+    requireKnownOptions('history', options, ['after', 'limit'])
+    const { after = -1, limit = 100 } = options
+    requireIndex(after)
+    if (!Number.isInteger(limit) || limit < 1 || limit > pageLimits.entries)
+      throw rangeError(`limit is ${inspect(limit)}: use an integer from 1 to ${pageLimits.entries}`)
+    const { run, from, entries } = await this.#page<HistoryEntry>(
+      name,
+      'history',
+      ({ workflow }) => workflow.start + after + 1,
+      limit,
+    )
+    const steps: StepStatus[] = entries.map(entry => stepStatus(name.key, entry))
+    return {
+      steps,
+      next: from + entries.length < (run?.workflow.length ?? 0) ? after + entries.length : undefined,
+    }
+  }
+
+  /** [WF5] Resolves to why this code cannot continue the run, if it cannot. */
+  async check(saga: Saga, key: string): Promise<string | undefined> {
+    const name = { type: saga.type, key }
+    const run = (await this.#ports.journals.read(name)) as Run | undefined
+    if (run === undefined || isTerminal(run)) return undefined
+    if ((run as Journal).workflow === undefined) return 'it was started as a saga'
+    const { version = 1 } = bodyOf(run)
+    if (version > (saga.workflow?.version ?? 0))
+      return `it has version ${version}, which is newer than this code`
+    const replay = await Replay.start(saga, key, run, run.workflow.beganMs ?? run.startedAtMs ?? 0)
+    try {
+      for await (const entry of this.entries(name, run, 0)) await replay.deliver(entry)
+    } catch (error) {
+      const current = (await this.#ports.journals.read(name)) as Run | undefined
+      if (current?.revision === run.revision || !(error instanceof Unavailable)) throw error
+      return this.check(saga, key)
+    }
+    replay.checkOpen(run.workflow.open)
+    for (const [id, { request }] of replay.compensable) {
+      const undo =
+        request?.kind === 'call' ? request.options.undo : request?.kind === 'change' && request.undo
+      if (!undo) replay.park(`the history has an undo for ${id}, but the code has none`)
+    }
+    return replay.problem?.message
+  }
+
+  /** [WF10] It waits for a run that has not started, and through outages. */
+  async *stream(name: SagaName, options: StreamOptions = {}): AsyncGenerator<Emitted<Json>, void, undefined> {
+    checkKey(name.type, name.key)
+    requireKnownOptions('stream', options, ['after', 'signal'])
+    const { journals, store } = this.#ports
+    const { signal } = options
+    let next = options.after === undefined ? undefined : requireIndex(options.after) + 1
+    let changed = Promise.withResolvers<void>()
+    let id: string | undefined
+    let failure: { readonly error: unknown } | undefined
+    const wake = (): void => changed.resolve()
+    const onError = (error: unknown): void => {
+      failure ??= { error }
+      wake()
+    }
+    const ended = (): void =>
+      onError(new Unavailable('this process is leaving its cluster: resume the stream with `after`'))
+    const stops = [
+      journals.subscribe(name, wake),
+      journals.follow(name, onError),
+      journals.locate(name).group.feed.follow({ changed() {}, skipped: wake, ended }),
+    ]
+    signal?.addEventListener('abort', wake)
+    try {
+      while (!signal?.aborted) {
+        if (failure !== undefined) throw failure.error
+        changed = Promise.withResolvers()
+        const page = await this.#page<StreamEntry>(name, 'stream', ({ workflow }) =>
+          next === undefined ? 0 : next - (workflow.stream?.start ?? 0),
+        ).catch((error: unknown) => {
+          if (!(error instanceof Unavailable)) throw error
+          return store.environment.sleep(streamRetryMs)
+        })
+        if (page === undefined) continue
+        const { run, from, entries } = page
+        id ??= run?.id
+        if (run?.id !== id || run?.argsDigest !== undefined)
+          throw new ResultExpired(`workflow ${name.type} ${name.key}`)
+        const { start = 0, length = 0 } = run?.workflow.stream ?? {}
+        if (from < 0)
+          throw rangeError(`continueAs has deleted the values of this stream before index ${start}`)
+        next = start + from
+        for (const entry of entries) if (!signal?.aborted) yield { index: next++, ...structuredClone(entry) }
+        if (next < length) continue
+        if (run !== undefined && isTerminal(run)) return
+        await changed.promise
+      }
+    } finally {
+      signal?.removeEventListener('abort', wake)
+      for (const stop of stops) stop()
+    }
+  }
+}
+
+function requireIndex(after: number): number {
+  if (Number.isSafeInteger(after) && after >= -1) return after
+  throw usageError(`after is ${inspect(after)}: use an index, as a number`)
+}
