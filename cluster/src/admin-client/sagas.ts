@@ -1,14 +1,22 @@
 /** Lists and controls the sagas of an application, for the command line and the dashboard. */
 import {
   byUrgency,
+  type HistoryPage,
+  type HistoryQuery,
   type NodeSagas,
+  type QueueList,
   type ReplicaSagas,
+  type RunList,
+  type RunQuery,
+  type RunSummary,
   type SagaCommandBody,
   type SagaCommandName,
   type SagaDetails,
   type SagaId,
   type SagaMatches,
   type SagaQuery,
+  type SignalBody,
+  type SignalResult,
 } from '../node/admin/saga-messages.ts'
 import { Failure } from '../process/failure.ts'
 import { answerWithinMs } from './ask-nodes.ts'
@@ -30,6 +38,8 @@ interface NodeProblem {
 }
 
 const operationTimeoutMs = 30_000
+const concurrentRestarts = 16
+const noSuchRoute = '"urn:synod:problem:no-such-route"'
 
 /** Takes each group from its most recent replica. Throws `Failure` if no node can list sagas. */
 export async function listSagas(found: FoundCluster, query: SagaQuery): Promise<SagaList> {
@@ -73,14 +83,23 @@ export async function readSaga(
   found: FoundCluster,
   { type, key }: SagaId,
 ): Promise<{ readonly node: NodeAt; readonly saga: SagaDetails }> {
-  const problems: string[] = []
-  for (const node of found.nodes) {
-    const timeoutMs = node === found.nodes.at(-1) ? operationTimeoutMs : answerWithinMs
-    const response = await read<SagaDetails>(found, node, `/status?${queryString({ type, key })}`, timeoutMs)
-    if (!('problem' in response)) return { node, saga: response }
-    problems.push(response.problem)
-  }
-  throw noNodeServes(problems)
+  const { node, body } = await readFromAny<SagaDetails>(found, `/status?${queryString({ type, key })}`)
+  return { node, saga: body }
+}
+
+/** One page of the runs of all groups, including finished ones. Throws `Failure` if no node can read it. */
+export async function listRuns(found: FoundCluster, query: RunQuery): Promise<RunList> {
+  return (await readFromAny<RunList>(found, `/runs?${queryString(query)}`)).body
+}
+
+/** One page of the finished operations of a workflow. Throws as `readSaga` does. */
+export async function readHistory(found: FoundCluster, query: HistoryQuery): Promise<HistoryPage> {
+  return (await readFromAny<HistoryPage>(found, `/history?${queryString(query)}`)).body
+}
+
+/** Throws `Failure` if no node can read the queues. */
+export async function listQueues(found: FoundCluster): Promise<QueueList> {
+  return (await readFromAny<QueueList>(found, '/queues')).body
 }
 
 /**
@@ -92,7 +111,73 @@ export async function commandSaga(
   command: SagaCommandName,
   body: SagaCommandBody,
 ): Promise<SagaDetails> {
-  const { node } = await readSaga(found, body)
+  return post(found, (await readSaga(found, body)).node, command, body)
+}
+
+/** Sends the signal once. Throws as `commandSaga` does. */
+export async function signalSaga(found: FoundCluster, body: SignalBody): Promise<SignalResult> {
+  return post(found, (await readSaga(found, body)).node, 'signal', body)
+}
+
+export interface BulkRestart extends Pick<RunQuery, 'since' | 'until'> {
+  readonly type: string
+  readonly isDryRun: boolean
+}
+
+export interface RestartOutcome {
+  readonly key: string
+  /** A dry run reports `selected` instead of restarting. */
+  readonly outcome: 'restarted' | 'selected' | 'omitted' | 'rejected'
+  readonly reason?: string
+}
+
+/**
+ * [SG46] Restarts the failed runs of a type, the newest first. A run that fails again moves to the front of the list, so
+ * it is not visited twice. Stops at the first error other than a rejection, after yielding the outcomes that are known.
+ */
+export async function* restartRuns(
+  found: FoundCluster,
+  { type, since, until, isDryRun }: BulkRestart,
+): AsyncGenerator<RestartOutcome> {
+  const restart = async (node: NodeAt, { key, isChild, failure }: RunSummary): Promise<RestartOutcome> => {
+    if (isChild) return { key, outcome: 'omitted', reason: 'a child restarts with its parent' }
+    if (failure?.cause === 'cancelled') return { key, outcome: 'omitted', reason: 'it was cancelled' }
+    if (isDryRun) return { key, outcome: 'selected' }
+    try {
+      await post(found, node, 'restart', { type, key })
+      return { key, outcome: 'restarted' }
+    } catch (error) {
+      if (error instanceof NotApplicable) return { key, outcome: 'rejected', reason: error.message }
+      throw error instanceof Failure ? new Failure(`${type} ${key}: ${error.message}`, error.exitCode) : error
+    }
+  }
+  let after: string | undefined
+  do {
+    const query: RunQuery = { type, state: 'compensated', since, until, after }
+    const { node, body: page } = await readFromAny<RunList>(found, `/runs?${queryString(query)}`)
+    for (let at = 0; at < page.runs.length; at += concurrentRestarts) {
+      const batch = page.runs.slice(at, at + concurrentRestarts)
+      const errors: Failure[] = []
+      for (const result of await Promise.allSettled(batch.map(run => restart(node, run)))) {
+        if (result.status === 'fulfilled') yield result.value
+        else errors.push(result.reason)
+      }
+      if (errors.length > 0)
+        throw errors.find(({ exitCode }) => exitCode === outcomeUnknownExitCode) ?? errors[0]
+    }
+    after = page.next
+  } while (after !== undefined)
+}
+
+/** The run does not exist, or its state does not permit the command. */
+class NotApplicable extends Failure {}
+
+async function post<Result>(
+  found: FoundCluster,
+  node: NodeAt,
+  command: SagaCommandName | 'signal',
+  body: SagaId,
+): Promise<Result> {
   const url = `${node.url}/admin/sagas/${command}`
   let status: number | undefined
   try {
@@ -103,12 +188,30 @@ export async function commandSaga(
       timeoutMs: operationTimeoutMs,
     })
     status = response.status
-    return (await answerOf(response, url)) as SagaDetails
+    if (status === 404 && (await response.clone().text()).includes(noSuchRoute))
+      throw new Failure(`${node.id}: its release has no saga ${command}; upgrade it. No changes were applied`)
+    return (await answerOf(response, url)) as Result
   } catch (error) {
+    if (status === 404 || status === 409) throw new NotApplicable((error as Error).message)
     if (status !== undefined && (isClientError(status) || status === 503)) throw error
     const message = `${(error as Error).message}; the command may have taken effect: check the status of the saga`
     throw new Failure(message, outcomeUnknownExitCode)
   }
+}
+
+/** Tries the nodes in order, for a route that covers the whole cluster. */
+async function readFromAny<Body extends object>(
+  found: FoundCluster,
+  path: string,
+): Promise<{ readonly node: NodeAt; readonly body: Body }> {
+  const problems: string[] = []
+  for (const node of found.nodes) {
+    const timeoutMs = node === found.nodes.at(-1) ? operationTimeoutMs : answerWithinMs
+    const response = await read<Body>(found, node, path, timeoutMs)
+    if (!('problem' in response)) return { node, body: response }
+    problems.push(response.problem)
+  }
+  throw noNodeServes(problems)
 }
 
 /** Throws `Failure` if the request itself is rejected. */
@@ -123,7 +226,9 @@ async function read<Body>(
   try {
     const response = await request(url, { token, timeoutMs })
     const text = response.status === 404 ? await response.clone().text() : ''
-    if (text.includes('"urn:synod:problem:no-such-route"')) {
+    if (text.includes(noSuchRoute)) {
+      if (/^\/(runs|history|queues)/.test(path))
+        return { problem: `${node.id}: its release has no run lists, workflows or queues; upgrade it` }
       return { problem: `${node.id}: its release has no saga administration; upgrade it to 0.3.0 or later` }
     }
     // Any other 404 is from the application's own server, before it has joined.

@@ -6,14 +6,35 @@ export { dataOption } from '../admin-client/paths.ts'
 export { type Recorded, RecordedCluster } from '../admin-client/recorded.ts'
 export { savedBlocks } from '../admin-client/recorded-file.ts'
 export { recordedName } from '../admin-client/request-id.ts'
-export { commandSaga, listSagas, outcomeUnknownExitCode, readSaga } from '../admin-client/sagas.ts'
+export {
+  commandSaga,
+  listQueues,
+  listRuns,
+  listSagas,
+  outcomeUnknownExitCode,
+  readHistory,
+  readSaga,
+  signalSaga,
+} from '../admin-client/sagas.ts'
 export { type GroupTransactions, type Led, transactionsOf } from '../admin-client/transactions.ts'
 export type { GroupRow } from '../node/admin/admin.ts'
 export {
   applicableCommands,
+  type HistoryPage,
+  type HistoryQuery,
+  historyLimits,
   listLimits,
+  type QueueList,
+  type QueueStatus,
+  type RunList,
+  type RunQuery,
+  type RunSummary,
+  runStateFilters,
   type SagaCommandName,
   type SagaDetails,
+  type SignalBody,
+  type SignalResult,
+  type StepDetails,
   sagaCommands,
 } from '../node/admin/saga-messages.ts'
 export type { Balance } from '../node/shards/balance.ts'

@@ -48,6 +48,8 @@ export const ofNodes = {
     PUT /admin/tokens/:name                  DELETE /admin/tokens/:name
     PUT /admin/mismatch   DELETE /admin/mismatch/:id
     GET /admin/sagas      GET /admin/sagas/status
+    GET /admin/sagas/runs                    GET /admin/sagas/history                GET /admin/sagas/queues
+    POST /admin/sagas/restart                POST /admin/sagas/signal
     POST /admin/sagas/cancel                 POST /admin/sagas/retry                 POST /admin/sagas/skip`,
 }
 export const ofDashboards = {

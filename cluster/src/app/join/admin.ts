@@ -1,5 +1,5 @@
 /** Connects an application to the admin routes and the metrics of its node. */
-import { DefiniteError, IndefiniteError } from '../../client/errors.ts'
+import { DefiniteError, IndefiniteError, Refused } from '../../client/errors.ts'
 import type { StuckSaga } from '../../node/admin/admin.ts'
 import {
   byUrgency,
@@ -7,16 +7,23 @@ import {
   type SagaId,
   type SagaQuery,
   type SagaSummary,
+  type SignalBody,
 } from '../../node/admin/saga-messages.ts'
 import { HttpProblem } from '../../node/gateway/problem.ts'
 import type { Served } from '../../node/serve.ts'
+import { codeOf } from '../../process/failure.ts'
 import type { Application } from '../application/application.ts'
 import type { Group } from '../groups/groups.ts'
 import { checkType } from '../model/actors/definition.ts'
 import { checkKey } from '../model/actors/keys.ts'
+import { Invalid } from '../model/actors/schema.ts'
+import { KeyErased } from '../model/erasure/errors.ts'
+import type { Saga } from '../model/sagas/definition.ts'
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
+import type { SignalOutcome } from '../model/sagas/waits.ts'
 import type { OpenSaga } from '../replica/journal-index.ts'
 import { tryRead } from '../replica/try-read.ts'
+import { sendSignal, sendSignalOnce } from '../sagas/signals.ts'
 import { applicationMetrics } from './metrics.ts'
 
 export function attachAdmin(calls: Served['calls'], app: Application): void {
@@ -43,11 +50,44 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
         groups: groups.all.map(({ name }) => name),
         replicas: replicas(query),
       }),
-      status: id => withHttpErrors(id, 'read', () => app.sagas.status(id, id.key)),
+      status: id => forRun(id, 'read', () => app.sagas.status(id, id.key)),
       execute: (command, body) =>
-        withHttpErrors(body, 'write', () => app.sagas[command](body, body.key, body.reason)),
+        forRun(body, 'write', () => app.sagas[command](body, body.key, body.reason)),
+      runs: query => withHttpErrors('read', () => app.sagas.list(query)),
+      history: ({ after, limit, ...id }) =>
+        forRun(id, 'read', () => app.sagas.history(id, id.key, { after, limit })),
+      queues: () => withHttpErrors('read', () => app.sagas.queues()),
+      signal: body => forRun(body, 'write', () => signal(app, body)),
     },
   })
+}
+
+/** The run continues on whichever worker claims it, so this member does not need the code. */
+async function signal(app: Application, { type, key, name, value, id }: SignalBody): Promise<SignalOutcome> {
+  const { registry, journals: store, once } = app.wiring
+  const saga =
+    registry.sagas.get(type) ??
+    (await withHttpErrors('read', () => definitionFromJournal(app, { type, key })))
+  return app.transaction(async tx => {
+    const target = { tx, store, saga, key }
+    const { outcome } = await (saga.workflow === undefined
+      ? sendSignal(target, name, value)
+      : sendSignalOnce(target, once, name, value, id === undefined ? {} : { id }))
+    return outcome
+  })
+}
+
+/** Enough to send a signal. The journal matches it to a step of a saga, but has no schemas of a workflow. */
+async function definitionFromJournal(app: Application, { type, key }: SagaId): Promise<Saga> {
+  const status = await app.sagas.status({ type }, key)
+  if (status === undefined) throw new SagaCommandRejected(`the key of saga ${type} ${key} has expired`)
+  const run = (): Promise<never> => Promise.reject(new Error(`this member has no code for workflow ${type}`))
+  return {
+    type,
+    steps: {},
+    specs: [],
+    ...(status.workflow && { workflow: { version: status.workflow.version, run } }),
+  }
 }
 
 /** [SG30] Merges the classes that match, each of which is ordered by urgency. */
@@ -96,7 +136,7 @@ function stuckSaga({ type, key, state, waitingFor, stalledMs }: SagaSummary): St
   return { saga: `${type} ${key}`, why: waitingFor, forMs: stalledMs, isParked: state === 'parked' }
 }
 
-async function withHttpErrors<Result>(
+async function forRun<Result>(
   { type, key }: SagaId,
   access: 'read' | 'write',
   call: () => Promise<Result>,
@@ -107,10 +147,22 @@ async function withHttpErrors<Result>(
   } catch (error) {
     throw error instanceof TypeError ? new HttpProblem(`invalid saga type or key: ${error.message}`) : error
   }
+  return withHttpErrors(access, call)
+}
+
+async function withHttpErrors<Result>(
+  access: 'read' | 'write',
+  call: () => Promise<Result>,
+): Promise<Result> {
   try {
     return await call()
   } catch (error) {
-    if (error instanceof SagaCommandRejected) throw new HttpProblem(error.message, 409, 'refused')
+    if (error instanceof Invalid || codeOf(error) === 'SYNOD_USAGE')
+      throw new HttpProblem((error as Error).message)
+    if (error instanceof Refused && error.reason === 'tooLarge')
+      throw new HttpProblem(error.message, 413, 'too-large')
+    if (error instanceof SagaCommandRejected || error instanceof KeyErased)
+      throw new HttpProblem(error.message, 409, 'refused')
     if (error instanceof IndefiniteError && access === 'write') {
       throw new HttpProblem(error.message, 504, 'outcome-unknown')
     }

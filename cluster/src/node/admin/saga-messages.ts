@@ -1,13 +1,16 @@
 /** The requests and responses of `/admin/sagas`, shared by nodes and their clients. */
 import type { Json } from '@synod/runtime/protocol'
 
-export const sagaCommands = ['cancel', 'retry', 'skip'] as const
+export const sagaCommands = ['cancel', 'retry', 'skip', 'restart'] as const
 export type SagaCommandName = (typeof sagaCommands)[number]
 
 export const unfinishedStates = ['parked', 'compensating', 'running', 'waiting'] as const
 /** A saga is also `stuck` if it has a parked step, or has made no progress for a minute and is not `waiting`. */
 export const stateFilters = [...unfinishedStates, 'stuck'] as const
 export const listLimits = { default: 100, max: 1_000 } as const
+export const historyLimits = { default: 100, max: 500 } as const
+/** `failed` is another name for `compensated`. */
+export const runStateFilters = [...unfinishedStates, 'completed', 'compensated', 'failed'] as const
 
 export interface SagaId {
   readonly type: string
@@ -17,6 +20,18 @@ export interface SagaId {
 export interface SagaCommandBody extends SagaId {
   /** For `cancel` only. */
   readonly reason?: string | undefined
+}
+
+export interface SignalBody extends SagaId {
+  readonly name: string
+  /** Default: true. */
+  readonly value?: Json | undefined
+  /** A signal with the same name and ID is a duplicate. */
+  readonly id?: string | undefined
+}
+
+export interface SignalResult {
+  readonly outcome: 'accepted' | 'buffered' | 'duplicate' | 'conflict' | 'late' | 'unexpected'
 }
 
 export interface SagaQuery {
@@ -56,30 +71,107 @@ export interface NodeSagas {
   readonly replicas: readonly ReplicaSagas[]
 }
 
-/** The library's `SagaStatus`, as the lower layers know it. */
-export interface SagaDetails extends SagaId {
+/** The library's `StepStatus`, as the lower layers know it. Times are in Unix milliseconds. */
+export interface StepDetails {
+  readonly name: string
+  readonly state:
+    | 'pending'
+    | 'waiting'
+    | 'inDoubt'
+    | 'done'
+    | 'omitted'
+    | 'timedOut'
+    | 'rejected'
+    | 'compensated'
+    | 'skipped'
+  readonly failedAttempts: number
+  readonly isParked: boolean
+  readonly signal?: string
+  readonly at?: number
+  readonly result?: Json
+  readonly error?: string
+  readonly stack?: string
+  readonly kind?: 'change' | 'call' | 'wait' | 'child' | 'workflow'
+  readonly attempts?: readonly { readonly startedAt: number; readonly endedAt?: number }[]
+  readonly queue?: { readonly name: string; readonly since?: number }
+  readonly child?: SagaId
+}
+
+interface RunProgress extends SagaId {
   readonly state: (typeof unfinishedStates)[number] | 'completed' | 'compensated'
   readonly waitingFor?: string
   readonly failure?: { readonly step: string; readonly message: string; readonly cause: string }
+  readonly startedAt?: number
+  readonly endedAt?: number
+}
+
+/** The library's `SagaStatus`. */
+export interface SagaDetails extends RunProgress {
+  readonly at?: number
   readonly args?: Json
   readonly unusedSignals?: Readonly<Record<string, Json>>
-  readonly steps: readonly {
-    readonly name: string
-    readonly state:
-      | 'pending'
-      | 'waiting'
-      | 'inDoubt'
-      | 'done'
-      | 'omitted'
-      | 'timedOut'
-      | 'rejected'
-      | 'compensated'
-      | 'skipped'
-    readonly failedAttempts: number
-    readonly isParked: boolean
-    readonly result?: Json
-    readonly error?: string
-  }[]
+  readonly steps: readonly StepDetails[]
+  readonly stack?: string
+  readonly restarts?: number
+  readonly parent?: SagaId
+  readonly workflow?: { readonly version: number; readonly historyLength: number }
+  readonly traceId?: string
+}
+
+export interface RunQuery {
+  readonly type?: string | undefined
+  readonly state?: (typeof runStateFilters)[number] | undefined
+  /** Included. The time of a run is its end, or its start if it has not ended, in Unix milliseconds. */
+  readonly since?: number | undefined
+  /** Excluded. */
+  readonly until?: number | undefined
+  readonly limit?: number | undefined
+  /** `next` of the previous page. */
+  readonly after?: string | undefined
+}
+
+export interface RunSummary extends RunProgress {
+  readonly isChild: boolean
+}
+
+export interface RunList {
+  /** The newest first. */
+  readonly runs: readonly RunSummary[]
+  /** Missing on the last page. */
+  readonly next?: string | undefined
+}
+
+export interface HistoryQuery extends SagaId {
+  /** `next` of the previous page. The first operation has index 0. */
+  readonly after?: number | undefined
+  readonly limit?: number | undefined
+}
+
+export interface HistoryPage {
+  /** In the order in which they finished. */
+  readonly steps: readonly StepDetails[]
+  /** Missing on the last page. */
+  readonly next?: number | undefined
+}
+
+/** The library's `QueueStatus`. */
+export interface QueueStatus {
+  readonly name: string
+  readonly limits: {
+    readonly concurrency?: number | undefined
+    readonly rate?: { readonly count: number; readonly perMs: number } | undefined
+    readonly perKey?: { readonly concurrency: number } | undefined
+  }
+  readonly depth: number
+  readonly ready: number
+  readonly running: number
+  readonly paused: number
+  readonly oldestAgeMs: number
+  readonly admitted: number
+}
+
+export interface QueueList {
+  readonly queues: readonly QueueStatus[]
 }
 
 /** Parked sagas first, then other stuck ones; within each, the longest without progress first. */
@@ -92,8 +184,15 @@ export function byUrgency(one: SagaSummary, other: SagaSummary): number {
 }
 
 /** The commands that can apply in this state. The journal has the final say. */
-export function applicableCommands({ state, failure, steps }: SagaDetails): SagaCommandName[] {
-  if (state === 'completed' || state === 'compensated') return []
+export function applicableCommands({
+  state,
+  failure,
+  steps,
+  parent,
+  waitingFor,
+}: SagaDetails): SagaCommandName[] {
+  if (state === 'completed') return []
+  if (state === 'compensated') return parent === undefined && waitingFor === undefined ? ['restart'] : []
   const hasParkedStep = steps.some(({ isParked }) => isParked)
   const commands: SagaCommandName[] = []
   if (hasParkedStep || steps.some(({ error }) => error !== undefined)) commands.push('retry')

@@ -1,4 +1,5 @@
 /** The routes under `/admin/sagas`. Keys go in the query or the body, because a path cannot hold a key like `a/..`. */
+import type { Json } from '@synod/runtime/protocol'
 import { Hono } from 'hono'
 import { z } from 'zod'
 import { jsonBody } from '../gateway/body.ts'
@@ -6,13 +7,22 @@ import { parse } from '../gateway/parse.ts'
 import { HttpProblem } from '../gateway/problem.ts'
 import type { Log } from '../logging/log.ts'
 import {
+  type HistoryPage,
+  type HistoryQuery,
+  historyLimits,
   listLimits,
   type NodeSagas,
+  type QueueStatus,
+  type RunList,
+  type RunQuery,
+  runStateFilters,
   type SagaCommandBody,
   type SagaCommandName,
   type SagaDetails,
   type SagaId,
   type SagaQuery,
+  type SignalBody,
+  type SignalResult,
   sagaCommands,
   stateFilters,
 } from './saga-messages.ts'
@@ -22,6 +32,10 @@ export interface SagaAdmin {
   list(query: SagaQuery): NodeSagas
   status(id: SagaId): Promise<SagaDetails | undefined>
   execute(command: SagaCommandName, body: SagaCommandBody): Promise<SagaDetails>
+  runs(query: RunQuery): Promise<RunList>
+  history(query: HistoryQuery): Promise<HistoryPage>
+  queues(): Promise<readonly QueueStatus[]>
+  signal(body: SignalBody): Promise<SignalResult['outcome']>
 }
 
 export interface SagaRoutePorts {
@@ -37,6 +51,34 @@ const querySchema = z.strictObject({
 })
 const idSchema = z.strictObject({ type: z.string(), key: z.string() })
 const cancelSchema = idSchema.extend({ reason: z.string().min(1).max(1_000).optional() })
+const signalSchema = idSchema.extend({
+  name: z.string().min(1).max(1_000),
+  value: z.custom<Json>().optional(),
+  id: z.string().min(1).max(1_000).optional(),
+})
+/** The latest time that a `Date` can represent. */
+const maxUnixMs = 8.64e15
+const runsSchema = z.strictObject({
+  type: z.string().optional(),
+  state: z.enum(runStateFilters).optional(),
+  since: integer(0, maxUnixMs).optional(),
+  until: integer(0, maxUnixMs).optional(),
+  limit: integer(1, listLimits.max).default(listLimits.default),
+  after: z.string().optional(),
+})
+const historySchema = idSchema.extend({
+  after: integer(-1, Number.MAX_SAFE_INTEGER).optional(),
+  limit: integer(1, historyLimits.max).default(historyLimits.default),
+})
+
+/** Coercion would read an empty parameter as 0. */
+function integer(min: number, max: number): z.ZodType<number> {
+  return z
+    .string()
+    .regex(/^-?\d+$/, 'must be a whole number')
+    .transform(Number)
+    .pipe(z.number().min(min).max(max))
+}
 
 export function sagaRoutes({ sagas, log }: SagaRoutePorts): Hono {
   const admin = (): SagaAdmin => {
@@ -54,6 +96,27 @@ export function sagaRoutes({ sagas, log }: SagaRoutePorts): Hono {
   const app = new Hono()
   app.get('/', c => c.json(admin().list(parse(querySchema, c.req.query()))))
   app.get('/status', async c => c.json<object>(await status(parse(idSchema, c.req.query()))))
+  app.get('/runs', async c => c.json<object>(await admin().runs(parse(runsSchema, c.req.query()))))
+  app.get('/queues', async c => c.json<object>({ queues: await admin().queues() }))
+  app.get('/history', async c => {
+    const query = parse(historySchema, c.req.query())
+    const page = await admin().history(query)
+    // An unknown run has an empty history too.
+    if (page.steps.length === 0) await status(query)
+    return c.json<object>(page)
+  })
+  app.post('/signal', async c => {
+    const body = parse(signalSchema, await jsonBody(c))
+    // Unlike `tx.signal`, this requires the run: a signal for a mistyped key would be buffered.
+    const { state } = await status(body)
+    log('info', 'an operator requested saga signal', {
+      saga: body.type,
+      key: body.key,
+      state,
+      signal: body.name,
+    })
+    return c.json<SignalResult>({ outcome: await admin().signal(body) })
+  })
   for (const command of sagaCommands) {
     app.post(`/${command}`, async c => {
       const body = parse<SagaCommandBody>(command === 'cancel' ? cancelSchema : idSchema, await jsonBody(c))
