@@ -135,6 +135,20 @@ tests:
           - exp_labels: { node: n1 }
             exp_annotations:
               summary: n1 rejects new sagas and once calls; raise idempotency.maxKeys
+  - name: the mail queue stalls in one group, and reports have a constant delay
+    interval: 1m
+    input_series:
+      - { series: 'synod_app_queue_oldest_age_seconds{group="app.0", queue="mail"}', values: "0+60x70" }
+      - { series: 'synod_app_queue_oldest_age_seconds{group="app.1", queue="mail"}', values: "0x70" }
+      - { series: 'synod_app_queue_oldest_age_seconds{group="app.0", queue="reports"}', values: "600x70" }
+    alert_rule_test:
+      - { alertname: QueueBacklogOld, eval_time: 64m }
+      - alertname: QueueBacklogOld
+        eval_time: 68m
+        exp_alerts:
+          - exp_labels: { queue: mail }
+            exp_annotations:
+              summary: steps have waited in queue mail for over an hour; see `synod saga queues`
   - name: backups move to another node after 10 minutes, and stop after 50
     interval: 1m
     input_series:

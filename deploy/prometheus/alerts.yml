@@ -118,6 +118,11 @@ groups:
         for: 15m
         annotations:
           summary: "sagas of type {{ $labels.type }} make no progress; see `synod saga list`"
+      - alert: QueueBacklogOld
+        expr: max by (queue) (synod_app_queue_oldest_age_seconds) > 3600
+        for: 5m
+        annotations:
+          summary: "steps have waited in queue {{ $labels.queue }} for over an hour; see `synod saga queues`"
       - alert: IdempotencyKeysNearLimit
         expr: max by (group) (synod_app_idempotency_keys / synod_app_idempotency_max_keys) > 0.8
         for: 5m

@@ -169,7 +169,7 @@ export interface FiguresView {
 
 export interface AlertView {
   readonly nodes: readonly string[]
-  /** The affected groups, peers or saga types. */
+  /** The affected groups, peers, queues or saga types. */
   readonly subjects: readonly string[]
 }
 

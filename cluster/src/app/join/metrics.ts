@@ -1,4 +1,4 @@
-/** The metrics of an application's sagas and idempotency keys (docs/reference/metrics.md). */
+/** The metrics of an application's sagas, queues and idempotency keys (docs/reference/metrics.md). */
 import { unfinishedStates } from '../../node/admin/saga-messages.ts'
 import { counter, gauge, type Metric, type Sample } from '../../node/metrics/metric.ts'
 import type { Application } from '../application/application.ts'
@@ -49,6 +49,7 @@ export function applicationMetrics({ drops, engine, retention, groups }: Applica
       'Failed attempts of steps and compensations',
       events('failedAttempt'),
     ),
+    ...queueMetrics(local),
     drops.metric,
     scanMetric(groups.all),
     gauge(
@@ -75,6 +76,31 @@ export function applicationMetrics({ drops, engine, retention, groups }: Applica
       'synod_app_idempotency_expired_results_total',
       'Large results that expired before their keys',
       retention.counters.expiredResults,
+    ),
+  ]
+}
+
+/** [QU7] A group has samples only for the queues in which it has steps. */
+function queueMetrics(groups: readonly Group[]): Metric[] {
+  const queues = groups.flatMap(
+    ({ name: group, feed: { runs }, now }) =>
+      runs?.queues().map(queue => {
+        const counts = runs.counts(queue, true)
+        const ageMs = counts.oldestMs === null ? 0 : Math.max(0, now().wallMs - counts.oldestMs)
+        return { ...counts, ageSeconds: Math.round(ageMs) / 1_000, labels: { group, queue } }
+      }) ?? [],
+  )
+  const samples = (field: 'waiting' | 'admitted' | 'running' | 'paused' | 'ageSeconds'): Sample[] =>
+    queues.map(queue => ({ labels: queue.labels, value: queue[field] }))
+  return [
+    gauge('synod_app_queue_depth', 'Steps that wait for a slot', samples('waiting')),
+    gauge('synod_app_queue_ready', 'Steps that have a slot and wait for a worker', samples('admitted')),
+    gauge('synod_app_queue_running', 'Attempts in progress', samples('running')),
+    gauge('synod_app_queue_paused', 'Steps that wait for a retry or are parked', samples('paused')),
+    gauge(
+      'synod_app_queue_oldest_age_seconds',
+      'Time for which the oldest step has waited for a slot',
+      samples('ageSeconds'),
     ),
   ]
 }

@@ -40,6 +40,10 @@ const expressions = {
     const parked = read('synod_sagas', 'type', { state: 'parked' })
     return mapped(read('synod_sagas_stuck', 'type'), (stuck, type) => stuck - (parked.get(type) ?? 0))
   },
+  QueueBacklogOld: ({ read }) => {
+    const age = 'synod_app_queue_oldest_age_seconds'
+    return mapped(read(age, 'queue'), (_, queue) => Math.max(...read(age, 'group', { queue }).values()))
+  },
   IdempotencyKeysNearLimit: ({ read }) => {
     const limits = read('synod_app_idempotency_max_keys', 'group')
     return mapped(

@@ -72,6 +72,7 @@ const expressions: Record<AlertName, string> = {
   CertificateReloadFailing: 'synod_tls_reload_failing > $T',
   SagaParked: 'max by (type) (synod_sagas{state="parked"}) > $T',
   SagaStuck: 'max by (type) (synod_sagas_stuck - ignoring (state) synod_sagas{state="parked"}) > $T',
+  QueueBacklogOld: 'max by (queue) (synod_app_queue_oldest_age_seconds) > $T',
   IdempotencyKeysNearLimit:
     'max by (group) (synod_app_idempotency_keys / synod_app_idempotency_max_keys) > $T',
   IdempotencyKeysRejected: 'increase(synod_app_idempotency_rejections_total[$W]) > $T',
@@ -127,6 +128,12 @@ const monitored: Record<MonitoredAlert, (value: number, seconds: number) => read
   CertificateReloadFailing: value => [metric('synod_tls_reload_failing', value)],
   SagaParked: value => [parked(value), metric('synod_sagas', 9, { type: 'orders', state: 'running' })],
   SagaStuck: value => [parked(0), metric('synod_sagas_stuck', value, { type: 'orders' })],
+  QueueBacklogOld: value => [
+    gauge('synod_app_queue_oldest_age_seconds', '', [
+      { labels: { group: 'app.0', queue: 'mail' }, value },
+      { labels: { group: 'app.1', queue: 'mail' }, value: 0 },
+    ]),
+  ],
   IdempotencyKeysNearLimit: value => [
     metric('synod_app_idempotency_keys', value * 1_000, { group: 'app.0' }),
     metric('synod_app_idempotency_max_keys', 1_000, { group: 'app.0' }),

@@ -26,6 +26,7 @@ const {
   IdempotencyKeysRejected,
   LeadersChangeOften,
   NodeDown,
+  QueueBacklogOld,
   SagaStuck,
   SlowDisk,
 } = healthRules
@@ -76,6 +77,11 @@ const warnings: Readonly<Record<Warning, Describe>> = {
     'Sagas are stuck.',
     `Sagas of type ${types} have been stuck for over ${SagaStuck.forSeconds / 60} minutes.`,
     'List them (synod saga list), and check the services that they call.',
+  ],
+  QueueBacklogOld: (_, queues) => [
+    'Queues have an old backlog.',
+    `Steps in ${queues} have waited for over ${QueueBacklogOld.threshold / 60} minutes.`,
+    'Inspect the queues (synod saga queues), then add workers or raise the limits.',
   ],
   LeadersChangeOften: (_, groups) => [
     'Leaders change often.',
