@@ -1,15 +1,16 @@
 /** The output of an export: a header, the rows, and an end marker (docs/how-to/export.md). */
-import { actorIn, keyspace as actorKeyspace } from '../app/model/actors/keys.ts'
+import { actorIn, keyspace as actorKeyspace, rowKey } from '../app/model/actors/keys.ts'
 import { isRow } from '../app/model/actors/row.ts'
 import { isMarkerKey, parseEntryKey } from '../app/model/collections/format.ts'
 import { isErasureKey } from '../app/model/erasure/marker-format.ts'
 import { onceType } from '../app/model/idempotency/once.ts'
+import { queueType } from '../app/model/queues/queue-actor.ts'
 import { isJournalState } from '../app/model/sagas/journal-format.ts'
 import { type Begin, salvageWarnings, timelineName } from '../backup/format.ts'
 import type { GroupStates } from '../backup/group-states.ts'
 import { keyspacesOf } from '../config/stored-layout.ts'
 import { exitCode, Failure } from '../process/failure.ts'
-import { type Row, rowsIn } from './rows.ts'
+import { type Row, rowsIn, valueIn } from './rows.ts'
 
 export interface Header {
   readonly type: 'header'
@@ -58,10 +59,14 @@ export async function* exportLines(
   yield header
   // `join` always uses this cluster name.
   const isApplication = begin.cluster === 'app'
+  const isWorkflowEntry = workflowEntryFilter(copies)
   let rows = 0
   for (const { keyspace, key, value, version } of rowsIn(copies, header.keyspaces)) {
     const actor = isApplication && keyspace === actorKeyspace ? actorNameOf(key) : undefined
-    if (actor !== undefined && (isMarkerKey(key) || isErasureKey(key) || isLibraryRecord(actor, value)))
+    if (
+      actor !== undefined &&
+      (isMarkerKey(key) || isErasureKey(key) || isLibraryRecord(actor, value) || isWorkflowEntry(actor))
+    )
       continue
     rows++
     yield { type: 'row', keyspace, key, actor, value, version }
@@ -107,8 +112,8 @@ function headerOf(begin: Begin, { keyspaces, warnings = [] }: ExportOptions): He
   }
 }
 
-function actorNameOf(rowKey: string): ActorName | undefined {
-  const actor = parseEntryKey(rowKey) ?? actorIn(rowKey)
+function actorNameOf(row: string): ActorName | undefined {
+  const actor = parseEntryKey(row) ?? actorIn(row)
   const hash = actor?.type.indexOf('#') ?? -1
   if (actor === undefined || hash < 0) return actor
   return { type: actor.type.slice(0, hash), key: actor.key, counter: actor.type.slice(hash + 1) }
@@ -116,5 +121,21 @@ function actorNameOf(rowKey: string): ActorName | undefined {
 
 function isLibraryRecord({ type, key }: ActorName, value: unknown): boolean {
   // Actor keys cannot start with a slash, so the library keeps its metadata there.
-  return key.startsWith('/') || type === onceType || (isRow(value) && isJournalState(value.state as object))
+  return key.startsWith('/') || type === onceType || type === queueType || isJournal(value)
+}
+
+function isJournal(value: unknown): boolean {
+  return isRow(value) && isJournalState(value.state as object)
+}
+
+/** Only its owner distinguishes a workflow's history or stream from an actor's collection. */
+function workflowEntryFilter(copies: GroupStates): (actor: ActorName) => boolean {
+  // The entries of a collection are adjacent.
+  let last = { owner: '', isJournal: false }
+  return ({ type, key, collection }) => {
+    if (collection === undefined) return false
+    const owner = rowKey(type, key)
+    if (owner !== last.owner) last = { owner, isJournal: isJournal(valueIn(copies, actorKeyspace, owner)) }
+    return last.isJournal
+  }
 }

@@ -16,3 +16,12 @@ export function* rowsIn({ groups, keys }: GroupStates, keyspaces: readonly strin
     for (const entry of keys.get(keyspace) ?? []) yield { keyspace, ...entry }
   }
 }
+
+/** The value of a row in a transactional keyspace, or undefined if there is none. */
+export function valueIn({ groups }: GroupStates, keyspace: string, key: string): Row['value'] | undefined {
+  for (const { store } of groups.values()) {
+    const stored = store.table('v').get(`${keyspace}/${key}`) as Pick<Row, 'value'> | undefined
+    if (stored !== undefined) return stored.value
+  }
+  return undefined
+}
