@@ -43,6 +43,11 @@ export function moment(text: string): number {
   return ms
 }
 
+/** A time, or a duration before now, in Unix milliseconds. */
+export function timeOrAge(text: string): number {
+  return Math.max(0, /^\d+[a-z]*$/.test(text) ? Date.now() - past(text) : moment(text))
+}
+
 /** The command line as the user typed it, with an access token. */
 export function withToken({ parent }: Command): string {
   return clusterLine(...(parent?.args ?? []), '--token-file', 'token')

@@ -90,7 +90,7 @@ describe('with a real application', () => {
     [['skip', 'orders', 'later'], 1, 'no changes were applied'],
     [['retry', 'orders', '/a'], 2, 'must not be empty or begin with /'],
     [['retry', 'orders/a', 'b'], 2, 'invalid saga type'],
-    [['list', '--state', 'completed'], 2, 'parked, compensating, running, waiting, stuck'],
+    [['list', '--state', 'finished'], 2, 'parked, compensating, running, waiting, stuck'],
   ])('rejection %# has an exit code and a cause', async (args, code, message) => {
     expect(await run('saga', ...args)).toMatchObject({ code, err: expect.stringContaining(message) })
   })

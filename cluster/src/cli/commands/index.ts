@@ -134,7 +134,7 @@ export const commands: readonly ListedCommand[] = [
   {
     name: 'saga',
     chapter: 'Administration',
-    summary: 'list, inspect, cancel, retry or skip the sagas of an application',
+    summary: 'inspect and control sagas, workflows and queues',
     load: async () => (await import('./saga.ts')).saga,
   },
   {

@@ -1,65 +1,147 @@
-/** `cluster saga`: lists, inspects, cancels, retries and skips the sagas of an application. */
+/** `cluster saga`: inspects and controls the sagas, workflows and queues of an application. */
+import type { Json } from '@synod/runtime/protocol'
 import { type Command, Option } from 'commander'
 import { findCluster, sameCluster, whereOptions } from '../../admin-client/find-cluster.ts'
-import { commandSaga, listSagas, outcomeUnknownExitCode, readSaga } from '../../admin-client/sagas.ts'
+import {
+  commandSaga,
+  listQueues,
+  listRuns,
+  listSagas,
+  outcomeUnknownExitCode,
+  readHistory,
+  readSaga,
+  restartRuns,
+  signalSaga,
+} from '../../admin-client/sagas.ts'
 import { clusterLine } from '../../config/command.ts'
 import {
   applicableCommands,
+  type HistoryPage,
+  historyLimits,
   listLimits,
+  type RunQuery,
   type SagaCommandName,
   type SagaDetails,
   type SagaId,
   type SagaQuery,
-  sagaCommands,
+  type SignalResult,
   stateFilters,
 } from '../../node/admin/saga-messages.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
-import { duration } from '../../text/format.ts'
-import { within } from '../arguments.ts'
+import { timeOrAge, within } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
-import { print, printable, printJson, shellWord, table } from '../output.ts'
+import {
+  detailLines,
+  queueTable,
+  runTable,
+  stackText,
+  stepTable,
+  unfinishedTable,
+} from '../format/saga-lines.ts'
+import { print, printable, printJson, shellWord } from '../output.ts'
 import type { QueryCommandOptions } from '../query-command.ts'
 
-interface Options extends QueryCommandOptions, SagaQuery {
+const listStates = [...stateFilters, 'completed', 'compensated', 'failed', 'all'] as const
+
+interface Options extends QueryCommandOptions, Pick<RunQuery, 'type' | 'since' | 'until' | 'after'> {
+  readonly state?: (typeof listStates)[number]
+  readonly limit: number
+  readonly from?: number
   readonly reason?: string
+  readonly dryRun?: true
+  readonly id?: string
 }
-type Action = (options: Options, id: SagaId) => Promise<void>
+/** `args`: all positional arguments, including the type and the key. */
+type Action = (options: Options, id: SagaId, args: readonly (string | undefined)[]) => Promise<void>
 
 const summaries: Readonly<Record<SagaCommandName, string>> = {
   cancel: 'fail the saga, and compensate its steps',
   retry: 'run its parked or failing steps now',
   skip: 'skip parked compensations that you have settled manually',
+  restart: 'run a failed saga again, or all that failed in a time range',
 }
+const signalTexts: Readonly<Record<SignalResult['outcome'], string>> = {
+  accepted: 'the run has the signal',
+  buffered: 'the signal is kept until a run with this key starts',
+  duplicate: 'this signal was sent earlier',
+  conflict: 'a different value was sent earlier',
+  late: 'the wait has timed out, or the run has failed or ended',
+  unexpected: 'the run has no step that waits for this signal',
+}
+const deliveredOutcomes: readonly SignalResult['outcome'][] = ['accepted', 'buffered', 'duplicate']
 const exitCodes = `
 Exit codes:
   ${exitCode.fine}  success
   ${exitCode.failed}  not found, rejected or unavailable (nothing changed); incomplete list
+     or bulk restart
   ${exitCode.usage}  invalid arguments or credentials
   ${outcomeUnknownExitCode}  the command may have taken effect: check the status`
-const maxValueLength = 200
-const stateLabels: Readonly<Record<string, string>> = { inDoubt: 'in doubt', timedOut: 'timed out' }
 
 export const saga: CommandDefinition = {
   examples: [
     'saga list --state parked --url 3001/_synod',
     'saga status orders order-7 --url 3001/_synod',
     'saga retry orders order-7 --url 3001/_synod',
+    'saga list --state failed --since 2h --url 3001/_synod',
+    'saga restart orders --since 2h --dry-run --url 3001/_synod',
+    'saga signal orders order-7 approved true --url 3001/_synod',
+    'saga queues --url 3001/_synod',
   ],
   define(command) {
     command.addHelpText('after', exitCodes)
-    subcommand(command, 'list', 'list unfinished sagas, parked ones first', list)
+    subcommand(command, 'list', 'list runs; by default the unfinished ones, parked first', list)
       .option('--type <type>', 'only sagas of this type')
-      .addOption(new Option('--state <state>', 'only sagas in this state').choices(stateFilters))
+      .addOption(new Option('--state <state>', 'only sagas in this state').choices(listStates))
+      .option(
+        '--since <time>',
+        'only runs that ended (or started, if unfinished) at or after this time, or within a duration such as 2h',
+        timeOrAge,
+      )
+      .option(
+        '--until <time>',
+        'likewise, before this time; with a range, the default state is all',
+        timeOrAge,
+      )
+      .option('--after <cursor>', 'continue after an earlier page')
       .option('--limit <n>', 'maximum number of sagas', within(1, listLimits.max), listLimits.default)
-    subcommand(command, 'status <type> <key>', 'show the steps and errors of a saga', async (options, id) => {
-      show((await readSaga(await findCluster(options), id)).saga, options)
-    })
-    for (const name of sagaCommands) {
+    subcommand(command, 'status <type> <key>', 'show the steps, errors and history of a run', status)
+      .alias('show')
+      .option(
+        '--from <index>',
+        'first operation of the history, from 0 (default: the latest ones)',
+        within(0, Number.MAX_SAFE_INTEGER),
+      )
+      .option(
+        '--limit <n>',
+        'maximum number of operations',
+        within(1, historyLimits.max),
+        historyLimits.default,
+      )
+    for (const name of ['cancel', 'retry', 'skip'] as const) {
       const own = subcommand(command, `${name} <type> <key>`, summaries[name], async (options, id) => {
         show(await commandSaga(await findCluster(options), name, { ...id, reason: options.reason }), options)
       })
       if (name === 'cancel') own.option('--reason <text>', 'recorded as the cause of the failure')
     }
+    subcommand(command, 'restart <type> [key]', summaries.restart, restart)
+      .option(
+        '--since <time>',
+        'instead of a key: the runs that failed at or after this time, or within a duration such as 2h, except cancelled runs and children',
+        timeOrAge,
+      )
+      .option('--until <time>', 'likewise, before this time', timeOrAge)
+      .option('--dry-run', 'list the runs in the range, and restart none')
+    subcommand(
+      command,
+      'signal <type> <key> <name> [value]',
+      'send a signal with a JSON value (default: true)',
+      signal,
+    ).option('--id <id>', 'for a workflow: a repeated signal with this ID is ignored')
+    subcommand(command, 'queues', 'show the backlog and limits of each queue', async options => {
+      const result = await listQueues(await findCluster(options))
+      if (options.json === true) printJson(result)
+      else print(result.queues.length === 0 ? 'no queues found' : queueTable(result.queues))
+    })
   },
 }
 
@@ -69,64 +151,133 @@ function subcommand(parent: Command, usage: string, summary: string, action: Act
   return command.action(async () => {
     const [type = '', key = ''] = command.processedArgs as string[]
     try {
-      await action(command.opts<Options>(), { type, key })
+      await action(command.opts<Options>(), { type, key }, command.processedArgs)
     } catch (error) {
       throw error instanceof Failure ? new Failure(printable(error.message), error.exitCode) : error
     }
   })
 }
 
-async function list({ type, state, limit, json, ...where }: Options): Promise<void> {
+async function list(options: Options): Promise<void> {
+  const { type, state, since, until, after, limit } = options
+  const unfinished = stateFilters.find(filter => filter === state)
+  if (unfinished === state && (since ?? until ?? after) === undefined)
+    return listUnfinished(options, unfinished)
+  if (state === 'stuck')
+    throw new Failure('--state stuck cannot be used with --since, --until or --after', exitCode.usage)
+  checkRange(options)
+  const query = { type, state: state === 'all' ? undefined : state, since, until, after, limit }
+  const page = await listRuns(await findCluster(options), query)
+  if (options.json === true) return printJson(page)
+  print(page.runs.length === 0 ? 'no runs found' : runTable(page.runs))
+  if (page.next !== undefined) print(`\nfor older runs, add: --after ${shellWord(page.next)}`)
+}
+
+function checkRange({ since, until }: Options): void {
+  if (since !== undefined && until !== undefined && since >= until)
+    throw new Failure('--since must be earlier than --until', exitCode.usage)
+}
+
+async function listUnfinished(
+  { type, limit, json, ...where }: Options,
+  state: SagaQuery['state'],
+): Promise<void> {
   const result = await listSagas(await findCluster(where), { type, state, limit })
   const { sagas, total, isComplete, warnings } = result
   if (json === true) printJson(result)
   else if (total === 0) print('no unfinished sagas found')
   else {
-    print(
-      table(sagas, [
-        { title: 'type', value: row => printable(row.type) },
-        { title: 'key', value: row => shellWord(row.key) },
-        {
-          title: 'state',
-          value: row => (row.isStuck && row.state !== 'parked' ? `${row.state} (stuck)` : row.state),
-        },
-        { title: 'no progress', right: true, value: row => duration(row.stalledMs) },
-        { title: 'waiting for', value: row => abbreviated(row.waitingFor) },
-      ]),
-    )
+    print(unfinishedTable(sagas))
     if (total > sagas.length) print(`\nshowing ${sagas.length} of ${total}: use --type, --state or --limit`)
   }
   if (!isComplete) throw new Failure(`the list is incomplete: ${warnings.join('; ')}`)
 }
 
-function show(details: SagaDetails, options: Options): void {
+async function restart(options: Options, id: SagaId, [, key]: Parameters<Action>[2]): Promise<void> {
+  const hasRange = (options.since ?? options.until) !== undefined
+  if (hasRange === (key !== undefined))
+    throw new Failure('give either a key, or a time range with --since or --until', exitCode.usage)
+  if (hasRange) return restartRange(options, id.type)
+  if (options.dryRun) throw new Failure('--dry-run requires a time range instead of a key', exitCode.usage)
+  show(await commandSaga(await findCluster(options), 'restart', id), options)
+}
+
+/** Prints a line per run as it proceeds, also with `--json`, so an interrupted command leaves a record. */
+async function restartRange(options: Options, type: string): Promise<void> {
+  checkRange(options)
+  const { since, until, json, dryRun: isDryRun = false } = options
+  const found = await findCluster(options)
+  const counts = { restarted: 0, selected: 0, omitted: 0, rejected: 0 }
+  try {
+    for await (const result of restartRuns(found, { type, since, until, isDryRun })) {
+      const { key, outcome, reason } = result
+      counts[outcome] += 1
+      if (json === true) printJson({ type, ...result })
+      else print(`${outcome.padEnd(10)} ${shellWord(key)}${reason ? `: ${printable(reason)}` : ''}`)
+    }
+  } catch (error) {
+    if (!(error instanceof Failure) || counts.restarted === 0) throw error
+    throw new Failure(
+      `${counts.restarted} restarted, then a request failed: ${error.message}`,
+      error.exitCode,
+    )
+  }
+  const done = isDryRun ? `${counts.selected} would be restarted` : `${counts.restarted} restarted`
+  const summary = `${done}, ${counts.omitted} omitted`
+  if (counts.rejected > 0) throw new Failure(`${summary}, ${counts.rejected} rejected`)
+  if (json !== true) print(summary)
+}
+
+async function signal(
+  options: Options,
+  id: SagaId,
+  [, , name = '', text]: Parameters<Action>[2],
+): Promise<void> {
+  const body = { ...id, name, value: text === undefined ? undefined : parseValue(text), id: options.id }
+  const { outcome } = await signalSaga(await findCluster(options), body)
+  const message = `${outcome}: ${signalTexts[outcome]}`
+  if (options.json === true) printJson({ outcome })
+  if (!deliveredOutcomes.includes(outcome)) throw new Failure(`${message}; no changes were applied`)
+  if (options.json !== true) print(message)
+}
+
+function parseValue(text: string): Json {
+  try {
+    return JSON.parse(text) as Json
+  } catch {
+    throw new Failure(
+      `the value is not JSON: for a string, write ${shellWord(JSON.stringify(text))}`,
+      exitCode.usage,
+    )
+  }
+}
+
+async function status(options: Options, id: SagaId): Promise<void> {
+  const found = await findCluster(options)
+  const { node, saga: details } = await readSaga(found, id)
+  if (details.workflow === undefined) return show(details, options)
+  const { limit, from = Math.max(0, details.workflow.historyLength - limit) } = options
+  const page = await readHistory({ ...found, nodes: [node] }, { ...id, after: from - 1, limit })
+  show(details, options, { ...page, from })
+}
+
+function show(
+  details: SagaDetails,
+  options: Options,
+  history?: HistoryPage & { readonly from: number },
+): void {
   if (options.json === true) {
-    printJson(details)
+    printJson({ ...details, history })
     return
   }
-  const { type, key, state, waitingFor, failure, args, unusedSignals, steps } = details
-  const fields = {
-    saga: `${type} ${shellWord(key)}`,
-    state,
-    'waiting for': waitingFor,
-    failure: failure && `${failure.step}: ${failure.message} (${failure.cause})`,
-    arguments: args === undefined ? undefined : abbreviated(JSON.stringify(args)),
-    signals: unusedSignals && `${abbreviated(JSON.stringify(unusedSignals))} (unused)`,
+  const { type, key, steps, stack, workflow } = details
+  print(`${detailLines(details).join('\n')}\n\n${stepTable(steps)}`)
+  if (history !== undefined && history.steps.length > 0) {
+    const total = workflow?.historyLength ?? 0
+    const range = ` (${history.steps.length} of ${total} operations, from index ${history.from}; see --from and --limit)`
+    print(`\nHistory${history.steps.length < total ? range : ''}:\n${stepTable(history.steps)}`)
   }
-  for (const [name, value] of Object.entries(fields)) {
-    if (value !== undefined) print(`${name.padEnd(12)} ${printable(value)}`)
-  }
-  const rows = table(steps, [
-    { title: 'step', value: step => printable(step.name) },
-    {
-      title: 'state',
-      value: step => `${stateLabels[step.state] ?? step.state}${step.isParked ? ', parked' : ''}`,
-    },
-    { title: 'failed attempts', right: true, value: step => step.failedAttempts },
-    { title: 'result', value: step => abbreviated(JSON.stringify(step.result) ?? '') },
-    { title: 'error', value: step => printable(step.error ?? '') },
-  ])
-  print(`\n${rows}`)
+  if (stack !== undefined) print(`\nStack:\n${stackText(stack)}`)
   if (!steps.some(({ isParked }) => isParked)) return
   for (const name of applicableCommands(details)) {
     const line = clusterLine(
@@ -138,8 +289,4 @@ function show(details: SagaDetails, options: Options): void {
     )
     print(`\nTo ${summaries[name]}:\n  ${line} ${shellWord(key)}`)
   }
-}
-
-function abbreviated(text: string): string {
-  return printable(text.length > maxValueLength ? `${text.slice(0, maxValueLength)}…` : text)
 }

@@ -1,0 +1,124 @@
+/** Formats runs, their steps and queues for `synod saga`. */
+import type {
+  QueueStatus,
+  RunSummary,
+  SagaDetails,
+  SagaId,
+  SagaSummary,
+  StepDetails,
+} from '../../node/admin/saga-messages.ts'
+import { duration } from '../../text/format.ts'
+import { printable, shellWord, table } from '../output.ts'
+
+const maxValueLength = 200
+const stateLabels: Readonly<Record<string, string>> = { inDoubt: 'in doubt', timedOut: 'timed out' }
+
+export function unfinishedTable(sagas: readonly SagaSummary[]): string {
+  return table(sagas, [
+    { title: 'type', value: row => printable(row.type) },
+    { title: 'key', value: row => shellWord(row.key) },
+    {
+      title: 'state',
+      value: row => (row.isStuck && row.state !== 'parked' ? `${row.state} (stuck)` : row.state),
+    },
+    { title: 'no progress', right: true, value: row => duration(row.stalledMs) },
+    { title: 'waiting for', value: row => abbreviated(row.waitingFor) },
+  ])
+}
+
+export function runTable(runs: readonly RunSummary[]): string {
+  return table(runs, [
+    { title: 'type', value: run => printable(run.type) },
+    { title: 'key', value: run => shellWord(run.key) },
+    { title: 'state', value: run => run.state },
+    { title: 'started', value: run => timeText(run.startedAt) ?? '' },
+    { title: 'ended', value: run => timeText(run.endedAt) ?? '' },
+    { title: 'detail', value: run => abbreviated(run.waitingFor ?? failureText(run.failure) ?? '') },
+  ])
+}
+
+export function detailLines(details: SagaDetails): string[] {
+  const { args, unusedSignals, workflow, parent } = details
+  const fields = {
+    [workflow === undefined ? 'saga' : 'workflow']: runName(details),
+    version: workflow?.version,
+    parent: parent && runName(parent),
+    state: details.state,
+    started: timeText(details.startedAt),
+    ended: timeText(details.endedAt),
+    restarts: details.restarts,
+    'waiting for': details.waitingFor,
+    failure: failureText(details.failure),
+    arguments: args === undefined ? undefined : abbreviated(JSON.stringify(args)),
+    signals: unusedSignals && `${abbreviated(JSON.stringify(unusedSignals))} (unused)`,
+    'trace ID': details.traceId,
+  }
+  return Object.entries(fields).flatMap(([name, value]) =>
+    value === undefined ? [] : `${name.padEnd(12)} ${printable(String(value))}`,
+  )
+}
+
+export function stepTable(steps: readonly StepDetails[]): string {
+  const optional = [
+    { title: 'queue', value: ({ queue }: StepDetails): string => printable(queue?.name ?? '') },
+    { title: 'child', value: ({ child }: StepDetails): string => (child ? runName(child) : '') },
+  ]
+  return table(steps, [
+    { title: 'step', value: step => printable(step.name) },
+    {
+      title: 'state',
+      value: step => `${stateLabels[step.state] ?? step.state}${step.isParked ? ', parked' : ''}`,
+    },
+    ...optional.filter(({ value }) => steps.some(step => value(step) !== '')),
+    { title: 'failed attempts', right: true, value: step => step.failedAttempts },
+    { title: 'result', value: step => abbreviated(JSON.stringify(step.result) ?? '') },
+    { title: 'error', value: step => printable(step.error ?? '') },
+  ])
+}
+
+/** Indented, so that a line of an error message cannot be mistaken for the command's own output. */
+export function stackText(stack: string): string {
+  return stack
+    .split('\n')
+    .map(line => `  ${printable(line)}`)
+    .join('\n')
+}
+
+export function queueTable(queues: readonly QueueStatus[]): string {
+  const counts = ['depth', 'ready', 'running', 'paused'] as const
+  return table(queues, [
+    { title: 'queue', value: queue => printable(queue.name) },
+    ...counts.map(title => ({
+      title,
+      right: true as const,
+      value: (queue: QueueStatus): number => queue[title],
+    })),
+    { title: 'oldest', right: true, value: queue => (queue.depth === 0 ? '' : duration(queue.oldestAgeMs)) },
+    { title: 'limits', value: queue => limitsText(queue.limits) },
+  ])
+}
+
+function limitsText({ concurrency, perKey, rate }: QueueStatus['limits']): string {
+  const parts = [
+    concurrency === undefined ? undefined : `concurrency ${concurrency}`,
+    perKey && `${perKey.concurrency} per key`,
+    rate && `${rate.count} per ${rate.perMs / 1_000} s`,
+  ]
+  return parts.filter(part => part !== undefined).join(', ') || 'none'
+}
+
+function runName({ type, key }: SagaId): string {
+  return `${printable(type)} ${shellWord(key)}`
+}
+
+function failureText(failure: SagaDetails['failure']): string | undefined {
+  return failure && `${failure.step}: ${failure.message} (${failure.cause})`
+}
+
+function timeText(unixMs: number | undefined): string | undefined {
+  return unixMs === undefined ? undefined : new Date(unixMs).toISOString()
+}
+
+function abbreviated(text: string): string {
+  return printable(text.length > maxValueLength ? `${text.slice(0, maxValueLength)}…` : text)
+}
