@@ -25,6 +25,7 @@ await import('./cluster/src/cli/main.js')
 /** The templates that `new-app` and `lab --init` copy. */
 const examples = [
   'cluster/examples/new-app',
+  'cluster/examples/agent',
   'cluster/examples/billing',
   'cluster/examples/delivery',
   'cluster/examples/lab-commit.ts',

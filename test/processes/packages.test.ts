@@ -131,6 +131,7 @@ test('a new application gets the same package as the one that created it', () =>
 })
 
 test.each([
+  ['agent', /Tests +3 passed/],
   ['billing', /Tests +8 passed/],
   ['delivery', /Tests +2 passed/],
 ])('the %s template passes its own test and type check', async (example, summary) => {

@@ -16,6 +16,7 @@ const common = ['package.json', 'tsconfig.json']
 /** Folder → its files. */
 const files: Readonly<Record<string, readonly string[]>> = {
   'new-app': ['README.md', 'server.test.ts', 'server.ts'],
+  agent: ['README.md', 'agent.test.ts', 'agent.ts', 'mocks.ts', 'routes.ts', 'server.ts'],
   billing: [
     'README.md',
     'actors.ts',
@@ -51,8 +52,8 @@ export const newApp: CommandDefinition = {
       .addOption(
         new Option(
           '--example <name>',
-          'use a larger template: multi-tenant billing, or food delivery',
-        ).choices(['billing', 'delivery']),
+          'use a larger template: an agent with a mock model, multi-tenant billing, or food delivery',
+        ).choices(['agent', 'billing', 'delivery']),
       )
       .action((folder: string, { example = 'new-app' }: { readonly example?: string }) => {
         write(resolve(folder), example)
@@ -80,7 +81,7 @@ function extendManifest(file: string, example: string): void {
   manifest.scripts.test = 'SEEDS=3 vitest run'
   manifest.scripts['test:all'] = 'vitest run'
   manifest.devDependencies.vitest = '5.1.1'
-  if (example === 'billing') manifest.dependencies.zod = '4.6.7'
+  if (example === 'agent' || example === 'billing') manifest.dependencies.zod = '4.6.7'
   writeFileSync(file, `${JSON.stringify(manifest, null, 2)}\n`)
 }
 

@@ -1,0 +1,24 @@
+/** Runs the agent with a mock model. `MOCK_TOKEN_MS` sets the pause after each of its tokens. */
+import { createServer } from 'node:http'
+import { join } from 'synod'
+import { agentWith, Budget } from './agent.ts'
+import { mockModel, mockTools } from './mocks.ts'
+import { serve } from './routes.ts'
+
+const port = Number(process.env.PORT ?? 3000)
+const Agent = agentWith(
+  mockModel(Number(process.env.MOCK_TOKEN_MS ?? 700)),
+  mockTools((key, text) => console.log(`mock mail: ${text} (${key})`)),
+)
+const server = createServer()
+// After a crash, a running step resumes when its lease expires.
+const app = await join({ actors: [Budget], sagas: [Agent], server, data: 'data/agent', leaseMs: 3_000 })
+server.on('request', (request, response) => void serve(app, Agent, request, response))
+process.once('SIGTERM', async () => {
+  server.close()
+  await app.leave()
+  process.exit()
+})
+server.listen(port, '127.0.0.1', () =>
+  console.log(`process ${process.pid} listens on http://127.0.0.1:${port}`),
+)
