@@ -9,6 +9,8 @@ const sources = globSync(join(import.meta.dirname, '../src/{app,client}/**/*.ts'
   .map(read)
   .join('\n')
 const page = read(referencePage)
+const interfaceText = (name: string) =>
+  new RegExp(`^export interface ${name}\\b.*?^}`, 'ms').exec(sources)?.[0] ?? ''
 
 test('the library reference is current', () => {
   expect(page, 'run: node cluster/packages/api-reference.ts').toBe(apiReference())
@@ -21,9 +23,12 @@ test.each(['app', 'client'])('the library reference covers every export and opti
   for (const name of names) {
     expect(page).toMatch(new RegExp(`^### ${name}\\b|also exports .*\`${name}\``, 'm'))
     if (!/(Options|Definition)$/.test(name)) continue
-    const [body = ''] = new RegExp(`^export interface ${name}\\b.*?^}`, 'ms').exec(sources) ?? []
+    const own = interfaceText(name)
+    const body = own.includes('extends WorkerOptions') ? own + interfaceText('WorkerOptions') : own
     const section = page.split('\n### ').find(text => text.startsWith(`${name}\n`))
-    expect(section?.match(/(?<=^- `)\w+/gm), name).toEqual(body.match(/(?<=^ {2}readonly )\w+/gm))
+    expect(section?.match(/(?<=^- `)\w+/gm), name).toEqual(
+      body.match(/(?<=^ {2}readonly )\w+|(?<=^ {2})\w+(?=\()/gm),
+    )
   }
 })
 

@@ -32,10 +32,16 @@ export function apiReference(): string {
   ])
   // The exported interface picks its members from this class.
   const methods = find(`${app}/application/application.ts`, 'Application').flatMap(members)
+  const workerOptions = find(`${app}/sagas/worker-options.ts`, 'WorkerOptions').flatMap(members)
+  const inherited: Record<string, string[]> = {
+    Application: methods,
+    JoinOptions: workerOptions,
+    ConnectionOptions: workerOptions,
+  }
   const parts = [
     `${introduction}${marker}`,
     '## synod',
-    ...sections(library, name => (name === 'Application' ? methods : [])),
+    ...sections(library, name => inherited[name] ?? []),
     '## Supporting types',
     'These types appear in the signatures above, but are not exported.',
     ...sections(supporting),
@@ -99,7 +105,12 @@ function sections(
   const isFunction = (name: string): boolean => /^[a-z]/.test(name)
   return [...names.filter(isFunction), ...names.filter(name => !isFunction(name))].flatMap(name => [
     `### ${name}${isFunction(name) ? '()' : ''}${suffix(name)}`,
-    ...(all.get(name) ?? []).flatMap(one => [...synopsis(one), description(one), ...members(one)]),
+    ...(all.get(name) ?? []).flatMap(one => [
+      ...synopsis(one),
+      description(one),
+      ...bases(one, all),
+      ...members(one),
+    ]),
     ...inherited(name),
   ])
 }
@@ -111,6 +122,16 @@ function synopsis({ source, node }: Declaration): string[] {
     node.type === 'TSTypeAliasDeclaration' &&
     !['TSUnionType', 'TSFunctionType'].includes(node.typeAnnotation.type)
   return isComputed ? [] : [fenced(signature(source, node))]
+}
+
+/** Links an interface to the documented interfaces that it extends. */
+function bases({ source, node }: Declaration, all: Declarations): string[] {
+  if (node.type !== 'TSInterfaceDeclaration') return []
+  return node.extends.flatMap(base => {
+    const text = signature(source, base)
+    const [, name = ''] = /^(?:Omit<)?(\w+)/.exec(text) ?? []
+    return all.has(name) ? [`Extends [${code(text)}](#${name.toLowerCase()}).`] : []
+  })
 }
 
 function members({ source, node }: Declaration): string[] {

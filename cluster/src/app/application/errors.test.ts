@@ -5,13 +5,18 @@ import * as synod from '../index.ts'
 const classesOf = (library: object) =>
   Object.entries(library).filter(([, value]) => value.prototype instanceof Error)
 
+const constructorArguments: Record<string, unknown[]> = {
+  RetryAfter: [1_000],
+  StepFailed: ['charge#1', { name: 'Error', message: 'message' }, false],
+}
+
 test('[AP93] each error class has a documented code, and is recognized by a second copy', async () => {
   vi.resetModules()
   const copy = await import('../index.ts')
   expect(copy.SynodError).not.toBe(synod.SynodError)
   const page = readFileSync(new URL('../../../../docs/reference/errors.md', import.meta.url), 'utf8')
   for (const [name, Class] of classesOf(synod)) {
-    const error = new Class('message')
+    const error = new Class(...(constructorArguments[name] ?? ['message']))
     expect(page).toMatch(new RegExp(`\`${name}\` +\\| \`${error.code}\``))
     for (const [other, Other] of classesOf(copy)) {
       const isBase =
