@@ -11,6 +11,7 @@ import { timers } from './timers.ts'
 import { transactions } from './transactions.ts'
 import { validated } from './validated.ts'
 import { watch } from './watch.ts'
+import { workflows } from './workflows.ts'
 
 export const features: Readonly<Record<string, Feature>> = {
   calls,
@@ -25,4 +26,5 @@ export const features: Readonly<Record<string, Feature>> = {
   transactions,
   validated,
   watch,
+  workflows,
 }
