@@ -121,6 +121,15 @@ describe('sagas', () => {
     ['missingDefinitionAllowsCancel', 'saga-no-definition', 'SG21'],
     ['reportedWithoutDefinition', 'saga-no-definition', 'SG14'],
     ['erasedBeforeReport', 'saga-no-definition', 'ER3'],
+    ['claimWithoutSlot', 'saga-queue', 'QU1'],
+    ['takeoverKeepsSlot', 'saga-queue', 'QU2'],
+    ['cancelKeepsSlot', 'saga-queue', 'QU2'],
+    ['outcomeKeepsSlot', 'saga-queue', 'QU2'],
+    ['shutdownSpendsAttempt', 'saga-shutdown', 'SG40'],
+    ['shutdownAlwaysFree', 'saga-shutdown', 'SG40'],
+    ['restartKeepsKey', 'saga-restart', 'SG3'],
+    ['restartReplacesKeyInDoubt', 'saga-restart', 'SG3'],
+    ['restartRepeatsSteps', 'saga-restart', 'SG3'],
   ] as const
 
   test.each(found)('the planted bug %s is found in %s', { timeout }, (bug, name, rule) => {

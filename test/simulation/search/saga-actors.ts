@@ -13,6 +13,7 @@ import type {
   TaskOutcome,
 } from '../../../cluster/src/app/model/sagas/events.ts'
 import {
+  isFinished,
   isTerminal,
   type Journal,
   outstanding,
@@ -21,11 +22,15 @@ import {
   stepNamed,
   type Task,
 } from '../../../cluster/src/app/model/sagas/journal.ts'
+import { ticketsOf } from '../../../cluster/src/app/model/sagas/lanes.ts'
 import { startSaga } from '../../../cluster/src/app/model/sagas/transitions.ts'
 import type { Implementation } from './saga-bugs.ts'
 
-/** `timeout` and `abandon` delay the request indefinitely. An abandoned call returns once its request has arrived. */
-export type ServiceFault = 'fail' | 'noResponse' | 'timeout' | 'abandon'
+/**
+ * `timeout`, `shutdown` and `abandon` delay the request indefinitely. An abandoned call returns once its request has
+ * arrived.
+ */
+export type ServiceFault = 'fail' | 'noResponse' | 'timeout' | 'shutdown' | 'abandon'
 
 export interface Setup {
   readonly steps: readonly StepSpec[]
@@ -52,6 +57,8 @@ interface Grant {
   readonly task: Task
   readonly isCall: boolean
   readonly amount: number
+  /** Of the idempotency key. */
+  readonly generation: number
   /** The changes that it may try to roll back during its call. The journal must reject that unless it is due. */
   readonly rollback: readonly string[]
   readonly incidents: readonly string[]
@@ -116,6 +123,7 @@ export interface WorkerState {
 }
 
 export interface Service {
+  /** By idempotency key: `charge`, then `charge~1`. */
   accounts: Record<string, Account>
   faults: number
   delayed: Request[]
@@ -186,14 +194,18 @@ export function storeActor(
         wake: mayWake && !isRenewed,
         pause: mayWake && isRenewed,
         deadline: timers.deadline,
+        admit: ticketsOf(journal).length > 0,
+        restart: isFinished(journal),
         ...commands,
       }
     },
     choose(store, choice) {
       if (choice === 'replay') return replay(store, code)
+      if (choice === 'admit') return admit(store, code)
+      if (choice === 'restart') return void apply(store, code, { type: 'restart' })
       if (choice === 'repeat') {
         for (const args of [price, 5_000])
-          store.journal = code.restart(store.journal, args, effectsOn(store.timers))
+          store.journal = code.repeatStart(store.journal, args, effectsOn(store.timers))
         return
       }
       if (choice === 'erase') return void apply(store, code, { ...cancellation, isAutomatic: true })
@@ -232,6 +244,12 @@ function replay({ journal, timers, holder }: Store, code: Implementation): void 
       code.transition(journal, { ...outcome, owner, attempt }, effectsOn(timers))
     }
   }
+}
+
+/** The dispatcher may have read the tickets at any earlier time, so the journal must reject those that are not waiting. */
+function admit(store: Store, code: Implementation): void {
+  for (const { queuedAt } of store.journal.steps)
+    if (queuedAt !== undefined) apply(store, code, { type: 'admit', queuedAt })
 }
 
 function effectsOn(timers: Store['timers']): SagaEffects {
@@ -302,6 +320,7 @@ function onClaim(store: Store, code: Implementation, claim: Claim): Grant | unde
     task,
     isCall,
     amount: journal.args as number,
+    generation: step?.generation ?? 0,
     rollback: changes.map(({ name }) => name),
     incidents: task.type === 'report' && claim.hasOnFailure ? incidentsOf(journal) : [],
   }
@@ -423,14 +442,18 @@ export function serviceActor(
   setup: Setup,
   { forgetsKeys }: Implementation,
 ): ActorType<Service, Message, unknown> {
-  const execute = ({ accounts }: Service, { grant: { task, amount }, fate }: Request): TaskOutcome => {
+  const execute = (
+    { accounts }: Service,
+    { grant: { task, amount, generation }, fate }: Request,
+  ): TaskOutcome => {
     const [name = ''] = task.steps
-    const account = accountOf(accounts, name)
+    const key = generation === 0 ? name : `${name}~${generation}`
+    const account = accountOf(accounts, key)
     if (task.type === 'compensate') {
       if (name === setup.brokenUndo) return failed(task.steps, 'error')
-      const byKey = setup.steps.some(step => step.name === name && step.byKey)
+      const byKey = [...setup.steps, ...(setup.deployed ?? [])].some(step => step.name === name && step.byKey)
       Object.assign(account, { refunded: byKey ? account.charged : amount, isClosed: true })
-      if (forgetsKeys) delete accounts[name]
+      if (forgetsKeys) delete accounts[key]
       return success(task)
     }
     if (account.charged === 0 && (account.isClosed || fate === 'decline')) {
@@ -462,10 +485,13 @@ export function serviceActor(
         if (fate === 'abandon') service.delayed.push(request)
         // Nobody waits for the response, so the sender does not distinguish states.
         const anonymous = { ...grant, fence: { owner: '', attempt: 0 }, rollback: [] }
-        if (fate === 'timeout') service.delayed.push({ ...request, grant: anonymous })
+        if (fate === 'timeout' || fate === 'shutdown') service.delayed.push({ ...request, grant: anonymous })
         out.send(from, {
           type: 'response',
-          outcome: failed(grant.task.steps, fate === 'abandon' ? 'abandoned' : 'error'),
+          outcome: {
+            ...failed(grant.task.steps, fate === 'abandon' ? 'abandoned' : 'error'),
+            ...(fate === 'shutdown' && { isShutdown: true, backoffMs: 0 }),
+          },
         })
       }
     },

@@ -12,7 +12,7 @@ import { transition } from '../../../cluster/src/app/model/sagas/transitions.ts'
 export interface Implementation {
   readonly transition: typeof transition
   /** A client repeats its request. */
-  restart(journal: Journal, args: number, out: SagaEffects): Journal
+  repeatStart(journal: Journal, args: number, out: SagaEffects): Journal
   /** The service forgets a key when it compensates it. */
   readonly forgetsKeys?: true
 }
@@ -24,7 +24,7 @@ const { start } = journalActor('orders', {} as never).definition.on as unknown a
 
 export const correct: Implementation = {
   transition,
-  restart(journal, args) {
+  repeatStart(journal, args) {
     const state = encodeJournal(journal as StoredJournal, false)
     try {
       start(state, { args }, { key: 'order' })
@@ -53,6 +53,18 @@ function after(
   }
 }
 
+function keepsSlot(type: SagaEvent['type']): Partial<Implementation> {
+  return {
+    transition(journal, event, out) {
+      const slots = journal.steps.map(({ slot }) => slot)
+      const isAccepted = transition(journal, event, out)
+      for (const [at, step] of journal.steps.entries())
+        if (event.type === type && slots[at]) step.slot ??= slots[at]
+      return isAccepted
+    },
+  }
+}
+
 export const sagaBugs: Readonly<Record<string, Partial<Implementation>>> = {
   noFencing: before(({ lease, attempt }, event) =>
     event.type === 'rejected' && lease?.task.type === 'execute'
@@ -63,7 +75,7 @@ export const sagaBugs: Readonly<Record<string, Partial<Implementation>>> = {
     event.type === 'succeeded' && lease?.task.type === 'execute' ? { ...event, attempt } : event,
   ),
   argumentsReplaced: {
-    restart: (journal, args) => (journal.failure === null ? journal : { ...journal, args }),
+    repeatStart: (journal, args) => (journal.failure === null ? journal : { ...journal, args }),
   },
   lateFailureRevives: {
     transition(journal, event, out) {
@@ -80,7 +92,9 @@ export const sagaBugs: Readonly<Record<string, Partial<Implementation>>> = {
   renewalIgnored: {
     transition: (journal, event, out) => event.type === 'renew' || transition(journal, event, out),
   },
-  repeatEndsLease: { restart: journal => (journal.lease === null ? journal : { ...journal, isDue: true }) },
+  repeatEndsLease: {
+    repeatStart: journal => (journal.lease === null ? journal : { ...journal, isDue: true }),
+  },
   deadlineEndsLease: after((journal, { type }) => {
     if (type === 'deadline') journal.isDue = true
   }),
@@ -145,5 +159,34 @@ export const sagaBugs: Readonly<Record<string, Partial<Implementation>>> = {
   ),
   erasedBeforeReport: after(journal => {
     delete journal.hasOnFailure
+  }),
+  claimWithoutSlot: after((journal, event, out) => {
+    const queuedAt = outstanding(journal)[0]?.queuedAt
+    if (
+      event.type === 'claim' &&
+      queuedAt !== undefined &&
+      transition(journal, { type: 'admit', queuedAt }, out)
+    )
+      transition(journal, event, out)
+  }),
+  takeoverKeepsSlot: keepsSlot('claim'),
+  cancelKeepsSlot: keepsSlot('cancel'),
+  outcomeKeepsSlot: keepsSlot('succeeded'),
+  shutdownSpendsAttempt: before((_journal, event) =>
+    event.type === 'failed' ? { ...event, isShutdown: false } : event,
+  ),
+  shutdownAlwaysFree: before((_journal, event) =>
+    event.type === 'failed' && event.isShutdown ? { ...event, kind: 'interrupted' } : event,
+  ),
+  restartKeepsKey: after(({ steps }) => {
+    for (const step of steps) delete step.generation
+  }),
+  restartReplacesKeyInDoubt: after(({ steps }, { type }) => {
+    for (const step of steps) if (type === 'restart' && step.state === 'inDoubt') step.generation = 1
+  }),
+  restartRepeatsSteps: after(({ steps }, { type }) => {
+    for (const step of steps)
+      if (type === 'restart' && step.state === 'done')
+        Object.assign(step, { state: 'pending', generation: 1 })
   }),
 }

@@ -3,17 +3,21 @@ import { deepStrictEqual } from 'node:assert'
 import { actorOf, address, nodeId } from '@synod/runtime/protocol'
 import type { SearchModel, SearchNode, World } from '@synod/runtime/simulation'
 import {
+  actionFor,
   isDeletable,
   isFinished,
+  isRunnable,
   isTerminal,
   outstanding,
   type ParkCause,
+  type StepRecord,
   type StepSpec,
   sagaLimits,
   sagaState,
   supports,
 } from '../../../cluster/src/app/model/sagas/journal.ts'
 import { decodeJournal, encodeJournal } from '../../../cluster/src/app/model/sagas/journal-format.ts'
+import { ticketsOf } from '../../../cluster/src/app/model/sagas/lanes.ts'
 import {
   type Account,
   type Message,
@@ -46,6 +50,7 @@ const ship: StepSpec = { name: 'ship', kind: 'change' }
 const email: StepSpec = { name: 'email', kind: 'call' }
 const deliver: StepSpec = { name: 'deliver', kind: 'call', maxAttempts: 1 }
 const irreversible: StepSpec = { ...deliver, irreversible: true }
+const queued: StepSpec = { ...charge, maxAttempts: 2, queue: { name: 'payments', key: '', priority: 0 } }
 const faults = ['fail', 'noResponse', 'timeout'] as const
 const always = Number.POSITIVE_INFINITY
 const aborts = { 'store deadline': always, 'store cancel': always, 'store erase': always } as const
@@ -178,6 +183,32 @@ export const sagaScenarios = {
     bounds: { ...aborts, 'worker bareClaim': 2 },
     goals: ['completed', 'parked', 'a report is deferred'],
   },
+  'saga-queue': {
+    about: 'a queued call, a takeover, a cancel, and a deployment that adds byKey',
+    steps: [queued],
+    deployed: [{ ...queued, byKey: true }],
+    faults: ['noResponse'],
+    maxFaults: 1,
+    bounds: { 'store pause': 1, 'store cancel': always },
+    mayPark: { charge: 'maxAttempts' },
+    goals: ['completed', 'refunded', 'parked', 'two workers run one call', 'a failed saga gets a slot'],
+  },
+  'saga-shutdown': {
+    about: 'shutdowns during a call with two attempts, and during one that runs at most once',
+    steps: [{ ...charge, maxAttempts: 2 }, deliver],
+    faults: ['shutdown'],
+    maxFaults: 2,
+    bounds: { 'worker crash': 1 },
+    goals: ['refunded', 'completed after two shutdowns'],
+  },
+  'saga-restart': {
+    about: 'a restart after a rejection, a cancel or a lost response',
+    steps: [charge, email],
+    faults: ['noResponse'],
+    maxFaults: 1,
+    bounds: { 'store cancel': 1, 'store restart': 1 },
+    goals: ['refunded', 'completed with a new key', 'a call in doubt is restarted'],
+  },
 } as const satisfies Record<string, Scenario>
 
 export type SagaModelName = keyof typeof sagaScenarios
@@ -185,6 +216,7 @@ export type SagaModelName = keyof typeof sagaScenarios
 /** The choices that remain after the faults have ended. */
 const progress = [
   'store wake',
+  'store admit',
   'worker claim',
   'worker lastResort',
   'worker respond',
@@ -194,9 +226,17 @@ const progress = [
 /** These need no bound of their own. The service counts its faults. */
 const unbounded = [
   ...progress,
-  ...['renew', 'rollback', 'decline', 'reject', 'deploy', 'earlyLastResort', 'abandon', ...faults].map(
-    name => `worker ${name}`,
-  ),
+  ...[
+    'renew',
+    'rollback',
+    'decline',
+    'reject',
+    'deploy',
+    'earlyLastResort',
+    'abandon',
+    'shutdown',
+    ...faults,
+  ].map(name => `worker ${name}`),
   'store repeat',
   'service newest',
 ]
@@ -205,12 +245,23 @@ const workers = ['w1', 'w2'].map(nodeId)
 const storeOf = (world: World<null>): Store => world.state(storeAddress) as Store
 const serviceOf = (world: World<null>): Service => world.state(serviceAddress) as Service
 const stateOf = (world: World<null>): string => sagaState(storeOf(world).journal)
-const accountsOf = (world: World<null>): Record<string, Account> => ({
-  ...storeOf(world).ledger,
-  ...serviceOf(world).accounts,
-})
 const workersOf = (world: World<null>): WorkerState[] =>
   workers.map(node => world.state(address(node, 'worker', 'saga')) as WorkerState)
+
+/** By step. What is left of the charge under an earlier key counts towards the latest key. */
+function accountsOf(world: World<null>): Record<string, Account> {
+  const { ledger, journal } = storeOf(world)
+  const byKey = { ...ledger, ...serviceOf(world).accounts }
+  if (journal.restarts === undefined) return byKey
+  const accounts: Record<string, Account> = {}
+  for (const key of Object.keys(byKey).sort()) {
+    const [name = ''] = key.split('~')
+    const { charged, refunded } = byKey[key] as Account
+    const earlier = accounts[name] ?? { charged: 0, refunded: 0 }
+    accounts[name] = { charged: charged + earlier.charged - earlier.refunded, refunded }
+  }
+  return accounts
+}
 
 const goals = {
   completed: world => stateOf(world) === 'completed',
@@ -221,6 +272,15 @@ const goals = {
   'an operator refunds a delivery': world => {
     const { hold, deliver } = accountsOf(world)
     return storeOf(world).isRefundApproved === true && hold?.refunded === price && deliver?.charged === price
+  },
+  'a failed saga gets a slot': world =>
+    stateOf(world) === 'compensating' && storeOf(world).journal.steps.some(({ slot }) => slot === 'admitted'),
+  'completed after two shutdowns': world => stateOf(world) === 'completed' && serviceOf(world).faults === 2,
+  'completed with a new key': world =>
+    stateOf(world) === 'completed' && serviceOf(world).accounts.charge?.refunded === price,
+  'a call in doubt is restarted': world => {
+    const { steps } = storeOf(world).journal
+    return steps.at(-1)?.state === 'inDoubt' && steps.some(({ state }) => state === 'pending')
   },
   'an added step runs': world => accountsOf(world).bonus !== undefined,
   'two workers run one call': world =>
@@ -297,12 +357,37 @@ function storeRule(
 
 const viaJson = (value: unknown): object => JSON.parse(JSON.stringify(value))
 
+/** The step whose execution was claimed in this transition, as it was before. */
+function claimedStep(
+  { journal: { attempt, lease } }: Store,
+  { journal: before }: Store,
+): StepRecord | undefined {
+  if (attempt === before.attempt || lease?.task.type !== 'execute') return undefined
+  return before.steps.find(({ name }) => name === lease.task.steps[0])
+}
+
+/** For a scenario without operators, whose other faults use at most one attempt. */
+const shutdownRules = {
+  'SG40 a shutdown uses no attempt': storeRule(({ journal: { failure } }) =>
+    check(failure?.cause !== 'maxAttempts' || failure.step === deliver.name, failure),
+  ),
+  'SG40 a call with one attempt starts at most once': storeRule((store, before) => {
+    const step = claimedStep(store, before)
+    check(step?.maxAttempts !== 1 || step.state === 'pending', step)
+  }),
+}
+
 const turnRules = {
   'SG1 a rejected event changes nothing': storeRule(store =>
     check(store.violation !== 'rejectedEvent', store),
   ),
-  'SG2 terminal states are final': storeRule(({ journal }, { journal: before }) =>
-    check(!isTerminal(before) || sagaState(journal) === sagaState(before), journal),
+  'SG2 only a restart leaves a terminal state': storeRule(({ journal }, { journal: before }) =>
+    check(
+      !isTerminal(before) ||
+        sagaState(journal) === sagaState(before) ||
+        (before.failure !== null && journal.restarts !== before.restarts),
+      journal,
+    ),
   ),
   'SG6 a live worker is not overtaken': storeRule(store => check(store.violation !== 'overlap', store)),
   'SG8 a crash loop ends': storeRule(store => check(store.violation !== 'crashLoop', store)),
@@ -319,9 +404,22 @@ const turnRules = {
       journal,
     ),
   ),
-  'SG15 an unfinished saga has a timer or is parked': storeRule(({ journal, timers }) =>
+  'QU1 each attempt needs its own admission': storeRule((store, before) => {
+    const step = claimedStep(store, before)
+    check(step?.queue === undefined || step.slot === 'admitted', step)
+  }),
+  'QU2 only a step that runs, or is about to, holds a slot': storeRule(({ journal, holder }) => {
+    for (const step of journal.steps.filter(({ queue }) => queue !== undefined)) {
+      const isRunning = holder?.task.type === 'execute' && holder.task.steps.includes(step.name)
+      const isNext =
+        outstanding(journal).includes(step) && isRunnable(step) && actionFor(journal, step) === 'execute'
+      check((step.slot === 'running') === isRunning && (step.slot !== 'admitted' || isNext), step)
+    }
+  }),
+  'SG15 an unfinished saga has a timer, is queued or is parked': storeRule(({ journal, timers }) =>
     check(
       timers.wake ||
+        ticketsOf(journal).some(({ status }) => status === 'waiting') ||
         isFinished(journal) ||
         (sagaState(journal) === 'parked' && journal.reportAttemptsLeft === 0),
       journal,
@@ -379,7 +477,7 @@ export function sagaModel(name: SagaModelName, planted?: string): SearchModel<nu
           retired,
         ),
     },
-    turnRules,
+    turnRules: { ...turnRules, ...(scenario.faults.includes('shutdown') && shutdownRules) },
     goals: Object.fromEntries(scenario.goals.map(goal => [goal, ({ after }) => goals[goal](after)])),
     settled: {
       rule: 'SG19 it settles after the faults end',
