@@ -26,6 +26,8 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/erasure/large-transactions.test.ts',
   'cluster/src/app/groups/groups-joined.test.ts',
   'cluster/src/app/queries/page-snapshot.test.ts',
+  'cluster/src/app/queues/large-search.test.ts',
+  'cluster/src/app/workflows/large-search.test.ts',
   'cluster/src/app/transactions/take-simulated.test.ts',
   'cluster/src/app/sagas/waits-downtime.test.ts',
   'cluster/src/app/sagas/waits-simulated.test.ts',
