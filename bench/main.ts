@@ -26,11 +26,13 @@ import { benchSimulation } from './simulation.ts'
 import { benchSize, defaultActors, sizeParts, sizeSeconds } from './size/size.ts'
 import { benchTell } from './tell.ts'
 import { benchTracing } from './tracing.ts'
+import { benchWorkflows, workflowDefaults, workflowParts } from './workflows/workflows.ts'
 
 interface Bench {
   readonly run: (options: BenchOptions) => Promise<BenchReport>
   /** The default measuring time of each line. */
   readonly seconds?: number
+  readonly parts?: readonly string[]
 }
 
 const benches: Readonly<Record<string, Bench>> = {
@@ -42,13 +44,14 @@ const benches: Readonly<Record<string, Bench>> = {
   put: { run: benchPut },
   app: { run: benchApp },
   service: { run: benchService, seconds: serviceSeconds },
+  workflows: { run: benchWorkflows, parts: workflowParts },
   checkout: { run: benchCheckout },
   contended: { run: benchContended },
   failover: { run: benchFailover },
   change: { run: benchChange },
   scaling: { run: benchScaling, seconds: scalingSeconds },
   grow: { run: benchGrow },
-  size: { run: benchSize, seconds: sizeSeconds },
+  size: { run: benchSize, seconds: sizeSeconds, parts: sizeParts },
   ready: { run: benchReady },
   simulation: { run: benchSimulation },
 }
@@ -76,6 +79,13 @@ function actorCount(text: string): number {
   throw new InvalidArgumentError('use a multiple of 10000, up to 1e9.')
 }
 
+/** A run parks at 50,000 steps (WF13). */
+function stepCount(text: string): number {
+  const number = Number(text)
+  if (Number.isInteger(number) && number > 0 && number <= 49_000) return number
+  throw new InvalidArgumentError('use a whole number from 1 to 49000.')
+}
+
 function fiveOrSeven(text: string): number {
   if (text === '5' || text === '7') return Number(text)
   throw new InvalidArgumentError('use 5 or 7.')
@@ -89,7 +99,10 @@ function listOption(flags: string, description: string, names: readonly string[]
   })
 }
 
-async function bench(name: string, flags: Flags): Promise<void> {
+async function bench(name: string, flags: Flags, command: Command): Promise<void> {
+  const parts = benches[name]?.parts
+  if (parts !== undefined && flags.parts?.some(part => !parts.includes(part)))
+    command.error(`error: the parts of ${name} are ${parts.join(',')}.`)
   installCleanup()
   const machine = thisMachine()
   const progress = (what: string) => {
@@ -137,7 +150,7 @@ await new Command('bench')
   .addOption(new Option('--tls', 'put: compare TLS with plaintext').conflicts(['replication', 'against']))
   .option(
     '--warm-up <seconds>',
-    `warm-up of each side (default: put ${warmUpSeconds}; service ${serviceWarmUpSeconds})`,
+    `warm-up of each side (default: put ${warmUpSeconds}; service ${serviceWarmUpSeconds}; workflows ${workflowDefaults.warmUp})`,
     positive,
   )
   .addOption(
@@ -153,7 +166,11 @@ await new Command('bench')
   )
   .option('--actors <n>', `size: stored actors (default ${defaultActors})`, actorCount)
   .option('--transfer-actors <n>', 'size: actors to send over the slow link (default: all)', actorCount)
-  .addOption(listOption('--parts <list>', 'size: run only some of', sizeParts))
+  .addOption(
+    listOption('--parts <list>', 'size, workflows: run only some of', [...sizeParts, ...workflowParts]),
+  )
+  .option('--waiting <n>', `workflows: jobs in the backlog (default ${workflowDefaults.waiting})`, actorCount)
+  .option('--steps <n>', `workflows: steps of the long run (default ${workflowDefaults.steps})`, stepCount)
   .addOption(listOption('--workloads <list>', 'service: run only some of', Object.keys(workloads)))
   .addOption(listOption('--systems <list>', 'service: run Synod and only some of', systemNames))
   .option(

@@ -12,6 +12,23 @@ export interface Value {
   readonly goal?: number
 }
 
+/** Compares two short times. `maxRatio`: the goal, as a multiple of the baseline. */
+export function latencyRatio(
+  what: string,
+  ms: number,
+  baseline: { readonly name: string; readonly ms: number },
+  maxRatio?: number,
+): Value {
+  const peer = { name: baseline.name, value: baseline.ms * 1_000 }
+  return {
+    what,
+    ours: ms * 1_000,
+    unit: 'µs',
+    peer,
+    ...(maxRatio !== undefined && { goal: Math.round(maxRatio * peer.value) }),
+  }
+}
+
 /** Undefined if there is no goal. */
 export function meetsGoal({ ours, goal }: Value): boolean | undefined {
   return goal === undefined ? undefined : ours <= goal

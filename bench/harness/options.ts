@@ -8,7 +8,7 @@ export interface BenchOptions {
   readonly replication?: string
   /** Compares puts over TLS with plaintext. */
   readonly tls?: true
-  /** The warm-up of each side of the put and service benchmarks, in seconds. */
+  /** The warm-up of each side of the put, service and workflows benchmarks, in seconds. */
   readonly warmUp?: number
   /** So many processes of an application with three replicas, beside three processes. */
   readonly members?: number
@@ -16,11 +16,15 @@ export interface BenchOptions {
   readonly kills?: number
   /** Rows of each kind in the size and ready benches, instead of their default. */
   readonly rows?: number
-  /** The actors of the size benchmark, and its parts. Default: all parts. */
+  /** The actors of the size benchmark. */
   readonly actors?: number
-  readonly parts?: readonly string[]
   /** The actors that it sends over a slow link. Default: all. */
   readonly transferActors?: number
+  /** The parts of the size and workflows benchmarks. Default: all. */
+  readonly parts?: readonly string[]
+  /** The jobs in the backlog of the workflows benchmark, and the steps of its long run. */
+  readonly waiting?: number
+  readonly steps?: number
   /** The workloads and systems of the service benchmark. Default: all. */
   readonly workloads?: readonly string[]
   readonly systems?: readonly string[]

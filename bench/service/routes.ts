@@ -12,6 +12,8 @@ export interface Backend {
   transfer(from: string, to: string): Promise<unknown>
   /** Debits `from`, calls `charge`, and credits `to`, with durable progress. Resolves after the last step. */
   saga(from: string, to: string, id: string): Promise<unknown>
+  /** The same steps as an async function. Default: `saga`, for systems with only one form. */
+  readonly workflow?: Backend['saga'] | undefined
   /** Whether the error guarantees that the request had no effect. */
   isRejection?(error: unknown): boolean
 }
@@ -41,6 +43,8 @@ function route(backend: Backend, url: string): Promise<unknown> {
       return backend.transfer(first, second)
     case 'saga':
       return backend.saga(first, second, id)
+    case 'workflow':
+      return (backend.workflow ?? backend.saga)(first, second, id)
     default:
       throw new Error(`no route for ${url}`)
   }

@@ -50,7 +50,7 @@ interface Side {
   readonly id: string
   readonly load: ServiceLoad
 }
-type Result = Side & { readonly totals: Totals }
+type Result = Side & { readonly name: string; readonly workload: Workload; readonly totals: Totals }
 type Comparison = Required<Pick<BenchReport, 'figures' | 'values' | 'notes'>>
 
 export function benchService(options: BenchOptions): Promise<BenchReport> {
@@ -104,10 +104,8 @@ async function runWorkloads(sides: readonly Side[], options: BenchOptions): Prom
     if (options.workloads?.includes(name) === false) continue
     progress(`service: ${workload.title}`)
     const run = (forSeconds: number): Promise<Result[]> =>
-      interleave(
-        sides.map(side => ({ ...side, totals: new Totals() })),
-        forSeconds,
-        ({ load, totals }, roundSeconds) => load.round(workload, roundSeconds, totals),
+      interleave(emptyResults(sides, workload), forSeconds, (side, roundSeconds) =>
+        side.load.round(side.workload, roundSeconds, side.totals),
       )
     await run(comparisons.length === 0 ? firstWarmUpFactor * warmUp : warmUp)
     const target = fsyncDelayMs === undefined ? workload.target : workload.slowDiskTarget
@@ -115,6 +113,26 @@ async function runWorkloads(sides: readonly Side[], options: BenchOptions): Prom
     await profileAndVerify(sides, name, options, load => load.round(workload, seconds))
   }
   return comparisons
+}
+
+function emptyResults(sides: readonly Side[], workload: Workload): Result[] {
+  const results = sides.map(side => ({
+    ...side,
+    name: side.load.system.name,
+    workload,
+    totals: new Totals(),
+  }))
+  const { reference: id } = workload
+  if (id === undefined) return results
+  const { load } = sides[0] as Side
+  const name = `${load.system.name}, ${id}`
+  return results.toSpliced(1, 0, {
+    id,
+    load,
+    name,
+    workload: workloads[id] as Workload,
+    totals: new Totals(),
+  })
 }
 
 async function runAtRate(sides: readonly Side[], rate: number, options: BenchOptions): Promise<Comparison> {
@@ -182,19 +200,22 @@ async function interleave<One extends Side>(
 }
 
 function compare(
-  { title: what, maxP99Ratio }: Workload,
+  { title: what, maxP99Ratio, otherTargets }: Workload,
   target: number | undefined,
   results: readonly Result[],
 ): Comparison {
   const [synod, ...others] = results as [Result, ...Result[]]
   const ours = synod.totals.measured()
   if (others.length === 0) return { figures: [{ what, ours }], values: [], notes: [] }
-  const figures = others.map(({ id, load, totals }) => ({
-    what,
-    ours,
-    peer: { name: load.system.name, ...totals.measured() },
-    ...(id === 'postgres' && target !== undefined && { floor: { ratio: target } }),
-  }))
+  const figures = others.map(({ id, name, totals }) => {
+    const ratio = id === 'postgres' ? target : otherTargets?.[id]
+    return {
+      what,
+      ours,
+      peer: { name, ...totals.measured() },
+      ...(ratio !== undefined && { floor: { ratio } }),
+    }
+  })
   const values = figures.flatMap(({ floor, peer: { name, p99Ms = 0 } }) => {
     if (floor === undefined || maxP99Ratio === undefined) return []
     const goal = Math.round(maxP99Ratio * p99Ms)
@@ -208,9 +229,9 @@ function compare(
       },
     ]
   })
-  const ranges = others.map(({ load, totals }) => {
+  const ranges = others.map(({ name, totals }) => {
     const ratios = totals.rates.map((rate, round) => (synod.totals.rates[round] as number) / rate)
-    return `${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)} × ${load.system.name}`
+    return `${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)} × ${name}`
   })
   return { figures, values, notes: [`${what}, range of the rounds: ${ranges.join('; ')}`] }
 }

@@ -12,11 +12,15 @@ export interface Workload {
   readonly title: string
   readonly callers: number
   /** The target rate, as a multiple of PostgreSQL's. */
-  readonly target: number
+  readonly target?: number
   /** The same with a delayed fsync. */
   readonly slowDiskTarget?: number
   /** The largest acceptable p99, as a multiple of PostgreSQL's. */
   readonly maxP99Ratio?: number
+  /** The target rates as multiples of other systems', or of the `reference`. */
+  readonly otherTargets?: Readonly<Record<string, number>>
+  /** The name of a workload that Synod runs in the same rounds, as a further baseline. */
+  readonly reference?: string
   next(): Operation
 }
 
@@ -62,7 +66,7 @@ export function zipf(size: number, exponent: number, random = Math.random): () =
 const uniform = (): number => Math.floor(Math.random() * accounts)
 const skewed = zipf(accounts, 0.99)
 
-/** Sagas run last, so that their journals do not affect the other workloads. */
+/** Sagas and workflows run last, so that their journals do not affect the other workloads. */
 export const workloads: Readonly<Record<string, Workload>> = {
   increment: { title: 'increment', callers: 64, target: 2, slowDiskTarget: 1.6, next: () => add(uniform()) },
   single: { title: 'increment, 1 caller', callers: 1, target: 0.8, next: () => add(uniform()) },
@@ -82,6 +86,13 @@ export const workloads: Readonly<Record<string, Workload>> = {
     target: 1,
     slowDiskTarget: 1.3,
     next: () => move('saga', uniform, randomUUID()),
+  },
+  workflow: {
+    title: 'workflow of three steps',
+    callers: 64,
+    otherTargets: { saga: 0.8, dbos: 4, restate: 4 },
+    reference: 'saga',
+    next: () => move('workflow', uniform, randomUUID()),
   },
 }
 

@@ -14,21 +14,33 @@ export interface Contents {
   readonly keys: number
 }
 
-type Row = readonly [prefix: string, name: string, stored: { readonly value: object }]
+export type Row = readonly [prefix: string, name: string, stored: { readonly value: object }]
+
+export interface Copies {
+  readonly count: number
+  row(number: number): Row
+}
+
+type Copier = (row: Row) => Copies | undefined
 
 const rowsPerFrame = 1_000
 
 export function writeSeed(template: string, target: string, contents: Contents): Promise<void> {
-  return pipeline(seedFrames(template, contents), createWriteStream(target))
+  return writeCopies(template, target, contents.actors + contents.keys, row => copiesOf(row, contents))
 }
 
-async function* seedFrames(template: string, contents: Contents): AsyncGenerator<Uint8Array> {
+/** Throws unless `copier` adds `total` rows. */
+export function writeCopies(template: string, target: string, total: number, copier: Copier): Promise<void> {
+  return pipeline(seedFrames(template, total, copier), createWriteStream(target))
+}
+
+async function* seedFrames(template: string, total: number, copier: Copier): AsyncGenerator<Uint8Array> {
   let added = 0
   for await (const frame of asRows(template)) {
     yield encodeFrame(frame)
     if (frame.type !== 'entries') continue
     for (const row of decode(frame.entries) as Row[]) {
-      const copies = copiesOf(row, contents)
+      const copies = copier(row)
       for (let from = 0; copies !== undefined && from < copies.count; from += rowsPerFrame) {
         const length = Math.min(rowsPerFrame, copies.count - from)
         yield encodeFrame({
@@ -39,7 +51,7 @@ async function* seedFrames(template: string, contents: Contents): AsyncGenerator
       }
     }
   }
-  if (added !== contents.actors + contents.keys) throw new Error(`${template} lacks the rows to copy`)
+  if (added !== total) throw new Error(`${template} lacks the rows to copy`)
 }
 
 /** The frames of a backup, with rows instead of blocks. */
@@ -56,10 +68,7 @@ async function* asRows(file: string): AsyncGenerator<BackupFrame> {
   }
 }
 
-function copiesOf(
-  [prefix, name, stored]: Row,
-  { actors, keys }: Contents,
-): { readonly count: number; row(number: number): Row } | undefined {
+function copiesOf([prefix, name, stored]: Row, { actors, keys }: Contents): Copies | undefined {
   const named = (key: string): string => name.replace(templateKey, key)
   if (name.endsWith(rowKey(onceType, templateKey))) {
     return { count: keys, row: number => [prefix, named(uuidAt(number / keys)), stored] }

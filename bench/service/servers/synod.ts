@@ -1,4 +1,4 @@
-/** The service on Synod, with default settings. A member uses only the API of release d7cd9f5c, so that `--against` can run it. */
+/** The service on Synod, with default settings. A member needs only the API of release d7cd9f5c, so that `--against` can run it. */
 import { createServer } from 'node:http'
 import type * as Synod from '../../../cluster/src/app/index.ts'
 import { charge, serve } from '../routes.ts'
@@ -23,7 +23,7 @@ interface Payment {
 }
 
 serve<SynodSettings>(async ({ library, ...settings }) => {
-  const { actor, saga, join, connect, DefiniteError } = (await import(library)) as typeof Synod
+  const { actor, saga, workflow, join, connect, DefiniteError } = (await import(library)) as typeof Synod
   const Account = actor({
     type: 'accounts',
     state: () => ({ balance: 0 }),
@@ -47,7 +47,18 @@ serve<SynodSettings>(async ({ library, ...settings }) => {
       credit: { change: (tx, { to }: Payment) => tx.get(Account, to).add({ amount: 1 }) },
     },
   })
-  const model = { actors: [Account], sagas: [Pay] }
+  // Releases before 0.4.0 have no workflows.
+  const PayWorkflow = (workflow as typeof workflow | undefined)?.({
+    type: 'payflows',
+    async run(ctx, { from, to }: Payment) {
+      await ctx.transaction('debit', tx => tx.get(Account, from).add({ amount: -1 }), {
+        undo: tx => tx.get(Account, from).add({ amount: 1 }),
+      })
+      await ctx.step('charge', charge)
+      await ctx.transaction('credit', tx => tx.get(Account, to).add({ amount: 1 }))
+    },
+  })
+  const model = { actors: [Account], sagas: PayWorkflow ? [Pay, PayWorkflow] : [Pay] }
   const joinAs = async ({ peerPort, ...member }: Member): Promise<Synod.Application> => {
     const app = await join({ ...member, ...model, server: createServer().listen(peerPort, '127.0.0.1') })
     await app.ready
@@ -63,6 +74,7 @@ serve<SynodSettings>(async ({ library, ...settings }) => {
         await tx.get(Account, to).add({ amount: 1 })
       }),
     saga: (from, to, id) => app.run(Pay, id, { from, to }),
+    workflow: PayWorkflow && ((from, to, id) => app.run(PayWorkflow, id, { from, to })),
     isRejection: error => error instanceof DefiniteError,
   }
 })
