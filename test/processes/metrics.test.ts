@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { actor, connect as connectApp } from '../../cluster/src/app/index.ts'
+import { actor, connect as connectApp, queue, saga } from '../../cluster/src/app/index.ts'
 import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
 import { connect } from '../../cluster/src/client/index.ts'
 import { ensureServer } from '../server-package.ts'
@@ -49,6 +49,11 @@ const Reminder = actor({
   on: { start: (_reminder, _args, { timer }) => timer('send', { cron: '* * * * * *' }) },
 })
 
+const Mail = saga({
+  type: 'mails',
+  steps: { send: { queue: queue({ name: 'mail', concurrency: 1 }), call: () => 'sent' } },
+})
+
 async function applicationMetrics() {
   const orders = await startOrders()
   try {
@@ -61,10 +66,12 @@ async function applicationMetrics() {
       urls: [url],
       token,
       actors: [Reminder],
+      sagas: [Mail],
       worker: false,
       deadlineMs: 60_000,
     })
     try {
+      for (const key of 'ab') await client.transaction(tx => tx.run(Mail, key))
       await client.get(Reminder, 'a').start()
       const missedAt = Date.now() + 4_000
       await client.find(Reminder, 'isSent', false)

@@ -136,7 +136,10 @@ export class BackgroundWork {
       offers.wake()
       queueMicrotask(() => {
         summon(type)
-        if (!isAttended && !budget.storage.isFull) offers.offer(type, row)
+        // While the index is being built, as after an upgrade, polls find only what is offered.
+        const isIndexed = feed.runs !== undefined
+        if (!isIndexed) offers.announce([type])
+        if (!(isAttended && isIndexed) && !budget.storage.isFull) offers.offer(type, row)
       })
     }
     const dispatcher = new QueueDispatcher({

@@ -30,6 +30,9 @@ export const searched: readonly string[] = [
   'saga-irreversible',
   'saga-irreversible-added',
   'saga-no-definition',
+  'saga-queue',
+  'saga-shutdown',
+  'saga-restart',
 ]
 
 const atLeast0 = within(0, Number.MAX_SAFE_INTEGER)

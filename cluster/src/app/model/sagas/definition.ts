@@ -147,7 +147,7 @@ type Missing<S> = S extends { readonly when: object } | { readonly onTimeout: 'c
 
 /** The options of `tx.signal`, for a workflow. */
 export interface SignalOptions {
-  /** A signal with the same name and ID is a `duplicate`, for as long as an idempotency key is kept. */
+  /** A signal with the same name and ID is a `duplicate`, for as long as an idempotency key is kept, also after a restart. */
   readonly id?: string | undefined
 }
 
@@ -187,7 +187,11 @@ export type ResultsOf<Type> =
     : never
 /** The arguments of a saga, inferred from its steps: `ArgsOf<typeof Order>`. */
 export type ArgsOf<Type> =
-  Type extends Saga<infer Of> ? { [Name in Exclude<keyof All<Of>, Returning<Of>>]: All<Of>[Name] } : never
+  Type extends Saga<infer Of>
+    ? keyof Of extends '$workflow'
+      ? All<Of>
+      : { [Name in Exclude<keyof All<Of>, Returning<Of>>]: All<Of>[Name] }
+    : never
 
 /** Names the steps that want another result of an earlier step than it has. */
 type Fitting<Of> = {

@@ -1,5 +1,5 @@
 /** What a journal waits for: a worker in a lane (SG41), or a slot in a queue. Pure. */
-import type { Row } from '../actors/row.ts'
+import { isFields, type Row } from '../actors/row.ts'
 import {
   allSteps,
   isRunnable,
@@ -51,7 +51,21 @@ export function currentJournalIn(row: Row | undefined): StoredJournal | undefine
     | { readonly $saga?: StoredJournal; readonly isAsked?: boolean }
     | null
     | undefined
-  return state?.isAsked === undefined && Array.isArray(state?.$saga?.steps) ? state.$saga : undefined
+  const journal = state?.isAsked === undefined ? state?.$saga : undefined
+  if (!isFields(journal) || !areSteps(journal.steps) || journal.steps.length === 0 || journal.parent === null)
+    return undefined
+  return journal.workflow === undefined || areSteps(journal.workflow?.open) ? journal : undefined
+}
+
+/** The callers of `currentJournalIn` run within a turn of the replica, which an exception would restart. */
+function areSteps(steps: unknown): boolean {
+  return (
+    Array.isArray(steps) &&
+    steps.every(
+      step =>
+        typeof step?.name === 'string' && (step.queue === undefined || typeof step.queue?.name === 'string'),
+    )
+  )
 }
 
 /** [SG42] A ready row as it would be with a timer. */
