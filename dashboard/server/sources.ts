@@ -8,6 +8,7 @@ import { IncidentMonitor } from './incidents/monitor.ts'
 import { NodeMonitor } from './nodes/monitor.ts'
 import { Requests } from './requests/requests.ts'
 import type { Sources } from './views/view.ts'
+import { ThroughputMeter } from './workflows/throughput.ts'
 
 export function sourcesOf(
   cluster: Cluster,
@@ -23,6 +24,7 @@ export function sourcesOf(
     monitor: new NodeMonitor(cluster),
     actors: new Actors(cluster),
     requests: new Requests(cluster),
+    throughput: new ThroughputMeter(),
     load: new Load(cluster),
     scenarios: new ScenarioRunner(cluster),
   }

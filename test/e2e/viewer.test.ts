@@ -24,6 +24,8 @@ const actions = [
   ['DELETE', '/api/stories'],
   ['POST', '/api/leads'],
   ['POST', '/api/sagas/skip'],
+  ['POST', '/api/sagas/restart'],
+  ['POST', '/api/sagas/signal'],
   ['POST', '/api/faults'],
   ['DELETE', '/api/faults'],
   ['POST', '/v1/traces'],

@@ -1,5 +1,12 @@
 /** Requests that do something on the cluster. Each one has a command that does the same. */
-import { commandSaga, Failure, outcomeUnknownExitCode, sagaCommands } from '@synod/cluster/cli'
+import {
+  commandSaga,
+  Failure,
+  outcomeUnknownExitCode,
+  type SignalBody,
+  sagaCommands,
+  signalSaga,
+} from '@synod/cluster/cli'
 import { HttpProblem, jsonBody, parse } from '@synod/cluster/edge'
 import { orderFrom } from '@synod/cluster/workloads'
 import { type Context, Hono } from 'hono'
@@ -26,6 +33,9 @@ const orderSchema = z.strictObject({
 })
 
 const sagaSchema = z.strictObject({ type: z.string(), key: z.string(), reason: z.string().optional() })
+const signalSchema = sagaSchema
+  .omit({ reason: true })
+  .extend({ name: z.string(), value: z.custom<SignalBody['value']>().optional(), id: z.string().optional() })
 
 export function actionRoutes({ cluster, load, scenarios }: Sources): Hono {
   let orders = 0
@@ -61,23 +71,27 @@ export function actionRoutes({ cluster, load, scenarios }: Sources): Hono {
       scenarios.stop()
       return c.json(scenarios.view, 202)
     })
+    .post('/api/sagas/signal', async c => {
+      const body = parse(signalSchema, await jsonBody(c))
+      return c.json(await signalSaga(await cluster.running(), body).catch(throwAsProblem))
+    })
     .post('/api/sagas/:command', async c => {
       const { command } = parse(z.object({ command: z.enum(sagaCommands) }), c.req.param())
       const body = parse(sagaSchema, await jsonBody(c))
-      try {
-        return c.json<object>(await commandSaga(await cluster.running(), command, body))
-      } catch (error) {
-        if (!(error instanceof Failure)) throw error
-        throw error.exitCode === outcomeUnknownExitCode
-          ? new HttpProblem(error.message, 504, 'outcome-unknown')
-          : new HttpProblem(error.message, 409, 'refused')
-      }
+      return c.json<object>(await commandSaga(await cluster.running(), command, body).catch(throwAsProblem))
     })
     .post('/api/leads', async c => {
       const node = (await cluster.view()).nodes.find(({ state }) => state === 'ready')
       if (node === undefined) throw new HttpProblem('no node is ready', 503, 'unavailable')
       return forwardTo(c, `${node.url}/admin/leads`, cluster.adminToken, node.id)
     })
+}
+
+function throwAsProblem(error: unknown): never {
+  if (!(error instanceof Failure)) throw error
+  throw error.exitCode === outcomeUnknownExitCode
+    ? new HttpProblem(error.message, 504, 'outcome-unknown')
+    : new HttpProblem(error.message, 409, 'refused')
 }
 
 /** Everything in it has a default. */

@@ -27,7 +27,7 @@ test('a journal of 0.2.0 shows its steps and its last error', () => {
   const reason = { step: 'card', message: 'declined' }
   expect(sagaIn('orders', '7', { ...legacy, next: '', reason })).toMatchObject({
     summary: 'compensated: declined',
-    commands: [],
+    commands: ['restart'],
   })
 })
 

@@ -1,22 +1,28 @@
 /** A saga or a `once` record as the pages show it. */
-import { applicableCommands, type SagaCommandName, type SagaDetails } from '@synod/cluster/cli'
+import {
+  applicableCommands,
+  type SagaCommandName,
+  type SagaDetails,
+  type StepDetails,
+} from '@synod/cluster/cli'
 import { decodeJournal, decodeOnce, onceType, sagaStatusOf } from '@synod/cluster/edge'
 
-type StepDetails = SagaDetails['steps'][number]
-
-export interface SagaStep
-  extends Pick<StepDetails, 'name' | 'state' | 'failedAttempts' | 'isParked' | 'error'> {
+export interface SagaStep extends Omit<StepDetails, 'result'> {
   /** JSON. */
   readonly result?: string
 }
 
 /** Values are JSON text, because the feed cannot carry `null`. */
-export interface SagaView extends Pick<SagaDetails, 'type' | 'key' | 'state' | 'failure'> {
+export interface SagaView extends Omit<SagaDetails, 'steps' | 'args' | 'unusedSignals'> {
   /** Like `parked at charge: connection refused`. */
   readonly summary: string
   readonly steps: readonly SagaStep[]
   /** Missing once they have expired, and for a `once` record. */
   readonly args?: string
+  readonly unusedSignals?: string
+  /** The signals that its steps wait for. Missing if it cannot receive any. */
+  readonly signals?: readonly string[]
+  readonly isOnce?: true
   readonly commands: readonly SagaCommandName[]
 }
 
@@ -29,21 +35,27 @@ export function sagaIn(type: string, key: string, state: unknown): SagaView | un
 }
 
 export function sagaView(details: SagaDetails): SagaView {
-  const { type, key, state, waitingFor, failure, args, steps } = details
+  const { args, unusedSignals, steps, ...rest } = details
+  const { state, waitingFor, failure, workflow } = details
   const outcome = failure === undefined ? state : `${state}: ${failure.message}`
+  const signals = steps
+    .filter(step => step.state === 'waiting' || step.state === 'pending')
+    .flatMap(({ signal }) => signal?.split(' or ') ?? [])
+  const canReceive =
+    state !== 'completed' && failure === undefined && (workflow !== undefined || signals.length > 0)
   return {
-    type,
-    key,
-    state,
+    ...rest,
     summary: waitingFor === undefined ? outcome : `${state} at ${waitingFor}`,
-    steps: steps.map(({ result, ...step }) => ({
-      ...step,
-      ...(result !== undefined && { result: JSON.stringify(result) }),
-    })),
+    steps: steps.map(stepView),
     commands: applicableCommands(details),
-    ...(failure !== undefined && { failure }),
+    ...(canReceive && { signals: [...new Set(signals)] }),
     ...(args !== undefined && { args: JSON.stringify(args) }),
+    ...(unusedSignals !== undefined && { unusedSignals: JSON.stringify(unusedSignals) }),
   }
+}
+
+export function stepView({ result, ...step }: StepDetails): SagaStep {
+  return { ...step, ...(result !== undefined && { result: JSON.stringify(result) }) }
 }
 
 function onceView(key: string, state: object): SagaView | undefined {
@@ -57,6 +69,9 @@ function onceView(key: string, state: object): SagaView | undefined {
     isParked: false,
     ...(result !== undefined && { result }),
   }
-  const view = sagaView({ type: onceType, key, state: 'completed', steps: [step] })
+  const view: SagaView = {
+    ...sagaView({ type: onceType, key, state: 'completed', steps: [step] }),
+    isOnce: true,
+  }
   return isExpired ? { ...view, summary: 'completed; the result has expired' } : view
 }

@@ -13,13 +13,15 @@ export const sagas = view({
   read: async (query, { cluster }) => listSagas(await cluster.running(), query).catch(unreadable),
 })
 
+export const sagaIdSchema = z.strictObject({ type: z.string().max(100), key: z.string().max(1_000) })
+
 export const saga = view({
-  query: z.strictObject({ type: z.string().max(100), key: z.string().max(1_000) }),
+  query: sagaIdSchema,
   everyMs: 2_000,
   read: async (id, { cluster }) =>
     sagaView((await readSaga(await cluster.running(), id).catch(unreadable)).saga),
 })
 
-function unreadable(error: unknown): never {
+export function unreadable(error: unknown): never {
   throw error instanceof Failure ? new Unreadable(503, error.message) : error
 }

@@ -35,11 +35,13 @@ export const requests = view({
     only: z.literal('failed').optional(),
     /** A key in their paths, such as that of an order. */
     about: z.string().min(1).max(1_000).optional(),
+    /** The type of an actor or a run. It narrows the requests that the other filters have selected. */
+    type: z.string().min(1).max(100).optional(),
     order: z.enum(['longest', 'newest']).default('longest'),
   }),
   everyMs: 2_000,
   async read(
-    { at, lastMs, slowerThanMs, only, about, order },
+    { at, lastMs, slowerThanMs, only, about, type, order },
     { cluster, requests: known },
   ): Promise<RequestsView> {
     const toMs = at ?? cluster.nowMs
@@ -60,6 +62,9 @@ export const requests = view({
         { ...row, ended: hasFailed ? outcomeOf(request) : 'ok', tookMs: Math.round(tookMs * 10) / 10 },
       ]
     })
-    return { requests: Object.fromEntries(rows), found, missing }
+    const matches = rows.filter(
+      ([, { title }]) => type === undefined || title.startsWith(`${type}.`) || title.startsWith(`${type} `),
+    )
+    return { requests: Object.fromEntries(matches), found: found - rows.length + matches.length, missing }
   },
 })

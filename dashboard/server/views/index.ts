@@ -26,6 +26,7 @@ import { requests } from '../requests/requests.view.ts'
 import { trace } from '../requests/trace.view.ts'
 import { search } from '../search/search.view.ts'
 import { transactions } from '../transactions/transactions.view.ts'
+import { queues, run, runs } from '../workflows/workflows.view.ts'
 import type { View } from './view.ts'
 
 export const views = {
@@ -47,7 +48,10 @@ export const views = {
   nodes,
   overview,
   past,
+  queues,
   requests,
+  run,
+  runs,
   saga,
   sagas,
   search,

@@ -12,6 +12,7 @@ import type { IncidentMonitor } from '../incidents/monitor.ts'
 import type { NodeMonitor } from '../nodes/monitor.ts'
 import type { Requests } from '../requests/requests.ts'
 import type { TraceStore } from '../traces/index.ts'
+import type { ThroughputMeter } from '../workflows/throughput.ts'
 
 /** The world that views are read from. */
 export interface Sources {
@@ -21,6 +22,7 @@ export interface Sources {
   readonly monitor: NodeMonitor
   readonly actors: Actors
   readonly requests: Requests
+  readonly throughput: ThroughputMeter
   readonly load: Load
   readonly scenarios: ScenarioRunner
   /** Traces that the nodes no longer have. */

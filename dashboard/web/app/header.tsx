@@ -1,3 +1,4 @@
+import { isApplication } from '@synod/cluster/overview'
 import { Link, useRouterState } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import { useView } from '../feed/index.ts'
@@ -19,6 +20,7 @@ export function Header(): ReactNode {
       <nav aria-label="Pages" className="flex h-[43px] max-w-full gap-3.5 overflow-x-auto pl-3">
         {pages.map(({ path: own, to, title }) => {
           const isHere = own === '/' ? path === '/' : path.startsWith(own)
+          if (own === '/workflows' && !isHere && (value === undefined || !isApplication(value))) return null
           return (
             <Link
               key={own}

@@ -32,6 +32,10 @@ const tree = root.addChildren([
     lazyRouteComponent(() => import('../pages/incidents/incidents.tsx'), 'Incidents'),
   ),
   route(
+    '/workflows',
+    lazyRouteComponent(() => import('../pages/workflows/workflows.tsx'), 'Workflows'),
+  ),
+  route(
     '/transactions',
     lazyRouteComponent(() => import('../pages/transactions/transactions.tsx'), 'Transactions'),
   ),

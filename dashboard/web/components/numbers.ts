@@ -35,6 +35,11 @@ export function bytes(count: number): Figure {
   return { value: digits(count / 1e9), unit: 'GB' }
 }
 
+/** `28 Dec 2026, 03:12:09 UTC`, in the browser's time zone. */
+export function dateTime(atMs: number): string {
+  return new Date(atMs).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'long' })
+}
+
 /** `15:49:06`, by the clock of the reader. */
 export function timeOfDay(atMs: number): string {
   return new Date(atMs).toLocaleTimeString('en-GB')

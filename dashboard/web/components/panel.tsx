@@ -17,6 +17,16 @@ export function Head({ title, aside }: HeadProps): ReactNode {
   )
 }
 
+/** One row of a `dl`. */
+export function Fact({ name, children }: { readonly name: string; readonly children: ReactNode }): ReactNode {
+  return (
+    <div className="grid grid-cols-1 gap-x-4 border-rule border-t py-2 min-[600px]:grid-cols-[120px_minmax(0,1fr)]">
+      <dt className="text-ink2">{name}</dt>
+      <dd>{children}</dd>
+    </div>
+  )
+}
+
 /** Nothing is there: as good news where it is. `children`: one action that would fill it. */
 export function Empty({
   title,

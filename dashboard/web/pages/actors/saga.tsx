@@ -3,10 +3,11 @@ import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { SagaView } from '../../../server/actors/instances.view.ts'
 import type { RequestRow } from '../../../server/requests/requests.view.ts'
-import { counted, timeOfDay } from '../../components/numbers.ts'
+import { timeOfDay } from '../../components/numbers.ts'
 import { type Step, type StepState, Steps } from '../../components/steps.tsx'
 import { useView } from '../../feed/index.ts'
-import { SagaCommands } from './saga-commands.tsx'
+import { RunCommands } from '../workflows/run-commands.tsx'
+import { JsonText, RunLink, stepStateText } from '../workflows/run-parts.tsx'
 
 type SagaStep = SagaView['steps'][number]
 
@@ -23,7 +24,6 @@ const marks: Readonly<Record<SagaStep['state'], StepState>> = {
   compensated: 'stopped',
   skipped: 'stopped',
 }
-const labels: Readonly<Record<string, string>> = { inDoubt: 'in doubt', timedOut: 'timed out' }
 const states = {
   waiting: 'not started',
   running: 'waiting or in doubt',
@@ -64,17 +64,20 @@ export function Saga({ saga, deadlineMs }: Props): ReactNode {
           Failed at {failure.step}: {failure.message}
         </p>
       )}
-      <SagaCommands key={`${type}/${key}`} saga={saga} />
+      <RunCommands key={`${type}/${key}`} saga={saga} />
       <div className="mt-2">
         <Steps heads={['step', 'outcome']} steps={lines} states={states} />
       </div>
+      {saga.isOnce !== true && (
+        <p className="mt-2">
+          <RunLink run={saga}>Open time chart</RunLink>
+        </p>
+      )}
       {deadlineMs !== undefined && <p className="mt-2 text-ink2">Deadline: {timeOfDay(deadlineMs)}</p>}
       {args !== undefined && (
         <>
           <h3 className="mt-4 font-semibold">Arguments</h3>
-          <pre className="mt-1 whitespace-pre-wrap font-code text-ink2">
-            {JSON.stringify(JSON.parse(args), null, 2)}
-          </pre>
+          <JsonText text={args} />
         </>
       )}
     </div>
@@ -82,12 +85,10 @@ export function Saga({ saga, deadlineMs }: Props): ReactNode {
 }
 
 function StepOutcome({ step }: { readonly step: SagaStep }): ReactNode {
-  const { state, isParked, failedAttempts, error, result } = step
+  const { error, result } = step
   return (
     <>
-      {labels[state] ?? state}
-      {isParked && (state === 'done' ? ', compensation parked' : ', parked')}
-      {failedAttempts > 0 && `, ${counted(failedAttempts, 'failed attempt')}`}
+      {stepStateText(step)}
       {error !== undefined && <p className="font-normal">{error}</p>}
       {result !== undefined && <p className="line-clamp-4 font-code font-normal text-ink2">{result}</p>}
     </>

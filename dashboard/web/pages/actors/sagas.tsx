@@ -7,11 +7,10 @@ import { type Column, Table } from '../../components/table.tsx'
 import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
+import { parseRunId, runId } from '../workflows/run-parts.tsx'
 import { Saga } from './saga.tsx'
 
 type Row = ValueOf<'sagas'>['sagas'][number]
-
-const idOf = ({ type, key }: Row): string => `${type}/${key}`
 
 const columns: readonly Column<Row>[] = [
   {
@@ -54,7 +53,7 @@ export function Sagas(): ReactNode {
   const first = news.value?.sagas[0]
   // The selection must not follow the order of the list, or a click could reach another saga.
   useEffect(() => {
-    if (selected === undefined && first !== undefined) setFilters({ saga: idOf(first) })
+    if (selected === undefined && first !== undefined) setFilters({ saga: runId(first) })
   }, [selected, first, setFilters])
   return (
     <div className="grid grid-cols-1 gap-9 min-[1100px]:grid-cols-[minmax(0,1fr)_460px]">
@@ -70,9 +69,9 @@ export function Sagas(): ReactNode {
                   label="Unfinished sagas"
                   columns={columns}
                   sections={[{ rows: sagas }]}
-                  idOf={idOf}
+                  idOf={runId}
                   chosen={selected}
-                  choose={row => setFilters({ saga: idOf(row) })}
+                  choose={row => setFilters({ saga: runId(row) })}
                 />
               )}
               {total > sagas.length && (
@@ -91,8 +90,7 @@ export function Sagas(): ReactNode {
 }
 
 function Selected({ id }: { readonly id: string }): ReactNode {
-  const [type = '', ...parts] = id.split('/')
-  const key = parts.join('/')
+  const { type, key } = parseRunId(id)
   const news = useView('saga', { type, key })
   return (
     <section aria-label={`${type} ${key}`} className="wrap-anywhere min-w-0">

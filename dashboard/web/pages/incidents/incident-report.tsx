@@ -3,7 +3,8 @@ import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { Entry, FailureCounts, Incident } from '../../../server/incidents/incident.ts'
 import type { IncidentSummary } from '../../../server/incidents/incidents.view.ts'
-import { digits, durationText, timeOfDay } from '../../components/numbers.ts'
+import { dateTime, digits, durationText, timeOfDay } from '../../components/numbers.ts'
+import { Fact } from '../../components/panel.tsx'
 import { maxWindowMs } from '../../time-selection/selection.ts'
 
 const marginMs = 2_000
@@ -13,11 +14,6 @@ const failures: Readonly<Record<keyof FailureCounts, string>> = {
   overloaded: 'rejected by admission control: no changes were applied',
   unknown: 'with an unknown outcome: may have taken effect',
   gone: 'abandoned by the client: may have taken effect',
-}
-
-/** `28 Dec 2026, 03:12:09 UTC`, in the browser's time zone. */
-export function dateTime(atMs: number): string {
-  return new Date(atMs).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'long' })
 }
 
 export function IncidentReport({ incident }: { readonly incident: Incident & IncidentSummary }): ReactNode {
@@ -143,15 +139,6 @@ function Failures({ incident: { failed, unrecorded } }: { readonly incident: Inc
         </p>
       )}
     </>
-  )
-}
-
-function Fact({ name, children }: { readonly name: string; readonly children: ReactNode }): ReactNode {
-  return (
-    <div className="grid grid-cols-1 gap-x-4 border-rule border-t py-2 min-[600px]:grid-cols-[120px_minmax(0,1fr)]">
-      <dt className="text-ink2">{name}</dt>
-      <dd>{children}</dd>
-    </div>
   )
 }
 

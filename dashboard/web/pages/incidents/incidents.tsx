@@ -2,12 +2,13 @@
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { IncidentsView } from '../../../server/incidents/incidents.view.ts'
+import { dateTime } from '../../components/numbers.ts'
 import { Empty, Head } from '../../components/panel.tsx'
 import { Sign } from '../../components/sign.tsx'
 import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
-import { dateTime, IncidentReport } from './incident-report.tsx'
+import { IncidentReport } from './incident-report.tsx'
 
 export function Incidents(): ReactNode {
   const [{ incident }] = useFilters<'incident'>()

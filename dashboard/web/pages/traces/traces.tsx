@@ -1,6 +1,7 @@
 /** Requests, found by a sentence; one of them as a waterfall, with everything that happened meanwhile. */
 import { useParams } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
+import { Button } from '../../components/button.tsx'
 import { counted, durationText, timeOfDay } from '../../components/numbers.ts'
 import { Choice, Sentence } from '../../components/sentence.tsx'
 import { ViewBoundary } from '../../components/view-boundary.tsx'
@@ -29,7 +30,10 @@ function numberOf(text: string | undefined, known: readonly number[], fallback: 
 export function Traces(): ReactNode {
   const { trace } = useParams({ strict: false })
   const { isLive, query, from, to } = useTimeSelection()
-  const [{ only, last, over, near }, choose] = useFilters<'only' | 'last' | 'over' | 'near'>()
+  const [{ only, last, over, near, about, type }, choose] = useFilters<
+    'only' | 'last' | 'over' | 'near' | 'about' | 'type'
+  >()
+  const key = String(about ?? '')
   const isFailed = only === 'failed'
   const lastMs = numberOf(last, times, usual.last)
   const slowerThanMs = isFailed ? 0 : numberOf(over, durations, usual.over)
@@ -37,7 +41,12 @@ export function Traces(): ReactNode {
   const time = isRange
     ? { at: to, lastMs: Math.min(Math.max(to - from, 1_000), maxWindowMs) }
     : { ...query, lastMs }
-  const news = useView('requests', { ...time, slowerThanMs, ...(isFailed && { only: 'failed' }) })
+  const news = useView('requests', {
+    ...time,
+    slowerThanMs,
+    ...(isFailed && { only: 'failed' }),
+    ...(key !== '' && { about: key, type: String(type ?? '') || undefined }),
+  })
   const rows = Object.values(news.value?.requests ?? {}).sort((one, other) => other.tookMs - one.tookMs)
   const shown = trace ?? rows[0]?.trace
   return (
@@ -81,6 +90,12 @@ export function Traces(): ReactNode {
             </>
           )}
         </Sentence>
+        {key !== '' && (
+          <span className="wrap-anywhere">
+            for {String(type ?? 'key')} <span className="font-code">{key}</span>{' '}
+            <Button onClick={() => choose({ about: undefined, type: undefined })}>Show all keys</Button>
+          </span>
+        )}
         <span className="text-ink2">
           {news.value && `${counted(news.value.found, 'request')}; slow and failed requests bypass sampling`}
         </span>

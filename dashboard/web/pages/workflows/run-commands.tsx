@@ -1,0 +1,122 @@
+import { type ReactNode, useState } from 'react'
+import type { SagaView } from '../../../server/actors/instances.view.ts'
+import { Button } from '../../components/button.tsx'
+import { useReport } from '../../components/report.tsx'
+import { useWhyNot } from '../../feed/access.ts'
+import { act } from '../../feed/index.ts'
+import { RunDialog } from './run-dialog.tsx'
+import { SignalDialog } from './signal-dialog.tsx'
+
+type Command = SagaView['commands'][number]
+
+function labelOf(command: Command, { workflow }: SagaView): string {
+  const labels: Readonly<Record<Command, string>> = {
+    retry: 'Retry now',
+    restart: 'Restart',
+    cancel: workflow === undefined ? 'Cancel saga' : 'Cancel workflow',
+    skip: 'Skip compensation',
+  }
+  return labels[command]
+}
+
+function consequenceOf(command: Command, { steps }: SagaView): string {
+  if (command === 'cancel') return 'The run fails, and its steps are compensated.'
+  if (command === 'restart')
+    return 'The run starts again with the same arguments. Compensated calls are repeated with new idempotency keys.'
+  const parked = steps.filter(({ isParked }) => isParked).map(({ name }) => name)
+  if (parked.length === 0) return 'Synod will not call onFailure.'
+  return `Synod will not compensate ${parked.join(', ')}. Skip only after you have settled the effects manually.`
+}
+
+export function RunCommands({ saga }: { readonly saga: SagaView }): ReactNode {
+  const report = useReport()
+  const disabledReason = useWhyNot()
+  const [isSending, setSending] = useState(false)
+  const [status, setStatus] = useState('')
+  const [isSignalling, setSignalling] = useState(false)
+  const [confirming, setConfirming] = useState<Command>()
+  const send = (command: Command, reason?: string): void =>
+    report(async () => {
+      setConfirming(undefined)
+      setStatus('')
+      setSending(true)
+      try {
+        await act('POST', `/api/sagas/${command}`, { type: saga.type, key: saga.key, reason })
+        setStatus(`The ${command} command was accepted.`)
+      } finally {
+        setSending(false)
+      }
+    })
+  return (
+    <div className="mt-2 flex flex-wrap items-center gap-2">
+      {saga.commands.map(command => (
+        <Button
+          key={command}
+          disabled={disabledReason !== undefined || isSending}
+          title={disabledReason}
+          onClick={() => (command === 'retry' ? send(command) : setConfirming(command))}
+        >
+          {labelOf(command, saga)}
+        </Button>
+      ))}
+      {saga.signals !== undefined && (
+        <Button
+          disabled={disabledReason !== undefined || isSending}
+          title={disabledReason}
+          onClick={() => setSignalling(true)}
+        >
+          Send signal
+        </Button>
+      )}
+      <span role="status" className="text-ink2">
+        {status}
+      </span>
+      {isSignalling && <SignalDialog saga={saga} sent={setStatus} close={() => setSignalling(false)} />}
+      {confirming !== undefined && (
+        <Confirmation
+          saga={saga}
+          command={confirming}
+          confirm={reason => send(confirming, reason)}
+          close={() => setConfirming(undefined)}
+        />
+      )}
+    </div>
+  )
+}
+
+interface ConfirmationProps {
+  readonly saga: SagaView
+  readonly command: Command
+  confirm(reason: string | undefined): void
+  close(): void
+}
+
+function Confirmation({ saga, command, confirm, close }: ConfirmationProps): ReactNode {
+  const [reason, setReason] = useState('')
+  const label = labelOf(command, saga)
+  return (
+    <RunDialog
+      run={saga}
+      title={`${label}?`}
+      description={`${consequenceOf(command, saga)} This cannot be undone.`}
+      close={close}
+      action={
+        <Button kind="danger" onClick={() => confirm(reason.trim() || undefined)}>
+          {label}
+        </Button>
+      }
+    >
+      {command === 'cancel' && (
+        <label className="mt-3 block">
+          Reason (optional)
+          <input
+            className="mt-1 h-[26px] w-full rounded-control border border-edge px-2"
+            maxLength={1_000}
+            value={reason}
+            onChange={({ target }) => setReason(target.value)}
+          />
+        </label>
+      )}
+    </RunDialog>
+  )
+}

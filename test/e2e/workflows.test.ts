@@ -1,0 +1,169 @@
+/** An operator inspects and repairs the workflows of a real application. */
+import { test as base, expect, type Locator } from '@playwright/test'
+import { Impossible, queue, saga, workflow } from '../../cluster/src/app/index.ts'
+import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
+import { loginLink } from '../../cluster/src/node/http/auth/signed-sessions.ts'
+import { checkAppearance } from './appearance.ts'
+import { withDashboard } from './standalone.ts'
+
+const markup = '<img src="data:,"> is not a product'
+const service = { searches: 0, refunds: 0, isBroken: true }
+const Models = queue({ name: 'models', concurrency: 2, rate: { count: 1, perMs: 700 } })
+const Outbox = queue({ name: 'mail', rate: { count: 2, perMs: 3_600_000 } })
+const Mail = saga({ type: 'mails', steps: { send: { queue: Outbox, call: () => 'sent' } } })
+const Summary = saga({ type: 'summaries', steps: { write: { queue: Models, call: () => 'three findings' } } })
+
+const Report = workflow({
+  type: 'reports',
+  async run(ctx, { topic }: { topic: string }) {
+    const search = (): number => {
+      if (++service.searches <= 2) throw new Error('rate limited')
+      return 12
+    }
+    const sources = await ctx.step('search', search, { queue: Models })
+    await ctx.sleep(800)
+    await Promise.all([1, 2].map(() => ctx.child('summary', Summary, {})))
+    await ctx.step('draft', () => ({ words: 840, cover: null }), { queue: Models })
+    return { topic, sources, approval: await ctx.receive('approved') }
+  },
+})
+
+const Purchase = workflow({
+  type: 'purchases',
+  async run(ctx) {
+    const undo = (): void => {
+      throw new Impossible(`refund ${++service.refunds} was declined`)
+    }
+    await ctx.step('charge', () => 'receipt', { undo })
+    await ctx.step('ship', () => {
+      if (service.isBroken) throw new Impossible(markup)
+    })
+  },
+})
+
+const Import = workflow({
+  type: 'imports',
+  async run(ctx) {
+    await Promise.all(Array.from({ length: 105 }, (_, row) => ctx.step('row', () => row)))
+    await ctx.receive('more')
+  },
+})
+
+const test = base.extend<{ site: Awaited<ReturnType<typeof startOrders>> & { dashboard: string } }>({
+  site: [
+    async ({ page }, use) => {
+      const errors: Error[] = []
+      page.on('pageerror', error => errors.push(error))
+      const site = await startOrders(1, { sagas: [Mail, Summary, Report, Purchase, Import] })
+      await withDashboard(site, dashboard => use({ ...site, dashboard })).finally(site.stop)
+      expect(errors).toEqual([])
+    },
+    { timeout: 300_000 },
+  ],
+})
+
+test('[DB17] the Workflows page shows queues and runs, and an operator repairs runs', async ({
+  page,
+  site,
+}) => {
+  const { app } = site
+  const list = page.getByRole('region', { name: 'Runs' })
+  const report = page.getByRole('region', { name: 'Run report' })
+  const steps = report.getByRole('listitem')
+  const dialog = page.getByRole('alertdialog')
+  const button = (name: string): Locator => report.getByRole('button', { name })
+  const link = (name: string): Locator => page.getByRole('link', { name, exact: true })
+  const cells = (name: string): Locator => page.getByRole('row', { name }).getByRole('cell')
+  const find = async (text: string): Promise<void> => {
+    await list.getByLabel('Type, or type/key').fill(text)
+    await page.keyboard.press('Enter')
+  }
+  const confirm = async (name: string): Promise<void> => {
+    await button(name).click()
+    await dialog.getByRole('button', { name }).click()
+  }
+  const enter = async (role: 'viewer' | 'operator'): Promise<void> => {
+    await page.goto(loginLink(site.dashboard, site.token, role))
+    await link('Workflows').click()
+  }
+
+  await test.step('a viewer sees queues, and pages through runs and a history', async () => {
+    await enter('viewer')
+    await expect(page.getByText('No queue has been used.')).toBeVisible()
+    await Promise.all(
+      Array.from({ length: 52 }, (_, at) => app.transaction(tx => tx.run(Mail, String(at), {}))),
+    )
+    await app.transaction(tx => tx.run(Import, '7', {}))
+    await expect(cells('mail').nth(2)).toHaveText('50')
+    await expect(cells('mail').nth(7)).toHaveText(/[1-9].*\/s/)
+    await find('mails')
+    await expect(list.getByRole('listitem').filter({ hasText: 'mails' })).toHaveCount(50)
+    await link('Older runs').click()
+    await expect(list.getByRole('listitem')).toHaveCount(2)
+    await list.getByLabel('Time range').click()
+    await page.getByRole('option', { name: 'the last hour' }).click()
+    await list.getByLabel('State').click()
+    await page.getByRole('option', { name: 'completed' }).click()
+    await expect(list.getByRole('listitem')).toHaveText([/completed/, /completed/])
+    await find('imports/8')
+    await expect(report).toContainText('there is no saga imports 8')
+    await find('imports/7')
+    await expect(report).toContainText('6 to 105 of 105')
+    await link('Earlier').click()
+    await expect(report).toContainText('1 to 100 of 105')
+    for (const name of ['Cancel workflow', 'Send signal']) await expect(button(name)).toBeDisabled()
+  })
+
+  await test.step('cancel and signal', async () => {
+    await enter('operator')
+    await find('imports/7')
+    await confirm('Cancel workflow')
+    await expect(report).toContainText('compensated: it was cancelled')
+    await find('')
+    await app.transaction(tx => tx.run(Report, 'q4', { topic: 'battery prices' }))
+    await list.getByRole('link', { name: 'reports q4' }).click()
+    await expect(report).toContainText('signal approved')
+    await button('Send signal').click()
+    await expect(dialog.getByLabel('Name')).toHaveValue('approved')
+    await dialog.getByLabel('Value').fill('ada')
+    await dialog.getByRole('button', { name: 'Send signal' }).click()
+    await expect(dialog).toContainText('not valid JSON')
+    await dialog.getByLabel('Value').fill('{"by":"ada"}')
+    await dialog.getByRole('button', { name: 'Send signal' }).click()
+    await expect(report).toContainText('"approval":{"by":"ada"}')
+  })
+
+  await test.step('the time chart, children and traces', async () => {
+    await expect(steps.first().getByRole('img')).toHaveAccessibleName(
+      /failed attempt.*failed attempt.*\d attempt/,
+    )
+    await checkAppearance(page, 'workflows')
+    await button('draft').click()
+    await expect(report).toContainText('"cover":null')
+    await link('open child').first().click()
+    await button('write').click()
+    await expect(report).toContainText('three findings')
+    await link('reports q4').click()
+    await expect(button('draft')).toBeVisible()
+    await link('Find traces').click()
+    await expect(page.getByRole('table', { name: 'Requests' })).toContainText('q4')
+    await expect(page.getByRole('table', { name: 'Requests' })).not.toContainText('mails')
+    await page.goBack()
+  })
+
+  await test.step('errors stay text; retry, skip and restart', async () => {
+    await app.transaction(tx => tx.run(Purchase, 'eu/7 & ?#', {}))
+    await list.getByRole('link', { name: 'eu/7 & ?#' }).click()
+    await expect(report).toContainText('refund 1 was declined')
+    await button('ship').click()
+    await expect(steps.filter({ hasText: markup })).toContainText('workflows.test.ts:')
+    await expect(page.locator('main img')).toHaveCount(0)
+    await button('Retry now').click()
+    await expect(report).toContainText('refund 2 was declined')
+    await confirm('Skip compensation')
+    service.isBroken = false
+    await confirm('Restart')
+    await expect(report).toContainText('completed')
+    expect(await app.sagas.status(Purchase, 'eu/7 & ?#')).toMatchObject({ state: 'completed', restarts: 1 })
+  })
+})
