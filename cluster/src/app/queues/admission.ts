@@ -35,6 +35,8 @@ export interface AdmissionPorts {
   now(): ClusterTime
   /** Lets other work run between pages of keys that are at their limit. */
   pause(): Promise<void>
+  /** With several sources: later reads include all steps that have arrived so far. */
+  readonly catchUp?: (() => Promise<void>) | undefined
 }
 
 /** Undefined if there is nothing to write. `hasTimer`: the row has its refill timer. */
@@ -125,17 +127,50 @@ class Selection {
       const names = [...new Set(found.flat())].sort().slice(0, limit)
       if (names.length === 0) return
       const depth = Math.max(1, this.#free - flows.length - (this.#perKey === null ? names.length - 1 : 0))
-      const heads = await Promise.all(sources.map(source => source.heads(names, depth, this.#perKey)))
+      const heads = await this.#confirmedHeads(names, depth)
       for (const [at, name] of names.entries()) {
         const key = name.slice(priorityLength)
-        const parts = heads.map(group => group[at] as FlowHead)
-        const held = parts.reduce((sum, part) => sum + part.held, this.#selected.get(key) ?? 0)
+        const { steps, held: stored } = heads[at] as FlowHead
+        const held = stored + (this.#selected.get(key) ?? 0)
         const allowed = this.#perKey === null || key === '' ? depth : Math.min(depth, this.#perKey - held)
-        const steps = parts.flatMap(part => part.steps).sort((a, b) => a.queuedAt - b.queuedAt)
         if (allowed > 0 && steps.length > 0) flows.push({ key, steps: steps.slice(0, allowed) })
       }
       if (names.length < limit) return
       from = afterFlow(names.at(-1) as string)
     }
   }
+
+  /**
+   * [QU4] Groups are read at different times, so one read can find a step but miss its predecessor in another group. A second
+   * read has the predecessors of all steps of the first.
+   */
+  async #confirmedHeads(flows: readonly string[], depth: number): Promise<FlowHead[]> {
+    const { catchUp } = this.#ports
+    const first = await this.#heads(flows, depth)
+    const found = new Set(first.flatMap(({ steps }) => steps.map(idOf)))
+    if (catchUp === undefined || found.size === 0 || flows.every(flow => flow.length === priorityLength))
+      return first
+    await catchUp()
+    return (await this.#heads(flows, depth)).map(({ held, steps }) => {
+      const end = steps.findIndex(step => !found.has(idOf(step)))
+      return { held, steps: end < 0 ? steps : steps.slice(0, end) }
+    })
+  }
+
+  async #heads(flows: readonly string[], depth: number): Promise<FlowHead[]> {
+    const groups = await Promise.all(
+      this.#ports.sources.map(source => source.heads(flows, depth, this.#perKey)),
+    )
+    return flows.map((_, at) => {
+      const parts = groups.map(heads => heads[at] as FlowHead)
+      return {
+        held: parts.reduce((sum, { held }) => sum + held, 0),
+        steps: parts.flatMap(({ steps }) => steps).sort((a, b) => a.queuedAt - b.queuedAt),
+      }
+    })
+  }
+}
+
+function idOf({ row, queuedAt }: WaitingStep): string {
+  return `${queuedAt} ${row}`
 }

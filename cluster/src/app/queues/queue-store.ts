@@ -85,12 +85,18 @@ export class QueueStore {
     const [found] = isLocal ? [home.feed.found(key)] : await store.readRows([{ keyspace, key }], caller)
     const row: unknown = found?.value
     if (!isRow(row)) return true
-    const points: Points = isLocal
+    let points: Points = isLocal
       ? new Map([[home, found?.version ?? 0]])
       : await catchUp(store, groups, caller)
     await home.timeFor(undefined, caller)
+    const advance = async (): Promise<void> => {
+      points = await catchUp(store, groups, caller)
+    }
     const admission = await planAdmission(stateOf(row), row.timers !== undefined, {
-      sources: Array.from(points, ([group, point]) => this.#source(group, point, name, caller)),
+      sources: Array.from(points.keys(), group =>
+        this.#source(group, () => points.get(group) as number, name, caller),
+      ),
+      catchUp: points.size > 1 ? advance : undefined,
       now: home.now,
       pause: () => store.environment.sleep(pagePauseMs),
     })
@@ -114,16 +120,23 @@ export class QueueStore {
     if (applied.includes(false)) throw new Fenced('the queue changed during this admission')
   }
 
-  #source(group: Group, point: number, queue: string, caller: Caller): TicketSource {
+  #source(group: Group, point: () => number, queue: string, caller: Caller): TicketSource {
     const { remote } = this.#ports
     return {
       counts: async () =>
-        (await remote.ask(group, { type: 'queueCounts', point, queues: [queue], withAge: false }, caller))
-          .items[0] as QueueCounts,
+        (
+          await remote.ask(
+            group,
+            { type: 'queueCounts', point: point(), queues: [queue], withAge: false },
+            caller,
+          )
+        ).items[0] as QueueCounts,
       flows: async (from, to, limit) =>
-        (await remote.ask(group, { type: 'queueFlows', point, queue, from, to, limit }, caller)).items,
+        (await remote.ask(group, { type: 'queueFlows', point: point(), queue, from, to, limit }, caller))
+          .items,
       heads: async (flows, depth, perKey) =>
-        (await remote.ask(group, { type: 'queueHeads', point, queue, flows, depth, perKey }, caller)).items,
+        (await remote.ask(group, { type: 'queueHeads', point: point(), queue, flows, depth, perKey }, caller))
+          .items,
     }
   }
 
