@@ -58,6 +58,10 @@ export class Replay {
   problem: StoredError | undefined
   readonly #start: number
   readonly #occurrences = new Map<string, number>()
+  /** [WF14] By ID: the position of its first success before the restart. */
+  readonly #ranks = new Map<string, number>()
+  /** The entries that wait for an operation with a lower rank, by rank. */
+  readonly #held: { readonly rank: number; readonly entry: HistoryEntry; readonly request: Pending }[] = []
   #nowMs: number
   #isActive = false
 
@@ -141,7 +145,10 @@ export class Replay {
   /** Shows the next entry to the function, and resolves when that blocks again. */
   async deliver(entry: HistoryEntry): Promise<void> {
     const index = this.position++
-    if (index < this.#start) return void this.earlier.set(entry.name, entry)
+    if (index < this.#start) {
+      if (entry.state === 'done' && !this.#ranks.has(entry.name)) this.#ranks.set(entry.name, index)
+      return void this.earlier.set(entry.name, entry)
+    }
     const request = this.#match(entry, `entry ${index - this.#start} of the history is`)
     if (entry.undo !== undefined && entry.state !== 'rejected')
       this.compensable.set(entry.name, { index, entry, request })
@@ -149,6 +156,30 @@ export class Replay {
     this.pending.delete(entry.name)
     this.changes.delete(entry.name)
     this.#nowMs = Math.max(this.#nowMs, entry.closedMs)
+    await (this.#ranks.size === 0 ? this.#show(entry, request) : this.#showInEarlierOrder(entry, request))
+  }
+
+  /**
+   * [WF14] The IDs in parallel branches depend on the order of results. In another order, a branch would reuse the result of
+   * another branch. New waits are not held back, because they may be timeouts.
+   */
+  async #showInEarlierOrder(entry: HistoryEntry, request: Pending): Promise<void> {
+    const held = this.#held
+    const rank = this.#ranks.get(entry.name) ?? (entry.kind === 'wait' ? -1 : Number.POSITIVE_INFINITY)
+    held.splice(held.findLastIndex(one => one.rank <= rank) + 1, 0, { rank, entry, request })
+    for (let next = held[0]; next !== undefined && !this.#awaitsRankBelow(next.rank); next = held[0]) {
+      held.shift()
+      await this.#show(next.entry, next.request)
+    }
+  }
+
+  #awaitsRankBelow(rank: number): boolean {
+    for (const requests of [this.changes, this.pending])
+      for (const id of requests.keys()) if ((this.#ranks.get(id) ?? rank) < rank) return true
+    return false
+  }
+
+  async #show(entry: HistoryEntry, request: Pending): Promise<void> {
     // [WF11] What the function left running must not continue, or cause unhandled rejections.
     if (this.ending !== undefined) return
     const { name, thrown, state, result, received } = entry
