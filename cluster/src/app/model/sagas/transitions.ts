@@ -5,6 +5,7 @@ import {
   onAdvance,
   onChildEnded,
   onDates,
+  onLateReturn,
   onWorkflowSignal,
   retryOperations,
   revokeOperations,
@@ -298,7 +299,7 @@ function onReturned(journal: Journal, attempt: number, name: string | undefined,
   const step = allSteps(journal).find(
     one => one.abandoned?.includes(attempt) && (name ?? one.name) === one.name,
   )
-  if (step?.abandoned === undefined) return false
+  if (step?.abandoned === undefined) return name !== undefined && onLateReturn(journal, name, attempt)
   step.abandoned = step.abandoned.filter(other => other !== attempt)
   if (step.abandoned.length === 0) delete step.abandoned
   if (step.parked !== 'abandoned') return true

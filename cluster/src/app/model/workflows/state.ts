@@ -17,6 +17,7 @@ export const workflowLimits = {
   emittedBytes: 64 << 10,
   streamBytes: 64 << 20,
   undoBatch: 100,
+  abandonedEntries: 100,
 } as const
 
 export const bodyName = 'run'
@@ -74,6 +75,8 @@ export interface WorkflowState {
   beganMs?: number | undefined
   /** [WF12] The entries from this index on have been passed to compensation. */
   undoneFrom?: number | undefined
+  /** [SG7] By ID: the attempts that are still outstanding. It overrides the history entry, which cannot change. */
+  abandoned?: Readonly<Record<string, readonly number[]>> | undefined
   hasCancelledChildren?: true | undefined
   /** [WF3] Consecutive replays that parked the run. */
   parks?: number | undefined

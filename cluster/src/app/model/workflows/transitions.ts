@@ -70,6 +70,7 @@ export function applyAction(journal: WorkflowJournal, action: Action, nowMs: num
       onAttemptFailed(journal, action, nowMs)
       break
     case 'close':
+      trackAbandoned(workflow, action.entry)
       workflow.open = workflow.open.filter(({ name }) => name !== action.entry.name)
       workflow.length += 1
       workflow.bytes += action.bytes
@@ -161,6 +162,7 @@ function onRelease(journal: WorkflowJournal, action: Release, out: SagaEffects):
       start: 0,
       epoch: workflow.epoch + 1,
       beganMs: undefined,
+      abandoned: undefined,
     })
     out.history?.clear()
     if (workflow.stream !== undefined && workflow.stream.bytes > workflowLimits.streamBytes / 2) {
@@ -168,10 +170,35 @@ function onRelease(journal: WorkflowJournal, action: Release, out: SagaEffects):
       out.stream?.clear()
     }
   } else if (action.type === 'unwind') {
-    journal.steps = [body, ...action.steps.map(step => ({ ...step }))]
+    journal.steps = [body, ...action.steps.map(step => withOutstandingAttempts(workflow, step))]
     workflow.undoneFrom = action.from
-    if (action.isLast) conclude(body, 'compensated')
+    if (!action.isLast) return
+    workflow.abandoned = undefined
+    conclude(body, 'compensated')
   }
+}
+
+/** [SG7] Beyond the limit, an attempt counts as outstanding until an operator retries its compensation. */
+function trackAbandoned(workflow: WorkflowState, { name, undo, abandoned }: Operation): void {
+  if (undo === undefined || abandoned === undefined) return
+  if (Object.keys(workflow.abandoned ?? {}).length >= workflowLimits.abandonedEntries) return
+  workflow.abandoned = { ...workflow.abandoned, [name]: operationNamed(workflow, name).abandoned ?? [] }
+}
+
+/** [SG7] An abandoned attempt has returned after its operation moved to the history. */
+export function onLateReturn({ workflow }: Journal, name: string, attempt: number): boolean {
+  const attempts = workflow?.abandoned?.[name]
+  if (workflow === undefined || !attempts?.includes(attempt)) return false
+  workflow.abandoned = { ...workflow.abandoned, [name]: attempts.filter(other => other !== attempt) }
+  return true
+}
+
+function withOutstandingAttempts(
+  workflow: WorkflowState,
+  { abandoned = [], ...step }: StepRecord,
+): StepRecord {
+  const attempts = workflow.abandoned?.[step.name] ?? abandoned
+  return attempts.length === 0 ? step : { ...step, abandoned: [...attempts] }
 }
 
 function onProgress(journal: WorkflowJournal): void {
