@@ -1,0 +1,124 @@
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { WorkOffers } from '../groups/work-offers.ts'
+import { queue } from '../model/queues/definition.ts'
+import { type Saga, type StepContext, saga } from '../model/sagas/definition.ts'
+import { RetryAfter } from '../model/sagas/errors.ts'
+import { aborted, flow, flows, range, withCluster } from '../workflows/workflows.fixture.ts'
+
+const limited = (call: (key: string) => unknown): Saga =>
+  saga({
+    type: 'jobs',
+    steps: { work: { call: (_: object, key: string) => call(key), concurrency: 1 } },
+  }) as Saga
+
+test.each([
+  ['saga', 2],
+  ['saga', 1],
+  ['workflow', 2],
+  ['workflow', 1],
+])(
+  '[SG40] a shutdown uses an attempt of a %s only if it has no other (maxAttempts: %i)',
+  (kind, maxAttempts) =>
+    withCluster(
+      async cluster => {
+        const call = vi
+          .fn(async (_: StepContext) => 'sent')
+          .mockImplementationOnce(aborted)
+          .mockRejectedValueOnce(new RetryAfter(0))
+        cluster.deploy(
+          kind === 'workflow'
+            ? flow(ctx => ctx.step('send', call, { maxAttempts }))
+            : saga({
+                ...flows,
+                steps: {
+                  send: {
+                    call: (_: object, _key: string, context: StepContext) => call(context),
+                    maxAttempts,
+                  },
+                },
+              }),
+        )
+        await cluster.start('a', {}, cluster.follower)
+        await cluster.until(() => call.mock.calls.length > 0)
+        await cluster.follower.wiring.end()
+        await cluster.settles(maxAttempts === 1 ? 'compensated' : 'completed')
+        expect(call.mock.calls.map(([{ attempt }]) => attempt)).toEqual(maxAttempts === 1 ? [1] : [1, 1, 2])
+      },
+      { drainMs: 2_000 },
+    ),
+)
+
+test('[SG41, SG42] all workers share a backlog, which has no timers and delays no other lane', () =>
+  withCluster(async cluster => {
+    const gate = Promise.withResolvers<void>()
+    const call = vi.fn(() => gate.promise)
+    const Mail = saga({ type: 'mails', steps: { send: { call: () => 'sent' } } })
+    cluster.deploy(limited(call), Mail)
+    const workers = [...cluster.members, cluster.connect()]
+    const producer = cluster.connect({ worker: false })
+    await Promise.all(range(20).map(n => cluster.start(`k${n}`, {}, producer)))
+    await cluster.until(() => call.mock.calls.length === 4)
+    expect(workers.map(({ wiring }) => wiring.engine.activeCount)).toEqual([1, 1, 1, 1])
+    const journals = cluster.app.wiring.groups.all[0].feed
+      .snapshot()
+      .filter(({ row }) => row.includes('jobs'))
+    expect(journals.filter(({ kept }) => kept?.timers === undefined)).toHaveLength(16)
+    expect(await producer.run(Mail, 'a')).toEqual({ send: 'sent' })
+    gate.resolve()
+    await Promise.all(range(20).map(n => cluster.run(`k${n}`)))
+    expect(call).toHaveBeenCalledTimes(20)
+  }))
+
+test('[SG42, SG46] a worker that polls no lanes, like 0.3.0, gets plain sagas but no workflows or queued steps', () =>
+  withCluster(
+    async cluster => {
+      const { poll } = WorkOffers.prototype
+      const legacy = vi.spyOn(WorkOffers.prototype, 'poll').mockImplementation(function (
+        this: WorkOffers,
+        { lanes: _lanes, worker: _worker, ...query },
+      ) {
+        return poll.call(this, query)
+      })
+      onTestFinished(() => legacy.mockRestore())
+      const call = vi.fn(async () => 1)
+      const Flow = flow(call)
+      const Queued = saga({
+        type: 'queued',
+        steps: { work: { call: () => call(), queue: queue({ name: 'jobs' }) } },
+      })
+      cluster.deploy(
+        limited(() => 'done'),
+        Flow,
+        Queued,
+      )
+      cluster.connect()
+      const others = Promise.all([cluster.app.run(Flow, 'a'), cluster.app.run(Queued, 'a')])
+      expect(await cluster.run()).toEqual({ work: 'done' })
+      await cluster.sleep(2_500)
+      expect(call).not.toHaveBeenCalled()
+      legacy.mockRestore()
+      expect(await others).toEqual([1, { work: 1 }])
+    },
+    { worker: false },
+  ))
+
+test('[SG43] a saga that reaches a step just as its slot becomes free does not overtake the backlog', () =>
+  withCluster(
+    async cluster => {
+      const order: string[] = []
+      const slotFreed = Promise.withResolvers<void>()
+      const prepare = { call: (_: object, key: string) => key.includes('old') || slotFreed.promise }
+      const call = (_: object, key: string): Promise<void> => {
+        order.push(key.includes('old') ? 'old' : 'new')
+        return cluster.sleep(200)
+      }
+      cluster.deploy(saga({ ...flows, steps: { prepare, work: { call, concurrency: 1 } } }))
+      const worker = cluster.connect()
+      await Promise.all(['new', ...range(5).map(n => `old${n}`)].map(key => cluster.start(key)))
+      await cluster.until(() => order.length === 3)
+      worker.wiring.engine.limiter.onFreeSlot(slotFreed.resolve)
+      await cluster.until(() => order.length === 6)
+      expect(order.indexOf('new')).toBe(5)
+    },
+    { worker: false },
+  ))
