@@ -146,7 +146,7 @@ test('[DB17] the Workflows page shows queues and runs, and an operator repairs r
     await link('reports q4').click()
     await expect(button('draft')).toBeVisible()
     await link('Find traces').click()
-    await expect(page.getByRole('table', { name: 'Requests' })).toContainText('q4')
+    await expect(page.getByRole('table', { name: 'Requests' })).toContainText('reports.draft q4')
     await expect(page.getByRole('table', { name: 'Requests' })).not.toContainText('mails')
     await page.goBack()
   })

@@ -38,11 +38,14 @@ import type { EntryRow, Marker } from '../../cluster/src/app/model/collections/f
 import type { LegacyJournal } from '../../cluster/src/app/model/compat/legacy-journal.ts'
 import type { ErasureRow } from '../../cluster/src/app/model/erasure/marker-format.ts'
 import type { OnceRecord } from '../../cluster/src/app/model/idempotency/once.ts'
+import type { QueueState } from '../../cluster/src/app/model/queues/queue-actor.ts'
 import type { StoredJournal } from '../../cluster/src/app/model/sagas/journal-format.ts'
+import type { HistoryEntry, StreamEntry } from '../../cluster/src/app/model/workflows/state.ts'
 import type { readEntries } from '../../cluster/src/app/queries/entries.ts'
 import type { keyIndex } from '../../cluster/src/app/replica/index-definitions.ts'
 import type { journalIndex } from '../../cluster/src/app/replica/journal-index.ts'
 import type { recordIndex } from '../../cluster/src/app/replica/record-index.ts'
+import type { runIndex } from '../../cluster/src/app/replica/run-index.ts'
 import type { timerIndexes } from '../../cluster/src/app/replica/timer-index.ts'
 import type { BackupFrame } from '../../cluster/src/backup/format.ts'
 import type { salvaged } from '../../cluster/src/backup/salvage/salvage.ts'
@@ -125,6 +128,9 @@ export interface DeclaredTypes {
   'library idempotency record': OnceRecord
   'library initial state': InitialStateRecord
   'library saga journal': StoredJournal
+  'library workflow history entry': HistoryEntry
+  'library workflow stream entry': StreamEntry
+  'library queue': QueueState
   'library saga journal of 0.2.0': LegacyJournal
   'log batch': Batch
   'machine shard table "e"': ShardRow<'escrow'>
@@ -168,6 +174,7 @@ export interface NamingCode {
   'index of idempotency records': typeof recordIndex
   'index of keys': typeof keyIndex
   'index of placements': typeof placementIndexes
+  'index of runs': typeof runIndex
   'index of sagas': typeof journalIndex
   'index of sizes': typeof sizeIndex
   'index of timers': typeof timerIndexes

@@ -427,6 +427,8 @@ export class Wiring {
 
   /** Ends the subscriptions and rejects later calls. Resolves when the open ones have ended. */
   async end(): Promise<void> {
+    const drained = this.engine.drain()
+    if (drained !== undefined) await drained
     for (const { feed } of this.groups.all) feed.end()
     const ended = this.calls.end()
     await this.engine.leave()

@@ -86,6 +86,11 @@ export class CallRunner {
     return log === undefined ? start() : log.run(name, key, start, span)
   }
 
+  /** Like `admit`, but leaves no entry in the recording. */
+  unrecorded<Result>(call: Call<Result>): Promise<Result> {
+    return this.#open.run(async waitedMs => call({ dueAt: await this.#ports.begin(waitedMs) }))
+  }
+
   /** Rejects later calls. Resolves when those in progress have ended. */
   end(): Promise<void> {
     return this.#open.end()

@@ -23,11 +23,14 @@ import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import type { SignalOutcome } from '../model/sagas/waits.ts'
 import type { OpenSaga } from '../replica/journal-index.ts'
 import { tryRead } from '../replica/try-read.ts'
+import { sagaControl } from '../sagas/control.ts'
 import { sendSignal, sendSignalOnce } from '../sagas/signals.ts'
 import { applicationMetrics } from './metrics.ts'
 
 export function attachAdmin(calls: Served['calls'], app: Application): void {
   const { groups } = app.wiring
+  // The polls of a dashboard must not displace the application's own calls from the traces.
+  const unrecorded = sagaControl(app.wiring, (_name, _key, call) => app.wiring.calls.unrecorded(call))
   const replicas = (query: SagaQuery): ReplicaSagas[] =>
     groups.all
       .filter(({ isHere, journals }) => isHere && journals.isReady)
@@ -50,13 +53,13 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
         groups: groups.all.map(({ name }) => name),
         replicas: replicas(query),
       }),
-      status: id => forRun(id, 'read', () => app.sagas.status(id, id.key)),
+      status: id => forRun(id, 'read', () => unrecorded.status(id, id.key)),
       execute: (command, body) =>
         forRun(body, 'write', () => app.sagas[command](body, body.key, body.reason)),
-      runs: query => withHttpErrors('read', () => app.sagas.list(query)),
+      runs: query => withHttpErrors('read', () => unrecorded.list(query)),
       history: ({ after, limit, ...id }) =>
-        forRun(id, 'read', () => app.sagas.history(id, id.key, { after, limit })),
-      queues: () => withHttpErrors('read', () => app.sagas.queues()),
+        forRun(id, 'read', () => unrecorded.history(id, id.key, { after, limit })),
+      queues: () => withHttpErrors('read', () => unrecorded.queues()),
       signal: body => forRun(body, 'write', () => signal(app, body)),
     },
   })

@@ -27,6 +27,8 @@ export const admissionLimits = {
   /** Of the rows in one admission. */
   bytes: 1 << 20,
   flowsPerPage: 64,
+  /** [QU7] Of keys at their limit. The next admission continues after them. */
+  pages: 32,
 }
 
 export interface AdmissionPorts {
@@ -65,7 +67,8 @@ export async function planAdmission(
   const refillMs =
     rate && isThrottled && log[0] ? Math.ceil(log[0][0] + rate.perMs - now.earliestMs) : undefined
   const hasNewClaims = rate !== undefined && state.unclaimed !== unclaimed
-  if (steps.length === 0 && !hasNewClaims && (refillMs === undefined || hasTimer)) return undefined
+  if (steps.length === 0 && !selection.isPartial && !hasNewClaims && (refillMs === undefined || hasTimer))
+    return undefined
   const admitted = state.admitted + steps.length
   return {
     steps,
@@ -81,6 +84,7 @@ interface Flow {
 /** [QU4, QU5] */
 class Selection {
   readonly steps: WaitingStep[] = []
+  isPartial = false
   readonly cursors: Record<string, string>
   readonly #ports: AdmissionPorts
   readonly #perKey: number | null
@@ -101,14 +105,18 @@ class Selection {
   async add(priority: string): Promise<void> {
     const middle = afterFlow(priority + (this.cursors[priority] ?? ''))
     let flows: Flow[] = []
-    await this.#collect(flows, middle, `${priority}~`)
-    await this.#collect(flows, priority, middle)
+    const reached =
+      (await this.#collect(flows, middle, `${priority}~`)) ?? (await this.#collect(flows, priority, middle))
+    if (reached !== undefined) {
+      this.isPartial = true
+      this.cursors[priority] = reached.slice(priorityLength)
+    }
     for (; flows.length > 0; flows = flows.filter(({ steps }) => steps.length > 0)) {
       for (const { key, steps } of flows) {
         if (this.#free <= 0) return
         const step = steps.shift() as WaitingStep
         this.steps.push(step)
-        this.cursors[priority] = key
+        if (reached === undefined) this.cursors[priority] = key
         this.#selected.set(key, (this.#selected.get(key) ?? 0) + 1)
         if (!this.#rows.has(step.row)) this.#bytes += step.bytes
         this.#rows.add(step.row)
@@ -117,15 +125,15 @@ class Selection {
     }
   }
 
-  /** Adds the flows of a range that may start a step, until each free slot has one. */
-  async #collect(flows: Flow[], start: string, to: string): Promise<void> {
+  /** Adds the flows of a range that may start a step, until each free slot has one. Resolves to the last flow if it gave up. */
+  async #collect(flows: Flow[], start: string, to: string): Promise<string | undefined> {
     const { sources, pause } = this.#ports
     for (let [from, page] = [start, 0]; flows.length < this.#free; page++) {
       const limit = Math.min((this.#free - flows.length) * 2 ** page, admissionLimits.flowsPerPage)
       if (page > 0 && limit === admissionLimits.flowsPerPage) await pause()
       const found = await Promise.all(sources.map(source => source.flows(from, to, limit)))
       const names = [...new Set(found.flat())].sort().slice(0, limit)
-      if (names.length === 0) return
+      if (names.length === 0) break
       const depth = Math.max(1, this.#free - flows.length - (this.#perKey === null ? names.length - 1 : 0))
       const heads = await this.#confirmedHeads(names, depth)
       for (const [at, name] of names.entries()) {
@@ -135,9 +143,11 @@ class Selection {
         const allowed = this.#perKey === null || key === '' ? depth : Math.min(depth, this.#perKey - held)
         if (allowed > 0 && steps.length > 0) flows.push({ key, steps: steps.slice(0, allowed) })
       }
-      if (names.length < limit) return
+      if (names.length < limit) break
+      if (page >= admissionLimits.pages && flows.length < this.#free) return names.at(-1)
       from = afterFlow(names.at(-1) as string)
     }
+    return undefined
   }
 
   /**

@@ -46,7 +46,7 @@ export interface QueueStorePorts {
 
 /** [QU6] */
 const publishIntervalMs = 60_000
-const pagePauseMs = 2
+const pagePauseMs = 10
 
 export class QueueStore {
   readonly #ports: QueueStorePorts

@@ -12,9 +12,11 @@ import {
   decline,
   flow,
   flows,
+  overrideLimits,
   range,
   withCluster,
 } from '../workflows/workflows.fixture.ts'
+import { admissionLimits } from './admission.ts'
 import type { QueueStatus } from './queue-store.ts'
 
 type Call = (name: string, context: StepContext) => unknown
@@ -216,3 +218,36 @@ test.each([
   [{ name: 'a', perKey: 1 }, 'use { concurrency }'],
   [{ name: 'a', limit: 1 }, 'no option limit'],
 ])('queue rejects %o', (definition, message) => expect(() => queue(definition as never)).toThrow(message))
+
+test('[QU7] a free key is found behind more blocked keys than one admission skips', () =>
+  withCluster(async cluster => {
+    overrideLimits(admissionLimits, { flowsPerPage: 1, pages: 1 })
+    const ordered = queue({ name: 'ordered', perKey: { concurrency: 1 } })
+    const call = ({ tenant }: { tenant: string }) => (tenant === 'free' ? 'sent' : cluster.sleep(60_000))
+    cluster.deploy(
+      saga({
+        type: 'jobs',
+        steps: { send: { queue: ordered, queueKey: ({ tenant }: { tenant: string }) => tenant, call } },
+      }),
+    )
+    for (let at = 0; at < 16; at++) await cluster.start(`k${at}`, { tenant: `t${at % 8}` })
+    expect(await cluster.run('free', { tenant: 'free' })).toEqual({ send: 'sent' })
+    expect(cluster.nowMs()).toBeLessThan(60_000)
+  }))
+
+test('[SG10] a leader keeps admitting steps during a long drain', () =>
+  withCluster(
+    async cluster => {
+      const call = ({ ms }: { ms: number }) => cluster.sleep(ms)
+      cluster.deploy(
+        saga({ type: 'jobs', steps: { work: { queue: queue({ name: 'jobs' }), concurrency: 1, call } } }),
+      )
+      for (const key of 'abc') await cluster.start(key, { ms: 20_000 })
+      await cluster.until(async () => (await cluster.app.sagas.queues())[0]?.running === 3)
+      const client = cluster.connect()
+      void cluster.members.find(app => app.wiring.groups.all[0].replica.leads)?.wiring.end()
+      await cluster.run('d', { ms: 1 }, client)
+      expect(cluster.nowMs()).toBeLessThan(20_000)
+    },
+    { drainMs: 60_000 },
+  ))

@@ -1,6 +1,7 @@
-/** [WF9] Passes the outcome of a child to its parent. */
+/** [WF9] Passes the outcome of a child to its parent, and restarts it with its parent. */
 import { sizeOf } from '@synod/actors'
 import { type Json, withoutUndefined } from '@synod/runtime/protocol'
+import { Unavailable } from '../../client/errors.ts'
 import type { Parent } from '../model/sagas/journal.ts'
 import type { Applied } from '../model/sagas/journal-actor.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
@@ -8,6 +9,7 @@ import { resultsOf } from '../model/sagas/results.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { type ChildEnded, workflowLimits } from '../model/workflows/state.ts'
 import { awaitedChild } from '../model/workflows/transitions.ts'
+import type { SagaTarget } from '../transactions/drafts.ts'
 import type { JournalStore } from './journal-store.ts'
 
 /** Resolves to the parent's journal. The outcome also counts as accepted if the parent no longer waits for it. */
@@ -35,4 +37,19 @@ function outcomeOf(child: StoredJournal): Omit<ChildEnded, 'type' | 'suffix'> {
     isCompleted: true,
     error: `the child completed, but its result exceeds ${workflowLimits.payloadBytes} bytes`,
   }
+}
+
+/** [WF14] Resolves to false if the failed child has expired. */
+export async function restartChild(
+  store: JournalStore,
+  { tx, saga: { type }, key }: SagaTarget,
+  args: Json,
+): Promise<boolean> {
+  const child = await tx.get(store.actor(type), key).read()
+  if (child === undefined) return false
+  if (
+    (await store.apply({ type, key }, { id: child.id, events: [{ type: 'restart', args }] }, tx)).isAccepted
+  )
+    return true
+  throw new Unavailable(`its child ${type} ${key} cannot restart until its failure has been reported`)
 }

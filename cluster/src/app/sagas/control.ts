@@ -192,7 +192,7 @@ const preconditions: Readonly<Record<SagaCommand['type'], string>> = {
   cancel: 'cancel applies only until it completes or its irreversible step starts',
   retry: 'retry applies only to steps that are parked or waiting for a retry',
   restart:
-    'restart applies only to a compensated run whose failure has been reported, and a child restarts with its parent',
+    'restart applies only to a compensated run that has its arguments and has reported its failure, and a child restarts with its parent',
   skip: 'skip applies only to the parked compensations of a failed or cancelled saga',
 }
 

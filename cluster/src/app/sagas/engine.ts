@@ -38,7 +38,7 @@ import { overdueMs as timerOverdueMs } from '../model/schedules/timers.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
 import type { SagaCommands, SagaTarget } from '../transactions/drafts.ts'
-import { notifyParent } from './children.ts'
+import { notifyParent, restartChild } from './children.ts'
 import { ConcurrencyLimiter, lanesOf, poolOf } from './concurrency.ts'
 import { DeferredStart, type StartPorts } from './deferred-start.ts'
 import { JournalClient, maxDeferralMs } from './journal-client.ts'
@@ -48,7 +48,7 @@ import { type Planner, stepListPlanner } from './planner.ts'
 import { reschedule, sendSignal, sendSignalOnce } from './signals.ts'
 import { checkedStart, firstTask, isDeferrable, queuesOf } from './start-request.ts'
 import { Worker } from './worker.ts'
-import { type WorkerOptions, workerSettings } from './worker-options.ts'
+import { defaultDrainMs, type WorkerOptions, workerSettings } from './worker-options.ts'
 
 export interface SagaEnginePorts extends StartPorts, WorkerOptions {
   readonly once: OnceActor
@@ -199,6 +199,7 @@ export class SagaEngine implements SagaCommands {
     const saga = this.#registry.require(target.saga)
     const start = checkedStart(saga, target.key, args, options)
     if (needsWorkflows(start)) await this.#prepare(saga)
+    if (parent?.generation && (await restartChild(this.#ports.store, target, start.args))) return
     const started = await this.#startIn(
       target.tx,
       saga,
@@ -298,7 +299,7 @@ export class SagaEngine implements SagaCommands {
 
   /** [SG41] */
   lanes(): LaneCapacity[] {
-    if (this.#ports.isWorker === false) return []
+    if (this.#ports.isWorker === false || this.#shutdownMs !== Number.POSITIVE_INFINITY) return []
     return [...this.#registry.sagas.values()].flatMap(saga =>
       lanesOf(saga).map(pool => ({
         name: pool.name,
@@ -395,7 +396,7 @@ export class SagaEngine implements SagaCommands {
   }
 
   assign(assignment: Assignment, isLastResort = false): void {
-    const { saga, key, journal, owner, sinceMs, context, isAwaited, deferred } = assignment
+    const { saga, key, journal, owner, sinceMs, context, isAwaited, deferred, isPulled = false } = assignment
     if (this.#ports.isWorker === false && this.#registry.sagas.has(saga.type)) return
     const { store, environment, log, traced, transaction, spanAttributes } = this.#ports
     const name = { type: saga.type, key }
@@ -405,7 +406,7 @@ export class SagaEngine implements SagaCommands {
       // That worker may be about to end, and the leader would wait before it sends the row again.
       if (
         current !== undefined &&
-        assignment.isPulled &&
+        isPulled &&
         journal.revision >= current.client.journal.revision &&
         !this.limiter.isQueued(current.client)
       )
@@ -438,7 +439,7 @@ export class SagaEngine implements SagaCommands {
       limiter: this.limiter,
       planner:
         saga.workflow === undefined
-          ? stepListPlanner(saga, key)
+          ? stepListPlanner(saga, key, client)
           : this.#ports.workflowPlanner(saga, key, client),
       claim: isOverdue => this.#claimFor(saga, owner, isOverdue),
       usesLanes: () => store.supportsWorkflows(),
@@ -454,7 +455,7 @@ export class SagaEngine implements SagaCommands {
     })
     const unsubscribe = store.subscribe(name, newer => client.observe(newer))
     const unpin = store.pin(name)
-    const ended = detached(() => worker.run(isLastResort, assignment.isPulled === true)).then(() => {
+    const ended = detached(() => worker.run(isLastResort, isPulled)).then(() => {
       unsubscribe()
       unpin()
       // The caller needs an outcome, even if the worker has stopped before its first commit.
@@ -468,12 +469,24 @@ export class SagaEngine implements SagaCommands {
     this.#workers.set(row, { client, ended })
   }
 
+  /** [SG10] The part of `drainMs` during which the rest of the application keeps running. Undefined if there is none. */
+  drain(): Promise<void> | undefined {
+    const { drainMs } = this.#settings
+    if (drainMs <= defaultDrainMs) return undefined
+    this.#shutdownMs = this.#ports.environment.nowMs() + drainMs
+    for (const { client } of this.#workers.values()) client.wake()
+    return this.#waitAtMost(
+      drainMs - defaultDrainMs,
+      Array.from(this.#workers.values(), ({ ended }) => ended),
+    )
+  }
+
   /** [SG10] */
   async leave(): Promise<void> {
     const workers = (): Promise<void>[] => Array.from(this.#workers.values(), ({ ended }) => ended)
     await this.#waitAtMost(shutdown.finishMs, [...workers(), ...this.outcomes.pending])
     this.outcomes.close()
-    const callsMs = this.#settings.drainMs - shutdown.finishMs
+    const callsMs = Math.min(this.#settings.drainMs, defaultDrainMs) - shutdown.finishMs
     this.#shutdownMs = this.#ports.environment.nowMs() + callsMs
     for (const { client } of this.#workers.values()) client.wake()
     await this.#waitAtMost(callsMs + shutdown.commitMs, workers())

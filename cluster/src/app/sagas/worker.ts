@@ -155,7 +155,10 @@ export class Worker {
     else if (task.type === 'notify')
       await this.#underLease(fence, new Invocation(client, () => this.#notify(fence)))
     else await this.#execute(task, fence)
-    const { attempt, failure } = client.journal
+    const { attempt, failure, workflow } = client.journal
+    // [BW2] Later runs reserve for a history like this one.
+    if (workflow !== undefined && task.type === 'execute')
+      this.#ports.limiter.recordResult(poolOf(this.#saga, task), workflow.bytes)
     const isCompleted = failure === null && isFinished(client.journal)
     if (isCompleted && attempt === fence.attempt) this.#ports.count('completed')
   }

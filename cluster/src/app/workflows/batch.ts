@@ -29,7 +29,8 @@ export type Result = Pick<HistoryEntry, 'state' | 'result' | 'thrown'>
 /** From a running call, in the order in which it happened. */
 export type Report =
   | { readonly type: 'emitted'; readonly entry: StreamEntry; readonly bytes: number; readonly index: number }
-  | { readonly type: 'returned'; readonly name: string; readonly result: Result }
+  /** [BW8] A large result waits as JSON outside the heap. */
+  | { readonly type: 'returned'; readonly name: string; readonly result: Result | Buffer }
   | { readonly type: 'threw'; readonly name: string; readonly failed: Failed; readonly error: StoredError }
 
 /** With one more entry of the largest size, a batch stays within the limits of a method (CO9). */
@@ -41,7 +42,11 @@ export class Batch {
   readonly actions: Action[] = []
   readonly entries: HistoryEntry[] = []
   /** [WF9] They must start in the same commit. */
-  readonly children: { readonly suffix: string; readonly request: Pending<'child'> }[] = []
+  readonly children: {
+    readonly suffix: string
+    readonly generation: number | undefined
+    readonly request: Pending<'child'>
+  }[] = []
   /** [SG35] Whether losing the batch would only repeat calls that may be repeated. */
   isRepeatable = true
   bytes = 0
@@ -103,7 +108,11 @@ export class Batch {
   async absorb(report: Report): Promise<void> {
     if (report.type === 'emitted') return this.add({ type: 'emit', entry: report.entry, bytes: report.bytes })
     const operation = operationNamed(this.view.workflow, report.name)
-    if (report.type === 'returned') return this.close(operation, report.result)
+    if (report.type === 'returned')
+      return this.close(
+        operation,
+        Buffer.isBuffer(report.result) ? JSON.parse(report.result.toString()) : report.result,
+      )
     this.add(report.failed)
     if (isExhausted(operation)) await this.close(operation, { state: 'inDoubt', thrown: report.error })
   }
@@ -119,7 +128,15 @@ export class Batch {
     result: Result,
   ): HistoryEntry {
     endAttempt(operation, this.#nowMs)
-    const entry = withoutUndefined({ ...operation, ...result, closedMs: this.#nowMs }) as HistoryEntry
+    const { requestedAt } =
+      this.#replay.pending.get(operation.name) ?? this.#replay.changes.get(operation.name) ?? {}
+    const entry = withoutUndefined({
+      ...operation,
+      ...result,
+      closedMs: this.#nowMs,
+      requestedAt,
+      execution: this.view.restarts,
+    }) as HistoryEntry
     this.entries.push(entry)
     this.add({ type: 'close', entry, bytes: storedBytes(entry as unknown as Json) })
     return entry
@@ -134,12 +151,14 @@ export class Batch {
       if (this.#isEnding && workflow.open.some(isDroppable)) this.add({ type: 'drop' })
       if (
         this.#replay.ending === undefined &&
-        (workflow.length >= workflowLimits.historyEntries || workflow.bytes >= workflowLimits.historyBytes)
+        (workflow.length - workflow.start >= workflowLimits.historyEntries ||
+          workflow.bytes - (workflow.startBytes ?? 0) >= workflowLimits.historyBytes)
       )
         this.#replay.park(
           `its history has ${workflow.length} entries and ${workflow.bytes} bytes, which is the limit: call ctx.continueAs`,
         )
       await this.#openRequested(mayStartChildren)
+      if (this.#replay.sleeps.size > 0) await this.#openSleeps()
     }
     this.#replay.checkOpen([])
   }
@@ -168,24 +187,40 @@ export class Batch {
       if (this.isForward && !this.isFull) await this.#reuse(name, 'change')
     const open = new Set(workflow.open.map(({ name }) => name))
     for (const [name, request] of pending) {
-      if (!this.isForward || this.isFull || workflow.open.length >= workflowLimits.openOperations) return
-      if (open.has(name) || (request.kind === 'child' ? !mayStartChildren : this.#isEnding)) continue
+      if (open.has(name) || this.#replay.sleeps.has(name)) continue
+      if (!this.isForward || this.isFull || !this.#hasSpace) return
+      if (request.kind === 'child' ? !mayStartChildren : this.#isEnding) continue
       if (earlier.size === 0 || !(await this.#reuse(name, request.kind)))
         this.add({ type: 'open', operation: this.#operationFor(name, request) })
     }
   }
 
-  /** [WF14] Resolves to whether the operation still has its effect. */
-  async #reuse(name: string, kind: Operation['kind']): Promise<boolean> {
-    const entry = this.#reusable(name, kind)
-    if (entry !== undefined) await this.close(entry, entry)
-    return entry !== undefined
+  get #hasSpace(): boolean {
+    const { open } = this.view.workflow
+    const limit = workflowLimits.openOperations
+    return open.length < limit || open.filter(({ name }) => !this.#replay.sleeps.has(name)).length < limit
   }
 
-  #reusable(name: string, kind: Operation['kind']): HistoryEntry | undefined {
-    const entry = this.#replay.earlier.get(name)
-    const hasResult = entry?.state === 'done' && (entry.thrown === undefined || kind === 'child')
-    return hasResult && entry.kind === kind && entry.undo === undefined ? entry : undefined
+  /** [WF7] The earliest first. Half of the places are kept for sleeps that end before all open ones. */
+  async #openSleeps(): Promise<void> {
+    const { sleeps } = this.#replay
+    const open = new Map(
+      this.view.workflow.open.flatMap(({ name, atMs = 0 }) => (sleeps.has(name) ? [[name, atMs]] : [])),
+    )
+    for (const [name, atMs] of [...sleeps].filter(([id]) => !open.has(id)).sort((a, b) => a[1] - b[1])) {
+      if (!this.isForward || this.isFull || this.#isEnding) return
+      if (await this.#reuse(name, 'wait')) continue
+      if (open.size >= workflowLimits.openOperations / (atMs < Math.min(...open.values()) ? 1 : 2)) return
+      this.add({ type: 'open', operation: { name, kind: 'wait', state: 'waiting', atMs } })
+      open.set(name, atMs)
+    }
+  }
+
+  /** [WF14] Resolves to whether the operation still has its effect. */
+  async #reuse(name: string, kind: Operation['kind']): Promise<boolean> {
+    const entry = this.#replay.earlier.reusable(name, kind)
+    if (entry !== undefined) await this.close(entry, entry)
+    return entry !== undefined
   }
 
   #operationFor(name: string, request: Pending<'call' | 'wait' | 'child'>): Operation {
@@ -205,10 +240,10 @@ export class Batch {
       before && (before.generation ?? 0) + Number(before.undo !== undefined || before.state === 'rejected')
     if (request.kind === 'child') {
       const tag = createHash('sha256')
-        .update(`${this.view.id} ${this.view.workflow.epoch} ${generation ?? 0} ${name}`)
+        .update(`${this.view.id} ${this.view.workflow.epoch} ${name}`)
         .digest('hex')
       const suffix = `/${name.replace(/[^\w.-]/g, '-').slice(-24)}.${tag.slice(0, 12)}`
-      this.children.push({ suffix, request })
+      this.children.push({ suffix, generation, request })
       this.bytes += storedBytes(request.args as Json)
       return { name, kind: 'child', state: 'waiting', child: { type: request.saga.type, suffix }, generation }
     }
@@ -252,7 +287,7 @@ export class Batch {
         : { type: 'yield' }
     }
     if (problem !== undefined) return { type: 'park', error: problem }
-    const hasSpace = open.length < workflowLimits.openOperations
+    const hasSpace = this.#hasSpace
     const countOf = (all: Iterable<{ readonly kind: string }>): number =>
       [...all].filter(({ kind }) => kind === 'child').length
     const lacksChildren = (hasSpace || ending !== undefined) && countOf(pending.values()) > countOf(open)

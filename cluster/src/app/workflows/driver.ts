@@ -183,8 +183,11 @@ export class Driver {
       span,
       client.commitWith(`${parent.type} advance`, span, async tx => {
         await Promise.all(
-          batch.children.map(({ suffix, request: { saga, args, options } }) =>
-            engine.start((tx as Drafts).target(saga, parent.key + suffix), args, options, span, parent),
+          batch.children.map(({ suffix, generation, request: { saga, args, options } }) =>
+            engine.start((tx as Drafts).target(saga, parent.key + suffix), args, options, span, {
+              ...parent,
+              generation,
+            }),
           ),
         )
         return this.#eventsOf(batch)

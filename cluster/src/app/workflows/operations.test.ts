@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { mark, registerSdk } from '../../client/tracing.fixture.ts'
 import { Impossible, RetryAfter, type StepFailed } from '../model/sagas/errors.ts'
 import { type Workflow, workflow } from '../model/workflows/definition.ts'
+import { workflowLimits } from '../model/workflows/state.ts'
 import { hang, Ledger } from '../sagas/sagas.fixture.ts'
 import { SessionClient } from '../store/session-client.ts'
 import {
@@ -13,6 +14,7 @@ import {
   flow,
   flows,
   loseResponse,
+  overrideLimits,
   range,
   withCluster,
 } from './workflows.fixture.ts'
@@ -297,4 +299,31 @@ test('[WF8] arguments, results and signals have inferred types, and signals are 
     expect(result).toEqual({ text: '2', entries: [], doubled: 4, note: 3 })
     // @ts-expect-error: the argument has the wrong type.
     await expect(app.run(Typed, 'a', { n: '2' })).rejects.toThrow('other arguments')
+  }))
+
+test('[WF6] a helper that fails before it is awaited is no unhandled rejection', () =>
+  withCluster(async cluster => {
+    cluster.deploy(
+      flow(async ctx => {
+        const helper = (async () => void (await ctx.step('charge', decline)))()
+        await ctx.sleep(1_000)
+        return helper.catch(error => error.message)
+      }),
+    )
+    expect(await cluster.run()).toBe('declined')
+  }))
+
+test('[WF7] sleeps that have lost a race block neither steps nor shorter sleeps', () =>
+  withCluster(async cluster => {
+    overrideLimits(workflowLimits, { openOperations: 4 })
+    cluster.deploy(
+      flow(async ctx => {
+        const startMs = ctx.now()
+        for (let round = 0; round < 6; round++)
+          await Promise.race([ctx.step('work', () => 1), ctx.sleep(60_000)])
+        await ctx.sleep(100)
+        return ctx.now() - startMs
+      }),
+    )
+    expect(await cluster.run()).toBeLessThan(60_000)
   }))

@@ -6,7 +6,7 @@ import { ResultUnavailable } from '../model/sagas/errors.ts'
 import { isTerminal, type Journal, type StepRecord, stepNamed, type Task } from '../model/sagas/journal.ts'
 import type { HistoryEntry } from '../model/workflows/state.ts'
 import type { JournalClient } from '../sagas/journal-client.ts'
-import type { LeaseScope, Planner } from '../sagas/planner.ts'
+import { keySuffix, type LeaseScope, type Planner } from '../sagas/planner.ts'
 import { Driver, type DriverPorts } from './driver.ts'
 import type { Histories } from './histories.ts'
 import { identityOf, Replay, type Run } from './replay.ts'
@@ -151,10 +151,10 @@ export class WorkflowPlanner implements Planner {
   }
 
   /** In ASCII, so that it is a valid HTTP header. */
-  idempotencyKey({ name, generation }: StepRecord): string {
+  idempotencyKey(step: StepRecord): string {
     const { epoch } = this.#run.workflow
-    const id = encodeURIComponent(name).replace(/%23(?=\d+$)/, '#')
-    return `${this.saga.type}/${encodeURI(this.key)}/${id}${epoch ? `@${epoch}` : ''}${generation ? `~${generation}` : ''}`
+    const id = encodeURIComponent(step.name).replace(/%23(?=\d+$)/, '#')
+    return `${this.saga.type}/${encodeURI(this.key)}/${id}${epoch ? `@${epoch}` : ''}${keySuffix(this.#run, step)}`
   }
 
   close(): void {

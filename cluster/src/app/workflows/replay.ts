@@ -1,5 +1,6 @@
 /** [WF1] Runs the function of a workflow against its history. It has no effects, and live execution uses it too. */
 import { createHash } from 'node:crypto'
+import { promiseHooks } from 'node:v8'
 import { type Json, usageError, withoutUndefined } from '@synod/runtime/protocol'
 import { detached } from '../../client/tracing.ts'
 import { asWorkflow, currentWorkflow } from '../calls/nested-calls.ts'
@@ -9,11 +10,13 @@ import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { bodyName, type HistoryEntry, type Operation, type StoredError } from '../model/workflows/state.ts'
 import type { WorkflowJournal } from '../model/workflows/transitions.ts'
 import { contextFor, type Request, requirePayload } from './context.ts'
+import { EarlierRuns } from './earlier-runs.ts'
 
 export type Run = StoredJournal & WorkflowJournal
 
 export type Pending<Kind = Request['kind']> = Extract<Request, { readonly kind: Kind }> & {
   readonly settle: PromiseWithResolvers<unknown>
+  readonly requestedAt: number
 }
 
 export type Ending =
@@ -49,8 +52,9 @@ export class Replay {
   readonly pending = new Map<string, Pending<'call' | 'wait' | 'child'>>()
   readonly changes = new Map<string, Pending<'change'>>()
   readonly compensable = new Map<string, Compensable>()
-  /** [WF14] The latest entry of each ID from before the restart. */
-  readonly earlier = new Map<string, HistoryEntry>()
+  /** The pending sleeps, with their dates. */
+  readonly sleeps = new Map<string, number>()
+  readonly earlier: EarlierRuns
   /** The number of entries that it has seen. */
   position = 0
   ending: Ending | undefined
@@ -58,18 +62,18 @@ export class Replay {
   problem: StoredError | undefined
   readonly #start: number
   readonly #occurrences = new Map<string, number>()
-  /** [WF14] By ID: the position of its first success before the restart. */
-  readonly #ranks = new Map<string, number>()
   /** The entries that wait for an operation with a lower rank, by rank. */
   readonly #held: { readonly rank: number; readonly entry: HistoryEntry; readonly request: Pending }[] = []
   #nowMs: number
   #isActive = false
+  #hasThrown = false
 
   private constructor(saga: Saga, run: Run, beganMs: number) {
     this.saga = saga
     this.identity = identityOf(run)
     this.beganMs = beganMs
     this.#nowMs = beganMs
+    this.earlier = new EarlierRuns(run.workflow.failedStep)
     this.#start = run.workflow.start
   }
 
@@ -137,26 +141,29 @@ export class Replay {
     const settle = Promise.withResolvers<unknown>()
     // The function may await it only after later entries.
     settle.promise.catch(() => undefined)
-    if (request.kind === 'change') this.changes.set(`${name}#${occurrence}`, { ...request, settle })
-    else this.pending.set(`${name}#${occurrence}`, { ...request, settle })
+    const [id, requestedAt] = [`${name}#${occurrence}`, this.position]
+    if (request.kind === 'change') this.changes.set(id, { ...request, settle, requestedAt })
+    else this.pending.set(id, { ...request, settle, requestedAt })
+    if (request.kind === 'wait' && request.accepts === undefined)
+      this.sleeps.set(id, request.atMs ?? this.#nowMs + (request.delayMs ?? 0))
+    const conflict = this.earlier.conflict(id)
+    if (conflict !== undefined) this.park(conflict)
     return settle.promise as Promise<never>
   }
 
   /** Shows the next entry to the function, and resolves when that blocks again. */
   async deliver(entry: HistoryEntry): Promise<void> {
     const index = this.position++
-    if (index < this.#start) {
-      if (entry.state === 'done' && !this.#ranks.has(entry.name)) this.#ranks.set(entry.name, index)
-      return void this.earlier.set(entry.name, entry)
-    }
+    if (index < this.#start) return this.earlier.add(entry, index)
     const request = this.#match(entry, `entry ${index - this.#start} of the history is`)
     if (entry.undo !== undefined && entry.state !== 'rejected')
       this.compensable.set(entry.name, { index, entry, request })
     if (request === undefined) return
     this.pending.delete(entry.name)
     this.changes.delete(entry.name)
+    this.sleeps.delete(entry.name)
     this.#nowMs = Math.max(this.#nowMs, entry.closedMs)
-    await (this.#ranks.size === 0 ? this.#show(entry, request) : this.#showInEarlierOrder(entry, request))
+    await (this.earlier.size === 0 ? this.#show(entry, request) : this.#showInEarlierOrder(entry, request))
   }
 
   /**
@@ -165,7 +172,7 @@ export class Replay {
    */
   async #showInEarlierOrder(entry: HistoryEntry, request: Pending): Promise<void> {
     const held = this.#held
-    const rank = this.#ranks.get(entry.name) ?? (entry.kind === 'wait' ? -1 : Number.POSITIVE_INFINITY)
+    const rank = this.earlier.rank(entry.name) ?? (entry.kind === 'wait' ? -1 : Number.POSITIVE_INFINITY)
     held.splice(held.findLastIndex(one => one.rank <= rank) + 1, 0, { rank, entry, request })
     for (let next = held[0]; next !== undefined && !this.#awaitsRankBelow(next.rank); next = held[0]) {
       held.shift()
@@ -175,7 +182,7 @@ export class Replay {
 
   #awaitsRankBelow(rank: number): boolean {
     for (const requests of [this.changes, this.pending])
-      for (const id of requests.keys()) if ((this.#ranks.get(id) ?? rank) < rank) return true
+      for (const id of requests.keys()) if ((this.earlier.rank(id) ?? rank) < rank) return true
     return false
   }
 
@@ -183,6 +190,8 @@ export class Replay {
     // [WF11] What the function left running must not continue, or cause unhandled rejections.
     if (this.ending !== undefined) return
     const { name, thrown, state, result, received } = entry
+    this.earlier.onShown(entry)
+    this.#hasThrown ||= thrown !== undefined
     await this.#activate(() => {
       const value = withoutUndefined(result)
       if (thrown !== undefined) request.settle.reject(new StepFailed(name, thrown, state !== 'rejected'))
@@ -244,11 +253,18 @@ export class Replay {
 
   async #activate(resume: () => void): Promise<void> {
     this.#isActive = true
+    // [WF6] The function may await a helper's promise only after later entries. Its rejection must not end the process.
+    const settled: Promise<unknown>[] = []
+    const stop = this.#hasThrown
+      ? promiseHooks.onSettled(promise => void (currentWorkflow() === this && settled.push(promise)))
+      : undefined
     resume()
     // A tick that a microtask schedules runs once there are no microtasks left.
     await undefined
     await new Promise(resolve => process.nextTick(resolve))
     this.#isActive = false
+    stop?.()
+    for (const promise of settled) promise.catch(() => undefined)
   }
 }
 

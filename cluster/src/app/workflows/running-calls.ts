@@ -1,5 +1,8 @@
 /** The calls of a workflow that run under one lease, and what they have reported but the journal does not have yet. */
+
+import { heapSizeOf } from '@synod/actors'
 import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
+import { smallRowBytes } from '../budget/heap-allowance.ts'
 import { Impossible, storedError } from '../model/sagas/errors.ts'
 import { jsonForm } from '../model/sagas/results.ts'
 import { type Operation, workflowLimits } from '../model/workflows/state.ts'
@@ -113,7 +116,12 @@ export class RunningCalls {
     )
     isOver = true
     const result = this.#resultOf(name, call)
-    if (result !== undefined) this.reports.push({ type: 'returned', name, result })
+    if (result !== undefined)
+      this.reports.push({
+        type: 'returned',
+        name,
+        result: heapSizeOf(result) > smallRowBytes ? Buffer.from(JSON.stringify(result)) : result,
+      })
     else {
       const isExpected =
         call.end !== undefined && call.abortReason !== undefined && call.abortReason.message === stopReason()

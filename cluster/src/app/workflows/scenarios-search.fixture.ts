@@ -196,7 +196,7 @@ export const workflowBugs: Readonly<Record<string, readonly [keyof typeof smallS
     'WF12 no refund',
     replacingActions(action =>
       action.type === 'unwind'
-        ? { ...action, steps: action.steps.map(step => ({ ...step, state: 'done' })) }
+        ? { ...action, steps: action.steps.map(step => ({ ...step, state: 'done' as const })) }
         : action,
     ),
   ],

@@ -101,12 +101,14 @@ export interface Cancel extends Abort {
   readonly isAutomatic?: boolean | undefined
 }
 
+export interface Restart {
+  readonly type: 'restart'
+  /** [WF14] Only from the parent of a child. */
+  readonly args?: Json
+}
+
 /** [SG15] Operator or application. */
-export type SagaCommand =
-  | Cancel
-  | { readonly type: 'retry' }
-  | { readonly type: 'skip' }
-  | { readonly type: 'restart' }
+export type SagaCommand = Cancel | { readonly type: 'retry' } | { readonly type: 'skip' } | Restart
 
 export type SagaEvent =
   | Claim

@@ -145,7 +145,9 @@ export interface Parent {
   readonly key: string
   /** Of the parent's journal. */
   readonly id: string
-  readonly isNotified?: true
+  /** [WF14] Set if this run replaces a failed child that has expired, whose idempotency keys are used up. */
+  readonly generation?: number | undefined
+  readonly isNotified?: true | undefined
   /** Set while the notification waits for its retry. */
   readonly backoffMs?: number | undefined
   readonly failures?: number
@@ -156,6 +158,7 @@ export interface Journal {
   parent?: Parent | undefined
   /** [SG45] */
   restarts?: number | undefined
+  withinMs?: number | undefined
   /** [SG44] Of the error that failed the saga, or else of the latest failed attempt. */
   stack?: string | undefined
   /** [SG23] In order of arrival. */

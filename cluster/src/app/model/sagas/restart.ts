@@ -1,11 +1,19 @@
 /** [SG45] The part of the saga state machine that prepares a compensated saga for another run. Pure. */
-import type { SagaEffects } from './events.ts'
+import type { Restart, SagaEffects } from './events.ts'
 import { isCompensated, isFinished, type Journal, type StepRecord } from './journal.ts'
+import type { StoredJournal } from './journal-format.ts'
 import { stepFor } from './waits.ts'
 
 /** A child is restarted through its parent. */
-export function resetForRestart(journal: Journal, out: SagaEffects): boolean {
-  if (journal.failure === null || !isFinished(journal) || journal.parent !== undefined) return false
+export function resetForRestart(journal: Journal, { args }: Restart, out: SagaEffects): boolean {
+  if (
+    journal.failure === null ||
+    !isFinished(journal) ||
+    (journal.parent !== undefined && args === undefined)
+  )
+    return false
+  // 0.3.0 expired the arguments of failed sagas too.
+  if ((journal as StoredJournal).argsDigest !== undefined) return false
   const { workflow } = journal
   if (workflow === undefined) {
     // A compensated wait needs a new signal.
@@ -19,6 +27,8 @@ export function resetForRestart(journal: Journal, out: SagaEffects): boolean {
     journal.steps = journal.steps.slice(0, 1)
     Object.assign(workflow, {
       start: workflow.length,
+      startBytes: workflow.bytes,
+      failedStep: journal.failure.step,
       beganMs: undefined,
       undoneFrom: undefined,
       hasCancelledChildren: undefined,
@@ -31,7 +41,10 @@ export function resetForRestart(journal: Journal, out: SagaEffects): boolean {
     lease: null,
     restarts: (journal.restarts ?? 0) + 1,
   })
+  if (journal.parent !== undefined) journal.parent = { ...journal.parent, isNotified: undefined, failures: 0 }
+  if (args !== undefined && !workflow?.epoch) journal.args = args
   out.cancelTimer('expire')
+  if (journal.withinMs !== undefined) out.setTimer('deadline', journal.withinMs)
   return true
 }
 

@@ -89,6 +89,7 @@ export function startSaga(
   if (retired.length > 0) journal.retiredSteps = retired.map(({ name }) => name)
   if (hasOnFailure) journal.hasOnFailure = true
   if (signals !== undefined) journal.signals = signals
+  if (withinMs !== undefined) journal.withinMs = withinMs
   if (parent !== undefined) journal.parent = parent
   if (journal.steps[0]?.kind === 'workflow') journal.workflow = newWorkflow()
   if (atMs !== undefined) {
@@ -102,7 +103,7 @@ export function startSaga(
 
 /** Changes the journal in place. Returns false, and changes nothing, if the event does not apply. */
 export function transition(journal: Journal, event: SagaEvent, out: SagaEffects): boolean {
-  if (event.type === 'restart') return resetForRestart(journal, out) && resume(journal, out)
+  if (event.type === 'restart') return resetForRestart(journal, event, out) && resume(journal, out)
   // [SG2]
   if (isFinished(journal)) return false
   switch (event.type) {

@@ -5,6 +5,7 @@ import { type StepRecord, sagaLimits } from '../sagas/journal.ts'
 
 /** The first five keep a journal within the size of a row. */
 export const workflowLimits = {
+  /** Sleeps are small, and have the same number again. */
   openOperations: 256,
   /** Of the arguments, and of the result of a run. */
   payloadBytes: 256 << 10,
@@ -50,6 +51,10 @@ export interface HistoryEntry extends Operation {
   readonly thrown?: StoredError | undefined
   /** `ctx.now()` after this entry. */
   readonly closedMs: number
+  /** [WF14] The length of the history when the function requested it, and the number of earlier restarts. */
+  readonly requestedAt?: number | undefined
+  readonly execution?: number | undefined
+  readonly isReused?: true | undefined
 }
 
 export interface StreamEntry {
@@ -69,6 +74,9 @@ export interface WorkflowState {
   bytes: number
   /** [WF14] The entries below this index precede the latest restart. */
   start: number
+  startBytes?: number | undefined
+  /** The operation whose error failed the run before that restart. */
+  failedStep?: string | undefined
   /** [WF13] How often it has continued. */
   epoch: number
   /** `ctx.now()` before the first entry. */

@@ -160,6 +160,7 @@ function onRelease(journal: WorkflowJournal, action: Release, out: SagaEffects):
       length: 0,
       bytes: 0,
       start: 0,
+      startBytes: undefined,
       epoch: workflow.epoch + 1,
       beganMs: undefined,
       abandoned: undefined,

@@ -1,0 +1,88 @@
+import { expect, test, vi } from 'vitest'
+import { Impossible, type WorkflowContext, workflow } from '../index.ts'
+import { Ledger } from '../sagas/sagas.fixture.ts'
+import { aborted, type Cluster, decline, flow, flows, withCluster } from './workflows.fixture.ts'
+
+const note = (ctx: WorkflowContext, entry: string) =>
+  ctx.transaction('note', tx => tx.get(Ledger, 'a').append(entry))
+const declinesOnce = () => vi.fn<() => Promise<void>>().mockImplementationOnce(decline)
+
+async function failAndRestart(cluster: Cluster) {
+  await cluster.start()
+  await cluster.settles('compensated')
+  await cluster.app.sagas.restart(flows, 'a')
+}
+
+test('[WF15] a handled failure stays, so later transactions keep their IDs', () =>
+  withCluster(async cluster => {
+    const [charge, finish] = [declinesOnce(), declinesOnce()]
+    cluster.deploy(
+      flow(async ctx => {
+        for (const name of 'AB')
+          await ctx.step('charge', charge).then(
+            () => note(ctx, name),
+            () => undefined,
+          )
+        await ctx.step('finish', finish)
+      }),
+    )
+    await failAndRestart(cluster)
+    await cluster.settles('completed')
+    expect(await cluster.ledger()).toEqual(['B'])
+  }))
+
+test('[WF15] an ID that an error handler has used is not reused for another operation', () =>
+  withCluster(async cluster => {
+    const charge = declinesOnce()
+    cluster.deploy(
+      flow(async ctx => {
+        await ctx.step('charge', charge).catch(error => note(ctx, 'failed').then(() => Promise.reject(error)))
+        await note(ctx, 'paid')
+      }),
+    )
+    await failAndRestart(cluster)
+    expect((await cluster.settles('parked')).waitingFor).toMatch(
+      /note#1 took effect before the restart.*charge#1/,
+    )
+  }))
+
+test('[WF14] a failed child restarts with its parent, and repeats no transaction', () =>
+  withCluster(async cluster => {
+    const finish = declinesOnce()
+    const Child = workflow({
+      type: 'children',
+      run: ctx => note(ctx, 'once').then(() => ctx.step('finish', finish)),
+    })
+    cluster.deploy(
+      flow(ctx => ctx.child('child', Child)),
+      Child,
+    )
+    await failAndRestart(cluster)
+    await cluster.settles('completed')
+    expect(await cluster.ledger()).toEqual(['once'])
+  }))
+
+test('[WF14] the timeout that failed a run starts again', () =>
+  withCluster(async cluster => {
+    const call = vi.fn(async _ => 'done').mockImplementationOnce(aborted)
+    cluster.deploy(
+      flow(async ctx => {
+        if (!(await Promise.race([ctx.step('call', call), ctx.sleep(500)]))) throw new Impossible('too slow')
+      }),
+    )
+    await failAndRestart(cluster)
+    await cluster.settles('completed')
+    expect(call).toHaveBeenCalledTimes(2)
+  }))
+
+test('[SG45] a restarted run has its deadline again', () =>
+  withCluster(async cluster => {
+    const Flow = flow(ctx => ctx.receive('never'))
+    cluster.deploy(Flow)
+    await cluster.app.transaction(tx => tx.run(Flow, 'a', {}, { withinMs: 500 }))
+    await failAndRestart(cluster)
+    expect(await cluster.settles('compensated')).toMatchObject({
+      restarts: 1,
+      failure: { cause: 'deadline' },
+    })
+  }))
