@@ -9,13 +9,13 @@ import { temporaryFolder, usageOf } from './exports/releases.fixture.ts'
 
 const app = (name: string) => `cluster/src/app/${name}.d.ts`
 const index = app('index')
-const actors = app('model/actors/definition')
-const sagas = app('model/sagas/definition')
-const options = app('join/join-options')
-const transaction = app('model/transaction')
-const journal = app('model/sagas/journal')
-const replicated = 'actors/src/compat/objects/replicated.d.ts'
-const defineActor = 'runtime/src/compat/define-actor.d.ts'
+const actors = app('actors/definition')
+const sagas = app('sagas/definition')
+const options = app('join-options')
+const transaction = app('transactions/transaction')
+const journal = app('sagas/journal')
+const replicated = 'actors/src/objects/replicated.d.ts'
+const defineActor = 'runtime/src/surface/define-actor.d.ts'
 
 let declarations: Declarations
 let released: Reading
@@ -52,12 +52,12 @@ test.each([
   [
     'synod join',
     '.logger.debug is new and required',
-    app('application/logger'),
+    app('logger'),
     'interface Logger {',
     '$& debug(): void;',
   ],
-  ['synod join', '.leave(argument 1) became required', app('join/member'), 'leave(options?', 'leave(options'],
-  ['synod join', '.leave(argument 1) was removed', app('join/member'), 'options?: LeaveOptions', ''],
+  ['synod join', '.leave(argument 1) became required', app('join'), 'leave(options?', 'leave(options'],
+  ['synod join', '.leave(argument 1) was removed', app('join'), 'options?: LeaveOptions', ''],
   ['synod join', '.ageMs can now be undefined', app('queries/read'), 'ageMs: number', '$& | undefined'],
   ['synod join', 'can no longer be "parked"', journal, /['"]parked['"]/g, "'paused'"],
   ['synod Undone', 'was removed', index, ', Undone', ''],
@@ -98,8 +98,8 @@ test('additions pass', () => {
   plant(sagas, 'Step | WaitStep', '$& | { child: string }')
   plant(options, 'data: string;', 'data: string | URL; zone?: string;')
   plant(transaction, 'interface Transaction {', '$& abort(): void;')
-  plant(app('join/member'), 'backup(file: string)', 'backup(): Promise<Uint8Array>; $&')
-  plant(app('model/sagas/status'), 'interface SagaStatus {', '$& worker: string;')
+  plant(app('join'), 'backup(file: string)', 'backup(): Promise<Uint8Array>; $&')
+  plant(app('sagas/status'), 'interface SagaStatus {', '$& worker: string;')
   plant(journal, 'type SagaState =', "$& 'paused' |")
   plant('actors/src/replicated/state-machine.d.ts', 'interface ApplyContext {', '$& added: number;')
   expect(changes()).toEqual({})
@@ -107,7 +107,7 @@ test('additions pass', () => {
 
 test('moving a declaration and renaming it behind an alias pass', () => {
   const text = readFileSync(join(declarations.folder, options), 'utf8')
-  writeFileSync(join(declarations.folder, app('join/moved')), text.replaceAll('JoinOptions', 'MemberOptions'))
+  writeFileSync(join(declarations.folder, app('moved')), text.replaceAll('JoinOptions', 'MemberOptions'))
   plant(options, /.*/s, "export type { MemberOptions as JoinOptions } from './moved.ts'")
   expect(changes()).toEqual({})
 })
