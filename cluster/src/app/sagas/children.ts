@@ -3,27 +3,28 @@ import { sizeOf } from '@synod/actors'
 import { type Json, withoutUndefined } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
 import type { Parent } from '../model/sagas/journal.ts'
-import type { Applied } from '../model/sagas/journal-actor.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { resultsOf } from '../model/sagas/results.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { type ChildEnded, workflowLimits } from '../model/workflows/state.ts'
-import { awaitedChild } from '../model/workflows/transitions.ts'
 import type { SagaTarget } from '../transactions/drafts.ts'
 import type { JournalStore } from './journal-store.ts'
 
-/** Resolves to the parent's journal. The outcome also counts as accepted if the parent no longer waits for it. */
-export async function notifyParent(
+/** Resolves to false if the parent cannot take the outcome yet. */
+export function notifyParent(
   store: JournalStore,
   tx: Transaction,
   key: string,
   child: StoredJournal,
-): Promise<Applied> {
+): Promise<boolean> {
   const parent = child.parent as Parent
-  const suffix = key.slice(parent.key.length)
-  const events = [{ type: 'childEnded', suffix, ...outcomeOf(child) }] as const
-  const { journal } = await store.apply(parent, { id: parent.id, events }, tx)
-  return { journal, isAccepted: journal === undefined || awaitedChild(journal, suffix) === undefined }
+  const notice = {
+    type: 'childEnded',
+    id: parent.id,
+    suffix: key.slice(parent.key.length),
+    ...outcomeOf(child),
+  } as const
+  return tx.get(store.actor(parent.type), parent.key).notify(notice)
 }
 
 function outcomeOf(child: StoredJournal): Omit<ChildEnded, 'type' | 'suffix'> {

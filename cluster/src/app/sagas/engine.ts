@@ -443,7 +443,7 @@ export class SagaEngine implements SagaCommands {
           : this.#ports.workflowPlanner(saga, key, client),
       claim: isOverdue => this.#claimFor(saga, owner, isOverdue),
       usesLanes: () => store.supportsWorkflows(),
-      notify: async (tx, child) => (await notifyParent(store, tx, key, child)).isAccepted,
+      notify: (tx, child) => notifyParent(store, tx, key, child),
       shutdownMs: () => this.#shutdownMs,
       traced: (step, span, run) => inSpan(span, () => traced(step, key, run, span)),
       startSpan: task =>

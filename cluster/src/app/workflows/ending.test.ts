@@ -241,6 +241,7 @@ test.each(['erase', 'expiry', 'expiry without the code'])(
   how =>
     withCluster(
       async cluster => {
+        overrideLimits(workflowLimits, { recentBytes: 0 })
         const Child = workflow({ type: 'children', run: ctx => ctx.step('work', () => 'acme') })
         cluster.deploy(
           flow(async ctx => {

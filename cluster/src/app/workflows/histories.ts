@@ -78,12 +78,20 @@ export class Histories {
     if (run?.workflow === undefined) return { run: undefined, from: 0, entries: [] }
     const from = startOf(run)
     const head = headIn(stored?.collections, field)
-    if (head === undefined || from < 0) return { run, from, entries: [] }
+    const offset = from - (head?.length ?? 0)
+    const recent = ((field === 'history' && run.recent) || []) as readonly Entry[]
+    if (from < 0) return { run, from, entries: [] }
+    if (head === undefined || offset >= 0) return { run, from, entries: recent.slice(offset, offset + limit) }
     const bytes = (field === 'history' ? run.workflow : run.workflow.stream)?.bytes ?? 0
     const length = Math.min(limit, head.length - from, Math.ceil((pageLimits.bytes * head.length) / bytes))
-    const indexes = Array.from({ length }, (_, offset) => from + offset)
+    const indexes = Array.from({ length }, (_, at) => from + at)
     const entries = await readValues(store, entryPrefix(name.type, name.key, field), head, indexes, caller)
-    if (entries.every(entry => typeof entry === 'object')) return { run, from, entries: entries as Entry[] }
+    if (entries.every(entry => typeof entry === 'object'))
+      return {
+        run,
+        from,
+        entries: [...(entries as Entry[]), ...(offset + entries.length === 0 ? recent : [])].slice(0, limit),
+      }
     const subject = `the ${field} of workflow ${name.type} ${name.key}`
     if (headIn((await read())?.collections, field)?.generation !== head.generation)
       throw new Unavailable(`${subject} was cleared while it was read: retry`)

@@ -327,3 +327,22 @@ test('[WF7] sleeps that have lost a race block neither steps nor shorter sleeps'
     )
     expect(await cluster.run()).toBeLessThan(60_000)
   }))
+
+test.each([
+  [3, false],
+  [20, true],
+])('[WF16] a history of %i entries reads in order; it has rows: %s', (count, hasRows) =>
+  withCluster(async cluster => {
+    cluster.deploy(
+      flow(async ctx => {
+        for (const at of range(count)) await ctx.step('work', () => at)
+      }),
+    )
+    await cluster.run()
+    for (const after of [-1, count - 2]) {
+      const { steps } = await cluster.app.sagas.history(flows, 'a', { after })
+      expect(steps.map(({ result }) => result)).toEqual(range(count).slice(after + 1))
+    }
+    expect(cluster.app.wiring.groups.all[0].feed.snapshot('a/flows#').length > 0).toBe(hasRows)
+  }),
+)

@@ -81,7 +81,14 @@ export class WorkflowPlanner implements Planner {
         replay: await Replay.start(saga, key, run, beganMs ?? this.#ports.wallMs(name)),
         entries: [],
       }
-    for await (const entry of this.#ports.histories.entries(name, run, loaded.replay.position)) {
+    // [WF16]
+    const { recent = [] } = run
+    const missing = length - loaded.replay.position
+    const entries =
+      missing <= recent.length
+        ? recent.slice(recent.length - missing)
+        : this.#ports.histories.entries(name, run, loaded.replay.position)
+    for await (const entry of entries) {
       await loaded.replay.deliver(entry)
       loaded = this.extended(loaded, [entry])
     }

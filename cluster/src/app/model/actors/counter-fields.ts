@@ -91,5 +91,5 @@ export function rowFields(actor: Actor, state: object, counters: ReadonlyMap<str
     if (name === '__proto__') return { [name]: null }
     fields[name] = (state as typeof fields)[name]
   }
-  return withNumbers(fields, actor.definition.schema?.state)
+  return actor.isInternal && !actor.isOutbox ? fields : withNumbers(fields, actor.definition.schema?.state)
 }

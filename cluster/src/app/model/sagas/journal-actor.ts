@@ -6,8 +6,8 @@ import { Unavailable } from '../../../client/errors.ts'
 import { type Actor, actor, type Context } from '../actors/definition.ts'
 import { collection } from '../collections/collection.ts'
 import { CapacityExceeded, type RecordSettings, replaceState } from '../idempotency/records.ts'
-import { workflowLimits } from '../workflows/state.ts'
-import { hasInboxSpace, isWorkflow } from '../workflows/transitions.ts'
+import { type ChildEnded, workflowLimits } from '../workflows/state.ts'
+import { awaitedChild, hasInboxSpace, isWorkflow } from '../workflows/transitions.ts'
 import type { Abort, Claim, SagaEffects, SagaEvent, SagaTimer, Start } from './events.ts'
 import {
   isDeletable,
@@ -69,6 +69,8 @@ export type JournalActor = Actor<{
   signal(state: object, signal: Signal): Signalled
   /** [QU1] Returns whether the step was waiting. */
   admit(state: object, queuedAt: number): boolean
+  /** [WF9] Returns whether the run with this ID no longer waits for the child. */
+  notify(state: object, notice: ChildEnded & { readonly id: string }): boolean
   read(state: object): StoredJournal | undefined
   expireResult(state: object): void
 }>
@@ -97,7 +99,11 @@ export function journalActor(
     }
     store(state, encodeJournal(journal, settings.writesLegacyFormat()))
   }
-  const effectsOn = (state: object, { key, timer, cancelTimer }: Context): SagaEffects => {
+  const effectsOn = (
+    state: object,
+    { key, timer, cancelTimer }: Context,
+    journal?: StoredJournal,
+  ): SagaEffects => {
     const { history, stream } = state as Collections
     const wallMs = settings.wallMs(type, key)
     return {
@@ -106,7 +112,7 @@ export function journalActor(
       retain: () => timer(timerNames.expire, settings.retentionMs),
       wallMs,
       order: () => settings.order(wallMs ?? 0),
-      history,
+      history: history && journal && bufferedHistory(journal, history),
       stream,
     }
   }
@@ -129,7 +135,7 @@ export function journalActor(
     context: Context,
     deferred: readonly SagaEvent[] = [],
   ): boolean => {
-    const out = effectsOn(state, context)
+    const out = effectsOn(state, context, journal)
     const before = progressOf(journal)
     const isChanged = applyBatch(journal, deferred, out)
     const isAccepted = applyBatch(journal, events, out)
@@ -217,13 +223,18 @@ export function journalActor(
         const journal = decodeJournal(state)
         return journal !== undefined && update(state, journal, [{ type: 'admit', queuedAt }], context)
       },
+      notify(state, notice: ChildEnded & { readonly id: string }, context: Context): boolean {
+        const journal = decodeJournal(state)
+        if (journal?.id !== notice.id || awaitedChild(journal, notice.suffix) === undefined) return true
+        return update(state, journal, [notice], context)
+      },
       read: (state): StoredJournal | undefined => decodeJournal(state),
       expireResult(state, _, context: Context): void {
         const journal = decodeJournal(state)
         if (journal === undefined || !isFinished(journal) || journal.argsDigest !== undefined) return
         // [SG44]
         if (journal.failure !== null) return
-        const out = effectsOn(state, context)
+        const out = effectsOn(state, context, journal)
         out.history?.clear()
         out.stream?.clear()
         if (journal.workflow !== undefined)
@@ -299,6 +310,24 @@ export function requireWorkflows(type: string, settings: Pick<RecordSettings, 's
     `${type}: workflows, queues and restarts need cluster version 4; no changes were applied. ` +
       'Upgrade all members and workers to 0.4.0, and run: synod upgrade --confirm',
   )
+}
+
+/** [WF16] */
+function bufferedHistory(
+  journal: StoredJournal,
+  stored: NonNullable<SagaEffects['history']>,
+): SagaEffects['history'] {
+  return {
+    append(entry) {
+      const recent = [...(journal.recent ?? []), entry]
+      journal.recent = sizeOf(recent as unknown as Json) <= workflowLimits.recentBytes ? recent : undefined
+      if (journal.recent === undefined) for (const one of recent) stored.append(one)
+    },
+    clear() {
+      journal.recent = undefined
+      stored.clear()
+    },
+  }
 }
 
 function fullInbox(type: string, key: string): CapacityExceeded {

@@ -1,5 +1,6 @@
 /** [SG17] From cluster version 3, a journal is stored as `{ $saga: journal }`. Below it, see ../compat/legacy-journal.ts. */
 import { decodeLegacyJournal, encodeLegacyJournal, isLegacyJournal } from '../compat/legacy-journal.ts'
+import type { HistoryEntry } from '../workflows/state.ts'
 import { type Journal, needsWorkflowSupport, type Signal } from './journal.ts'
 
 export interface StoredJournal extends Journal {
@@ -18,6 +19,8 @@ export interface StoredJournal extends Journal {
   /** [SG44] In Unix milliseconds. Releases before 0.4.0 store neither. */
   startedAtMs?: number | undefined
   endedAtMs?: number | undefined
+  /** [WF16] The last entries of a workflow's history. Its collection has the others. */
+  recent?: readonly HistoryEntry[] | undefined
   /** [SG41] When it became ready, as `SagaEffects.order`. */
   readyAt?: number | undefined
 }

@@ -12,6 +12,8 @@ export const workflowLimits = {
   inboxBytes: 128 << 10,
   nameLength: 100,
   errorLength: 200,
+  /** [WF16] */
+  recentBytes: 1_024,
   stepResultBytes: 900_000,
   historyEntries: 50_000,
   historyBytes: 64 << 20,
