@@ -155,6 +155,8 @@ export class BackgroundWork {
         return
       sweptMs = environment.nowMs()
       dispatcher.tick()
+      // A member polls only while there is ready work, which a blocked queue may never produce.
+      if (this.#ports.isWorker && feed.runs?.queues().length) this.#ports.engine.publishQueues()
       const lanes = (leads() && feed.runs?.lanes()) || []
       for (const { name } of lanes) summon(name.slice(0, name.indexOf(' ')))
       for (const row of ready.sweep(lanes)) {

@@ -1,5 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { RemoteClient } from '../groups/remote/client.ts'
+import { workflow } from '../index.ts'
 import type { QueueLimits } from '../model/queues/definition.ts'
 import { queue } from '../model/queues/definition.ts'
 import { type Saga, type StepContext, saga } from '../model/sagas/definition.ts'
@@ -251,3 +252,24 @@ test('[SG10] a leader keeps admitting steps during a long drain', () =>
     },
     { drainMs: 60_000 },
   ))
+
+test('[QU6] a deployment raises the limits of a queue in which all workflows wait', () =>
+  withCluster(async cluster => {
+    const deploy = (count: number) => {
+      const hourly = queue({ name: 'hourly', rate: { count, perMs: 3_600_000 } })
+      cluster.deploy(
+        workflow({
+          type: 'flows',
+          queues: [hourly],
+          run: ctx => ctx.step('send', () => 1, { queue: hourly }),
+        }),
+      )
+    }
+    deploy(1)
+    await cluster.run('first')
+    await cluster.start()
+    await cluster.settles('waiting')
+    deploy(2)
+    await cluster.settles('completed')
+    expect(await cluster.app.sagas.queues()).toMatchObject([{ admitted: 2 }])
+  }))

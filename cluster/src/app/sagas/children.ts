@@ -7,8 +7,7 @@ import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { resultsOf } from '../model/sagas/results.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { type ChildEnded, workflowLimits } from '../model/workflows/state.ts'
-import type { SagaTarget } from '../transactions/drafts.ts'
-import type { JournalStore } from './journal-store.ts'
+import type { JournalStore, SagaName } from './journal-store.ts'
 
 /** Resolves to false if the parent cannot take the outcome yet. */
 export function notifyParent(
@@ -40,17 +39,19 @@ function outcomeOf(child: StoredJournal): Omit<ChildEnded, 'type' | 'suffix'> {
   }
 }
 
-/** [WF14] Resolves to false if the failed child has expired. */
+/** [WF14] A new run in place of an expired one would repeat its effects. */
 export async function restartChild(
   store: JournalStore,
-  { tx, saga: { type }, key }: SagaTarget,
+  tx: Transaction,
+  name: SagaName,
   args: Json,
-): Promise<boolean> {
-  const child = await tx.get(store.actor(type), key).read()
-  if (child === undefined) return false
-  if (
-    (await store.apply({ type, key }, { id: child.id, events: [{ type: 'restart', args }] }, tx)).isAccepted
-  )
-    return true
-  throw new Unavailable(`its child ${type} ${key} cannot restart until its failure has been reported`)
+): Promise<void> {
+  const subject = `its failed child ${name.type} ${name.key}`
+  const child = await tx.get(store.actor(name.type), name.key).read()
+  if (child === undefined)
+    throw new Error(
+      `${subject} has expired: cancel the run, or rename the child in the code to run all of it again`,
+    )
+  if ((await store.apply(name, { id: child.id, events: [{ type: 'restart', args }] }, tx)).isAccepted) return
+  throw new Unavailable(`${subject} cannot restart until its failure has been reported`)
 }

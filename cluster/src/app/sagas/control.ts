@@ -63,7 +63,8 @@ export interface SagaControl {
   retry(saga: SagaType, key: string): Promise<SagaStatus>
   /**
    * Marks the parked compensations as skipped. Use it after you have settled them by other means.
-   * In a final state, it waives an `onFailure` call that no process has the code for.
+   * In a final state, it waives an `onFailure` call that no process has the code for. After a restart, it confirms that
+   * the operation that has parked a workflow has already happened.
    */
   skip(saga: SagaType, key: string): Promise<SagaStatus>
   /** Runs a compensated saga or workflow again. Steps that still have their effect are not repeated, and compensated or skipped calls get new keys. */

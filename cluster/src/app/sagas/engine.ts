@@ -38,7 +38,7 @@ import { overdueMs as timerOverdueMs } from '../model/schedules/timers.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
 import type { SagaCommands, SagaTarget } from '../transactions/drafts.ts'
-import { notifyParent, restartChild } from './children.ts'
+import { notifyParent } from './children.ts'
 import { ConcurrencyLimiter, lanesOf, poolOf } from './concurrency.ts'
 import { DeferredStart, type StartPorts } from './deferred-start.ts'
 import { JournalClient, maxDeferralMs } from './journal-client.ts'
@@ -199,7 +199,6 @@ export class SagaEngine implements SagaCommands {
     const saga = this.#registry.require(target.saga)
     const start = checkedStart(saga, target.key, args, options)
     if (needsWorkflows(start)) await this.#prepare(saga)
-    if (parent?.generation && (await restartChild(this.#ports.store, target, start.args))) return
     const started = await this.#startIn(
       target.tx,
       saga,
@@ -439,7 +438,7 @@ export class SagaEngine implements SagaCommands {
       limiter: this.limiter,
       planner:
         saga.workflow === undefined
-          ? stepListPlanner(saga, key, client)
+          ? stepListPlanner(saga, key)
           : this.#ports.workflowPlanner(saga, key, client),
       claim: isOverdue => this.#claimFor(saga, owner, isOverdue),
       usesLanes: () => store.supportsWorkflows(),

@@ -29,15 +29,15 @@ export interface Planner {
   close?(): void
 }
 
-export function stepListPlanner(saga: Saga, key: string, client: JournalClient): Planner {
+export function stepListPlanner(saga: Saga, key: string): Planner {
   return {
     work: task => workOf(saga, task),
     input: (journal, step, unstored) => inputFor(saga, journal, step, unstored),
-    idempotencyKey: step => `${saga.type}/${key}/${step.name}${keySuffix(client.journal, step)}`,
+    idempotencyKey: step => `${saga.type}/${key}/${step.name}${keySuffix(step)}`,
   }
 }
 
 /** [SG45, WF14] Empty until a restart. */
-export function keySuffix({ parent }: Journal, { generation }: StepRecord): string {
-  return `${parent?.generation ? `~p${parent.generation}` : ''}${generation ? `~${generation}` : ''}`
+export function keySuffix({ generation }: StepRecord): string {
+  return generation ? `~${generation}` : ''
 }

@@ -49,7 +49,8 @@ function withTicket({ type, steps }: Saga, spec: StepSpec, key: string, args: Js
   }
 }
 
-export function queuesOf({ specs, steps }: Saga): Queue[] {
+export function queuesOf({ specs, steps, workflow }: Saga): readonly Queue[] {
+  if (workflow !== undefined) return workflow.queues ?? []
   return specs.flatMap(({ name, queue }) =>
     queue === undefined ? [] : ((steps[name] as Step).queue as Queue),
   )

@@ -15,6 +15,7 @@ import {
   isStartable,
   type Operation,
   type Release,
+  restartConflict,
   type StoredError,
   type StreamEntry,
   workflowLimits,
@@ -86,6 +87,15 @@ export class Batch {
   get isForward(): boolean {
     return (
       this.view.failure === null && this.#replay.problem === undefined && this.#replay.ending?.type !== 'fail'
+    )
+  }
+
+  /** [WF11] The steps that the function requested just before it returned. */
+  get unstartedSteps(): string[] {
+    const { ending, pending, position } = this.#replay
+    if (ending === undefined || !this.isForward) return []
+    return [...pending].flatMap(([id, { kind, requestedAt }]) =>
+      kind === 'call' && requestedAt === position ? id : [],
     )
   }
 
@@ -216,8 +226,13 @@ export class Batch {
     }
   }
 
-  /** [WF14] Resolves to whether the operation still has its effect. */
+  /** [WF14] Resolves to whether the operation must not start. */
   async #reuse(name: string, kind: Operation['kind']): Promise<boolean> {
+    const conflict = this.#replay.earlier.conflicts.get(name)
+    if (conflict !== undefined && this.view.workflow.confirmed !== name) {
+      this.#replay.problem ??= { name: restartConflict, message: conflict, code: name }
+      return true
+    }
     const entry = this.#replay.earlier.reusable(name, kind)
     if (entry !== undefined) await this.close(entry, entry)
     return entry !== undefined

@@ -1,3 +1,4 @@
+import type { Json } from '@synod/runtime/protocol'
 import type { CallSpan } from '../../client/tracing.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
 import type { Environment } from '../model/environment.ts'
@@ -9,6 +10,7 @@ import { isCompleted, nextDateMs, type Operation, workflowLimits } from '../mode
 import { bodyOf } from '../model/workflows/transitions.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
 import { isInterruption } from '../sagas/attempts.ts'
+import { restartChild } from '../sagas/children.ts'
 import type { SagaEngine } from '../sagas/engine.ts'
 import type { JournalStore, SagaName } from '../sagas/journal-store.ts'
 import type { LeaseScope } from '../sagas/planner.ts'
@@ -44,6 +46,7 @@ export class Driver {
   /** Why a commit of this run can never succeed. */
   #problem: string | undefined
   #interruptions = 0
+  #unstarted: readonly string[] = []
   #unfollow: (() => void) | undefined
 
   constructor(planner: WorkflowPlanner, scope: LeaseScope, ports: DriverPorts) {
@@ -70,6 +73,10 @@ export class Driver {
       await this.#calls.stop()
     }
     const { signals = [], workflow } = this.#run
+    if (this.#unstarted.length > 0 && workflow.writer === fence.attempt)
+      attempts.warn(
+        `it ended without awaiting ${this.#unstarted.length} steps, which never started; the first is ${this.#unstarted[0]}`,
+      )
     // [WF8]
     if (signals.length > 0 && workflow.writer === fence.attempt && bodyOf(this.#run).state === 'done')
       attempts.warn(
@@ -118,6 +125,7 @@ export class Driver {
     const loaded = this.#planner.extended(before, batch.entries)
     await this.#planner.verify(run, loaded)
     batch.conclude(this.#calls.isBusy(batch.view, loaded.replay), this.#scope.attempts.isLeaving)
+    if (batch.view.lease === null) this.#unstarted = batch.unstartedSteps
     // [QU6]
     for (const { name, queue } of batch.actions.length === 0 ? [] : batch.view.workflow.open) {
       const request = queue && (loaded.replay.pending.get(name) as Pending<'call'> | undefined)
@@ -173,7 +181,7 @@ export class Driver {
   async #commit(batch: Batch): Promise<void> {
     const { client, attempts } = this.#scope
     if (batch.children.length === 0 && !client.hasDeferredWrite) return client.commit(this.#eventsOf(batch))
-    const { engine } = this.#ports
+    const { engine, journals } = this.#ports
     const parent = { ...this.#name, id: this.#run.id }
     const span =
       batch.children.length === 0
@@ -184,10 +192,9 @@ export class Driver {
       client.commitWith(`${parent.type} advance`, span, async tx => {
         await Promise.all(
           batch.children.map(({ suffix, generation, request: { saga, args, options } }) =>
-            engine.start((tx as Drafts).target(saga, parent.key + suffix), args, options, span, {
-              ...parent,
-              generation,
-            }),
+            generation
+              ? restartChild(journals, tx, { type: saga.type, key: parent.key + suffix }, args as Json)
+              : engine.start((tx as Drafts).target(saga, parent.key + suffix), args, options, span, parent),
           ),
         )
         return this.#eventsOf(batch)

@@ -7,9 +7,13 @@ interface Known {
   readonly index: number
   /** The index of the first entry with this outcome. */
   readonly rank: number
+  /** The index of the first entry with its ID. */
+  readonly first: number
 }
 
 export class EarlierRuns {
+  /** By ID: why a request can be neither reused nor repeated safely. */
+  readonly conflicts = new Map<string, string>()
   readonly #known = new Map<string, Known>()
   /** By execution: the position of its last request, and of the last one that still has its effect. */
   readonly #lastRequests = new Map<number | undefined, { any: number; lasting: number }>()
@@ -28,7 +32,12 @@ export class EarlierRuns {
   add(entry: HistoryEntry, index: number): void {
     const before = this.#known.get(entry.name)
     const keepsRank = before !== undefined && (hasSucceeded(before.entry) || entry.isReused)
-    this.#known.set(entry.name, { entry, index, rank: keepsRank ? before.rank : index })
+    this.#known.set(entry.name, {
+      entry,
+      index,
+      rank: keepsRank ? before.rank : index,
+      first: before?.first ?? index,
+    })
     const last = this.#lastRequests.get(entry.execution) ?? { any: 0, lasting: 0 }
     last.any = Math.max(last.any, entry.requestedAt ?? 0)
     if (isLasting(entry)) last.lasting = Math.max(last.lasting, entry.requestedAt ?? 0)
@@ -44,7 +53,11 @@ export class EarlierRuns {
     const known = this.#known.get(name)
     if (known?.entry.kind !== kind || !this.#isReusable(known)) return undefined
     // A call in doubt with `undo` has been compensated.
-    return { ...known.entry, ...(known.entry.undo && { undo: undefined, state: 'rejected' }), isReused: true }
+    return {
+      ...known.entry,
+      ...(known.entry.undo && { undo: undefined, generation: (known.entry.generation ?? 0) + 1 }),
+      isReused: true,
+    }
   }
 
   #isReusable({ entry, index }: Known): boolean {
@@ -72,22 +85,23 @@ export class EarlierRuns {
   onShown(entry: HistoryEntry): void {
     const known = this.#known.get(entry.name)
     if (known === undefined || hasSucceeded(known.entry) === hasSucceeded(entry)) return
-    if (this.#diverged === undefined || known.rank < this.#diverged.rank) this.#diverged = known
+    if (this.#diverged === undefined || known.first < this.#diverged.first) this.#diverged = known
   }
 
-  /** Why a new request can be neither reused nor repeated safely, if so. */
-  conflict(name: string): string | undefined {
+  /** [WF15] */
+  onRequested(name: string): void {
     const [known, diverged] = [this.#known.get(name), this.#diverged]
     if (
       known === undefined ||
       diverged === undefined ||
       !isLasting(known.entry) ||
-      known.rank < diverged.rank
+      known.index < diverged.first
     )
-      return undefined
-    return (
-      `${name} took effect before the restart, but after another outcome of ${diverged.entry.name}, so it may be a different ` +
-      'operation now. If it is, give it another name in the code; otherwise cancel the run'
+      return
+    this.conflicts.set(
+      name,
+      `${name} took effect before the restart, but after another outcome of ${diverged.entry.name}. If it is a different ` +
+        'operation now, give it another name in the code. If it is the same, confirm that with skip',
     )
   }
 }
@@ -97,5 +111,6 @@ function hasSucceeded({ state, thrown }: HistoryEntry): boolean {
 }
 
 function isLasting({ kind, state, undo }: HistoryEntry): boolean {
-  return kind !== 'wait' && state !== 'rejected' && undo === undefined
+  // A failed child keeps the effects of its steps without `undo`.
+  return kind === 'child' || (kind !== 'wait' && state !== 'rejected' && undo === undefined)
 }

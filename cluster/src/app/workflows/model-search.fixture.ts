@@ -4,6 +4,7 @@ import { allSteps, isFinished, type StepSpec, stepNamed } from '../model/sagas/j
 import { ticketsOf } from '../model/sagas/lanes.ts'
 import { holdsLease, noEffects, startSaga, transition } from '../model/sagas/transitions.ts'
 import { bodyName, type HistoryEntry } from '../model/workflows/state.ts'
+import { awaitedChild } from '../model/workflows/transitions.ts'
 import { cached, Interned, type Model, type Move, rule } from '../queues/state-search.fixture.ts'
 import { notifyParent } from '../sagas/children.ts'
 import type { Report } from './batch.ts'
@@ -265,13 +266,14 @@ export class WorkflowModel implements Model<World> {
       apply(rejects ? { type: 'rejected', message: 'rejected', ...fence } : { type: 'succeeded', ...fence })
     if (task === 'report') apply({ type: 'reported', ...fence })
     if (task !== 'notify') return
-    const store = {
-      apply: (_parent: unknown, { events }: { events: [SagaEvent] }) => ({
-        isAccepted: this.#apply(world, events[0]),
-        journal: world.run,
-      }),
-    }
-    const { isAccepted } = await notifyParent(store as never, undefined as never, suffix, journal)
+    const notify = (notice: SagaEvent) =>
+      awaitedChild(world.run, suffix) === undefined || this.#apply(world, notice)
+    const isAccepted = await notifyParent(
+      { actor() {} } as never,
+      { get: () => ({ notify }) } as never,
+      suffix,
+      journal,
+    )
     apply({ type: 'notified', isDelivered: isAccepted, ...fence })
   }
 }

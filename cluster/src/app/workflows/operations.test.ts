@@ -305,7 +305,7 @@ test('[WF6] a helper that fails before it is awaited is no unhandled rejection',
   withCluster(async cluster => {
     cluster.deploy(
       flow(async ctx => {
-        const helper = (async () => void (await ctx.step('charge', decline)))()
+        const helper = ctx.step('charge', () => 1).then(decline)
         await ctx.sleep(1_000)
         return helper.catch(error => error.message)
       }),
@@ -346,3 +346,11 @@ test.each([
     expect(cluster.app.wiring.groups.all[0].feed.snapshot('a/flows#').length > 0).toBe(hasRows)
   }),
 )
+
+test('[WF11] a step that the function does not await is reported', () =>
+  withCluster(async cluster => {
+    cluster.deploy(flow(async ctx => void ctx.step('mail', () => 1)))
+    await cluster.run()
+    await cluster.sleep(100)
+    expect(cluster.logs.join()).toContain('never started; the first is mail#1')
+  }))

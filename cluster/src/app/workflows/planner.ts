@@ -161,7 +161,7 @@ export class WorkflowPlanner implements Planner {
   idempotencyKey(step: StepRecord): string {
     const { epoch } = this.#run.workflow
     const id = encodeURIComponent(step.name).replace(/%23(?=\d+$)/, '#')
-    return `${this.saga.type}/${encodeURI(this.key)}/${id}${epoch ? `@${epoch}` : ''}${keySuffix(this.#run, step)}`
+    return `${this.saga.type}/${encodeURI(this.key)}/${id}${epoch ? `@${epoch}` : ''}${keySuffix(step)}`
   }
 
   close(): void {

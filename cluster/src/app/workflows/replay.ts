@@ -1,6 +1,5 @@
 /** [WF1] Runs the function of a workflow against its history. It has no effects, and live execution uses it too. */
 import { createHash } from 'node:crypto'
-import { promiseHooks } from 'node:v8'
 import { type Json, usageError, withoutUndefined } from '@synod/runtime/protocol'
 import { detached } from '../../client/tracing.ts'
 import { asWorkflow, currentWorkflow } from '../calls/nested-calls.ts'
@@ -9,6 +8,7 @@ import { Impossible, messageOf, StepFailed, storedError } from '../model/sagas/e
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { bodyName, type HistoryEntry, type Operation, type StoredError } from '../model/workflows/state.ts'
 import type { WorkflowJournal } from '../model/workflows/transitions.ts'
+import { untilBlocked } from './activation.ts'
 import { contextFor, type Request, requirePayload } from './context.ts'
 import { EarlierRuns } from './earlier-runs.ts'
 
@@ -66,7 +66,6 @@ export class Replay {
   readonly #held: { readonly rank: number; readonly entry: HistoryEntry; readonly request: Pending }[] = []
   #nowMs: number
   #isActive = false
-  #hasThrown = false
 
   private constructor(saga: Saga, run: Run, beganMs: number) {
     this.saga = saga
@@ -110,12 +109,17 @@ export class Replay {
           error: { ...storedError(error), stack: error.cause.stack },
         })
       else if (error instanceof Impossible)
-        this.#end({ type: 'fail', step: bodyName, error: storedError(error) })
+        this.#end({
+          type: 'fail',
+          step: error.cause instanceof StepFailed ? error.cause.step : bodyName,
+          error: storedError(error),
+        })
       else {
         const stored = storedError(error)
+        const hint = stored.name === 'Error' ? '. To fail and compensate the run, throw Impossible' : ''
         this.problem ??= {
           ...stored,
-          message: messageOf(`the function threw ${stored.name}: ${stored.message}`),
+          message: messageOf(`the function threw ${stored.name}: ${stored.message}${hint}`),
         }
       }
     }
@@ -146,8 +150,7 @@ export class Replay {
     else this.pending.set(id, { ...request, settle, requestedAt })
     if (request.kind === 'wait' && request.accepts === undefined)
       this.sleeps.set(id, request.atMs ?? this.#nowMs + (request.delayMs ?? 0))
-    const conflict = this.earlier.conflict(id)
-    if (conflict !== undefined) this.park(conflict)
+    this.earlier.onRequested(id)
     return settle.promise as Promise<never>
   }
 
@@ -191,7 +194,6 @@ export class Replay {
     if (this.ending !== undefined) return
     const { name, thrown, state, result, received } = entry
     this.earlier.onShown(entry)
-    this.#hasThrown ||= thrown !== undefined
     await this.#activate(() => {
       const value = withoutUndefined(result)
       if (thrown !== undefined) request.settle.reject(new StepFailed(name, thrown, state !== 'rejected'))
@@ -252,19 +254,13 @@ export class Replay {
   }
 
   async #activate(resume: () => void): Promise<void> {
-    this.#isActive = true
-    // [WF6] The function may await a helper's promise only after later entries. Its rejection must not end the process.
-    const settled: Promise<unknown>[] = []
-    const stop = this.#hasThrown
-      ? promiseHooks.onSettled(promise => void (currentWorkflow() === this && settled.push(promise)))
-      : undefined
-    resume()
-    // A tick that a microtask schedules runs once there are no microtasks left.
+    // `untilBlocked` must be called from a microtask.
     await undefined
-    await new Promise(resolve => process.nextTick(resolve))
+    this.#isActive = true
+    const blocked = untilBlocked()
+    resume()
+    await blocked
     this.#isActive = false
-    stop?.()
-    for (const promise of settled) promise.catch(() => undefined)
   }
 }
 

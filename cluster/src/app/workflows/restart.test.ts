@@ -1,7 +1,15 @@
 import { expect, test, vi } from 'vitest'
 import { Impossible, type WorkflowContext, workflow } from '../index.ts'
 import { Ledger } from '../sagas/sagas.fixture.ts'
-import { aborted, type Cluster, decline, flow, flows, withCluster } from './workflows.fixture.ts'
+import {
+  aborted,
+  type Cluster,
+  decline,
+  flow,
+  flows,
+  loseResponse,
+  withCluster,
+} from './workflows.fixture.ts'
 
 const note = (ctx: WorkflowContext, entry: string) =>
   ctx.transaction('note', tx => tx.get(Ledger, 'a').append(entry))
@@ -85,4 +93,59 @@ test('[SG45] a restarted run has its deadline again', () =>
       restarts: 1,
       failure: { cause: 'deadline' },
     })
+  }))
+
+test('[WF15] a conflict outlasts a further failure, and skip confirms the operation', () =>
+  withCluster(async cluster => {
+    const charge = declinesOnce().mockImplementationOnce(decline)
+    cluster.deploy(flow(ctx => ctx.step('charge', charge).finally(() => note(ctx, 'cleanup'))))
+    await failAndRestart(cluster)
+    await failAndRestart(cluster)
+    await cluster.settles('parked')
+    await cluster.app.sagas.skip(flows, 'a')
+    await cluster.settles('completed')
+    expect(await cluster.ledger()).toEqual(['cleanup'])
+  }))
+
+test('[WF15] a failed child keeps its ID after a handled failure', () =>
+  withCluster(async cluster => {
+    const [reserve, finish] = [declinesOnce(), declinesOnce()]
+    const Pay = workflow({
+      type: 'payments',
+      run: (ctx, { to }: { to: string }) => note(ctx, to).then(() => ctx.step('finish', finish)),
+    })
+    cluster.deploy(
+      flow(async ctx => {
+        for (const to of 'AB')
+          await ctx.step('reserve', reserve, { undo() {} }).then(
+            () => ctx.child('pay', Pay, { to }),
+            () => undefined,
+          )
+      }),
+      Pay,
+    )
+    await failAndRestart(cluster)
+    await cluster.settles('completed')
+    expect(await cluster.ledger()).toEqual(['B'])
+  }))
+
+test('[WF15] a reused failure is still in doubt, and the cause of Impossible runs again', () =>
+  withCluster(async cluster => {
+    const finish = declinesOnce()
+    cluster.deploy(
+      flow(async ctx => {
+        const options = { maxAttempts: 1, undo() {}, undoOptions: { byKey: true } }
+        await ctx
+          .step('charge', loseResponse, options)
+          .catch(error => error.isInDoubt || note(ctx, 'declined'))
+        await note(ctx, 'pay')
+        await ctx.step('finish', finish).catch(async cause => {
+          await ctx.step('alert', () => undefined)
+          throw new Impossible('not finished', { cause })
+        })
+      }),
+    )
+    await failAndRestart(cluster)
+    await cluster.settles('completed')
+    expect(await cluster.ledger()).toEqual(['pay'])
   }))

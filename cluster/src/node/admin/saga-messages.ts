@@ -198,5 +198,8 @@ export function applicableCommands({
   if (hasParkedStep || steps.some(({ error }) => error !== undefined)) commands.push('retry')
   if (failure === undefined) commands.push('cancel')
   else if (hasParkedStep) commands.push('skip')
+  // [WF15]
+  if (failure === undefined && hasParkedStep && waitingFor?.endsWith('confirm that with skip'))
+    commands.push('skip')
   return commands
 }

@@ -123,7 +123,7 @@ export function storedError(error: unknown): StoredError {
   const { name = 'Error', code } = Object(error) as { name?: unknown; code?: unknown }
   return {
     name: messageOf(name),
-    message: messageOf(error),
+    message: messageOf(error) || messageOf(name),
     code:
       typeof code === 'string' ? messageOf(code) : Number.isSafeInteger(code) ? (code as number) : undefined,
     stack: stackOf(error),

@@ -145,8 +145,6 @@ export interface Parent {
   readonly key: string
   /** Of the parent's journal. */
   readonly id: string
-  /** [WF14] Set if this run replaces a failed child that has expired, whose idempotency keys are used up. */
-  readonly generation?: number | undefined
   readonly isNotified?: true | undefined
   /** Set while the notification waits for its retry. */
   readonly backoffMs?: number | undefined

@@ -29,6 +29,7 @@ export function resetForRestart(journal: Journal, { args }: Restart, out: SagaEf
       start: workflow.length,
       startBytes: workflow.bytes,
       failedStep: journal.failure.step,
+      confirmed: undefined,
       beganMs: undefined,
       undoneFrom: undefined,
       hasCancelledChildren: undefined,

@@ -284,6 +284,11 @@ function onRetry(journal: Journal, out: SagaEffects): boolean {
 }
 
 function onSkip(journal: Journal, out: SagaEffects): boolean {
+  // [WF15]
+  if (journal.workflow?.conflict !== undefined && journal.steps[0]?.parked === 'replay') {
+    journal.workflow.confirmed = journal.workflow.conflict
+    return onRetry(journal, out)
+  }
   // [SG33]
   if (awaitsReporter(journal)) {
     journal.lease = null

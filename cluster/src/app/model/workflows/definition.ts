@@ -3,7 +3,7 @@ import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
 import { checkType } from '../actors/definition.ts'
 import type { Schema } from '../actors/schema.ts'
-import { type Queue, requireKnownOptions } from '../queues/definition.ts'
+import { isQueue, type Queue, requireKnownOptions } from '../queues/definition.ts'
 import type {
   ResultsOf,
   RunInput,
@@ -115,6 +115,8 @@ export interface WorkflowDefinition<Args = never, Result = unknown, Schemas = Re
   readonly signals?: Schemas | undefined
   /** How many runs each process executes at once. Runs that only wait do not count. Default: 1,000. */
   readonly concurrency?: number | undefined
+  /** The queues that its steps use. Optional: it lets a deployment change their limits while all runs are waiting. */
+  readonly queues?: readonly Queue[] | undefined
   /** It is replayed, so it must be deterministic, and do all I/O in steps. */
   run(ctx: WorkflowContext<SignalValues<Schemas, 'output'>>, args: Args): Promise<Result>
 }
@@ -129,7 +131,7 @@ export type Workflow<Args = object, Result = unknown, Signals = Record<string, u
   readonly $workflow: WorkflowStep<Args, Result, Signals>
 }>
 
-export interface WorkflowCode extends Pick<WorkflowDefinition, 'run' | 'signals'> {
+export interface WorkflowCode extends Pick<WorkflowDefinition, 'run' | 'signals' | 'queues'> {
   readonly version: number
 }
 
@@ -152,10 +154,28 @@ export function workflow<
 >(
   definition: WorkflowDefinition<Args, Result, Schemas>,
 ): Workflow<Args, Result, SignalValues<Schemas, 'input'>> {
-  const { type, version = 1, signals, concurrency, run, onFailure } = Object(definition) as WorkflowDefinition
+  const {
+    type,
+    version = 1,
+    signals,
+    concurrency,
+    queues = [],
+    run,
+    onFailure,
+  } = Object(definition) as WorkflowDefinition
   checkType(type)
   const where = `workflow ${type}`
-  requireKnownOptions(where, definition, ['type', 'version', 'signals', 'concurrency', 'run', 'onFailure'])
+  requireKnownOptions(where, definition, [
+    'type',
+    'version',
+    'signals',
+    'concurrency',
+    'queues',
+    'run',
+    'onFailure',
+  ])
+  if (!Array.isArray(queues) || !queues.every(isQueue))
+    throw usageError(`${where}: queues must be an array of results of queue()`)
   if (typeof run !== 'function') throw usageError(`${where}: run is not a function`)
   if (onFailure !== undefined && typeof onFailure !== 'function')
     throw usageError(`${where}: onFailure is not a function`)
@@ -172,6 +192,6 @@ export function workflow<
     steps: { [bodyName]: { call: run as never, concurrency } },
     specs: [{ name: bodyName, kind: 'workflow', version }],
     onFailure,
-    workflow: { version, run, signals },
+    workflow: { version, run, signals, queues },
   }
 }

@@ -24,6 +24,8 @@ export const workflowLimits = {
 } as const
 
 export const bodyName = 'run'
+/** [WF15] The name of an error whose `code` is the ID of an operation. */
+export const restartConflict = 'RestartConflict'
 
 export interface StoredError {
   readonly name: string
@@ -79,6 +81,9 @@ export interface WorkflowState {
   startBytes?: number | undefined
   /** The operation whose error failed the run before that restart. */
   failedStep?: string | undefined
+  /** [WF15] The operation that has parked the run, and the last one that an operator has confirmed. */
+  conflict?: string | undefined
+  confirmed?: string | undefined
   /** [WF13] How often it has continued. */
   epoch: number
   /** `ctx.now()` before the first entry. */

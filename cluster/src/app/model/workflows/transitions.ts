@@ -27,6 +27,7 @@ import {
   nextDateMs,
   type Operation,
   type Release,
+  restartConflict,
   type WorkflowState,
   workflowLimits,
 } from './state.ts'
@@ -144,6 +145,7 @@ function onRelease(journal: WorkflowJournal, action: Release, out: SagaEffects):
     park(journal, body, 'replay', action.error.message)
     recordStack(journal, action.error.stack)
     if (reports !== undefined) journal.reportAttemptsLeft = reports
+    workflow.conflict = action.error.name === restartConflict ? String(action.error.code) : undefined
     workflow.parks = (workflow.parks ?? 0) + 1
     return
   }
