@@ -59,10 +59,11 @@ export class Orders {
   /** `deadlineShare`: of the orders, those with a deadline that many will miss. */
   constructor(app: Offices, deadlineShare: number) {
     this.#app = app
-    this.#timer = setInterval(
-      () => void this.#place(`order-${this.#started++}`, random() < deadlineShare),
-      250,
-    )
+    this.#timer = setInterval(() => {
+      // Every open order is retried, so without a limit a slow machine would never catch up.
+      if (this.#started - this.#outcomes.size < 60)
+        void this.#place(`order-${this.#started++}`, random() < deadlineShare)
+    }, 250)
     onTestFinished(() => {
       clearInterval(this.#timer)
       this.#isOver = true
