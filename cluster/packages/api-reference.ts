@@ -135,7 +135,10 @@ function bases({ source, node }: Declaration, all: Declarations): string[] {
 }
 
 function members({ source, node }: Declaration): string[] {
-  return childrenOf(node).flatMap(child => {
+  return childrenOf(node).flatMap((child, at, children) => {
+    const previous = children[at - 1]
+    const followsOverload = previous?.type === 'MethodDefinition' && previous.value.body === null
+    if (followsOverload && child.type === 'MethodDefinition' && child.value.body !== null) return []
     const member = { source, node: child, start: child.start }
     const text = signature(source, child)
     const isHidden = /^(static|constructor|override|(readonly |async |get )?[#[])/.test(text)

@@ -20,6 +20,7 @@ import type { Caller } from '../model/environment.ts'
 import { runOnce } from '../model/idempotency/once.ts'
 import type { ResultsOf, RunInput, RunOptions, Saga, Steps } from '../model/sagas/definition.ts'
 import type { Transaction } from '../model/transaction.ts'
+import type { WorkflowTypes } from '../model/workflows/definition.ts'
 import { type EntriesOptions, type EntryPage, readEntries } from '../queries/entries.ts'
 import { find, type Listing, type ListOptions, list } from '../queries/list.ts'
 import type { IndexRange } from '../queries/query.ts'
@@ -75,6 +76,12 @@ export class Application {
     )
   }
 
+  /** Runs a workflow like a saga, and resolves to the result of its function. */
+  run<Of extends Steps, Result>(
+    workflow: Saga<Of> & WorkflowTypes<unknown, Result>,
+    key: string,
+    ...input: RunInput<Of>
+  ): Promise<Result>
   /**
    * Runs a saga, and resolves to the results of its steps, whichever process completes it. The same key again returns the
    * same outcome until it expires, by default a day after the saga has finished.
@@ -82,6 +89,7 @@ export class Application {
    * Throws `Undone` if the saga failed, `SagaParked` if it needs an operator, `ResultExpired` if it completed but its
    * large results were dropped, and `IndefiniteError` if this process stops waiting while the saga continues.
    */
+  run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<ResultsOf<Saga<Of>>>
   run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<ResultsOf<Saga<Of>>> {
     const [args, options] = input as [args?: object, options?: RunOptions]
     const run = (caller: Caller): Promise<ResultsOf<Saga<Of>>> =>

@@ -140,7 +140,7 @@ export function contextFor({
           : { atMs: unixMsOf('`at` of ctx.receive', at) }
       return request(accepts[0] as string, { kind: 'wait', accepts, isNamed: Array.isArray(names), ...due })
     },
-    child(name, child, ...input) {
+    child(name: string, child: Saga, ...input: unknown[]) {
       const where = named('child', name)
       if (!Array.isArray(child?.specs))
         throw usageError(`${where}: the second argument must be a workflow or a saga`)
@@ -175,7 +175,12 @@ function requireFunctions(where: string, run: unknown, undo: unknown = run): voi
 
 /** The upper bound keeps the date valid. */
 function delayOf(what: string, ms: number): { readonly delayMs: number } {
-  return { delayMs: Math.min(Math.ceil(milliseconds(what, typeof ms === 'number' ? Math.max(ms, 0) : ms, { least: 0 })), 2 ** 50) }
+  return {
+    delayMs: Math.min(
+      Math.ceil(milliseconds(what, typeof ms === 'number' ? Math.max(ms, 0) : ms, { least: 0 })),
+      2 ** 50,
+    ),
+  }
 }
 
 /** Returns a copy. Throws a `TypeError` if it is not JSON of at most `maxBytes`. */

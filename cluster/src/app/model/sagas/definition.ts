@@ -6,7 +6,7 @@ import { warnOnce } from '../../../config/warnings.ts'
 import { checkType } from '../actors/definition.ts'
 import { isQueue, type Queue } from '../queues/definition.ts'
 import type { Transaction } from '../transaction.ts'
-import type { WorkflowCode, WorkflowStep } from '../workflows/definition.ts'
+import type { WorkflowCode, WorkflowStep, WorkflowTypes } from '../workflows/definition.ts'
 import { type StepRecord, type StepSpec, sagaLimits, type Task, type WorkKind } from './journal.ts'
 import { checkSagaOptions, checkStepOptions, checkUndoOptions } from './option-names.ts'
 import type { SagaStatus } from './status.ts'
@@ -180,18 +180,18 @@ type Returning<Of> = {
 
 /** The results of a saga by step name, or the result of a workflow: `ResultsOf<typeof Order>`. */
 export type ResultsOf<Type> =
-  Type extends Saga<infer Of>
-    ? keyof Of extends '$workflow'
-      ? WorkResult<Of[keyof Of]>
-      : { readonly [Name in keyof Of]: ResultOf<Of, Name> | Missing<Of[Name]> }
-    : never
+  Type extends WorkflowTypes<unknown, infer Result>
+    ? Result
+    : Type extends Saga<infer Of>
+      ? { readonly [Name in keyof Of]: ResultOf<Of, Name> | Missing<Of[Name]> }
+      : never
 /** The arguments of a saga, inferred from its steps: `ArgsOf<typeof Order>`. */
 export type ArgsOf<Type> =
-  Type extends Saga<infer Of>
-    ? keyof Of extends '$workflow'
-      ? All<Of>
-      : { [Name in Exclude<keyof All<Of>, Returning<Of>>]: All<Of>[Name] }
-    : never
+  Type extends WorkflowTypes<infer Args, unknown>
+    ? Args
+    : Type extends Saga<infer Of>
+      ? { [Name in Exclude<keyof All<Of>, Returning<Of>>]: All<Of>[Name] }
+      : never
 
 /** Names the steps that want another result of an earlier step than it has. */
 type Fitting<Of> = {
@@ -227,9 +227,10 @@ export interface RescheduleOptions {
 }
 /** The last parameters of `run`: the arguments (optional if no step needs any), and `RunOptions`. */
 export type RunInput<Of extends Steps> =
-  Record<never, never> extends ArgsOf<Saga<Of>>
-    ? [args?: ArgsOf<Saga<Of>>, options?: RunOptions]
-    : [args: ArgsOf<Saga<Of>>, options?: RunOptions]
+  Record<never, never> extends RunArgs<Of>
+    ? [args?: RunArgs<Of>, options?: RunOptions]
+    : [args: RunArgs<Of>, options?: RunOptions]
+type RunArgs<Of extends Steps> = keyof Of extends '$workflow' ? All<Of> : ArgsOf<Saga<Of>>
 
 /** The argument of `saga`. */
 export interface SagaDefinition<Of extends Steps = Steps> {

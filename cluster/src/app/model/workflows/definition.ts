@@ -85,7 +85,13 @@ export interface WorkflowContext<Signals = Record<string, unknown>> {
     names: readonly Name[],
     options: ReceiveOptions,
   ): Promise<Named<Signals, Name> | undefined>
-  /** Runs a workflow or a saga as a child, on any worker. Throws `StepFailed` if the child is compensated. */
+  /** Runs a workflow as a child, on any worker. Throws `StepFailed` if the child is compensated. */
+  child<Of extends Steps, Result>(
+    name: string,
+    child: Saga<Of> & WorkflowTypes<unknown, Result>,
+    ...input: RunInput<Of>
+  ): Promise<Result>
+  /** Runs a saga as a child. */
   child<Of extends Steps>(name: string, child: Saga<Of>, ...input: RunInput<Of>): Promise<ResultsOf<Saga<Of>>>
   /** When the latest operation finished, in Unix milliseconds. It is the same in every replay. */
   now(): number
@@ -126,10 +132,17 @@ export interface WorkflowStep<Args, Result, Signals> {
   readonly signals: Signals
 }
 
+declare const types: unique symbol
+/** For the compiler only. It lets `run` return the result of a workflow, and those of the steps for a saga. */
+export interface WorkflowTypes<Args, Result> {
+  readonly [types]: readonly [Args, Result]
+}
+
 /** A workflow type, as returned by `workflow`. It is accepted wherever a saga is. */
 export type Workflow<Args = object, Result = unknown, Signals = Record<string, unknown>> = Saga<{
   readonly $workflow: WorkflowStep<Args, Result, Signals>
-}>
+}> &
+  WorkflowTypes<Args, Result>
 
 export interface WorkflowCode extends Pick<WorkflowDefinition, 'run' | 'signals' | 'queues'> {
   readonly version: number
@@ -187,11 +200,12 @@ export function workflow<
     if (typeof schema?.['~standard']?.validate !== 'function')
       throw usageError(`${where}: signal ${name} needs a Standard Schema, such as z.boolean()`)
   }
-  return {
+  const defined: Saga = {
     type,
     steps: { [bodyName]: { call: run as never, concurrency } },
     specs: [{ name: bodyName, kind: 'workflow', version }],
     onFailure,
     workflow: { version, run, signals, queues },
   }
+  return defined as never
 }
