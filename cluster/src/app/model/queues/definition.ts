@@ -34,7 +34,7 @@ export const maxPriority = 100
  * Defines a queue for the calls of sagas and workflows. It needs no registration. Throws a `TypeError` if the definition is invalid.
  *
  * @example
- * const Mail = queue({ name: 'mail', concurrency: 20, rate: { count: 100, perMs: 60_000 }, perKey: { concurrency: 1 } })
+ * const Mail = queue({ name: 'mail', concurrency: 20, rate: { count: 100, perMs: 60_000 } })
  */
 export function queue(definition: QueueDefinition): Queue {
   const { name, concurrency, rate, perKey } = Object(definition) as QueueDefinition
