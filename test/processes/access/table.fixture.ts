@@ -68,7 +68,8 @@ export const ofDashboards = {
     UPGRADE /api/feed     GET /api/access   GET /api/views        GET /api/views/:name
     POST /api/order       GET /api/load      POST /api/load    DELETE /api/load      POST /api/stories/:name
     DELETE /api/stories   POST /api/leads    GET /assets/*     GET /*                ALL /api/faults
-    ALL /api/cluster      ALL /api/events    ALL /api/recording                      POST /api/sagas/:command`,
+    ALL /api/cluster      ALL /api/events    ALL /api/recording                      POST /api/sagas/:command
+    POST /api/sagas/signal`,
 }
 /** All of them are for admins. */
 export const ofLaunchers = `
