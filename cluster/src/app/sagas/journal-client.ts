@@ -41,6 +41,8 @@ type Deferred = { flushed?: Promise<void> } & (
 
 /** [SG37] */
 export const maxDeferralMs = 250
+/** [SG6] A client learns of a cancellation when it renews its lease. */
+const maxRenewIntervalMs = 3_000
 const commitRetryMs = 200
 const maxFullRetryMs = 5_000
 
@@ -104,7 +106,7 @@ export class JournalClient {
   }
 
   get renewIntervalMs(): number {
-    return 0.3 * this.#ports.leaseMs
+    return Math.min(0.3 * this.#ports.leaseMs, maxRenewIntervalMs)
   }
 
   /** [SG6] The claim may have been acknowledged late, for example after a pause. */
