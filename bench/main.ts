@@ -183,7 +183,10 @@ await new Command('bench')
       .argParser(positive)
       .conflicts('workloads'),
   )
-  .option('--profile <folder>', "service: write CPU profiles of Synod's processes, from an extra round")
+  .option(
+    '--profile <folder>',
+    "service, workflows: write CPU profiles of Synod's processes, from an extra round",
+  )
   .option('--against <commit>', 'put, checkout, service, size: compare with another commit')
   .option('--json', 'print one JSON object instead of tables')
   .option('--check', 'exit with 1 if a floor or a goal is missed')

@@ -1,8 +1,7 @@
 /** A web process of the service benchmark. All systems share this HTTP code, and differ only in their `Backend`. */
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
 import { createServer, type RequestListener } from 'node:http'
-import { Session } from 'node:inspector/promises'
+import { saveProfile, startProfile } from '../harness/cpu-profile.ts'
 
 export interface Backend {
   /** Resolves to the new balance. */
@@ -64,20 +63,12 @@ export function routes(backend: Backend): RequestListener {
 
 /** Executes the commands of the parent process, and acknowledges each. */
 export function serve<Settings>(open: (settings: Settings) => Promise<Backend>): void {
-  const inspector = new Session()
   process.on('disconnect', () => process.exit(1))
   process.on('message', async (command: Command<Settings>) => {
     if (command.type === 'start') {
       const server = createServer({ keepAliveTimeout: 0 }, routes(await open(command.settings)))
       await once(server.listen(command.port, '127.0.0.1'), 'listening')
-    } else if (command.type === 'startProfile') {
-      inspector.connect()
-      await inspector.post('Profiler.enable')
-      await inspector.post('Profiler.start')
-    } else {
-      writeFileSync(command.file, JSON.stringify((await inspector.post('Profiler.stop')).profile))
-      inspector.disconnect()
-    }
+    } else await (command.type === 'startProfile' ? startProfile() : saveProfile(command.file))
     process.send?.('done')
   })
 }

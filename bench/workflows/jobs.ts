@@ -1,4 +1,7 @@
 /** Enqueueing and completing jobs, compared with pg-boss in interleaved rounds. */
+
+import { mkdirSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { treeCpuSeconds } from '../figures/cpu.ts'
 import type { Figure, Measured } from '../figures/figure.ts'
 import { waitFor } from '../harness/wait.ts'
@@ -50,12 +53,23 @@ async function measure(sides: readonly Side[], seconds: number): Promise<Measure
 export async function benchJobs({
   seconds,
   warmUp,
-}: Readonly<Record<'seconds' | 'warmUp', number>>): Promise<{ figures: Figure[]; notes: string[] }> {
+  profile,
+}: Readonly<Record<'seconds' | 'warmUp', number> & { profile?: string | undefined }>): Promise<{
+  figures: Figure[]
+  notes: string[]
+}> {
   const compare = (peers: readonly Side[]): Promise<[Measured, Measured]> =>
     withMembers({}, async processes => {
       const sides = [{ processes, serverPids: [] }, ...peers]
       await measure(sides, warmUp)
-      return (await measure(sides, seconds)) as [Measured, Measured]
+      const measured = await measure(sides, seconds)
+      if (profile !== undefined) {
+        mkdirSync(profile, { recursive: true })
+        await processes.callAll('startProfile')
+        await measure(sides.slice(0, 1), seconds)
+        await processes.callAll('saveProfile', resolve(profile))
+      }
+      return measured as [Measured, Measured]
     })
   const figure = { what: 'enqueue and complete a job', floor: { ratio: 1 } }
   const missing = missingPackages('pg-boss', ['pg-boss']) ?? (findPostgres() ? undefined : missingPostgres)

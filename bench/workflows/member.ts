@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { createServer } from 'node:http'
 import { type JoinOptions, join, queue, saga, workflow } from '../../cluster/src/app/index.ts'
+import { saveProfile, startProfile } from '../harness/cpu-profile.ts'
 import { templateKey } from '../size/accounts.ts'
 import { type JobProcess, jobsPerProcess, payload, produce } from './job-load.ts'
 import { processCount, serve } from './processes.ts'
@@ -20,6 +21,8 @@ export interface Member extends JobProcess {
   /** Runs a workflow, and resolves to the durations of its `last` steps. */
   stepTimesMs(run: LoopArgs): Promise<number[]>
   peakRssBytes(): Promise<number>
+  startProfile(): Promise<void>
+  saveProfile(folder: string): Promise<void>
 }
 
 interface LoopArgs {
@@ -92,5 +95,7 @@ serve<MemberSettings, Member>(async ({ port, ...settings }) => {
     },
     stepTimesMs: args => app.run(Loop, randomUUID(), args),
     peakRssBytes: async () => process.resourceUsage().maxRSS * 1_024,
+    startProfile,
+    saveProfile: folder => saveProfile(`${folder}/jobs-${settings.name}.cpuprofile`),
   }
 })
