@@ -23,7 +23,7 @@ export interface Admission {
 
 export const admissionLimits = {
   /** Admitted steps that no worker has claimed. Further ones stay subject to priority and fairness. */
-  unclaimed: 64,
+  unclaimed: 128,
   /** Of the rows in one admission. */
   bytes: 1 << 20,
   flowsPerPage: 64,

@@ -18,6 +18,8 @@ export interface DispatcherPorts {
 }
 
 const retryMs = { first: 5, max: 5_000 } as const
+/** While the workers have this many steps to claim, a delay makes the next admission larger and leaves none idle. */
+const batching = { minUnclaimed: 32, delayMs: 20 } as const
 const queuePrefix = queueRow('')
 
 export class QueueDispatcher {
@@ -81,6 +83,10 @@ export class QueueDispatcher {
     )
   }
 
+  #unclaimedIn(queue: string): number {
+    return tryRead(() => this.#ports.feed.runs?.count(queue, 'admitted')) ?? 0
+  }
+
   async #run(queue: string): Promise<void> {
     const { environment, log, isActive, admit } = this.#ports
     this.#running.set(queue, true)
@@ -96,6 +102,8 @@ export class QueueDispatcher {
         return false
       })
       failures = isDone ? 0 : failures + 1
+      if (isDone && this.#unclaimedIn(queue) >= batching.minUnclaimed)
+        await environment.sleep(batching.delayMs)
       if (isDone) continue
       this.#running.set(queue, true)
       await environment.sleep(
