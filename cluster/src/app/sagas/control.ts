@@ -64,7 +64,7 @@ export interface SagaControl {
   /**
    * Marks the parked compensations as skipped. Use it after you have settled them by other means.
    * In a final state, it waives an `onFailure` call that no process has the code for. After a restart, it confirms that
-   * the operation that has parked a workflow has already happened.
+   * the step that has parked the run is still valid.
    */
   skip(saga: SagaType, key: string): Promise<SagaStatus>
   /** Runs a compensated saga or workflow again. Steps that still have their effect are not repeated, and compensated or skipped calls get new keys. */
@@ -194,7 +194,7 @@ const preconditions: Readonly<Record<SagaCommand['type'], string>> = {
   retry: 'retry applies only to steps that are parked or waiting for a retry',
   restart:
     'restart applies only to a compensated run that has its arguments and has reported its failure, and a child restarts with its parent',
-  skip: 'skip applies only to the parked compensations of a failed or cancelled saga',
+  skip: 'skip applies only to the parked compensations of a failed or cancelled saga, or to a step that a restart has parked',
 }
 
 async function execute(store: JournalStore, name: SagaName, command: SagaCommand): Promise<SagaStatus> {

@@ -134,3 +134,32 @@ test('[SG46] workflows, queues and restarts are rejected below cluster version 4
     },
     { level: () => 3 },
   ))
+
+test.each([
+  ['effect', append('noted')],
+  ['key', { call: vi.fn().mockImplementationOnce(loseResponse), maxAttempts: 1 }],
+  ['signal', { wait: 'go' }],
+])('[SG47] a step that keeps its %s after another result parks the saga until skip', (kept, middle) =>
+  withCluster(async cluster => {
+    let reservations = 0
+    const steps = {
+      reserve: { call: () => Math.min(++reservations, 2), undo: { call() {} } },
+      middle,
+      finish: { call: () => reservations > 1 || decline() },
+    }
+    cluster.deploy(saga({ ...flows, steps: steps as never }))
+    const { sagas } = cluster.app
+    if (kept === 'signal') await cluster.signal('go')
+    await cluster.start()
+    for (const command of ['cancel', 'skip'] as const) {
+      await cluster.settles('compensated')
+      await sagas.restart(flows, 'a')
+      await cluster.settles('parked')
+      await sagas.retry(flows, 'a')
+      expect((await cluster.settles('parked')).waitingFor).toMatch(/^middle: .*confirm that with skip$/)
+      await sagas[command](flows, 'a')
+    }
+    await cluster.settles('completed')
+    expect(await cluster.ledger()).toEqual(kept === 'effect' ? ['noted'] : [])
+  }),
+)

@@ -229,8 +229,8 @@ export class Batch {
   /** [WF14] Resolves to whether the operation must not start. */
   async #reuse(name: string, kind: Operation['kind']): Promise<boolean> {
     const conflict = this.#replay.earlier.conflicts.get(name)
-    if (conflict !== undefined && this.view.workflow.confirmed !== name) {
-      this.#replay.problem ??= { name: restartConflict, message: conflict, code: name }
+    if (conflict !== undefined && !this.view.workflow.confirmed?.includes(conflict.code)) {
+      this.#replay.problem ??= { name: restartConflict, ...conflict }
       return true
     }
     const entry = this.#replay.earlier.reusable(name, kind)

@@ -1,4 +1,5 @@
 /** [WF14] The history from before a restart: which outcomes the next execution reuses, and in which order. */
+import { digestOf } from '../model/sagas/digest.ts'
 import type { HistoryEntry, Operation } from '../model/workflows/state.ts'
 
 interface Known {
@@ -7,19 +8,36 @@ interface Known {
   readonly index: number
   /** The index of the first entry with this outcome. */
   readonly rank: number
-  /** The index of the first entry with its ID. */
-  readonly first: number
 }
+
+/** One earlier execution of the function, and how the new one has differed from it so far. */
+interface Execution {
+  /** The position of its last request, and of the last one that still has its effect. */
+  any: number
+  lasting: number
+  /** By ID: the digest of the result, or null for a failure. */
+  readonly outcomes: Map<string, string | null>
+  /** [WF15] The first operation with another outcome. */
+  diverged?: string
+  /** [WF17] The names of the operations with another result. */
+  readonly changed: Set<string>
+}
+
+interface Conflict {
+  readonly message: string
+  /** What `skip` confirms. */
+  readonly code: string
+}
+
+/** Keeps a message within its limit. */
+const maxNamedCauses = 6
 
 export class EarlierRuns {
   /** By ID: why a request can be neither reused nor repeated safely. */
-  readonly conflicts = new Map<string, string>()
+  readonly conflicts = new Map<string, Conflict>()
   readonly #known = new Map<string, Known>()
-  /** By execution: the position of its last request, and of the last one that still has its effect. */
-  readonly #lastRequests = new Map<number | undefined, { any: number; lasting: number }>()
+  readonly #executions = new Map<number | undefined, Execution>()
   readonly #failedStep: string | undefined
-  /** The first operation whose outcome is different now. */
-  #diverged: Known | undefined
 
   constructor(failedStep: string | undefined) {
     this.#failedStep = failedStep
@@ -32,16 +50,17 @@ export class EarlierRuns {
   add(entry: HistoryEntry, index: number): void {
     const before = this.#known.get(entry.name)
     const keepsRank = before !== undefined && (hasSucceeded(before.entry) || entry.isReused)
-    this.#known.set(entry.name, {
-      entry,
-      index,
-      rank: keepsRank ? before.rank : index,
-      first: before?.first ?? index,
-    })
-    const last = this.#lastRequests.get(entry.execution) ?? { any: 0, lasting: 0 }
-    last.any = Math.max(last.any, entry.requestedAt ?? 0)
-    if (isLasting(entry)) last.lasting = Math.max(last.lasting, entry.requestedAt ?? 0)
-    this.#lastRequests.set(entry.execution, last)
+    this.#known.set(entry.name, { entry, index, rank: keepsRank ? before.rank : index })
+    const execution: Execution = this.#executions.get(entry.execution) ?? {
+      any: 0,
+      lasting: 0,
+      outcomes: new Map(),
+      changed: new Set(),
+    }
+    execution.any = Math.max(execution.any, entry.requestedAt ?? 0)
+    if (isLasting(entry)) execution.lasting = Math.max(execution.lasting, entry.requestedAt ?? 0)
+    execution.outcomes.set(entry.name, outcomeOf(entry))
+    this.#executions.set(entry.execution, execution)
   }
 
   get(name: string): HistoryEntry | undefined {
@@ -61,7 +80,7 @@ export class EarlierRuns {
   }
 
   #isReusable({ entry, index }: Known): boolean {
-    const { any = 0, lasting = 0 } = this.#lastRequests.get(entry.execution) ?? {}
+    const { any = 0, lasting = 0 } = this.#executions.get(entry.execution) ?? {}
     // A sleep after which nothing ran may be the timeout that failed the run.
     if (entry.kind === 'wait' && entry.accepts === undefined) return entry.isReused || any > index
     if (hasSucceeded(entry) || (entry.kind === 'child' && entry.state === 'done'))
@@ -83,27 +102,50 @@ export class EarlierRuns {
 
   /** The function sees this entry of the new execution. */
   onShown(entry: HistoryEntry): void {
-    const known = this.#known.get(entry.name)
-    if (known === undefined || hasSucceeded(known.entry) === hasSucceeded(entry)) return
-    if (this.#diverged === undefined || known.first < this.#diverged.first) this.#diverged = known
+    if (this.size === 0) return
+    const outcome = outcomeOf(entry)
+    for (const execution of this.#executions.values()) {
+      const before = execution.outcomes.get(entry.name)
+      // Unlike other new entries, a wait is not held back, so its branch can overtake the others.
+      if (entry.kind === 'wait' && (before === undefined || !entry.isReused))
+        execution.diverged ??= entry.name
+      if (before === undefined || before === outcome) continue
+      if (before === null || outcome === null) execution.diverged ??= entry.name
+      else execution.changed.add(nameIn(entry.name))
+    }
   }
 
-  /** [WF15] */
-  onRequested(name: string): void {
-    const [known, diverged] = [this.#known.get(name), this.#diverged]
-    if (
-      known === undefined ||
-      diverged === undefined ||
-      !isLasting(known.entry) ||
-      known.index < diverged.first
-    )
-      return
+  /** [WF15, WF17] */
+  onRequested(id: string): void {
+    const entry = this.get(id)
+    if (entry === undefined || !(isLasting(entry) || entry.received !== undefined)) return
+    const { diverged, changed } = this.#executions.get(entry.execution) as Execution
+    if (diverged === undefined && changed.size === 0) return
+    const subject = `${id} ${entry.state === 'done' ? 'took' : 'may have taken'} effect before the restart`
+    const remedy = 'give it another name in the code, or cancel the run'
+    const causes = [...changed].slice(-maxNamedCauses).join(', ')
     this.conflicts.set(
-      name,
-      `${name} took effect before the restart, but after another outcome of ${diverged.entry.name}. If it is a different ` +
-        'operation now, give it another name in the code. If it is the same, confirm that with skip',
+      id,
+      diverged === undefined
+        ? {
+            code: `${nameIn(id)} after ${changed.size}`,
+            message: `${subject}, but after another result of ${causes}. If it depends on that, ${remedy}. If no operation with its name does, confirm that with skip`,
+          }
+        : {
+            code: id,
+            message: `${subject}, but after another outcome of ${diverged}. If it is a different operation now, ${remedy}. If it is the same, confirm that with skip`,
+          },
     )
   }
+}
+
+function nameIn(id: string): string {
+  return id.slice(0, id.lastIndexOf('#'))
+}
+
+function outcomeOf(entry: HistoryEntry): string | null {
+  if (!hasSucceeded(entry)) return null
+  return entry.result === undefined ? '' : digestOf(entry.result)
 }
 
 function hasSucceeded({ state, thrown }: HistoryEntry): boolean {

@@ -149,3 +149,59 @@ test('[WF15] a reused failure is still in doubt, and the cause of Impossible run
     await cluster.settles('completed')
     expect(await cluster.ledger()).toEqual(['pay'])
   }))
+
+test('[WF15] a conflict outlasts cancel and a further restart', () =>
+  withCluster(async cluster => {
+    const charge = declinesOnce()
+    cluster.deploy(flow(ctx => ctx.step('charge', charge).finally(() => note(ctx, 'cleanup'))))
+    await failAndRestart(cluster)
+    await cluster.settles('parked')
+    await cluster.app.sagas.cancel(flows, 'a')
+    await failAndRestart(cluster)
+    expect((await cluster.settles('parked')).waitingFor).toContain('note#1')
+  }))
+
+test('[WF15] a branch whose wait ends earlier now does not take the ID of another branch', () =>
+  withCluster(async cluster => {
+    const finish = declinesOnce()
+    cluster.deploy(
+      flow(ctx =>
+        Promise.all([
+          ctx.receive('go').then(() => note(ctx, 'A')),
+          ctx
+            .step('reserve', () => cluster.sleep(2_000), { undo() {} })
+            .then(() => note(ctx, 'B'))
+            .then(() => ctx.step('finish', finish)),
+        ]),
+      ),
+    )
+    await failAndRestart(cluster)
+    await cluster.signal('go')
+    await cluster.run()
+    expect(await cluster.ledger()).toEqual(['B'])
+    expect((await cluster.settles('parked')).waitingFor).toMatch(/note#1.*go#1/)
+  }))
+
+test('[WF17] effects and signals that followed another result park the run, once per name', () =>
+  withCluster(async cluster => {
+    const finish = declinesOnce()
+    let reservations = 0
+    cluster.deploy(
+      flow(async ctx => {
+        for (const _ of 'AB')
+          await note(ctx, await ctx.step('reserve', () => `r${++reservations}`, { undo() {} }))
+        await ctx.receive('approval')
+        await ctx.step('finish', finish)
+      }),
+    )
+    await cluster.signal('approval')
+    await failAndRestart(cluster)
+    for (const id of ['note#1', 'approval#1']) {
+      expect((await cluster.settles('parked')).waitingFor).toMatch(
+        new RegExp(`${id}.*another result of reserve`),
+      )
+      await cluster.app.sagas.skip(flows, 'a')
+    }
+    await cluster.settles('completed')
+    expect(await cluster.ledger()).toEqual(['r1', 'r2'])
+  }))

@@ -57,7 +57,7 @@ type Action = (options: Options, id: SagaId, args: readonly (string | undefined)
 const summaries: Readonly<Record<SagaCommandName, string>> = {
   cancel: 'fail the saga, and compensate its steps',
   retry: 'run its parked or failing steps now',
-  skip: 'skip parked compensations that you have settled manually',
+  skip: 'skip parked compensations that you have settled manually, or confirm a step after a restart',
   restart: 'run a failed saga again, or all that failed in a time range',
 }
 const signalTexts: Readonly<Record<SignalResult['outcome'], string>> = {

@@ -9,20 +9,22 @@ import { SignalDialog } from './signal-dialog.tsx'
 
 type Command = SagaView['commands'][number]
 
-function labelOf(command: Command, { workflow }: SagaView): string {
+function labelOf(command: Command, { workflow, failure }: SagaView): string {
   const labels: Readonly<Record<Command, string>> = {
     retry: 'Retry now',
     restart: 'Restart',
     cancel: workflow === undefined ? 'Cancel saga' : 'Cancel workflow',
-    skip: 'Skip compensation',
+    skip: failure === undefined ? 'Confirm step' : 'Skip compensation',
   }
   return labels[command]
 }
 
-function consequenceOf(command: Command, { steps }: SagaView): string {
+function consequenceOf(command: Command, { steps, failure }: SagaView): string {
   if (command === 'cancel') return 'The run fails, and its steps are compensated.'
   if (command === 'restart')
     return 'The run starts again with the same arguments. Compensated calls are repeated with new idempotency keys.'
+  if (failure === undefined)
+    return 'The run continues with what the step did before the restart. Confirm only if that is still valid.'
   const parked = steps.filter(({ isParked }) => isParked).map(({ name }) => name)
   if (parked.length === 0) return 'Synod will not call onFailure.'
   return `Synod will not compensate ${parked.join(', ')}. Skip only after you have settled the effects manually.`

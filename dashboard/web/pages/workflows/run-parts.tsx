@@ -56,9 +56,10 @@ export function StateSign({ state }: Pick<SagaView, 'state'>): ReactNode {
 
 const labels: Readonly<Record<string, string>> = { inDoubt: 'in doubt', timedOut: 'timed out' }
 
-export function stepStateText({ state, isParked, failedAttempts }: SagaStep): string {
+export function stepStateText({ state, isParked, failedAttempts, error }: SagaStep): string {
   const parts = [labels[state] ?? state]
-  if (isParked) parts.push(state === 'done' ? 'compensation parked' : 'parked')
+  const isCompensation = state === 'done' && !error?.endsWith('confirm that with skip')
+  if (isParked) parts.push(isCompensation ? 'compensation parked' : 'parked')
   if (failedAttempts > 0) parts.push(counted(failedAttempts, 'failed attempt'))
   return parts.join(', ')
 }

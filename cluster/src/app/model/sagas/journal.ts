@@ -100,6 +100,8 @@ export interface StepRecord extends StepSpec {
   slot?: 'admitted' | 'running' | undefined
   /** [SG45] How many earlier idempotency keys the step has used up. */
   generation?: number | undefined
+  /** [SG47] Of the results that preceded it before a restart. The saga does not pass the step while this is set. */
+  inputDigest?: string | undefined
   /** The start and the end of the latest attempts, in Unix milliseconds. For monitoring only. */
   times?: readonly number[] | undefined
 }
@@ -195,7 +197,7 @@ export function outstanding({ steps, failure, workflow }: Journal): StepRecord[]
       ? steps.slice(0, 1)
       : open
   }
-  const next = steps.find(step => !isPassed(step))
+  const next = steps.find(step => !isPassed(step) || step.inputDigest !== undefined)
   return next === undefined ? [] : [next]
 }
 

@@ -1,7 +1,9 @@
 /** [SG45] The part of the saga state machine that prepares a compensated saga for another run. Pure. */
+import { digestOf } from './digest.ts'
 import type { Restart, SagaEffects } from './events.ts'
-import { isCompensated, isFinished, type Journal, type StepRecord } from './journal.ts'
+import { isCompensated, isFinished, isPassed, type Journal, outstanding, type StepRecord } from './journal.ts'
 import type { StoredJournal } from './journal-format.ts'
+import { park } from './step-transitions.ts'
 import { stepFor } from './waits.ts'
 
 /** A child is restarted through its parent. */
@@ -16,6 +18,7 @@ export function resetForRestart(journal: Journal, { args }: Restart, out: SagaEf
   if ((journal as StoredJournal).argsDigest !== undefined) return false
   const { workflow } = journal
   if (workflow === undefined) {
+    recordInputs(journal)
     // A compensated wait needs a new signal.
     const compensated = journal.steps.filter(isCompensated)
     journal.signals = journal.signals?.filter(
@@ -47,6 +50,47 @@ export function resetForRestart(journal: Journal, { args }: Restart, out: SagaEf
   out.cancelTimer('expire')
   if (journal.withinMs !== undefined) out.setTimer('deadline', journal.withinMs)
   return true
+}
+
+/** [SG47] A digest that was never confirmed stays. */
+function recordInputs(journal: Journal): void {
+  let isReached = true
+  for (const step of journal.steps) {
+    const keepsEffect =
+      step.state === 'inDoubt' ||
+      (step.state === 'done' && (step.kind !== 'wait' || step.signal !== undefined))
+    const keepsDate = step.atMs !== undefined && step.state !== 'timedOut'
+    if (!keepsEffect && !keepsDate) delete step.inputDigest
+    else if (isReached) step.inputDigest ??= inputDigestOf(journal, step)
+    isReached &&= isPassed(step) || isCompensated(step)
+  }
+}
+
+function inputDigestOf({ steps }: Journal, step: StepRecord): string {
+  return digestOf(
+    steps.slice(0, steps.indexOf(step)).map(({ result }) => (result === undefined ? [] : [result])),
+  )
+}
+
+/** [SG47] The next step, if its input has yet to be compared or confirmed. */
+export function unconfirmedStep(journal: Journal): StepRecord | undefined {
+  if (journal.restarts === undefined || journal.failure !== null) return undefined
+  return outstanding(journal).find(({ inputDigest }) => inputDigest !== undefined)
+}
+
+/** [SG47] Returns whether it has cleared the next step. */
+export function checkInput(journal: Journal): boolean {
+  const step = unconfirmedStep(journal)
+  if (step === undefined || step.parked !== undefined) return false
+  if (step.inputDigest === inputDigestOf(journal, step)) {
+    delete step.inputDigest
+    return true
+  }
+  const message =
+    'it was reached before the restart, when an earlier step had another result. If it depends on that result, ' +
+    'cancel the saga, and use a new key. If it does not, confirm that with skip'
+  park(journal, step, 'error', message)
+  return false
 }
 
 function stillHolds({ state, continuesOnTimeout }: StepRecord): boolean {

@@ -52,7 +52,7 @@ import {
   usesQueue,
 } from './journal.ts'
 import { ticketsOf } from './lanes.ts'
-import { resetForRestart } from './restart.ts'
+import { checkInput, resetForRestart, unconfirmedStep } from './restart.ts'
 import {
   beginAttempt,
   clearErrors,
@@ -208,9 +208,15 @@ function onSignal(journal: Journal, signal: Signal, out: SagaEffects): boolean {
 
 /** Continues outside a task. If that completes the saga, a worker must still count it, which the report task does. */
 function resume(journal: Journal, out: SagaEffects): true {
-  advanceWaits(journal, out)
+  passSteps(journal, out)
   if (journal.failure === null && isTerminal(journal)) journal.reportAttemptsLeft ||= 1
   return schedule(journal, out)
+}
+
+/** Passes the steps that need no worker. */
+function passSteps(journal: Journal, out: SagaEffects): void {
+  do advanceWaits(journal, out)
+  while (checkInput(journal))
 }
 
 function resumeBody(journal: Journal, out: SagaEffects): true {
@@ -286,8 +292,14 @@ function onRetry(journal: Journal, out: SagaEffects): boolean {
 function onSkip(journal: Journal, out: SagaEffects): boolean {
   // [WF15]
   if (journal.workflow?.conflict !== undefined && journal.steps[0]?.parked === 'replay') {
-    journal.workflow.confirmed = journal.workflow.conflict
+    journal.workflow.confirmed = [...(journal.workflow.confirmed ?? []), journal.workflow.conflict]
     return onRetry(journal, out)
+  }
+  const unconfirmed = unconfirmedStep(journal)
+  if (unconfirmed !== undefined) {
+    delete unconfirmed.inputDigest
+    clearErrors(unconfirmed)
+    return resume(journal, out)
   }
   // [SG33]
   if (awaitsReporter(journal)) {
@@ -487,7 +499,7 @@ function onCompensated(journal: Journal, step: StepRecord, isProvisional: boolea
 
 /** Arms the timer for whatever comes next. While there is a lease, the timer is that of the lease. */
 function schedule(journal: Journal, out: SagaEffects): true {
-  advanceWaits(journal, out)
+  passSteps(journal, out)
   if (journal.lease === null) enforceMaxAttempts(journal)
   const steps = outstanding(journal)
   if (journal.failure !== null || steps.length === 0) out.cancelTimer('deadline')

@@ -46,7 +46,7 @@ function isOpen({ state }: StepRecord): boolean {
 export function advanceWaits(journal: Journal, out: SagaEffects): void {
   while (journal.failure === null && typeof journal.startAtMs !== 'number') {
     const [step] = outstanding(journal)
-    if (step?.kind !== 'wait' || needsEvaluation(step)) return
+    if (step?.kind !== 'wait' || needsEvaluation(step) || step.inputDigest !== undefined) return
     if (!consumeSignal(journal, step)) {
       const due = step.atMs === undefined ? step.waitTimeoutMs : { at: step.atMs }
       if (step.state === 'pending' && due !== undefined) out.setTimer('wait', due)

@@ -24,7 +24,7 @@ export const workflowLimits = {
 } as const
 
 export const bodyName = 'run'
-/** [WF15] The name of an error whose `code` is the ID of an operation. */
+/** [WF15] The name of an error whose `code` identifies what `skip` confirms. */
 export const restartConflict = 'RestartConflict'
 
 export interface StoredError {
@@ -81,9 +81,9 @@ export interface WorkflowState {
   startBytes?: number | undefined
   /** The operation whose error failed the run before that restart. */
   failedStep?: string | undefined
-  /** [WF15] The operation that has parked the run, and the last one that an operator has confirmed. */
+  /** [WF15] The conflict that has parked the run, and those that an operator has confirmed. */
   conflict?: string | undefined
-  confirmed?: string | undefined
+  confirmed?: readonly string[] | undefined
   /** [WF13] How often it has continued. */
   epoch: number
   /** `ctx.now()` before the first entry. */
