@@ -9,6 +9,7 @@ import { backoffMs, defaultTimeoutMs, type StepContext, type StepOptions } from 
 import {
   Fenced,
   Impossible,
+  MisplacedContext,
   messageOf,
   ResultUnavailable,
   RetryAfter,
@@ -158,5 +159,7 @@ export function isInterruption(error: unknown): boolean {
 }
 
 export function failureKind(error: unknown): Failed['kind'] {
-  return error instanceof Impossible || error instanceof ResultUnavailable ? 'permanent' : 'error'
+  return [Impossible, ResultUnavailable, MisplacedContext].some(kind => error instanceof kind)
+    ? 'permanent'
+    : 'error'
 }

@@ -33,6 +33,8 @@ export type Report =
   /** [BW8] A large result waits as JSON outside the heap. */
   | { readonly type: 'returned'; readonly name: string; readonly result: Result | Buffer }
   | { readonly type: 'threw'; readonly name: string; readonly failed: Failed; readonly error: StoredError }
+  /** [WF4] It has used `ctx`. */
+  | { readonly type: 'misused'; readonly name: string; readonly error: StoredError }
 
 /** With one more entry of the largest size, a batch stays within the limits of a method (CO9). */
 const batchLimits = { entries: 400, bytes: 500_000, children: 64 } as const
@@ -117,6 +119,17 @@ export class Batch {
 
   async absorb(report: Report): Promise<void> {
     if (report.type === 'emitted') return this.add({ type: 'emit', entry: report.entry, bytes: report.bytes })
+    if (report.type === 'misused') {
+      const { name, error } = report
+      if (!this.#isEnding) this.#replay.problem ??= error
+      return this.add({
+        type: 'failed',
+        steps: [name],
+        kind: 'interrupted',
+        message: error.message,
+        backoffMs: 0,
+      })
+    }
     const operation = operationNamed(this.view.workflow, report.name)
     if (report.type === 'returned')
       return this.close(

@@ -2,7 +2,7 @@ import type { Json } from '@synod/runtime/protocol'
 import type { CallSpan } from '../../client/tracing.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
 import type { Environment } from '../model/environment.ts'
-import { Fenced, messageOf, storedError } from '../model/sagas/errors.ts'
+import { Fenced, MisplacedContext, messageOf, storedError } from '../model/sagas/errors.ts'
 import type { SagaEvent } from '../model/sagas/events.ts'
 import { preview } from '../model/sagas/transitions.ts'
 import type { Transaction } from '../model/transaction.ts'
@@ -261,6 +261,11 @@ export class Driver {
       attemptCount += 1
       if (isInterruption(error)) throw error
       await client.flush()
+      // [WF4]
+      if (error instanceof MisplacedContext) {
+        this.#problem = `${name}: ${error.message}`
+        return
+      }
       await rewind()
       const batch = new Batch(run, replay, this.#ports.wallMs(this.#name))
       batch.record(operation, { state: 'rejected', thrown: storedError(error) })

@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { queue } from '../model/queues/definition.ts'
 import type { StepFailed } from '../model/sagas/errors.ts'
 import { type Workflow, type WorkflowContext, workflow } from '../model/workflows/definition.ts'
 import { hang, Ledger } from '../sagas/sagas.fixture.ts'
@@ -197,22 +198,44 @@ test.each<[string, (ctx: WorkflowContext, cluster: Cluster) => unknown, RegExp]>
   }),
 )
 
-test('[WF4] ctx throws in a step and in a transaction, and app works in a step', () =>
+test.each<[string, (ctx: WorkflowContext, body: () => unknown) => Promise<unknown>]>([
+  ['step', (ctx, body) => ctx.step('nested', body, { maxAttempts: 2 })],
+  ['queued step', (ctx, body) => ctx.step('nested', body, { queue: queue({ name: 'jobs' }) })],
+  ['transaction', (ctx, body) => ctx.transaction('nested', body)],
+])(
+  '[WF4] ctx in a %s parks the run, which is reported once and resumes with corrected code',
+  (_, operation) =>
+    withCluster(async cluster => {
+      const nested = vi.fn((ctx: WorkflowContext) => ctx.uuid())
+      cluster.deploy(flow(ctx => operation(ctx, () => nested(ctx)).catch(String)))
+      await cluster.start()
+      await cluster.until(() => nested.mock.calls.length >= 2)
+      expect((await cluster.settles('parked')).waitingFor).toContain('nested#1: ctx.uuid was called inside')
+      expect(cluster.logs.filter(line => line.includes('ctx.uuid'))).toHaveLength(1)
+      cluster.deploy(flow(ctx => operation(ctx, () => 'corrected')))
+      await cluster.settles('completed')
+      expect(await cluster.run()).toBe('corrected')
+    }),
+)
+
+test('[WF4] ctx fails a step that must not be repeated, and app works in a step', () =>
   withCluster(async cluster => {
     cluster.deploy(
       flow(ctx =>
         Promise.all([
           ctx.step('nested', () => ctx.sleep(1), { maxAttempts: 1 }).catch(String),
-          ctx.transaction('nested', () => ctx.uuid()).catch(String),
           ctx.step('read', () => cluster.ledger()),
         ]),
       ),
     )
-    expect(await cluster.run()).toEqual([
-      expect.stringContaining('ctx.sleep was called inside'),
-      expect.stringContaining('ctx.uuid was called inside'),
-      [],
-    ])
+    expect(await cluster.run()).toEqual([expect.stringContaining('ctx.sleep was called inside'), []])
+  }))
+
+test('[WF4] ctx in a compensation parks it', () =>
+  withCluster(async cluster => {
+    cluster.deploy(flow(ctx => ctx.step('charge', () => 1, { undo: () => ctx.now() }).then(decline)))
+    await cluster.start()
+    expect((await cluster.settles('parked')).waitingFor).toContain('ctx.now was called inside')
   }))
 
 test('[WF4] simulate detects a function that is not deterministic', () => {

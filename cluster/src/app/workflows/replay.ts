@@ -1,10 +1,10 @@
 /** [WF1] Runs the function of a workflow against its history. It has no effects, and live execution uses it too. */
 import { createHash } from 'node:crypto'
-import { type Json, usageError, withoutUndefined } from '@synod/runtime/protocol'
+import { type Json, withoutUndefined } from '@synod/runtime/protocol'
 import { detached } from '../../client/tracing.ts'
 import { asWorkflow, currentWorkflow } from '../calls/nested-calls.ts'
 import type { Saga } from '../model/sagas/definition.ts'
-import { Impossible, messageOf, StepFailed, storedError } from '../model/sagas/errors.ts'
+import { Impossible, MisplacedContext, messageOf, StepFailed, storedError } from '../model/sagas/errors.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { bodyName, type HistoryEntry, type Operation, type StoredError } from '../model/workflows/state.ts'
 import type { WorkflowJournal } from '../model/workflows/transitions.ts'
@@ -132,10 +132,7 @@ export class Replay {
 
   /** [WF4] */
   #enter(method: string): void {
-    if (currentWorkflow() !== this) {
-      const message = `ctx.${method} was called inside a step or a transaction: call it in the workflow's function`
-      throw usageError(message)
-    }
+    if (currentWorkflow() !== this) throw new MisplacedContext(method)
     if (!this.#isActive) this.park(foreignAwait)
   }
 

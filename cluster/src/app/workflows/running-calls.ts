@@ -3,7 +3,7 @@
 import { heapSizeOf } from '@synod/actors'
 import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
-import { Impossible, storedError } from '../model/sagas/errors.ts'
+import { Impossible, MisplacedContext, storedError } from '../model/sagas/errors.ts'
 import { jsonForm } from '../model/sagas/results.ts'
 import { type Operation, workflowLimits } from '../model/workflows/state.ts'
 import type { Invocation } from '../sagas/invocation.ts'
@@ -122,7 +122,10 @@ export class RunningCalls {
         name,
         result: heapSizeOf(result) > smallRowBytes ? Buffer.from(JSON.stringify(result)) : result,
       })
-    else {
+    else if (call.error instanceof MisplacedContext && step.maxAttempts !== 1) {
+      const message = `${name}: ${call.error.message}`
+      this.reports.push({ type: 'misused', name, error: { ...storedError(call.error), message } })
+    } else {
       const isExpected =
         call.end !== undefined && call.abortReason !== undefined && call.abortReason.message === stopReason()
       const failed = isExpected

@@ -87,6 +87,15 @@ export class StepFailed extends SynodError {
 /** [SG3] Aborts a transaction whose event the journal did not accept. */
 export class Fenced extends Error {}
 
+/** [WF4] */
+export class MisplacedContext extends TypeError {
+  readonly code = 'SYNOD_USAGE'
+
+  constructor(method: string) {
+    super(`ctx.${method} was called inside a step or a transaction: call it in the workflow's function`)
+  }
+}
+
 export const maxMessageLength = 1_000
 
 /** A text that a journal can store, for any thrown value. */

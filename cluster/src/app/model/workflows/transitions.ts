@@ -149,7 +149,10 @@ function onRelease(journal: WorkflowJournal, action: Release, out: SagaEffects):
     workflow.parks = (workflow.parks ?? 0) + 1
     return
   }
-  onProgress(journal)
+  // [WF4] The step that parked the run may only be waiting for its queue.
+  const cause = workflow.parks === undefined ? undefined : body.error
+  if (cause === undefined || workflow.open.every(({ error }) => error !== shortened(cause)))
+    onProgress(journal)
   if (action.type === 'suspend' && !needsWorker(workflow)) body.state = 'waiting'
   else if (action.type === 'complete') {
     Object.assign(body, { state: 'done', result: action.result })
