@@ -160,6 +160,9 @@ test('[DB17] the Workflows page shows queues and runs, and an operator repairs r
     await expect(page.locator('main img')).toHaveCount(0)
     await button('Retry now').click()
     await expect(report).toContainText('refund 2 was declined')
+    await expect(steps.filter({ hasText: 'undo charge#1' }).getByRole('img')).toHaveAccessibleName(
+      /failed attempt.*failed attempt/,
+    )
     await confirm('Skip compensation')
     service.isBroken = false
     await confirm('Restart')

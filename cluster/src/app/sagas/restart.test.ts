@@ -163,3 +163,18 @@ test.each([
     expect(await cluster.ledger()).toEqual(kept === 'effect' ? ['noted'] : [])
   }),
 )
+
+test('[SG44] the attempts of compensations have times', () =>
+  withCluster(async cluster => {
+    const refund = vi.fn().mockImplementationOnce(loseResponse)
+    const steps = {
+      hold: { ...append('held'), undo: append('released') },
+      charge: { call() {}, undo: { call: refund } },
+      ship: { call: decline },
+    }
+    cluster.deploy(saga({ ...flows, steps: steps as never }))
+    await cluster.start()
+    const period = { startedAt: expect.any(Number), endedAt: expect.any(Number) }
+    const status = await cluster.settles('compensated')
+    expect(status.steps.map(step => step.undoAttempts)).toEqual([[period], [period, period], undefined])
+  }))

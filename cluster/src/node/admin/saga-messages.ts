@@ -93,6 +93,7 @@ export interface StepDetails {
   readonly stack?: string
   readonly kind?: 'change' | 'call' | 'wait' | 'child' | 'workflow'
   readonly attempts?: readonly { readonly startedAt: number; readonly endedAt?: number }[]
+  readonly undoAttempts?: readonly { readonly startedAt: number; readonly endedAt?: number }[]
   readonly queue?: { readonly name: string; readonly since?: number }
   readonly child?: SagaId
 }

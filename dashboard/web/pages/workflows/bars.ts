@@ -2,21 +2,16 @@
 import type { SagaStep } from '../../../server/actors/saga.ts'
 
 export interface Bar {
-  readonly kind: 'attempt' | 'failed attempt' | 'queued' | 'wait' | 'child'
+  readonly kind: 'attempt' | 'failed attempt' | 'queued' | 'wait' | 'child' | 'compensation'
   readonly fromMs: number
   readonly toMs: number
   readonly isOpen: boolean
 }
 
-/** `endMs` ends the open periods. An interrupted attempt counts as failed. Compensations have no recorded times. */
+/** `endMs` ends the open periods. An interrupted attempt counts as failed. */
 export function barsOf(step: SagaStep, endMs: number): Bar[] {
   const { kind, state, attempts = [], failedAttempts, queue } = step
-  const bar = (kind: Bar['kind'], fromMs: number, toMs: number | undefined): Bar => ({
-    kind,
-    fromMs,
-    toMs: Math.max(fromMs, toMs ?? endMs),
-    isOpen: toMs === undefined,
-  })
+  const bar = barUntil(endMs)
   const hasLastFailed =
     ['pending', 'inDoubt', 'rejected'].includes(state) && attempts.at(-1)?.endedAt !== undefined
   const failedEnd = attempts.length - (hasLastFailed ? 0 : 1)
@@ -33,4 +28,20 @@ export function barsOf(step: SagaStep, endMs: number): Bar[] {
   )
     return bars
   return [bar('queued', queue.since, firstMs), ...bars]
+}
+
+export function undoBarsOf({ state, undoAttempts = [] }: SagaStep, endMs: number): Bar[] {
+  return undoAttempts.map(({ startedAt, endedAt }, at) => {
+    const hasFailed = at < undoAttempts.length - 1 || (endedAt !== undefined && state !== 'compensated')
+    return barUntil(endMs)(hasFailed ? 'failed attempt' : 'compensation', startedAt, endedAt)
+  })
+}
+
+function barUntil(endMs: number): (kind: Bar['kind'], fromMs: number, toMs: number | undefined) => Bar {
+  return (kind, fromMs, toMs) => ({
+    kind,
+    fromMs,
+    toMs: Math.max(fromMs, toMs ?? endMs),
+    isOpen: toMs === undefined,
+  })
 }

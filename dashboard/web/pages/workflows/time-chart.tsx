@@ -4,7 +4,7 @@ import type { SagaStep } from '../../../server/actors/saga.ts'
 import type { RunView } from '../../../server/workflows/workflows.view.ts'
 import { dateTime, durationText, exactTime } from '../../components/numbers.ts'
 import { Empty, Fact } from '../../components/panel.tsx'
-import { type Bar, barsOf } from './bars.ts'
+import { type Bar, barsOf, undoBarsOf } from './bars.ts'
 import { JsonText, RunLink, StoredText, stepStateText } from './run-parts.tsx'
 
 interface Row {
@@ -25,25 +25,24 @@ const looks: Readonly<Record<Bar['kind'], string>> = {
   queued: 'h-1 bg-warn',
   wait: 'hatched h-2.5 border border-edge',
   child: 'h-2.5 rounded-full border-2 border-ink2',
+  compensation: 'h-4 -skew-x-12 bg-ink2',
 }
 const grid =
   'grid grid-cols-[100px_minmax(0,1fr)_56px] items-center gap-x-3 min-[1100px]:grid-cols-[124px_minmax(0,1fr)_56px_170px]'
 
 function rowsOf({ history, steps, nowMs }: RunView): Row[] {
-  const finished = new Set(history.steps.map(({ name }) => name))
   const current = history.next === undefined ? steps.filter(({ kind }) => kind !== 'workflow') : []
+  const finished = new Set(history.steps.map(({ name }) => name))
+  const forward = [...history.steps, ...current.filter(({ name }) => !finished.has(name))]
+  // The compensation of an operation has its name, and is `done` until it has run.
+  const undone = current.filter(({ name, undoAttempts }) => finished.has(name) || undoAttempts !== undefined)
   return [
-    ...history.steps.map(step => ({ id: step.name, step, bars: barsOf(step, nowMs) })),
-    // The compensation of an operation has its name, and is `done` until it has run.
-    ...current.map(step =>
-      finished.has(step.name)
-        ? {
-            id: `undo ${step.name}`,
-            step: step.state === 'done' ? { ...step, state: 'pending' as const } : step,
-            bars: [],
-          }
-        : { id: step.name, step, bars: barsOf(step, nowMs) },
-    ),
+    ...forward.map(step => ({ id: step.name, step, bars: barsOf(step, nowMs) })),
+    ...undone.reverse().map(step => ({
+      id: `undo ${step.name}`,
+      step: step.state === 'done' ? { ...step, state: 'pending' as const } : step,
+      bars: undoBarsOf(step, nowMs),
+    })),
   ]
 }
 

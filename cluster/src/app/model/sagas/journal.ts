@@ -104,6 +104,7 @@ export interface StepRecord extends StepSpec {
   inputDigest?: string | undefined
   /** The start and the end of the latest attempts, in Unix milliseconds. For monitoring only. */
   times?: readonly number[] | undefined
+  undoTimes?: readonly number[] | undefined
 }
 
 /** Why a saga failed. */

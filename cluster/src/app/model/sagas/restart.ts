@@ -107,6 +107,7 @@ const progressFields = [
   'queuedAt',
   'slot',
   'times',
+  'undoTimes',
 ] as const
 
 function reset(before: StepRecord): StepRecord {

@@ -40,6 +40,8 @@ export interface StepStatus {
   readonly kind?: 'change' | 'call' | 'wait' | 'child' | 'workflow'
   /** Up to four of its latest attempts, or its wait, in Unix milliseconds. */
   readonly attempts?: readonly { readonly startedAt: number; readonly endedAt?: number }[]
+  /** The same for its compensation. */
+  readonly undoAttempts?: readonly { readonly startedAt: number; readonly endedAt?: number }[]
   /** Its queue, and when it arrived there. */
   readonly queue?: { readonly name: string; readonly since?: number }
   /** The run that it has started. */
@@ -96,10 +98,17 @@ export function stepStatus(key: string, step: Operation & Partial<HistoryEntry>)
     error: step.thrown?.message ?? step.error ?? step.resultError,
     stack: step.thrown?.stack,
     kind: step.kind,
-    attempts: times?.flatMap((startedAt, at) => (at % 2 === 0 ? { startedAt, endedAt: times[at + 1] } : [])),
+    attempts: periodsOf(times),
+    undoAttempts: periodsOf(step.undoTimes),
     queue: queue && { name: queue.name, since: queuedAt && Math.floor(queuedAt / 1_000) },
     child: child && { type: child.type, key: key + child.suffix },
   }) as StepStatus
+}
+
+function periodsOf(
+  times: StepRecord['times'],
+): { startedAt: number; endedAt: number | undefined }[] | undefined {
+  return times?.flatMap((startedAt, at) => (at % 2 === 0 ? { startedAt, endedAt: times[at + 1] } : []))
 }
 
 /** The result is a copy. */

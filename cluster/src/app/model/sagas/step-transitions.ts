@@ -88,6 +88,17 @@ export function endAttempt(step: StepRecord, wallMs: number | undefined): void {
     step.times = [...step.times, wallMs]
 }
 
+/** [SG44] */
+export function beginUndo(step: StepRecord, wallMs: number | undefined): void {
+  if (wallMs !== undefined && step.undo !== undefined && (step.undoTimes?.length ?? 0) % 2 === 0)
+    step.undoTimes = [...(step.undoTimes?.slice(2 - maxTimes) ?? []), wallMs]
+}
+
+export function endUndo(step: StepRecord, wallMs: number | undefined): void {
+  if (wallMs !== undefined && step.undoTimes !== undefined && step.undoTimes.length % 2 === 1)
+    step.undoTimes = [...step.undoTimes, wallMs]
+}
+
 /** [SG4, SG7, SG40] `attempt` identifies it if it was abandoned. */
 export function countFailure(
   step: StepRecord,

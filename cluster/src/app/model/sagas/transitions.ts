@@ -55,10 +55,12 @@ import { ticketsOf } from './lanes.ts'
 import { checkInput, resetForRestart, unconfirmedStep } from './restart.ts'
 import {
   beginAttempt,
+  beginUndo,
   clearErrors,
   conclude,
   countFailure,
   endAttempt,
+  endUndo,
   enqueue,
   fail,
   holdCompensations,
@@ -375,6 +377,8 @@ function grantLease(journal: Journal, claim: Claim, task: Task, out: SagaEffects
   if (task.type === 'execute' && step?.kind === 'call') step.state = 'inDoubt'
   if (task.type === 'execute' && step !== undefined && step.kind !== 'workflow')
     beginAttempt(step, out.wallMs)
+  if (task.type === 'compensate')
+    for (const name of task.steps) beginUndo(stepNamed(journal, name), out.wallMs)
   const isProvisional =
     task.type === 'report'
       ? defersReport(journal, claim)
@@ -404,6 +408,7 @@ function revokeLease(
   journal.lease = null
   revokeOperations(journal, out)
   for (const name of steps) endAttempt(stepNamed(journal, name), out.wallMs)
+  for (const name of steps) endUndo(stepNamed(journal, name), out.wallMs)
   if (type === 'report' && !isProvisional) journal.reportAttemptsLeft -= 1
   for (const step of outstanding(journal).filter(({ name }) => steps.includes(name))) {
     const kind = type === 'execute' ? step.kind : step.undo
@@ -453,6 +458,10 @@ function onOutcome(journal: Journal, lease: Lease, outcome: TaskOutcome, out: Sa
   }
   if (endsTask) journal.lease = null
   if (endsTask && task.type === 'execute') endAttempt(step, out.wallMs)
+  // A rollback beside a running call has no claim, so only its end is known.
+  if (!endsTask) for (const one of steps) beginUndo(one, out.wallMs)
+  if (journal.failure !== null)
+    for (const name of endsTask ? task.steps : names) endUndo(stepNamed(journal, name), out.wallMs)
   return schedule(journal, out)
 }
 
