@@ -12,6 +12,7 @@ import { clusterLine } from '../../../config/command.ts'
 import { collectionsOf, withLengths, withoutCollections } from '../collections/fields.ts'
 import { type Heads, headIn } from '../collections/format.ts'
 import type { ClusterTime } from '../environment.ts'
+import { journalVersion } from '../sagas/journal-format.ts'
 import type { Scheduled } from '../schedules/timers.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
@@ -62,7 +63,8 @@ export function migratedState(actor: Actor, key: string, row: Row | undefined): 
   if (row === undefined) return jsonOf(actor, firstState(actor).state) as object
   if (!isRow(row)) throw foreignValue(key, row)
   const { type, definition } = actor
-  const { version = 1, migrate } = definition
+  const { migrate } = definition
+  const version = versionOf(actor, row.state)
   const { form = 1 } = row
   if (form > version) {
     throw new NewerState(
@@ -168,8 +170,8 @@ export function jsonOf({ type }: Actor, state: object): Json {
 }
 
 /** `state`: as `jsonOf` returns it. */
-export function rowOf({ definition }: Actor, state: Json, scheduled: Scheduled): Row {
-  const { version = 1 } = definition
+export function rowOf(actor: Actor, state: Json, scheduled: Scheduled): Row {
+  const version = versionOf(actor, state)
   return {
     state,
     ...(version > 1 && { form: version }),
@@ -177,9 +179,13 @@ export function rowOf({ definition }: Actor, state: Json, scheduled: Scheduled):
   }
 }
 
+function versionOf({ isInternal, definition }: Actor, state: Json): number {
+  return (isInternal && journalVersion(state as object)) ?? definition.version ?? 1
+}
+
 /** Whether the row has the form that this version of the code writes. */
 export function isPresent(actor: Actor, row: Row): boolean {
-  if (!isRow(row) || (row.form ?? 1) !== (actor.definition.version ?? 1)) return false
+  if (!isRow(row) || (row.form ?? 1) !== versionOf(actor, row.state)) return false
   const state = row.state as object
   if (collectionsOf(actor).some(name => Object.hasOwn(state, name))) return false
   return missingIn(actor, state) === undefined && counterIn(actor, state) === undefined

@@ -61,3 +61,9 @@ export function encodeJournal(journal: StoredJournal, isLegacy: boolean): object
 export function decodeJournal(state: object): StoredJournal | undefined {
   return isLegacyJournal(state) ? decodeLegacyJournal(state) : (state as { $saga?: StoredJournal }).$saga
 }
+
+/** [SG46] The version of a row that 0.3.0 must reject. Undefined for any other state. */
+export function journalVersion(state: object): number | undefined {
+  const journal = (state as { readonly $saga?: StoredJournal }).$saga
+  return journal?.restarts !== undefined && journal.endedAtMs === undefined ? 2 : undefined
+}
