@@ -8,6 +8,7 @@ import { WorkOffers } from '../groups/work-offers.ts'
 import { actor } from '../model/actors/definition.ts'
 import type { Environment } from '../model/environment.ts'
 import { saga } from '../model/sagas/definition.ts'
+import { workflow } from '../model/workflows/definition.ts'
 import { Process, type ProcessOptions } from '../simulation/process.ts'
 
 const heap = vi.hoisted(() => ({ hasSpace: false }))
@@ -276,3 +277,38 @@ test('[BW1] the large timers of a group without a quorum do not block those of a
       expect(fired).toContain('healthy')
     },
   ))
+
+test.each(['at the start', 'after a step', 'after a transaction', 'beside a step'])(
+  '[BW9] workflows that fan out %s take turns, and call each step once',
+  async when => {
+    let sleep: Environment['sleep']
+    const calls = { running: 0, most: 0, keys: [] as string[] }
+    const part = async ({ key }: { key: string }) => {
+      calls.keys.push(key)
+      calls.most = Math.max(calls.most, ++calls.running)
+      await sleep(500)
+      calls.running -= 1
+    }
+    const Wide = workflow({
+      type: 'wide',
+      async run(ctx) {
+        const slow = when === 'beside a step' && ctx.step('slow', () => sleep(800))
+        if (when.endsWith('step')) await ctx.step('first', () => sleep(100))
+        if (when.endsWith('transaction')) await ctx.transaction('first', tx => tx.get(File, ctx.key).set({}))
+        const parts = await Promise.all(Array.from({ length: 40 }, () => ctx.step('part', part)))
+        await slow
+        return parts.length
+      },
+    })
+    await play([Wide], async ({ app, environment, budget, errors }) => {
+      sleep = ms => environment.sleep(ms)
+      const results = await Promise.all([...'abcdefghij'].map(key => app.run(Wide, key, {})))
+      expect(results).toEqual(Array(10).fill(40))
+      expect([calls.keys.length, new Set(calls.keys).size]).toEqual([400, 400])
+      expect(calls.most).toBeGreaterThanOrEqual(40)
+      expect(calls.most).toBeLessThanOrEqual(200)
+      await sleep(1_000)
+      expect([errors, budget.activities()]).toEqual([[], []])
+    })
+  },
+)

@@ -36,6 +36,7 @@ export const queueLimits = { sagas: 5_000 }
 
 const defaultConcurrency = 1_000
 const resultDecay = 0.9
+const growthTolerance = 1.5
 
 export class ConcurrencyLimiter {
   readonly #pools = new Map<string, Slots>()
@@ -113,6 +114,22 @@ export class ConcurrencyLimiter {
     if (slots !== undefined) slots.resultBytes = Math.max(bytes, Math.floor(slots.resultBytes * resultDecay))
   }
 
+  /** [BW9] Returns whether the holder has reserved enough for its current size. `isUrgent`: it cannot give up its slot. */
+  grow({ name }: Pool, holder: SlotHolder, isUrgent: boolean): boolean {
+    const slots = this.#pools.get(name)
+    const reserved = slots?.holders.get(holder)
+    if (slots === undefined || reserved === undefined) return false
+    const needed = 2 * holder.payloadBytes
+    if (needed <= reserved * growthTolerance) return true
+    const bytes = needed - reserved
+    if (slots.bytes > reserved && !this.#fits(slots, bytes) && !(isUrgent && this.#allowance.canOvercommit))
+      return false
+    this.#allowance.add(bytes)
+    slots.bytes += bytes
+    slots.holders.set(holder, needed)
+    return true
+  }
+
   /** Gives up a slot, or a position in the queue. */
   release(name: string, holder: SlotHolder): void {
     const slots = this.#pools.get(name)
@@ -151,13 +168,16 @@ export class ConcurrencyLimiter {
     return waiting.length > 0
   }
 
+  #fits(slots: Slots, bytes: number): boolean {
+    return slots.bytes < this.#allowance.freeBytes && this.#allowance.fits(bytes)
+  }
+
   #grant(slots: Slots, holder: SlotHolder, overcommits = false): boolean {
     if (slots.holders.size >= slots.size) return false
     const bytes = weightOf(slots, holder)
     if (bytes > 0) {
       // [BW2] A step leaves as much as it uses, and can always run one saga, so a step that hangs blocks no other.
-      const fits =
-        slots.bytes === 0 || (slots.bytes < this.#allowance.freeBytes && this.#allowance.fits(bytes))
+      const fits = slots.bytes === 0 || this.#fits(slots, bytes)
       if (!fits && !overcommits) {
         this.#overcommit.request()
         return false

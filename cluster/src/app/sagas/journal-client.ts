@@ -47,6 +47,8 @@ const commitRetryMs = 200
 const maxFullRetryMs = 5_000
 
 export class JournalClient {
+  /** [BW9] For the parallel calls of a workflow. */
+  callBytes = 0
   readonly owner: string
   readonly #ports: JournalPorts
   /** While a write is deferred, a preview of its result, with the revision of the stored journal. */
@@ -83,7 +85,7 @@ export class JournalClient {
     const { args, steps, signals, workflow } = this.#journal
     return steps.reduce(
       (sum, { result }) => sum + heapSizeOf(result),
-      heapSizeOf(args) + heapSizeOf(signals) + (workflow?.bytes ?? 0),
+      heapSizeOf(args) + heapSizeOf(signals) + (workflow?.bytes ?? 0) + this.callBytes,
     )
   }
 

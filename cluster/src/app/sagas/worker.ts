@@ -158,7 +158,10 @@ export class Worker {
     const { attempt, failure, workflow } = client.journal
     // [BW2] Later runs reserve for a history like this one.
     if (workflow !== undefined && task.type === 'execute')
-      this.#ports.limiter.recordResult(poolOf(this.#saga, task), workflow.bytes)
+      this.#ports.limiter.recordResult(poolOf(this.#saga, task), workflow.bytes + client.callBytes)
+    // [BW9] Its next claim reserves again.
+    if (client.callBytes > 0 && client.journal.lease === null) this.#releaseExcept([])
+    client.callBytes = 0
     const isCompleted = failure === null && isFinished(client.journal)
     if (isCompleted && attempt === fence.attempt) this.#ports.count('completed')
   }
@@ -168,10 +171,14 @@ export class Worker {
     const { planner } = this.#ports
     if (planner.drive !== undefined && task.steps[0] === bodyName) {
       const eventsFor = (outcome: TaskOutcome): SagaEvent[] => this.#eventsFor(outcome, fence)
+      const reserve = (bytes: number, isUrgent: boolean): boolean => {
+        client.callBytes = Math.max(client.callBytes, bytes)
+        return this.#ports.limiter.grow(poolOf(this.#saga, task), client, isUrgent)
+      }
       return this.#underLease(
         fence,
         new Invocation(client, async () =>
-          planner.drive?.({ client, fence, attempts: this.#attempts, eventsFor }),
+          planner.drive?.({ client, fence, attempts: this.#attempts, eventsFor, reserve }),
         ),
       )
     }

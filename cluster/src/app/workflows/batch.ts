@@ -52,6 +52,8 @@ export class Batch {
   }[] = []
   /** [SG35] Whether losing the batch would only repeat calls that may be repeated. */
   isRepeatable = true
+  /** [BW9] Whether its calls must wait for memory. */
+  isThrottled = false
   bytes = 0
   readonly #replay: Replay
   readonly #hasFailed: boolean
@@ -166,7 +168,7 @@ export class Batch {
   }
 
   /** Closes the operations that have an outcome, and opens the requested ones. `mayStartChildren`: the commit can include them. */
-  async plan(mayStartChildren: boolean): Promise<void> {
+  async plan(mayStartChildren: boolean, reserveCalls = (): boolean => true): Promise<void> {
     const { workflow } = this.view
     for (let count = -1; count !== this.actions.length && !this.isFull; ) {
       count = this.actions.length
@@ -180,6 +182,7 @@ export class Batch {
         this.#replay.park(
           `its history has ${workflow.length} entries and ${workflow.bytes} bytes, which is the limit: call ctx.continueAs`,
         )
+      this.isThrottled = this.isForward && !this.#isEnding && !reserveCalls()
       await this.#openRequested(mayStartChildren)
       if (this.#replay.sleeps.size > 0) await this.#openSleeps()
     }
@@ -213,6 +216,7 @@ export class Batch {
       if (open.has(name) || this.#replay.sleeps.has(name)) continue
       if (!this.isForward || this.isFull || !this.#hasSpace) return
       if (request.kind === 'child' ? !mayStartChildren : this.#isEnding) continue
+      if (request.kind === 'call' && this.isThrottled) continue
       if (earlier.size === 0 || !(await this.#reuse(name, request.kind)))
         this.add({ type: 'open', operation: this.#operationFor(name, request) })
     }
@@ -298,7 +302,10 @@ export class Batch {
       this.add(ending)
       return
     }
-    const startable = this.isForward && !this.#isEnding && !isLeaving ? workflow.open.filter(isStartable) : []
+    const startable =
+      this.isForward && !this.#isEnding && !isLeaving && !this.isThrottled
+        ? workflow.open.filter(isStartable)
+        : []
     for (const { name } of startable) this.add({ type: 'start', name })
     if (isBusy || startable.length > 0 || this.isFull) return
     const release = this.#release(isLeaving)
@@ -320,6 +327,7 @@ export class Batch {
       [...all].filter(({ kind }) => kind === 'child').length
     const lacksChildren = (hasSpace || ending !== undefined) && countOf(pending.values()) > countOf(open)
     if (changes.size > 0 || (lacksChildren && hasSpace)) return isLeaving ? { type: 'yield' } : undefined
+    if (this.isThrottled) return { type: 'yield' }
     if (ending === undefined || ending.type === 'fail' || lacksChildren) return { type: 'suspend' }
     return ending.type === 'complete' ? ending : { ...ending, version: saga.workflow?.version as number }
   }

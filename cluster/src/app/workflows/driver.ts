@@ -103,8 +103,11 @@ export class Driver {
       if (change !== undefined && (batch.actions.length === 0 || this.#defer(batch)))
         await this.#transact(change, loaded)
       else if (batch.actions.length > 0) {
+        // [BW9] Without its requests, the suspended function can be collected during the commit.
+        const isEvicted = batch.isThrottled && batch.view.lease === null
+        if (isEvicted) replay.pending.clear()
         await this.#commit(batch)
-        if (this.#isStored(batch)) this.#planner.retain(loaded)
+        if (!isEvicted && this.#isStored(batch)) this.#planner.retain(loaded)
       } else {
         this.#planner.retain(loaded)
         if (run === this.#run && this.#calls.reports.length === 0) await this.#idle()
@@ -121,7 +124,7 @@ export class Driver {
 
   /** Plans the rest of a batch. Resolves to the replay after it. */
   async #complete(batch: Batch, run: Run, before: Loaded, mayStartChildren: boolean): Promise<Loaded> {
-    await batch.plan(mayStartChildren)
+    await batch.plan(mayStartChildren, () => this.#calls.reserve(batch.view, before.replay))
     const loaded = this.#planner.extended(before, batch.entries)
     await this.#planner.verify(run, loaded)
     batch.conclude(this.#calls.isBusy(batch.view, loaded.replay), this.#scope.attempts.isLeaving)

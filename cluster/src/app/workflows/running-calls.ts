@@ -20,6 +20,8 @@ interface RunningCall {
 
 /** [WF10] Of the values that wait for their commit. Beyond the first, `emit` resolves late; beyond the second, it throws. */
 const bufferBytes = { soft: 256 << 10, hard: 8 << 20 } as const
+/** [BW9] Half of the estimated heap sizes, because the limiter doubles them. */
+const weights = { callBytes: 4 << 10, requestBytes: 256, freeCalls: 4 } as const
 
 export class RunningCalls {
   reports: Report[] = []
@@ -61,6 +63,19 @@ export class RunningCalls {
     return workflow.open.some(
       ({ name, isRunning }) =>
         isRunning && (this.#calls.has(name) || replay.pending.get(name)?.kind === 'call'),
+    )
+  }
+
+  /** [BW9] Returns whether the calls that the function has requested may start. */
+  reserve(run: Run, replay: Replay): boolean {
+    const { pending } = replay
+    let calls = 0
+    for (const { kind } of pending.values())
+      if (kind === 'call' && ++calls === workflowLimits.openOperations) break
+    if (calls <= weights.freeCalls) return true
+    return this.#scope.reserve(
+      calls * weights.callBytes + pending.size * weights.requestBytes,
+      this.isBusy(run, replay),
     )
   }
 
