@@ -63,7 +63,7 @@ export function startReplica(
   const state: ReplicaState = {
     place,
     clock,
-    detours: { self: start.self, over: new Map() },
+    detours: { self: start.self, over: new Map(), isLinked: new Map() },
     host,
     files,
     file: opened && { name: opened.name, id: opened.id, inFlight: new Set() },

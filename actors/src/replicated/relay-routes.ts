@@ -46,6 +46,8 @@ export interface RelayRoutes {
   readonly self: Address
   /** Destination → intermediate node. Empty while all links work. */
   readonly over: Map<NodeId, NodeId>
+  /** [DT5] The latest hint about each direct link. */
+  readonly isLinked: Map<NodeId, boolean>
 }
 
 export function sendRouted(
@@ -75,9 +77,10 @@ export function sendRouted(
  * Undefined if the event needs no translation.
  */
 export function unwrapRelayed<Message>(
-  { over }: RelayRoutes,
+  { over, isLinked }: RelayRoutes,
   event: Event<Message | FromRelay>,
 ): readonly Event<Message>[] | undefined {
+  if (event.kind === 'peer') isLinked.set(event.node, event.reachable)
   if (event.kind === 'peer' && !event.reachable && over.has(event.node)) return []
   if (event.kind !== 'message' || !isFromRelay(event.message)) return undefined
   const { message, now } = event
@@ -88,7 +91,7 @@ export function unwrapRelayed<Message>(
   over.clear()
   for (const [node, via] of Object.entries(message.over)) over.set(node as NodeId, via)
   const found = [...over.keys()].filter(node => !before.includes(node))
-  const lost = message.away.filter(node => before.includes(node) && !over.has(node))
+  const lost = before.filter(node => !over.has(node) && !(isLinked.get(node) ?? !message.away.includes(node)))
   return [
     ...found.map(node => ({ kind: 'peer', node, reachable: true, now }) as const),
     ...lost.map(node => ({ kind: 'peer', node, reachable: false, now }) as const),

@@ -17,6 +17,7 @@ import {
   put,
   refuse,
   runs,
+  self,
   sentOf,
   service,
   settleAll,
@@ -123,6 +124,15 @@ describe('a transaction', () => {
     expect(nodeOf(only(submits(actor.request(transact([put(k1)])))).to)).toBe('n3')
     actor.peer(nodeId('n2'), true)
     expect(actor.state.down.size).toBe(0)
+  })
+
+  it.each([true, false])('[DT5] a hint outlasts the end of a route that it overtook: reachable %s', isUp => {
+    const [n2, n3] = [nodeId('n2'), nodeId('n3')]
+    actor.peer(n2, !isUp)
+    actor.message(self, { type: 'detours', over: { n2: n3 }, away: [] })
+    actor.peer(n2, isUp)
+    actor.message(self, { type: 'detours', over: {}, away: isUp ? [n2] : [] })
+    expect(actor.state.down.has(n2)).toBe(!isUp)
   })
 
   it('[EX5] at the deadline it is unavailable when every send was refused', () => {

@@ -50,7 +50,7 @@ export const session: ActorType<SessionState, SessionMessage, SessionConfig> = {
     leaders: new Map(),
     heardAt: new Map(),
     confirmedLeaders: new Map(),
-    detours: { self: start.self, over: new Map() },
+    detours: { self: start.self, over: new Map(), isLinked: new Map() },
     cut: undefined,
     down: new Set(),
     asks: new ChurnMap(),
