@@ -14,6 +14,7 @@ import {
   fail,
   leaveToken,
   listen,
+  logToStderr,
   parent,
   RemoteTokens,
   restrictFolder,
@@ -43,7 +44,7 @@ export async function runDashboard(file: string): Promise<void> {
   // Output without space or reader is lost; the process goes on.
   for (const output of [process.stdout, process.stderr]) output.on('error', () => undefined)
   process.on('uncaughtException', error => {
-    process.stderr.write(`${error.stack ?? error.message}\n`)
+    logToStderr(error.stack ?? error.message)
     fail(error)
   })
   try {
@@ -96,19 +97,19 @@ async function start(settings: DashboardSettings): Promise<void> {
   const installed = installedPages()
   if (installed !== undefined) pages.open(installed)
   await listen(tls.secure(server), base.host, base.port)
-  leaveToken(base.port, access.admin, reason => process.stderr.write(`${reason}\n`), settings.tls)
+  leaveToken(base.port, access.admin, logToStderr, settings.tls)
   if (otlpPort !== undefined) await alsoListen(tls.secure(otlpServer(access, traces)), base.host, otlpPort)
   parent.tell({ type: 'ready' })
   void sources.incidents.run(shown.nodes)
   sources.cluster.startUnattendedChecks(({ message }) =>
-    process.stderr.write(`cannot poll the nodes for the consistency check: ${message}\n`),
+    logToStderr(`cannot poll the nodes for the consistency check: ${message}`),
   )
   await members.members()
   // Only now, because both take a processor from nodes that start.
   if (installed === undefined) {
     void buildPages(settings.data).then(
       folder => pages.open(folder),
-      (error: Error) => process.stderr.write(`${error.message}\n`),
+      (error: Error) => logToStderr(error.message),
     )
   }
   if (saved !== undefined) return
@@ -128,7 +129,7 @@ async function start(settings: DashboardSettings): Promise<void> {
 
 /** In the log, and in `cluster status`. */
 function tellTrouble(trouble: string | undefined): void {
-  process.stderr.write(`${trouble ?? 'trace export resumed'}\n`)
+  logToStderr(trouble ?? 'trace export resumed')
   parent.tell({ type: 'troubled', message: trouble ?? '' })
 }
 
@@ -137,7 +138,7 @@ async function alsoListen(server: Server, host: string, port: number, isNews = t
   try {
     await listen(server, host, port, '--otlp-port')
   } catch (error) {
-    if (isNews) process.stderr.write(`${errorMessage(error)}\n`)
+    if (isNews) logToStderr(errorMessage(error))
     setTimeout(() => void alsoListen(server, host, port, false), tryAgainMs)
   }
 }

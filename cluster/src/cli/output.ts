@@ -4,6 +4,9 @@ import { stripVTControlCharacters } from 'node:util'
 import { nanoid } from 'nanoid'
 import pc from 'picocolors'
 import { quoted } from '../config/command.ts'
+import { printable, printableLines } from '../text/printable.ts'
+
+export { printable }
 
 interface Environment {
   readonly FORCE_COLOR?: string | undefined
@@ -133,17 +136,6 @@ export function state(name: string): string {
   if (name === 'ready' || name === 'leader' || name === 'up') return colour.green(name)
   if (name === 'killed' || name === 'refused' || name === 'down') return colour.red(name)
   return colour.yellow(name)
-}
-
-/** Escapes the characters with which stored text could control the terminal, or break or reorder a line. */
-export function printable(text: string): string {
-  return text.replace(/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu, character => {
-    return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
-  })
-}
-
-function printableLines(text: string): string {
-  return text.replace(/[^\n\t]+/g, printable)
 }
 
 /** Printable text that Bash and Zsh read back as the original. */

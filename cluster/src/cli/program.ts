@@ -1,4 +1,5 @@
 /** Builds the CLI from its commands: help, examples, suggestions, exit codes. */
+
 import { Command, CommanderError, Help, InvalidArgumentError, Option } from 'commander'
 import { clusterCommand, isInstalled, pnpm } from '../config/command.ts'
 import { ConfigError } from '../config/config-error.ts'
@@ -6,6 +7,7 @@ import { pathFrom } from '../config/path.ts'
 import { release } from '../config/release.ts'
 import { suggestion } from '../config/suggestions.ts'
 import { exitCode, Failure, systemProblem } from '../process/failure.ts'
+import { printableLines } from '../text/printable.ts'
 import type { CommandDefinition } from './command.ts'
 import { chapters, commands } from './commands/index.ts'
 import { printError } from './output.ts'
@@ -109,7 +111,7 @@ function typedPath(path: string): string {
 function sayUsage(command: Command): void {
   command.configureOutput({
     outputError(text, write) {
-      write(text)
+      write(printableLines(text))
       if (text.startsWith('error: missing required argument')) write(`usage: ${commandUsage(command)}\n`)
     },
   })

@@ -1,4 +1,5 @@
 /** Runs a dashboard without a launcher, until a signal ends it. */
+
 import { readFileSync } from 'node:fs'
 import { Dashboard, dashboardProgram } from '../launcher/dashboard.ts'
 import type { DashboardSettings } from '../launcher/dashboard-settings.ts'
@@ -6,6 +7,7 @@ import { refuseEnded, runUntil, untilSignal } from '../launcher/signals.ts'
 import { adminToken } from '../node/http/auth/access.ts'
 import { loginLink } from '../node/http/auth/signed-sessions.ts'
 import { Failure } from '../process/failure.ts'
+import { logToStderr } from '../text/printable.ts'
 import { outliveReader } from './closed-pipe.ts'
 
 /** Without it, there is nothing to serve. A busy machine takes long to start it. */
@@ -25,7 +27,7 @@ interface Options {
 export async function serveDashboard({ settings, data, ready, ended }: Options): Promise<never> {
   let isServing = false
   const tell = () => {
-    if (isServing && page.problem !== undefined) process.stderr.write(`the dashboard ${page.problem}\n`)
+    if (isServing && page.problem !== undefined) logToStderr(`the dashboard ${page.problem}`)
   }
   const page = new Dashboard(
     dashboardProgram,

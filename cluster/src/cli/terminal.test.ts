@@ -1,7 +1,10 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { Readable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { writeLines } from '../export/ndjson.ts'
+import { logTo } from '../node/logging/log.ts'
 import { cluster, fakeNode } from './program.fixture.ts'
 
 const stored = 'a\x1b[2J\x9b1m\r\u202e'
@@ -61,4 +64,20 @@ test('only our own colours reach the terminal, and they take no width', async ()
   expect(write).toHaveBeenLastCalledWith('\\u001b[31m\x1b[31m\\u001b[1m\x1b[39m\n')
   print(table(['a'], [{ title: 'key', right: true, value: colour.red }]))
   expect(write).toHaveBeenLastCalledWith('\x1b[1mkey\x1b[22m\n  \x1b[31ma\x1b[39m\n')
+})
+
+test('[ND60] an export and a log escape stored text, and parse to the original', async () => {
+  const key = `${stored}\n\u2028\x85\x7f\\\u2066\u061c`
+  const lines: string[] = []
+  const rows = Readable.from([{ type: 'header' }, { type: 'row', key }, { type: 'end', rows: 1 }])
+  await writeLines(rows, async bytes => void lines.push(String(bytes).split('\n')[1] ?? ''))
+  logTo({ write: (line: string) => lines.push(line), takeGap: () => undefined } as never, {})('info', key, {
+    key,
+  })
+  expect(lines.map(line => JSON.parse(line).key)).toEqual([key, key])
+  for (const line of lines) expect(line).toMatch(/^[ -~]+\n?$/)
+})
+
+test('[ND60] a usage error escapes the argument', async () => {
+  expect((await cluster('status', `--${stored}`)).err).toContain(escaped)
 })

@@ -1,4 +1,6 @@
 /** Warnings about how a program uses the library. */
+import { printableLines } from '../text/printable.ts'
+
 export type Warn = (code: string, message: string) => void
 
 const maxRememberedCharacters = 500_000
@@ -21,7 +23,7 @@ export function deduplicated(warn: Warn): Warn {
 
 /** `process.emitWarning` is often silenced, and is lost if the process exits in the same tick. */
 export function printWarning(code: string, message: string): void {
-  console.warn(`synod: [${code}] ${message}`)
+  console.warn(`synod: [${code}] ${printableLines(message)}`)
 }
 
 /** Writes each distinct warning to standard error once. For code that has no access to a member's log. */

@@ -1,4 +1,5 @@
 /** The output of an export: a header, the rows, and an end marker (docs/how-to/export.md). */
+
 import { actorIn, keyspace as actorKeyspace, rowKey } from '../app/model/actors/keys.ts'
 import { isRow } from '../app/model/actors/row.ts'
 import { isMarkerKey, parseEntryKey } from '../app/model/collections/format.ts'
@@ -10,6 +11,7 @@ import { type Begin, salvageWarnings, timelineName } from '../backup/format.ts'
 import type { GroupStates } from '../backup/group-states.ts'
 import { keyspacesOf } from '../config/stored-layout.ts'
 import { exitCode, Failure } from '../process/failure.ts'
+import { printable } from '../text/printable.ts'
 import { type Row, rowsIn, valueIn } from './rows.ts'
 
 export interface Header {
@@ -86,7 +88,7 @@ export async function writeLines(
   let chunk = ''
   for await (const line of lines) {
     if (line.type === 'header') header = line
-    chunk += `${JSON.stringify(line)}\n`
+    chunk += `${printable(JSON.stringify(line))}\n`
     if (chunk.length < chunkLength && line.type !== 'end') continue
     await write(Buffer.from(chunk))
     chunk = ''

@@ -1,4 +1,5 @@
 /** A local cluster: its data folder, its processes, the launcher's own port, and a proper end. */
+
 import { readFileSync } from 'node:fs'
 import type { Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -18,6 +19,7 @@ import { writeDurably } from '../process/durable-file.ts'
 import { Failure } from '../process/failure.ts'
 import { heapFlags, nodeFlags } from '../process/node-flags.ts'
 import { processId } from '../process/process-id.ts'
+import { logToStderr } from '../text/printable.ts'
 import { baseUrl, nodePort, reachable } from './addresses.ts'
 import { Dashboard, dashboardProgram } from './dashboard.ts'
 import * as folder from './data/data-folder.ts'
@@ -337,14 +339,14 @@ export class Launcher {
       // Printed once, because a node that cannot start tries again and again.
       const isNews = this.#unnoted === undefined
       this.#unnoted = error instanceof Error ? error : new Error(String(error))
-      if (isNews) process.stderr.write(`cluster.json could not be written: ${this.#unnoted.message}\n`)
+      if (isNews) logToStderr(`cluster.json could not be written: ${this.#unnoted.message}`)
     }
   }
 }
 
 function report(node: NodeProcess, error: unknown): void {
   const reason = errorMessage(error)
-  process.stderr.write(`cannot send fault rules to ${node.spec.id}: ${reason}\n`)
+  logToStderr(`cannot send fault rules to ${node.spec.id}: ${reason}`)
 }
 
 /** It runs, and says itself why it cannot become ready. */

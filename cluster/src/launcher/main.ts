@@ -2,9 +2,11 @@
  * A launcher in its own process, detached from the terminal. It gets its configuration from the command that started
  * it.
  */
+
 import type { ClusterConfig } from '../config/config.ts'
 import { ConfigError } from '../config/config-error.ts'
 import { exitCode, Failure, systemProblem } from '../process/failure.ts'
+import { logToStderr } from '../text/printable.ts'
 import { Launcher, type StartOptions } from './launcher.ts'
 import type { RunningCluster } from './running.ts'
 import { runUntil, untilSignal } from './signals.ts'
@@ -39,7 +41,7 @@ async function launch({ config, options }: ToDetached): Promise<void> {
       : error instanceof Error
         ? (systemProblem(error) ?? error.stack ?? error.message)
         : String(error)
-    process.stderr.write(`${message}\n`)
+    logToStderr(message)
     await tell({ type: 'failed', message, code: error instanceof Failure ? error.exitCode : exitCode.failed })
     process.exit(exitCode.failed)
   }

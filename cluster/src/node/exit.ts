@@ -4,6 +4,7 @@ import { errorMessage } from '@synod/runtime/errors'
 import { ConfigError } from '../config/config-error.ts'
 import { exitCode, Failure, systemProblem } from '../process/failure.ts'
 import { parent } from '../process/parent.ts'
+import { logToStderr } from '../text/printable.ts'
 
 /** An error message may quote an actor's input. */
 const maxReasonLength = 300
@@ -13,13 +14,13 @@ export function exitAfterFailedStart(error: unknown): never {
   const known = error instanceof Failure || error instanceof ConfigError
   if (known) exitWithoutRestart(error.message, error instanceof Failure ? error.exitCode : exitCode.usage)
   const stack = error instanceof Error ? (error.stack ?? error.message) : String(error)
-  process.stderr.write(`${systemProblem(error) ?? stack}\n`)
+  logToStderr(systemProblem(error) ?? stack)
   process.exit(exitCode.failed)
 }
 
 /** Exits for a reason that a restart would not solve. */
 export function exitWithoutRestart(message: string, code: number): never {
-  process.stderr.write(`${message}\n`)
+  logToStderr(message)
   parent.tell({ type: 'refused', message })
   process.exit(code)
 }

@@ -3,7 +3,7 @@
  * done in short slices: the same process serves the pages.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { BlockReader, RecordingEntry, Requested } from '@synod/cluster/edge'
+import { type BlockReader, logToStderr, type RecordingEntry, type Requested } from '@synod/cluster/edge'
 import { type Clocks, Recording, type Span, spansOf } from '@synod/cluster/recording'
 import { RecordingReader } from '../cluster/recording-reader.ts'
 import { createYielder } from '../traces/yield.ts'
@@ -183,7 +183,7 @@ export class Collector {
     const { message, stack } = error as Error
     if (this.#complaints.size >= mostComplaints || this.#complaints.has(message)) return
     this.#complaints.add(message)
-    process.stderr.write(`${what}: ${stack ?? message}\n`)
+    logToStderr(`${what}: ${stack ?? message}`)
   }
 
   /** Only the launcher records when and why a node exited. */

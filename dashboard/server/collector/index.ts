@@ -1,7 +1,7 @@
 /** The collector of a process: from the nodes to the store, and to another store of traces if there is one. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { DashboardSettings, Requested } from '@synod/cluster/edge'
+import { type DashboardSettings, logToStderr, type Requested } from '@synod/cluster/edge'
 import type { TraceStore } from '../traces/index.ts'
 import { exportBatch } from './backend.ts'
 import { Collector, type CollectorOptions } from './collector.ts'
@@ -66,7 +66,7 @@ function startExport(
   sdk: SdkSpans,
 ): SpanExport | undefined {
   try {
-    const backend = configureBackend(otlp, version, line => void process.stderr.write(`${line}\n`))
+    const backend = configureBackend(otlp, version, logToStderr)
     if (backend === undefined || isOwn(backend.url, [listen.port, otlpPort])) return undefined
     return new SpanExport(backend.url, spans => exportBatch(backend, sdk.convert(spans)), reportProblem)
   } catch (error) {

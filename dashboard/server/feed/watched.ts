@@ -1,5 +1,5 @@
 /** One view with one query, read for everybody who watches it, as long as somebody does. */
-import { errorMessage } from '@synod/cluster/edge'
+import { errorMessage, logToStderr } from '@synod/cluster/edge'
 import { difference, type Value } from '../../shared/merge-patch.ts'
 import type { Sources, View } from '../views/view.ts'
 import { Unreadable } from '../views/view.ts'
@@ -120,7 +120,7 @@ export class Watched {
 
   #fail(error: unknown): void {
     const problem = errorMessage(error)
-    if (!(error instanceof Unreadable)) process.stderr.write(`cannot read a view: ${problem}\n`)
+    if (!(error instanceof Unreadable)) logToStderr(`cannot read a view: ${problem}`)
     if (problem === this.#problem) return
     this.#problem = problem
     this.#number += 1

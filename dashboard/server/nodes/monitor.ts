@@ -1,7 +1,7 @@
 /** Reads the nodes' logs, and keeps what cannot be read any more once a node is down. */
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type LogLine, nodeLog, readLogTail, recentLines } from '@synod/cluster/edge'
+import { type LogLine, logToStderr, nodeLog, readLogTail, recentLines } from '@synod/cluster/edge'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { EventLogs } from '../history/event-logs.ts'
 
@@ -30,7 +30,7 @@ export class NodeMonitor {
         for (const id of this.#lines.keys()) if (!nodes.some(node => node.id === id)) this.#lines.delete(id)
         await Promise.all([eventLogs.poll(nodes), ...nodes.map(({ id, url }) => this.log(id, url))])
       } catch (error) {
-        process.stderr.write(`cannot poll the nodes: ${String(error)}\n`)
+        logToStderr(`cannot poll the nodes: ${String(error)}`)
       }
       await sleep(pollMs, undefined, { ref: false })
     }

@@ -1,7 +1,9 @@
 /** [AP94] Copies the log of a member to the application's logger. */
+
 import { usageError } from '@synod/runtime/protocol'
 import { deduplicated, printWarning, type Warn } from '../../config/warnings.ts'
 import type { Log } from '../../node/logging/log.ts'
+import { printableLines } from '../../text/printable.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 
 /** A logger such as winston or `console`, whose methods receive `(message, fields)`. */
@@ -48,14 +50,25 @@ export function withLogger(log: Log, node: string, current: () => AnyLogger | un
     log(level, message, fields)
     const logger = current()
     if (logger === undefined || level === 'debug') return
-    const all = { component: 'synod', node, ...fields }
+    const all = { component: 'synod', node, ...printableFields(fields) }
+    const text = printableLines(message)
     const write = async (): Promise<unknown> =>
-      isPino(logger) ? logger[level](all, message) : logger[level === 'fatal' ? 'error' : level](message, all)
+      isPino(logger) ? logger[level](all, text) : logger[level === 'fatal' ? 'error' : level](text, all)
     write().catch((error: unknown) => {
       if (failed !== logger) log('warn', `the application's logger failed: ${messageOf(error)}`)
       failed = logger
     })
   }
+}
+
+/** [ND60] Loggers that write JSON escape only C0 controls. */
+function printableFields(fields: Readonly<Record<string, unknown>> = {}): Record<string, unknown> {
+  return Object.fromEntries(
+    Object.entries(fields).map(([name, value]) => [
+      name,
+      typeof value === 'string' ? printableLines(value) : value,
+    ]),
+  )
 }
 
 /** Writes each warning once, to the log and, unless the application has a logger, to standard error. */

@@ -1,9 +1,11 @@
 /** Connects a process to an application's cluster, without making it a member. */
+
 import { usageError } from '@synod/runtime/protocol'
 import { checkedCa, checkedOptions, checkUrls } from '../../client/options.ts'
 import { detached } from '../../client/tracing.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { Log } from '../../node/logging/log.ts'
+import { printableLines } from '../../text/printable.ts'
 import { type App, Application } from '../application/application.ts'
 import { startBackgroundWork } from '../application/build-phase.ts'
 import { checkLogger, type Logger, type PinoLogger, warningsTo, withLogger } from '../application/logger.ts'
@@ -150,5 +152,5 @@ function mountUrl(url: string): string {
 }
 
 const logToStandardError: Log = (level, message) => {
-  if (level !== 'debug' && level !== 'info') console.warn(`synod: ${message}`)
+  if (level !== 'debug' && level !== 'info') console.warn(`synod: ${printableLines(message)}`)
 }

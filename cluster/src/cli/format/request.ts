@@ -1,5 +1,7 @@
 /** Formats a recorded request, and the warning about an incomplete recording. */
+
 import type { FoundRequest } from '../../recording/find-requests.ts'
+import { logToStderr } from '../../text/printable.ts'
 
 /** `POST /orders/checkout/1`; on the client socket `transact kv/a`. */
 export function titleOf({ route, path }: FoundRequest): string {
@@ -14,5 +16,5 @@ export function outcomeOf({ status, outcome }: FoundRequest): string {
 
 export function warnMissing(missing: readonly string[]): void {
   if (missing.length === 0) return
-  process.stderr.write(`${missing.join(' and ')} did not respond: that part of the recording is missing\n`)
+  logToStderr(`${missing.join(' and ')} did not respond: that part of the recording is missing`)
 }

@@ -1,5 +1,7 @@
 /** Structured logs: JSON lines on standard output or in a file. Callers log named fields, and so no secrets. */
+
 import pino from 'pino'
+import { printableLines } from '../../text/printable.ts'
 import { counter, type Metric } from '../metrics/metric.ts'
 import type { LogOutput } from './log-output.ts'
 
@@ -8,7 +10,10 @@ export type Log = (level: Level, message: string, fields?: Readonly<Record<strin
 
 /** Never throws. */
 export function logTo(output: LogOutput, base: Readonly<Record<string, unknown>>): Log {
-  const logger = pino({ base, timestamp: pino.stdTimeFunctions.isoTime }, output)
+  const logger = pino(
+    { base, timestamp: pino.stdTimeFunctions.isoTime, hooks: { streamWrite: printableLines } },
+    output,
+  )
   return (level, message, fields = {}) => {
     logger[level](fields, message)
     const gap = output.takeGap()

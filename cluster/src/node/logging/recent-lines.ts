@@ -1,7 +1,9 @@
 /** The end of a log, parsed and redacted for remote readers (dashboard/server/nodes/SPEC.md). */
+
 import { open } from 'node:fs/promises'
 import pino from 'pino'
 import { z } from 'zod'
+import { printableLines } from '../../text/printable.ts'
 
 export interface LogLine {
   /** Time and level are absent in unstructured output, such as V8's out-of-memory report. */
@@ -38,7 +40,7 @@ export function recentLines(tail: string, secrets: readonly (string | undefined)
   const lines = tail.split('\n').filter(line => line.trim() !== '')
   return lines.slice(-maxLines).map(line => {
     const parsed = parseLine(line)
-    const text = redact(parsed.text, secrets)
+    const text = printableLines(redact(parsed.text, secrets))
     return { ...parsed, text: text.length > maxLineLength ? `${text.slice(0, maxLineLength - 1)}…` : text }
   })
 }
