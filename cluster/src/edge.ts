@@ -26,6 +26,7 @@ export { jsonBody } from './node/gateway/body.ts'
 export { parse } from './node/gateway/parse.ts'
 export { HttpProblem, HttpProblem as BadInput, problem } from './node/gateway/problem.ts'
 export { Access, type AccessSettings, adminToken, type Caller } from './node/http/auth/access.ts'
+export { RejectionLog } from './node/http/auth/rejection-log.ts'
 export { RemoteTokens } from './node/http/auth/remote-tokens.ts'
 export {
   cookieName,

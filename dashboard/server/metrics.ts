@@ -15,14 +15,14 @@ export function metricsRoute(
   store: Pick<TraceStore, 'figures'>,
   collecting: () => Collecting | undefined,
   lastCheck: () => Promise<ChecksView | undefined> = () => Promise.resolve(undefined),
-  tlsMetrics: () => readonly Metric[] = () => [],
+  serverMetrics: () => readonly Metric[] = () => [],
 ): Hono {
   return new Hono().get('/metrics', async c =>
     c.text(
       prometheus([
         ...metricsOf(store.figures(), collecting()),
         checkMetric(await lastCheck()),
-        ...tlsMetrics(),
+        ...serverMetrics(),
       ]),
     ),
   )

@@ -16,6 +16,7 @@ import {
   listen,
   logToStderr,
   parent,
+  RejectionLog,
   RemoteTokens,
   restrictFolder,
 } from '@synod/cluster/edge'
@@ -56,6 +57,9 @@ export async function runDashboard(file: string): Promise<void> {
 
 async function start(settings: DashboardSettings): Promise<void> {
   const tls = setUpTls(settings)
+  const audit = auditFile(join(settings.data, 'audit.log'))
+  const rejections: RejectionLog = new RejectionLog(() => access.tokens.names, audit)
+  process.once('exit', () => rejections.flush())
   const access = {
     admin: adminToken(secretIn(settings.secretFile)),
     acceptedAdmin: settings.acceptedSecretFile && adminToken(secretIn(settings.acceptedSecretFile)),
@@ -67,7 +71,8 @@ async function start(settings: DashboardSettings): Promise<void> {
       (): string => access.admin,
     ),
     port: settings.listen.port,
-    audit: auditFile(join(settings.data, 'audit.log')),
+    audit,
+    rejections,
   }
   restrictFolder(settings.data, name => dataFiles.test(name))
   const store = openTraceStore({ ...kept, file: join(settings.data, 'traces.db') })
@@ -78,7 +83,7 @@ async function start(settings: DashboardSettings): Promise<void> {
     store,
     () => collecting,
     () => sources.cluster.failedCheck(),
-    tls.metrics,
+    () => [...tls.metrics(), ...rejections.metrics()],
   ).route('/', traceRoutes(store, mostBytes))
   const pages = new Pages()
   const known = { store, ...(settings.jaeger !== undefined && { jaeger: settings.jaeger }) }

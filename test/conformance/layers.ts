@@ -184,7 +184,7 @@ export const trees: Readonly<Record<string, SourceTree>> = {
       },
       'node/http': {
         holds: 'the HTTP server and access control',
-        imports: ['process', 'config', 'node/metrics', 'node/gateway'],
+        imports: ['process', 'config', 'node/metrics', 'node/logging', 'node/gateway'],
       },
       'node/routes': {
         holds: 'the routes for clients, one file for each family',
@@ -221,6 +221,7 @@ export const trees: Readonly<Record<string, SourceTree>> = {
         imports: [
           'process',
           'config',
+          'node/metrics',
           'node/logging',
           'node/cluster-version',
           'node/gateway',

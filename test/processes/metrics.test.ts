@@ -27,6 +27,9 @@ beforeAll(async () => {
   const client = connect([url])
   await client.put('kv', 'b', 2)
   client.close()
+  expect(await cluster.cli('token', 'create', 'web', '--read', 'kv', '--expires', '90d')).toMatchObject({
+    code: 0,
+  })
   // The node must lead a group and have heard from its peers.
   await until('each metric has a sample', async () => {
     ofNode = await textOf(`${url}/metrics`)

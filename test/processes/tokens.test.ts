@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { decodeReceived, encode } from '@synod/runtime/protocol'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
-import { connect, DefiniteError } from '../../cluster/src/client/index.ts'
+import { AccessDenied, connect, DefiniteError } from '../../cluster/src/client/index.ts'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { ofLaunchers, routesIn } from './access/table.fixture.ts'
@@ -137,12 +137,30 @@ test('[TK5, TK9] revocation and expiry close sockets on nodes and the dashboard'
   await Promise.all(closed)
   for (const url of [...cluster.urls, cluster.dashboard])
     expect(await status(ann, `${url}/metrics`)).toBe(401)
-  await expect(db.get('kv', 'ann')).rejects.toThrow('token')
+  await expect(db.get('kv', 'ann')).rejects.toThrow(AccessDenied)
 
   const brief = await create('brief', { read: ['kv'], ttlMs: 8_000 })
   await once(await socket(brief, `${cluster.url(1)}/client`), 'close')
   expect((await send(brief, `${cluster.url(1)}/kv/kv`)).text).toContain('token brief expired')
   expect(unaffected.readyState).toBe(WebSocket.OPEN)
+})
+
+test('[TK11, TK13] the rejections and the expiry above are in the metrics and audit logs', async () => {
+  const scrape = async (url: string) => (await send(metrics, `${url}/metrics`)).text
+  const log = (file: string) => readFileSync(join(cluster.data, file), 'utf8')
+  const text = await scrape(cluster.url(1))
+  expect(text).toContain('synod_auth_rejections_total{reason="missing"} 1\n')
+  expect(text).toContain('synod_auth_rejections_total{reason="expired"} 1\n')
+  expect(text).toContain('synod_token_expiring{token="brief"} 1\n')
+  expect(log('n2/node.log')).toContain('token brief expired at')
+  const nodes = ['n1', 'n2', 'n3'].map(node => log(`${node}/node.log`)).join('')
+  expect(nodes).toMatch(/"POST \/stock\/add","tokenName":"web".*lacks write permission/)
+  expect(nodes).toMatch(/"POST \/tx","tokenName":"other".*lacks write permission/)
+  expect(nodes).toMatch(/"GET \/client","tokenName":"other".*lacks read permission/)
+  expect(log('audit.log')).toMatch(/"tokenName":"web".*"reason":"forbidden"/)
+  expect(await status('', `${cluster.dashboard}/enter?pass=wrong`)).toBe(401)
+  expect(await scrape(cluster.dashboard)).toContain('synod_auth_rejections_total{reason="invalid"} 2\n')
+  expect(log('dashboard/audit.log')).toMatch(/"tokenName":"ann".*"reason":"invalid"/)
 })
 
 test('[TK6] a partitioned node closes the socket when it reconnects', async () => {

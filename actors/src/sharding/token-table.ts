@@ -16,10 +16,15 @@ export interface TokenRecord {
   readonly expiresMs?: number
 }
 
+/** A token from a backup. It gets a new signing key when it is enabled. */
+export type DisabledToken = Omit<TokenRecord, 'signingKey'>
+
 export interface TokenTable {
   /** Increases with each change. 0 if no token was ever created. */
   readonly version: number
   readonly tokens: readonly TokenRecord[]
+  /** A separate list, so that a release that does not know it rejects these tokens. Cluster version 4. */
+  readonly disabled?: readonly DisabledToken[]
 }
 
 /** Replaces the table if it still has the expected version. Requires cluster level 3. */

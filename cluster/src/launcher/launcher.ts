@@ -162,12 +162,13 @@ export class Launcher {
         noteFault,
       )
     }
-    const own = door(launcherApp(this, auditFile(folder.auditLog(config.data))).fetch, 'admins')
+    const audit = auditFile(folder.auditLog(config.data))
+    const own = door(launcherApp(this, audit).fetch, 'admins')
     const tokens = new RemoteTokens(
       () => this.nodes.map(({ spec }) => spec.url),
       () => this.adminToken,
     )
-    const access = new Access({ ...this.secrets.tokens(), tokens })
+    const access = new Access({ ...this.secrets.tokens(), tokens, audit })
     this.#server = guardedServer(access, () => own)
   }
 

@@ -49,6 +49,7 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
       access: config.token,
       admin,
       acceptedAdmin: config.acceptedSecret && adminToken(config.acceptedSecret),
+      audit: log,
       hosts: hostsOf(config),
       requireToken: config.requireToken,
     },

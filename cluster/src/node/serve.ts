@@ -147,7 +147,10 @@ export function serve(
   const admission = new Admission({ ...defaultAdmission, waitMs: limits.waitMs }, () => performance.now())
   leaders.subscribe(() => admission.onLeaderChange())
   let application: ApplicationAdmin | undefined
+  const { rejections } = door.access
   const health = new HealthMonitor(() => [
+    ...tokens.metrics(),
+    ...rejections.metrics(),
     ...metrics.monitored(running),
     ...admission.metrics(),
     ...capacity.metrics(),
@@ -197,7 +200,13 @@ export function serve(
   const handle: ApplicationHandler = (request, principal) => clientHandler(request, principal)
   const closeClients = serveClients(
     door.server,
-    { ...sockets, dashboard, leaders, application: config.isApplication ? handle : undefined },
+    {
+      ...sockets,
+      dashboard,
+      leaders,
+      application: config.isApplication ? handle : undefined,
+      onForbidden: (upgrade, detail) => rejections.record(upgrade, { status: 403, detail }),
+    },
     onDefect,
   )
   const shop = hasShop(map)
@@ -215,6 +224,8 @@ export function serve(
       ...admission.metrics(),
       ...tlsMetrics(door.tls?.status()),
       ...health.metrics(now.report()),
+      ...tokens.metrics(),
+      ...rejections.metrics(),
       mismatch.metric(),
       unlisted.metric(),
       ...memory.metrics(),
@@ -283,6 +294,7 @@ export function serve(
       part.stop()
       backups.stop()
       closeClients()
+      rejections.flush()
     },
   }
 }

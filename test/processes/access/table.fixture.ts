@@ -46,6 +46,7 @@ export const ofNodes = {
     GET /admin/balance    POST /admin/balance                  GET /admin/logs
     GET /admin/tokens     GET /admin/token-table               ALL /admin/*
     PUT /admin/tokens/:name                  DELETE /admin/tokens/:name
+    POST /admin/tokens/enable
     PUT /admin/mismatch   DELETE /admin/mismatch/:id
     GET /admin/sagas      GET /admin/sagas/status
     GET /admin/sagas/runs                    GET /admin/sagas/history                GET /admin/sagas/queues

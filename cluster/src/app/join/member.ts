@@ -129,7 +129,12 @@ export class Member {
     if ('clock' in setTimeout) this.#warn('SYNOD_FAKE_TIMERS', fakeTimers)
     const admin = adminToken(config.secret)
     const acceptedAdmin = config.acceptedSecret && adminToken(config.acceptedSecret)
-    this.#nodeServer = createNodeServer(config.node, { admin, acceptedAdmin, isClosed: true })
+    this.#nodeServer = createNodeServer(config.node, {
+      admin,
+      acceptedAdmin,
+      isClosed: true,
+      audit: this.#log,
+    })
     this.#mountOn(options.server)
     resources.add(() => this.#mountOn(undefined))
     const node = nodeId(config.node)

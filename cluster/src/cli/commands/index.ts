@@ -44,7 +44,7 @@ export const commands: readonly ListedCommand[] = [
   {
     name: 'token',
     chapter: 'Administration',
-    summary: 'create, list and revoke API tokens',
+    summary: 'create, list, enable and revoke API tokens',
     load: async () => (await import('./token.ts')).token,
   },
   {

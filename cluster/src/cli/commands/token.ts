@@ -10,7 +10,13 @@ import {
 } from '../../admin-client/find-cluster.ts'
 import { viewerToken } from '../../node/http/auth/access.ts'
 import { generateToken, hashToken, tokenFormat } from '../../node/http/auth/token-verifier.ts'
-import type { Propagation, TokenInfo, TokenList, TokenRequest } from '../../node/tokens/routes.ts'
+import type {
+  EnabledTokens,
+  Propagation,
+  TokenInfo,
+  TokenList,
+  TokenRequest,
+} from '../../node/tokens/routes.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import type { CommandDefinition } from '../command.ts'
 import { print, printError, printJson, table } from '../output.ts'
@@ -19,6 +25,7 @@ import { type TokenOptions, tokenFor, tokenOptions } from './link.ts'
 interface Options extends WhereOptions, Pick<TokenRequest, 'role' | 'read' | 'write'> {
   readonly expires?: number
   readonly fromFile?: string
+  readonly all?: true
   readonly json?: true
 }
 
@@ -28,6 +35,7 @@ export const token: CommandDefinition = {
     'token create prometheus --role metrics',
     'token list',
     'token revoke web',
+    'token enable --all',
     'token --role operator',
   ],
   define(command) {
@@ -52,6 +60,9 @@ export const token: CommandDefinition = {
       .action(create)
     subcommand(command, 'list', 'list named tokens and their permissions').action(list)
     subcommand(command, 'revoke <name>', 'revoke a named token, and close its connections').action(revoke)
+    subcommand(command, 'enable [names...]', 'enable named tokens that were restored from a backup')
+      .option('--all', 'enable all of them, including any that were revoked after the backup')
+      .action(enable)
   },
 }
 
@@ -116,21 +127,57 @@ async function tokenIn(file: string): Promise<string> {
 
 async function list({ json, ...where }: Options): Promise<void> {
   const result = await askAny<TokenList>(await findQuorum(where), '/tokens')
+  const { tokens, disabled = [] } = result
   if (json === true) printJson(result)
-  else if (result.tokens.length === 0) print('no named tokens')
+  else if (tokens.length + disabled.length === 0) print('no named tokens')
   else
     print(
-      table(result.tokens, [
-        { title: 'name', value: row => row.name },
-        { title: 'role', value: row => row.role },
-        { title: 'read', value: row => row.read.join(',') },
-        { title: 'write', value: row => row.write.join(',') },
-        { title: 'created', value: row => row.createdAt },
-        { title: 'expires', value: row => `${row.expiresAt ?? 'never'}${row.isExpired ? ' (expired)' : ''}` },
-      ]),
+      table(
+        [...tokens, ...disabled],
+        [
+          { title: 'name', value: row => row.name },
+          { title: 'role', value: row => row.role },
+          { title: 'read', value: row => row.read.join(',') },
+          { title: 'write', value: row => row.write.join(',') },
+          { title: 'created', value: row => row.createdAt },
+          { title: 'expires', value: row => `${row.expiresAt ?? 'never'}${expiryNote(row)}` },
+          ...(disabled.length > 0
+            ? [
+                {
+                  title: 'state',
+                  value: (row: TokenInfo) => (disabled.includes(row) ? 'disabled' : 'enabled'),
+                },
+              ]
+            : []),
+        ],
+      ),
     )
+  if (disabled.length > 0)
+    printError('warning: restored tokens are rejected until you enable them: synod token enable --all')
   if (!result.isCurrent) printError('warning: the directory did not respond, so this list may be outdated')
   warnOfPending(result, 'use an earlier list')
+}
+
+function expiryNote({ isExpired, expiresSoon }: TokenInfo): string {
+  if (isExpired) return ' (expired)'
+  return expiresSoon ? ' (soon)' : ''
+}
+
+async function enable(names: readonly string[], { all, json, ...where }: Options): Promise<void> {
+  if (all ? names.length > 0 : names.length === 0)
+    throw new Failure('specify either token names or --all', exitCode.usage)
+  const result = await orderAny<EnabledTokens>(
+    await findQuorum(where),
+    '/tokens/enable',
+    all ? { all } : { names },
+    'POST',
+  )
+  if (json === true) printJson(result)
+  else if (result.enabled.length === 0) print(all ? 'no disabled tokens' : 'already enabled')
+  else
+    for (const { name, isExpired } of result.enabled)
+      print(`token ${name} enabled${isExpired ? ', but it has expired' : ''}`)
+  warnOfPending(result, 'reject these tokens')
 }
 
 async function revoke(name: string, { json, ...where }: Options): Promise<void> {

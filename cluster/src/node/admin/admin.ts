@@ -2,6 +2,7 @@
  * The routes under `/admin`, on every node: inspection for the command line and the dashboard, and the message faults
  * of a node that was started with them. Access is checked earlier (http/auth/access.ts).
  */
+
 import {
   type GroupLog,
   type GroupStatus,
@@ -22,6 +23,7 @@ import { Failure } from '../../process/failure.ts'
 import type { CapacityStatus } from '../capacity/monitor.ts'
 import type { ClusterVersion } from '../cluster-version/cluster-version.ts'
 import type { DashboardAddress } from '../gateway/dashboard-address.ts'
+import { principalIn } from '../gateway/http-request.ts'
 import type { GatewayNode } from '../gateway/node.ts'
 import { HttpProblem, problem } from '../gateway/problem.ts'
 import { deleteKeyspace, putKeyspace } from '../keyspaces/keyspaces.ts'
@@ -137,7 +139,8 @@ export function adminApp(options: AdminOptions): Hono {
   )
   app.get('/recording', c => {
     const dashboard = c.req.query('dashboard')
-    if (dashboard !== undefined) options.dashboard.tell(dashboard)
+    // [TK14] Other callers see this address in their error messages.
+    if (dashboard !== undefined && principalIn(c)?.role !== 'viewer') options.dashboard.tell(dashboard)
     return sendRecording(c, options.recordings)
   })
   app.get('/requests', async c => json(c, await findRequests(c, options.recordings)))

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { Context, MiddlewareHandler } from 'hono'
 import { nanoid } from 'nanoid'
-import { tokenNameOf } from '../gateway/principal.ts'
+import { tokenNameOf, withoutTokens } from '../gateway/principal.ts'
 import { type Log, logTo } from '../logging/log.ts'
 import { LogOutput } from '../logging/log-output.ts'
 
@@ -18,12 +18,14 @@ export function auditActions(log: Log): MiddlewareHandler {
     const tokenName = callerName(c)
     // Only a holder of the cluster secret forwards requests.
     const onBehalfOf = tokenName === 'operator' ? c.req.header(onBehalfOfHeader) : undefined
+    const forwardedFor = c.req.header('X-Forwarded-For')
     const fields = {
       id: nanoid(10),
       action: sanitize(`${method} ${path}`),
       tokenName,
       onBehalfOf: onBehalfOf && sanitize(onBehalfOf),
       address: incomingOf(c)?.socket?.remoteAddress,
+      forwardedFor: forwardedFor && sanitize(forwardedFor),
     }
     log('info', 'administrative action requested', fields)
     await next()
@@ -62,8 +64,6 @@ async function parametersOf({ req }: Context): Promise<string | undefined> {
   return req.text().then(sanitize, () => undefined)
 }
 
-/** An operator may paste a token where its name belongs. */
 function sanitize(text: string): string {
-  const start = text.slice(0, 2 * maxFieldLength)
-  return start.replace(/synod_[\w-]{32,}|[\da-f]{64}/g, '[redacted]').slice(0, maxFieldLength)
+  return withoutTokens(text, maxFieldLength)
 }

@@ -69,7 +69,10 @@ export function requestOfActor<Result>(
 ): void {
   const scope = scopeOf(open?.principal)
   const missing = scope && missingPermission(scope, type, request)
-  if (missing !== undefined) throw new HttpProblem(missing, 403, 'forbidden')
+  if (missing !== undefined) {
+    if (open?.principal) open.principal.missingPermission = missing
+    throw new HttpProblem(missing, 403, 'forbidden')
+  }
   const rejection = rejectionOf(node, request as unknown as ClientRequest)
   if (rejection !== undefined) {
     done(rejection)

@@ -8,6 +8,8 @@ export interface Principal {
   readonly role: TokenRecord['role']
   /** Missing for built-in credentials. */
   readonly token?: TokenRecord
+  /** Why the request of a named token was rejected, for the audit log. */
+  missingPermission?: string
 }
 
 export const builtInNames: readonly string[] = ['operator', 'viewer', 'access', 'session', 'anonymous']
@@ -35,4 +37,15 @@ export function tokenNameOf(request: WithHeaders | undefined): string | undefine
 /** The caller's token, if it is restricted to keyspaces. */
 export function scopeOf(principal: Principal | undefined): TokenRecord | undefined {
   return principal?.role === 'operator' || principal?.role === 'viewer' ? undefined : principal?.token
+}
+
+/** [TK14] Whether the caller has keyspace permissions, and none of them allows writes. */
+export function isReadOnly(principal: Principal | undefined): boolean {
+  return scopeOf(principal)?.write.length === 0
+}
+
+/** Truncates a caller's text for a log. An operator may paste a token where its name belongs. */
+export function withoutTokens(text: string, maxLength: number): string {
+  const start = text.slice(0, 2 * maxLength)
+  return start.replace(/synod_[\w-]{32,}|[\da-f]{64}/g, '[redacted]').slice(0, maxLength)
 }

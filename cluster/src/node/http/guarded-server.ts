@@ -42,9 +42,11 @@ export function guardedServer(
     const rejection = malformed(request) ?? access.check(caller, audience)
     if (rejection === undefined) {
       access.track(request, response)
+      response.once('close', () => access.rejections.record(request, { status: response.statusCode }))
       void listener(request, response)
       return
     }
+    access.rejections.record(request, rejection)
     const { status, detail } = rejection
     if ((status === 401 || status === 403) && closed !== undefined && isReadByPerson(caller)) {
       response

@@ -76,6 +76,7 @@ export function createNodeServer(
     const refused =
       malformed(request) ?? (tls && unverifiedPeer(request)) ?? denied(callerOf(request)) ?? work.refusal
     if (refused !== undefined) {
+      access.rejections.record(request, refused)
       refuse(response, refused)
       return
     }
@@ -85,6 +86,7 @@ export function createNodeServer(
     // A response closes only once.
     response.on('close', () => {
       work.done()
+      if (response.statusCode === 403) access.rejections.record(request, { status: 403 })
       const status = response.writableFinished ? response.statusCode : undefined
       ended(request.method ?? '', pathOf(request), status, performance.now() - beganAt)
     })

@@ -2,6 +2,7 @@
  * `Idempotency-Key`: a write that carries one runs at most once, on whichever nodes it is retried. By the header's draft
  * (draft-ietf-httpapi-idempotency-key-header) its value is a string of RFC 9651, in quotes. Many clients leave them out.
  */
+
 import { createHash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -9,6 +10,7 @@ import { anchorKey, type TxId } from '@synod/actors'
 import type { Context } from 'hono'
 import { principalIn, requestOf } from '../gateway/http-request.ts'
 import { askSession, type GatewayNode, type ServiceReply, type TransactingNode } from '../gateway/node.ts'
+import { isReadOnly } from '../gateway/principal.ts'
 import { HttpProblem } from '../gateway/problem.ts'
 
 /** The default of `idempotency.retentionMs`. */
@@ -49,6 +51,8 @@ export async function recordedIdempotency(
   const result = await idempotency(c, node.idempotencyRetentionMs)
   const text = c.req.header(name)
   if (result === undefined || text === undefined) return { status: 'answered', result }
+  // [TK14] Its requests have no effect, so a retry can run again.
+  if (isReadOnly(principalIn(c))) return { status: 'answered', result: undefined }
   const key = keyIn(text)
   const spellings = node.mayRunFirstRelease?.() ? [text, key] : [key, text]
   const caller = principalIn(c)?.name

@@ -80,3 +80,13 @@ test('[TK4] a token can look up only the transaction IDs that were issued to it'
 test('[TK1] no spelling of the path gives metrics to a client token', async () => {
   expect((await client(['*'], []).send('GET /%6detrics')).status).toBe(403)
 })
+
+test('[TK14] the Idempotency-Key of a read-only token is ignored', async () => {
+  const body = { operations: [{ op: 'get', keyspace: 'a', key: 'k' }] }
+  for (const route of ['POST /tx', 'POST /payment/status/1/1']) {
+    const { send, asked } = client(['*'], [])
+    await send(route, body, { 'idempotency-key': 'k' })
+    await send(route, body)
+    expect(asked).toEqual([asked[1], asked[1]])
+  }
+})

@@ -10,7 +10,7 @@ import { bytesOfOperations, bytesRead, readsValues } from '../backpressure/value
 import { type GatewayNode, requestOfSession, unrecordIfOverloaded } from '../gateway/node.ts'
 import { rejectShopWrites } from '../gateway/operations.ts'
 import { parse } from '../gateway/parse.ts'
-import { type Principal, principalOf, scopeOf } from '../gateway/principal.ts'
+import { isReadOnly, type Principal, principalOf, scopeOf } from '../gateway/principal.ts'
 import { HttpProblem } from '../gateway/problem.ts'
 import { clientOf, type OpenRequest } from '../gateway/request-recorder.ts'
 import { AnswerFrames } from './answer-frames.ts'
@@ -35,6 +35,8 @@ export interface SocketNode extends GatewayNode {
   /** Only on the members of an application. */
   readonly application?: ApplicationHandler | undefined
   readonly leaders?: LocalLeaders
+  /** [TK11] Reports a request that lacks a permission. */
+  readonly onForbidden?: (upgrade: IncomingMessage, detail: string) => void
 }
 
 export interface SocketDeps {
@@ -48,6 +50,7 @@ export class ClientSocket {
   readonly #frames: AnswerFrames
   readonly #reads: ReadQueue
   readonly #connection: Pick<Socket, 'bytesRead'>
+  readonly #upgrade: IncomingMessage
   readonly #client: string
   readonly #isBrief: boolean
   /** The session of the last transaction. A client has one. */
@@ -71,6 +74,7 @@ export class ClientSocket {
   constructor(socket: WebSocket, upgrade: IncomingMessage, door: SocketDeps) {
     const connection = upgrade.socket
     this.#socket = socket
+    this.#upgrade = upgrade
     this.#client = clientOf(upgrade.headers['user-agent'])
     this.#isBrief = upgrade.headers[briefAnswers] !== undefined
     this.#principal = principalOf(upgrade)
@@ -173,9 +177,10 @@ export class ClientSocket {
     const schema = application === undefined ? requestSchema : applicationRequestSchema
     const open = this.#door.node.edge.begin('invalid', this.#client, traceparent, this.#principal)
     try {
-      const request = (
+      const parsed = (
         isPlainTransact(input, application !== undefined) ? input : parse<unknown>(schema, input)
       ) as SessionRequest
+      const request = isReadOnly(this.#principal) ? withoutClientId(parsed) : parsed
       describe(open, request)
       if (request.type === 'read' && request.claim !== undefined) this.#scopeClaim(request.claim)
       if (request.type === 'lookup') this.#shareSession(request.id)
@@ -195,6 +200,8 @@ export class ClientSocket {
   }
 
   #onApplicationResponse(number: number, response: object): void {
+    const { type, detail = '' } = response as { readonly type?: string; readonly detail?: string }
+    if (type === 'denied') this.#door.node.onForbidden?.(this.#upgrade, detail)
     this.#settled()
     if (this.#socket.readyState !== this.#socket.OPEN) return
     const bytes = sizeOf(response as Json, socketLimits.frameBytes)
@@ -278,7 +285,10 @@ export class ClientSocket {
   }
 
   #failure(error: unknown): SocketFailure {
-    if (error instanceof HttpProblem) return { type: 'failed', status: 'invalid', detail: error.message }
+    if (error instanceof HttpProblem) {
+      if (error.status === 403) this.#door.node.onForbidden?.(this.#upgrade, error.message)
+      return { type: 'failed', status: 'invalid', detail: error.message }
+    }
     this.#door.onDefect(error instanceof Error ? error : new Error(String(error)), clientPath)
     const detail = 'the request failed with an internal error; the server log has the details'
     return { type: 'failed', status: 'unknown', detail }
@@ -290,6 +300,7 @@ export class ClientSocket {
   }
 
   #ended(open: OpenRequest, answer: SessionAnswer | SocketFailure): unknown {
+    if (answer.type === 'transacted') open.transaction ??= answer.id
     const told = concluded(open, answer, this.#door.node.dashboard?.url)
     if (this.#socket.readyState !== this.#socket.OPEN) open.outcome = 'gone'
     this.#door.node.edge.end(open)
@@ -304,6 +315,16 @@ export class ClientSocket {
     this.#received -= part
     this.#door.node.memory.requests.give(part)
   }
+}
+
+/** The result of a transaction that exceeds its deadline is retained. */
+const minReadOnlyDeadlineMs = 1_000
+
+/** [TK14] A result is retained until its session acknowledges it. Unlike a client, the node's session always does. */
+function withoutClientId(request: SessionRequest): SessionRequest {
+  if (request.type !== 'transact') return request
+  const { type, operations, deadlineMs } = request
+  return { type, operations, deadlineMs: Math.max(deadlineMs, minReadOnlyDeadlineMs) }
 }
 
 const tooMuchReceived: SocketFailure = {

@@ -245,3 +245,15 @@ test('[GW27] a read that is refused at once is not recorded, one that waited is'
   expect(answers.get(1)).not.toHaveProperty('trace')
   expect(ended.toSorted()).toEqual(['kv/first ok', 'kv/waits overloaded'])
 })
+
+test('[TK14] a read-only token cannot choose the session of a transaction', async () => {
+  const ask = vi.fn().mockResolvedValue({ outcome: 'timeout' })
+  const principal = { name: 'a', role: 'client', token: { read: ['kv'], write: [], hash: 'a' } } as never
+  const { client, answers } = await clientOf({ ask, principal })
+  const request = { type: 'transact', operations: [{ op: 'get', keyspace: 'kv', key: 'a' }] }
+  client.send(
+    encode([[1, { ...request, id: { session: 's', sequence: 1 }, firstIncomplete: 0, deadlineMs: 1 }]]),
+  )
+  await expect.poll(() => answers.size).toBe(1)
+  expect(ask.mock.calls[0]?.[0]).toEqual({ ...request, deadlineMs: 1_000 })
+})

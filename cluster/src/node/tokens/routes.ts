@@ -1,8 +1,17 @@
-/** `/admin/tokens`: creates, lists and revokes named tokens through the directory (SPEC.md). */
+/** `/admin/tokens`: creates, lists, enables and revokes named tokens through the directory (SPEC.md). */
+
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Changed, MapAnswer, ShardMap, TokenRecord, TokenTable } from '@synod/actors'
-import { type DirectoryMessage, directoryGroup } from '@synod/actors'
+import {
+  type Changed,
+  type DirectoryMessage,
+  type DisabledToken,
+  directoryGroup,
+  type MapAnswer,
+  type ShardMap,
+  type TokenRecord,
+  type TokenTable,
+} from '@synod/actors'
 import { Hono } from 'hono'
 import { z } from 'zod'
 import { keyspacesOf } from '../../config/stored-layout.ts'
@@ -11,9 +20,10 @@ import { parseName } from '../gateway/operations.ts'
 import { parse } from '../gateway/parse.ts'
 import { builtInNames } from '../gateway/principal.ts'
 import { HttpProblem } from '../gateway/problem.ts'
-import { generateToken, hasExpired, hashToken, tokenFormat } from '../http/auth/token-verifier.ts'
+import { allTokens, generateToken, hasExpired, hashToken, tokenFormat } from '../http/auth/token-verifier.ts'
 import { type Asking, askLeader, withDeadline } from '../members/directory.ts'
 import { requireVersion, type VersionView } from '../members/require-version.ts'
+import { isExpiring } from './token-monitor.ts'
 import type { TokenService } from './token-service.ts'
 
 export interface TokenPorts {
@@ -45,10 +55,21 @@ const schema = z.strictObject({
 })
 export type TokenRequest = z.input<typeof schema>
 
+const enableSchema = z
+  .strictObject({
+    all: z.literal(true).optional(),
+    names: z.array(z.string()).min(1).max(maxTokens).optional(),
+  })
+  .refine(({ all, names }) => (all === undefined) !== (names === undefined), 'specify either all or names')
+
+type Tokens = Required<Omit<TokenTable, 'version'>>
+
 export interface TokenInfo extends Pick<TokenRecord, 'name' | 'role' | 'read' | 'write'> {
   readonly createdAt: string
   readonly expiresAt: string | null
   readonly isExpired: boolean
+  /** Absent before 0.4.0. */
+  readonly expiresSoon?: boolean
 }
 export interface Propagation {
   /** The nodes that have not acknowledged the current tokens. */
@@ -56,8 +77,15 @@ export interface Propagation {
 }
 export interface TokenList extends Propagation {
   readonly tokens: readonly TokenInfo[]
+  /** Restored from a backup, and not enabled yet. Absent before 0.4.0. */
+  readonly disabled?: readonly TokenInfo[]
   /** False if the directory did not respond, and this is the node's own copy. */
   readonly isCurrent: boolean
+}
+
+export interface EnabledTokens extends Propagation {
+  /** Without those that were enabled already. */
+  readonly enabled: readonly TokenInfo[]
 }
 
 export function tokenRoutes(ports: TokenPorts): Hono {
@@ -69,6 +97,7 @@ export function tokenRoutes(ports: TokenPorts): Hono {
         'Cache-Control': 'no-store',
       }),
     )
+    .post('/tokens/enable', async c => c.json(await enableTokens(await jsonBody(c), ports)))
     .delete('/tokens/:name', async c => c.json(await revokeToken(c.req.param('name'), ports)))
 }
 
@@ -76,7 +105,12 @@ export async function listTokens(ports: TokenPorts): Promise<TokenList> {
   const stored = await readDirectory(withDeadline(ports.node, performance.now() + listTimeoutMs), ports)
   const table = newest(stored?.tokens, ports)
   const pendingNodes = await ports.tokens.publish(table)
-  return { tokens: table.tokens.map(infoOf), isCurrent: stored !== undefined, pendingNodes }
+  return {
+    tokens: table.tokens.map(infoOf),
+    disabled: (table.disabled ?? []).map(infoOf),
+    isCurrent: stored !== undefined,
+    pendingNodes,
+  }
 }
 
 /** Throws `HttpProblem`. */
@@ -107,12 +141,13 @@ export async function createToken(
     name,
     ...scope,
     hash: hash ?? hashToken(token),
-    signingKey: randomBytes(16).toString('hex'),
+    signingKey: newSigningKey(),
     createdMs,
     ...(ttlMs !== undefined && { expiresMs: createdMs + ttlMs }),
   }
-  const propagation = await changeTokens(ports, deadlineMs, (tokens, map) => {
-    const existing = tokens.find(other => other.name === name || other.hash === record.hash)
+  const propagation = await changeTokens(ports, deadlineMs, ({ tokens, disabled }, map) => {
+    const collides = (other: DisabledToken): boolean => other.name === name || other.hash === record.hash
+    const existing = tokens.find(collides)
     if (existing !== undefined) {
       if (hasExpired(existing) || settingsOf(existing) !== settingsOf(record))
         throw conflict(
@@ -127,40 +162,75 @@ export async function createToken(
       throw new HttpProblem(
         `there is no keyspace ${JSON.stringify(unknown)}; keyspaces: ${known.sort().join(', ')}`,
       )
-    if (tokens.length >= maxTokens)
+    // [TK15]
+    const remaining = disabled.filter(other => !collides(other))
+    if (tokens.length + remaining.length >= maxTokens)
       throw conflict(
-        `a cluster can have at most ${maxTokens} tokens, including expired ones: revoke one first`,
+        `a cluster can have at most ${maxTokens} tokens, including expired and disabled ones: revoke one first`,
       )
-    return [...tokens, record]
+    return { tokens: [...tokens, record], disabled: remaining }
   })
   return { ...infoOf(record), ...propagation, ...(hash === undefined && { token }) }
 }
 
 /** Throws `HttpProblem`. */
 export function revokeToken(name: string, ports: TokenPorts): Promise<Propagation> {
-  let target: TokenRecord | undefined
-  return changeTokens(ports, performance.now() + changeTimeoutMs, tokens => {
-    target ??= tokens.find(token => token.name === name)
-    if (target === undefined) throw new HttpProblem(describeUnknownName(name, tokens), 404, 'not-found')
-    const remaining = tokens.filter(token => token.signingKey !== target?.signingKey)
-    return remaining.length < tokens.length ? remaining : undefined
+  let target: DisabledToken | undefined
+  // The token may be enabled, or registered again, between two attempts.
+  const isOther = ({ hash, createdMs }: DisabledToken): boolean =>
+    hash !== target?.hash || createdMs !== target.createdMs
+  return changeTokens(ports, performance.now() + changeTimeoutMs, current => {
+    const all = allTokens(current)
+    target ??= all.find(token => token.name === name)
+    if (target === undefined)
+      throw new HttpProblem(describeUnknownName(name, all, 'revoke'), 404, 'not-found')
+    if (all.every(isOther)) return undefined
+    return { tokens: current.tokens.filter(isOther), disabled: current.disabled.filter(isOther) }
   })
 }
 
+/** [TK15] Throws `HttpProblem`. */
+export async function enableTokens(body: unknown, ports: TokenPorts): Promise<EnabledTokens> {
+  const { names } = parse(enableSchema, body)
+  const isSelected = ({ name }: DisabledToken): boolean => names?.includes(name) ?? true
+  let enabled: readonly DisabledToken[] = []
+  const propagation = await changeTokens(ports, performance.now() + changeTimeoutMs, current => {
+    const all = allTokens(current)
+    const unknown = names?.find(name => !all.some(token => token.name === name))
+    if (unknown !== undefined)
+      throw new HttpProblem(describeUnknownName(unknown, all, 'enable'), 404, 'not-found')
+    if (!current.disabled.some(isSelected)) {
+      // An earlier attempt has committed, or lost against a revocation.
+      enabled = enabled.filter(({ hash }) => current.tokens.some(token => token.hash === hash))
+      return undefined
+    }
+    enabled = current.disabled.filter(isSelected)
+    return {
+      tokens: [...current.tokens, ...enabled.map(token => ({ ...token, signingKey: newSigningKey() }))],
+      disabled: current.disabled.filter(token => !isSelected(token)),
+    }
+  })
+  return { enabled: enabled.map(infoOf), ...propagation }
+}
+
 /** Whoever finds a leaked token may know only its value, which the error must not repeat. */
-function describeUnknownName(text: string, tokens: readonly TokenRecord[]): string {
+function describeUnknownName(
+  text: string,
+  tokens: readonly DisabledToken[],
+  command: 'revoke' | 'enable',
+): string {
   if (!tokenFormat.test(text)) return `there is no named token ${JSON.stringify(text)}; see: synod token list`
   const owner = tokens.find(({ hash }) => hash === hashToken(text))
   return owner === undefined
     ? 'no named token has this value; see: synod token list'
-    : `this is a token's value, not its name, so nothing was revoked; run: synod token revoke ${owner.name}`
+    : `this is a token's value, not its name, so nothing was ${command}d; run: synod token ${command} ${owner.name}`
 }
 
 /** A compare-and-swap loop. `change` returns undefined if the tokens are already as requested. */
 async function changeTokens(
   ports: TokenPorts,
   deadlineMs: number,
-  change: (tokens: readonly TokenRecord[], map: ShardMap) => readonly TokenRecord[] | undefined,
+  change: (current: Tokens, map: ShardMap) => Tokens | undefined,
 ): Promise<Propagation> {
   const node = withDeadline(ports.node, deadlineMs)
   let isInDoubt = false
@@ -168,10 +238,15 @@ async function changeTokens(
     const stored = await readDirectory(node, ports)
     if (stored !== undefined) {
       const current = newest(stored.tokens, ports)
-      const tokens = change(current.tokens, stored.map)
-      if (tokens === undefined) return { pendingNodes: await ports.tokens.publish(current) }
+      const changed = change({ disabled: [], ...current }, stored.map)
+      if (changed === undefined) return { pendingNodes: await ports.tokens.publish(current) }
+      const { tokens, disabled } = changed
       // The clock keeps versions increasing even if a forced bootstrap has discarded the directory's latest entries.
-      const table = { version: Math.max(current.version + 1, Date.now()), tokens }
+      const table = {
+        version: Math.max(current.version + 1, Date.now()),
+        tokens,
+        ...(disabled.length > 0 && { disabled }),
+      }
       const result = await askDirectory<Changed>(node, ports, {
         type: 'change',
         epoch: stored.map.epoch,
@@ -220,13 +295,15 @@ function newest(stored: TokenTable | undefined, { tokens }: TokenPorts): TokenTa
   return stored !== undefined && stored.version >= table.version ? stored : table
 }
 
+const newSigningKey = (): string => randomBytes(16).toString('hex')
+
 const conflict = (detail: string): HttpProblem => new HttpProblem(detail, 409, 'refused')
 
 function settingsOf({ name, hash, role, read, write, createdMs, expiresMs }: TokenRecord): string {
   return JSON.stringify([name, hash, role, read, write, expiresMs && expiresMs - createdMs])
 }
 
-function infoOf(token: TokenRecord): TokenInfo {
+function infoOf(token: DisabledToken): TokenInfo {
   const { name, role, read, write, createdMs, expiresMs } = token
   const expiresAt = expiresMs === undefined ? null : new Date(expiresMs).toISOString()
   return {
@@ -237,5 +314,6 @@ function infoOf(token: TokenRecord): TokenInfo {
     createdAt: new Date(createdMs).toISOString(),
     expiresAt,
     isExpired: hasExpired(token),
+    expiresSoon: !hasExpired(token) && isExpiring(token, Date.now()),
   }
 }

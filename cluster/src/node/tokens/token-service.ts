@@ -1,4 +1,5 @@
 /** Hosts the token table on a node: its file in the data folder, the actor that receives updates, and the timer. */
+
 import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TokenTable, type TokenUpdate, tokensActorType } from '@synod/actors'
@@ -11,6 +12,8 @@ import type { NodeTokens } from '../http/auth/remote-tokens.ts'
 import type { TokenVerifier } from '../http/auth/token-verifier.ts'
 import type { Log } from '../logging/log.ts'
 import type { MapCache } from '../members/map-cache.ts'
+import type { Metric } from '../metrics/metric.ts'
+import { ExpiryWarnings, tokenMetrics } from './token-monitor.ts'
 import { TokenSync, tickMs } from './token-sync.ts'
 
 type Timeline = { readonly id: string } | undefined
@@ -98,7 +101,15 @@ export class TokenService {
     this.#node = node
     this.#sync = sync
     this.#timeline = node.timeline
-    this.#timer = setInterval(() => running.ready() && void sync.tick(), tickMs).unref()
+    const warnings = new ExpiryWarnings(this.#log)
+    this.#timer = setInterval(() => {
+      warnings.check(this.#verifier.table, Date.now())
+      if (running.ready()) void sync.tick()
+    }, tickMs).unref()
+  }
+
+  metrics(): readonly Metric[] {
+    return tokenMetrics(this.#verifier.table, Date.now())
   }
 
   stop(): void {

@@ -1,9 +1,11 @@
 /** The token table: the directory's state machine and three nodes' copies, over a network that the test controls. */
+
 import { directoryMachine, type TokenTable, tokensOf } from '@synod/actors'
 import { nodeOf } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { generateToken, hashToken, TokenVerifier } from '../http/auth/token-verifier.ts'
-import { createToken, listTokens, maxTokens, revokeToken } from './routes.ts'
+import { createToken, enableTokens, listTokens, maxTokens, revokeToken } from './routes.ts'
+import { ExpiryWarnings, tokenMetrics } from './token-monitor.ts'
 import { TokenSync } from './token-sync.ts'
 
 function cluster() {
@@ -148,4 +150,49 @@ test('revoking a token by its value reports its name, and does not repeat the va
   const { token = '' } = await createToken('leaked', metrics, n1)
   await expect(revokeToken(token, n1)).rejects.toThrow(/nothing was revoked; run: synod token revoke leaked$/)
   await expect(revokeToken(generateToken(), n1)).rejects.toThrow(/^no named token has this value/)
+})
+
+const stored = (name: string) =>
+  ({ name, role: 'viewer', read: [], write: [], hash: hashToken(name), createdMs: 0 }) as const
+
+test('[TK15] disabled tokens are rejected, and can be enabled, revoked or registered again', async () => {
+  const { n1, n2, network, rows } = cluster()
+  rows.set('tokens', { version: 1, tokens: [], disabled: ['a', 'b', 'c', 'd'].map(stored) })
+  await n2.ticks(1)
+  await expect(enableTokens({}, n1)).rejects.toThrow('either all or names')
+  await expect(enableTokens({ names: ['a', 'typo'] }, n1)).rejects.toMatchObject({ status: 404 })
+  expect(n2.verifier.verify('a')).toMatchObject({ status: 401, reason: 'disabled' })
+  await Promise.all([
+    enableTokens({ names: ['a', 'b'] }, n1),
+    revokeToken('b', n2),
+    createToken('c', metrics, n1),
+  ])
+  expect(await listTokens(n1)).toMatchObject({
+    tokens: [{ name: 'a' }, { name: 'c' }],
+    disabled: [{ name: 'd' }],
+  })
+  network.losesResponse = true
+  expect(await enableTokens({ all: true }, n1)).toMatchObject({ enabled: [{ name: 'd' }] })
+  expect(await enableTokens({ names: ['d'] }, n1)).toMatchObject({ enabled: [] })
+  expect(['a', 'b', 'c', 'd'].map(text => n2.verifier.verify(text))).toMatchObject([
+    { name: 'a' },
+    { status: 401, tokenName: 'b' },
+    { status: 401 },
+    { name: 'd' },
+  ])
+})
+
+test.each([
+  [90, 14],
+  [3, 1],
+])('[TK13] a token for %i days causes %i daily warnings, and one at its expiry', (days, notice) => {
+  const dayMs = 86_400_000
+  const tokens = [{ ...stored('web'), expiresMs: days * dayMs }, stored('unlimited')]
+  const table = { version: 1, tokens: tokens.map(token => ({ ...token, signingKey: '' })) }
+  const lines: string[] = []
+  const warnings = new ExpiryWarnings((_, message) => lines.push(message.slice(0, 17)))
+  for (let day = 0; day < 100; day += 0.25) warnings.check(table, day * dayMs)
+  expect(lines).toEqual([...Array(notice).fill('token web expires'), 'token web expired'])
+  const expiring = (day: number) => tokenMetrics(table, day * dayMs)[1]?.samples.map(({ value }) => value)
+  expect([0, days - notice, days, days + 1].flatMap(expiring)).toEqual([0, 1, 1, 0])
 })

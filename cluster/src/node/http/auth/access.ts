@@ -5,6 +5,7 @@
  * A proxy with its defaults looks exactly like a program on this machine, so the place of a caller proves nothing.
  * Whatever tells or changes more than clients need is only for callers with a proof: a token, or the cookie for a link.
  */
+
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { isIP } from 'node:net'
@@ -12,6 +13,8 @@ import type { Writable } from 'node:stream'
 import { clusterLine } from '../../../config/command.ts'
 import { isLoopback } from '../../../config/endpoint.ts'
 import { type Principal, principalOf, setPrincipal } from '../../gateway/principal.ts'
+import type { Log } from '../../logging/log.ts'
+import { RejectionLog } from './rejection-log.ts'
 import { cookieName, type Role, roleOf } from './signed-sessions.ts'
 import { type Rejection, TokenVerifier, tokenPrefix } from './token-verifier.ts'
 
@@ -34,6 +37,10 @@ export interface AccessSettings {
   readonly acceptedAdmin?: string | undefined
   /** The named tokens. A node fills the default one itself. */
   readonly tokens?: TokenVerifier | undefined
+  /** Receives the entries for rejected requests. */
+  readonly audit?: Log | undefined
+  /** Replaces `audit`, for servers that share their counters. */
+  readonly rejections?: RejectionLog | undefined
   /** Local clients need a token too. Unlike with `isClosed`, `/` stays open for load balancers. */
   readonly requireToken?: boolean | undefined
   /** For clients and readers on other machines. */
@@ -61,15 +68,16 @@ export function viewerToken(admin: string): string {
 
 export const isAdmin = (path: string) => path === '/admin' || path.startsWith('/admin/')
 
-const foreign: Denied = { status: 403, detail: 'cross-origin requests are rejected' }
-const portMissing: Denied = {
-  status: 403,
+const foreign: Rejection = { status: 403, reason: 'origin', detail: 'cross-origin requests are rejected' }
+const portMissing: Rejection = {
+  ...foreign,
   detail: `${foreign.detail}: Origin has a port and Host has none; behind nginx, use "proxy_set_header Host $http_host"`,
 }
 
 export class Access {
   readonly isClosed: boolean
   readonly tokens: TokenVerifier
+  readonly rejections: RejectionLog
   readonly #hosts: ReadonlySet<string>
   readonly #accessToken: string | undefined
   readonly #requireToken: boolean
@@ -82,6 +90,7 @@ export class Access {
     const { access, hosts = [], isClosed = false, requireToken = false } = settings
     this.isClosed = isClosed
     this.tokens = settings.tokens ?? new TokenVerifier()
+    this.rejections = settings.rejections ?? new RejectionLog(() => this.tokens.names, settings.audit)
     this.#hosts = new Set(hosts.map(nameIn))
     this.#accessToken = access
     this.#requireToken = isClosed || requireToken
@@ -123,13 +132,15 @@ export class Access {
       if (denied === undefined || role === undefined) return denied
     }
     if (role === 'viewer') return changes(caller, audience) ? mayOnlyLook() : undefined
-    return { status: 401, detail: needsToken(audience) }
+    return unauthenticated(caller, audience)
   }
 
   /** As `check`, but a token that cannot be verified yet counts as invalid. */
   deny(caller: Caller, audience: Audience): Denied | undefined {
     const rejection = this.check(caller, audience)
-    return rejection && { ...rejection, status: rejection.status === 503 ? 401 : rejection.status }
+    return (
+      rejection && { status: rejection.status === 503 ? 401 : rejection.status, detail: rejection.detail }
+    )
   }
 
   /** If it returns a promise, `check` must wait for it. */
@@ -154,9 +165,8 @@ export class Access {
   }
 
   /** Without a token. */
-  #denyClient(caller: Caller): Denied | undefined {
-    if (this.#accessToken !== undefined && !isLocal(caller))
-      return { status: 401, detail: needsToken('clients') }
+  #denyClient(caller: Caller): Rejection | undefined {
+    if (this.#accessToken !== undefined && !isLocal(caller)) return unauthenticated(caller, 'clients')
     const { host } = caller.headers
     if (host === undefined || host === this.#ownHost) return undefined
     // Somebody may have pointed a name at this machine, so that a page of theirs can read it (DNS rebinding).
@@ -167,6 +177,7 @@ export class Access {
     const name = nameIn(host).slice(0, 100)
     return {
       status: 403,
+      reason: 'origin',
       detail: `this server is not known as ${name}: add the name to its configuration, access: { hosts: [${name}] }, or send a token as "Authorization: Bearer …"`,
     }
   }
@@ -245,6 +256,11 @@ function nameIn(host: string): string {
 function isLocal({ remoteAddress, headers }: Caller): boolean {
   const forwarded = headers['x-forwarded-for'] ?? headers.forwarded ?? headers['x-real-ip']
   return forwarded === undefined && isLoopback(remoteAddress.replace(/^::ffff:/, ''))
+}
+
+function unauthenticated({ headers }: Caller, audience: Audience): Rejection {
+  const reason = bearerScheme.test(headers.authorization ?? '') ? 'invalid' : 'missing'
+  return { status: 401, reason, detail: needsToken(audience) }
 }
 
 function needsToken(audience: Audience): string {

@@ -1,8 +1,10 @@
 /** A server's copy of the named tokens: verifies them, and closes their connections (../../tokens/SPEC.md). */
+
 import { hash, randomBytes } from 'node:crypto'
 import type { Writable } from 'node:stream'
-import type { TokenRecord, TokenTable } from '@synod/actors'
+import type { DisabledToken, TokenRecord, TokenTable } from '@synod/actors'
 import type { Principal } from '../../gateway/principal.ts'
+import type { RejectionReason } from './rejection-log.ts'
 
 export const tokenPrefix = 'synod_'
 export const tokenFormat = /^synod_[\w-]{32,200}$/
@@ -15,15 +17,24 @@ export const hashToken = (token: string): string => hash('sha256', token)
 export interface Rejection {
   readonly status: 401 | 403 | 503
   readonly detail: string
+  readonly reason?: RejectionReason
+  /** Of a token that is known, but not valid. */
+  readonly tokenName?: string | undefined
 }
 
 const checkIntervalMs = 200
+const maxRevoked = 256
 
 export class TokenVerifier {
   /** [TK7] False while the copy may be arbitrarily old. */
   isConfirmed = false
   #table: TokenTable = { version: 0, tokens: [] }
   #byHash = new Map<string, TokenRecord>()
+  #names: ReadonlySet<string> = new Set()
+  /** Token names by hash. */
+  #disabled = new Map<string, string>()
+  /** The same for the latest revocations that this process has seen, so that the audit log can name the caller. */
+  #revoked = new Map<string, string>()
   readonly #streams = new Map<Writable, TokenRecord>()
   #timer: NodeJS.Timeout | undefined
 
@@ -31,8 +42,18 @@ export class TokenVerifier {
     return this.#table
   }
 
+  /** Including those of disabled tokens. */
+  get names(): ReadonlySet<string> {
+    return this.#names
+  }
+
   replace(table: TokenTable): void {
+    const earlier = allTokens(this.#table).map(({ hash, name }) => [hash, name] as const)
     this.#byHash = new Map(table.tokens.map(token => [token.hash, token]))
+    this.#disabled = new Map(table.disabled?.map(({ hash, name }) => [hash, name]))
+    const revoked = earlier.filter(([hash]) => !this.#byHash.has(hash) && !this.#disabled.has(hash))
+    this.#revoked = new Map([...this.#revoked, ...revoked].slice(-maxRevoked))
+    this.#names = new Set(allTokens(table).map(({ name }) => name))
     this.#table = table
     this.#closeInvalid()
   }
@@ -43,19 +64,28 @@ export class TokenVerifier {
   }
 
   verify(text: string): Principal | Rejection {
-    const token = this.#byHash.get(hashToken(text))
+    const hash = hashToken(text)
+    const token = this.#byHash.get(hash)
     if (!this.isConfirmed && token?.role !== 'metrics') {
       const detail =
         'this server cannot verify named tokens until it has reached a quorum of the cluster; try again, or use another node'
       return { status: 503, detail }
     }
-    if (token === undefined) {
-      return { status: 401, detail: 'the token is unknown or has been revoked; see: synod token list' }
-    }
+    if (token === undefined) return this.#rejectionOf(hash)
     const { name, role, expiresMs = 0 } = token
-    return hasExpired(token)
-      ? { status: 401, detail: `token ${name} expired at ${new Date(expiresMs).toISOString()}` }
-      : { name, role, token }
+    if (!hasExpired(token)) return { name, role, token }
+    const detail = `token ${name} expired at ${new Date(expiresMs).toISOString()}`
+    return { status: 401, detail, reason: 'expired', tokenName: name }
+  }
+
+  #rejectionOf(hash: string): Rejection {
+    const tokenName = this.#disabled.get(hash)
+    if (tokenName === undefined) {
+      const detail = 'the token is unknown or has been revoked; see: synod token list'
+      return { status: 401, detail, tokenName: this.#revoked.get(hash) }
+    }
+    const detail = `token ${tokenName} was restored from a backup, and is disabled; run: synod token enable ${tokenName}`
+    return { status: 401, detail, reason: 'disabled', tokenName }
   }
 
   /** [TK5] Destroys a response or an upgraded socket when its token is revoked or expires. */
@@ -86,6 +116,10 @@ export class TokenVerifier {
   }
 }
 
-export function hasExpired({ expiresMs }: TokenRecord): boolean {
+export function hasExpired({ expiresMs }: Pick<TokenRecord, 'expiresMs'>): boolean {
   return expiresMs !== undefined && Date.now() >= expiresMs
+}
+
+export function allTokens({ tokens, disabled = [] }: Omit<TokenTable, 'version'>): readonly DisabledToken[] {
+  return [...tokens, ...disabled]
 }
