@@ -26,6 +26,8 @@ export interface NoAnswer {
   readonly trouble?: string | undefined
   /** The node is reachable, but has not answered the calls before this one. */
   readonly behindOthers?: boolean
+  /** [CL40] `trouble` is a rejection of the token. */
+  readonly isDenied?: boolean
 }
 
 const backoffMs = { first: 20, most: 1_000 } as const
@@ -113,6 +115,11 @@ export class Connection {
     return this.#rejectedWith
   }
 
+  /** Whether the node rejected the token in the last attempt to connect. */
+  get isDenied(): boolean {
+    return !this.#closed && (this.#rejectedWith === '401' || this.#rejectedWith === '403')
+  }
+
   /** On the current socket, including incomplete frames and pongs. */
   get receivedBytes(): number {
     return this.#line?.bytesRead ?? 0
@@ -166,12 +173,17 @@ export class Connection {
     return sent
   }
 
+  /** Ends all unanswered requests with `NoAnswer`. */
+  failPending(): void {
+    for (const number of this.#pending.numbers()) this.#giveUp(number)
+  }
+
   close(): void {
     this.#closed = true
     this.#trouble = closed
     clearTimeout(this.#retry)
     clearInterval(this.#pings)
-    for (const number of this.#pending.numbers()) this.#giveUp(number)
+    this.failPending()
     this.#pending.stop()
     this.#inFlight.stop()
     this.#socket?.close()
@@ -188,7 +200,13 @@ export class Connection {
   #giveUp(number: number): void {
     const sent = (this.#pending.get(number)?.sends ?? 0) > 0
     const behindOthers = !sent && this.isOpen && !this.#closed
-    this.#settle(number, { type: 'noAnswer', sent, behindOthers, trouble: this.#trouble } satisfies NoAnswer)
+    this.#settle(number, {
+      type: 'noAnswer',
+      sent,
+      behindOthers,
+      trouble: this.#trouble,
+      isDenied: this.isDenied,
+    } satisfies NoAnswer)
   }
 
   /** A later response to this number is ignored. */
@@ -230,6 +248,7 @@ export class Connection {
       })
       this.#backoff = backoffMs.first
       this.#trouble = undefined
+      this.#rejectedWith = undefined
       this.#heardAt = performance.now()
       for (const number of this.#pending.numbers()) this.#post(number)
       this.#changed(this)

@@ -38,7 +38,8 @@ export function statusIn(error: Error): string | undefined {
 /** `http://127.0.0.1:8001: connect ECONNREFUSED 127.0.0.1:8001` */
 export function troubleWith(url: string, error: Error): string {
   const status = statusIn(error)
-  if (status === '401') return `${url}: the token is missing or invalid: use connect(urls, { token })`
+  if (status === '401')
+    return `${url}: the token is missing or invalid: use connect(urls, { token }), with a token that is not revoked, expired or disabled`
   if (status === '400' && /^(http|ws):/i.test(url))
     return `${url}: HTTP status 400: if the node requires TLS, use an https:// URL`
   if (status === '403')

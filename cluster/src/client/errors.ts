@@ -29,6 +29,22 @@ export class Unavailable extends DefiniteError {
   override readonly name = 'Unavailable'
 }
 
+/** The token of a client is invalid, revoked or expired, lacks a permission, or is for another cluster. No changes were applied. */
+export class AccessDenied extends DefiniteError {
+  static override readonly code: string = 'SYNOD_ACCESS_DENIED'
+  override readonly name = 'AccessDenied'
+}
+
+/** [CL40] An `AccessDenied`, because `instanceof` compares codes, that handlers for `Unavailable` still catch. */
+export class TokenRejected extends Unavailable {
+  static override readonly code: string = AccessDenied.code
+
+  constructor(detail: string) {
+    super(detail)
+    Object.assign(this, { name: 'AccessDenied' })
+  }
+}
+
 /** An operation was rejected, for example by a check, a bound or a size limit. No changes were applied. */
 export class Refused extends DefiniteError {
   static override readonly code: string = 'SYNOD_REFUSED'

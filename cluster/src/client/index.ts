@@ -14,7 +14,7 @@ import { type ConnectOptions, checkedCa, checkedOptions, checkUrls } from './opt
 import { type AgeBound, ageBoundOf, type ReadOptions } from './read-options.ts'
 import { floorToBeFilledIn, type Request, requestOf, toBeFilledIn } from './request.ts'
 import { type CallResponse, readError, results } from './responses.ts'
-import { retryDecision, unknownOutcome } from './retry-decision.ts'
+import { hasWrites, retryDecision, unknownOutcome } from './retry-decision.ts'
 import { Router } from './router.ts'
 import { Session } from './session.ts'
 import { type CallSpan, callerTrace, databaseSpan, detached, isTracing, traceCall } from './tracing.ts'
@@ -23,7 +23,7 @@ import { withCallerNames } from './validation.ts'
 
 export type { Operation, OperationResult } from '@synod/actors'
 export type { Json } from '@synod/runtime/protocol'
-export { DefiniteError, IndefiniteError, Refused, SynodError, Unavailable } from './errors.ts'
+export { AccessDenied, DefiniteError, IndefiniteError, Refused, SynodError, Unavailable } from './errors.ts'
 export type { Kept } from './json-types.ts'
 export type { ConnectOptions } from './options.ts'
 export type { ReadOptions } from './read-options.ts'
@@ -231,6 +231,8 @@ export class Client {
         answer => {
           session.end(id)
           try {
+            if (answer.type === 'noAnswer' && answer.isDenied && !hasWrites(operations))
+              throw readError(answer)
             resolve(pick(results(withCallerNames(answer, request))))
           } catch (error) {
             reject(error)

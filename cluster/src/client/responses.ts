@@ -2,7 +2,7 @@
 import type { OperationResult, ReadAnswer, ScanAnswer, TransactAnswer } from '@synod/actors'
 import type { SocketFailure } from '../node/socket/socket-frame.ts'
 import type { NoAnswer } from './connection.ts'
-import { DefiniteError, IndefiniteError, Refused, Unavailable } from './errors.ts'
+import { DefiniteError, IndefiniteError, Refused, TokenRejected, Unavailable } from './errors.ts'
 import { type Traced, withTrace } from './trace-hint.ts'
 
 /** An error response identifies its trace. */
@@ -25,6 +25,10 @@ export function results(response: CallResponse): readonly OperationResult[] {
     throw failed(outcome.status, outcome.detail, response)
   }
   if (response.type === 'noAnswer') {
+    if (response.sent && response.isDenied)
+      throw new IndefiniteError(
+        `access was denied while the call was in flight${causeText(response)}; the outcome is unknown`,
+      )
     throw response.sent
       ? new IndefiniteError(`no node responded in time${causeText(response)}; the outcome is unknown`)
       : notSent(response)
@@ -50,7 +54,7 @@ function failed(status: string, detail: string, traced: Traced): Error {
 
 export function readError(response: CallResponse): Error {
   if (response.type === 'noAnswer') {
-    return response.sent
+    return response.sent && !response.isDenied
       ? new Unavailable(`no node responded in time${causeText(response)}`)
       : notSent(response)
   }
@@ -68,6 +72,7 @@ export function readError(response: CallResponse): Error {
 }
 
 function notSent(response: NoAnswer): Unavailable {
+  if (response.isDenied) return new TokenRejected(`${response.trouble}; no changes were applied`)
   if (response.behindOthers === true) {
     return new Unavailable(
       'not sent in time, because earlier calls are still pending: make fewer concurrent calls',

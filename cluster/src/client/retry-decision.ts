@@ -1,4 +1,5 @@
 /** [CL18] Decides whether a response ends a request. Routing, backoff and deadlines belong to the callers. */
+import type { Operation } from '@synod/actors'
 import type { CallResponse } from './responses.ts'
 
 /**
@@ -46,4 +47,9 @@ export function unknownOutcome(last: CallResponse | Denied): CallResponse {
   if (last.type !== 'denied' && statusOf(last) === 'unknown') return last
   const cause = last.type === 'transacted' ? last.outcome : last
   return { type: 'noAnswer', sent: true, trouble: 'detail' in cause ? cause.detail : undefined }
+}
+
+/** [CL40] Without writes, a transaction whose token was rejected in flight has had no effect. */
+export function hasWrites(operations: readonly Operation[]): boolean {
+  return operations.some(({ op }) => op !== 'get' && op !== 'scan' && op !== 'check')
 }

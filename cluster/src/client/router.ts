@@ -49,9 +49,16 @@ export class Router {
     this.#home = startAt % urls.length
   }
 
-  /** For requests without a group: the home connection or, while it is down, the next open one. */
+  /**
+   * For requests without a group: the home connection or, while it is down, the next open one. If none is open, it
+   * prefers one that can report a rejected token.
+   */
   get anywhere(): Connection {
-    return this.#firstOpen(() => true) ?? (this.#connections[this.#home] as Connection)
+    return (
+      this.#firstOpen(() => true) ??
+      this.#connections.find(one => one.isDenied) ??
+      (this.#connections[this.#home] as Connection)
+    )
   }
 
   /** The replication group of a key. Undefined without a shard map, and in a quorum keyspace. */
@@ -131,8 +138,11 @@ export class Router {
     if (!changed.isOpen) this.#leaders.onDisconnect(changed)
     else if (this.#connections.length > 1) this.#poll(changed)
     const to = this.anywhere
-    if (!to.isOpen) return
-    for (const connection of this.#connections) if (!connection.isOpen) connection.passOn(to)
+    if (!to.isOpen && !to.isDenied) return
+    for (const connection of this.#connections)
+      if (!connection.isOpen && connection !== to) connection.passOn(to)
+    // [CL40] Calls fail only after an attempt to connect, whose backoff thus also slows a caller's retry loop.
+    if (this.#connections.every(one => one.isDenied)) to.failPending()
   }
 
   close(): void {

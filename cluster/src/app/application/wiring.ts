@@ -439,10 +439,10 @@ export class Wiring {
   /** Waits until the cluster's time is known, and returns the deadline of a call that starts now. */
   async #begin(waitedMs = 0): Promise<number> {
     const access = this.#ports.access?.()
-    if (access?.aborted) throw new AccessDenied(access.reason.message)
     const dueAt = this.store.environment.nowMs() + this.#deadlineMs - waitedMs
-    const isReady = this.groups.remoteClient && (() => this.#ports.waits?.() === undefined)
+    const isReady = this.groups.remoteClient && (() => access?.aborted || this.#ports.waits?.() === undefined)
     await this.groups.all[0].clock.known(dueAt, isReady)
+    if (access?.aborted) throw new AccessDenied(access.reason.message)
     return dueAt
   }
 }

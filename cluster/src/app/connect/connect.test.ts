@@ -197,6 +197,24 @@ test('[CN5] a revocation ends calls and subscriptions', async () => {
   await expect(app.get(Wallet, 'revoked').add()).rejects.toThrow(/revoked or expired/)
 })
 
+test('[CN5, TK11] a revocation ends reads in flight, and the member logs the rejection', async () => {
+  const app = await open({ token: await tokens('PUT', 'busy', { read: ['app'] }) })
+  const reads = [
+    () => app.get(Wallet, 'read').balance(),
+    () => app.find(Wallet, 'funded', 'yes'),
+    () => app.list(Wallet, ''),
+    () => app.transaction(tx => Promise.all(['a', 'b'].map(key => tx.get(Wallet, key).balance()))),
+  ]
+  for (const read of reads) await read()
+  const repeat = async (read: () => unknown): Promise<never> => {
+    for (;;) await read()
+  }
+  const failures = reads.map(read => repeat(read).catch(({ name }) => name))
+  await tokens('DELETE', 'busy')
+  expect(await Promise.all(failures)).toEqual(reads.map(() => 'AccessDenied'))
+  expect(readFileSync(`${folder}/data/node.log`, 'utf8')).toMatch(/"tokenName":"busy".*request rejected/)
+})
+
 test('[CN4] an untrusted certificate and invalid options are explained', async () => {
   const link = new SocketLink(`${options.urls[0]}/_synod`, options.token, undefined)
   expect(await link.request({ type: 'app.hello' }, 60_000)).toMatchObject({

@@ -68,6 +68,10 @@ class RemoteNode implements SessionEndpoint {
     return this.#pool.isClosed
   }
 
+  get access(): AbortSignal {
+    return this.#pool.access
+  }
+
   async ask(
     to: Address,
     message: unknown,

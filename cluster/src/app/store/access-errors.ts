@@ -1,11 +1,7 @@
 /** How a client reports that its token was rejected. */
-import { DefiniteError } from '../../client/errors.ts'
+import { AccessDenied } from '../../client/errors.ts'
 
-/** The token of a client is invalid, revoked or expired, lacks a permission, or is for another cluster. No changes were applied. */
-export class AccessDenied extends DefiniteError {
-  static override readonly code: string = 'SYNOD_ACCESS_DENIED'
-  override readonly name = 'AccessDenied'
-}
+export { AccessDenied }
 
 /** [CN5] A subscription that throws the reason of `access` when that is aborted, instead of waiting forever. */
 export function whileAllowed<Update>(

@@ -3,7 +3,7 @@ import type { SessionRequest } from '@synod/actors'
 import type { Answer } from '@synod/runtime/host'
 import { exceedsEncodedSize } from '@synod/runtime/protocol'
 import type { CallResponse } from '../../client/responses.ts'
-import { type Denied, retryDecision, unknownOutcome } from '../../client/retry-decision.ts'
+import { type Denied, hasWrites, retryDecision, unknownOutcome } from '../../client/retry-decision.ts'
 import type { Caller, Environment, SessionNode } from '../model/environment.ts'
 import { AccessDenied } from './access-errors.ts'
 
@@ -22,6 +22,8 @@ export interface SessionEndpoint extends SessionNode {
   readonly isRemote?: boolean
   /** No further attempt can succeed. */
   readonly isClosed?: boolean
+  /** [CN5] Aborted with `AccessDenied` while no member accepts the token. */
+  readonly access?: AbortSignal
 }
 
 const backoffMs = { first: 20, max: 250 } as const
@@ -83,6 +85,7 @@ export class SessionClient {
         maxWaitMs: endsAt - sentAt,
       })
       last = responseOf(answer)
+      if (last.type === 'denied' && request.type === 'transact') isInDoubt &&= hasWrites(request.operations)
       const decision = retryDecision(last, isInDoubt)
       if (decision === 'final') break
       if (answer.outcome !== 'answered') this.#failovers += 1

@@ -1,6 +1,6 @@
 /** [AP71] Sends a query to the members of a group, one at a time, starting with the local replica. */
 import type { NodeId } from '@synod/runtime/protocol'
-import { Unavailable } from '../../../client/errors.ts'
+import { AccessDenied, Unavailable } from '../../../client/errors.ts'
 import type { Caller, SessionNode } from '../../model/environment.ts'
 import { ScanLog } from '../../replica/scan-reports.ts'
 import { CallQueue } from '../../store/call-queue.ts'
@@ -56,7 +56,7 @@ export class RemoteClient {
     this.#longPolls = new CallQueue(ports.environment.nowMs, maxLongPolls)
   }
 
-  /** Throws `Unavailable` if no member responds in time. */
+  /** Throws `Unavailable` if no member responds in time, and `AccessDenied` if none accepts the token. */
   ask<Query extends AnyQuery>(group: Group, query: Query, caller: Caller): Promise<Received<Query>> {
     return this.until(group, caller, () => this.round(group, query, { dueAt: caller.dueAt }))
   }
@@ -74,6 +74,8 @@ export class RemoteClient {
         )
       }
       await environment.sleep(pauseMs)
+      const { access } = this.#sessionNodes[0] as SessionEndpoint
+      if (access?.aborted) throw new AccessDenied(access.reason.message)
     }
   }
 
