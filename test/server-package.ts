@@ -31,13 +31,14 @@ export async function ensureServer(name: string, from = name): Promise<ServerPro
   return { path, env: { LD_LIBRARY_PATH: globSync(join(folder, 'usr', 'lib', '*-linux-gnu*')).join(':') } }
 }
 
-/** For programs that Debian lacks: finds one on PATH or in `variable`, or fetches it once from conda-forge. */
+/** For programs that Debian lacks: finds one on PATH or in `variable`, or fetches the conda-forge package `from` once. */
 export async function ensureCondaServer(
   name: string,
   version: string,
   variable: string,
+  from: string = name,
 ): Promise<ServerProgram> {
-  const folder = join(import.meta.dirname, '..', 'node_modules', '.cache', `synod-${name}-${version}`)
+  const folder = join(import.meta.dirname, '..', 'node_modules', '.cache', `synod-${from}-${version}`)
   const path = findProgram([name], variable) ?? join(folder, 'bin', name)
   if (isExecutable(path)) return { path, env: {} }
   const micromamba = findProgram(['micromamba'], 'MAMBA_EXE')
@@ -54,7 +55,7 @@ export async function ensureCondaServer(
     '--prefix',
     folder,
     ...channel,
-    `${name}=${version}`,
+    `${from}=${version}`,
   ])
   return { path, env: {} }
 }
