@@ -87,6 +87,7 @@ export { anchored, anchorKey } from './services/anchor.ts'
 export type * from './services/messages.ts'
 export type { ServiceConfig } from './services/state.ts'
 export type * from './sessions/messages.ts'
+export { mergePages } from './sessions/scan.ts'
 export { type SessionMessage, session } from './sessions/session.ts'
 export {
   defaultLimits as defaultSessionLimits,

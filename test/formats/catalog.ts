@@ -32,6 +32,7 @@ import type {
 } from '../../cluster/src/app/groups/remote/client-protocol.ts'
 import type { NotReady, QueryResponses } from '../../cluster/src/app/groups/remote/protocol.ts'
 import type { ServerRequest } from '../../cluster/src/app/groups/remote/server.ts'
+import type { CallRecord } from '../../cluster/src/app/inspection/call.ts'
 import type { join } from '../../cluster/src/app/join/join.ts'
 import type { Row } from '../../cluster/src/app/model/actors/row.ts'
 import type { EntryRow, Marker } from '../../cluster/src/app/model/collections/format.ts'
@@ -126,6 +127,7 @@ export interface DeclaredTypes {
   'library collection marker': Marker
   'library erasure marker': ErasureRow
   'library idempotency record': OnceRecord
+  'library call record': CallRecord
   'library initial state': InitialStateRecord
   'library saga journal': StoredJournal
   'library workflow history entry': HistoryEntry

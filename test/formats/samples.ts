@@ -19,6 +19,7 @@ import { orders, payment, stock } from '../../actors/src/shop/shop.ts'
 import { hash53 } from '../../actors/src/transactions/dedup/expired-ids.ts'
 import { placementIndexes } from '../../actors/src/transactions/migration/placement-index.ts'
 import { tables, txKey } from '../../actors/src/transactions/rows.ts'
+import { callRecordKey } from '../../cluster/src/app/inspection/call.ts'
 import { path as libraryPath } from '../../cluster/src/app/join/join-options.ts'
 import { counter } from '../../cluster/src/app/model/actors/counter.ts'
 import { actor } from '../../cluster/src/app/model/actors/definition.ts'
@@ -106,6 +107,7 @@ function constants(): Record<string, unknown> {
     'group of the directory': directoryGroup,
     'index counter of failures': failedRows,
     keyspaces: [keyspace, ...shopKeyspaces],
+    'library call record key': callRecordKey('wallets', 'acme/ann', 'ticket-42'),
     'library idempotency actor type': onceType,
     'library path': libraryPath,
     'sample queue row': queueRow('mail'),

@@ -251,6 +251,6 @@ function noNodeServes(problems: readonly string[]): Failure {
   return new Failure(['no node could read the sagas, and no changes were applied', ...problems].join('; '))
 }
 
-function queryString(query: object): string {
+export function queryString(query: object): string {
   return String(new URLSearchParams(Object.entries(query).filter(([, value]) => value !== undefined)))
 }

@@ -1,6 +1,8 @@
 /** `@synod/cluster/cli`, for the dashboard's server: what the commands that look at a cluster read from its nodes. */
 
+export { ActorNotFound, listActors, listActorTypes, listEntries, readActor } from '../admin-client/actors.ts'
 export { answered, askAll, askAny, askOne, type NodeAnswer, type Told } from '../admin-client/ask-nodes.ts'
+export { callAny } from '../admin-client/call-node.ts'
 export type { FoundCluster } from '../admin-client/find-cluster.ts'
 export { dataOption } from '../admin-client/paths.ts'
 export { type Recorded, RecordedCluster } from '../admin-client/recorded.ts'
@@ -17,6 +19,7 @@ export {
   signalSaga,
 } from '../admin-client/sagas.ts'
 export { type GroupTransactions, type Led, transactionsOf } from '../admin-client/transactions.ts'
+export { keyspacesOf } from '../config/stored-layout.ts'
 export type { GroupRow } from '../node/admin/admin.ts'
 export {
   applicableCommands,
@@ -37,6 +40,7 @@ export {
   type StepDetails,
   sagaCommands,
 } from '../node/admin/saga-messages.ts'
+export type { ActorSummary, TimerSummary } from '../node/routes/actor-messages.ts'
 export type { Balance } from '../node/shards/balance.ts'
 export { Failure } from '../process/failure.ts'
 export type { FoundRequest, FoundRequests } from '../recording/find-requests.ts'

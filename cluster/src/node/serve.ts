@@ -5,10 +5,12 @@ import type { BackupSource } from '../backup/source.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { urlOfMember } from '../config/endpoint.ts'
 import { type AdminOptions, adminApp } from './admin/admin.ts'
+import { auditActions } from './admin/audit-log.ts'
 import { transferLeadership } from './admin/leadership.ts'
 import type { SagaAdmin } from './admin/sagas.ts'
 import { Admission, admitting, defaultAdmission } from './gateway/admission.ts'
 import { DashboardAddress } from './gateway/dashboard-address.ts'
+import type { RawWriteGuard } from './gateway/node.ts'
 import { RequestRecorder } from './gateway/request-recorder.ts'
 import { adminToken, isAdmin } from './http/auth/access.ts'
 import { type NodeServer, pathOf } from './http/server.ts'
@@ -25,6 +27,7 @@ import type { Metric } from './metrics/metric.ts'
 import { recorderMetrics } from './metrics/recorder-metrics.ts'
 import { residentBytes } from './metrics/resident-memory.ts'
 import { tlsMetrics } from './metrics/tls-metrics.ts'
+import type { ActorRoutePorts, ActorService } from './routes/actors.ts'
 import { createGateway } from './routes/app.ts'
 import { shopRoutes } from './routes/shop.ts'
 import { directShop } from './routes/shop-direct.ts'
@@ -51,6 +54,8 @@ export interface Logs {
 /** What an application adds to the admin routes and the metrics of its node. */
 interface ApplicationAdmin {
   readonly sagas: SagaAdmin
+  readonly actors: ActorService
+  readonly rawWriteGuard: RawWriteGuard
   readonly stuck: AdminOptions['stuck']
   metrics(): readonly Metric[]
 }
@@ -184,6 +189,7 @@ export function serve(
       secret ? [adminToken(secret)] : [],
     ),
     idempotencyRetentionMs: config.idempotency?.retentionMs,
+    rawWriteGuard: () => application?.rawWriteGuard,
   }
   const { memory } = node
   const onDefect = (error: Error, path: string) =>
@@ -213,7 +219,13 @@ export function serve(
   const attach = (attached: ApplicationAdmin): void => {
     application = attached
   }
+  const actorPorts: ActorRoutePorts = {
+    service: () => application?.actors,
+    audit: auditActions(log),
+    log: (message, fields) => log('info', message, fields),
+  }
   const gateway = createGateway({
+    actors: config.isApplication ? actorPorts : undefined,
     cluster,
     statusPage,
     deadlineMs,

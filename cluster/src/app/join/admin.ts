@@ -1,5 +1,6 @@
 /** Connects an application to the admin routes and the metrics of its node. */
 import { DefiniteError, IndefiniteError, Refused } from '../../client/errors.ts'
+import { suggestion } from '../../config/suggestions.ts'
 import type { StuckSaga } from '../../node/admin/admin.ts'
 import {
   byUrgency,
@@ -10,17 +11,23 @@ import {
   type SignalBody,
 } from '../../node/admin/saga-messages.ts'
 import { HttpProblem } from '../../node/gateway/problem.ts'
+import type { ActorService } from '../../node/routes/actors.ts'
 import type { Served } from '../../node/serve.ts'
 import { codeOf } from '../../process/failure.ts'
 import type { Application } from '../application/application.ts'
 import type { Group } from '../groups/groups.ts'
+import { callMethod } from '../inspection/call.ts'
+import { rawWriteGuard } from '../inspection/loss.ts'
+import { countTypes, listActors, readActor } from '../inspection/reads.ts'
 import { checkType } from '../model/actors/definition.ts'
-import { checkKey } from '../model/actors/keys.ts'
+import { checkKey, keyspace } from '../model/actors/keys.ts'
 import { Invalid } from '../model/actors/schema.ts'
+import type { Caller } from '../model/environment.ts'
 import { KeyErased } from '../model/erasure/errors.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import type { SignalOutcome } from '../model/sagas/waits.ts'
+import { readStoredEntries } from '../queries/entries.ts'
 import type { OpenSaga } from '../replica/journal-index.ts'
 import { tryRead } from '../replica/try-read.ts'
 import { sagaControl } from '../sagas/control.ts'
@@ -48,6 +55,8 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
       }
     },
     metrics: () => tryRead(() => applicationMetrics(app.wiring)) ?? [],
+    actors: actorService(app),
+    rawWriteGuard,
     sagas: {
       list: query => ({
         groups: groups.all.map(({ name }) => name),
@@ -63,6 +72,38 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
       signal: body => forRun(body, 'write', () => signal(app, body)),
     },
   })
+}
+
+function actorService(app: Application): ActorService {
+  const { store, groups, remote, calls, registry } = app.wiring
+  const ports = { store, groups, members: remote }
+  const read = <Result>(call: (caller: Caller) => Promise<Result>): Promise<Result> =>
+    withHttpErrors('read', () => calls.unrecorded(call))
+  return {
+    keyspace,
+    types: () => read(caller => countTypes(ports, caller)),
+    list: query => read(caller => listActors(ports, query, caller)),
+    async get(name) {
+      const actor = await read(caller => readActor(ports, name, caller))
+      if (actor !== undefined) return actor
+      const detail = `${name.type} ${name.key} is not stored: the actor has its initial state, or the type or key is misspelled`
+      throw new HttpProblem(detail, 404, 'not-found')
+    },
+    entries: ({ type, key, collection: field, after, ...options }) =>
+      read(async caller => {
+        checkType(type)
+        checkKey(type, key)
+        const start = after !== undefined && /^\d+$/.test(after) ? Number(after) : after
+        return readStoredEntries(store, { type, key, field }, { ...options, after: start }, caller)
+      }),
+    async call(call, idempotencyKey) {
+      const actor = registry.actors.get(call.type)
+      if (actor !== undefined) return callMethod(app, actor, call, idempotencyKey)
+      const types = [...registry.actors.keys()]
+      const hint = types.length === 0 ? '' : ` (${suggestion(call.type, types)})`
+      throw new HttpProblem(`the member has no code for the actor type ${call.type}${hint}`, 404, 'not-found')
+    },
+  }
 }
 
 /** The run continues on whichever worker claims it, so this member does not need the code. */
@@ -160,7 +201,7 @@ async function withHttpErrors<Result>(
   try {
     return await call()
   } catch (error) {
-    if (error instanceof Invalid || codeOf(error) === 'SYNOD_USAGE')
+    if (error instanceof Invalid || ['SYNOD_USAGE', 'SYNOD_OUT_OF_RANGE'].includes(codeOf(error)))
       throw new HttpProblem((error as Error).message)
     if (error instanceof Refused && error.reason === 'tooLarge')
       throw new HttpProblem(error.message, 413, 'too-large')

@@ -63,25 +63,38 @@ export async function readEntries(
   checkKey(actor.type, key)
   if (!collectionsOf(actor).includes(field))
     throw usageError(`${actor.type} has no collection ${inspect(field)}`)
+  const inlineOf = (row: Row | undefined): readonly Json[] =>
+    inlineEntries(actor, migratedState(actor, rowKey(actor.type, key), row), row?.collections, field)
+  return readStoredEntries(store, { type: actor.type, key, field }, options, caller, inlineOf)
+}
+
+/** Needs no definition. `inlineOf` returns the entries that a row still holds as an array (CO6). */
+export async function readStoredEntries(
+  store: Store,
+  { type, key, field }: { readonly type: string; readonly key: string; readonly field: string },
+  options: EntriesOptions,
+  caller: Caller,
+  inlineOf: (row: Row | undefined) => readonly Json[] = () => [],
+): Promise<EntryPage<Json>> {
   const query = parseOptions(options)
-  const own = { keyspace, key: rowKey(actor.type, key) }
+  const own = { keyspace, key: rowKey(type, key) }
   let incompleteGeneration: string | undefined
   for (;;) {
     const [found] = await store.readRows([own], caller)
     const row = found?.version ? (found.value as unknown as Row) : undefined
-    const inline = inlineEntries(actor, migratedState(actor, own.key, row), row?.collections, field)
+    const inline = inlineOf(row)
     const stored = headIn(row?.collections, field)
     const head = stored ?? { generation: inlineGeneration, length: inline.length, packed: inline.length }
     if (head.generation === incompleteGeneration) {
       throw new DefiniteError(
-        `entries of ${field} in ${actor.type} ${key} are missing: finish the tenant's erasure, clear the collection, or restore a backup`,
+        `entries of ${field} in ${type} ${key} are missing: finish the tenant's erasure, clear the collection, or restore a backup`,
       )
     }
     const indexes = indexesOf(head, query)
     const values =
       stored === undefined
         ? indexes.map(index => inline[index])
-        : await readValues(store, entryPrefix(actor.type, key, field), head, indexes, caller)
+        : await readValues(store, entryPrefix(type, key, field), head, indexes, caller)
     if (!values.includes(undefined)) return pageOf(head, query, indexes, values)
     // Normally the collection was deleted between the two reads.
     incompleteGeneration = head.generation

@@ -44,6 +44,8 @@ interface Delay {
   readonly retryMs: number
 }
 
+/** Raw writes can create any number of types. */
+const maxCountedTypes = 2_000
 const pollMs = 20
 /** Between two steps of a validation, however many queries wait for it. */
 const stepPauseMs = 1
@@ -169,6 +171,16 @@ export class Indexes {
 
   count(type: string): number {
     return this.#stored(keyIndex.name).count(type)
+  }
+
+  /** The first types in name order, with their numbers of actors. */
+  counts(): { readonly items: { readonly type: string; readonly count: number }[]; readonly more: boolean } {
+    const items: { type: string; count: number }[] = []
+    for (const [type, count] of this.#stored(keyIndex.name).counters()) {
+      if (items.length === maxCountedTypes) return { items, more: true }
+      items.push({ type, count })
+    }
+    return { items, more: false }
   }
 
   /** A page of the actors of a type, in key order. */

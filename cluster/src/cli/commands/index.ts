@@ -228,6 +228,12 @@ export const commands: readonly ListedCommand[] = [
     load: async () => (await import('./new-app.ts')).newApp,
   },
   {
+    name: 'app',
+    chapter: 'Applications and data',
+    summary: 'list, read and call the actors of an application',
+    load: async () => (await import('./app.ts')).app,
+  },
+  {
     name: 'order',
     chapter: 'Applications and data',
     summary: 'run a checkout in the example shop',

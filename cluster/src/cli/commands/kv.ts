@@ -8,8 +8,9 @@ import { jsonArgument, requireUtf8Argument } from '../../process/text-input.ts'
 import { wholeNumber, within } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
 import { print, printJson, shellWord, table } from '../output.ts'
+import { type RawWriteOptions, rawWriteOptions, sendRawWrite } from '../raw-write.ts'
 
-interface Options extends WhereOptions {
+interface Options extends WhereOptions, RawWriteOptions {
   readonly keyspace: string
   readonly json?: true
 }
@@ -36,13 +37,17 @@ export const kv: CommandDefinition = {
   ],
   define(command) {
     add(command, 'get <key>', 'print the value and version of a key', get).option(...maxAgeOption)
-    add(command, 'put <key> <json>', 'write a JSON value; other input is stored as text', put)
-    add(command, 'delete <key>', 'delete a key', remove)
-    add(
-      command,
-      'cas <key> <expected> <json>',
-      'write only if the key has the expected value (null: only if it does not exist)',
-      cas,
+    rawWriteOptions(
+      add(command, 'put <key> <json>', 'write a JSON value; other input is stored as text', put),
+    )
+    rawWriteOptions(add(command, 'delete <key>', 'delete a key', remove))
+    rawWriteOptions(
+      add(
+        command,
+        'cas <key> <expected> <json>',
+        'write only if the key has the expected value (null: only if it does not exist)',
+        cas,
+      ),
     )
     add(command, 'scan', 'list keys in order', scan)
       .option('--prefix <text>', 'only keys with this prefix', '')
@@ -105,17 +110,16 @@ async function put([key = '', text = '']: readonly string[], options: Options): 
       exitCode.usage,
     )
   const path = pathOf(options, key)
-  const { body } = await callAny(await findCluster(options, { isDataOnly: true }), path, {
-    method: 'PUT',
-    body: value,
-  })
+  const found = await findCluster(options, { isDataOnly: true })
+  const body = await sendRawWrite(found, path, { method: 'PUT', body: value }, options)
   if (options.json === true) printJson(body)
   else print(`written, version ${(body as Versioned).version}`)
 }
 
 async function remove([key]: readonly string[], options: Options): Promise<void> {
   const path = pathOf(options, key)
-  const { body } = await callAny(await findCluster(options, { isDataOnly: true }), path, { method: 'DELETE' })
+  const found = await findCluster(options, { isDataOnly: true })
+  const body = await sendRawWrite(found, path, { method: 'DELETE' }, options)
   if (options.json === true) printJson(body)
   else print('deleted')
 }
@@ -125,7 +129,7 @@ async function cas([key = '', expected = '', text = '']: readonly string[], opti
   const body = { expect: await jsonOf(expected), value: await jsonOf(text) }
   const path = pathOf(options, key)
   const found = await findCluster(options, { isDataOnly: true })
-  const { body: answer } = await callAny(found, `${path}/cas`, { method: 'POST', body })
+  const answer = await sendRawWrite(found, `${path}/cas`, { method: 'POST', body }, options)
   const { swapped } = answer as { swapped: boolean }
   if (options.json === true) printJson(answer)
   else if (swapped) print('swapped')

@@ -1,13 +1,13 @@
 /** `cluster tx`: one transaction, all or nothing. */
 import type { Operation } from '@synod/actors'
 import { errorMessage } from '@synod/runtime/errors'
-import { callAny } from '../../admin-client/call-node.ts'
 import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
 import { unfitText } from '../../node/gateway/plain-json.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { jsonArgument, readStandardInput } from '../../process/text-input.ts'
 import type { CommandDefinition } from '../command.ts'
 import { print, printable, printJson } from '../output.ts'
+import { type RawWriteOptions, rawWriteOptions, sendRawWrite } from '../raw-write.ts'
 
 export const tx: CommandDefinition = {
   examples: [
@@ -19,18 +19,16 @@ export const tx: CommandDefinition = {
       '<operations>',
       'JSON list of operations, or the body of POST /tx, or - to read it from standard input',
     )
-    whereOptions(command).option('--json', 'print JSON')
+    rawWriteOptions(whereOptions(command)).option('--json', 'print JSON')
     command.action(act)
   },
 }
 
-async function act(text: string, options: WhereOptions & { json?: true }): Promise<void> {
+async function act(text: string, options: WhereOptions & RawWriteOptions & { json?: true }): Promise<void> {
   const request = requestOf(text === '-' ? await readStandardInput() : jsonArgument(text, 'operations'))
   const { operations } = request
-  const { body } = await callAny(await findCluster(options, { isDataOnly: true }), '/tx', {
-    method: 'POST',
-    body: request,
-  })
+  const found = await findCluster(options, { isDataOnly: true })
+  const body = await sendRawWrite(found, '/tx', { method: 'POST', body: request }, options)
   if (options.json === true) {
     printJson(body)
     return

@@ -2,7 +2,7 @@
 
 import { coordinatorType, type SessionAnswer, type SessionRequest, session } from '@synod/actors'
 import type { Answer } from '@synod/runtime/host'
-import { type Address, address, type NodeId } from '@synod/runtime/protocol'
+import { type Address, address, type Json, type NodeId } from '@synod/runtime/protocol'
 import type { ClientMemory } from '../backpressure/memory.ts'
 import type { ClientRequest } from '../capacity/growth.ts'
 import type { DashboardAddress } from './dashboard-address.ts'
@@ -41,6 +41,25 @@ export interface TransactingNode extends GatewayNode {
   readonly operatorTokens?: readonly string[]
   /** The setting `idempotency.retentionMs`, if configured. */
   readonly idempotencyRetentionMs?: number | undefined
+  /** Returns undefined unless this node runs an application. */
+  readonly rawWriteGuard?: () => RawWriteGuard | undefined
+}
+
+/** [DA6] An application's knowledge of its row format. */
+export interface RawWriteGuard {
+  readonly keyspace: string
+  /** Whether a write to this key can cause a loss. */
+  covers(key: string): boolean
+  /** `written` is undefined for a deletion. */
+  lossOf(key: string, stored: Json, written: Json | undefined): Loss | undefined
+}
+
+export interface Loss {
+  /** Like `the timer renew of wallets ann`. */
+  readonly dropped: string
+  /** A sentence that ends with the safe command. */
+  readonly remedy: string
+  readonly previous: Json | undefined
 }
 
 /** An actor's response, or the reason for its absence. All statuses except `unknown` are definite. */

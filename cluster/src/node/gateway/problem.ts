@@ -15,6 +15,7 @@ export type ProblemType =
   | 'method-not-allowed'
   | 'not-found'
   | 'refused'
+  | 'data-loss'
   | 'conflicting-request'
   | 'expired'
   | 'result-expired'
@@ -35,6 +36,7 @@ const titles: Record<ProblemType, string> = {
   'method-not-allowed': 'This route does not support the method',
   'not-found': 'Not found',
   refused: 'The request was rejected; no changes were applied',
+  'data-loss': 'The write could drop data of an actor; no changes were applied',
   'conflicting-request': 'This id or Idempotency-Key was used for another request',
   expired: 'The result is no longer stored: the request may have committed, and will not run again',
   'result-expired': 'The request already took effect, but its response is no longer stored',

@@ -1,5 +1,5 @@
 /** A route as data: the app registers it, OpenAPI describes it, and other methods on its path get 405. */
-import type { Context } from 'hono'
+import type { Context, MiddlewareHandler } from 'hono'
 
 export const methods = ['GET', 'POST', 'PUT', 'DELETE'] as const
 export type Method = (typeof methods)[number]
@@ -26,6 +26,8 @@ export interface Route {
   readonly page?: true
   /** Load balancers also call it with OPTIONS, and read only the status. */
   readonly probe?: true
+  /** Runs around the handler. */
+  readonly middleware?: MiddlewareHandler
   handle(c: Context): Promise<Response> | Response
 }
 

@@ -8,6 +8,7 @@ import { HttpProblem, internalError, problem, responseOf } from '../gateway/prob
 import { honoPath, methods, type Route } from '../gateway/route.ts'
 import { validateUrl } from '../gateway/url.ts'
 import type { Metric } from '../metrics/metric.ts'
+import { type ActorRoutePorts, actorRoutes, actorTag } from './actors.ts'
 import { healthRoutes } from './health.ts'
 import { type Home, homeRoute } from './home.ts'
 import { kvRoutes } from './kv.ts'
@@ -17,6 +18,8 @@ import { txRoutes } from './tx.ts'
 
 export interface GatewayOptions extends Pick<Home, 'cluster' | 'statusPage' | 'shop' | 'notReady'> {
   readonly node: TransactingNode
+  /** Only for the node of an application. */
+  readonly actors?: ActorRoutePorts | undefined
   /** How long the node retries a request internally, in milliseconds. */
   readonly deadlineMs: number
   readonly metrics: () => readonly Metric[]
@@ -30,6 +33,7 @@ export function createGateway(options: GatewayOptions): Hono {
     ...(shop ? shopRoutes(node, deadlineMs) : []),
     ...kvRoutes(node, deadlineMs),
     ...txRoutes(node, deadlineMs),
+    ...(options.actors ? actorRoutes(node, options.actors) : []),
     homeRoute(options),
     ...healthRoutes(options),
   ]
@@ -45,12 +49,12 @@ export function createGateway(options: GatewayOptions): Hono {
   }
   const app = new Hono()
   const failed = (error: unknown, c: Context) => problemOf(error, c, options.onDefect)
-  // Each route has exactly one handler, and no middleware, so that Hono calls it directly.
+  // There is no global middleware, so that Hono calls the handler of a route directly.
   for (const route of [...routes, document]) {
     const query = Object.keys(route.query ?? {})
     // Clients of the shop's routes, and tools that look after nodes, may add their own query to a URL that takes
     // none. Nothing can be misread there.
-    const takesQuery = route.tag === 'keys' || route.tag === 'transactions'
+    const takesQuery = route.tag === 'keys' || route.tag === 'transactions' || route.tag === actorTag
     const isMetrics = route.path === '/metrics'
     const handle = (c: Context) => {
       if (isMetrics) rejectClientToken(c)
@@ -59,8 +63,9 @@ export function createGateway(options: GatewayOptions): Hono {
     }
     const path = honoPath(route.path)
     const name = `${route.method} ${path}`
-    // [GW27] Tools that look after nodes would crowd out the clients.
-    if (route.tag !== 'operations') {
+    if (route.middleware !== undefined) app.on(route.method, path, route.middleware)
+    // [GW27] Tools that look after nodes would crowd out the clients. An application records its own calls.
+    if (route.tag !== 'operations' && route.tag !== actorTag) {
       app.on(route.method, path, c => recorded(c, node.edge, name, handle, failed))
     } else app.on(route.probe === true ? [route.method, 'OPTIONS'] : [route.method], path, handle)
   }

@@ -24,6 +24,14 @@ export interface Idempotency {
 
 const name = 'idempotency-key'
 
+/** Without quotes. Throws `HttpProblem` if the header is invalid. */
+export function idempotencyKey(c: Context): string | undefined {
+  const text = c.req.header(name)
+  if (text === undefined) return undefined
+  refuseSeveral(c)
+  return keyIn(text)
+}
+
 /** The id depends only on the `Authorization` header and the key, the fingerprint on the whole request. */
 export async function idempotency(
   c: Context,

@@ -12,8 +12,8 @@ import { failure, failureOf, readFailure } from '../gateway/outcome.ts'
 import { parse } from '../gateway/parse.ts'
 import { HttpProblem, problem } from '../gateway/problem.ts'
 import { parameter, type Route } from '../gateway/route.ts'
+import { guardedTransact } from './raw-writes.ts'
 import { responses } from './schemas.ts'
-import { transact } from './transact.ts'
 
 interface Place {
   readonly keyspace: string
@@ -23,6 +23,7 @@ interface Place {
 const writeAnswers = {
   403: 'The keyspace belongs to the shop, or the role, origin or host name is not allowed.',
   404: 'The keyspace does not exist.',
+  409: 'With `Synod-On-Loss: reject`: the write would drop timers or collections of an actor.',
   504: 'The request timed out, and the outcome is unknown.',
 }
 
@@ -189,9 +190,10 @@ async function put(c: Context, node: TransactingNode, deadlineMs: number): Promi
   const at = place(c)
   const value = await jsonBody(c)
   if (value === null) throw new HttpProblem('the value is null: DELETE the key instead')
-  return run(c, node, deadlineMs, [{ op: 'put', ...at, value: value as never }], ([written]) =>
-    c.json({ value, version: written !== undefined && 'version' in written ? written.version : null }),
-  )
+  return run(c, node, deadlineMs, [{ op: 'put', ...at, value: value as never }], ([written]) => ({
+    value,
+    version: written !== undefined && 'version' in written ? written.version : null,
+  }))
 }
 
 async function remove(c: Context, node: TransactingNode, deadlineMs: number): Promise<Response> {
@@ -205,7 +207,7 @@ async function remove(c: Context, node: TransactingNode, deadlineMs: number): Pr
     node,
     deadlineMs,
     operations,
-    () => c.json({ deleted: true }),
+    () => ({ deleted: true }),
     () => missing(c, at),
   )
 }
@@ -222,8 +224,14 @@ async function cas(c: Context, node: TransactingNode, deadlineMs: number): Promi
     expect === null ? { op: 'check', ...at, exists: false } : { op: 'check', ...at, equals: expect as never },
     { op: 'put', ...at, value: value as never },
   ]
-  const answer = (swapped: boolean) => () => c.json({ swapped })
-  return run(c, node, deadlineMs, operations, answer(true), answer(false))
+  return run(
+    c,
+    node,
+    deadlineMs,
+    operations,
+    () => ({ swapped: true }),
+    () => c.json({ swapped: false }),
+  )
 }
 
 type Committed = Extract<TransactAnswer['outcome'], { status: 'committed' }>
@@ -234,14 +242,14 @@ async function run(
   node: TransactingNode,
   deadlineMs: number,
   operations: readonly Operation[],
-  onCommitted: (results: Committed['results']) => Response,
+  onCommitted: (results: Committed['results']) => object,
   onCheckFailed?: () => Response,
 ): Promise<Response> {
   rejectShopWrites(operations)
-  const asked = await transact(c, node, deadlineMs, operations)
+  const asked = await guardedTransact(c, node, deadlineMs, operations)
   if (asked.status !== 'answered') return failure(c, asked.status, asked.detail)
-  const { outcome, id } = asked.result
-  if (outcome.status === 'committed') return onCommitted(outcome.results)
+  const { outcome, id, warnings } = asked.result
+  if (outcome.status === 'committed') return c.json<object>({ ...onCommitted(outcome.results), warnings })
   if (outcome.status !== 'refused') return failure(c, failureOf(outcome), outcome.detail, id)
   if (outcome.reason === 'checkFailed' && onCheckFailed !== undefined) return onCheckFailed()
   if (outcome.reason === 'invalid') return noKeyspace(c, outcome.detail)

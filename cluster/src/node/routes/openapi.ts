@@ -1,5 +1,6 @@
 /** The OpenAPI 3.1 document, generated from the routes themselves. */
 import type { Route } from '../gateway/route.ts'
+import { actorTag } from './actors.ts'
 
 /** RFC 9457. Each route describes the meaning of its other members. */
 const problemSchema = {
@@ -98,7 +99,7 @@ export function openapi(routes: readonly Route[]): object {
 }
 
 function operation(route: Route): object {
-  const isTraced = route.tag !== 'operations'
+  const isTraced = route.tag !== 'operations' && route.tag !== actorTag
   const inPath = [...route.path.matchAll(/\{(\w+)\}/g)].map(([, name = '']) => ({
     name,
     in: 'path',

@@ -37,6 +37,13 @@ const staleness = {
   local: described(boolean, 'With `maxAgeMs`: false if the node fell back to a leader or a quorum.'),
 }
 
+const listOf = (items: object): object => ({ type: 'array', items })
+
+const warnings = described(
+  listOf(record({ key: string, detail: string }, { previous: value })),
+  'In an application: the timers and collections that the write has dropped.',
+)
+
 export const responses = {
   scan: record(
     {
@@ -46,18 +53,43 @@ export const responses = {
     staleness,
   ),
   get: record({ value, version }, staleness),
-  put: record({ value, version }),
-  delete: record({ deleted: boolean }),
-  cas: record({ swapped: boolean }),
-  transaction: record({
-    id: described(string, 'The ID for `GET /tx/{id}`.'),
-    status: status('committed'),
-    results: described({ type: 'array', items: operationResult }, 'One result per operation, in order.'),
-  }),
+  put: record({ value, version }, { warnings }),
+  delete: record({ deleted: boolean }, { warnings }),
+  cas: record({ swapped: boolean }, { warnings }),
+  transaction: record(
+    {
+      id: described(string, 'The ID for `GET /tx/{id}`.'),
+      status: status('committed'),
+      results: described({ type: 'array', items: operationResult }, 'One result per operation, in order.'),
+    },
+    { warnings },
+  ),
   alive: record({ status: status('alive'), node: string }),
   ready: record({ status: status('ready'), node: string }),
   home: record(
     { status: status('ready'), cluster: string, node: string, routes: string, metrics: string },
     { statusPage: described(string, 'The URL of the dashboard.') },
   ),
+} as const
+
+const next = described(string, 'Pass it as `after` to read the next page.')
+const schedule = record({ cron: string, timeZone: string, missed: string })
+const actorFields = {
+  type: string,
+  key: string,
+  version,
+  timers: listOf(
+    record({ name: string, dueAt: described({ type: 'number' }, 'In Unix milliseconds.') }, { schedule }),
+  ),
+  collections: listOf(record({ name: string, length: integer })),
+  pendingSagas: listOf(record({ type: string, key: string })),
+}
+const stateFields = { state: value, stateVersion: integer, isInvalid: boolean }
+
+export const actorResponses = {
+  types: record({ types: listOf(record({ type: string, count: integer })), more: boolean }),
+  list: record({ actors: listOf(record(actorFields, stateFields)) }, { next }),
+  get: record({ ...actorFields, counters: listOf(record({ name: string, value })) }, stateFields),
+  entries: record({ entries: listOf(record({ index: integer, value })), length: integer }, { next }),
+  call: record({ isReplay: boolean }, { result: value }),
 } as const

@@ -11,8 +11,8 @@ import { parseTransaction, transactionJsonSchema } from '../gateway/operations.t
 import { failure, failureOf } from '../gateway/outcome.ts'
 import { problem } from '../gateway/problem.ts'
 import { parameter, type Route } from '../gateway/route.ts'
+import { type Guarded, guardedTransact } from './raw-writes.ts'
 import { responses } from './schemas.ts'
-import { transact } from './transact.ts'
 import { readHandle } from './tx-id.ts'
 
 export function txRoutes(node: TransactingNode, deadlineMs: number): readonly Route[] {
@@ -56,10 +56,10 @@ export function txRoutes(node: TransactingNode, deadlineMs: number): readonly Ro
 
 async function run(c: Context, node: TransactingNode, deadlineMs: number): Promise<Response> {
   const operations = parseTransaction(await jsonBody(c))
-  const asked = await transact(c, node, deadlineMs, operations)
+  const asked = await guardedTransact(c, node, deadlineMs, operations)
   if (asked.status !== 'answered') return failure(c, asked.status, asked.detail)
-  const { outcome, id } = asked.result
-  return outcomeResponse(c, node, outcome, id)
+  const { outcome, id, warnings } = asked.result
+  return outcomeResponse(c, node, outcome, id, warnings)
 }
 
 async function lookup(c: Context, node: TransactingNode, deadlineMs: number): Promise<Response> {
@@ -88,10 +88,11 @@ function outcomeResponse(
   node: TransactingNode,
   outcome: Outcome,
   id: string,
+  warnings?: Guarded['warnings'],
 ): Promise<Response> | Response {
   switch (outcome.status) {
     case 'committed':
-      return committed(c, node, outcome.results, id)
+      return committed(c, node, outcome.results, id, warnings)
     case 'refused': {
       const { reason, operation, detail } = outcome
       const status = reason === 'invalid' || reason === 'tooLarge' ? 400 : 409
@@ -108,9 +109,10 @@ function committed(
   node: TransactingNode,
   results: readonly OperationResult[],
   id: string,
+  warnings: Guarded['warnings'],
 ): Promise<Response> | Response {
-  const answer = () => c.json({ id, status: 'committed', results })
-  const bytes = bytesOfResults(results)
+  const answer = () => c.json<object>({ id, status: 'committed', results, warnings })
+  const bytes = bytesOfResults(results) + (warnings === undefined ? 0 : JSON.stringify(warnings).length)
   if (bytes <= smallBytes) return answer()
   const detail =
     'the transaction committed, but too many large responses are queued on this node; fetch its results later with GET /tx/{id}'

@@ -113,6 +113,8 @@ function read(group: Group, query: GroupQuery, ports: HandlerPorts): AnyResponse
       return snapshot(group, query)
     case 'page':
       return orderedPage(group, query, ports) ?? page(group, query, ports)
+    case 'types':
+      return group.indexes.counts()
     case 'choice':
       return choice(group, query, ports)
     default:

@@ -70,6 +70,8 @@ export interface Barrier {
 type QueryBody =
   | RunQuery
   | { readonly type: 'time' }
+  /** [DA1] The number of stored actors of each type. 0.3.0 does not respond. */
+  | { readonly type: 'types'; readonly point: number }
   /** All rows of a subscription, at one log position. */
   | {
       readonly type: 'snapshot'
@@ -113,6 +115,10 @@ type QueryBody =
 export interface QueryResponses extends RunResponses {
   /** 0.2.0 sends no `keyCount`, and takes the retention of idempotency keys from `rememberMs`. */
   readonly time: ClusterTime & { readonly rememberMs: number; readonly keyCount?: number }
+  readonly types: {
+    readonly items: readonly { readonly type: string; readonly count: number }[]
+    readonly more: boolean
+  }
   readonly snapshot: {
     readonly items: readonly Change[]
     /** The limit that the rows exceed. There are no items then. */

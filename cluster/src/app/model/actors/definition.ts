@@ -253,7 +253,7 @@ const checkSchemas = warnOnUnknownOptions<NonNullable<AnyDefinition['schema']>>(
 )
 
 const maxIndexIdLength = 100
-const typeForm = /^[A-Za-z][\w.-]{0,62}$/
+export const typeForm = /^[A-Za-z][\w.-]{0,62}$/
 
 /**
  * Defines an actor type. Throws a `TypeError` if the definition is invalid.

@@ -1,0 +1,84 @@
+/** [DA6] What an actor loses if a raw write replaces or deletes one of its rows. Pure. */
+import { isDeepStrictEqual } from 'node:util'
+import type { Json } from '@synod/runtime/protocol'
+import { quoted } from '../../config/command.ts'
+import type { Loss, RawWriteGuard } from '../../node/gateway/node.ts'
+import type { ActorName } from '../../node/routes/actor-messages.ts'
+import { actorIn, keyspace } from '../model/actors/keys.ts'
+import { isFields, isRow, type Row } from '../model/actors/row.ts'
+import { headIn, jsonBytes, parseEntryKey } from '../model/collections/format.ts'
+import { isJournalState } from '../model/sagas/journal-format.ts'
+import { timerIn } from '../model/schedules/timers.ts'
+import { isApplicationType, storedHeads } from './summary.ts'
+
+/** These bound the response to a transaction, which has up to 1,000 warnings. */
+const maxNamedParts = 8
+const maxPartLength = 120
+const maxPreviousBytes = 2_048
+
+export const rawWriteGuard: RawWriteGuard = {
+  keyspace,
+  covers: row => isApplicationType((parseEntryKey(row) ?? actorIn(row))?.type ?? ''),
+  lossOf(row, stored, written): Loss | undefined {
+    const entry = parseEntryKey(row)
+    if (entry === undefined) {
+      const after = isRow(written) ? written : undefined
+      return isRow(stored) ? actorLoss(actorIn(row) as ActorName, stored, after) : undefined
+    }
+    const lost = entryCount(stored) - entryCount(written)
+    if (lost <= 0) return undefined
+    const dropped = `${entriesText(lost)} of the collection ${entry.collection} of ${entry.type} ${entry.key}`
+    return { dropped, remedy: callRemedy(entry), previous: ifSmall(stored) }
+  },
+}
+
+function actorLoss(name: ActorName, before: Row, after: Row | undefined): Loss | undefined {
+  const collections = storedHeads(before).flatMap(([field, { generation, length }]) => {
+    const head = isFields(after?.collections) ? headIn(after.collections, field) : undefined
+    const kept = head?.generation === generation && Number.isInteger(head.length) ? head.length : 0
+    if (kept >= length) return []
+    return kept === 0
+      ? `the collection ${field} (${entriesText(length)})`
+      : `${entriesText(length - kept)} of the collection ${field}`
+  })
+  const timers = Object.keys({ ...before.timers, ...before.dates })
+    .filter(timer => !keepsTimer(before, after, timer))
+    .map(timer => `the timer ${timer}`)
+  const sagas = (before.outbox ?? [])
+    .filter(request => !after?.outbox?.some(kept => isDeepStrictEqual(kept, request)))
+    .map(({ type, key }) => `the pending saga ${type} ${key}`)
+  const parts = [...collections, ...timers, ...sagas]
+  if (parts.length === 0) return undefined
+  const named = parts.slice(0, maxNamedParts).map(part => part.slice(0, maxPartLength))
+  if (parts.length > named.length) named.push(`${parts.length - named.length} more`)
+  const { state, ...previous } = before
+  return {
+    dropped: `${new Intl.ListFormat('en-GB').format(named)} of ${name.type} ${name.key}`,
+    remedy: isJournalState(state as object)
+      ? `To end a saga safely: synod saga cancel ${name.type} ${quoted(name.key)}`
+      : callRemedy(name),
+    previous: ifSmall(previous as Json),
+  }
+}
+
+/** A timer may move to another time, but a schedule that fires only once is lost. */
+function keepsTimer(before: Row, after: Row | undefined, name: string): boolean {
+  if (before.dates?.[name]?.schedule !== undefined) return after?.dates?.[name]?.schedule !== undefined
+  return timerIn(after, name) !== undefined
+}
+
+function callRemedy({ type, key }: ActorName): string {
+  return `To change an actor safely: synod app call ${type} ${quoted(key)} METHOD [JSON]`
+}
+
+function entryCount(row: unknown): number {
+  return isFields(row) && Array.isArray(row.entries) ? row.entries.length : 0
+}
+
+function entriesText(count: number): string {
+  return count === 1 ? '1 entry' : `${count} entries`
+}
+
+function ifSmall(value: Json): Json | undefined {
+  return jsonBytes(value) <= maxPreviousBytes ? value : undefined
+}

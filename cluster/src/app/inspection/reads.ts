@@ -1,0 +1,136 @@
+/** [DA1, DA2] Reads types and actors as they are stored. */
+import { mergePages } from '@synod/actors'
+import type { Json } from '@synod/runtime/protocol'
+import { Unavailable } from '../../client/errors.ts'
+import type { Found } from '../../client/optimistic-retry.ts'
+import {
+  type ActorDetails,
+  type ActorList,
+  type ActorName,
+  type ActorQuery,
+  type ActorSummary,
+  pageLimits,
+  type TypeList,
+} from '../../node/routes/actor-messages.ts'
+import { GroupReader, type ReadTarget } from '../groups/pages.ts'
+import { checkType } from '../model/actors/definition.ts'
+import { actorIn, checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
+import type { Caller } from '../model/environment.ts'
+import { keyOf } from '../model/indexes/index-values.ts'
+import { readTargets, type TargetPorts } from '../queries/read-targets.ts'
+import { batchBytes } from '../replica/seek.ts'
+import { isApplicationType, summarize } from './summary.ts'
+
+export async function countTypes(ports: TargetPorts, caller: Caller): Promise<TypeList> {
+  const targets = await targetsOf(ports, '', caller)
+  const responses = await Promise.all(
+    targets.map(({ group, point }) => ports.members.ask(group, { type: 'types', point }, caller)),
+  )
+  const counts = new Map<string, number>()
+  for (const { type, count } of responses.flatMap(({ items }) => items))
+    counts.set(type, count + (counts.get(type) ?? 0))
+  const names = [...counts.keys()].filter(isApplicationType).sort()
+  return {
+    types: names.slice(0, pageLimits.max).map(type => ({ type, count: counts.get(type) ?? 0 })),
+    more: names.length > pageLimits.max || responses.some(({ more }) => more),
+  }
+}
+
+export async function listActors(ports: TargetPorts, query: ActorQuery, caller: Caller): Promise<ActorList> {
+  const { type, prefix = '', after, limit = pageLimits.default } = query
+  checkType(type)
+  const targets = await targetsOf(ports, prefix.includes('/') ? rowKey(type, prefix) : '', caller)
+  const seek = {
+    from: after !== undefined && after >= prefix ? `${after}\0` : prefix,
+    // Members take an upper bound for the end of a prefix with a final slash.
+    to: undefined,
+    reverse: false,
+    index: undefined,
+    limit: limit + 1,
+    maxBytes: batchBytes / targets.length,
+  }
+  const pages = await Promise.all(
+    targets.map(async target => {
+      const { items, more } = await new GroupReader(ports.members, target, { type, keys: '' }, caller).seek(
+        seek,
+      )
+      const entries = items
+        .map(({ row, kept }) => ({ key: keyOf(row), value: kept as unknown as Json, version: 0 }))
+        .filter(({ key }) => key.startsWith(prefix))
+      return { entries, more: more && entries.length === items.length }
+    }),
+  )
+  const page = mergePages(pages, limit)
+  const keys = page.entries.map(({ key }) => key)
+  if (keys.length === 0) return { actors: [] }
+  // The index has no row versions.
+  const rows = await ports.store.read(
+    keys.map(key => ({ keyspace, key: rowKey(type, key) })),
+    caller,
+  )
+  const actors = await Promise.all(
+    rows.map((row, at) => describe(ports, { type, key: keys[at] as string }, row, caller)),
+  )
+  return {
+    actors: actors.filter(({ version }) => version > 0),
+    next: page.more ? keys.at(-1) : undefined,
+  }
+}
+
+/** Undefined if neither its state nor a counter is stored. */
+export async function readActor(
+  ports: TargetPorts,
+  name: ActorName,
+  caller: Caller,
+): Promise<ActorDetails | undefined> {
+  const { type, key } = name
+  checkType(type)
+  checkKey(type, key)
+  const names = await counterNames(ports, name, caller)
+  const rowTypes = [type, ...names.map(counter => `${type}#${counter}`)]
+  const [own, ...values] = await ports.store.read(
+    rowTypes.map(rowType => ({ keyspace, key: rowKey(rowType, key) })),
+    caller,
+  )
+  const counters = values.flatMap(({ value, version }, at) =>
+    version === 0 ? [] : [{ name: names[at] as string, value }],
+  )
+  if (own === undefined || (own.version === 0 && counters.length === 0)) return undefined
+  return { ...(await describe(ports, name, own, caller)), counters }
+}
+
+async function targetsOf(ports: TargetPorts, prefix: string, caller: Caller): Promise<readonly ReadTarget[]> {
+  const targets = await readTargets(ports, prefix, undefined, caller)
+  if (targets === undefined) throw new Unavailable('no replica is known to be up to date')
+  return targets
+}
+
+async function describe(
+  { groups }: TargetPorts,
+  name: ActorName,
+  row: Found,
+  caller: Caller,
+): Promise<ActorSummary> {
+  const group = groups.of(rowKey(name.type, name.key))
+  await group.timeFor(undefined, caller)
+  return summarize(name, row, group.now())
+}
+
+/** The counters that actors of this type have in the key's partition. A skip scan reads one or two rows per field. */
+async function counterNames(
+  { store }: TargetPorts,
+  { type, key }: ActorName,
+  caller: Caller,
+): Promise<string[]> {
+  const prefix = `${key.split('/', 1)[0]}/${type}#`
+  const names = new Set<string>()
+  for (let after: string | undefined; ; ) {
+    const [entry] = (await store.scan(prefix, after, caller, 1)).entries
+    if (entry === undefined) return [...names]
+    const field = actorIn(entry.key)?.type.slice(type.length + 1) ?? ''
+    if (!field.endsWith('[]')) names.add(field)
+    const endOfField = `${prefix}${field}/\uffff`
+    // The rows of `a-b` lie between those of `a` and `a/…`.
+    after = entry.key === prefix + field || entry.key > endOfField ? entry.key : endOfField
+  }
+}

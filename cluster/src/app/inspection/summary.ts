@@ -1,0 +1,52 @@
+/** Describes a stored row without the definition of its type. A raw write may have stored any value in it. Pure. */
+import type { Json } from '@synod/runtime/protocol'
+import type { ActorName, ActorSummary, TimerSummary } from '../../node/routes/actor-messages.ts'
+import { typeForm } from '../model/actors/definition.ts'
+import { isFields, isRow, type Row } from '../model/actors/row.ts'
+import type { Head } from '../model/collections/format.ts'
+import type { ClusterTime } from '../model/environment.ts'
+import { onceType } from '../model/idempotency/records.ts'
+import { queueType } from '../model/queues/queue-actor.ts'
+
+/** Whether it can be the type of an actor or a saga, unlike those of the library's own rows. */
+export function isApplicationType(type: string): boolean {
+  return typeForm.test(type) && type !== onceType && type !== queueType
+}
+
+export function storedHeads({ collections }: Row): readonly (readonly [field: string, head: Head])[] {
+  return Object.entries(collections ?? {}).filter(
+    ([, head]) => isFields(head) && typeof head.generation === 'string' && Number.isInteger(head.length),
+  )
+}
+
+/** `now`: by the clock of the row's group. */
+export function summarize(
+  { type, key }: ActorName,
+  { value, version }: { readonly value: unknown; readonly version: number },
+  now: ClusterTime,
+): ActorSummary {
+  const empty = { type, key, version, timers: [], collections: [], pendingSagas: [] }
+  if (version === 0) return empty
+  if (!isRow(value)) return { ...empty, state: value as Json, isInvalid: true }
+  return {
+    ...empty,
+    ...(!value.isPlaceholder && { state: value.state, stateVersion: value.form ?? 1 }),
+    timers: timersOf(value, now),
+    collections: storedHeads(value).map(([name, { length }]) => ({ name, length })),
+    pendingSagas: (value.outbox ?? []).map(saga => ({ type: String(saga.type), key: String(saga.key) })),
+  }
+}
+
+function timersOf({ timers = {}, dates = {} }: Row, { earliestMs, wallMs }: ClusterTime): TimerSummary[] {
+  return [
+    ...Object.entries(timers).map(([name, dueMs]) => ({
+      name,
+      dueAt: Math.round(wallMs + dueMs - earliestMs),
+    })),
+    ...Object.entries(dates).map(([name, { atMs, schedule }]) => ({
+      name,
+      dueAt: atMs,
+      ...(schedule && { schedule }),
+    })),
+  ].sort((one, other) => one.dueAt - other.dueAt)
+}

@@ -1,0 +1,68 @@
+/** `synod app call --module`: runs a method in this process, as a client of the application. It loads the whole library. */
+import { errorMessage } from '@synod/runtime/errors'
+import { reportCall } from '../../admin-client/actors.ts'
+import type { FoundCluster } from '../../admin-client/find-cluster.ts'
+import { outcomeUnknownExitCode } from '../../admin-client/sagas.ts'
+import { connect } from '../../app/connect/connect.ts'
+import { callMethod } from '../../app/inspection/call.ts'
+import { HttpProblem } from '../../node/gateway/problem.ts'
+import type { CallPhase, CallResult, MethodCall } from '../../node/routes/actor-messages.ts'
+import { exitCode, Failure } from '../../process/failure.ts'
+import { printError } from '../output.ts'
+import { type ActorModule, loadActorModule } from './actor-module.ts'
+
+/** Throws as `callActor` does. */
+export async function callWithModule(
+  found: FoundCluster,
+  file: string,
+  call: MethodCall,
+  idempotencyKey: string,
+): Promise<CallResult> {
+  // A lost report must not hide the outcome from the operator.
+  const reportOutcome = (phase: CallPhase): Promise<void> =>
+    reportCall(found, call, idempotencyKey, phase).catch((error: unknown) =>
+      printError(
+        `warning: the audit log has the call, but not its outcome (the report failed: ${errorMessage(error)})`,
+      ),
+    )
+  try {
+    const definitions = await loadActorModule(file, call.type)
+    await reportCall(found, call, idempotencyKey, 'started')
+    const result = await run(found, definitions, call, idempotencyKey).catch(async (error: unknown) => {
+      const code = exitCodeOf(error)
+      await reportOutcome(code === outcomeUnknownExitCode ? 'unknown' : 'failed')
+      throw new Failure(errorMessage(error), code)
+    })
+    await reportOutcome(result.isReplay ? 'replayed' : 'committed')
+    return result
+  } finally {
+    // The module may have opened a connection pool or started a timer, which would keep the process alive.
+    setTimeout(() => process.stdout.write('', () => process.exit())).unref()
+  }
+}
+
+async function run(
+  { nodes, token }: FoundCluster,
+  { actor, sagas }: ActorModule,
+  call: MethodCall,
+  idempotencyKey: string,
+): Promise<CallResult> {
+  const app = await connect({
+    urls: nodes.map(({ url }) => url),
+    token,
+    actors: [actor],
+    sagas,
+    worker: false,
+  })
+  try {
+    return await callMethod(app, actor, call, idempotencyKey)
+  } finally {
+    await app.close()
+  }
+}
+
+function exitCodeOf(error: unknown): number {
+  const type = error instanceof HttpProblem ? error.type : undefined
+  if (type === 'outcome-unknown') return outcomeUnknownExitCode
+  return type === 'bad-request' ? exitCode.usage : exitCode.failed
+}

@@ -1,0 +1,175 @@
+/** `synod app`: lists, reads and calls the actors of an application (../../app/inspection/SPEC.md). */
+import { randomUUID } from 'node:crypto'
+import type { Json } from '@synod/runtime/protocol'
+import { type Command, InvalidArgumentError } from 'commander'
+import {
+  ActorNotFound,
+  callActor,
+  listActors,
+  listActorTypes,
+  listEntries,
+  readActor,
+} from '../../admin-client/actors.ts'
+import {
+  type FoundCluster,
+  findCluster,
+  type WhereOptions,
+  whereOptions,
+} from '../../admin-client/find-cluster.ts'
+import { outcomeUnknownExitCode } from '../../admin-client/sagas.ts'
+import { suggestion } from '../../config/suggestions.ts'
+import { type CallResult, pageLimits } from '../../node/routes/actor-messages.ts'
+import { exitCode, Failure } from '../../process/failure.ts'
+import { readStandardInput, requireUtf8Argument } from '../../process/text-input.ts'
+import { within } from '../arguments.ts'
+import type { CommandDefinition } from '../command.ts'
+import { actorListText, actorText, entriesText, typesText } from '../format/actor-lines.ts'
+import { print, printError, printJson, shellWord } from '../output.ts'
+import { jsonOf } from './kv.ts'
+
+interface Options extends WhereOptions {
+  readonly json?: true
+}
+
+interface ReadOptions extends Options {
+  readonly prefix?: string
+  readonly collection?: string
+  readonly after?: string
+  readonly limit?: number
+  readonly reverse?: true
+}
+
+interface CallOptions extends Options {
+  readonly module?: string
+  readonly idempotencyKey?: string
+}
+
+export const app: CommandDefinition = {
+  examples: [
+    'app list --url 3001/_synod',
+    'app list wallets --prefix acme/ --url 3001/_synod',
+    'app get wallets acme/ann --url 3001/_synod',
+    'app get wallets acme/ann --collection ledger --reverse --url 3001/_synod',
+    `app call wallets acme/ann deposit '{"amount":5}' --url 3001/_synod`,
+    'app call wallets acme/ann close --module actors.js --idempotency-key ticket-42 --url 3001/_synod',
+  ],
+  define(command) {
+    const add = (usage: string, summary: string): Command => {
+      const own = command.command(usage).description(summary).helpOption('-h, --help', 'show this help')
+      return whereOptions(own).option('--json', 'print JSON')
+    }
+    const limit = [
+      '--limit <n>',
+      `page size (default: ${pageLimits.default})`,
+      within(1, pageLimits.max),
+    ] as const
+    add('list [type]', 'list the actors of a type, or count the actors of all types')
+      .option('--prefix <text>', 'only keys with this prefix')
+      .option('--after <key>', 'continue after this key')
+      .option(...limit)
+      .action(list)
+    add('get <type> <key>', 'print the state, counters, timers and collections of an actor')
+      .option('--collection <name>', 'print the entries of this collection')
+      .option('--reverse', 'newest entries first')
+      .option('--after <cursor>', 'continue after this cursor or entry index')
+      .option(...limit)
+      .action(get)
+    add('call <type> <key> <method> [json]', 'call a method with a JSON argument (- reads standard input)')
+      .option('--module <file>', 'run the method in this process, from a module that exports the actor')
+      .option(
+        '--idempotency-key <key>',
+        'a retry with this key has no further effect (default: random)',
+        headerValue,
+      )
+      .action(call)
+  },
+}
+
+function headerValue(text: string): string {
+  if (/^[ -~]{1,255}$/.test(text)) return text
+  throw new InvalidArgumentError('It must have 1 to 255 printable ASCII characters.')
+}
+
+function find(options: Options): Promise<FoundCluster> {
+  return findCluster(options, { isDataOnly: true })
+}
+
+function show<Result>({ json }: Options, result: Result, text: (result: Result) => string): void {
+  if (json) printJson(result)
+  else print(text(result))
+}
+
+function rejectPaging(options: ReadOptions, requirement: string): void {
+  const given = (['prefix', 'after', 'limit', 'reverse'] as const).find(name => options[name] !== undefined)
+  if (given !== undefined) throw new Failure(`--${given} requires ${requirement}`, exitCode.usage)
+}
+
+async function list(type: string | undefined, options: ReadOptions): Promise<void> {
+  if (type === undefined) {
+    rejectPaging(options, 'an actor type')
+    return show(options, await listActorTypes(await find(options)), typesText)
+  }
+  const { prefix, after, limit } = options
+  const found = await find(options)
+  const page = await listActors(found, { type, prefix, after, limit })
+  show(options, page, actorListText)
+  if (page.actors.length > 0 || options.json) return
+  const types = (await listActorTypes(found)).types.map(one => one.type)
+  if (types.length > 0 && !types.includes(type))
+    printError(`no ${type} are stored; ${suggestion(type, types)}`)
+}
+
+async function get(type: string, key: string, options: ReadOptions): Promise<void> {
+  const { collection, after, limit, reverse } = options
+  if (collection === undefined) rejectPaging(options, '--collection')
+  const found = await find(options)
+  const actor = await readActor(found, { type, key })
+  if (collection === undefined) return show(options, actor, actorText)
+  show(options, await listEntries(found, { type, key, collection, after, limit, reverse }), entriesText)
+  const names = actor.collections.map(({ name }) => name)
+  if (names.length > 0 && !names.includes(collection))
+    printError(`the collection ${collection} is empty or does not exist; ${suggestion(collection, names)}`)
+}
+
+async function call(
+  type: string,
+  key: string,
+  method: string,
+  argument: string | undefined,
+  options: CallOptions,
+): Promise<void> {
+  requireUtf8Argument(key, 'key')
+  const text = argument === '-' ? await readStandardInput() : argument
+  const request = { type, key, method, args: text === undefined ? undefined : ((await jsonOf(text)) as Json) }
+  const found = await find(options)
+  const { module: file, idempotencyKey = randomUUID() } = options
+  // Before the call, so that an interrupted command can be retried too.
+  if (options.idempotencyKey === undefined) printError(`idempotency key: ${idempotencyKey}`)
+  let outcome: CallResult
+  try {
+    if (file === undefined) outcome = await callActor(found, request, idempotencyKey)
+    else {
+      const { callWithModule } = await import('./app-local-call.ts')
+      outcome = await callWithModule(found, file, request, idempotencyKey)
+    }
+  } catch (error) {
+    throw withRemedy(error, idempotencyKey)
+  }
+  if (outcome.isReplay) printError('an earlier attempt committed this call; the method did not run again')
+  show(
+    options,
+    { ...outcome, idempotencyKey },
+    ({ result }) => JSON.stringify(result, null, 2) ?? 'committed',
+  )
+}
+
+function withRemedy(error: unknown, idempotencyKey: string): unknown {
+  if (error instanceof ActorNotFound)
+    return new Failure(`${error.message}; to run the method here, add --module <file that exports the actor>`)
+  if (!(error instanceof Failure) || error.exitCode !== outcomeUnknownExitCode) return error
+  const retry = `repeat the command with --idempotency-key ${shellWord(idempotencyKey)}`
+  return new Failure(
+    `${error.message}\nThe call may have committed. To retry safely, ${retry}`,
+    error.exitCode,
+  )
+}

@@ -1,0 +1,66 @@
+/** The output of `synod app list` and `synod app get`. */
+import type { ActorDetails, ActorList, EntryList, TypeList } from '../../node/routes/actor-messages.ts'
+import { colour, printable, shellWord, table } from '../output.ts'
+
+const maxPreviewLength = 100
+
+export function typesText({ types, more }: TypeList): string {
+  if (types.length === 0) return 'no actors are stored'
+  const rows = table(types, [
+    { title: 'type', value: ({ type }) => type },
+    { title: 'actors', right: true, value: ({ count }) => count },
+  ])
+  return more ? `${rows}\nfurther types are omitted` : rows
+}
+
+export function actorListText({ actors, next }: ActorList): string {
+  const rows = table(actors, [
+    { title: 'key', value: ({ key }) => key },
+    { title: 'timers', right: true, value: ({ timers }) => timers.length },
+    {
+      title: 'collections',
+      value: ({ collections }) => collections.map(({ name, length }) => `${name} (${length})`).join(', '),
+    },
+    { title: 'state', value: ({ state }) => preview(JSON.stringify(state)) },
+  ])
+  return (actors.length === 0 ? 'no actors' : rows) + nextPage(next)
+}
+
+export function actorText(actor: ActorDetails): string {
+  const { type, key, version, state, stateVersion = 1 } = actor
+  const versions = `row version ${version}${stateVersion > 1 ? `, state version ${stateVersion}` : ''}`
+  const facts = [
+    ...(actor.isInvalid ? ['a raw write has replaced this row with an invalid value, so calls fail'] : []),
+    ...actor.counters.map(({ name, value }) => `counter ${name}: ${JSON.stringify(value)}`),
+    ...actor.timers.map(({ name, dueAt, schedule }) => {
+      const cron = schedule === undefined ? '' : ` (${schedule.cron}, ${schedule.timeZone})`
+      return `timer ${name}: due ${new Date(dueAt).toJSON()}${cron}`
+    }),
+    ...actor.pendingSagas.map(saga => `saga ${saga.type} ${saga.key}: waiting to start`),
+    ...actor.collections.map(
+      ({ name, length }) =>
+        `collection ${name}: length ${length}; read it with --collection ${shellWord(name)}`,
+    ),
+  ]
+  return [
+    `${colour.bold(printable(`${type} ${key}`))}  (${versions})`,
+    JSON.stringify(state, null, 2) ?? 'initial state',
+    ...facts.map(printable),
+  ].join('\n')
+}
+
+export function entriesText({ entries, next }: EntryList): string {
+  const rows = table(entries, [
+    { title: 'index', right: true, value: ({ index }) => index },
+    { title: 'entry', value: ({ value }) => JSON.stringify(value) },
+  ])
+  return (entries.length === 0 ? 'no entries' : rows) + nextPage(next)
+}
+
+function preview(text = ''): string {
+  return text.length <= maxPreviewLength ? text : `${text.slice(0, maxPreviewLength)}…`
+}
+
+function nextPage(next: string | undefined): string {
+  return next === undefined ? '' : `\nnext page: --after ${shellWord(next)}`
+}

@@ -1,0 +1,179 @@
+/**
+ * The actors of an application, by type and key (../../app/inspection/SPEC.md). Keys go in the query or the body, because a
+ * path cannot hold a key like `..`.
+ */
+import { sizeOf } from '@synod/actors'
+import type { Json } from '@synod/runtime/protocol'
+import type { Context, MiddlewareHandler } from 'hono'
+import { z } from 'zod'
+import { jsonBody } from '../gateway/body.ts'
+import { readResponse } from '../gateway/buffer-limits.ts'
+import { principalIn } from '../gateway/http-request.ts'
+import type { GatewayNode } from '../gateway/node.ts'
+import { parse } from '../gateway/parse.ts'
+import { hasPermission } from '../gateway/permissions.ts'
+import { scopeOf } from '../gateway/principal.ts'
+import { HttpProblem } from '../gateway/problem.ts'
+import type { Route } from '../gateway/route.ts'
+import {
+  type ActorDetails,
+  type ActorList,
+  type ActorName,
+  type ActorQuery,
+  type CallResult,
+  callPhases,
+  type EntryList,
+  type EntryQuery,
+  type MethodCall,
+  pageLimits,
+  type TypeList,
+} from './actor-messages.ts'
+import { idempotencyKey } from './idempotency.ts'
+import { actorResponses } from './schemas.ts'
+
+/** Provided by the application in this process. Expected failures are thrown as `HttpProblem`. */
+export interface ActorService {
+  readonly keyspace: string
+  types(): Promise<TypeList>
+  list(query: ActorQuery): Promise<ActorList>
+  get(name: ActorName): Promise<ActorDetails>
+  entries(query: EntryQuery): Promise<EntryList>
+  call(call: MethodCall, idempotencyKey: string | undefined): Promise<CallResult>
+}
+
+export interface ActorRoutePorts {
+  /** Undefined while the application starts. */
+  service(): ActorService | undefined
+  readonly audit: MiddlewareHandler
+  log(message: string, fields: Readonly<Record<string, unknown>>): void
+}
+
+export const actorTag = 'actors'
+
+const type = z.string().max(100)
+const key = z.string().max(1_024)
+const paging = { after: key.optional(), limit: z.coerce.number().int().min(1).max(pageLimits.max).optional() }
+const nameSchema = z.strictObject({ type, key })
+const listSchema = z.strictObject({ type, prefix: key.optional(), ...paging })
+const entriesSchema = nameSchema.extend({ collection: key, reverse: z.stringbool().optional(), ...paging })
+const callSchema = nameSchema.extend({ method: z.string().max(255), args: z.custom<Json>().optional() })
+const reportSchema = callSchema.extend({ phase: z.enum(callPhases) })
+
+export function actorRoutes(node: GatewayNode, ports: ActorRoutePorts): readonly Route[] {
+  return [...readRoutes(node, ports), ...callRoutes(ports)]
+}
+
+function readRoutes(node: GatewayNode, ports: ActorRoutePorts): readonly Route[] {
+  const reading = <Query>(
+    schema: z.ZodType<Query>,
+    read: (service: ActorService, query: Query) => Promise<object>,
+  ): Pick<Route, 'method' | 'tag' | 'query' | 'handle'> => ({
+    method: 'GET',
+    tag: actorTag,
+    query: (jsonSchemaOf(schema).properties ?? {}) as Record<string, object>,
+    async handle(c) {
+      const body = await read(authorize(c, ports, 'read'), parse(schema, c.req.query()))
+      return readResponse(c, node, sizeOf(body as Json, Number.POSITIVE_INFINITY), () => c.json(body))
+    },
+  })
+  const invalid = { 400: 'The query is invalid.' }
+  return [
+    {
+      ...reading(z.strictObject({}), service => service.types()),
+      path: '/app/types',
+      operationId: 'listActorTypes',
+      summary: 'Count the stored actors of each type',
+      result: actorResponses.types,
+      answers: { 200: 'The types that have stored actors.', ...invalid },
+    },
+    {
+      ...reading(listSchema, (service, query) => service.list(query)),
+      path: '/app/actors',
+      operationId: 'listActors',
+      summary: 'List the actors of a type, in key order',
+      result: actorResponses.list,
+      answers: { 200: 'One page of actors.', ...invalid },
+    },
+    {
+      ...reading(nameSchema, (service, name) => service.get(name)),
+      path: '/app/actor',
+      operationId: 'getActor',
+      summary: 'Read the stored state, counters, timers and collection lengths of an actor',
+      result: actorResponses.get,
+      answers: { 200: 'The actor.', ...invalid, 404: 'The actor is not stored.' },
+    },
+    {
+      ...reading(entriesSchema, (service, query) => service.entries(query)),
+      path: '/app/entries',
+      operationId: 'listEntries',
+      summary: 'List the entries of a collection',
+      result: actorResponses.entries,
+      answers: { 200: 'One page of entries. It is empty for an unknown collection.', ...invalid },
+    },
+  ]
+}
+
+function callRoutes(ports: ActorRoutePorts): readonly Route[] {
+  const common = { method: 'POST', tag: actorTag, middleware: ports.audit } as const
+  // [DA5] The audit log has the body only after the response, and a long key displaces the method there.
+  const logCall = (c: Context, { type, key, method }: MethodCall): void =>
+    ports.log('an operator requested a method call', {
+      actorType: type,
+      key,
+      method,
+      idempotencyKey: idempotencyKey(c),
+      tokenName: principalIn(c)?.name,
+    })
+  return [
+    {
+      ...common,
+      path: '/app/call',
+      operationId: 'callActor',
+      summary: 'Call a method on this member',
+      body: jsonSchemaOf(callSchema),
+      result: actorResponses.call,
+      answers: {
+        200: 'The call committed.',
+        400: 'The type, key, method or argument is invalid.',
+        404: 'This member does not define the actor type.',
+        409: 'The method threw an error. No changes were applied.',
+        504: 'The request timed out, and the outcome is unknown.',
+      },
+      async handle(c) {
+        const service = authorize(c, ports, 'write')
+        const call = parse(callSchema, await jsonBody(c))
+        logCall(c, call)
+        return c.json<object>(await service.call(call, idempotencyKey(c)))
+      },
+    },
+    {
+      ...common,
+      path: '/app/call-report',
+      operationId: 'reportActorCall',
+      summary: 'Add a call that a client runs to the audit log',
+      body: jsonSchemaOf(reportSchema),
+      result: { type: 'object' },
+      answers: { 200: 'The report was logged.' },
+      async handle(c) {
+        authorize(c, ports, 'write')
+        const report = parse(reportSchema, await jsonBody(c))
+        if (report.phase === 'started') logCall(c, report)
+        return c.json({})
+      },
+    },
+  ]
+}
+
+/** [DA3] The application reads and commits without a token, so this is the only check of keyspace permissions. */
+function authorize(c: Context, ports: ActorRoutePorts, access: 'read' | 'write'): ActorService {
+  const service = ports.service()
+  if (service === undefined) throw new HttpProblem('this member is starting', 503, 'unavailable')
+  const token = scopeOf(principalIn(c))
+  if (token === undefined || hasPermission(token, access, service.keyspace)) return service
+  const detail = `token ${token.name} lacks ${access} permission on keyspace ${service.keyspace}`
+  throw new HttpProblem(detail, 403, 'forbidden')
+}
+
+function jsonSchemaOf(schema: z.ZodType): { readonly properties?: object | undefined } {
+  return z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' })
+}
