@@ -53,6 +53,8 @@ export const featureVersions = {
   resumableErasure: 4,
   /** Replicas report their progress, and log retention follows the size of the data. */
   scaledRetention: 4,
+  /** [TK8] Backups and restore points record the named tokens. An earlier release would not record a revocation. */
+  tokenBackups: 4,
   /** The fields `predicate`, `labels` and `yields` of operations. */
   validatedReads: 4,
   /** Workflows, queues, restarted sagas, and ready sagas without a timer. */

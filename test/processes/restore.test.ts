@@ -108,7 +108,7 @@ test('[BU37] a new folder keeps TLS and requireToken, and a configuration that d
     const started = await cluster.cli('start', '--restore', at('secure.synod'), ...flags)
     expect(started).toMatchObject({
       code: 0,
-      stderr: expect.stringContaining('named tokens are not restored (web)'),
+      stderr: expect.stringContaining('named tokens are restored disabled (web)'),
     })
     expect((await cli('kv', 'get', 'a', '--data', cluster.data)).stdout).toContain('precious')
     await cluster.stop()

@@ -200,14 +200,21 @@ test('[TK7] emptied and joined nodes receive the tokens', async () => {
     expect(readFileSync(join(cluster.data, 'n1', file)).includes(web)).toBe(false)
 })
 
-test('[TK8] a restored cluster rejects a token until it is registered again', async () => {
+test('[TK8] a restored cluster rejects a token until it is enabled or registered again', async () => {
   const [backup, file] = [join(folder, 'backup'), join(folder, 'token')]
   await run('backup', backup)
   await cluster.stop()
-  await cluster.start('--fresh', '--restore', backup, '--nodes', '1')
+  await cluster.start('--fresh', '--restore', backup, '--nodes', '3', '--faults')
   const url = `${cluster.url(0)}/kv/kv`
   await reaches(web, url, 401)
   expect(await status('', url)).toBe(401)
+  await cluster.loseDisk('n2')
+  await cluster.allReady()
+  expect(await run('token', 'list')).toMatch(/web +client +stock +kv .* disabled/)
+  await reaches(metrics, `${cluster.dashboard}/metrics`, 401)
+  expect(await run('token', 'enable', 'prometheus')).toBe('token prometheus enabled')
+  for (const server of [...cluster.urls, cluster.dashboard]) await reaches(metrics, `${server}/metrics`, 200)
+  await cluster.verified()
   writeFileSync(file, `${web}\n`)
   await run('token', 'create', 'web', '--write', 'kv', '--from-file', file)
   expect(await status(web, url)).toBe(200)

@@ -33,7 +33,7 @@ export async function expectTokens(url: string): Promise<void> {
   expect(answer, 'the retry has no effect').toMatchObject({ value: 1 })
 }
 
-/** A restore drops all named tokens, so that revoked ones do not return. */
+/** A backup of release 0.3.0 contains no tokens. */
 export async function expectTokensAfterRestore(url: string): Promise<void> {
   for (const name of ['web', 'revoked'] as const) expect(await statusWith(url, name, readKv), name).toBe(401)
   await registerToken(url, 'web')

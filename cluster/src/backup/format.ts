@@ -4,7 +4,7 @@
  */
 import { promisify } from 'node:util'
 import { brotliCompress, brotliDecompressSync, constants, crc32 } from 'node:zlib'
-import type { ScanAnswer, ShardMap } from '@synod/actors'
+import type { DisabledToken, ScanAnswer, ShardMap } from '@synod/actors'
 import { decode, encode } from '@synod/runtime/protocol'
 import type { KeyspaceSettings } from '../config/keyspaces.ts'
 import { Failure } from '../process/failure.ts'
@@ -59,6 +59,12 @@ export interface SecuritySettings {
   readonly tokenNames?: readonly string[]
 }
 
+/** [TK8] The hashes and permissions of the named tokens, at this version of the token table. */
+export interface SavedTokens {
+  readonly version: number
+  readonly tokens: readonly DisabledToken[]
+}
+
 export interface Begin {
   readonly type: 'begin'
   readonly format: number
@@ -82,6 +88,8 @@ export interface Begin {
   readonly salvage?: Salvage
   /** Absent before 0.3.0, and in a backup of one data folder. */
   readonly security?: SecuritySettings
+  /** Absent below cluster version 4, and if the node did not know them yet. */
+  readonly tokens?: SavedTokens
   /** The approximate size of the block streams, if there are any. */
   readonly estimatedBytes?: number
 }
@@ -129,6 +137,8 @@ export interface Moment {
   /** Unix milliseconds. */
   readonly atMs: number
   readonly cuts: Positions
+  /** Only if they may have changed since the previous restore point. */
+  readonly tokens?: SavedTokens
 }
 /** By group: its last slot, and the checksum of the value there. */
 export type Positions = Readonly<Record<string, Position>>

@@ -1,4 +1,5 @@
 /** Loads the state of each group from a backup, with all transactions resolved (SPEC.md, BU2). */
+
 import { createHash } from 'node:crypto'
 import {
   type CopyDisk,
@@ -15,6 +16,7 @@ import { type ActivityProgress, StateCorrupt } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import { type BackupFrame, type Begin, isGuardGroup, type LogPart, type Moment, unpacked } from './format.ts'
 import type { Scratch } from './scratch.ts'
+import { withTokensOf } from './security.ts'
 
 export type Keys = Extract<BackupFrame, { type: 'keys' }>['entries']
 
@@ -110,6 +112,7 @@ export async function replay(
     } else if (frame.type === 'log') logs.push(frame)
     else if (frame.type === 'moment') {
       point = frame
+      begin = withTokensOf(begin, frame)
       for (const part of logs.splice(0)) {
         advance(groups, part, frame)
         await scratch?.pause()
@@ -166,7 +169,7 @@ const missingLog = (group: string) =>
 /** [BU12] */
 function headerAt(begin: Begin, { atMs, cuts }: Moment): Begin {
   const id = createHash('sha256')
-    .update(`${begin.id} ${JSON.stringify(cuts)}`)
+    .update(`${begin.id} ${JSON.stringify(cuts)}${begin.tokens?.version ?? ''}`)
     .digest('hex')
     .slice(0, 32)
   return { ...begin, id, madeMs: atMs }

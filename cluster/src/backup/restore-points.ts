@@ -46,6 +46,8 @@ interface Archive {
   /** The time of the last restore point. */
   atMs: number
   readonly layout: string
+  /** Of the last restore point that recorded the tokens. */
+  tokensVersion?: number
   /** By group: the last slot that is written or buffered. */
   readonly positions: Map<string, Position>
   readonly buffered: Map<string, { readonly slot: number; readonly values: Uint8Array[] }>
@@ -173,16 +175,24 @@ export class RestorePointWriter {
     const groups = dataGroups(map)
     const slots = await cutThrough(asker, groups)
     // The file may lack a keyspace or a group that was created before the cut.
-    if (layoutOf(await cluster()) !== archive.layout) throw new Failure('the shard map has just changed')
+    const { tokens, ...current } = await cluster()
+    if (layoutOf(current) !== archive.layout) throw new Failure('the shard map has just changed')
     const nowMs = wallMs()
     if (nowMs < archive.atMs - maxClockSkewMs) throw new RangeEnded('the system clock moved backwards')
     for (const [at, group] of groups.entries()) await this.#readLog(archive, asker, group, slots[at])
     // The log must be durable before the restore point that refers to it.
     await this.#flush(archive)
     const atMs = Math.max(nextSecond(nowMs), archive.atMs)
-    const point: Moment = { type: 'moment', atMs, cuts: Object.fromEntries(archive.positions) }
+    const hasNewTokens = tokens !== undefined && tokens.version !== archive.tokensVersion
+    const point: Moment = {
+      type: 'moment',
+      atMs,
+      cuts: Object.fromEntries(archive.positions),
+      ...(hasNewTokens && { tokens }),
+    }
     archive.bytes = await this.#append(archive.file, archive.bytes, encodeFrame(point))
     archive.atMs = atMs
+    if (hasNewTokens) archive.tokensVersion = tokens.version
     if (archive.file !== spool) this.#last = { file: archive.file, atMs }
     this.#dueMs = asker.outside.nowMs() + everyMs
   }

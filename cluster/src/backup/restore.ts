@@ -1,4 +1,5 @@
 /** Writes the stores from which the nodes of a new cluster start (SPEC.md, BU5 and BU40). */
+
 import { randomUUID } from 'node:crypto'
 import { closeSync, constants, existsSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync } from 'node:fs'
 import { copyFile, stat } from 'node:fs/promises'
@@ -6,6 +7,7 @@ import { basename, dirname, join } from 'node:path'
 import {
   type ChangeListener,
   counterFloorRow,
+  directoryGroup,
   type GroupConfig,
   type GroupCopy,
   placement,
@@ -35,6 +37,7 @@ import { type GroupStates, type IndexesOf, openCopy } from './group-states.ts'
 import type { RebaseValue } from './rebase-clocks.ts'
 import { regrouped } from './regrouped.ts'
 import type { Scratch } from './scratch.ts'
+import { restoredDirectory } from './security.ts'
 import { firstIncarnation, highestVersion, versionFloor } from './timeline.ts'
 
 /** What a new cluster begins with. */
@@ -110,7 +113,16 @@ export async function stageBackup(
 ): Promise<StagedBackup> {
   const { begin, keys, indexesOf } = copies
   const highest = highestVersion(copies)
-  const groups = (await scratch.run(regrouped(copies, map, carried, scratch))).map(copy => {
+  const data = await scratch.run(regrouped(copies, map, carried, scratch))
+  const directory = restoredDirectory(begin, () =>
+    openCopy(
+      map,
+      directoryGroup,
+      { slot: 0, index: 0, timeMs: 0, digest: 0 },
+      scratch.create(directoryGroup),
+    ),
+  )
+  const groups = [...data, ...directory].map(copy => {
     copy.checkpoint()
     const { group, position } = copy
     return { config: map.groups[group] as GroupConfig, position, path: scratch.pathOf(group) }

@@ -1,6 +1,10 @@
-/** [BU37] The security settings that a backup records, and the warnings for a restore that drops them. */
+/** [BU37, TK8] The security settings and named tokens that a backup records, and what a restore makes of them. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type DisabledToken, type GroupCopy, type TokenTable, tokensKey } from '@synod/actors'
+import { z } from 'zod'
 import { clusterLine } from '../config/command.ts'
-import type { Begin, SecuritySettings } from './format.ts'
+import type { Begin, Moment, SavedTokens, SecuritySettings, Timeline } from './format.ts'
 
 interface Configured {
   readonly tls?: unknown
@@ -19,7 +23,64 @@ export function securityOf({ tls, requireToken, token, tokenFile }: Configured):
   }
 }
 
-export function securityWarnings({ security, salvage, sequence }: Begin, config: Configured): string[] {
+/** Includes disabled tokens, and omits the signing keys, which are secret. */
+export function savedTokens({ version, tokens, disabled = [] }: TokenTable): SavedTokens {
+  return { version, tokens: [...tokens.map(({ signingKey: _, ...token }) => token), ...disabled] }
+}
+
+/** The header with the tokens of a restore point. A new leader may briefly record an outdated copy. */
+export function withTokensOf(begin: Begin, { tokens }: Moment): Begin {
+  return tokens !== undefined && tokens.version > (begin.tokens?.version ?? -1) ? { ...begin, tokens } : begin
+}
+
+/** Drops other fields, such as the signing key. */
+const tokenList = z.array(
+  z.object({
+    name: z.string(),
+    role: z.enum(['client', 'metrics', 'viewer', 'operator']),
+    read: z.array(z.string()),
+    write: z.array(z.string()),
+    hash: z.string(),
+    createdMs: z.number(),
+    expiresMs: z.number().exactOptional(),
+  }),
+)
+const tokenFile = z.object({
+  timeline: z.string().optional(),
+  table: z.object({ version: z.number(), tokens: tokenList, disabled: tokenList.default([]) }),
+})
+
+/** From the copy in the folder of a stopped node. */
+export function salvagedTokens(folder: string, timeline: Timeline | undefined): Pick<Begin, 'tokens'> {
+  try {
+    const file = tokenFile.parse(JSON.parse(readFileSync(join(folder, 'tokens.json'), 'utf8')))
+    const { version, tokens, disabled } = file.table
+    return file.timeline === timeline?.id ? { tokens: { version, tokens: [...tokens, ...disabled] } } : {}
+  } catch {
+    // A missing or corrupt copy must not prevent a salvage. The restore warns that it has no tokens.
+    return {}
+  }
+}
+
+/** The initial state of the directory group, if there are tokens to restore. `create` returns an empty state. */
+export function restoredDirectory(begin: Begin, create: () => GroupCopy): readonly GroupCopy[] {
+  const disabled = begin.tokens?.tokens ?? []
+  if (disabled.length === 0) return []
+  const copy = create()
+  copy.edit(store => store.put(tokensKey, { version: 1, tokens: [], disabled } satisfies TokenTable))
+  return [copy]
+}
+
+function disabledWarning(tokens: readonly DisabledToken[]): string {
+  const names = tokens.map(({ name }) => name).join(', ')
+  const enable = clusterLine('token', 'enable', '--all')
+  return `named tokens are restored disabled (${names}); revoke any that were revoked after the backup, then run: ${enable}`
+}
+
+export function securityWarnings(
+  { security, salvage, sequence, tokens }: Begin,
+  config: Configured,
+): string[] {
   // Releases before 0.3.0 had no TLS, `requireToken` or named tokens.
   if (security === undefined && salvage === undefined) return []
   // A scheduled backup receives restore points after its settings were recorded.
@@ -43,16 +104,19 @@ export function securityWarnings({ security, salvage, sequence }: Begin, config:
     warnings.push('the access token is not restored; configure access.tokenFile to keep it')
   }
   const names = security?.tokenNames
-  if (names !== undefined && names.length > 0) {
+  if (tokens !== undefined) {
+    if (tokens.tokens.length > 0) warnings.push(disabledWarning(tokens.tokens))
+  } else if (names !== undefined && names.length > 0) {
     const create = clusterLine('token', 'create', 'NAME', '--from-file', 'FILE')
     warnings.push(
       `named tokens are not restored (${names.join(', ')}); register each again, with its permissions: ${create}`,
     )
   }
+  const mayLackTokens = names === undefined || (isUncertain && names.length === 0)
   const unknown = [
     ...(isUncertain && !security?.tls && !tls ? ['TLS'] : []),
     ...(isUncertain && !security?.requireToken && !requireToken ? ['access.requireToken'] : []),
-    ...(names === undefined || (isUncertain && names.length === 0) ? ['named tokens'] : []),
+    ...(tokens === undefined && mayLackTokens ? ['named tokens'] : []),
   ]
   if (unknown.length > 0) {
     const list = new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(unknown)

@@ -23,6 +23,7 @@ export interface SourcePorts {
   clusterId(): string | null
   readonly isUpgraded?: boolean
   security?(): Begin['security']
+  tokens?(): Begin['tokens']
   timeline(): Begin['timeline']
   /** A lower bound of the cluster level. */
   storedLevel?(): number
@@ -34,6 +35,7 @@ export interface ClusterAccess {
   readonly asker: Asking
   readonly map: ShardMap
   readonly level: number
+  readonly tokens?: Begin['tokens']
 }
 
 /** The bytes of a backup. A consumer that stops early must close the iterator. */
@@ -55,7 +57,7 @@ export class BackupSource {
   async cluster(): Promise<ClusterAccess> {
     const asker = this.#asker()
     const map = await this.#ports.map()
-    return { asker, map, level: this.#level(map) }
+    return { asker, map, level: this.#level(map), tokens: this.#ports.tokens?.() }
   }
 
   /** [BU27] If the level is unknown, an earlier release must reject the backup rather than misread it. */
@@ -103,6 +105,7 @@ export class BackupSource {
     const level = this.#level(first.map)
     const timeline = this.#ports.timeline()
     const security = this.#ports.security?.()
+    const tokens = this.#ports.tokens?.()
     const begin: Begin = {
       ...first,
       // [BU9] Everything in it began before this time.
@@ -111,6 +114,7 @@ export class BackupSource {
       level,
       ...(this.#ports.isUpgraded === true && { isUpgraded: true }),
       ...(security && { security }),
+      ...(tokens && { tokens }),
       ...(timeline && { timeline }),
       ...(sequence !== undefined && { sequence }),
     }

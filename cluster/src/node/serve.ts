@@ -135,7 +135,7 @@ export function serve(
     note: (name, attributes) => running.note(name, attributes),
     log,
   })
-  const backups = startBackups(config, actors, () => tokens.names(), log)
+  const backups = startBackups(config, actors, () => tokens.table(), log)
   const readiness = new Readiness(running, present)
   const now = new StatusReporter(running, readiness, {
     cluster,

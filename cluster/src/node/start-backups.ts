@@ -1,14 +1,14 @@
 /** Connects manual and scheduled backups to a started node. */
 import { createHash } from 'node:crypto'
 import { hostname } from 'node:os'
-import { directoryGroup, type ShardMap } from '@synod/actors'
+import { directoryGroup, type ShardMap, type TokenTable } from '@synod/actors'
 import { monotonicMs, oldestClusterVersion } from '@synod/runtime/host'
 import { supports } from '@synod/runtime/protocol'
 import { IsolatedFs } from '../backup/scheduled/isolated-fs.ts'
 import type { Owner } from '../backup/scheduled/retention.ts'
 import { tickMs } from '../backup/scheduled/schedule.ts'
 import { BackupScheduler, type BackupStatus } from '../backup/scheduled/scheduler.ts'
-import { securityOf } from '../backup/security.ts'
+import { savedTokens, securityOf } from '../backup/security.ts'
 import { BackupSource } from '../backup/source.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { readLayout, storeFacts } from '../config/stored-layout.ts'
@@ -48,7 +48,7 @@ export async function createBackupFolder({ backup }: NodeConfig, log: Log): Prom
 export function startBackups(
   config: NodeConfig,
   actors: StartedActors,
-  readTokenNames: () => readonly string[] | undefined,
+  readTokens: () => TokenTable | undefined,
   log: Log,
 ): Backups {
   const { backup, cluster, node, keyspaces, data } = config
@@ -66,8 +66,12 @@ export function startBackups(
     clusterId,
     isUpgraded,
     security() {
-      const tokenNames = readTokenNames()
+      const tokenNames = readTokens()?.tokens.map(({ name }) => name)
       return { ...securityOf(config), ...(tokenNames && { tokenNames }) }
+    },
+    tokens() {
+      const table = readTokens()
+      return table && supports(running.storedLevel(), 'tokenBackups') ? savedTokens(table) : undefined
     },
     timeline: () => actors.timeline(),
     level: levelReader(actors),

@@ -1,4 +1,5 @@
 /** A backup from the folder of one stopped member, after a loss of quorum or damage to its files (../SPEC.md, BU8 and BU70). */
+
 import { existsSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { dataGroups, quorumReplicaType, type ShardMap, storedReplica } from '@synod/actors'
@@ -8,6 +9,7 @@ import { readLayout, type StoredFacts } from '../../config/stored-layout.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { type BackupFrame, backupFormat, encodeFrame, guardFrames, type Salvage } from '../format.ts'
 import { Scratch } from '../scratch.ts'
+import { salvagedTokens } from '../security.ts'
 import { salvageGroup } from './group.ts'
 import type { KeyspaceModel } from './losses.ts'
 import { isStoreDamage, StoppedNode } from './stopped-node.ts'
@@ -123,6 +125,7 @@ function contentsOf(
       map,
       clusterId: first.id ?? null,
       salvage,
+      ...salvagedTokens(folder, timeline),
       ...(timeline && { timeline }),
     }
     // [BU72] An earlier release would restore it without a warning.

@@ -79,9 +79,10 @@ export class TokenService {
     }
   }
 
-  /** Undefined until the node has read the table from the directory. */
-  names(): readonly string[] | undefined {
-    return this.#verifier.isConfirmed ? this.#verifier.table.tokens.map(({ name }) => name) : undefined
+  /** For backups. Undefined until the node has a copy, or knows that there are no tokens. */
+  table(): TokenTable | undefined {
+    const { isConfirmed, table } = this.#verifier
+    return isConfirmed || table.version > 0 ? table : undefined
   }
 
   start(node: StartedNode): void {
