@@ -56,7 +56,7 @@ export async function runDashboard(file: string): Promise<void> {
 }
 
 async function start(settings: DashboardSettings): Promise<void> {
-  const tls = setUpTls(settings)
+  const tls = await setUpTls(settings)
   const audit = auditFile(join(settings.data, 'audit.log'))
   const rejections: RejectionLog = new RejectionLog(() => access.tokens.names, audit)
   process.once('exit', () => rejections.flush())

@@ -3,6 +3,7 @@ import { watchFile } from 'node:fs'
 import type { Server } from 'node:http'
 import {
   type DashboardSettings,
+  loadTls,
   type Metric,
   serveTls,
   TlsCredentials,
@@ -16,14 +17,14 @@ interface DashboardTls {
   metrics(): readonly Metric[]
 }
 
-/** Throws `ConfigError`. */
-export function setUpTls({ tls, caFile }: DashboardSettings): DashboardTls {
+/** Rejects with `ConfigError`. */
+export async function setUpTls({ tls, caFile }: DashboardSettings): Promise<DashboardTls> {
+  trustCaFile(caFile)
   if (caFile !== undefined) {
-    trustCaFile(caFile)
     watchFile(caFile, { interval: 1_000, persistent: false }, () => reloadCa(caFile))
   }
   const credentials =
-    tls && new TlsCredentials(tls, (_level, message, fields) => log(message, fields)).watch()
+    tls && new TlsCredentials(await loadTls(tls), (_level, message, fields) => log(message, fields)).watch()
   return {
     secure(server) {
       if (credentials !== undefined) serveTls(server, credentials)

@@ -9,6 +9,7 @@ export type { RunSummary } from './groups/remote/run-queries.ts'
 export { join } from './join/join.ts'
 export type { JoinOptions } from './join/join-options.ts'
 export type { Joined, LeaveOptions } from './join/member.ts'
+export type { TlsOptions } from './join/member-tls.ts'
 export { AlreadyJoined } from './join/open-folders.ts'
 export { type Bounds, Counter, counter, OutOfBounds } from './model/actors/counter.ts'
 export {

@@ -11,6 +11,8 @@ import { callAny } from '../admin-client/call-node.ts'
 import { findCluster } from '../admin-client/find-cluster.ts'
 import { socketTo, troubleWith } from '../client/dial.ts'
 import { connect } from '../client/index.ts'
+import { checkedTls } from '../client/options.ts'
+import { threeLevels } from '../config/tls.fixture.ts'
 import { advertisedNodes, trustCaFile } from '../config/tls-client.ts'
 import { type Credentials, createCa, issueCertificate } from '../launcher/certificates.ts'
 import { cluster } from './program.fixture.ts'
@@ -46,7 +48,7 @@ test.each([
     code: 1,
     err: expect.stringContaining(cause),
   })
-  const [error] = await once(socketTo(url, undefined, 60_000, [ca.cert]), 'error')
+  const [error] = await once(socketTo(url, undefined, 60_000, { ca: [ca.cert] }), 'error')
   expect(troubleWith(url, error)).toContain(cause)
 
   const both = [url, await serve(valid)].map(url => ({ id: url, url }))
@@ -86,3 +88,23 @@ test.each([
 ])('the client explains HTTP status %i in terms of the token', (status, cause) => {
   expect(troubleWith('https://n1.test', new Error(`Unexpected server response: ${status}`))).toContain(cause)
 })
+
+test.for(['P-256', 'brainpoolP256r1'])(
+  '[TL8, TL9] commands and clients trust an issuing CA with %s',
+  async curve => {
+    const { issuer, files } = threeLevels({ issuer: { curve } })
+    const url = await serve(files)
+    const [error] = await once(
+      socketTo(url, undefined, 60_000, checkedTls([url], { ca: issuer.cert })),
+      'error',
+    )
+    expect(troubleWith(url, error)).toContain('HTTP status 200')
+    const issuerFile = join(folder, 'issuer.crt')
+    writeFileSync(issuerFile, issuer.cert + ca.cert)
+    trustCaFile(issuerFile)
+    expect((await fetch(url)).ok).toBe(true)
+    expect((await fetch(await serve(valid))).ok).toBe(true)
+    trustCaFile(caFile)
+    await expect(fetch(await serve(files))).rejects.toThrow('fetch failed')
+  },
+)

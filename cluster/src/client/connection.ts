@@ -11,6 +11,7 @@ import type { LeaderReport } from '../node/socket/leaders.ts'
 import { leaderReports } from '../node/socket/socket-codes.ts'
 import { socketTo, statusIn, troubleWith } from './dial.ts'
 import { frameBytes, InFlight } from './in-flight.ts'
+import type { ClientTls } from './options.ts'
 import { type Done, Pending, type Waiting } from './pending.ts'
 import { frameOf, mostBytes, type Request, spaceOf } from './request.ts'
 import { committed } from './responses.ts'
@@ -53,7 +54,7 @@ export class Connection {
   readonly #displayUrl: string
   readonly #server: Attributes
   readonly #token: string | undefined
-  readonly #ca: string[] | undefined
+  readonly #tls: ClientTls | undefined
   /** Called when the connection opens, and when it is lost. */
   readonly #changed: (connection: Connection) => void
   readonly #onReport: ReportListener | undefined
@@ -86,11 +87,11 @@ export class Connection {
     url: string,
     token: string | undefined,
     changed: (connection: Connection) => void,
-    ca?: string[],
+    tls?: ClientTls,
     onReport?: ReportListener,
   ) {
     this.#onReport = onReport
-    this.#ca = ca
+    this.#tls = tls
     this.#url = url
     this.#displayUrl = url.replace(/(?<=\/\/)[^/?#]*@/, '')
     this.#server = serverAttributes(url)
@@ -234,7 +235,7 @@ export class Connection {
   }
 
   #dial(): void {
-    const socket = detached(() => socketTo(this.#url, this.#token, silenceMs.most, this.#ca))
+    const socket = detached(() => socketTo(this.#url, this.#token, silenceMs.most, this.#tls))
     this.#socket = socket
     this.#inFlight.stop()
     this.#inFlight = new InFlight(() => this.#flushSoon())

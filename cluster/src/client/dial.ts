@@ -1,9 +1,13 @@
 /** Opens the socket to a node, and explains a failure. */
 
+import type { ClientRequest } from 'node:http'
+import { TLSSocket } from 'node:tls'
 import { errorMessage } from '@synod/runtime/errors'
 import { WebSocket } from 'ws'
 import { handshakeProblem } from '../config/tls-client.ts'
+import { avoidLegacyCertificates } from '../config/x509.ts'
 import { briefAnswers, leaderReports } from '../node/socket/socket-codes.ts'
+import type { ClientTls } from './options.ts'
 
 /** How long a node that does not answer our close may hold up the end of this process. */
 const closeMs = 1_000
@@ -12,10 +16,13 @@ export function socketTo(
   url: string,
   token: string | undefined,
   handshakeMs: number,
-  ca?: string[],
+  tls?: ClientTls,
 ): WebSocket {
   const options = {
-    ...(ca && { ca }),
+    ...tls,
+    finishRequest(request: ClientRequest): void {
+      request.once('socket', socket => socket instanceof TLSSocket && avoidLegacyCertificates(socket)).end()
+    },
     perMessageDeflate: false,
     handshakeTimeout: handshakeMs,
     // The library's types do not know this option yet.

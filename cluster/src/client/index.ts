@@ -10,7 +10,7 @@ import { type Connection, graceMsOf } from './connection.ts'
 import { Refused } from './errors.ts'
 import type { Kept } from './json-types.ts'
 import type { Committer, OnKey } from './optimistic-retry.ts'
-import { type ConnectOptions, checkedCa, checkedOptions, checkUrls } from './options.ts'
+import { type ConnectOptions, checkedOptions, checkedTls, checkUrls } from './options.ts'
 import { type AgeBound, ageBoundOf, type ReadOptions } from './read-options.ts'
 import { floorToBeFilledIn, type Request, requestOf, toBeFilledIn } from './request.ts'
 import { type CallResponse, readError, results } from './responses.ts'
@@ -45,7 +45,7 @@ export function connect(urls: readonly string[], options: ConnectOptions = {}): 
   checkConnectOptions(options)
   const { deadlineMs, startAt, token } = checkedOptions(urls, options)
   return new Client(
-    new Router(urls, startAt, token === '' ? undefined : token, checkedCa(urls, options)),
+    new Router(urls, startAt, token === '' ? undefined : token, checkedTls(urls, options)),
     deadlineMs,
   )
 }
@@ -55,6 +55,8 @@ const checkConnectOptions = warnOnUnknownOptions<ConnectOptions>('connect', {
   startAt: true,
   token: true,
   ca: true,
+  cert: true,
+  key: true,
 })
 const checkReadOptions = warnOnUnknownOptions<ReadOptions>('get', { maxAgeMs: true })
 

@@ -1,6 +1,11 @@
 /** The options of `connect`, and clear refusals of invalid ones. */
+
+import type { X509Certificate } from 'node:crypto'
+import { createSecureContext } from 'node:tls'
 import { milliseconds, rangeError, usageError } from '@synod/runtime/protocol'
-import { parseCa } from '../config/tls-client.ts'
+import { parseBundle } from '../config/tls-client.ts'
+import { parseCertificates, parseKey } from '../config/tls-files.ts'
+import { trustAnchors } from '../config/x509.ts'
 
 /** The options of `connect`. */
 export interface ConnectOptions {
@@ -12,6 +17,10 @@ export interface ConnectOptions {
   readonly token?: string
   /** The CA certificates to trust for `https:` URLs, in PEM format. Default: the CAs that Node.js trusts. */
   readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined
+  /** A client certificate, then any intermediate CAs, for a server or proxy that requires mutual TLS. PEM format. */
+  readonly cert?: string | Uint8Array | undefined
+  /** The unencrypted private key of `cert`. */
+  readonly key?: string | Uint8Array | undefined
 }
 
 /** The longest deadline that a node accepts. */
@@ -20,7 +29,7 @@ const mostDeadlineMs = 600_000
 export function checkedOptions(
   urls: readonly string[],
   options: ConnectOptions,
-): Required<Omit<ConnectOptions, 'ca'>> {
+): Required<Omit<ConnectOptions, TlsOptionName>> {
   const { deadlineMs = 10_000, startAt = Math.floor(Math.random() * urls.length), token = '' } = options
   if (!Number.isSafeInteger(startAt) || startAt < 0) {
     throw rangeError(`startAt is ${String(startAt)}: use the index of one of the URLs, from 0`)
@@ -31,12 +40,50 @@ export function checkedOptions(
   return { deadlineMs: milliseconds('deadlineMs', deadlineMs, { most: mostDeadlineMs }), startAt, token }
 }
 
-export function checkedCa(urls: readonly string[], { ca }: ConnectOptions): string[] | undefined {
-  if (ca === undefined) return undefined
-  if (!urls.some(url => /^(http|ws)s:/.test(new URL(url).protocol)))
-    throw usageError('ca requires https:// URLs: with http://, the token and data would be sent in plaintext')
+/** PEM text, as `node:tls` takes it. */
+export interface ClientTls {
+  readonly ca?: string[]
+  readonly cert?: string
+  readonly key?: string
+}
+
+const tlsOptionNames = ['ca', 'cert', 'key'] as const
+type TlsOptionName = (typeof tlsOptionNames)[number]
+
+export function checkedTls(urls: readonly string[], options: Pick<ConnectOptions, TlsOptionName>): ClientTls {
+  const given = tlsOptionNames.find(name => options[name] !== undefined)
+  if (given !== undefined && !urls.some(url => /^(http|ws)s:/.test(new URL(url).protocol)))
+    throw usageError(
+      `${given} requires https:// URLs: with http://, the token and data would be sent in plaintext`,
+    )
+  const { ca, cert, key } = options
+  const trust = ca === undefined ? {} : { ca: trustAnchors(checkedCa(ca)) }
+  if (cert === undefined && key === undefined) return trust
+  if (!cert || !key) throw usageError('a client certificate needs both cert and key')
+  const invalid =
+    (name: string, file: string) =>
+    (problem: string): never => {
+      throw usageError(`${name} is invalid (${problem}): use ${name}: readFileSync('${file}')`)
+    }
+  const chain = parseCertificates(Buffer.from(cert), invalid('cert', 'client.crt'))
+  const privateKey = parseKey(Buffer.from(key), invalid('key', 'client.key'))
+  if (!chain[0].checkPrivateKey(privateKey))
+    throw usageError('key does not match the first certificate in cert')
+  const identity = {
+    cert: chain.join(''),
+    key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
+  }
   try {
-    return [ca].flat().flatMap(parseCa)
+    createSecureContext(identity)
+  } catch (error) {
+    throw usageError(`OpenSSL rejects cert: ${(error as Error).message}`)
+  }
+  return { ...trust, ...identity }
+}
+
+export function checkedCa(ca: NonNullable<ConnectOptions['ca']>): X509Certificate[] {
+  try {
+    return [ca].flat().flatMap(parseBundle)
   } catch (error) {
     throw usageError(`ca is invalid (${(error as Error).message}): use ca: readFileSync('ca.crt')`)
   }

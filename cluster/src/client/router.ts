@@ -9,6 +9,7 @@ import { Connection } from './connection.ts'
 import type { LeaderChange } from './leader-reports.ts'
 import { LeaderTable } from './leader-table.ts'
 import type { OnKey } from './optimistic-retry.ts'
+import type { ClientTls } from './options.ts'
 import { releaseOf, requestOf, toBeFilledIn } from './request.ts'
 
 /** How often the routes are polled. Changes of leader do not wait for this, except on nodes of release 0.3.0. */
@@ -35,13 +36,13 @@ export class Router {
   })
   #nextPollMs = 0
 
-  constructor(urls: readonly string[], startAt: number, token?: string, ca?: string[]) {
+  constructor(urls: readonly string[], startAt: number, token?: string, tls?: ClientTls) {
     this.#dial = url =>
       new Connection(
         url,
         token,
         it => this.#onConnectionChange(it),
-        ca,
+        tls,
         (report, it) => this.#follow(this.#leaders.onReport(it, report)),
       )
     this.#connections = urls.map(this.#dial)

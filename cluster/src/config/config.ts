@@ -17,7 +17,7 @@ import {
   nodeSchema,
   type SharedInput,
 } from './schema.ts'
-import type { TlsSettings } from './tls-files.ts'
+import { resolveTls, type TlsSettings } from './tls-files.ts'
 
 export type { KeyspaceSettings } from './keyspaces.ts'
 
@@ -254,15 +254,6 @@ export function loadNodeConfig(file: string, base: string): NodeConfig {
     statusPage: value.statusPage,
     advice: adviceOn(parsed) ?? secretAdvice,
     ...settle(value, members.length, place, folder),
-  }
-}
-
-function resolveTls({ certFile, keyFile, caFile, mode }: TlsSettings, folder: string): TlsSettings {
-  return {
-    certFile: pathFrom(folder, certFile),
-    keyFile: pathFrom(folder, keyFile),
-    caFile: pathFrom(folder, caFile),
-    mode,
   }
 }
 

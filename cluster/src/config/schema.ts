@@ -89,9 +89,14 @@ const tls = settings({
   certFile: text('the path of a file'),
   keyFile: text('the path of a file'),
   caFile: text('the path of a file'),
+  /** A separate certificate for clients. */
+  serverCertFile: text('the path of a file').optional(),
+  serverKeyFile: text('the path of a file').optional(),
   mode: z
     .enum(['allow', 'prefer', 'require'], { error: 'must be allow, prefer or require' })
     .default('require'),
+}).refine(files => (files.serverCertFile === undefined) === (files.serverKeyFile === undefined), {
+  error: 'must have both serverCertFile and serverKeyFile, or neither',
 })
 
 /** The settings that the nodes of one cluster share. */

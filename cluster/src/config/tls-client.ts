@@ -5,6 +5,7 @@ import tls from 'node:tls'
 import { describeTlsError } from '@synod/runtime/tls-errors'
 import { ConfigError } from './config-error.ts'
 import { parseCertificates } from './tls-files.ts'
+import { avoidLegacyCertificates, type Chain, trustAnchors, trustedPemHeader } from './x509.ts'
 
 let defaultCas: readonly string[] | undefined
 let currentCaFile: string | undefined
@@ -19,36 +20,44 @@ export function trustedCaFile(): string | undefined {
  * file. For Synod's own programs only, never for the library. Throws a `ConfigError` that begins with `setting`.
  */
 export function trustCaFile(file: string | undefined, setting = '--ca-file'): void {
+  // `fetch` gives no access to its sockets.
+  avoidLegacyCertificates(tls.TLSSocket.prototype)
   if (file === undefined && currentCaFile === undefined) return
   const path = file && resolve(file)
-  const certificates = path === undefined ? [] : readCaFile(path, setting)
-  defaultCas ??= tls.getCACertificates()
-  setDefaultCas([...defaultCas, ...certificates])
+  addToDefaultCas(path === undefined ? [] : trustAnchors(readCaFile(path, setting)))
   currentCaFile = path
 }
 
 const { createSecureContext } = tls
 
-function setDefaultCas(ca: string[]): void {
-  if (typeof tls.setDefaultCACertificates === 'function') tls.setDefaultCACertificates(ca)
-  // Node.js before 22.19 and 24.5 lacks that function, and `fetch` has no option for a CA.
-  else tls.createSecureContext = options => createSecureContext({ ...options, ca: options?.ca ?? ca })
+function addToDefaultCas(anchors: readonly string[]): void {
+  // Node.js before 22.19 and 24.5 lacks this function, and it does not take certificates with trust settings.
+  const hasSetter = typeof tls.setDefaultCACertificates === 'function'
+  const perContext = anchors.filter(pem => !hasSetter || pem.startsWith(trustedPemHeader))
+  defaultCas ??= tls.getCACertificates()
+  if (hasSetter)
+    tls.setDefaultCACertificates([...defaultCas, ...anchors.filter(pem => !perContext.includes(pem))])
+  tls.createSecureContext = options => {
+    const created = createSecureContext(options)
+    if (options?.ca === undefined) for (const pem of perContext) created.context.addCACert(pem)
+    return created
+  }
 }
 
-function readCaFile(path: string, setting: string): string[] {
+function readCaFile(path: string, setting: string): Chain {
   try {
-    return parseCa(readFileSync(path))
+    return parseBundle(readFileSync(path))
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
     throw new ConfigError([`${setting}: ${path}: ${code === 'ENOENT' ? 'there is no such file' : message}`])
   }
 }
 
-/** Returns PEM certificates. Throws on invalid ones, which Node.js would silently ignore. */
-export function parseCa(content: string | Uint8Array): string[] {
+/** Throws on invalid certificates, which Node.js would silently ignore. */
+export function parseBundle(content: string | Uint8Array): Chain {
   return parseCertificates(Buffer.from(content), problem => {
     throw new Error(problem)
-  }).map(String)
+  })
 }
 
 /**

@@ -1,11 +1,8 @@
-import { execFileSync } from 'node:child_process'
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { createCa, issueCertificate } from '../launcher/certificates.ts'
-import { type Contents, inDays, temporaryFolder, writeTlsFiles } from './tls.fixture.ts'
-import { loadTls } from './tls-files.ts'
+import { type Contents, inDays, openssl, threeLevels, writeTlsFiles } from './tls.fixture.ts'
+import { loadTls } from './tls-material.ts'
 
 const host = '127.0.0.1'
 const [ca, otherCa] = [await createCa(), await createCa()]
@@ -20,14 +17,18 @@ const each = (change: (pem: string) => string | Buffer) =>
 
 test.for<[string, Contents]>([
   ['CRLF', each(pem => pem.replaceAll('\n', '\r\n'))],
+  ['a BOM', each(pem => `\ufeff${pem}`)],
+  ['spaces for line breaks', each(pem => pem.replaceAll('\n', ' '))],
+  ['escaped line breaks', each(pem => JSON.stringify(pem))],
+  ['one line', each(pem => pem.replaceAll('\n', ''))],
   ['UTF-16', each(pem => Buffer.from(`\ufeff${pem}`, 'utf16le'))],
   ['comments and indentation', each(pem => `Bag Attributes\n${pem.replace(/^/gm, '  ')}`)],
   ['DER', { cert: der(good.cert), ca: der(good.ca), key: key.export({ type: 'pkcs8', format: 'der' }) }],
   ['a SEC 1 key', { key: key.export({ type: 'sec1', format: 'der' }) }],
   ['a combined file', { cert: good.key + good.cert, key: good.cert + good.key }],
   ['a bundle without separators', { ca: otherCa.cert.trim() + expiredCa.cert.trim() + ca.cert }],
-])('[TL4] accepts %s', ([, changes]) => {
-  const { options } = load(changes)
+])('[TL4] accepts %s', async ([, changes]) => {
+  const { options } = (await load(changes)).node
   expect({ ...options, ca: options.ca.at(-1) }).toEqual(good)
 })
 
@@ -49,25 +50,45 @@ test.for<[RegExp, Contents]>([
   [/its CA certificate .* expired on/, { ca: expiredCa.cert }],
   [/not signed by a trusted CA/, { cert: good.cert + ca.cert, ca: otherCa.cert }],
   [/host name 127.0.0.1.*DNS:n9/, await issueCertificate(ca, ['n9'])],
-])('[TL4] rejects files with %s', ([message, changes]) => {
-  expect(() => load(changes)).toThrow(message)
+])('[TL4] rejects files with %s', async ([message, changes]) => {
+  await expect(load(changes)).rejects.toThrow(message)
 })
 
-test('[TL4, TL7] a chain from openssl needs its intermediate CA and both key usages', () => {
-  const cwd = temporaryFolder()
-  const create = (name: string, options: string) => {
-    const command = `req -x509 -newkey ed25519 -nodes -subj /CN=${name} -keyout ${name} -out ${name} ${options}`
-    execFileSync('openssl', command.split(' '), { cwd, stdio: 'pipe' })
-    return readFileSync(join(cwd, name), 'utf8')
+test('[TL4, TL9] a chain needs its intermediate CA, in either file', async () => {
+  const { leaf, issuer, root, files } = threeLevels({ leaf: { curve: 'ed25519' } })
+  expect((await load(files)).node.chain).toHaveLength(3)
+  expect((await load({ ...leaf, ca: issuer.cert + root.cert })).node.chain).toHaveLength(3)
+  expect((await load({ ...leaf, ca: issuer.cert })).node.chain).toHaveLength(2)
+  expect((await load({ ...files, cert: files.cert + root.cert, ca: issuer.cert })).node.chain).toHaveLength(2)
+  await expect(load({ ...leaf, ca: root.cert })).rejects.toThrow('"CN=issuer" is not in')
+})
+
+test('[TL4] accepts a self-signed certificate, and a host in the common name', async () => {
+  const own = openssl('n1')
+  const settings = writeTlsFiles({ ...own, ca: own.cert })
+  await loadTls(settings, 'n1')
+  await expect(loadTls(settings, 'n2')).rejects.toThrow('host name n2')
+})
+
+test.for<[RegExp, Parameters<typeof threeLevels>[0]]>([
+  [/the certificate lacks .* clientAuth/, { leaf: { extension: 'extendedKeyUsage=serverAuth' } }],
+  [/"CN=issuer" lacks .* clientAuth/, { issuer: { extension: 'extendedKeyUsage=serverAuth' } }],
+  [/as a server .*path length/, { root: { extension: 'basicConstraints=CA:TRUE,pathlen:0' } }],
+  [/as a server .*subtree/, { issuer: { extension: 'nameConstraints=permitted;IP:10.0.0.0/255.0.0.0' } }],
+  [/as a server .*critical extension/, { leaf: { extension: '1.2.3.4=critical,ASN1:NULL' } }],
+  [/as a server .*handshake failure/, { leaf: { curve: 'P-224' } }],
+  [/as a client .*INVALID_PURPOSE/, { leaf: { extension: 'nsCertType=server' } }],
+  [/the certificate uses the unsupported curve secp256k1/, { leaf: { curve: 'secp256k1' } }],
+  [/"CN=root" uses the unsupported curve brainpool/, { root: { curve: 'brainpoolP256r1' } }],
+])('[TL4, TL8] rejects a chain with %s', async ([message, profiles]) => {
+  await expect(load(threeLevels(profiles).files)).rejects.toThrow(message)
+})
+
+test('[TL4, TL10] the certificate for clients needs a handshake, but no known CA', async () => {
+  const withServer = (extension: string) => {
+    const { leaf } = threeLevels({ leaf: { extension } })
+    return load({ serverCert: leaf.cert, serverKey: leaf.key })
   }
-  const root = create('root', '-days 9')
-  const middle = create('middle', '-days 2 -CA root')
-  const options = `-days 5 -CA middle -addext subjectAltName=IP:${host}`
-  const leaf = create('leaf', options)
-  const server = create('server', `${options} -addext extendedKeyUsage=serverAuth`)
-  const { expiresAtMs } = load({ cert: leaf + middle, key: leaf, ca: root })
-  expect(expiresAtMs).toBe(new X509Certificate(middle).validToDate.getTime())
-  expect(() => load({ cert: leaf, key: leaf, ca: root })).toThrow('"CN=middle" is not in')
-  expect(() => load({ cert: leaf, key: leaf, ca: middle })).toThrow('"CN=root" is not in')
-  expect(() => load({ cert: server + middle, key: server, ca: root })).toThrow('usage clientAuth')
+  await withServer('extendedKeyUsage=serverAuth')
+  await expect(withServer('keyUsage=cRLSign')).rejects.toThrow(/serverCertFile: .*test handshake/)
 })

@@ -1,41 +1,47 @@
-/** Reads and validates a certificate, its key and a CA bundle (node/http/SPEC.md, TL4). */
+/** Reads and parses certificates, keys and CA bundles (node/http/SPEC.md, TL4). */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
-import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
-import { checkServerIdentity, createSecureContext, type SecureContext } from 'node:tls'
 import { detectEncoding } from '../process/text-input.ts'
 import { ConfigError } from './config-error.ts'
+import { pathFrom } from './path.ts'
+import type { Chain } from './x509.ts'
 
-export type TlsMode = 'allow' | 'prefer' | 'require'
+export const tlsModes = ['allow', 'prefer', 'require'] as const
+export type TlsMode = (typeof tlsModes)[number]
 
 /** The paths are absolute. */
 export interface TlsSettings {
   readonly certFile: string
   readonly keyFile: string
   readonly caFile: string
+  /** A separate certificate for clients. */
+  readonly serverCertFile?: string | undefined
+  readonly serverKeyFile?: string | undefined
   readonly mode: TlsMode
 }
 
-/** The contents of the three files. */
-export type TlsFiles = readonly [cert: Buffer, key: Buffer, ca: Buffer]
+const fileSettings = ['certFile', 'keyFile', 'caFile', 'serverCertFile', 'serverKeyFile'] as const
+type FileSetting = (typeof fileSettings)[number]
 
-export interface TlsMaterial {
-  /** PEM text, as `node:tls` takes it. */
-  readonly options: { readonly cert: string; readonly key: string; readonly ca: string[] }
-  readonly context: SecureContext
-  readonly serialNumber: string
-  /** The validity period of the first certificate in the chain to expire. */
-  readonly validFromMs: number
-  readonly expiresAtMs: number
-}
+/** The contents of the files; empty for one that is not configured. */
+export type TlsFiles = Readonly<Record<FileSetting, Buffer>>
 
-type Chain = readonly [X509Certificate, ...X509Certificate[]]
-type Reject = (problem: string) => never
+export type Reject = (problem: string) => never
 
-function rejecter(settings: TlsSettings, name: Exclude<keyof TlsSettings, 'mode'>): Reject {
+export function rejecter(settings: TlsSettings, name: FileSetting): Reject {
   return problem => {
     throw new ConfigError([`tls.${name}: ${settings[name]}: ${problem}`])
   }
+}
+
+/** Relative paths start at `folder`. */
+export function resolveTls(settings: TlsSettings, folder: string): TlsSettings {
+  const resolved = { ...settings }
+  for (const name of fileSettings) {
+    const path = settings[name]
+    if (path !== undefined) resolved[name] = pathFrom(folder, path)
+  }
+  return resolved
 }
 
 const readErrors: Readonly<Record<string, string>> = {
@@ -46,72 +52,20 @@ const readErrors: Readonly<Record<string, string>> = {
 
 const readProblem = ({ code = '', message }: NodeJS.ErrnoException): string => readErrors[code] ?? message
 
-/** Throws `ConfigError`. */
-export function readTlsFilesSync(settings: TlsSettings): TlsFiles {
-  const read = (name: Exclude<keyof TlsSettings, 'mode'>): Buffer => {
-    try {
-      return readFileSync(settings[name])
-    } catch (error) {
-      return rejecter(settings, name)(readProblem(error as Error))
-    }
-  }
-  return [read('certFile'), read('keyFile'), read('caFile')]
-}
-
-/** For a running server, which a slow volume must not block. Rejects with `ConfigError`. */
+/** Reads one file at a time, so that a slow volume cannot fill the thread pool. Rejects with `ConfigError`. */
 export async function readTlsFiles(settings: TlsSettings): Promise<TlsFiles> {
-  const read = (name: Exclude<keyof TlsSettings, 'mode'>): Promise<Buffer> =>
-    readFile(settings[name]).catch((error: Error) => rejecter(settings, name)(readProblem(error)))
-  return [await read('certFile'), await read('keyFile'), await read('caFile')]
+  const files: Partial<Record<FileSetting, Buffer>> = {}
+  for (const name of fileSettings) {
+    const path = settings[name]
+    files[name] =
+      path === undefined
+        ? Buffer.alloc(0)
+        : await readFile(path).catch((error: Error) => rejecter(settings, name)(readProblem(error)))
+  }
+  return files as TlsFiles
 }
 
-/**
- * Throws `ConfigError`. With `nodeHost`, the certificate must also be one that the node's peers accept: valid for that
- * host, for servers and clients, and issued by a CA in the bundle.
- */
-export function loadTls(
-  settings: TlsSettings,
-  nodeHost?: string,
-  [certBytes, keyBytes, caBytes]: TlsFiles = readTlsFilesSync(settings),
-): TlsMaterial {
-  const reject: Reject = rejecter(settings, 'certFile')
-  const presented = parseCertificates(certBytes, reject)
-  const key = parseKey(keyBytes, rejecter(settings, 'keyFile'))
-  const trusted = parseCertificates(caBytes, rejecter(settings, 'caFile'))
-  const [leaf] = presented
-  if (!leaf.checkPrivateKey(key)) {
-    reject(
-      presented.some(certificate => certificate.checkPrivateKey(key))
-        ? 'the chain is in the wrong order; put the server certificate first, then its issuers'
-        : `the certificate does not match the private key in ${settings.keyFile}`,
-    )
-  }
-  const chain = chainOf(leaf, [...trusted, ...presented])
-  for (const certificate of chain) requireCurrent(certificate, certificate === leaf, reject)
-  if (nodeHost !== undefined) {
-    requireTrusted(chain.at(-1) ?? leaf, trusted, settings.caFile, reject)
-    requireNodeCertificate(leaf, nodeHost, reject)
-  }
-  const options = {
-    cert: presented.join(''),
-    key: key.export({ type: 'pkcs8', format: 'pem' }).toString(),
-    ca: trusted.map(String),
-  }
-  const first = chain.reduce((one, other) => (other.validToDate < one.validToDate ? other : one))
-  try {
-    return {
-      options,
-      context: createSecureContext(options),
-      serialNumber: leaf.serialNumber,
-      validFromMs: first.validFromDate.getTime(),
-      expiresAtMs: first.validToDate.getTime(),
-    }
-  } catch (error) {
-    return reject(`OpenSSL rejects the certificate: ${(error as Error).message}`)
-  }
-}
-
-const pemBlock = /-----BEGIN ([A-Z0-9 ]+)-----(?:(?!-----)[\s\S])*-----END \1-----/g
+const pemBlock = /-----BEGIN ([A-Z0-9 ]+)-----((?:(?!-----)[\s\S])*)-----END \1-----/g
 const derSequence = 0x30
 
 /** The PEM blocks with a label that ends in `label`, or the whole file if it is DER. */
@@ -128,7 +82,11 @@ function objectsIn(bytes: Buffer, label: string, reject: Reject): readonly (stri
   if (wanted.length === 0) {
     reject(`expected a ${label} in PEM or DER format, but found ${blocks[0]?.[1] ?? 'other data'}`)
   }
-  return wanted.map(([block]) => block.replace(/\s*[\r\n]\s*/g, '\n'))
+  // An environment variable or a YAML scalar may have turned the line breaks into spaces or a literal `\n`.
+  return wanted.map(([, name, body = '']) => {
+    const lines = body.replace(/(\s|\\[rn])+/g, '\n').trim()
+    return `-----BEGIN ${name}-----\n${lines}\n-----END ${name}-----`
+  })
 }
 
 const invalidDer =
@@ -153,7 +111,7 @@ export function parseCertificates(bytes: Buffer, reject: Reject): Chain {
   return [first, ...certificates.slice(1)]
 }
 
-function parseKey(bytes: Buffer, reject: Reject): KeyObject {
+export function parseKey(bytes: Buffer, reject: Reject): KeyObject {
   const encrypted = 'the private key is encrypted; decrypt it with: openssl pkey -in FILE -out NEW_FILE'
   const [key = ''] = objectsIn(bytes, 'PRIVATE KEY', reject)
   const format = typeof key === 'string' ? 'pem' : 'der'
@@ -166,60 +124,4 @@ function parseKey(bytes: Buffer, reject: Reject): KeyObject {
     }
   }
   return reject(format === 'pem' ? 'the private key is corrupt' : `not a DER private key; ${invalidDer}`)
-}
-
-/** From the leaf towards its root. It serves error messages and the expiry; OpenSSL verifies connections. */
-function chainOf(leaf: X509Certificate, candidates: readonly X509Certificate[]): readonly X509Certificate[] {
-  const chain = [leaf]
-  for (let last = leaf; !isSelfSigned(last); ) {
-    const issuers = candidates.filter(
-      one => one.ca && !chain.includes(one) && last.checkIssued(one) && last.verify(one.publicKey),
-    )
-    // A bundle may contain both the expired and the renewed certificate of a CA.
-    const issuer = issuers.find(one => validityProblem(one) === undefined) ?? issuers[0]
-    if (issuer === undefined) break
-    chain.push(issuer)
-    last = issuer
-  }
-  return chain
-}
-
-function isSelfSigned(certificate: X509Certificate): boolean {
-  return certificate.subject === certificate.issuer && certificate.verify(certificate.publicKey)
-}
-
-function validityProblem({ validFromDate, validToDate }: X509Certificate): string | undefined {
-  if (validToDate.getTime() < Date.now()) return `expired on ${validToDate.toISOString()}; renew it`
-  if (validFromDate.getTime() <= Date.now()) return undefined
-  return `is not valid before ${validFromDate.toISOString()}; check the clock`
-}
-
-const quoted = (name = ''): string => JSON.stringify(name.replaceAll('\n', ', '))
-
-function requireCurrent(certificate: X509Certificate, isLeaf: boolean, reject: Reject): void {
-  const problem = validityProblem(certificate)
-  if (problem === undefined) return
-  reject(`${isLeaf ? 'the certificate' : `its CA certificate ${quoted(certificate.subject)}`} ${problem}`)
-}
-
-function requireTrusted(top: X509Certificate, trusted: Chain, caFile: string, reject: Reject): void {
-  if (isSelfSigned(top) && trusted.some(({ raw }) => raw.equals(top.raw))) return
-  reject(
-    `the certificate is not signed by a trusted CA: the issuer ${quoted(top.issuer)} is not in ${caFile}; add the root CA to that file, and intermediate CAs after the certificate`,
-  )
-}
-
-const extendedKeyUsages = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' }
-
-function requireNodeCertificate(leaf: X509Certificate, host: string, reject: Reject): void {
-  if (checkServerIdentity(host, leaf.toLegacyObject()) !== undefined) {
-    reject(
-      `the certificate is not valid for this node's host name ${host}; its subject alternative names are: ${leaf.subjectAltName ?? 'none'}`,
-    )
-  }
-  for (const [name, oid] of Object.entries(extendedKeyUsages)) {
-    if (leaf.keyUsage?.includes(oid) === false) {
-      reject(`the certificate lacks the extended key usage ${name}; a node needs serverAuth and clientAuth`)
-    }
-  }
 }

@@ -8,7 +8,6 @@ import { errorMessage } from '@synod/runtime/errors'
 import type { ClusterConfig } from '../config/config.ts'
 import { mapOf } from '../config/shard-map.ts'
 import { trustCaFile } from '../config/tls-client.ts'
-import { loadTls } from '../config/tls-files.ts'
 import { auditFile } from '../node/admin/audit-log.ts'
 import { Access } from '../node/http/auth/access.ts'
 import { RemoteTokens } from '../node/http/auth/remote-tokens.ts'
@@ -32,7 +31,13 @@ import { rulePort } from './faults/rule-port.ts'
 import { LauncherEvents } from './feed.ts'
 import { type ClusterView, launcherApp } from './http.ts'
 import { endLeftovers } from './leftovers.ts'
-import { certificateHosts, ensureCertificates, processTls, scheduleRenewal } from './local-ca.ts'
+import {
+  certificateHosts,
+  checkCertificates,
+  ensureCertificates,
+  processTls,
+  scheduleRenewal,
+} from './local-ca.ts'
 import { NodeProcess, type NodeStatus, type Note, nodeProgram } from './node-process.ts'
 import { nodeLog, nodeYaml } from './node-yaml.ts'
 import { refuseTakenPorts, tryPort } from './port.ts'
@@ -369,7 +374,7 @@ async function prepareTls(config: ClusterConfig): Promise<readonly string[] | un
   const hosts = config.tls === true ? certificateHosts(config.host, config.hosts) : undefined
   if (hosts !== undefined) await ensureCertificates(config.data, hosts)
   const tls = processTls(config)
-  if (tls !== undefined) loadTls(tls, reachable(config.host))
+  if (tls !== undefined) await checkCertificates(tls, reachable(config.host))
   trustCaFile(tls?.caFile, 'tls.caFile')
   return hosts
 }

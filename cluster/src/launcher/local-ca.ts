@@ -7,9 +7,12 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import { dirname, join } from 'node:path'
+import { getCACertificates } from 'node:tls'
 import type { ClusterConfig } from '../config/config.ts'
 import { trustCaFile } from '../config/tls-client.ts'
-import type { TlsSettings } from '../config/tls-files.ts'
+import { rejecter, type TlsSettings } from '../config/tls-files.ts'
+import { tryHandshake } from '../config/tls-handshake.ts'
+import { identityFor, loadTls } from '../config/tls-material.ts'
 import { writeDurably } from '../process/durable-file.ts'
 import { Failure } from '../process/failure.ts'
 import type { Credentials } from './certificates.ts'
@@ -61,6 +64,23 @@ export async function ensureCertificates(data: string, hosts: readonly string[])
   const { issueCertificate } = await import('./certificates.ts')
   // The key is kept, so that neither a reload nor a crash can see a mismatched pair.
   write(nodeFiles, await issueCertificate(ca, hosts, {}, node?.key))
+}
+
+/** The launcher and its dashboard are clients of the nodes, so they must trust the certificate for `host`. */
+export async function checkCertificates(settings: TlsSettings, host: string): Promise<void> {
+  const material = await loadTls(settings, host)
+  const identity = identityFor(material, host)
+  if (identity === material.node) return
+  const problem = await tryHandshake(identity.options, {
+    ca: [...getCACertificates(), ...identity.options.ca],
+  })
+  if (problem === undefined) return
+  rejecter(
+    settings,
+    'serverCertFile',
+  )(
+    `the launcher connects to ${host}, and does not trust it ${problem}; set NODE_EXTRA_CA_CERTS to the file of its root CA`,
+  )
 }
 
 /** Checks every hour until the returned function is called. The processes reload the files themselves. */

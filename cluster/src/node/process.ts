@@ -1,6 +1,7 @@
 /** The life of one node process: configuration, port, node, readiness, and the ways it ends. */
 import { DamagedRow } from '@synod/runtime/host'
 import { loadNodeConfig, type NodeConfig } from '../config/config.ts'
+import { loadTls } from '../config/tls-material.ts'
 import { exitCode, Failure, writableFolder } from '../process/failure.ts'
 import { isIgnored } from '../process/hangup.ts'
 import { parent } from '../process/parent.ts'
@@ -11,6 +12,7 @@ import { adminToken } from './http/auth/access.ts'
 import { checkListenAddress } from './http/auth/listen-check.ts'
 import { createNodeServer, type NodeServer } from './http/server.ts'
 import { TlsCredentials } from './http/tls-credentials.ts'
+import { serveTls } from './http/tls-server.ts'
 import { type Log, logTo } from './logging/log.ts'
 import { LogOutput } from './logging/log-output.ts'
 
@@ -42,7 +44,8 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
   if (config.advice !== undefined) log('warn', config.advice, {})
   const admin = adminToken(config.secret)
   const self = [...config.members, ...(config.later ?? [])].find(({ id }) => id === config.node)
-  const tls = config.tls && new TlsCredentials(config.tls, log, self?.host).watch()
+  const credentials = config.tls && new TlsCredentials(await loadTls(config.tls, self?.host), log).watch()
+  const tls = credentials && { credentials, agent: credentials.agent, status: () => credentials.status() }
   const door = createNodeServer(
     config.node,
     {
@@ -55,6 +58,7 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
     },
     { ownsProcess: true, tls },
   )
+  if (credentials !== undefined) serveTls(door.server, credentials, { requestCert: true })
   let hosted: HostedNode | undefined
   const stop = stopOnce(log, door, () => hosted)
   process.on('SIGTERM', () => stop('SIGTERM', exitCode.fine))

@@ -262,7 +262,7 @@ export function serve(
       alerts: health.active(),
       mismatch: mismatch.current,
       unlisted: unlisted.check(),
-      ...(door.tls && { tls: door.tls.status() }),
+      tls: door.tls?.status(),
     }),
     mismatch,
     next: () => planner.next(),

@@ -6,6 +6,8 @@ const causes: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'the certificate has expired; renew it',
   CERT_NOT_YET_VALID: 'the certificate is not valid yet; check the clocks',
   INVALID_PURPOSE: 'the certificate lacks the extended key usage serverAuth or clientAuth',
+  CERT_REJECTED: 'the issuing CA lacks the extended key usage serverAuth or clientAuth',
+  ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: 'the server requires a client certificate',
   CERT_SIGNATURE_FAILURE: untrusted,
   DEPTH_ZERO_SELF_SIGNED_CERT: untrusted,
   SELF_SIGNED_CERT_IN_CHAIN: untrusted,

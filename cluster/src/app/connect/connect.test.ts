@@ -114,7 +114,7 @@ test('[CN5] a token needs permission on the keyspace', async () => {
   expect(await app.find(Wallet, 'funded', 'yes')).toEqual(await member.find(Wallet, 'funded', 'yes'))
   await expect(app.get(Wallet, 'read').add()).rejects.toThrow(AccessDenied)
   await expect(open({ token, worker: true })).rejects.toThrow(AccessDenied)
-  const link = new SocketLink(`${options.urls[0]}/_synod`, token, [options.ca])
+  const link = new SocketLink(`${options.urls[0]}/_synod`, token, { ca: [options.ca] })
   opened.push(link)
   expect(await link.request(forward({ type: 'work', types: [], limit: 1 }), 60_000)).toMatchObject({
     type: 'denied',
@@ -235,7 +235,7 @@ function forward(question: unknown, to = 'n1') {
 }
 
 test('[CN8] a member survives malformed requests', async () => {
-  const link = new SocketLink(`${options.urls[0]}/_synod`, options.token, [options.ca])
+  const link = new SocketLink(`${options.urls[0]}/_synod`, options.token, { ca: [options.ca] })
   opened.push(link)
   const internal = { type: 'app.forward', to: 'n1', message: { type: 'app.answered' } }
   for (const invalid of [forward(null), { type: 'app.other' }, internal])

@@ -1,7 +1,7 @@
 /** Connects a process to an application's cluster, without making it a member. */
 
 import { usageError } from '@synod/runtime/protocol'
-import { checkedCa, checkedOptions, checkUrls } from '../../client/options.ts'
+import { checkedOptions, checkedTls, checkUrls } from '../../client/options.ts'
 import { detached } from '../../client/tracing.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { Log } from '../../node/logging/log.ts'
@@ -38,6 +38,10 @@ export interface ConnectionOptions extends WorkerOptions {
   readonly worker?: boolean | undefined
   /** The CA certificates to trust for `https:` URLs, in PEM format. Default: the CAs that Node.js trusts. */
   readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined
+  /** A client certificate, then any intermediate CAs, for a server or proxy that requires mutual TLS. PEM format. */
+  readonly cert?: string | Uint8Array | undefined
+  /** The unencrypted private key of `cert`. */
+  readonly key?: string | Uint8Array | undefined
   /** The timeout of `connect`, and of each call with its retries. Default: 10,000; maximum: 600,000. */
   readonly deadlineMs?: number | undefined
   /** Receives warnings and errors, such as failed saga steps. Default: they go to standard error. */
@@ -74,14 +78,14 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
   const { actors, sagas, worker, logger, token = '' } = options
   const urls = options.urls.map(mountUrl)
   const { deadlineMs } = checkedOptions(urls, { token, deadlineMs: options.deadlineMs ?? 10_000 })
-  const ca = checkedCa(urls, { ca: options.ca })
+  const tls = checkedTls(urls, options)
   const { environment, releaseTimers } = releasableTimers(system)
   const log = withLogger(logger === undefined ? logToStandardError : () => undefined, 'client', () => logger)
   const pool = new MemberPool({
     urls,
     environment,
     log,
-    dial: (url, onReport) => new SocketLink(url, token, ca, onReport),
+    dial: (url, onReport) => new SocketLink(url, token, tls, onReport),
   })
   const release = (): void => {
     pool.close()
@@ -124,6 +128,8 @@ const checkOptionNames = warnOnUnknownOptions<ConnectionOptions>('connect', {
   drainMs: true,
   leaseMs: true,
   ca: true,
+  cert: true,
+  key: true,
   deadlineMs: true,
   logger: true,
 })

@@ -1,6 +1,7 @@
 /** A link over the client socket of a member. */
 import { Connection } from '../../client/connection.ts'
 import { Refused } from '../../client/errors.ts'
+import type { ClientTls } from '../../client/options.ts'
 import type { Done } from '../../client/pending.ts'
 import { type Request, requestOf, toBeFilledIn } from '../../client/request.ts'
 import { type CallSpan, callerTrace } from '../../client/tracing.ts'
@@ -21,14 +22,14 @@ export class SocketLink implements Link {
   readonly #connection: Connection
   #trouble: string | undefined
 
-  constructor(url: string, token: string, ca: string[] | undefined, onReport?: () => void) {
+  constructor(url: string, token: string, tls: ClientTls | undefined, onReport?: () => void) {
     const onChange = ({ isOpen, trouble }: Connection): void => {
       if (isOpen) return
       this.#trouble =
         trouble?.replace('connect(urls, { ca })', 'connect({ ca })') ?? `${url}: connection lost`
       this.close()
     }
-    this.#connection = new Connection(url, token, onChange, ca, report => {
+    this.#connection = new Connection(url, token, onChange, tls, report => {
       this.leaders = report
       onReport?.()
     })

@@ -18,6 +18,7 @@ import { type Actor, byType } from '../model/actors/definition.ts'
 import { type IdempotencyOptions, idempotencyLimits } from '../model/idempotency/records.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { type WorkerOptions, workerSettings } from '../sagas/worker-options.ts'
+import { type TlsOptions, tlsSettingsOf } from './member-tls.ts'
 
 /** The options of `join`. */
 export interface JoinOptions extends WorkerOptions {
@@ -77,6 +78,16 @@ export interface JoinOptions extends WorkerOptions {
    * connections between members use TLS. Required with more than one member.
    */
   readonly server?: Server | undefined
+  /**
+   * Mutual TLS between members. A `node:http` server then also accepts HTTPS on its port, and the paths under `/_synod/`
+   * require it. A `node:https` server keeps its own certificate for clients.
+   */
+  readonly tls?: TlsOptions | undefined
+  /**
+   * The CA certificates of the other members' `node:https` servers, in PEM format. Mutual TLS uses `tls.caFile` instead.
+   * Default: the CAs that Node.js trusts.
+   */
+  readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined
   /**
    * Bootstraps the cluster with a majority of the members; by default the first start waits for all of them. Use it
    * only if the absent members never had data, because their history would diverge.
@@ -145,6 +156,8 @@ const checkOptionNames = warnOnUnknownOptions<JoinOptions>('join', {
   secret: true,
   acceptedSecret: true,
   server: true,
+  tls: true,
+  ca: true,
   begin: true,
   restore: true,
   at: true,
@@ -195,6 +208,7 @@ export function configOf(options: JoinOptions): NodeConfig {
     keyspaces: layoutFor(members.length, replicas),
     secret: secret ?? randomBytes(16).toString('hex'),
     acceptedSecret: acceptedSecretOf(options),
+    tls: tlsSettingsOf(options.tls, options.server),
     token: undefined,
     hosts: [],
     statusPage: undefined,

@@ -1,6 +1,7 @@
 /** Makes a process of an application a member of its own cluster. */
 import { realpathSync } from 'node:fs'
 import { detached } from '../../client/tracing.ts'
+import { loadTls } from '../../config/tls-material.ts'
 import { writableFolder } from '../../process/failure.ts'
 import { deferredApp, deferredMethod, isBuilding } from '../application/build-phase.ts'
 import { explainBusyStore, lockFolder } from './join-folder.ts'
@@ -56,7 +57,9 @@ async function openMember(options: JoinOptions): Promise<Joined> {
   resources.add(claimFolder<Owner>(folder, started.promise))
   try {
     resources.add(lockFolder(config.data))
-    const member = new Member(options, config, resources)
+    // A process without `members` has no peers, and no address that its certificate must cover.
+    const tls = config.tls && (await loadTls(config.tls, options.members && config.listen.host))
+    const member = new Member(options, config, resources, tls)
     const app = await member.start(options)
     started.resolve(member)
     return app

@@ -11,6 +11,7 @@ import type { NodeConfig } from '../../config/config.ts'
 import { urlOfMember } from '../../config/endpoint.ts'
 import { pathFrom } from '../../config/path.ts'
 import { mapOf } from '../../config/shard-map.ts'
+import type { TlsMaterial } from '../../config/tls-material.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { Warn } from '../../config/warnings.ts'
 import { type HostedNode, startHost } from '../../node/host.ts'
@@ -36,6 +37,7 @@ import { attachAdmin } from './admin.ts'
 import { ClientService } from './client-service.ts'
 import { requireInitialMembers, withResultBudget } from './join-folder.ts'
 import { type JoinOptions, path, restoreOf } from './join-options.ts'
+import { MemberTls } from './member-tls.ts'
 import { mount } from './mount.ts'
 import { AlreadyJoined } from './open-folders.ts'
 
@@ -74,6 +76,9 @@ const rebuildPollMs = 10
 const fakeTimers =
   'fake timers are installed, so calls hang until they advance. Use real timers with join, or simulate({ faults: false }) for virtual time.'
 
+const unusedCa =
+  'ca has no effect, because the members connect in plaintext. Use the tls option, or a node:https server.'
+
 /** [AP92] What a member holds. It is released in reverse order, even if a step throws. */
 export class Resources {
   readonly #releases: (() => unknown)[] = []
@@ -100,6 +105,7 @@ export class Member {
   readonly #output: LogOutput
   readonly #log: Log
   readonly #warn: Warn
+  readonly #tls: MemberTls
   readonly #nodeServer: ReturnType<typeof createNodeServer>
   readonly #replicas: readonly Replica[]
   #logger: JoinOptions['logger']
@@ -111,7 +117,7 @@ export class Member {
   #ending: Promise<void> | undefined
   #lastBackup: Promise<void> = Promise.resolve()
 
-  constructor(options: JoinOptions, config: NodeConfig, resources: Resources) {
+  constructor(options: JoinOptions, config: NodeConfig, resources: Resources, material?: TlsMaterial) {
     const initialMap = mapOf(config)
     refuseOtherLayout(config.data, initialMap)
     requireInitialMembers(config.data, initialMap)
@@ -127,14 +133,18 @@ export class Member {
     this.#log = withLogger(logTo(this.#output, { node: config.node }), config.node, () => this.#logger)
     this.#warn = warningsTo(this.#log, () => this.#logger !== undefined)
     if ('clock' in setTimeout) this.#warn('SYNOD_FAKE_TIMERS', fakeTimers)
+    const { server, ca } = options
+    this.#tls = new MemberTls({ material, server, ca, host: config.listen.host, log: this.#log })
+    resources.add(() => this.#tls.credentials?.stop())
+    if (ca !== undefined && this.#hasPeers && this.#tls.agent === undefined)
+      this.#warn('SYNOD_CA_UNUSED', unusedCa)
     const admin = adminToken(config.secret)
     const acceptedAdmin = config.acceptedSecret && adminToken(config.acceptedSecret)
-    this.#nodeServer = createNodeServer(config.node, {
-      admin,
-      acceptedAdmin,
-      isClosed: true,
-      audit: this.#log,
-    })
+    this.#nodeServer = createNodeServer(
+      config.node,
+      { admin, acceptedAdmin, isClosed: true, audit: this.#log },
+      { tls: this.#tls },
+    )
     this.#mountOn(options.server)
     resources.add(() => this.#mountOn(undefined))
     const node = nodeId(config.node)
@@ -251,11 +261,15 @@ export class Member {
   }
 
   #mountOn(server: Server | undefined): void {
-    for (const detach of this.#attachments.splice(0)) detach()
+    for (const detach of this.#attachments.splice(0).reverse()) detach()
     if (server === undefined) return
     this.#server = server
     const token = adminToken(this.#config.secret)
-    this.#attachments = [mount(server, path, this.#nodeServer), publishToken(server, token, this.#log)]
+    this.#attachments = [
+      this.#tls.attach(server),
+      mount(server, path, this.#nodeServer),
+      publishToken(server, token, this.#log, this.#config.tls),
+    ]
   }
 
   async #checkInitialStates(): Promise<void> {
@@ -318,6 +332,8 @@ function fixedSettingsOf(options: JoinOptions): Settings {
       backup,
       deadlineMs,
       idempotency,
+      tls: options.tls,
+      ca: options.ca,
       worker: options.worker ?? true,
       finalizeUpgrade: options.finalizeUpgrade ?? false,
       recordValues: options.recordValues ?? true,
@@ -362,20 +378,24 @@ async function reportInitialStates(app: Application, warn: Warn, hasLeft: () => 
 }
 
 /** The URL of this process for the CLI. A single member has no configured address, so its server's port is used. */
-function urlOf({ node, members, later = [] }: NodeConfig, server: Server | undefined): string | undefined {
+function urlOf(
+  { node, members, later = [], tls }: NodeConfig,
+  server: Server | undefined,
+): string | undefined {
   const at = server?.address()
   const self = [...members, ...later].find(({ id }) => id === node)
   if (typeof at !== 'object' || at === null || self === undefined) return undefined
-  return urlOfMember(members.length + later.length > 1 ? self : { ...self, port: at.port })
+  const isSecure = self.isSecure === true || (tls !== undefined && tls.mode !== 'allow')
+  return urlOfMember({ ...self, isSecure, port: members.length + later.length > 1 ? self.port : at.port })
 }
 
 /** Stores the admin token for the CLI on this machine, once the server listens. Returns a function that removes it. */
-function publishToken(server: Server, admin: string, log: Log): () => void {
+function publishToken(server: Server, admin: string, log: Log, tls: NodeConfig['tls']): () => void {
   let remove: () => void = () => undefined
   const publish = () => {
     const address = server.address()
     if (address === null || typeof address === 'string') return
-    remove = leaveToken(address.port, admin, reason => log('warn', reason, {}))
+    remove = leaveToken(address.port, admin, reason => log('warn', reason, {}), tls)
   }
   if (server.listening) publish()
   else server.once('listening', publish)

@@ -5,7 +5,7 @@ import { localServer, serverUrl, urlOf } from '../../admin-client/find-cluster.t
 import { readSecret, readToken } from '../../config/config.ts'
 import { firstPort } from '../../config/schema.ts'
 import { trustCaFile, trustedCaFile } from '../../config/tls-client.ts'
-import { loadTls } from '../../config/tls-files.ts'
+import { loadTls } from '../../config/tls-material.ts'
 import type { DashboardSettings } from '../../launcher/dashboard-settings.ts'
 import { dashboardFolder } from '../../launcher/data/data-folder.ts'
 import { tryPort } from '../../launcher/port.ts'
@@ -62,6 +62,7 @@ const nodesOf = (text: string, preferTls: boolean): DashboardSettings['nodes'] =
 async function act(options: Options, remedy: string): Promise<void> {
   const { host, otlpPort } = options
   const settings = settingsOf(options)
+  if (settings.tls !== undefined) await loadTls(settings.tls)
   if (!settings.requireToken) checkListenAddress(host, settings.tokenFile, remedy)
   writableFolder(options.data)
   if (otlpPort !== undefined) await tryPort(host, otlpPort, '--otlp-port')
@@ -91,7 +92,6 @@ function settingsOf({
   // A CA file alone is for the connections to the nodes.
   const servesTls = (files.certFile ?? files.keyFile ?? files.tlsMode) !== undefined
   const tls = servesTls ? tlsSettingsOf({ ...files, ...(caFile && { caFile }) }) : undefined
-  if (tls !== undefined) loadTls(tls)
   const secretFile = resolve(files.secretFile)
   const tokenFile = files.tokenFile === undefined ? undefined : resolve(files.tokenFile)
   readSecret(secretFile, '--secret-file')

@@ -11,6 +11,12 @@ const steps = {
   require: 'require',
 }
 
+const httpsSteps = {
+  allow: 'allow (step 1 of 3: accepts mutual TLS, connects without a certificate)',
+  prefer: 'prefer (step 2 of 3: connects with mutual TLS, accepts members without it)',
+  require: 'require',
+}
+
 /** Empty for a plaintext cluster. */
 export function tlsLines(
   nodes: Responses<{ readonly tls?: TlsStatus }>,
@@ -28,13 +34,15 @@ export function tlsLines(
 
 function describe(status: TlsStatus | undefined): string {
   if (status === undefined) return 'off'
-  const { mode, expiresAtMs, trustedCas, plaintextConnections, reloadError } = status
+  const { mode, isHttpsServer, expiresAtMs, trustedCas, plaintextConnections, reloadError } = status
   const expiry = new Date(expiresAtMs).toISOString().replace('.000', '')
   return [
-    steps[mode],
+    mode === undefined ? 'HTTPS without mutual TLS' : (isHttpsServer ? httpsSteps : steps)[mode],
     `certificate ${expiresAtMs < Date.now() ? 'expired' : 'expires'} ${expiry}`,
     ...(trustedCas > 1 ? [`${trustedCas} trusted CAs`] : []),
-    ...(mode === 'prefer' ? [`plaintext connections since start: ${plaintextConnections}`] : []),
+    ...(mode === 'prefer' && !isHttpsServer
+      ? [`plaintext connections since start: ${plaintextConnections}`]
+      : []),
     ...(reloadError === undefined ? [] : [`reload failed: ${reloadError}`]),
   ].join(', ')
 }

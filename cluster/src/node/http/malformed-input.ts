@@ -41,10 +41,17 @@ export function rejectConnection(socket: Duplex): void {
   endAfterResponses(socket, textOf({ status: 503, type: 'overloaded', detail }, 'Retry-After: 1\r\n'))
 }
 
+export const tlsRequired =
+  'TLS is required on this port, but the request was plaintext: use https://, or on a node, set tls.mode to prefer or require'
+
 export function rejectPlaintext(socket: Duplex): void {
-  const detail =
-    'TLS is required on this port, but the request was plaintext: use https://, or on a node, set tls.mode to prefer or require'
-  endAfterResponses(socket, textOf({ ...notHttp, detail }))
+  endAfterResponses(socket, textOf({ ...notHttp, detail: tlsRequired }))
+}
+
+/** For a peer without a valid certificate. Its requests are discarded. */
+export function rejectPeer(socket: Duplex, detail: string): void {
+  socket.on('error', () => socket.destroy()).resume()
+  endAfterResponses(socket, textOf({ status: 403, type: 'forbidden', detail }))
 }
 
 /** The request that the parser is reading, or read last. Uses an undocumented property of Node. */

@@ -1,16 +1,18 @@
 /** The only port of a node: HTTP for clients and operators, and the upgrades of mesh links and client sockets. */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
+import type { Agent } from 'node:https'
 import { getRequestListener } from '@hono/node-server'
 import { errorMessage } from '@synod/runtime/errors'
 import { brokenRequest, notHttp } from '../gateway/broken-request.ts'
 import { type ProblemType, problemText } from '../gateway/problem.ts'
 import type { NoteRequestEnd } from '../metrics/node-metrics.ts'
+import type { TlsStatus } from '../metrics/tls-metrics.ts'
 import { Access, type AccessSettings, type Audience, type Caller, isAdmin } from './auth/access.ts'
 import { createHttpServer } from './http-server.ts'
 import { listenWide } from './listen.ts'
 import { formProblem } from './request-form.ts'
 import type { TlsCredentials } from './tls-credentials.ts'
-import { peerCertificateProblem, serveTls } from './tls-server.ts'
+import { tlsRejection } from './tls-server.ts'
 
 type Requested = Pick<IncomingMessage, 'url'>
 export type Fetch = (request: Request, env: { readonly incoming: Requested }) => Response | Promise<Response>
@@ -27,10 +29,19 @@ export interface ServeOptions {
   readonly direct?: Direct | undefined
 }
 
+/** The owner of the listening server adds the credentials to it with `serveTls`. */
+export interface NodeTls {
+  /** Undefined without the `tls` settings. */
+  readonly credentials: TlsCredentials | undefined
+  /** For connections to other nodes. Undefined if they are plaintext. */
+  readonly agent: Agent | undefined
+  status(): TlsStatus | undefined
+}
+
 export interface NodeServer {
   readonly server: Server
   readonly access: Access
-  readonly tls?: TlsCredentials | undefined
+  readonly tls?: NodeTls | undefined
   /** Throws `Failure`. */
   listen(host: string, port: number): Promise<void>
   /** Before this call, every path except `/healthz` is answered with 503. */
@@ -54,6 +65,8 @@ export function createNodeServer(
   const access = new Access(settings)
   const denied = (caller: Caller): Refusal | undefined =>
     access.check(caller, audienceOf(caller.path, access.isClosed))
+  const insecure = (request: IncomingMessage): Refusal | undefined =>
+    tls?.credentials && tlsRejection(tls.credentials, request.socket, pathOf(request) === meshPath)
   let fetch: Fetch = request => starting(node, new URL(request.url).pathname)
   const listener = getRequestListener((request, env) => fetch(request, env), {
     ...listenerOptions,
@@ -73,8 +86,7 @@ export function createNodeServer(
       answer(response, crowded)
       return
     }
-    const refused =
-      malformed(request) ?? (tls && unverifiedPeer(request)) ?? denied(callerOf(request)) ?? work.refusal
+    const refused = malformed(request) ?? insecure(request) ?? denied(callerOf(request)) ?? work.refusal
     if (refused !== undefined) {
       access.rejections.record(request, refused)
       refuse(response, refused)
@@ -94,14 +106,14 @@ export function createNodeServer(
   }
   const takesUpgrade = (request: IncomingMessage) =>
     upgrades.has(pathOf(request)) &&
-    (tls && unverifiedPeer(request)) === undefined &&
+    insecure(request) === undefined &&
     denied(callerOf(request)) === undefined
   const server = createHttpServer({ serve, refuse: refuseBroken, takesUpgrade })
   server.on('upgrade', (request, socket) => access.track(request, socket))
-  if (tls !== undefined) {
-    serveTls(server, tls, { requestCert: true })
-    server.on('upgrade', (request, socket) => pathOf(request) === meshPath && tls.trackPeer(socket))
-  }
+  server.on(
+    'upgrade',
+    (request, socket) => pathOf(request) === meshPath && tls?.credentials?.trackPeer(socket),
+  )
   let closeOthers: () => void = () => undefined
   const close = () => {
     server.close()
@@ -134,11 +146,6 @@ export function createNodeServer(
 
 /** Links between nodes authenticate themselves with the cluster's secret. */
 export const meshPath = '/mesh'
-
-function unverifiedPeer(request: IncomingMessage): Refusal | undefined {
-  const detail = pathOf(request) === meshPath ? peerCertificateProblem(request.socket) : undefined
-  return detail === undefined ? undefined : { status: 403, detail, last: true }
-}
 
 function audienceOf(path: string, isClosed: boolean): Audience {
   if (path === '/healthz' || path === '/readyz' || path === meshPath) return 'everybody'

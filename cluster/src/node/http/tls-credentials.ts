@@ -1,18 +1,19 @@
 /** The certificate, key and CAs that a process currently uses, reloaded when their files change (SPEC.md, TL5 to TL7). */
-import { EventEmitter } from 'node:events'
+import type { X509Certificate } from 'node:crypto'
 import { Agent } from 'node:https'
 import type { Duplex } from 'node:stream'
-import { type ConnectionOptions, connect } from 'node:tls'
+import {
+  type ConnectionOptions,
+  connect,
+  createSecureContext,
+  type SecureContext,
+  type TLSSocket,
+} from 'node:tls'
 import { isDeepStrictEqual } from 'node:util'
 import type { Log } from '@synod/runtime/host'
-import {
-  loadTls,
-  readTlsFiles,
-  readTlsFilesSync,
-  type TlsFiles,
-  type TlsMaterial,
-  type TlsSettings,
-} from '../../config/tls-files.ts'
+import { readTlsFiles, type TlsFiles, type TlsSettings } from '../../config/tls-files.ts'
+import { reloadTls, type TlsMaterial } from '../../config/tls-material.ts'
+import { avoidLegacyCertificates, type Chain } from '../../config/x509.ts'
 import type { TlsStatus } from '../metrics/tls-metrics.ts'
 
 const pollIntervalMs = 1_000
@@ -20,42 +21,64 @@ const maxExpiryWarningMs = 14 * 86_400_000
 /** Of the validity period, so that a short-lived certificate is not always about to expire. */
 const expiryWarningFraction = 0.2
 
-export class TlsCredentials extends EventEmitter<{ reload: [] }> {
+/** [TL10] A node offers this with ALPN to get the other node's `certFile`. It grants nothing, and is never selected. */
+export const peerProtocol = 'synod-peer'
+
+export class TlsCredentials {
   readonly settings: TlsSettings
-  /** For connections to other nodes. Undefined in the mode `allow`, in which they are plaintext. */
+  /** For mutual TLS with other nodes. Undefined in the mode `allow`. */
   readonly agent: Agent | undefined
   readonly #log: Log
-  readonly #nodeHost: string | undefined
   readonly #peerSockets = new Set<Duplex>()
+  readonly #plaintextSockets = new WeakSet<Duplex>()
   #material: TlsMaterial
-  #loaded: TlsFiles
+  #context: SecureContext
   #lastRead: TlsFiles | string
   #reloadError: string | undefined
   #plaintextConnections = 0
+  #timer: NodeJS.Timeout | undefined
+  #isStopped = false
 
-  /** Throws `ConfigError`. For `nodeHost`, see `loadTls`. */
-  constructor(settings: TlsSettings, log: Log, nodeHost?: string) {
-    super()
-    this.settings = settings
-    this.#log = log
-    this.#nodeHost = nodeHost
-    this.#loaded = readTlsFilesSync(settings)
-    this.#lastRead = this.#loaded
-    this.#material = loadTls(settings, nodeHost, this.#loaded)
-    const createConnection = (options: ConnectionOptions): Duplex =>
+  constructor(material: TlsMaterial, log: Log) {
+    this.settings = material.settings
+    this.#log = (...entry) => this.#isStopped || log(...entry)
+    this.#material = material
+    this.#context = createSecureContext(material.node.options)
+    this.#lastRead = material.files
+    this.agent = this.settings.mode === 'allow' ? undefined : agentOf(options => this.#connect(options))
+  }
+
+  get material(): TlsMaterial {
+    return this.#material
+  }
+
+  /** The chains of both certificates. */
+  get certificates(): Chain {
+    return [...this.#material.node.chain, ...(this.#material.server?.chain ?? [])]
+  }
+
+  #connect(options: ConnectionOptions): TLSSocket {
+    const socket = connect({
+      ...options,
+      secureContext: this.#context,
+      ALPNProtocols: ['http/1.1', peerProtocol],
       // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable the verification.
-      this.trackPeer(connect({ ...options, secureContext: this.#material.context, rejectUnauthorized: true }))
-    this.agent = settings.mode === 'allow' ? undefined : Object.assign(new Agent(), { createConnection })
+      rejectUnauthorized: true,
+    })
+    this.trackPeer(socket)
+    return socket
   }
 
-  get options(): TlsMaterial['options'] {
-    return this.#material.options
-  }
-
-  /** Polls for the life of the process. File watchers miss swapped symbolic links and network volumes. */
+  /** Polls until `stop`. File watchers miss swapped symbolic links and network volumes. */
   watch(): this {
-    setTimeout(() => void this.poll().then(() => this.watch()), pollIntervalMs).unref()
+    if (this.#isStopped) return this
+    this.#timer = setTimeout(() => void this.poll().then(() => this.watch()), pollIntervalMs).unref()
     return this
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    clearTimeout(this.#timer)
   }
 
   /** Acts only on what two consecutive polls have read, because the files are not written at the same instant. */
@@ -64,7 +87,7 @@ export class TlsCredentials extends EventEmitter<{ reload: [] }> {
     const isStable = isDeepStrictEqual(read, this.#lastRead)
     this.#lastRead = read
     if (!isStable) return
-    const problem = typeof read === 'string' ? read : this.#reload(read)
+    const problem = typeof read === 'string' ? read : await this.#reload(read)
     if (problem !== undefined && problem !== this.#reloadError) {
       this.#log('error', 'TLS reload failed; the previous certificates remain in use', { problem })
     }
@@ -72,20 +95,27 @@ export class TlsCredentials extends EventEmitter<{ reload: [] }> {
   }
 
   /** Returns the reason if the files are rejected. */
-  #reload(files: TlsFiles): string | undefined {
-    if (isDeepStrictEqual(files, this.#loaded)) return undefined
-    const trustedBefore = this.options.ca
+  async #reload(files: TlsFiles): Promise<string | undefined> {
+    const previous = this.#material
+    if (isDeepStrictEqual(files, previous.files)) return undefined
     try {
-      this.#material = loadTls(this.settings, this.#nodeHost, files)
+      this.#material = await reloadTls(previous, files)
     } catch (error) {
       return (error as Error).message
     }
-    this.#loaded = files
-    this.emit('reload')
+    const { node, nodeHost, trusted } = this.#material
+    this.#context = createSecureContext(node.options)
     const { serialNumber, expiresAtMs, trustedCas } = this.status()
     const expires = new Date(expiresAtMs).toISOString()
     this.#log('info', 'TLS certificates reloaded', { serialNumber, expires, trustedCas })
-    if (trustedBefore.some(ca => !this.options.ca.includes(ca))) {
+    if (nodeHost !== undefined && !node.chain.some(one => previous.trusted.some(ca => one.checkIssued(ca)))) {
+      this.#log(
+        'warn',
+        'the TLS certificate and its CA changed together; peers reject it until they trust that CA',
+        {},
+      )
+    }
+    if (previous.trusted.some(ca => !trusted.some(({ raw }) => raw.equals(ca.raw)))) {
       for (const socket of this.#peerSockets) socket.destroy()
     }
     return undefined
@@ -98,21 +128,42 @@ export class TlsCredentials extends EventEmitter<{ reload: [] }> {
     return socket.once('close', () => this.#peerSockets.delete(socket))
   }
 
-  countPlaintext(): void {
-    this.#plaintextConnections++
+  /** Counts the connection once, and returns whether the mode permits it. */
+  admitPlaintext(socket: Duplex): boolean {
+    if (!this.#plaintextSockets.has(socket)) this.#plaintextConnections++
+    this.#plaintextSockets.add(socket)
+    return this.settings.mode !== 'require'
   }
 
   status(): TlsStatus {
-    const { serialNumber, validFromMs, expiresAtMs } = this.#material
-    const warningMs = Math.min(maxExpiryWarningMs, (expiresAtMs - validFromMs) * expiryWarningFraction)
     return {
       mode: this.settings.mode,
-      serialNumber,
-      expiresAtMs,
-      isExpiring: expiresAtMs - Date.now() < warningMs,
-      trustedCas: this.options.ca.length,
+      ...expiryOf(this.certificates),
+      trustedCas: this.#material.trusted.length,
       plaintextConnections: this.#plaintextConnections,
       ...(this.#reloadError !== undefined && { reloadError: this.#reloadError }),
     }
   }
+}
+
+/** An agent for connections to other nodes. It resumes no sessions, so each connection is verified. */
+export function agentOf(open: (options: ConnectionOptions) => TLSSocket): Agent {
+  const createConnection = (options: ConnectionOptions): Duplex => avoidLegacyCertificates(open(options))
+  return Object.assign(new Agent(), { createConnection })
+}
+
+/** [TL7] */
+export function expiryOf(
+  certificates: Chain,
+): Pick<TlsStatus, 'serialNumber' | 'expiresAtMs' | 'isExpiring'> {
+  return {
+    serialNumber: certificates[0].serialNumber,
+    expiresAtMs: Math.min(...certificates.map(({ validToDate }) => validToDate.getTime())),
+    isExpiring: certificates.some(isExpiring),
+  }
+}
+
+function isExpiring({ validFromDate, validToDate }: X509Certificate): boolean {
+  const lifetimeMs = validToDate.getTime() - validFromDate.getTime()
+  return validToDate.getTime() - Date.now() < Math.min(maxExpiryWarningMs, lifetimeMs * expiryWarningFraction)
 }

@@ -1,69 +1,138 @@
-/** Adds TLS to an HTTP server. The first byte of a connection distinguishes TLS from plaintext (SPEC.md, TL1 to TL3). */
+/** Adds TLS to the server of a node, the dashboard or an application (SPEC.md, TL1 to TL3, TL10, TL11). */
 import type { Server } from 'node:http'
 import type { Socket } from 'node:net'
-import { createServer, TLSSocket } from 'node:tls'
+import { createServer, TLSSocket, Server as TlsServer } from 'node:tls'
 import { describeTlsError } from '@synod/runtime/host'
+import { type Identity, identityFor } from '../../config/tls-material.ts'
+import { type ClientHello, peekClientHello } from './client-hello.ts'
 import { reserveConnection } from './connections.ts'
 import { intercept } from './intercept.ts'
-import { rejectPlaintext } from './malformed-input.ts'
-import type { TlsCredentials } from './tls-credentials.ts'
+import { rejectPeer, rejectPlaintext, tlsRequired } from './malformed-input.ts'
+import { peerProtocol, type TlsCredentials } from './tls-credentials.ts'
 
-/** The content type of a TLS handshake record (RFC 8446 §5.1). No HTTP request begins with it. */
-const handshakeRecord = 22
-const firstByteTimeoutMs = 60_000
 const handshakeTimeoutMs = 30_000
 
-/** Call before `listen`. With `requestCert`, clients may present a certificate; see `peerCertificateProblem`. */
-export function serveTls(server: Server, credentials: TlsCredentials, { requestCert = false } = {}): void {
-  const tls = createServer({
-    ...credentials.options,
-    requestCert,
-    rejectUnauthorized: false,
-    handshakeTimeout: handshakeTimeoutMs,
-  })
-  credentials.on('reload', () => tls.setSecureContext(credentials.options))
-  /** Connections that the HTTP server has not seen yet. */
-  const pending = new Map<string, { readonly socket: Socket; release(): void }>()
+/** Connections whose handshake used Synod's certificates and CAs, and not those of an application's HTTPS server. */
+const ownConnections = new WeakSet<Socket>()
+
+interface ServeTlsOptions {
+  /** Whether any client may present a certificate. Nodes of release 0.3.0 do not offer `peerProtocol`. */
+  readonly requestCert?: boolean
+  /** The server also has an application's routes, so the mode applies to requests; see `tlsRejection`. */
+  readonly isShared?: boolean
+}
+
+/** A `node:https` server keeps all connections except those of peers. Returns the function that removes TLS again. */
+export function serveTls(
+  server: Server,
+  credentials: TlsCredentials,
+  { requestCert = false, isShared = false }: ServeTlsOptions = {},
+): () => void {
+  const isHttps = server instanceof TlsServer
+  const pending = new PendingConnections(server)
   const accepted = new WeakSet<Socket>()
-  const accept = (socket: Socket): void => {
-    pending.get(endpointsOf(socket))?.release()
+  const accept = (socket: Socket, event = 'connection'): void => {
+    pending.release(socket)
     accepted.add(socket)
-    server.emit('connection', socket)
+    server.emit(event, socket)
   }
-  tls.on('secureConnection', accept)
+  const acceptPeer = (socket: TLSSocket): void => {
+    const problem = peerCertificateProblem(socket)
+    if (problem === undefined) accept(socket, isHttps ? 'secureConnection' : 'connection')
+    else rejectPeer(socket, problem)
+  }
+  const handshakes = {
+    peer: handshaker(true, acceptPeer),
+    node: handshaker(requestCert, accept),
+    server: handshaker(false, accept),
+  }
+  const dispatch = (socket: Socket, hello: ClientHello | 'plaintext'): void => {
+    const { material } = credentials
+    if (hello !== 'plaintext' && hello.protocols.includes(peerProtocol)) {
+      handshakes.peer(socket, material.node)
+    } else if (isHttps) {
+      accept(socket)
+    } else if (hello !== 'plaintext') {
+      const identity = identityFor(material, hello.serverName, socket.localAddress)
+      handshakes[identity === material.node ? 'node' : 'server'](socket, identity)
+    } else {
+      if (isShared || credentials.admitPlaintext(socket)) accept(socket)
+      else rejectPlaintext(socket)
+      socket.resume()
+    }
+  }
+  const restore = intercept<[Socket]>(server, 'connection', ([socket], next) => {
+    if (accepted.has(socket)) return next()
+    pending.add(socket)
+    peekClientHello(socket, hello => dispatch(socket, hello))
+    return true
+  })
+  return () => {
+    restore()
+    pending.detach()
+  }
+}
+
+/** Returns a function that runs the server's side of a handshake. */
+function handshaker(
+  requestCert: boolean,
+  onSecure: (socket: TLSSocket) => void,
+): (socket: Socket, identity: Identity) => void {
+  const tls = createServer({ requestCert, rejectUnauthorized: false, handshakeTimeout: handshakeTimeoutMs })
+  tls.on('secureConnection', socket => {
+    ownConnections.add(socket)
+    onSecure(socket)
+  })
   // The client reports a failed handshake. Logging it here would let any caller fill the log.
   tls.on('tlsClientError', (_error, socket) => socket.destroy())
-
-  const dispatch = (socket: Socket, firstByte: number | undefined): void => {
-    if (firstByte === handshakeRecord) {
-      tls.emit('connection', socket)
-      return
-    }
-    credentials.countPlaintext()
-    if (credentials.settings.mode === 'require') rejectPlaintext(socket)
-    else accept(socket)
-    socket.resume()
+  let current: Identity | undefined
+  return (socket, identity) => {
+    if (identity !== current) tls.setSecureContext(identity.options)
+    current = identity
+    tls.emit('connection', socket)
   }
-  intercept<[Socket]>(server, 'connection', ([socket], next) => {
-    if (accepted.has(socket)) return next()
+}
+
+/** [TL3] Connections that the HTTP server has not seen yet. */
+class PendingConnections {
+  readonly #server: Server
+  readonly #connections = new Map<string, { readonly socket: Socket; release(): void }>()
+  readonly detach: () => void
+
+  constructor(server: Server) {
+    this.#server = server
+    // `close` calls this too. An HTTP/2 server may lack it.
+    const original = server.closeIdleConnections
+    const closeIdle = (): void => {
+      this.#close()
+      original?.call(server)
+    }
+    server.closeIdleConnections = closeIdle
+    this.detach = (): void => {
+      this.#close()
+      if (server.closeIdleConnections === closeIdle) server.closeIdleConnections = original
+    }
+  }
+
+  add(socket: Socket): void {
     socket.on('error', () => socket.destroy())
-    const cancel = reserveConnection(server, socket)
+    const cancel = reserveConnection(this.#server, socket)
     const key = endpointsOf(socket)
     const release = (): void => {
       socket.off('close', release)
-      pending.delete(key)
+      this.#connections.delete(key)
       cancel()
     }
-    pending.set(key, { socket, release })
+    this.#connections.set(key, { socket, release })
     socket.once('close', release)
-    peek(socket, firstByte => dispatch(socket, firstByte))
-    return true
-  })
-  // `close` calls this too.
-  const closeIdle = server.closeIdleConnections.bind(server)
-  server.closeIdleConnections = (): void => {
-    for (const { socket } of pending.values()) socket.destroy()
-    closeIdle()
+  }
+
+  release(socket: Socket): void {
+    this.#connections.get(endpointsOf(socket))?.release()
+  }
+
+  #close(): void {
+    for (const { socket } of this.#connections.values()) socket.destroy()
   }
 }
 
@@ -72,22 +141,25 @@ function endpointsOf({ localAddress, remoteAddress, remotePort }: Socket): strin
   return `${localAddress} ${remoteAddress} ${remotePort}`
 }
 
-/** Leaves the socket paused, with its input unread. */
-function peek(socket: Socket, then: (firstByte: number | undefined) => void): void {
-  const close = (): void => void socket.destroy()
-  socket.setTimeout(firstByteTimeoutMs).on('timeout', close).on('end', close)
-  socket.once('data', (chunk: Buffer) => {
-    socket.setTimeout(0).off('timeout', close).off('end', close)
-    socket.pause().unshift(chunk)
-    then(chunk[0])
-  })
+/** [TL1, TL2] Why this connection may not carry a request to the node. */
+export function tlsRejection(
+  credentials: TlsCredentials,
+  socket: Socket,
+  isMesh: boolean,
+): { readonly status: 400 | 403; readonly detail: string; readonly last: true } | undefined {
+  if (!(socket instanceof TLSSocket)) {
+    return credentials.admitPlaintext(socket) ? undefined : { status: 400, detail: tlsRequired, last: true }
+  }
+  if (!isMesh || (!ownConnections.has(socket) && credentials.settings.mode !== 'require')) return undefined
+  const detail = peerCertificateProblem(socket)
+  return detail === undefined ? undefined : { status: 403, detail, last: true }
 }
 
-/** [TL2] Why this connection may not carry the mesh. The mode has already decided about plaintext connections. */
-export function peerCertificateProblem(socket: Socket): string | undefined {
-  if (!(socket instanceof TLSSocket)) return undefined
+function peerCertificateProblem(socket: TLSSocket): string | undefined {
   // A resumed session can be `authorized` without a certificate.
-  if (socket.getPeerX509Certificate() === undefined) return 'TLS client certificate required for the mesh'
+  if (!ownConnections.has(socket) || socket.getPeerX509Certificate() === undefined) {
+    return 'TLS client certificate required for the mesh; set tls.mode to prefer or require on the connecting node'
+  }
   if (socket.authorized) return undefined
   const code = String(socket.authorizationError)
   return `TLS client certificate rejected: ${describeTlsError({ code, message: code }) ?? code}`

@@ -5,14 +5,17 @@ import { createServer as createPlainServer } from 'node:http'
 import { Agent, createServer } from 'node:https'
 import { type AddressInfo, connect as connectTcp, type Server } from 'node:net'
 import { join } from 'node:path'
+import { duplexPair } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import { connect } from 'node:tls'
+import { type ConnectionOptions, connect } from 'node:tls'
 import { expect, onTestFinished, test } from 'vitest'
 import { WebSocketServer } from 'ws'
 import { dial } from '../../../../runtime/src/mesh/connect.fixture.ts'
-import { inDays, temporaryFolder, writeTlsFiles } from '../../config/tls.fixture.ts'
+import { inDays, openssl, temporaryFolder, threeLevels, writeTlsFiles } from '../../config/tls.fixture.ts'
 import type { TlsSettings } from '../../config/tls-files.ts'
+import { loadTls } from '../../config/tls-material.ts'
 import { createCa, issueCertificate } from '../../launcher/certificates.ts'
+import { parseClientHello } from './client-hello.ts'
 import { createHttpServer } from './http-server.ts'
 import { requestPeer } from './peer-request.ts'
 import { createNodeServer, meshPath, refuseBroken } from './server.ts'
@@ -26,7 +29,8 @@ const renewed = await issueCertificate(ca, [host])
 const foreign = await issueCertificate(otherCa, [host])
 const expired = await issueCertificate(ca, [host], { notAfter: inDays(-1) })
 const misnamed = await issueCertificate(ca, ['n9'])
-const credentialsOf = (contents = good) => new TlsCredentials(writeTlsFiles(contents), () => undefined)
+const credentialsOf = async (contents = good) =>
+  new TlsCredentials(await loadTls(writeTlsFiles(contents)), () => undefined)
 const put = (body = '') => ({ method: 'PUT', headers: {}, body, signal: new AbortController().signal })
 
 async function listen(server: Server) {
@@ -37,12 +41,11 @@ async function listen(server: Server) {
 
 async function start(settings: TlsSettings = writeTlsFiles(good)) {
   const errors: unknown[] = []
-  const tls = new TlsCredentials(
-    settings,
-    (level, _, fields) => level === 'error' && errors.push(fields),
-    host,
-  )
-  const node = createNodeServer('n1', { admin: 'admin' }, { tls })
+  const material = await loadTls(settings, host)
+  const tls = new TlsCredentials(material, (level, _, fields) => level === 'error' && errors.push(fields))
+  const nodeTls = { credentials: tls, agent: tls.agent, status: () => tls.status() }
+  const node = createNodeServer('n1', { admin: 'admin' }, { tls: nodeTls })
+  serveTls(node.server, tls, { requestCert: true })
   node.serve(async request => new Response(await request.text()))
   node.upgrades.add(meshPath)
   new WebSocketServer({ server: node.server })
@@ -56,8 +59,8 @@ async function start(settings: TlsSettings = writeTlsFiles(good)) {
   }
 }
 
-async function expectServed(port: number, { cert }: { cert: string }) {
-  const socket = connect({ host, port, ca: [ca.cert, otherCa.cert] })
+async function expectServed(port: number, { cert }: { cert: string }, options: ConnectionOptions = {}) {
+  const socket = connect({ host, port, ca: [ca.cert, otherCa.cert], ...options })
   await once(socket, 'secureConnect')
   expect(socket.getPeerX509Certificate()?.serialNumber).toBe(new X509Certificate(cert).serialNumber)
   socket.destroy()
@@ -97,7 +100,7 @@ test('[TL2] the mesh requires a valid client certificate, also in a resumed sess
     await expect(dial(port, agent)).rejects.toThrow(message)
   }
   await expect(dial(port, undefined)).rejects.toThrow(/TLS is required .*plaintext/)
-  await dial(port, credentialsOf().agent)
+  await dial(port, (await credentialsOf()).agent)
 })
 
 test.for([
@@ -107,7 +110,7 @@ test.for([
   [/TLS .*responded in plaintext/, undefined],
 ] as const)('[TL2] links and joins reject a server with %s', async ([message, own]) => {
   const port = await listen(own ? createServer(own) : createPlainServer())
-  const { agent } = credentialsOf()
+  const { agent } = await credentialsOf()
   await expect(dial(port, agent)).rejects.toThrow(message)
   await expect(requestPeer(agent, `http://${host}:${port}`, put())).rejects.toThrow(message)
 })
@@ -118,7 +121,7 @@ test('[TL3] unfinished handshakes are evicted at the connection limit, and close
     refuse: refuseBroken,
     connections: 2,
   })
-  serveTls(server, credentialsOf())
+  serveTls(server, await credentialsOf())
   const port = await listen(server)
   let open = 0
   for (const bytes of ['\x16', '', '\x16\x03', '']) {
@@ -127,7 +130,7 @@ test('[TL3] unfinished handshakes are evicted at the connection limit, and close
     open++
     await once(socket, 'connect')
   }
-  expect((await requestPeer(credentialsOf().agent, `http://${host}:${port}`, put())).status).toBe(200)
+  expect((await requestPeer((await credentialsOf()).agent, `http://${host}:${port}`, put())).status).toBe(200)
   await expect.poll(() => open, { timeout: 60_000 }).toBe(1)
   await once(server.close(), 'close')
 })
@@ -187,5 +190,86 @@ test.for([
   [-0.9, 0.1, true],
 ] as const)('[TL7] valid from day %d to day %d: expiring is %s', async ([from, to, isExpiring]) => {
   const own = await issueCertificate(ca, [host], { notBefore: inDays(from), notAfter: inDays(to) })
-  expect(credentialsOf({ ...good, ...own }).status()).toMatchObject({ isExpiring })
+  expect((await credentialsOf({ ...good, ...own })).status()).toMatchObject({ isExpiring })
+})
+
+test('[TL5, TL7] a renewal that fails the handshake is not adopted', async () => {
+  const folder = temporaryFolder()
+  const { issuer, files } = threeLevels({ issuer: { days: 2 } })
+  const { port, tls, reload } = await start(writeTlsFiles(files, folder))
+  const next = openssl('next', { issuer, names: `IP:${host}`, extension: 'nsCertType=server' })
+  writeTlsFiles({ cert: next.cert + issuer.cert, key: next.key }, folder)
+  await reload()
+  expect(tls.status()).toMatchObject({
+    reloadError: expect.stringContaining('test handshake as a client'),
+    expiresAtMs: new X509Certificate(issuer.cert).validToDate.getTime(),
+  })
+  await dial(port, tls.agent)
+})
+
+test('[TL8] a node survives a server and a client whose CA has an uncommon curve', async () => {
+  const { files } = threeLevels({ issuer: { curve: 'brainpoolP256r1' } })
+  const { port, tls } = await start(writeTlsFiles({ ...good, ca: ca.cert + files.ca }))
+  const other = await listen(createServer(files, (_, response) => response.end()))
+  expect((await requestPeer(tls.agent, `http://${host}:${other}`, put())).status).toBe(200)
+  await dial(port, new Agent({ ...files, ca: ca.cert }))
+  const client = openssl('client', { curve: 'secp256k1' })
+  await expect(dial(port, new Agent({ ...client, ca: ca.cert }))).rejects.toThrow('TLS client certificate')
+})
+
+test('[TL9] an issuing CA is trusted without its root, its siblings or further usages', async () => {
+  const { root, issuer, files } = threeLevels()
+  const sibling = openssl('sibling', { issuer: root })
+  const serversOnly = openssl('servers', { issuer: root, extension: 'extendedKeyUsage=serverAuth' })
+  const mailOnly = openssl('mail', { issuer: root, extension: 'extendedKeyUsage=emailProtection' })
+  const { port, tls } = await start(
+    writeTlsFiles({ ...files, ca: issuer.cert + serversOnly.cert + mailOnly.cert }),
+  )
+  await dial(port, tls.agent)
+  for (const other of [sibling, serversOnly, mailOnly]) {
+    const { cert, key } = openssl('peer', { issuer: other, names: `IP:${host}` })
+    const agent = new Agent({ cert: cert + other.cert + root.cert, key, ca: root.cert })
+    await expect(dial(port, agent)).rejects.toThrow('TLS client certificate rejected')
+  }
+})
+
+test('[TL7, TL10] clients get their own certificate, also for the host that peers use', async () => {
+  const folder = temporaryFolder()
+  const node = await issueCertificate(ca, [host, 'n1.internal'])
+  const { issuer, leaf, files } = threeLevels({
+    leaf: { names: `DNS:db.test,IP:${host}`, curve: 'ed25519', days: 2 },
+  })
+  const contents = { ...good, ...node, serverCert: files.cert, serverKey: files.key }
+  const { port, tls, reload } = await start(writeTlsFiles(contents, folder))
+  await expectServed(port, leaf, { ca: files.ca })
+  await expectServed(port, node, { servername: 'n1.internal' })
+  await dial(port, tls.agent)
+  await expect(dial(port, new Agent(files))).rejects.toThrow('certificate required')
+  expect(tls.status().expiresAtMs).toBe(new X509Certificate(leaf.cert).validToDate.getTime())
+
+  const next = openssl('next', { issuer, names: 'DNS:db.test', extension: 'extendedKeyUsage=serverAuth' })
+  writeTlsFiles({ serverCert: next.cert, serverKey: next.key }, folder)
+  await reload()
+  expect(tls.status().reloadError).toContain('intermediate CA "CN=issuer" is missing')
+  writeTlsFiles({ serverCert: next.cert + issuer.cert }, folder)
+  await reload()
+  await expectServed(port, next, { ca: files.ca, servername: 'db.test', maxVersion: 'TLSv1.2' })
+  await expectServed(port, node)
+})
+
+test('[TL10] a ClientHello may be fragmented, incomplete or corrupt', async () => {
+  const [socket, wire] = duplexPair()
+  const client = connect({ socket, servername: 'db.test', ALPNProtocols: ['h2', 'http/1.1'] })
+  const [whole] = (await once(wire, 'data')) as [Buffer]
+  client.destroy()
+  const record = (body: Buffer) => Buffer.concat([Buffer.of(22, 3, 1, body.length >> 8, body.length), body])
+  const fragmented = Buffer.concat(
+    [whole.subarray(5, 7), whole.subarray(7, 99), whole.subarray(99)].map(record),
+  )
+  expect(parseClientHello(fragmented)).toEqual({ serverName: 'db.test', protocols: ['h2', 'http/1.1'] })
+  for (let at = 1; at < fragmented.length; at++) {
+    expect(parseClientHello(fragmented.subarray(0, at))).toBe('incomplete')
+    for (const byte of [0, 255]) parseClientHello(Buffer.from(fragmented).fill(byte, at, at + 1))
+  }
+  expect(parseClientHello(Buffer.concat(Array(65).fill(record(Buffer.of()))))).toEqual({ protocols: [] })
 })

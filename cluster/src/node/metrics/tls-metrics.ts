@@ -2,9 +2,12 @@
 import { counter, gauge, type Metric } from './metric.ts'
 
 export interface TlsStatus {
-  readonly mode: 'allow' | 'prefer' | 'require'
+  /** Absent for a member without the `tls` option. */
+  readonly mode?: 'allow' | 'prefer' | 'require'
+  /** Whether the member runs on an application's `node:https` server. */
+  readonly isHttpsServer?: boolean
   readonly serialNumber: string
-  /** The earliest expiry in the certificate's chain. */
+  /** The earliest expiry in the chains of all certificates. */
   readonly expiresAtMs: number
   readonly isExpiring: boolean
   /** The number of certificates in the CA bundle. */
@@ -20,7 +23,7 @@ export function tlsMetrics(status: TlsStatus | undefined): readonly Metric[] {
   return [
     gauge(
       'synod_tls_certificate_expiry_timestamp_seconds',
-      'Unix time of the earliest expiry in the chain; 0 without TLS',
+      'Unix time of the earliest expiry in any chain; 0 without TLS',
       expiresAtMs / 1_000,
     ),
     gauge(

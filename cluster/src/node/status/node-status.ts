@@ -24,8 +24,8 @@ export interface NodeStatusReport {
   /** Why it is not ready, with the remedy. */
   readonly waits?: { readonly why: string; readonly hasLostData: boolean }
   readonly faultsAllowed: boolean
-  /** Absent without TLS settings. */
-  readonly tls?: TlsStatus
+  /** Absent without TLS. */
+  readonly tls?: TlsStatus | undefined
   readonly nodes: readonly KnownNode[]
   /** The nodes that replicate all groups without a vote. Absent if there are none. */
   readonly readReplicas?: readonly string[]
