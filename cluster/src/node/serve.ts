@@ -5,7 +5,7 @@ import type { BackupSource } from '../backup/source.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { urlOfMember } from '../config/endpoint.ts'
 import { type AdminOptions, adminApp } from './admin/admin.ts'
-import { auditActions } from './admin/audit-log.ts'
+import { auditWrites } from './admin/audit-log.ts'
 import { transferLeadership } from './admin/leadership.ts'
 import type { SagaAdmin } from './admin/sagas.ts'
 import { Admission, admitting, defaultAdmission } from './gateway/admission.ts'
@@ -221,7 +221,7 @@ export function serve(
   }
   const actorPorts: ActorRoutePorts = {
     service: () => application?.actors,
-    audit: auditActions(log),
+    audit: auditWrites(log, 'app'),
     log: (message, fields) => log('info', message, fields),
   }
   const gateway = createGateway({

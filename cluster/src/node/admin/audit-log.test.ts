@@ -2,7 +2,7 @@ import { Hono } from 'hono'
 import { expect, test, vi } from 'vitest'
 import { jsonBody } from '../gateway/body.ts'
 import { setPrincipal } from '../gateway/principal.ts'
-import { auditActions } from './audit-log.ts'
+import { auditActions, auditWrites } from './audit-log.ts'
 
 async function logged(name: string, init: RequestInit) {
   const log = vi.fn()
@@ -25,4 +25,15 @@ test('[ND42] an action is logged before and after it runs, without tokens', asyn
 test('[ND42] a forwarded action names its caller, also if it fails', async () => {
   const [, result] = await logged('operator', { method: 'POST', body: '{'.repeat(9_000) })
   expect(result).toMatchObject({ onBehalfOf: 'bob', status: 400, parameters: '{'.repeat(500) })
+})
+
+test.each([
+  ['app', 2],
+  ['other', 0],
+])('[TK12] a call with write permission on %s has %i entries', async (keyspace, count) => {
+  const log = vi.fn()
+  const incoming = { headers: {} }
+  setPrincipal(incoming.headers, { role: 'client', token: { read: ['app'], write: [keyspace] } } as never)
+  await new Hono().use(auditWrites(log, 'app')).request('/app/call', { method: 'POST' }, { incoming })
+  expect(log).toHaveBeenCalledTimes(count)
 })

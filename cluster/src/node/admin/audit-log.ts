@@ -1,8 +1,10 @@
 /** Logs administrative actions with the name of the caller's token (docs/reference/audit-log.md). */
+
 import type { IncomingMessage } from 'node:http'
 import type { Context, MiddlewareHandler } from 'hono'
 import { nanoid } from 'nanoid'
-import { tokenNameOf, withoutTokens } from '../gateway/principal.ts'
+import { hasPermission } from '../gateway/permissions.ts'
+import { principalOf, scopeOf, tokenNameOf, withoutTokens } from '../gateway/principal.ts'
 import { type Log, logTo } from '../logging/log.ts'
 import { LogOutput } from '../logging/log-output.ts'
 
@@ -31,6 +33,15 @@ export function auditActions(log: Log): MiddlewareHandler {
     await next()
     const result = { status: c.res.status, parameters: await parametersOf(c) }
     log('info', 'administrative action finished', { ...fields, ...result })
+  }
+}
+
+/** [TK12] For routes that require write permission on a keyspace. Rejections have their own, bounded entries. */
+export function auditWrites(log: Log, keyspace: string): MiddlewareHandler {
+  const audit = auditActions(log)
+  return (c, next) => {
+    const token = scopeOf(principalOf(incomingOf(c)))
+    return token === undefined || hasPermission(token, 'write', keyspace) ? audit(c, next) : next()
   }
 }
 
