@@ -1,4 +1,5 @@
 /** The trace store: takes OTLP, keeps it in a bounded file, finds it again. Rules: SPEC.md. */
+import { logToStderr } from '@synod/cluster/edge'
 import Database from 'better-sqlite3'
 import { callsBetween, type ServiceDependency } from './calls.ts'
 import { clean, countDrop, type Drops, dropReasons, type Parts, sumOfDrops } from './clean.ts'
@@ -62,7 +63,7 @@ export class TraceStore {
   constructor(options: TraceStoreOptions) {
     this.#options = options
     this.#now = options.now ?? Date.now
-    const log = options.log ?? ((line: string) => void process.stderr.write(`${line}\n`))
+    const log = options.log ?? logToStderr
     this.#file = new TraceFile(options.file, options.mostBytes, log)
     this.#trimming = setInterval(() => this.#trim(), trimEvery_ms).unref()
   }
