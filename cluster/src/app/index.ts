@@ -1,5 +1,12 @@
 /** `synod`: durable, replicated, transactional actors in the processes of an application. */
-export { DefiniteError, IndefiniteError, Refused, SynodError, Unavailable } from '../client/errors.ts'
+export {
+  AccessDenied,
+  DefiniteError,
+  IndefiniteError,
+  Refused,
+  SynodError,
+  Unavailable,
+} from '../client/errors.ts'
 export type { ReadOptions } from '../client/read-options.ts'
 export type { App as Application } from './application/application.ts'
 export type { Logger, PinoLogger } from './application/logger.ts'
@@ -84,6 +91,5 @@ export type { QueueStatus } from './queues/queue-store.ts'
 export type { CheckResult, HistoryOptions, HistoryPage, RestartResult, SagaControl } from './sagas/control.ts'
 export type { RunList, RunListOptions, TimeRange } from './sagas/run-list.ts'
 export { type SimulateOptions, simulate } from './simulation/simulate.ts'
-export { AccessDenied } from './store/access-errors.ts'
 export type { Update, WatchOptions } from './watch/watch.ts'
 export type { Emitted, StreamOptions } from './workflows/histories.ts'
