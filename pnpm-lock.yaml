@@ -20,6 +20,9 @@ importers:
       commander:
         specifier: ^15.1.0
         version: 15.1.0
+      csv-parse:
+        specifier: ^7.0.3
+        version: 7.0.3
       fastest-levenshtein:
         specifier: ^1.0.16
         version: 1.0.16
@@ -121,12 +124,18 @@ importers:
       acorn:
         specifier: 8.19.2
         version: 8.19.2
+      better-sqlite3:
+        specifier: 13.2.0
+        version: 13.2.0
       commander:
         specifier: 15.1.0
         version: 15.1.0
       croner:
         specifier: 11.2.0
         version: 11.2.0
+      csv-parse:
+        specifier: 7.0.3
+        version: 7.0.3
       fastest-levenshtein:
         specifier: 1.0.16
         version: 1.0.16
@@ -158,6 +167,9 @@ importers:
       '@opentelemetry/sdk-trace':
         specifier: 3.1.2
         version: 3.1.2(@opentelemetry/api@1.10.0)
+      '@types/better-sqlite3':
+        specifier: 9.6.0
+        version: 9.6.0
       '@types/ws':
         specifier: 8.18.2
         version: 8.18.2
@@ -1249,6 +1261,9 @@ packages:
 
   csstype@3.2.4:
     resolution: {integrity: sha512-PoKaoPzQapnEoqUSnHx1u6W6ku8CVEgKsnpmmzU3m1nwkidpPBQ8V/Zq2+bWNrsOKoKLwTGdbx6xF7BXP1zLVQ==}
+
+  csv-parse@7.0.3:
+    resolution: {integrity: sha512-YFd3QM/yo17vH91L1IOZuvl09zM0zEEtdfTcOCKWcMdM++MNaQSyp09slXyFCLaPXvHstQFx/xC8myiFHSMUvw==}
 
   detect-libc@2.1.2:
     resolution: {integrity: sha512-Btj2BOOO83o3WyH59e8MgXsxEQVcarkUOpEYrubB0urwnN10yQ364rsiByU11nZlqWYZm05i/of7io4mzihBtQ==}
@@ -2466,6 +2481,8 @@ snapshots:
   croner@11.2.0: {}
 
   csstype@3.2.4: {}
+
+  csv-parse@7.0.3: {}
 
   detect-libc@2.1.2: {}
 

@@ -15,6 +15,7 @@ import { thisMachine } from './figures/machine.ts'
 import { benchGrow } from './grow.ts'
 import { installCleanup } from './harness/cleanup.ts'
 import type { BenchOptions } from './harness/options.ts'
+import { benchImport, defaultRecords, importParts } from './import.ts'
 import { benchPut, warmUpSeconds } from './put.ts'
 import { benchReady } from './ready.ts'
 import { benchRecorder } from './recorder.ts'
@@ -52,6 +53,7 @@ const benches: Readonly<Record<string, Bench>> = {
   scaling: { run: benchScaling, seconds: scalingSeconds },
   grow: { run: benchGrow },
   size: { run: benchSize, seconds: sizeSeconds, parts: sizeParts },
+  import: { run: benchImport, parts: importParts },
   ready: { run: benchReady },
   simulation: { run: benchSimulation },
 }
@@ -167,8 +169,11 @@ await new Command('bench')
   .option('--actors <n>', `size: stored actors (default ${defaultActors})`, actorCount)
   .option('--transfer-actors <n>', 'size: actors to send over the slow link (default: all)', actorCount)
   .addOption(
-    listOption('--parts <list>', 'size, workflows: run only some of', [...sizeParts, ...workflowParts]),
+    listOption('--parts <list>', 'size, workflows, import: run only some of', [
+      ...new Set([...sizeParts, ...workflowParts, ...importParts]),
+    ]),
   )
+  .option('--records <n>', `import: rows of the file (default ${defaultRecords})`, actorCount)
   .option('--waiting <n>', `workflows: jobs in the backlog (default ${workflowDefaults.waiting})`, actorCount)
   .option('--steps <n>', `workflows: steps of the long run (default ${workflowDefaults.steps})`, stepCount)
   .addOption(listOption('--workloads <list>', 'service: run only some of', Object.keys(workloads)))

@@ -20,7 +20,9 @@ export interface BenchOptions {
   readonly actors?: number
   /** The actors that it sends over a slow link. Default: all. */
   readonly transferActors?: number
-  /** The parts of the size and workflows benchmarks. Default: all. */
+  /** The rows of the import benchmark. */
+  readonly records?: number
+  /** The parts of the size, import and workflows benchmarks. Default: all. */
   readonly parts?: readonly string[]
   /** The jobs in the backlog of the workflows benchmark, and the steps of its long run. */
   readonly waiting?: number

@@ -262,9 +262,13 @@ export const trees: Readonly<Record<string, SourceTree>> = {
         holds: 'the parent of the processes of a local cluster; causes their faults',
         imports: ['process', 'config', 'backup', 'node/logging', 'node/gateway', 'node/http', 'node/admin'],
       },
-      export: { holds: 'NDJSON export', imports: ['process', 'config', 'backup', 'app'] },
       'verify/checkers': { holds: 'linearizability and serializability checkers', imports: [] },
       verify: { holds: 'consistency checks', imports: ['process', 'backup', 'node/status'] },
+      import: { holds: 'import of exports, NDJSON and CSV', imports: [...belowLibrary, 'app', 'verify'] },
+      export: {
+        holds: 'NDJSON export',
+        imports: ['process', 'config', 'backup', 'app', 'import/checkpoint.ts'],
+      },
       overview: {
         holds: 'cluster overview and health status',
         imports: ['config', 'recording', 'node/status', 'launcher', 'verify'],
@@ -331,6 +335,7 @@ export const trees: Readonly<Record<string, SourceTree>> = {
           'workloads',
           'quorum-advisor',
           'scenarios',
+          'import',
           'export',
           'app',
           'lab',

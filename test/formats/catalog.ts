@@ -53,6 +53,7 @@ import type { salvaged } from '../../cluster/src/backup/salvage/salvage.ts'
 import type { agreementOf } from '../../cluster/src/config/agreement.ts'
 import type { clusterSchema, nodeSchema } from '../../cluster/src/config/schema.ts'
 import type { StoredFacts } from '../../cluster/src/config/stored-layout.ts'
+import type { Checkpoint as ImportCheckpoint } from '../../cluster/src/import/checkpoint.ts'
 import type { FolderLayout } from '../../cluster/src/launcher/data/data-folder.ts'
 import type { Launcher } from '../../cluster/src/launcher/launcher.ts'
 import type { RunningCluster } from '../../cluster/src/launcher/running.ts'
@@ -122,6 +123,7 @@ export interface DeclaredTypes {
   'group query result': { audit: GroupAudit; cut: CutAnswer; log: GroupLog; status: GroupStatus }
   'launcher fault rule': FaultRequest
   'launcher message': ToLauncher
+  'import checkpoint': ImportCheckpoint
   'library answer': QueryResponses | { work: WorkResponse } | NotReady
   'library collection entry': EntryRow
   'library collection marker': Marker

@@ -40,6 +40,7 @@ import { sortable } from '../../cluster/src/app/replica/timer-index.ts'
 import { encodeFrame, guardGroups, signature, type Timeline } from '../../cluster/src/backup/format.ts'
 import { firstIncarnation } from '../../cluster/src/backup/timeline.ts'
 import { digestOf as mapDigest } from '../../cluster/src/config/agreement.ts'
+import { checkpointKey } from '../../cluster/src/import/checkpoint.ts'
 import type { Principal } from '../../cluster/src/node/gateway/principal.ts'
 import { adminToken, viewerToken } from '../../cluster/src/node/http/auth/access.ts'
 import { hashToken, tokenPrefix } from '../../cluster/src/node/http/auth/token-verifier.ts'
@@ -146,6 +147,7 @@ function keys(): Record<string, unknown> {
     'sample index key': encodeElements(['a', 1, true]),
     'sample index key with escapes': Buffer.from(encodeElements(['\0😀', -1.5, false])),
     'sample index names': [storedName('carts', 'byUser'), ...placementIndexes(shard).map(({ name }) => name)],
+    'sample key of an import checkpoint': checkpointKey('id', { keyspace: 'kv', index: 1 }),
     'sample key of an erasure marker': erasureKey('acme/'),
     'sample key of a collection entry': entryKey(entryPrefix('carts', 'acme/7', 'items'), head, 7),
     'sample key of a collection marker': markerKey('acme/7', head),

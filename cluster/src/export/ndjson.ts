@@ -10,6 +10,7 @@ import { isJournalState } from '../app/model/sagas/journal-format.ts'
 import { type Begin, salvageWarnings, timelineName } from '../backup/format.ts'
 import type { GroupStates } from '../backup/group-states.ts'
 import { keyspacesOf } from '../config/stored-layout.ts'
+import { isCheckpointKey } from '../import/checkpoint.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { printable } from '../text/printable.ts'
 import { type Row, rowsIn, valueIn } from './rows.ts'
@@ -63,7 +64,8 @@ export async function* exportLines(
   const isApplication = begin.cluster === 'app'
   const isWorkflowEntry = workflowEntryFilter(copies)
   let rows = 0
-  for (const { keyspace, key, value, version } of rowsIn(copies, header.keyspaces)) {
+  for (const { keyspace, key, value, version, clockMs } of rowsIn(copies, header.keyspaces)) {
+    if (isCheckpointKey(key)) continue
     const actor = isApplication && keyspace === actorKeyspace ? actorNameOf(key) : undefined
     if (
       actor !== undefined &&
@@ -71,7 +73,8 @@ export async function* exportLines(
     )
       continue
     rows++
-    yield { type: 'row', keyspace, key, actor, value, version }
+    const hasDelays = actor !== undefined && isRow(value) && value.timers !== undefined
+    yield { type: 'row', keyspace, key, actor, value, version, ...(hasDelays && { clockMs }) }
   }
   yield { type: 'end', rows }
 }

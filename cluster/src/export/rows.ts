@@ -1,16 +1,20 @@
 /** Reads the rows of a backup (SPEC.md, XP1 and XP4). */
 import type { GroupStates, Keys } from '../backup/group-states.ts'
 
-export type Row = Keys[number] & { readonly keyspace: string }
+export type Row = Keys[number] & {
+  readonly keyspace: string
+  /** [XP6] The clock of the row's group. */
+  readonly clockMs?: number | undefined
+}
 
 /** Every row of these keyspaces once, group by group. */
 export function* rowsIn({ groups, keys }: GroupStates, keyspaces: readonly string[]): Generator<Row> {
   for (const keyspace of keyspaces) {
-    for (const { store } of groups.values()) {
+    for (const { store, position } of groups.values()) {
       // `0` is the character after `/`.
       for (const [item, stored] of store.table('v').scan(`${keyspace}/`, `${keyspace}0`)) {
         const { value, version } = stored as Pick<Row, 'value' | 'version'>
-        yield { keyspace, key: item.slice(keyspace.length + 1), value, version }
+        yield { keyspace, key: item.slice(keyspace.length + 1), value, version, clockMs: position.timeMs }
       }
     }
     for (const entry of keys.get(keyspace) ?? []) yield { keyspace, ...entry }

@@ -19,37 +19,79 @@ export function decodeText(bytes: Buffer, source: string): string {
 
 /** Like `decodeText`, for input that is too large for one string. A chunk may end within a character. */
 export function* decodeChunks(chunks: Iterable<Buffer>, source: string): Generator<string> {
-  let decoder: InstanceType<typeof TextDecoder> | undefined
-  let line = 1
-  const decode = (bytes: Buffer, stream: boolean): string => {
-    const encoding = decoder?.encoding ?? detectEncoding(bytes)
-    if (encoding === 'utf-32') throw invalid(source, 'it is UTF-32 or binary data')
-    decoder ??= new TextDecoder(encoding, { fatal: true })
-    try {
-      return decoder.decode(bytes, { stream })
-    } catch {
-      if (encoding !== 'utf-8') throw invalid(source, 'it is not valid UTF-16')
-      const lines = bytes.toString('latin1').split('\n')
-      const index = lines.findIndex(text => !isUtf8(Buffer.from(text, 'latin1')))
-      throw invalid(source, `line ${line + Math.max(0, index)} is not valid UTF-8 (Latin-1 or Windows-1252?)`)
-    }
-  }
-  let pending = Buffer.alloc(0)
-  for (const chunk of chunks) {
-    pending = Buffer.concat([pending, chunk])
-    // Detection needs four bytes, and a pipe may deliver fewer.
-    if (pending.length < 4) continue
-    const text = decode(pending, true)
-    pending = Buffer.alloc(0)
-    line += text.split('\n').length - 1
-    yield text
-  }
-  yield decode(pending, false)
+  const decoder = new ChunkDecoder(source)
+  for (const chunk of chunks) yield decoder.write(chunk)
+  yield decoder.end()
 }
 
-function invalid(source: string, cause: string): Failure {
-  return new Failure(`${source}: ${cause}; convert it to UTF-8`, exitCode.usage)
+export interface DecodeOptions {
+  /** Replaces the detection, unless the text has a byte order mark. */
+  readonly encoding?: string | undefined
+  /** Ends the message about invalid bytes. */
+  readonly remedy?: string
 }
+
+/** The incremental form of `decodeText`. */
+export class ChunkDecoder {
+  readonly #source: string
+  readonly #options: DecodeOptions
+  #decoder: InstanceType<typeof TextDecoder> | undefined
+  #pending = Buffer.alloc(0)
+  #line = 1
+
+  constructor(source: string, options: DecodeOptions = {}) {
+    this.#source = source
+    this.#options = options
+  }
+
+  write(chunk: Buffer): string {
+    this.#pending = Buffer.concat([this.#pending, chunk])
+    // Detection needs four bytes, and a pipe may deliver fewer.
+    if (this.#pending.length < 4) return ''
+    const text = this.#decode(true)
+    this.#pending = Buffer.alloc(0)
+    this.#line += text.split('\n').length - 1
+    return text
+  }
+
+  end(): string {
+    return this.#decode(false)
+  }
+
+  #decode(stream: boolean): string {
+    const bytes = this.#pending
+    this.#decoder ??= new TextDecoder(this.#encodingOf(bytes), { fatal: true })
+    try {
+      return this.#decoder.decode(bytes, { stream })
+    } catch {
+      const { encoding } = this.#decoder
+      if (encoding !== 'utf-8')
+        throw this.#invalid(`it is not valid ${encoding.replace(/utf-16.*/, 'UTF-16')}`)
+      // The chunk may start within a character.
+      const lines = bytes
+        .toString('latin1')
+        .replace(/^[\x80-\xbf]{1,3}/, '')
+        .split('\n')
+      const index = lines.findIndex(text => !isUtf8(Buffer.from(text, 'latin1')))
+      throw this.#invalid(
+        `line ${this.#line + Math.max(0, index)} is not valid UTF-8 (Latin-1 or Windows-1252?)`,
+      )
+    }
+  }
+
+  #encodingOf(start: Buffer): string {
+    const detected = detectEncoding(start)
+    if (detected === 'utf-32') throw this.#invalid('it is UTF-32 or binary data', defaultRemedy)
+    const hasMark = /^(efbbbf|fffe|feff)/.test(start.toString('hex', 0, 3))
+    return hasMark ? detected : (this.#options.encoding ?? detected)
+  }
+
+  #invalid(cause: string, remedy = this.#options.remedy ?? defaultRemedy): Failure {
+    return new Failure(`${this.#source}: ${cause}; ${remedy}`, exitCode.usage)
+  }
+}
+
+const defaultRemedy = 'convert it to UTF-8'
 
 /** Far above the size of a request. */
 const maxInputMiB = 64

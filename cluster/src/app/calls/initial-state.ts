@@ -28,6 +28,10 @@ const prefix = '/~initial-state/'
 const maxReportedFields = 10
 const maxValueLength = 80
 
+export function initialStateKey(type: string): string {
+  return prefix + type
+}
+
 /** Updates the records, and reports each type whose initial state has changed. */
 export async function checkInitialStates(
   store: Store,
@@ -42,7 +46,7 @@ export async function checkInitialStates(
   // A field that holds the current time must differ from its sample.
   await store.environment.sleep(2)
   const check = async (actor: Actor, sample: InitialState): Promise<Attempt<undefined>> => {
-    const row = { keyspace, key: prefix + actor.type }
+    const row = { keyspace, key: initialStateKey(actor.type) }
     const [{ value = null, version = 0 } = {}] = await store.read([row], caller)
     const { record, changes } = compare(actor, sample, value as InitialStateRecord | null, hasOlderData)
     if (changes.length > 0) report(warningFor(actor, changes, record))

@@ -258,6 +258,12 @@ export const commands: readonly ListedCommand[] = [
     load: async () => (await import('./export.ts')).exportData,
   },
   {
+    name: 'import',
+    chapter: 'Applications and data',
+    summary: 'load an export, NDJSON or CSV into keyspaces or actors',
+    load: async () => (await import('./import.ts')).importData,
+  },
+  {
     name: 'load',
     chapter: 'Testing',
     summary: 'generate load and measure throughput and latency',

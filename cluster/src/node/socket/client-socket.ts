@@ -17,6 +17,7 @@ import { AnswerFrames } from './answer-frames.ts'
 import type { LeaderReport, LocalLeaders } from './leaders.ts'
 import { isPlainTransact } from './plain-request.ts'
 import { type Read, ReadQueue } from './read-queue.ts'
+import { isShopImport } from './shop-import.ts'
 import { briefAnswers, closeCodes, leaderReports, socketLimits } from './socket-codes.ts'
 import { applicationRequestSchema, readFrame, requestSchema, type SocketFailure } from './socket-frame.ts'
 import { concluded, describe } from './socket-request.ts'
@@ -186,7 +187,7 @@ export class ClientSocket {
       if (request.type === 'lookup') this.#shareSession(request.id)
       if (request.type === 'transact') {
         if (request.id !== undefined) this.#shareSession(request.id)
-        rejectShopWrites(request.operations)
+        if (!isShopImport(request.operations, this.#principal)) rejectShopWrites(request.operations)
         if (!hasRoom && bytesOfOperations(request.operations) > smallBytes) {
           this.#answer(number, unrecordIfOverloaded(open, tooMuchReceived), open)
           return

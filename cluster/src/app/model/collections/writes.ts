@@ -26,6 +26,17 @@ interface StagedRow {
   readonly value: EntryRow
 }
 
+/** [CO4] Hands the entries of a generation to the garbage collector. */
+export function garbageMarker(
+  { type, key, field }: Readonly<Record<'type' | 'key' | 'field', string>>,
+  head: Head,
+  nowMs: number,
+): Operation {
+  const prefix = entryPrefix(type, key, field)
+  const value: Marker = { state: { ...head, prefix }, timers: { collect: Math.floor(nowMs) } }
+  return { op: 'put', keyspace, key: markerKey(key, head), value }
+}
+
 /** [CO2] Only the staged rows that the final heads cover are written. So restoring the actor's row undoes an append. */
 export class CollectionWrites {
   readonly #actor: Actor
@@ -81,9 +92,7 @@ export class CollectionWrites {
   markerPuts(stored: Heads | undefined, heads: Heads | undefined, nowMs: number): Operation[] {
     return Object.entries(stored ?? {}).flatMap(([field, head]): Operation[] => {
       if (headIn(heads, field)?.generation === head.generation) return []
-      const prefix = entryPrefix(this.#actor.type, this.#key, field)
-      const value: Marker = { state: { ...head, prefix }, timers: { collect: Math.floor(nowMs) } }
-      return [{ op: 'put', keyspace, key: markerKey(this.#key, head), value }]
+      return [garbageMarker({ type: this.#actor.type, key: this.#key, field }, head, nowMs)]
     })
   }
 

@@ -1,0 +1,115 @@
+/** [IM8] Infers the types of CSV columns, and converts their cells. */
+import { parseJson } from './input.ts'
+import { excerpt, InvalidRow } from './record.ts'
+
+export type ColumnType = 'string' | 'number' | 'boolean' | 'json' | 'skip'
+export type DecimalMark = '.' | ','
+
+/** With optional thousands separators. */
+const numberForms: Readonly<Record<DecimalMark, RegExp>> = {
+  '.': /^[-+−]?(?=\.?\d)(\d*|[1-9]\d{0,2}([,'’\s]\d{3})+)(\.\d+)?(e[-+]?\d+)?$/i,
+  ',': /^[-+−]?(?=,?\d)(\d*|[1-9]\d{0,2}([.'’\s]\d{3})+)(,\d+)?(e[-+]?\d+)?$/i,
+}
+const plainInteger = /^(0|-?[1-9]\d{0,14})$/
+/** Postal codes, telephone numbers and long IDs. */
+const identifier = /^(0\d+|\+\d{7,}|-?\d{16,}|=".*")$/
+/** What a cell format adds to a number. */
+const decoration = /[\p{Sc}%()]|^'|-$/gu
+/** How a spreadsheet saves a number of 12 digits or more. */
+const abbreviated = /^-?\d([.,]\d{1,5})?E\+(1[1-9]|2\d)$/
+const formulaError = /^#(N\/A|REF!|VALUE!|DIV\/0!|NAME\?|NUM!|NULL!|#{4,})$/
+const booleans: ReadonlyMap<string, boolean> = new Map([
+  ...['true', 'yes', '1', 'wahr', 'vrai', 'verdadero'].map(word => [word, true] as const),
+  ...['false', 'no', '0', 'falsch', 'faux', 'falso'].map(word => [word, false] as const),
+])
+/** `yes` and `1` are read as booleans only in a column that is known to hold them. */
+const booleanWord = /^(true|false|wahr|falsch|vrai|faux|verdadero|falso)$/i
+
+/** Half of the values decide, so that a typing error is reported instead of turning its column into text. */
+export function inferType(cells: readonly string[]): ColumnType {
+  const values = cells.map(cell => cell.trim()).filter(cell => cell !== '')
+  const mostly = (test: (cell: string) => boolean): boolean => 2 * values.filter(test).length >= values.length
+  if (values.length === 0 || values.some(cell => identifier.test(cell))) return 'string'
+  if (mostly(cell => booleanWord.test(cell))) return 'boolean'
+  return mostly(cell => marksOf(cell.replace(decoration, '').trim()).length > 0) ? 'number' : 'string'
+}
+
+/** The decimal marks with which the cell is a number. */
+function marksOf(cell: string): DecimalMark[] {
+  return (['.', ','] as const).filter(mark => numberForms[mark].test(cell))
+}
+
+/** By the first number that can be read in only one way. */
+export function inferDecimalMark(cells: readonly string[]): DecimalMark | undefined {
+  return cells.map(marksOf).find(marks => marks.length === 1)?.[0]
+}
+
+export function isRegionalDate(cell: string): boolean {
+  return /^(\d\d?([./-])\d\d?\2(\d\d){1,2}|\d\d?[ -][a-z]{3}[ -]\d{2,4}|\d{4}\/\d\d?\/\d\d?)(\s|$)/i.test(
+    cell,
+  )
+}
+
+export interface CellFormat {
+  readonly type: ColumnType
+  readonly source: 'option' | 'definition' | 'inferred'
+  readonly decimal: DecimalMark | undefined
+  readonly delimiter: string
+}
+
+/** Returns undefined for an empty cell that is not text. Throws `InvalidRow`. */
+export function convertCell(cell: string, format: CellFormat): unknown {
+  const { type, source } = format
+  if (source !== 'option') rejectLostValue(cell)
+  // Programs write ="007" to keep a spreadsheet from dropping the zeros.
+  if (type === 'string') return /^="([^"]*)"$/.exec(cell)?.[1] ?? cell
+  const text = cell.trim()
+  if (text === '' || type === 'skip') return undefined
+  if (type === 'json') return parseJson(text)
+  if (type === 'number') return parseNumber(text, format)
+  const value = booleans.get(text.toLowerCase())
+  if (value === undefined) throw new InvalidRow(`${excerpt(cell)} is neither true nor false`)
+  return value
+}
+
+function rejectLostValue(cell: string): void {
+  if (formulaError.test(cell)) throw new InvalidRow(`${excerpt(cell)} is a spreadsheet error`)
+  if (abbreviated.test(cell))
+    throw new InvalidRow(
+      `${excerpt(cell)} looks like a long number that a spreadsheet has rounded: save the column as text`,
+    )
+}
+
+function parseNumber(text: string, format: CellFormat): number {
+  if (plainInteger.test(text)) return Number(text)
+  if (format.source === 'inferred' && identifier.test(text))
+    throw new InvalidRow(
+      `${excerpt(text)} would lose characters as a number, but the earlier rows have numbers`,
+    )
+  const mark = decimalMarkFor(text, format)
+  const digits = text
+    .replace(mark === '.' ? /[,'’\s]/g : /[.'’\s]/g, '')
+    .replace(',', '.')
+    .replace('−', '-')
+  const value = Number(digits)
+  const significant = digits.replace(/e.*|\D/gi, '').replace(/^0+|0+$/g, '')
+  const isUnsafe = !/e/i.test(digits) && Math.abs(value) > Number.MAX_SAFE_INTEGER
+  if (!Number.isFinite(value) || isUnsafe || significant.length > 17)
+    throw new InvalidRow(`${excerpt(text)} has too many digits for a number`)
+  return value
+}
+
+function decimalMarkFor(text: string, { decimal, delimiter }: CellFormat): DecimalMark {
+  if (decimal !== undefined && numberForms[decimal].test(text)) return decimal
+  const [mark, other] = marksOf(text)
+  if (mark === undefined) throw new InvalidRow(`${excerpt(text)} is not a plain number`)
+  if (decimal !== undefined)
+    throw new InvalidRow(`${excerpt(text)} does not use the decimal mark "${decimal}" (--decimal)`)
+  // In a comma-separated file, 1.234 has a decimal point unless other values contradict that.
+  const isAmbiguous = other !== undefined && (delimiter === ',' ? /,/ : /[.,]/).test(text)
+  if (isAmbiguous)
+    throw new InvalidRow(
+      `${excerpt(text)} may have a decimal mark or a thousands separator: add --decimal point or --decimal comma`,
+    )
+  return mark
+}

@@ -1,0 +1,280 @@
+/** Checks the staged records against the cluster, and writes them lane by lane (SPEC.md, IM3, IM4 and IM9). */
+import { locate, type Operation, shopKeyspaces, transactionLimits } from '@synod/actors'
+import { nanoid } from 'nanoid'
+import { generationLength } from '../app/model/collections/format.ts'
+import type { OnKey } from '../client/optimistic-retry.ts'
+import { Failure } from '../process/failure.ts'
+import { counted } from '../text/format.ts'
+import { Batch, batchLimits, needsClock } from './batch.ts'
+import {
+  type Checkpoint,
+  type Counts,
+  checkpointKey,
+  initialCheckpoint,
+  type Lane,
+  type Outcome,
+  totalOf,
+} from './checkpoint.ts'
+import { compare, type ExistingRows, readExisting, relevantKeys } from './existing.ts'
+import { actorRowOf, describeRecord, excerpt, type ImportRecord, tenantOf } from './record.ts'
+import { maxProblems } from './stage.ts'
+import type { Staging } from './staging.ts'
+import { isQuorumKeyspace, type RetryOptions, type Target, withRetries } from './target.ts'
+
+export type ConflictPolicy = 'fail' | 'skip' | 'replace'
+
+export interface LoadOptions extends RetryOptions {
+  readonly id: string
+  readonly onConflict: ConflictPolicy
+}
+
+interface LaneState extends Lane {
+  /** Where its checkpoint is stored. */
+  readonly place: OnKey
+  checkpoint: Checkpoint
+  /** Of the stored checkpoint; 0 if there is none. */
+  version: number
+  /** Until a lane meets an existing row, it writes without reading first. */
+  mustRead: boolean
+  /** The share of `batchLimits` that its next batch may use. */
+  share: number
+}
+
+type Decision = Outcome | { readonly problem: string }
+
+/** Enough to keep the nodes busy, and few enough to leave capacity for other clients. */
+const concurrentBatches = 4
+const noRows: ExistingRows = new Map()
+
+export class Loader {
+  readonly #staging: Staging
+  readonly #target: Target
+  readonly #options: LoadOptions
+  readonly #lanes: readonly LaneState[]
+
+  constructor(staging: Staging, target: Target, options: LoadOptions) {
+    this.#staging = staging
+    this.#target = target
+    this.#options = options
+    this.#lanes = staging.lanes().map(lane => ({
+      ...lane,
+      place: { keyspace: checkpointKeyspace(target, lane), key: checkpointKey(options.id, lane) },
+      checkpoint: initialCheckpoint,
+      version: 0,
+      mustRead: isQuorumKeyspace(target, lane.keyspace),
+      share: 1,
+    }))
+  }
+
+  /** The finished records, including those of earlier runs. */
+  get counts(): Counts {
+    const sum = { ...initialCheckpoint.counts }
+    for (const { checkpoint } of this.#lanes) {
+      for (const outcome of Object.keys(sum) as Outcome[]) sum[outcome] += checkpoint.counts[outcome]
+    }
+    return sum
+  }
+
+  /** Reads the checkpoints of an earlier run. */
+  async resume(): Promise<void> {
+    await this.#eachLane(async lane => {
+      await this.#readCheckpoint(lane)
+      return false
+    })
+  }
+
+  /** Writes nothing. Returns the counts that `write` would reach, or throws `Failure`. */
+  async check(): Promise<Counts> {
+    const { reporter } = this.#options
+    const counts = this.counts
+    const fewKeys = new Map<string, ReadonlySet<string> | undefined>()
+    for (const keyspace of this.#staging.keyspaces) {
+      fewKeys.set(keyspace, await withRetries(this.#options, () => this.#target.fewKeys(keyspace)))
+      if (isQuorumKeyspace(this.#target, keyspace))
+        reporter.warning(
+          `${keyspace} is a quorum keyspace, without conditional writes: do not change the imported keys until the import has finished`,
+        )
+    }
+    const problems: { line: number; problem: string }[] = []
+    let problemCount = 0
+    const positions = new Map<Lane, string>()
+    await this.#eachLane(async lane => {
+      const records = this.#page(lane, positions.get(lane) ?? lane.checkpoint.after)
+      const keys = relevantKeys(records, this.#staging, undefined).filter(
+        key => fewKeys.get(lane.keyspace)?.has(key) ?? true,
+      )
+      const existing = await readExisting(this.#target, lane.keyspace, keys)
+      lane.mustRead ||= existing.size > 0
+      for (const [{ line, key }, decision] of await this.#decideAll(records, existing)) {
+        positions.set(lane, key)
+        if (typeof decision === 'string') counts[decision] += 1
+        else {
+          problems.push({ line, ...decision })
+          problemCount += 1
+        }
+      }
+      problems.sort((a, b) => a.line - b.line).splice(maxProblems)
+      this.#reportProgress('checking', totalOf(counts) + problemCount)
+      return records.length > 0
+    })
+    for (const { line, problem } of problems) reporter.problem(line, problem)
+    if (problemCount > 0)
+      throw new Failure(`the input conflicts with the cluster's data in ${counted(problemCount, 'record')}`)
+    return counts
+  }
+
+  /** Call `check` first. */
+  async write(): Promise<Counts> {
+    await this.#eachLane(async (lane, isRetry) => {
+      if (isRetry) {
+        lane.mustRead = true
+        await this.#readCheckpoint(lane)
+      }
+      const records = this.#page(lane, lane.checkpoint.after)
+      if (records.length === 0) return false
+      await this.#commit(lane, await this.#plan(lane, records))
+      this.#reportProgress('writing', totalOf(this.counts))
+      return true
+    })
+    return this.counts
+  }
+
+  /** Afterwards, the same input starts a new import. */
+  async deleteCheckpoints(): Promise<void> {
+    const deletions = this.#lanes.map(({ place }): Operation => ({ op: 'delete', ...place }))
+    const byKind = Map.groupBy(deletions, ({ keyspace }) => isQuorumKeyspace(this.#target, keyspace))
+    for (const operations of byKind.values()) {
+      while (operations.length > 0) {
+        const some = operations.splice(0, transactionLimits.operations)
+        await withRetries(this.#options, () => this.#target.commit(some))
+      }
+    }
+  }
+
+  /** Runs `step` on the lanes in rotation until it has returned false for each. After an error, no new attempt starts. */
+  async #eachLane(step: (lane: LaneState, isRetry: boolean) => Promise<boolean>): Promise<void> {
+    const queue = [...this.#lanes]
+    const errors: unknown[] = []
+    const work = async (): Promise<void> => {
+      while (queue.length > 0) {
+        const lane = queue.shift() as LaneState
+        const hasMore = await withRetries(this.#options, async previous => {
+          lane.share = previous
+            ? Math.max(lane.share / 2, 1 / batchLimits.rows)
+            : Math.min(1.25 * lane.share, 1)
+          return errors.length === 0 && step(lane, previous !== undefined)
+        })
+        if (hasMore) queue.push(lane)
+      }
+    }
+    await Promise.all(
+      Array.from({ length: concurrentBatches }, () => work().catch(error => errors.push(error))),
+    )
+    if (errors.length > 0) throw errors[0]
+  }
+
+  async #readCheckpoint(lane: LaneState): Promise<void> {
+    const [found] = await this.#target.read(lane.place.keyspace, [lane.place.key])
+    if (found !== undefined && found.version !== 0) {
+      lane.checkpoint = found.value as Checkpoint
+      lane.version = found.version
+    } else if (lane.version !== 0)
+      throw new Failure('another process has finished or restarted the import of the same input')
+  }
+
+  #page(lane: LaneState, after: string): ImportRecord[] {
+    return this.#staging.page(lane, after, lane.share * batchLimits.rows, lane.share * batchLimits.bytes)
+  }
+
+  async #decideAll(
+    records: readonly ImportRecord[],
+    existing: ExistingRows,
+  ): Promise<[ImportRecord, Decision][]> {
+    const decisions: [ImportRecord, Decision][] = []
+    for (const record of records)
+      decisions.push([record, existing.size === 0 ? 'created' : await this.#decide(record, existing)])
+    return decisions
+  }
+
+  async #decide(record: ImportRecord, existing: ExistingRows): Promise<Decision> {
+    const { onConflict } = this.#options
+    switch (await compare(record, existing, this.#staging, this.#target)) {
+      case 'absent':
+        return 'created'
+      case 'equal':
+        // The comparison ignores when timers are due.
+        return onConflict === 'replace' && actorRowOf(record)?.timers !== undefined ? 'replaced' : 'unchanged'
+      case 'different':
+        if (onConflict !== 'fail') return onConflict === 'skip' ? 'skipped' : 'replaced'
+        return {
+          problem: `${describeRecord(record)} already exists with other data: add --on-conflict skip or replace`,
+        }
+      case 'erasing':
+        return {
+          problem: `tenant ${excerpt(tenantOf(record.key))} is being erased: let the erasure finish, or list the tenant in --exclude-tenants`,
+        }
+    }
+  }
+
+  async #plan(
+    { keyspace, checkpoint, mustRead, share }: LaneState,
+    records: readonly ImportRecord[],
+  ): Promise<Batch> {
+    const staging = this.#staging
+    const existing =
+      mustRead || checkpoint.partial !== undefined
+        ? await readExisting(this.#target, keyspace, relevantKeys(records, staging, checkpoint.partial))
+        : noRows
+    const decisions = await this.#decideAll(records, existing)
+    const groupOf = ({ key }: ImportRecord): string => locate(this.#target.map, keyspace, key)?.group ?? ''
+    const clocks = new Map<string, number>()
+    for (const group of new Set(
+      records.filter(record => needsClock(record, existing, checkpoint)).map(groupOf),
+    ))
+      clocks.set(group, await this.#target.clockMs(group))
+    const batch = new Batch({
+      checkpoint,
+      existing,
+      staging,
+      maxRows: Math.ceil(share * batchLimits.rows),
+      maxBytes: share * batchLimits.bytes,
+      clockMs: record => clocks.get(groupOf(record)) as number,
+      newGeneration: () => nanoid(generationLength),
+    })
+    for (const [record, decision] of decisions) {
+      if (typeof decision !== 'string') throw new Failure(`line ${record.line}: ${decision.problem}`)
+      if (!batch.add(record, decision)) break
+    }
+    return batch
+  }
+
+  async #commit(lane: LaneState, { operations, checkpoint }: Batch): Promise<void> {
+    // [IM11]
+    const writes = shopKeyspaces.includes(lane.keyspace)
+      ? operations.map(one => ({ ...one, external: true }))
+      : operations
+    lane.version = await this.#target.commit([
+      ...writes,
+      { op: 'put', ...lane.place, value: checkpoint, version: lane.version },
+    ])
+    lane.checkpoint = checkpoint
+  }
+
+  #reportProgress(phase: string, done: number): void {
+    const { size } = this.#staging
+    this.#options.reporter.progress(
+      `${phase}: ${done} of ${counted(size, 'record')} (${Math.floor((100 * done) / size)}%)`,
+    )
+  }
+}
+
+/** The lane's own keyspace, so that a token for it suffices. The shop's keyspaces hold only the shop's rows. */
+function checkpointKeyspace({ map }: Target, { keyspace }: Lane): string {
+  if (!shopKeyspaces.includes(keyspace)) return keyspace
+  const other = ['kv', ...Object.keys(map.keyspaces)].find(
+    name => Object.hasOwn(map.keyspaces, name) && !shopKeyspaces.includes(name),
+  )
+  if (other === undefined)
+    throw new Failure("importing the shop's data needs another keyspace for its checkpoints: add one")
+  return other
+}

@@ -1,0 +1,230 @@
+/** [IM6] Converts rows of plain NDJSON or CSV to keys or actors. */
+import { errorMessage } from '@synod/runtime/errors'
+import type { Json } from '@synod/runtime/protocol'
+import { nanoid } from 'nanoid'
+import type { InitialStateRecord } from '../app/calls/initial-state.ts'
+import { Counter } from '../app/model/actors/counter.ts'
+import { type Actor, actor as defineActor } from '../app/model/actors/definition.ts'
+import { keyspace as actorKeyspace, checkKey, rowKey } from '../app/model/actors/keys.ts'
+import { firstState, jsonOf, rowOf } from '../app/model/actors/row.ts'
+import { checked } from '../app/model/actors/schema.ts'
+import { collectionsOf } from '../app/model/collections/fields.ts'
+import { generationLength, type Head } from '../app/model/collections/format.ts'
+import { valueIn } from '../app/model/indexes/index-values.ts'
+import { socketLimits } from '../node/socket/socket-codes.ts'
+import { codeOf } from '../process/failure.ts'
+import type { RowShape } from './csv.ts'
+import type { ColumnType } from './csv-values.ts'
+import { type Fields, findKeyField, invalidInput, missingKeyField } from './input.ts'
+import { checkStoreKey, checkValue, excerpt, type ImportRecord, InvalidRow, type Reporter } from './record.ts'
+import type { Staging } from './staging.ts'
+
+export interface PlainRows extends RowShape {
+  /** Throws `InvalidRow`. */
+  recordOf(fields: Fields, line: number): ImportRecord
+}
+
+/** The first row decides which field holds the key. */
+class KeyField {
+  name: string | undefined
+  readonly #requested: string | undefined
+
+  constructor(requested: string | undefined) {
+    this.#requested = requested
+  }
+
+  /** Returns the key and the other fields. */
+  split(fields: Fields): [string, Record<string, unknown>] {
+    this.name ??= findKeyField(Object.keys(fields), this.#requested)
+    if (this.name === undefined) throw new InvalidRow(missingKeyField(Object.keys(fields), this.#requested))
+    const { [this.name]: key, ...others } = fields
+    if (key === undefined || key === '')
+      throw new InvalidRow(`the key (${excerpt(this.name)}) is missing or empty`)
+    if (typeof key !== 'string' && !Number.isSafeInteger(key))
+      throw new InvalidRow(`the key must be a string or an integer, not ${excerpt(key)}`)
+    return [String(key), others]
+  }
+}
+
+export function keyspaceRows(
+  keyspace: string,
+  options: { readonly key?: string | undefined; readonly value?: string | undefined },
+): PlainRows {
+  const keyField = new KeyField(options.key)
+  /** Whether the header or the first row has only a key and a `value`. */
+  let hasPairs: boolean | undefined
+  const isPair = (names: readonly string[]): boolean =>
+    options.value === undefined && options.key !== 'value' && names.length === 2 && names.includes('value')
+  return {
+    onHeader(names) {
+      hasPairs = isPair(names)
+    },
+    recordOf(fields, line) {
+      const [key, others] = keyField.split(fields)
+      hasPairs ??= isPair(Object.keys(fields))
+      const valueField = hasPairs ? 'value' : options.value
+      if (valueField !== undefined && !Object.hasOwn(fields, valueField))
+        throw new InvalidRow(`the field ${excerpt(valueField)} is missing or empty`)
+      if (hasPairs && Object.keys(others).length > 1)
+        throw new InvalidRow(
+          'the first row has only a key and a value, but this row has other fields: move them into "value"',
+        )
+      const value = valueField === undefined ? others : fields[valueField]
+      checkStoreKey(key, false)
+      checkValue(value)
+      return { keyspace, key, line, value }
+    },
+  }
+}
+
+/** A definition with the recorded fields, counters and version. It has no schema, bounds or collections. */
+export function recordedActor(type: string, record: InitialStateRecord | undefined): Actor {
+  if (record === undefined)
+    throw invalidInput(
+      `the cluster has no definition of the actor type ${excerpt(type)}: check the name, or add --module with the file that exports it`,
+    )
+  const { fields, counters } = record.latest
+  const unbounded = Object.entries(counters).map(([name, initial]) => [
+    name,
+    new Counter(Number(initial), { min: Number.MIN_SAFE_INTEGER }),
+  ])
+  const state = { ...fields, ...Object.fromEntries(unbounded) }
+  return defineActor({ type, version: record.version, state: () => state, on: {} }) as unknown as Actor
+}
+
+export interface ActorRowOptions {
+  readonly key: string | undefined
+  /** False for a `recordedActor`. */
+  readonly isComplete: boolean
+  readonly staging: Staging
+  readonly reporter: Reporter
+}
+
+const maxReportedFields = 20
+
+export class ActorRows implements PlainRows {
+  /** Lacks the fields that are initially null. */
+  readonly fieldTypes = new Map<string, ColumnType>()
+  readonly #actor: Actor
+  readonly #options: ActorRowOptions
+  readonly #keyField: KeyField
+  readonly #names: ReadonlySet<string>
+  readonly #reported = new Set<string>()
+
+  constructor(actor: Actor, options: ActorRowOptions) {
+    this.#actor = actor
+    this.#options = options
+    this.#keyField = new KeyField(options.key)
+    const initial = actor.definition.state()
+    this.#names = new Set(Object.keys(initial))
+    for (const [name, value] of Object.entries(initial)) {
+      const type = value instanceof Counter ? 'number' : typeOf(value)
+      if (type !== undefined) this.fieldTypes.set(name, type)
+    }
+    options.staging.counterNames.set(actor.type, new Set(firstState(actor).counters.keys()))
+  }
+
+  recordOf(fields: Fields, line: number): ImportRecord {
+    const [key, given] = this.#keyField.split(fields)
+    const keyName = this.#keyField.name as string
+    if (this.#names.has(keyName)) {
+      const isNumber = this.fieldTypes.get(keyName) === 'number' && String(Number(key)) === key
+      given[keyName] = isNumber ? Number(key) : key
+    }
+    try {
+      checkKey(this.#actor.type, key, 'the key')
+      return this.#build(rowKey(this.#actor.type, key), given, line)
+    } catch (error) {
+      // The library reports an invalid key, state or index value with such a code.
+      throw codeOf(error).startsWith('SYNOD_') ? new InvalidRow(errorMessage(error)) : error
+    }
+  }
+
+  #build(key: string, given: Fields, line: number): ImportRecord {
+    const actor = this.#actor
+    const initial = firstState(actor)
+    // A recorded default may be a random ID. The application adds missing fields when it reads the actor (AP36).
+    const state: Record<string, unknown> = this.#options.isComplete ? { ...initial.state } : {}
+    const replaces = collectionsOf(actor).filter(name => Object.hasOwn(given, name))
+    let counters: Record<string, number> | undefined
+    for (const [name, value] of Object.entries(given)) {
+      const counter = initial.counters.get(name)
+      if (counter !== undefined) counters = { ...counters, [name]: counterValue(name, value, counter) }
+      else if (!replaces.includes(name)) state[name] = this.#fieldValue(name, value)
+    }
+    let row = rowOf(actor, jsonOf(actor, state), {})
+    checked(actor.definition.schema?.state, state, 'state')
+    for (const field of replaces) {
+      const head = this.#stageEntries(key, field, given[field])
+      if (head.length > 0) row = { ...row, collections: { ...row.collections, [field]: head } }
+    }
+    for (const index of Object.keys(actor.definition.index ?? {}))
+      valueIn(actor, index, { row: key, kept: row })
+    const value: unknown = row
+    checkValue(value, socketLimits.rowLevels)
+    return {
+      keyspace: actorKeyspace,
+      key,
+      line,
+      value,
+      actor: counters ? { counters, replaces } : { replaces },
+    }
+  }
+
+  #fieldValue(name: string, value: unknown): unknown {
+    if (!this.#names.has(name)) this.#checkUnknownField(name)
+    const expected = this.fieldTypes.get(name)
+    // A schema can allow several types.
+    const isChecked =
+      expected !== undefined && value !== null && this.#actor.definition.schema?.state === undefined
+    if (!isChecked || typeOf(value) === expected) return value
+    const kind = expected === 'json' ? 'an object or array' : `a ${expected}`
+    throw new InvalidRow(
+      `${excerpt(name)} is ${excerpt(value)}, but ${kind} in the initial state of ${this.#actor.type}`,
+    )
+  }
+
+  #checkUnknownField(name: string): void {
+    if (this.#reported.has(name)) return
+    if (name === '__proto__') throw new InvalidRow('a field cannot be named __proto__')
+    const problem = `the initial state of ${this.#actor.type} has no field ${excerpt(name)}`
+    const simplified = (text: string): string => text.toLowerCase().replace(/[\s_-]/g, '')
+    const similar = [...this.#names].find(known => simplified(known) === simplified(name))
+    if (similar !== undefined) throw new InvalidRow(`${problem}: rename it to ${excerpt(similar)}`)
+    if (!this.#options.isComplete)
+      throw new InvalidRow(
+        `${problem}: remove it, or add --module if it is a collection or an optional field`,
+      )
+    if (this.#reported.size === maxReportedFields) return
+    this.#reported.add(name)
+    this.#options.reporter.warning(`${problem}; it is imported as an additional field`)
+  }
+
+  #stageEntries(key: string, field: string, entries: unknown): Head {
+    if (!Array.isArray(entries))
+      throw new InvalidRow(`the collection ${excerpt(field)} must be an array, not ${excerpt(entries)}`)
+    const generation = nanoid(generationLength)
+    const schema = this.#actor.definition.schema?.entries?.[field]
+    for (const [index, entry] of entries.entries()) {
+      const value = { entries: [checked(schema, entry, `${field}[${index}]`) as Json] }
+      checkValue(value)
+      this.#options.staging.addEntry(key, { field, generation, index }, value)
+    }
+    return { generation, length: entries.length }
+  }
+}
+
+function typeOf(value: unknown): ColumnType | undefined {
+  if (value === null || value === undefined) return undefined
+  const type = typeof value
+  return type === 'string' || type === 'number' || type === 'boolean' ? type : 'json'
+}
+
+function counterValue(name: string, value: unknown, { bounds: { min, max } }: Counter): number {
+  const subject = `the counter ${excerpt(name)}`
+  if (typeof value !== 'number' || !Number.isSafeInteger(value))
+    throw new InvalidRow(`${subject} must be an integer, not ${excerpt(value)}`)
+  if (value < min) throw new InvalidRow(`${subject} is ${value}, below its minimum of ${min}`)
+  if (value > max) throw new InvalidRow(`${subject} is ${value}, above its maximum of ${max}`)
+  return value
+}

@@ -1,0 +1,235 @@
+/** [IM1] Reads and validates the whole input, and collects its records. */
+import { createHash, type Hash } from 'node:crypto'
+import { shopKeyspaces } from '@synod/actors'
+import type { Actor } from '../app/model/actors/definition.ts'
+import { counted } from '../text/format.ts'
+import { type CsvOptions, readCsv } from './csv.ts'
+import { ExportRows, type ExportSelection, isExportLine } from './export-rows.ts'
+import {
+  decodeInput,
+  type Fields,
+  type InputRow,
+  invalidInput,
+  prepend,
+  readNdjson,
+  readStart,
+} from './input.ts'
+import { ActorRows, keyspaceRows, type PlainRows, recordedActor } from './plain-rows.ts'
+import { describeRecord, InvalidRow, type Reporter, tenantOf } from './record.ts'
+import type { Staging } from './staging.ts'
+import { type Cluster, requireKeyspace } from './target.ts'
+
+export type InputFormat = 'export' | 'ndjson' | 'csv'
+
+export interface StageOptions extends ExportSelection, CsvOptions {
+  readonly format?: InputFormat | undefined
+  readonly encoding?: string | undefined
+  readonly value?: string | undefined
+  /** The definition of `type`. */
+  readonly actor?: Actor | undefined
+  readonly onDuplicate?: 'fail' | 'first' | 'last' | undefined
+  readonly skipInvalid?: boolean | undefined
+}
+
+export interface StageContext {
+  readonly staging: Staging
+  readonly cluster: Cluster
+  readonly reporter: Reporter
+}
+
+/** The rows that are not imported, by cause. */
+export interface OmittedRows {
+  invalid: number
+  duplicates: number
+  excluded: number
+}
+
+export interface Staged extends OmittedRows {
+  /** [IM4] The same for the same text and the same interpretation of it. */
+  readonly id: string
+}
+
+/** A check stops after this many, because the cause is probably common to all rows. */
+export const maxProblems = 20
+const startLength = 1 << 16
+
+/** Throws `Failure`. */
+export async function stage(
+  bytes: AsyncIterable<Buffer>,
+  options: StageOptions,
+  context: StageContext,
+): Promise<Staged> {
+  const { keyspaces, type, key, value, delimiter, decimal, columns = [], onDuplicate } = options
+  const settings = [keyspaces, type, key, value, delimiter, decimal, [...columns], onDuplicate === 'last']
+  const digest = createHash('sha256').update(JSON.stringify(settings))
+  const text = digested(decodeInput(bytes, options.encoding), digest)
+  try {
+    const start = await readStart(text, startLength)
+    if (start.length < startLength && start.trim() === '') throw invalidInput('the input is empty')
+    const format = options.format ?? detectFormat(start)
+    const omitted =
+      format === 'export'
+        ? await stageExport(readNdjson(prepend(start, text)), options, context)
+        : await stagePlain({ format, start, text }, options, context)
+    return { id: digest.digest('hex').slice(0, 24), ...omitted }
+  } finally {
+    await text.return(undefined)
+  }
+}
+
+async function* digested(text: AsyncIterable<string>, digest: Hash): AsyncGenerator<string> {
+  for await (const chunk of text) {
+    digest.update(chunk)
+    yield chunk
+  }
+}
+
+function detectFormat(start: string): InputFormat {
+  const text = start.trimStart()
+  if (/^\[\s*[{\]]/.test(text))
+    throw invalidInput("the input is a JSON array: convert it to one object per line with jq -c '.[]'")
+  if (/^\{ *\n/.test(text))
+    throw invalidInput('the input is indented JSON: convert it to one object per line with jq -c .')
+  // The reader reports the comment.
+  if (/^((#|\/\/|```).*\n)+\{/.test(text)) return 'ndjson'
+  if (!text.startsWith('{')) return 'csv'
+  try {
+    return isExportLine(JSON.parse(text.split('\n', 1)[0] as string)) ? 'export' : 'ndjson'
+  } catch {
+    // The line is long or invalid. Its reader reports the latter.
+    return text.startsWith('{"type":"header"') ? 'export' : 'ndjson'
+  }
+}
+
+/** Reports each `InvalidRow`. Throws `Failure` at the `limit` of them. */
+async function forEachRow(
+  chunks: AsyncIterable<InputRow[]>,
+  { staging, reporter }: StageContext,
+  limit: number,
+  add: (fields: Fields, line: number) => void,
+): Promise<{ invalid: number; lastLine: number }> {
+  let invalid = 0
+  let lastLine = 0
+  for await (const rows of chunks) {
+    for (const { line, fields } of rows) {
+      lastLine = line
+      try {
+        add(fields(), line)
+      } catch (error) {
+        if (!(error instanceof InvalidRow)) throw error
+        reporter.problem(line, error.message)
+        if (++invalid === limit) throw invalidInput(`stopped at line ${line}, after ${invalid} invalid rows`)
+      }
+    }
+    await staging.checkDiskSpace()
+    reporter.progress(`reading: ${counted(lastLine, 'line')}`)
+  }
+  return { invalid, lastLine }
+}
+
+function rejectOptions(options: Readonly<Record<string, unknown>>, input: string): void {
+  const given = Object.keys(options).find(name => options[name] !== undefined)
+  if (given !== undefined) throw invalidInput(`--${given} does not apply to ${input}`)
+}
+
+async function stageExport(
+  rows: AsyncIterable<InputRow[]>,
+  options: StageOptions,
+  context: StageContext,
+): Promise<OmittedRows> {
+  const { staging, cluster, reporter } = context
+  const { key, value, columns: column, delimiter, decimal, actor: module, skipInvalid, onDuplicate } = options
+  rejectOptions(
+    {
+      key,
+      value,
+      column,
+      delimiter,
+      decimal,
+      module,
+      'skip-invalid': skipInvalid,
+      'on-duplicate': onDuplicate,
+    },
+    'an export',
+  )
+  const exported = new ExportRows(staging, cluster, options, reporter)
+  const { invalid, lastLine } = await forEachRow(rows, context, maxProblems, (fields, line) =>
+    exported.add(fields, line),
+  )
+  exported.requireEnd(lastLine)
+  if (invalid > 0) throw invalidInput(`the export has ${counted(invalid, 'invalid row')}`)
+  exported.finish(lastLine)
+  for (const [type, version] of exported.stateVersions) {
+    const record = await cluster.initialState(type)
+    for (const name of Object.keys(record?.latest.counters ?? {})) staging.counterNames.get(type)?.add(name)
+    if (record !== undefined && record.version < version)
+      reporter.warning(
+        `${type} has states of version ${version}, but the application defines version ${record.version}: their calls fail until it is updated`,
+      )
+  }
+  return { invalid, duplicates: 0, excluded: exported.excluded }
+}
+
+async function stagePlain(
+  { format, start, text }: { format: InputFormat; start: string; text: AsyncIterable<string> },
+  options: StageOptions,
+  context: StageContext,
+): Promise<OmittedRows> {
+  const { staging, reporter } = context
+  const { columns: column, delimiter, decimal, onDuplicate = 'fail', skipInvalid, excludedTenants } = options
+  rejectOptions({ 'source-uptime': options.sourceUptimeMs }, 'plain rows')
+  if (format === 'ndjson') rejectOptions({ column, delimiter, decimal }, 'NDJSON')
+  const plain = await plainRowsFor(options, context)
+  const rows =
+    format === 'csv'
+      ? readCsv(start, text, { ...options, shape: plain }, reporter)
+      : readNdjson(prepend(start, text))
+  const omitted = { duplicates: 0, excluded: 0 }
+  const limit = skipInvalid ? Number.POSITIVE_INFINITY : maxProblems
+  const { invalid } = await forEachRow(rows, context, limit, (fields, line) => {
+    const record = plain.recordOf(fields, line)
+    if (excludedTenants?.has(tenantOf(record.key))) {
+      omitted.excluded += 1
+      return
+    }
+    const earlier = staging.add(record)
+    if (earlier === undefined) return
+    if (onDuplicate === 'fail')
+      throw new InvalidRow(
+        `${describeRecord(record)} is also on line ${earlier.line}: choose one with --on-duplicate first or last`,
+      )
+    omitted.duplicates += 1
+    if (onDuplicate === 'last') staging.replace(record)
+  })
+  if (invalid > 0 && staging.size === 0) throw invalidInput('the input has no valid row')
+  if (invalid > 0 && !skipInvalid)
+    throw invalidInput(
+      `the input has ${counted(invalid, 'invalid row')}: correct the input, or add --skip-invalid`,
+    )
+  return { invalid, ...omitted }
+}
+
+async function plainRowsFor(
+  options: StageOptions,
+  { staging, cluster, reporter }: StageContext,
+): Promise<PlainRows> {
+  const { type, actor, key, value, keyspaces = ['kv'] } = options
+  if (cluster.isApplication) {
+    if (type === undefined)
+      throw invalidInput('the target is an application: name the actor type of the rows with --type')
+    rejectOptions({ value }, 'actors')
+    const definition = actor ?? recordedActor(type, await cluster.initialState(type))
+    if (actor === undefined)
+      reporter.warning('without --module, rows are not checked against schemas, counter bounds and indexes')
+    return new ActorRows(definition, { key, isComplete: actor !== undefined, staging, reporter })
+  }
+  if (type !== undefined)
+    throw invalidInput('the target is a standalone cluster: use --keyspace instead of --type')
+  const [keyspace, other] = keyspaces
+  if (keyspace === undefined || other !== undefined)
+    throw invalidInput('plain rows need exactly one --keyspace')
+  requireKeyspace(cluster, keyspace)
+  if (shopKeyspaces.includes(keyspace))
+    throw invalidInput(`keyspace ${keyspace} belongs to the shop, and accepts only an export`)
+  return keyspaceRows(keyspace, options)
+}

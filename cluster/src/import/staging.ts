@@ -1,0 +1,156 @@
+/** [IM1] A temporary SQLite file that sorts the records by lane and key. It has no name, so it ends with the process. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Json } from '@synod/runtime/protocol'
+import Database, { type Statement } from 'better-sqlite3'
+import { DiskReservation } from '../backup/disk-space.ts'
+import { temporaryFolder } from '../backup/scratch.ts'
+import { type Lane, laneIndexOf, lanesPerKeyspace } from './checkpoint.ts'
+import { actorRowOf, type EntryPlace, type ImportRecord } from './record.ts'
+
+const setup = `
+  PRAGMA page_size = 16384;
+  PRAGMA journal_mode = OFF;
+  PRAGMA synchronous = OFF;
+  PRAGMA locking_mode = EXCLUSIVE;
+  PRAGMA cache_size = -49152;
+  BEGIN;
+  CREATE TABLE records (keyspace TEXT, lane INT, key TEXT, line INT, hasEntries INT, body TEXT, UNIQUE (keyspace, lane, key));
+  CREATE TABLE entries (owner TEXT, field TEXT, generation TEXT, start INT, body TEXT, UNIQUE (owner, field, generation, start));`
+
+const selectRecords = 'SELECT keyspace, key, line, body FROM records'
+const queries = {
+  add: 'INSERT OR IGNORE INTO records VALUES (?, ?, ?, ?, ?, ?)',
+  replace: 'INSERT OR REPLACE INTO records VALUES (?, ?, ?, ?, ?, ?)',
+  get: `${selectRecords} WHERE keyspace = ? AND lane = ? AND key = ?`,
+  after: `${selectRecords} WHERE keyspace = ? AND lane = ? AND key > ? ORDER BY key`,
+  withEntries: `${selectRecords} WHERE hasEntries`,
+  first: `${selectRecords} ORDER BY rowid LIMIT ?`,
+  addEntry: 'INSERT OR IGNORE INTO entries VALUES (?, ?, ?, ?, ?)',
+  entry: 'SELECT body FROM entries WHERE owner = ? AND field = ? AND generation = ? AND start = ?',
+} as const
+
+type StoredRecord = readonly [keyspace: string, key: string, line: number, body: string]
+
+/** Of a row and its index entry, besides the key and the body. */
+const overheadBytes = 64
+
+export class Staging {
+  /** The number of records. */
+  size = 0
+  /** The counter fields of each actor type, as far as they are known. */
+  readonly counterNames = new Map<string, Set<string>>()
+  readonly keyspaces = new Set<string>()
+  readonly #database: Database.Database
+  readonly #statements: Record<keyof typeof queries, Statement>
+  readonly #space: DiskReservation
+  #unreservedBytes = 0
+
+  constructor() {
+    const folder = temporaryFolder()
+    this.#space = new DiskReservation({ name: 'temporary copy of the input in TMPDIR', folder })
+    const own = mkdtempSync(join(folder, 'synod-import-'))
+    try {
+      // The default mode does not let the journal be turned off.
+      this.#database = new Database(join(own, 'staging')).unsafeMode().exec(setup)
+    } finally {
+      rmSync(own, { recursive: true })
+    }
+    const prepared = Object.entries(queries).map(([name, query]) => {
+      const statement = this.#database.prepare(query)
+      return [name, statement.reader ? statement.raw() : statement]
+    })
+    this.#statements = Object.fromEntries(prepared)
+  }
+
+  /** If the key is taken, adds nothing and returns the earlier record. */
+  add(record: ImportRecord): ImportRecord | undefined {
+    const { keyspace, key } = record
+    if (!this.#write(this.#statements.add, record))
+      return decode(this.#statements.get.get(keyspace, laneIndexOf(key), key))
+    this.size += 1
+    this.keyspaces.add(keyspace)
+    return undefined
+  }
+
+  replace(record: ImportRecord): void {
+    this.#write(this.#statements.replace, record)
+  }
+
+  #write(statement: Statement, record: ImportRecord): boolean {
+    const { keyspace, key, line, value, actor } = record
+    const body = JSON.stringify(actor === undefined ? [value] : [value, actor])
+    const hasEntries = Number(actorRowOf(record)?.collections !== undefined)
+    this.#unreservedBytes += overheadBytes + 2 * key.length + body.length
+    return statement.run(keyspace, laneIndexOf(key), key, line, hasEntries, body).changes > 0
+  }
+
+  /** Returns false if the place is taken. */
+  addEntry(owner: string, { field, generation, index }: EntryPlace, value: Json): boolean {
+    const body = JSON.stringify(value)
+    this.#unreservedBytes += overheadBytes + 2 * owner.length + body.length
+    return this.#statements.addEntry.run(owner, field, generation, index, body).changes > 0
+  }
+
+  entry(owner: string, { field, generation, index }: EntryPlace): Json | undefined {
+    const found = this.#statements.entry.get(owner, field, generation, index) as [string] | undefined
+    return found && JSON.parse(found[0])
+  }
+
+  /** [BU47] Call it regularly while adding. Throws `DiskShortage`. */
+  async checkDiskSpace(): Promise<void> {
+    if (this.#unreservedBytes < 1 << 20) return
+    await this.#space.take(this.#unreservedBytes)
+    this.#unreservedBytes = 0
+  }
+
+  lanes(): Lane[] {
+    return [...this.keyspaces].flatMap(keyspace =>
+      Array.from({ length: lanesPerKeyspace }, (_, index) => ({ keyspace, index })),
+    )
+  }
+
+  /** The next records of a lane, until they reach one of the limits. Counters and entries count as rows. */
+  page({ keyspace, index }: Lane, after: string, maxRows: number, maxBytes: number): ImportRecord[] {
+    const records: ImportRecord[] = []
+    let rows = 0
+    let bytes = 0
+    for (const stored of this.#statements.after.iterate(keyspace, index, after)) {
+      const record = decode(stored)
+      records.push(record)
+      rows += rowCountOf(record)
+      bytes += record.key.length + (stored as StoredRecord)[3].length
+      if (rows >= maxRows || bytes >= maxBytes) break
+    }
+    return records
+  }
+
+  *withEntries(): Generator<ImportRecord> {
+    for (const stored of this.#statements.withEntries.iterate()) yield decode(stored)
+  }
+
+  first(count: number): ImportRecord[] {
+    return this.#statements.first.all(count).map(decode)
+  }
+
+  close(): void {
+    // A rollback is undefined without a journal, but nothing reads the file again.
+    this.#database.close()
+    this.#space.release()
+  }
+}
+
+function decode(stored: unknown): ImportRecord {
+  const [keyspace, key, line, body] = stored as StoredRecord
+  const [value, actor] = JSON.parse(body)
+  return { keyspace, key, line, value: value ?? undefined, actor }
+}
+
+function rowCountOf(record: ImportRecord): number {
+  if (record.actor === undefined) return 1
+  const heads = Object.values(actorRowOf(record)?.collections ?? {})
+  return heads.reduce(
+    (sum, { length }) => sum + length + 1,
+    1 + Object.keys(record.actor.counters ?? {}).length,
+  )
+}
