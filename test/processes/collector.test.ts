@@ -54,6 +54,26 @@ test('[CT10] another store gets the same spans', async () => {
   expect(theirs).toEqual(ours)
 })
 
+test('[CT16] an unsampled request reaches only the built-in store', async () => {
+  const traceIds: string[] = []
+  const has = async (store: string, traceId: string): Promise<boolean> =>
+    (await asOwner(`${store}/api/traces/${traceId}`)).ok
+  // A node retains only some unsampled requests.
+  let stored = ''
+  await until('one is stored', async () => {
+    const { traceId } = askedTrace()
+    const headers = { traceparent: `00-${traceId}-${'1'.repeat(16)}-00` }
+    const beganMs = performance.now()
+    const { ok } = await fetch(`${cluster.url(0)}/kv/kv`, { headers })
+    // Failed and slow ones are exported.
+    if (ok && performance.now() - beganMs < 900 && traceIds.length < 30) traceIds.push(traceId)
+    for (const id of traceIds) if (await has(cluster.dashboard, id)) stored = id
+    return stored !== ''
+  })
+  await traceAt(other.url, await checkout())
+  expect(await has(other.url, stored)).toBe(false)
+})
+
 test('[CT3] after the death of the dashboard, each trace is there once', async () => {
   const before = await checkout()
   await traceAt(cluster.dashboard, before)

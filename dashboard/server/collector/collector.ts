@@ -10,6 +10,12 @@ import { createYielder } from '../traces/yield.ts'
 import { Choice } from './choice.ts'
 import { type Awaited, endOf, Window } from './window.ts'
 
+interface CollectedTrace {
+  readonly request: Requested
+  /** The root is first. */
+  readonly spans: readonly Span[]
+}
+
 export interface CollectorOptions {
   /** All nodes, of which more may join. */
   readonly nodes: () => Promise<readonly { readonly id: string; readonly url: string }[]>
@@ -22,7 +28,7 @@ export interface CollectorOptions {
   readonly fromMs: number
   /** Whether an earlier process has stored this request. Asked for requests that ended before this one began. */
   readonly isStored: (request: Requested) => boolean
-  readonly take: (traces: readonly (readonly Span[])[]) => void
+  readonly take: (traces: readonly CollectedTrace[]) => void
   /** Everything before this moment is handed on. */
   readonly done: (untilMs: number) => void
 }
@@ -203,9 +209,9 @@ export class Collector {
     const entries = concat(this.#window.entries(), await this.#launcherEvents(due))
     const recording = await Recording.inSteps(entries, this.#clocks, breathe)
     for (let at = 0; at < due.length; at += tracesAtOnce) {
-      const traces: (readonly Span[])[] = []
+      const traces: CollectedTrace[] = []
       for (const awaited of due.slice(at, at + tracesAtOnce)) {
-        traces.push(this.#trace(recording, awaited))
+        traces.push({ request: awaited.request, spans: this.#trace(recording, awaited) })
         await breathe()
       }
       this.#options.take(traces)

@@ -7,6 +7,7 @@ import { exportBatch } from './backend.ts'
 import { Collector, type CollectorOptions } from './collector.ts'
 import { isOwn } from './endpoint.ts'
 import { type ReportProblem, SpanExport } from './export.ts'
+import { exportFilter } from './sampling.ts'
 import { SdkSpans } from './sdk-spans.ts'
 import { configureBackend } from './variables.ts'
 
@@ -38,6 +39,7 @@ export function collect(options: CollectingOptions): {
   const { nodes, adminToken, url, data, version, store } = options
   const sdk = new SdkSpans(version)
   const exported = startExport(options, sdk)
+  const isExported = exportFilter(process.env, logToStderr)
   const note = new ProgressNote(join(data, 'collected.json'))
   const collector = new Collector({
     async nodes() {
@@ -51,8 +53,10 @@ export function collect(options: CollectingOptions): {
     fromMs: note.fromMs,
     isStored: request => isStored(store, request),
     take(traces) {
-      store.add(sdk.toOtlp(traces.flat()))
-      exported?.add(traces)
+      store.add(sdk.toOtlp(traces.flatMap(({ spans }) => spans)))
+      exported?.add(
+        traces.filter(({ request, spans }) => isExported(request, spans[0])).map(({ spans }) => spans),
+      )
     },
     done: untilMs => note.write(untilMs),
   })
