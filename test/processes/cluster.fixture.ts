@@ -9,7 +9,7 @@ import { newestClusterVersion } from '@synod/runtime/host'
 import { request } from '../../cluster/src/admin-client/find-cluster.ts'
 import { readLayout } from '../../cluster/src/config/stored-layout.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
-import { readRunning } from '../../cluster/src/launcher/running.ts'
+import { readRunning, stillStarting } from '../../cluster/src/launcher/running.ts'
 import { commandOf } from '../../cluster/src/process/port-holder.ts'
 import { tokenAt } from '../../cluster/src/process/port-token.ts'
 import { asOwner } from '../as-owner.fixture.ts'
@@ -37,7 +37,7 @@ export interface GroupView {
   readonly flushed: number
 }
 interface Started {
-  readonly dashboard: string
+  readonly dashboard: string | null
   readonly nodes: readonly { readonly id: string; readonly url: string; readonly pid: number }[]
   readonly data: string
 }
@@ -92,12 +92,14 @@ export class RealCluster {
     if (code !== 0) throw new Error(`start ended with ${code}: ${stderr}${stdout}`)
     const started = JSON.parse(stdout) as Started
     this.urls = started.nodes.map(({ url }) => url)
-    this.dashboard = started.dashboard
+    this.dashboard = started.dashboard ?? readRunning(this.data)?.dashboard ?? ''
     if (this.#program !== main) return
-    // `start` waits at most 10 seconds for the dashboard, which has a low priority.
+    // `start` waits at most a minute for the dashboard, which has a low priority.
     await until(
       'the dashboard listens, or has failed',
-      () => tokenAt(this.port) !== undefined || readRunning(this.data)?.dashboardProblem !== undefined,
+      () =>
+        tokenAt(this.port) !== undefined ||
+        (readRunning(this.data)?.dashboardProblem ?? stillStarting) !== stillStarting,
     )
   }
 

@@ -22,7 +22,6 @@ beforeAll(async () => {
   cluster = await RealCluster.start('--tls', '--faults')
   cpSync(path('tls'), path('own'), { recursive: true })
   trustCaFile(path('own/ca.crt'))
-  // On a busy machine, `start` returns before the dashboard responds.
   await cluster.allReady()
 })
 afterAll(async () => {

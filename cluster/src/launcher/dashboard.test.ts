@@ -51,7 +51,7 @@ test('[DB1] a cluster starts beside a dashboard that fails, and says so', async 
   await expectToServe(started, 'died of exit code 3; restarting in ')
 })
 
-test('a dashboard that still starts is no trouble', async () => {
+test('[DB1] a dashboard that is still starting after the wait gets no link', async () => {
   const listen = { host: '127.0.0.1', port: await freeBasePort() }
   const settings = { listen } as DashboardSettings
   const nothing = () => undefined
@@ -64,6 +64,8 @@ test('a dashboard that still starts is no trouble', async () => {
   )
   slow.start()
   expect([slow.child?.state, slow.problem]).toEqual(['starting', undefined])
+  await slow.settled(new AbortController().signal, 1)
+  expect(slow.problem).toBe('is still starting')
   await slow.child?.end(5000)
   expect(slow.problem).toBe('is stopped')
 })
@@ -96,6 +98,5 @@ test('traces are also taken at --otlp-port, which must be free', async () => {
     })
     return sent.status
   }
-  // The cluster does not wait for a slow dashboard.
-  await expect.poll(() => send().catch(() => 'nobody listens')).toBe(200)
+  expect(await send()).toBe(200)
 })

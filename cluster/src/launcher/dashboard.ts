@@ -13,20 +13,21 @@ import type { DashboardSettings } from './dashboard-settings.ts'
 import { dashboardFile, dashboardFolder } from './data/data-folder.ts'
 import { NodeProcess, type NodeSpec, type Note } from './node-process.ts'
 import { isForPort } from './port.ts'
-import { writeJson } from './running.ts'
+import { stillStarting, writeJson } from './running.ts'
 
 /** Started by its path: this package imports no code of the dashboard, and an installation may lack it. */
 export const dashboardProgram = fileURLToPath(new URL('../../../dashboard/server/main.ts', import.meta.url))
 
-/** It usually listens long before the nodes are ready, which serve without it. */
-const settledWithinMs = 10_000
+/** It has a lower priority than the nodes, so on a busy machine it listens long after they are ready. */
+const settledWithinMs = 60_000
 
 type Place = Pick<ClusterConfig, 'host' | 'port' | 'data' | 'tls'>
 
 export class Dashboard {
   /** Undefined if the program is not installed. */
   readonly child: NodeProcess | undefined
-  readonly #settled = Promise.withResolvers<void>()
+  #settled = Promise.withResolvers<void>()
+  #isOverdue = false
   /** The first message about a taken port: the next one is for a cluster that already runs. */
   #taken: string | undefined
 
@@ -40,7 +41,10 @@ export class Dashboard {
     if (!existsSync(program)) return
     const heard = (dashboard: NodeProcess) => {
       if (isForPort(dashboard.detail, config.port)) this.#taken ??= dashboard.detail
-      if (dashboard.state !== 'starting') this.#settled.resolve()
+      if (dashboard.state !== 'starting') {
+        this.#isOverdue = false
+        this.#settled.resolve()
+      }
       changed()
     }
     this.child = new NodeProcess(specOf(program, config, settings), heard, note)
@@ -52,7 +56,7 @@ export class Dashboard {
       return 'is not installed (dashboard/server is missing): the cluster runs without it'
     }
     const { state, detail } = this.child
-    // On a busy machine, the nodes may be ready first.
+    if (this.#isOverdue) return stillStarting
     if (state === 'ready' || state === 'starting') return undefined
     return detail === '' ? `is ${state}` : detail
   }
@@ -69,10 +73,15 @@ export class Dashboard {
    */
   async settled(end: AbortSignal, withinMs = settledWithinMs): Promise<void> {
     if (this.child === undefined || end.aborted) return
-    const timer = setTimeout(this.#settled.resolve, withinMs)
-    end.addEventListener('abort', () => this.#settled.resolve(), { once: true })
-    await this.#settled.promise
-    clearTimeout(timer)
+    if (this.child.state === 'starting' && this.#taken === undefined) {
+      // An earlier attempt may have failed while the nodes were starting.
+      this.#settled = Promise.withResolvers()
+      const timer = setTimeout(this.#settled.resolve, withinMs)
+      end.addEventListener('abort', () => this.#settled.resolve(), { once: true })
+      await this.#settled.promise
+      clearTimeout(timer)
+      this.#isOverdue = this.child.state === 'starting'
+    }
     if (this.#taken !== undefined) throw new Failure(this.#taken)
   }
 }

@@ -87,3 +87,6 @@ export function lockHolder(data: string): ProcessId | undefined {
   const holder = readRecord<ProcessId>(join(data, runningFiles.lock))
   return holder !== undefined && isAlive(holder) ? holder : undefined
 }
+
+/** The `dashboardProblem` of a dashboard that did not listen in time. */
+export const stillStarting = 'is still starting'

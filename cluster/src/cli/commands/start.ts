@@ -27,7 +27,7 @@ import { noSpaceOn } from '../../launcher/disk.ts'
 import type { StartOptions } from '../../launcher/launcher.ts'
 import type { FromDetached, ToDetached } from '../../launcher/main.ts'
 import { openOutput } from '../../launcher/output-file.ts'
-import type { RunningCluster } from '../../launcher/running.ts'
+import { type RunningCluster, stillStarting } from '../../launcher/running.ts'
 import { endedEarly, runUntil, untilSignal } from '../../launcher/signals.ts'
 import { checkListenAddress } from '../../node/http/auth/listen-check.ts'
 import { loginLink } from '../../node/http/auth/signed-sessions.ts'
@@ -213,13 +213,14 @@ function welcome(running: RunningCluster, tookMs: number, isDetached: boolean): 
   const nodes = running.nodes.map(
     ({ id, url, process: { pid } }) => `  ${id.padEnd(9)} ${url}   process ${pid}`,
   )
+  const linkHint = `; get a link later with: ${clusterLine('link', ...dataOption(running.data))}`
   return [
     running.trouble === undefined
       ? colour.bold(`Synod ${running.cluster} is ready`) + colour.dim(` after ${duration(tookMs)}`)
       : `${colour.red(`Synod ${running.cluster} is running, but unavailable:`)} ${running.trouble}`,
     running.dashboardProblem === undefined
       ? `  dashboard ${linkOf(running)}`
-      : `  dashboard ${running.dashboardProblem}`,
+      : `  dashboard ${running.dashboardProblem}${running.dashboardProblem === stillStarting ? linkHint : ''}`,
     ...nodes,
     `  data      ${running.data}`,
     ...(running.caFile === undefined ? [] : [`  CA        ${running.caFile}`]),
