@@ -15,10 +15,12 @@ import {
   leaveToken,
   listen,
   logToStderr,
+  nextHop,
   parent,
   RejectionLog,
   RemoteTokens,
   restrictFolder,
+  setEntryPoints,
 } from '@synod/cluster/edge'
 import { Cluster } from './cluster/cluster.ts'
 import { Nodes } from './cluster/nodes.ts'
@@ -60,6 +62,11 @@ async function start(settings: DashboardSettings): Promise<void> {
   const audit = auditFile(join(settings.data, 'audit.log'))
   const rejections: RejectionLog = new RejectionLog(() => access.tokens.names, audit)
   process.once('exit', () => rejections.flush())
+  if (settings.launcher === undefined)
+    setEntryPoints(
+      settings.nodes.map(({ url }) => url),
+      { prefersDirect: true },
+    )
   const access = {
     admin: adminToken(secretIn(settings.secretFile)),
     acceptedAdmin: settings.acceptedSecretFile && adminToken(secretIn(settings.acceptedSecretFile)),
@@ -67,7 +74,7 @@ async function start(settings: DashboardSettings): Promise<void> {
     hosts: settings.hosts,
     requireToken: settings.requireToken,
     tokens: new RemoteTokens(
-      () => members.urls(),
+      () => [...new Set(members.urls().map(nextHop))],
       (): string => access.admin,
     ),
     port: settings.listen.port,

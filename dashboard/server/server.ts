@@ -1,6 +1,17 @@
 /** The base port: applications, each behind a door of its own. */
-import type { Server } from 'node:http'
-import { Access, type AccessSettings, type Caller, door, guardedServer, type Log } from '@synod/cluster/edge'
+import type { IncomingMessage, Server, ServerResponse } from 'node:http'
+import {
+  Access,
+  type AccessSettings,
+  addressedNode,
+  type Caller,
+  door,
+  type GuardedApplication,
+  guardedServer,
+  type Log,
+  nextHop,
+  Relay,
+} from '@synod/cluster/edge'
 import type { Hono } from 'hono'
 import { closedPage, enterPath, enterRoute } from './access/enter.ts'
 import { administered, administration } from './administration.ts'
@@ -30,8 +41,15 @@ export function dashboardServer(
   const forAdmins = door(administration(sources, pages, access, settings.audit).fetch, 'admins', () =>
     closedPage('Sign in to view this cluster.', settings.port),
   )
+  const relay = new Relay({ urlOf: node => sources.cluster.memberUrl(node), nextHop })
+  const forMembers: GuardedApplication = {
+    audience: 'admins',
+    listener: async (request, response) =>
+      void relay.handle(request as IncomingMessage, response as ServerResponse),
+  }
   const doorOf = (caller: Caller) => {
     const { path } = caller
+    if (addressedNode(caller) !== undefined) return forMembers
     if (path === '/healthz' || path === enterPath) return forAll
     if (path === targetsPath) return forDiscovery
     return /^\/((api|v1)\/|metrics$)/.test(path) && !isAdministered(path) ? ofTraces(caller) : forAdmins

@@ -7,10 +7,14 @@ import { isLoopback } from '../config/endpoint.ts'
 import { advertisedNodes, handshakeFailed, handshakeProblem, trustCaFile } from '../config/tls-client.ts'
 import { readRunning } from '../launcher/running.ts'
 import { adminToken } from '../node/http/auth/access.ts'
+import { relayHeaders } from '../node/http/relay-headers.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { serverAt } from '../process/port-token.ts'
 import { isAlive } from '../process/process-id.ts'
+import { notSent, reasonOf } from './entry-point.ts'
+import { addRoutes, type NodeAt, routedFetch, setEntryPoints } from './node-routes.ts'
 import { dataHelp, usualData } from './paths.ts'
+import { tlsServerNameOption } from './tls-server-name.ts'
 
 export interface WhereOptions {
   readonly url?: string
@@ -18,11 +22,9 @@ export interface WhereOptions {
   readonly token?: string
   readonly secretFile?: string
   readonly caFile?: string
+  readonly tlsServerName?: string
 }
-export interface NodeAt {
-  readonly id: string
-  readonly url: string
-}
+export type { NodeAt }
 export interface FoundCluster {
   readonly nodes: readonly NodeAt[]
   /** The launcher's URL, if there is a launcher. */
@@ -40,6 +42,7 @@ export function whereOptions(command: Command): Command {
     .option('--token <token>', 'API token for remote access (or set SYNOD_TOKEN)')
     .option('--secret-file <file>', 'file with the cluster secret, instead of --token')
     .option('--ca-file <file>', 'CA certificate of a TLS cluster (or set SYNOD_CA_FILE)')
+    .option(...tlsServerNameOption)
 }
 
 export function dataFolder(options: WhereOptions): string {
@@ -55,10 +58,14 @@ export async function findCluster(options: WhereOptions, { isDataOnly = false } 
   const caFile = options.caFile ?? (process.env.SYNOD_CA_FILE || undefined)
   const caSetting = options.caFile !== undefined ? '--ca-file' : caFile ? 'SYNOD_CA_FILE' : 'tls.caFile'
   if (options.url !== undefined) {
-    const url = serverUrl(options.url, caFile !== undefined)
+    const url = serverUrl(options.url, (caFile ?? options.tlsServerName) !== undefined)
     trustCaFile(caFile ?? localServer(url)?.tls?.caFile, caSetting)
-    return findByUrl(url, token ?? tokenOf(url), isDataOnly)
+    setEntryPoints([url], options)
+    const found = await findByUrl(url, token ?? tokenOf(url), isDataOnly)
+    addRoutes(url, found.nodes)
+    return found
   }
+  setEntryPoints([])
   const data = dataFolder(options)
   const running = readRunning(data)
   if (running === undefined) {
@@ -97,8 +104,14 @@ export function localServer(url: string): ReturnType<typeof serverAt> {
 }
 
 /** The options with which another command finds the same cluster. */
-export function sameCluster({ url, data, secretFile, caFile }: WhereOptions): string[] {
-  const options = { '--url': url, '--data': data, '--secret-file': secretFile, '--ca-file': caFile }
+export function sameCluster({ url, data, secretFile, caFile, tlsServerName }: WhereOptions): string[] {
+  const options = {
+    '--url': url,
+    '--data': data,
+    '--secret-file': secretFile,
+    '--ca-file': caFile,
+    '--tls-server-name': tlsServerName,
+  }
   return Object.entries(options).flatMap(([name, value]) => (value === undefined ? [] : [name, value]))
 }
 
@@ -123,11 +136,14 @@ export function serverUrl(text: string, preferTls = false): string {
 async function findByUrl(url: string, token: string | undefined, isDataOnly: boolean): Promise<FoundCluster> {
   const probe = (path: string): Promise<Response> =>
     request(`${url}${path}`, { token, timeoutMs: firstAnswerMs })
-  const cluster = await knownAnswer(await probe('/api/cluster'))
+  const first = await probe('/api/cluster')
+  const cluster = await knownAnswer(first)
   if (cluster !== undefined) return { nodes: nodesOf(url, cluster), launcher: url, token }
+  const onlyEntry = { nodes: [{ id: new URL(url).host, url }], launcher: undefined, token }
+  // The node would count and log the next request as a rejection.
+  if (isDataOnly && first.headers.get(relayHeaders.role) === 'client') return onlyEntry
   const response = await probe('/admin/status')
-  if (isDataOnly && response.status === 403)
-    return { nodes: [{ id: new URL(url).host, url }], launcher: undefined, token }
+  if (isDataOnly && response.status === 403) return onlyEntry
   const status = await knownAnswer(response)
   if (status !== undefined) {
     const nodes = nodesOf(url, status)
@@ -176,7 +192,7 @@ export function sendRequest(url: string | URL, call: AdminCall): Promise<Respons
   if (token !== undefined) headers.set('Authorization', `Bearer ${token}`)
   if (!isRaw) headers.set('Content-Type', 'application/json')
   const signal = call.signal ?? AbortSignal.timeout(timeoutMs)
-  return fetch(url, { method, headers, body: isRaw ? (body ?? null) : JSON.stringify(body), signal })
+  return routedFetch(url, { method, headers, body: isRaw ? (body ?? null) : JSON.stringify(body), signal })
 }
 
 /** Throws `Failure` if the server does not respond. */
@@ -184,10 +200,15 @@ export async function request(url: string, call: AdminCall): Promise<Response> {
   const { timeoutMs = defaultTimeoutMs } = call
   return sendRequest(url, call).catch((error: unknown) => {
     const problem = handshakeProblem(error)
-    if (problem !== undefined) throw new Failure(`${new URL(url).origin}: ${problem}`)
+    if (problem !== undefined) {
+      const remedy = problem.includes('host name')
+        ? "; behind a port forward, pass the certificate's name with --tls-server-name"
+        : ''
+      throw new Failure(`${new URL(url).origin}: ${problem}${remedy}`)
+    }
     const isLate = error instanceof Error && error.name === 'TimeoutError'
     throw new Failure(
-      `${url} does not respond${isLate ? ` within ${timeoutMs / 1000} s` : `: ${reason(error)}`}`,
+      `${url} does not respond${isLate ? ` within ${timeoutMs / 1000} s` : `: ${reasonOf(error)}`}`,
     )
   })
 }
@@ -195,13 +216,10 @@ export async function request(url: string, call: AdminCall): Promise<Response> {
 /** Whether `request` failed before it sent anything. */
 export function wasNotSent({ message }: Failure): boolean {
   return (
-    /ECONNREFUSED|ENOTFOUND|before secure TLS connection/.test(message) || message.includes(handshakeFailed)
+    /ECONNREFUSED|ENOTFOUND|before secure TLS connection/.test(message) ||
+    message.includes(handshakeFailed) ||
+    message.includes(notSent)
   )
-}
-
-function reason(error: unknown): string {
-  if (!(error instanceof Error)) return String(error)
-  return error.cause instanceof Error ? error.cause.message || error.message : error.message
 }
 
 /** The consequence of a request that got this answer. */

@@ -2,6 +2,7 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { vi } from 'vitest'
+import { setEntryPoints } from '../admin-client/node-routes.ts'
 import { run } from './program.ts'
 
 /** Runs a command in this process, and captures its output. */
@@ -21,6 +22,7 @@ export async function cluster(...argv: string[]) {
     return { code: await run(argv), out, err: err.trim() }
   } finally {
     process.exitCode = undefined
+    setEntryPoints([])
     vi.restoreAllMocks()
   }
 }
@@ -40,7 +42,11 @@ export async function fakeNode(answers: Readonly<Record<string, unknown>>) {
     }
     const body = Buffer.concat(await request.toArray()).toString()
     if (body !== '') bodies.push(body)
-    const answer = what === 'GET /admin/status' ? { nodes: [{ id: 'n1', url }] } : answers[what]
+    const builtIn: typeof answers = {
+      'GET /admin/status': { nodes: [{ id: 'n1', url }] },
+      'GET /healthz': { node: 'n1' },
+    }
+    const answer = builtIn[what] ?? answers[what]
     response.statusCode = answer === undefined ? 404 : statusOf(answer)
     response.setHeader('Content-Type', 'application/json')
     response.end(JSON.stringify(answer ?? { detail: `${what} is not here` }))

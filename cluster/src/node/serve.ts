@@ -13,6 +13,7 @@ import { DashboardAddress } from './gateway/dashboard-address.ts'
 import type { RawWriteGuard } from './gateway/node.ts'
 import { RequestRecorder } from './gateway/request-recorder.ts'
 import { adminToken, isAdmin } from './http/auth/access.ts'
+import { Relay } from './http/relay.ts'
 import { type NodeServer, pathOf } from './http/server.ts'
 import { type Log, logMetrics } from './logging/log.ts'
 import type { LogOutput } from './logging/log-output.ts'
@@ -283,6 +284,12 @@ export function serve(
   // same path as the access check, so no other path leads to `/admin`.
   door.serve((request, env) => (isAdmin(pathOf(env.incoming)) ? admin : gateway).fetch(request, env), {
     isBusy: path => mayBeRefused(path) && admission.refuses(),
+    relay: new Relay({
+      node: running.node,
+      urlOf: id => members().find(member => member.id === id)?.url,
+      clusterId: () => level.report().identity?.id,
+      tlsAgent: () => door.tls?.agent,
+    }),
     ended: metrics.ended(gateway),
     direct: shop ? directShop({ node, onDefect }, shopRoutes(node, deadlineMs)) : undefined,
   })

@@ -20,6 +20,8 @@ export interface Sources {
   readonly launcher: string | undefined
   /** Resolves to the JSON of a successful answer, and rejects otherwise. */
   get(url: string, timeoutMs: number): Promise<unknown>
+  /** Called with the nodes that a server lists, before they get a request. */
+  onNodes?(sourceUrl: string, nodes: readonly NodeAt[]): void
   /** Learns from each look. */
   readonly proof?: { look(nodes: readonly NodeTold[]): ChecksView }
 }
@@ -59,11 +61,11 @@ export class ClusterObserver {
 
   async #look(withinMs: number): Promise<Overview> {
     const launcher = await this.#askLauncher(withinMs)
-    if (launcher !== undefined)
-      this.#nodes = advertisedNodes(this.#sources.launcher ?? '', launcher).map(({ id, url }) => ({
-        id,
-        url,
-      }))
+    if (launcher !== undefined) {
+      const sourceUrl = this.#sources.launcher ?? ''
+      this.#nodes = advertisedNodes(sourceUrl, launcher).map(({ id, url }) => ({ id, url }))
+      this.#sources.onNodes?.(sourceUrl, this.#nodes)
+    }
     const nodes = await this.#askNodes(launcher, withinMs)
     const proof = this.#sources.proof?.look(nodes)
     const overview = overviewOf({
@@ -99,6 +101,7 @@ export class ClusterObserver {
     const source = told.find(({ now }) => now?.ready) ?? told.find(({ now }) => now !== undefined)
     const all = source?.now && advertisedNodes(source.url, source.now)
     if (launcher !== undefined || source === undefined || all === undefined) return told
+    if (all.length > 1) this.#sources.onNodes?.(source.url, all)
     const before = this.#reported
     this.#reported = all
     if (isSame(all, this.#nodes)) {

@@ -6,6 +6,7 @@ import { bodyOf } from '../admin-client/call-node.ts'
 import { answerOf, getJson, type NodeAt, request } from '../admin-client/find-cluster.ts'
 import { joinNode } from '../admin-client/join-node.ts'
 import { moveShard, presentMap } from '../admin-client/move-shard.ts'
+import { addRoutes } from '../admin-client/node-routes.ts'
 import type { FaultOrderInput } from '../launcher/faults/fault-requests.ts'
 import { ClusterObserver } from '../overview/observe.ts'
 import type { Overview } from '../overview/overview.ts'
@@ -48,7 +49,7 @@ export class ClusterDriver implements ScenarioDriver {
     this.seconds = seconds
     this.#stop = stop
     const get = (url: string, timeoutMs: number) => getJson(url, cluster.token, timeoutMs)
-    this.#observer = new ClusterObserver({ ...cluster, get })
+    this.#observer = new ClusterObserver({ ...cluster, get, onNodes: addRoutes })
   }
 
   get nodes(): readonly string[] {

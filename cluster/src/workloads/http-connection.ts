@@ -34,6 +34,7 @@ const maxAnswerBytes = 16 * 1024 * 1024
 export class HttpConnection {
   readonly #host: string
   readonly #port: number
+  readonly #pathPrefix: string
   readonly #isSecure: boolean
   #socket: Socket | undefined
   #waiting: Waiting | undefined
@@ -44,7 +45,8 @@ export class HttpConnection {
   #closed = false
 
   constructor(url: string) {
-    const { hostname, port, protocol } = new URL(url)
+    const { hostname, port, protocol, pathname } = new URL(url)
+    this.#pathPrefix = pathname.replace(/\/$/, '')
     this.#host = hostname
     this.#isSecure = protocol === 'https:'
     this.#port = Number(port) || (this.#isSecure ? 443 : 80)
@@ -59,7 +61,7 @@ export class HttpConnection {
       this.#timer = setTimeout(() => this.#lost(`no response within ${timeoutMs} ms`), timeoutMs)
       const length = method === 'GET' ? '' : 'Content-Length: 0\r\n'
       this.#open().write(
-        `${method} ${path} HTTP/1.1\r\nHost: ${this.#host}:${this.#port}\r\n${headers}${length}\r\n`,
+        `${method} ${this.#pathPrefix}${path} HTTP/1.1\r\nHost: ${this.#host}:${this.#port}\r\n${headers}${length}\r\n`,
       )
     })
   }

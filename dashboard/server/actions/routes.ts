@@ -7,7 +7,7 @@ import {
   sagaCommands,
   signalSaga,
 } from '@synod/cluster/cli'
-import { HttpProblem, jsonBody, parse } from '@synod/cluster/edge'
+import { clientNodes, HttpProblem, jsonBody, parse } from '@synod/cluster/edge'
 import { orderFrom } from '@synod/cluster/workloads'
 import { type Context, Hono } from 'hono'
 import { z } from 'zod'
@@ -49,7 +49,7 @@ export function actionRoutes({ cluster, load, scenarios }: Sources): Hono {
         c.req.header('content-type') === undefined ? {} : parse(orderSchema, await jsonBody(c))
       orders += 1
       try {
-        const { nodes } = await cluster.view()
+        const nodes = await clientNodes((await cluster.view()).nodes, cluster.adminToken)
         if (fault === undefined) return c.json(await orderFrom(nodes, cluster.adminToken))
         // Its client should not notice by a broken connection.
         const others = nodes.toSorted((one, other) => {

@@ -1,6 +1,7 @@
 /** The cluster that this dashboard shows: its nodes, and its launcher if they have a common one. */
 import type { FoundCluster } from '@synod/cluster/cli'
 import {
+  addRoutes,
   CheckScheduler,
   ClusterObserver,
   type ClusterView,
@@ -46,7 +47,13 @@ export class Cluster {
       sendRequest(url, { method, headers, body, token: adminToken, timeoutMs: recordTimeoutMs })
     const recording = { send, warn: (message: string): void => this.#onCheckError?.(new Error(message)) }
     this.#proof = saved === undefined ? new CheckScheduler({ get, download, recording }) : undefined
-    this.#observer = new ClusterObserver({ nodes, launcher, get, ...(this.#proof && { proof: this.#proof }) })
+    this.#observer = new ClusterObserver({
+      nodes,
+      launcher,
+      get,
+      onNodes: addRoutes,
+      ...(this.#proof && { proof: this.#proof }),
+    })
   }
 
   /** The moment that a live page shows, in Unix milliseconds. A saved recording stands still at its end. */
@@ -58,6 +65,13 @@ export class Cluster {
   async view(): Promise<ClusterView> {
     if (this.launcher === undefined) return this.#nodes.view()
     return askLauncher<ClusterView>(this.launcher, '/api/cluster', this.adminToken)
+  }
+
+  /** Undefined if there is no such member. Throws as `view` does. */
+  async memberUrl(node: string): Promise<string | undefined> {
+    // A caller has the name from `view`, and asking the nodes again would wait for those that are down.
+    const nodes = this.launcher === undefined ? this.#nodes.known : (await this.view()).nodes
+    return nodes.find(({ id }) => id === node)?.url
   }
 
   /** The state in this moment. Everybody who asks within a quarter of a second sees the same. */

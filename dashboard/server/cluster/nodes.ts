@@ -1,6 +1,6 @@
 /** The cluster as its nodes tell it, if they have no common launcher because they run on several machines. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { advertisedNodes, type ClusterView, type NodeStatus } from '@synod/cluster/edge'
+import { addRoutes, advertisedNodes, type ClusterView, type NodeStatus } from '@synod/cluster/edge'
 import { askNode } from './ask-node.ts'
 
 const lookEveryMs = 250
@@ -24,6 +24,10 @@ export class Nodes {
   constructor(nodes: readonly Known[], adminToken: string) {
     this.#adminToken = adminToken
     this.#known = nodes
+  }
+
+  get known(): readonly Known[] {
+    return this.#known
   }
 
   /** Of the members that are known so far. */
@@ -59,6 +63,7 @@ export class Nodes {
       this.#cluster = cluster
       // A process that is alone need not know its own address.
       this.#known = nodes.length === 1 ? nodes.map(({ id }) => ({ id, url: node.url })) : nodes
+      addRoutes(node.url, this.#known)
       this.#isComplete = true
     }
     return all.map(({ node: { id, url }, told }) => {

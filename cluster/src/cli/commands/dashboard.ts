@@ -2,6 +2,7 @@
 import { resolve } from 'node:path'
 import type { Command } from 'commander'
 import { localServer, serverUrl, urlOf } from '../../admin-client/find-cluster.ts'
+import { tlsServerNameOption } from '../../admin-client/tls-server-name.ts'
 import { readSecret, readToken } from '../../config/config.ts'
 import { firstPort } from '../../config/schema.ts'
 import { trustCaFile, trustedCaFile } from '../../config/tls-client.ts'
@@ -18,6 +19,7 @@ import { serveDashboard } from '../serve-dashboard.ts'
 import { type TlsOptions, tlsOptions, tlsSettingsOf } from '../tls-options.ts'
 
 interface Options extends TlsOptions {
+  readonly tlsServerName?: string
   readonly nodes: string
   readonly secretFile: string
   readonly acceptedSecretFile?: string | undefined
@@ -48,6 +50,7 @@ export const dashboard: CommandDefinition = {
       .option('--data <folder>', 'folder for the trace store', '.synod-dashboard')
       .option('--otlp <url>', 'also export traces to this OTLP endpoint, such as Jaeger')
       .option('--jaeger <url>', 'URL of the Jaeger UI that the dashboard links to', urlOf)
+      .option(...tlsServerNameOption)
     tlsOptions(command).action((options: Options, command: Command) => act(options, withToken(command)))
   },
 }
@@ -66,6 +69,8 @@ async function act(options: Options, remedy: string): Promise<void> {
   if (!settings.requireToken) checkListenAddress(host, settings.tokenFile, remedy)
   writableFolder(options.data)
   if (otlpPort !== undefined) await tryPort(host, otlpPort, '--otlp-port')
+  // The dashboard's process, and the commands that it runs, inherit the variable.
+  if (options.tlsServerName !== undefined) process.env.SYNOD_TLS_SERVER_NAME = options.tlsServerName
   await serveDashboard({
     settings,
     data: resolve(options.data),

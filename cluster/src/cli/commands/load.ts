@@ -9,6 +9,7 @@ import {
   type WhereOptions,
   whereOptions,
 } from '../../admin-client/find-cluster.ts'
+import { clientNodes, type NodeAt } from '../../admin-client/node-routes.ts'
 import { DefiniteError, IndefiniteError } from '../../client/index.ts'
 import { clusterLine } from '../../config/command.ts'
 import { isLoopback } from '../../config/endpoint.ts'
@@ -91,17 +92,23 @@ export const load: CommandDefinition = {
   },
 }
 
+function requireLocal(nodes: readonly NodeAt[]): void {
+  const remote = nodes.find(({ url }) => !isLoopback(new URL(url).hostname.replace(/^\[|\]$/g, '')))
+  if (remote === undefined) return
+  throw new Failure(
+    `load requires a local cluster, and ${remote.url} is not a loopback address`,
+    exitCode.usage,
+  )
+}
+
 async function act(name: string, options: Options): Promise<void> {
   const kind = kindOf(name, options)
   const found = await findCluster(options)
-  const { nodes, token } = found
-  const stranger = nodes.find(({ url }) => !isLoopback(new URL(url).hostname.replace(/^\[|\]$/g, '')))
-  if (stranger !== undefined) {
-    throw new Failure(
-      `load requires a local cluster, and ${stranger.url} is not a loopback address`,
-      exitCode.usage,
-    )
-  }
+  const { token } = found
+  // A port forward is local too, so the advertised addresses also count.
+  requireLocal(found.nodes)
+  const nodes = await clientNodes(found.nodes, token)
+  requireLocal(nodes)
   const history = options.history === undefined ? undefined : new HistoryWriter(resolve(options.history))
   const { users, seconds, rate, json, follow } = options
   const workload = kind.make({

@@ -1,6 +1,7 @@
 /** `cluster story`: breaks something on purpose, and shows step by step what was expected and what was seen. */
 
 import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
+import { clientNodes } from '../../admin-client/node-routes.ts'
 import { suggestion } from '../../config/suggestions.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { describeScenario, scenarios } from '../../scenarios/catalog.ts'
@@ -72,6 +73,8 @@ const codes: Readonly<Record<Result, number>> = {
 
 async function perform(chosen: Scenario, options: Options): Promise<void> {
   const cluster = await checkPreconditions(await findCluster(options))
+  // Fails if only the base port is reachable: the scenario's clients connect to the nodes.
+  await clientNodes(cluster.nodes, cluster.token)
   const stop = new AbortController()
   const forget = onEnd(() => stop.abort())
   const stage = new ClusterDriver(cluster, options.seconds ?? chosen.seconds ?? 0, stop.signal)

@@ -10,6 +10,7 @@ import type { TlsStatus } from '../metrics/tls-metrics.ts'
 import { Access, type AccessSettings, type Audience, type Caller, isAdmin } from './auth/access.ts'
 import { createHttpServer } from './http-server.ts'
 import { listenWide } from './listen.ts'
+import { addressedNode, type Relay } from './relay.ts'
 import { formProblem } from './request-form.ts'
 import type { TlsCredentials } from './tls-credentials.ts'
 import { tlsRejection } from './tls-server.ts'
@@ -25,6 +26,8 @@ export interface ServeOptions {
   readonly isBusy?: (path: string) => boolean
   /** Called for each request that was let in. */
   readonly ended?: NoteRequestEnd
+  /** Takes the requests that are addressed to another member. */
+  readonly relay?: Relay | undefined
   /** Is asked first. */
   readonly direct?: Direct | undefined
 }
@@ -64,7 +67,7 @@ export function createNodeServer(
 ): NodeServer {
   const access = new Access(settings)
   const denied = (caller: Caller): Refusal | undefined =>
-    access.check(caller, audienceOf(caller.path, access.isClosed))
+    access.check(caller, audienceOf(caller, access.isClosed))
   const insecure = (request: IncomingMessage): Refusal | undefined =>
     tls?.credentials && tlsRejection(tls.credentials, request.socket, pathOf(request) === meshPath)
   let fetch: Fetch = request => starting(node, new URL(request.url).pathname)
@@ -72,7 +75,7 @@ export function createNodeServer(
     ...listenerOptions,
     overrideGlobalObjects: ownsProcess,
   })
-  let { isBusy, ended, direct }: Required<ServeOptions> = unused
+  let { isBusy, ended, direct, relay }: Required<ServeOptions> = unused
   const upgrades = new Set<string>()
   const work = new Work()
   const crowded = refusalOf({
@@ -94,6 +97,11 @@ export function createNodeServer(
     }
     access.track(request, response)
     work.begin()
+    if (relay?.handle(request, response)) {
+      // The member that serves it counts it.
+      response.on('close', () => work.done())
+      return
+    }
     const beganAt = performance.now()
     // A response closes only once.
     response.on('close', () => {
@@ -129,7 +137,7 @@ export function createNodeServer(
     },
     serve(next, options = {}) {
       fetch = next
-      ;({ isBusy, ended, direct } = { ...unused, ...options })
+      ;({ isBusy, ended, direct, relay } = { ...unused, ...options })
     },
     upgrades,
     takesUpgrade,
@@ -147,15 +155,24 @@ export function createNodeServer(
 /** Links between nodes authenticate themselves with the cluster's secret. */
 export const meshPath = '/mesh'
 
-function audienceOf(path: string, isClosed: boolean): Audience {
-  if (path === '/healthz' || path === '/readyz' || path === meshPath) return 'everybody'
+function audienceOf(caller: Caller, isClosed: boolean): Audience {
+  const { path } = caller
+  // [RT2] The relay needs an authenticated caller, so it rejects this path.
+  if (path === meshPath) return 'everybody'
+  const open = addressedNode(caller) === undefined ? 'everybody' : 'admins'
+  if (path === '/healthz' || path === '/readyz') return open
   // Load balancers ask it by default.
-  if (path === '/' && !isClosed) return 'everybody'
+  if (path === '/' && !isClosed) return open
   if (path === '/metrics') return 'metrics'
   return isAdmin(path) ? 'admins' : 'clients'
 }
 
-const unused: Required<ServeOptions> = { isBusy: () => false, ended: () => undefined, direct: undefined }
+const unused: Required<ServeOptions> = {
+  isBusy: () => false,
+  ended: () => undefined,
+  direct: undefined,
+  relay: undefined,
+}
 
 interface Refusal {
   readonly status: 400 | 401 | 403 | 408 | 413 | 431 | 503
