@@ -5,7 +5,7 @@ export { type BlockReader, type RecordingEntry, type Requested, readBlocks } fro
 export { restrictFolder, restrictToOwner } from '@synod/runtime/private-files'
 export { sendRequest } from './admin-client/find-cluster.ts'
 export { addRoutes, clientNodes, nextHop, setEntryPoints } from './admin-client/node-routes.ts'
-export { actorIn } from './app/model/actors/keys.ts'
+export { actorIn, rowKey } from './app/model/actors/keys.ts'
 export { isRow, type Row } from './app/model/actors/row.ts'
 export type { LegacyJournal as JournalState } from './app/model/compat/legacy-journal.ts'
 export { decodeOnce, onceType } from './app/model/idempotency/once.ts'

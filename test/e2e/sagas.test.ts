@@ -81,7 +81,8 @@ test('[DB15] a viewer sees parked sagas, and an operator skips, retries and canc
   await dialog.getByRole('button', { name: 'Cancel saga' }).click()
   await expect(page.getByText('No unfinished sagas found.')).toBeVisible()
   await page.getByRole('link', { name: 'Application actors' }).click()
-  await expect(page.getByRole('table', { name: 'Application actors' })).toContainText(
+  await page.getByRole('table', { name: 'Application actors' }).getByRole('link', { name: 'orders' }).click()
+  await expect(page.getByRole('region', { name: 'Keys', exact: true })).toContainText(
     'compensated: ordered twice',
   )
 })

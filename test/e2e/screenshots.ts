@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { expect, type Page } from '@playwright/test'
 import { test } from './cluster.ts'
+import { test as withWallets } from './wallets.ts'
 
 const images = join(import.meta.dirname, '..', '..', 'docs', 'images')
 
@@ -45,4 +46,12 @@ test('three-phase commit in the lab', async ({ page }) => {
   await expect(page.getByRole('button', { name: 'Next step' })).toBeEnabled()
   await expect(page.getByRole('banner')).toContainText('Healthy')
   await capture(page, 'lab')
+})
+
+withWallets('an actor on the Data page', async ({ page, site }) => {
+  await page.goto(`${site.dashboard}/data?type=wallets&key=acme/ann`)
+  for (const name of ['wallets 300', 'Next keys', 'Older entries'])
+    await expect(page.getByRole('link', { name })).toBeVisible()
+  await expect(page.getByRole('banner')).toContainText('Healthy')
+  await capture(page, 'data')
 })

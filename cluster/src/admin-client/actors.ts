@@ -13,6 +13,7 @@ import type {
   TypeList,
 } from '../node/routes/actor-messages.ts'
 import { Failure } from '../process/failure.ts'
+import { answerWithinMs } from './ask-nodes.ts'
 import { type AdminCall, answerOf, type FoundCluster, request, wasNotSent } from './find-cluster.ts'
 import { outcomeUnknownExitCode, queryString } from './sagas.ts'
 
@@ -88,7 +89,12 @@ function post(body: object, idempotencyKey: string): Request {
 async function fromAnyNode<Body>(found: FoundCluster, path: string, call: Request = {}): Promise<Body> {
   const failed: FailedRequest[] = []
   for (const { url } of found.nodes) {
-    const reply = await send<Body>(found, `${url}/app${path}`, call)
+    const isLast = failed.length === found.nodes.length - 1
+    const reply = await send<Body>(
+      found,
+      `${url}/app${path}`,
+      isLast ? call : { ...call, timeoutMs: answerWithinMs },
+    )
     if ('body' in reply) return reply.body
     if (reply.kind === 'rejected' || reply.kind === 'notFound') throw reply.failure
     failed.push(reply)
@@ -109,7 +115,7 @@ async function send<Body>(
   let status = 0
   let problem = ''
   try {
-    const response = await request(url, { ...call, token, timeoutMs })
+    const response = await request(url, { timeoutMs, ...call, token })
     status = response.status
     if (!response.ok) problem = /"urn:synod:problem:([a-z-]+)"/.exec(await response.clone().text())?.[1] ?? ''
     return { body: (await answerOf(response, url)) as Body }

@@ -40,7 +40,7 @@ export {
   type StepDetails,
   sagaCommands,
 } from '../node/admin/saga-messages.ts'
-export type { ActorSummary, TimerSummary } from '../node/routes/actor-messages.ts'
+export type { ActorSummary } from '../node/routes/actor-messages.ts'
 export type { Balance } from '../node/shards/balance.ts'
 export { Failure } from '../process/failure.ts'
 export type { FoundRequest, FoundRequests } from '../recording/find-requests.ts'
@@ -48,3 +48,4 @@ export { summarize } from './commands/groups.ts'
 export { type Followed, follow, isRead } from './follow-request.ts'
 export { outcomeOf, titleOf } from './format/request.ts'
 export { linesOf, type TraceLine } from './format/trace-lines.ts'
+export { shellWord } from './output.ts'

@@ -1,92 +1,89 @@
-/** The actors of an application, by their keys, with their states. */
-import { actorIn, isRow, type Row } from '@synod/cluster/edge'
+/** Finds the actors of an application across its types. */
+import { type ActorSummary, listActors, listActorTypes } from '@synod/cluster/cli'
+import { rowKey } from '@synod/cluster/edge'
 import { z } from 'zod'
-import { getJson } from '../cluster/ask-node.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { Unreadable, view } from '../views/view.ts'
+import { view } from '../views/view.ts'
 import { type SagaView, sagaIn } from './saga.ts'
-
-export type { SagaView } from './saga.ts'
+import { unreadable } from './sagas.view.ts'
 
 export interface Instance {
   readonly type: string
   readonly key: string
   /** JSON. */
   readonly state: string
-  /** Timer → when it is due, by the clock of the group; for a date, in Unix milliseconds. */
+  /** Timer → when it is due, in Unix milliseconds. */
   readonly timers: Readonly<Record<string, number>>
-  /** Its dates, cron schedules and pending saga requests, one line each. */
+  /** Its timers, cron schedules and pending saga requests, one line each. */
   readonly scheduled: readonly string[]
+  readonly collections: ActorSummary['collections']
   readonly version: number
   /** If it is the journal of a saga. */
   readonly saga?: SagaView
 }
-interface Scanned {
-  readonly entries: readonly { readonly key: string; readonly value: unknown; readonly version: number }[]
+
+interface Matches {
+  /** By row. */
+  readonly instances: Readonly<Record<string, Instance>>
   readonly more: boolean
 }
 
-const mostInstances = 200
-const askMs = 3_000
+const maxInstances = 1_000
+const maxCharacters = 2 << 20
 
 export const instances = view({
-  /** `find`: the begin of a key, of a type, or of both: `rooms/12`. */
   query: z.strictObject({ find: z.string().max(1_000).default('') }),
   everyMs: 2_000,
-  read: ({ find }, { cluster }) => findInstances(cluster, find),
+  read: ({ find }, { cluster }) => findInstances(cluster, find, maxInstances),
 })
 
-/** `find`: the begin of a key, of a type, or of both. Throws `Unreadable`. */
-export async function findInstances(cluster: Cluster, find: string) {
-  const [node] = (await cluster.running()).nodes
-  if (node === undefined) throw new Unreadable(503, 'No node is responding.')
-  const scan = async (prefix: string) => {
-    const url = `${node.url}/kv/app?prefix=${encodeURIComponent(prefix)}&limit=${mostInstances}`
-    return (await getJson(url, cluster.adminToken, askMs)) as Scanned
+/** `find`: a prefix of the key, or of `type/key`. Throws `Unreadable`. */
+export async function findInstances(cluster: Cluster, find: string, limit: number): Promise<Matches> {
+  const found = await cluster.running()
+  const { types, more } = await listActorTypes(found).catch(unreadable)
+  const queries = types.flatMap(({ type }) => {
+    if (`${type}/`.startsWith(find)) return [{ type, prefix: '' }]
+    const qualified = find.startsWith(`${type}/`) ? [{ type, prefix: find.slice(type.length + 1) }] : []
+    return [...qualified, { type, prefix: find }]
+  })
+  const instances: Record<string, Instance> = {}
+  let characters = 0
+  for (const query of queries) {
+    const remaining = limit - Object.keys(instances).length
+    if (remaining === 0 || characters > maxCharacters) return { instances, more: true }
+    const { actors, next } = await listActors(found, { ...query, limit: remaining }).catch(unreadable)
+    characters += JSON.stringify(actors).length
+    for (const actor of actors)
+      if (!actor.isInvalid) instances[rowKey(actor.type, actor.key)] = instanceOf(actor)
+    if (next !== undefined) return { instances, more: true }
   }
-  // A key may have slashes, too, and rows are in the order of its first part.
-  const [first = '', ...rest] = find.split('/')
-  const scans = await Promise.all([...new Set([first, rest[0] ?? ''])].map(scan))
-  const found = scans.flatMap(({ entries }) => entries.flatMap(entry => instanceIn(entry) ?? []))
-  const fits = found.filter(([, { type, key }]) => key.startsWith(find) || `${type}/${key}`.startsWith(find))
-  return { instances: Object.fromEntries(fits), more: scans.some(({ more }) => more) }
+  return { instances, more }
 }
 
-export function instanceIn({
-  key: row,
-  value,
-  version,
-}: Scanned['entries'][number]): [string, Instance][] | undefined {
-  const { type, key } = actorIn(row) ?? {}
-  // Counters have rows of their own.
-  if (type === undefined || key === undefined || type.includes('#')) return undefined
-  if (!isRow(value)) return undefined
-  const { state, dates = {} } = value
-  const timers = { ...value.timers }
-  for (const [name, { atMs }] of Object.entries(dates)) timers[name] = atMs
+function instanceOf(actor: ActorSummary): Instance {
+  const { type, key, state = {}, timers, collections, version } = actor
   const saga = sagaIn(type, key, state)
-  return [
-    [
-      row,
-      {
-        type,
-        key,
-        state: JSON.stringify(state),
-        timers,
-        scheduled: scheduledIn(value),
-        version,
-        ...(saga && { saga }),
-      },
-    ],
-  ]
+  return {
+    type,
+    key,
+    state: JSON.stringify(state),
+    timers: Object.fromEntries(timers.map(({ name, dueAt }) => [name, dueAt])),
+    scheduled: scheduledIn(actor),
+    collections,
+    version,
+    ...(saga && { saga }),
+  }
 }
 
-export function scheduledIn({ dates = {}, outbox = [] }: Row): string[] {
+export function scheduledIn({
+  timers,
+  pendingSagas,
+}: Pick<ActorSummary, 'timers' | 'pendingSagas'>): string[] {
   return [
-    ...Object.entries(dates).map(([name, { atMs, schedule }]) => {
-      const due = `${name}: due ${new Date(atMs).toJSON()}`
+    ...timers.map(({ name, dueAt, schedule }) => {
+      const due = `${name}: due ${new Date(dueAt).toJSON()}`
       return schedule ? `${due} (${schedule.cron}, ${schedule.timeZone}, missed: ${schedule.missed})` : due
     }),
-    ...new Set(outbox.map(({ type, key }) => `saga ${type} ${key}: waiting to start`)),
+    ...new Set(pendingSagas.map(({ type, key }) => `saga ${type} ${key}: waiting to start`)),
   ]
 }

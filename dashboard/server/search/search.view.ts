@@ -71,7 +71,7 @@ async function eventsLike(words: string, { cluster, eventLogs }: Sources): Promi
 
 async function actorsLike(text: string, { cluster }: Sources): Promise<SearchView['actors']> {
   if (!isApplication(await cluster.overview())) return {}
-  const { instances } = await findInstances(cluster, text)
-  const found = Object.entries(instances).slice(0, most)
+  const { instances } = await findInstances(cluster, text, most)
+  const found = Object.entries(instances)
   return Object.fromEntries(found.map(([id, { type, key }]) => [id, `${type}/${key}`]))
 }

@@ -9,6 +9,7 @@ import { actors } from '../actors/actors.view.ts'
 import { instances } from '../actors/instances.view.ts'
 import { saga, sagas } from '../actors/sagas.view.ts'
 import { overview } from '../cluster/overview.view.ts'
+import { actorTypes, entries, keys, keyspaces, storedActor, storedValue } from '../data/data.view.ts'
 import { heat } from '../groups/heat.view.ts'
 import { log } from '../groups/log.view.ts'
 import { shards } from '../groups/shards.view.ts'
@@ -33,13 +34,17 @@ export const views = {
   actor,
   rows,
   actors,
+  actorTypes,
   beside,
   closeup,
   commandLine,
   dots,
+  entries,
   heat,
   incidents,
   instances,
+  keys,
+  keyspaces,
   load,
   log,
   messages,
@@ -57,6 +62,8 @@ export const views = {
   search,
   shards,
   slot,
+  storedActor,
+  storedValue,
   stories,
   story,
   trace,

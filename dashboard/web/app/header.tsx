@@ -17,7 +17,10 @@ export function Header(): ReactNode {
       >
         {value?.cluster}
       </span>
-      <nav aria-label="Pages" className="flex h-[43px] max-w-full gap-3.5 overflow-x-auto pl-3">
+      <nav
+        aria-label="Pages"
+        className="flex h-[43px] max-w-full gap-3.5 overflow-x-auto pl-3 max-[1400px]:gap-[11px] max-[1400px]:pl-0"
+      >
         {pages.map(({ path: own, to, title }) => {
           const isHere = own === '/' ? path === '/' : path.startsWith(own)
           if (own === '/workflows' && !isHere && (value === undefined || !isApplication(value))) return null

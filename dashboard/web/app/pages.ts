@@ -4,6 +4,7 @@ export const pages = [
   { path: '/nodes', to: '/nodes/{-$node}', title: 'Nodes', key: 'n' },
   { path: '/score', to: '/score', title: 'Timeline', key: 's' },
   { path: '/incidents', to: '/incidents', title: 'Incidents', key: 'i' },
+  { path: '/data', to: '/data', title: 'Data', key: 'd' },
   { path: '/workflows', to: '/workflows', title: 'Workflows', key: 'w' },
   { path: '/transactions', to: '/transactions', title: 'Transactions', key: 't' },
   { path: '/groups', to: '/groups/{-$group}/{-$slot}', title: 'Groups', key: 'g' },

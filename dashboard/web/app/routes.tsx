@@ -32,6 +32,10 @@ const tree = root.addChildren([
     lazyRouteComponent(() => import('../pages/incidents/incidents.tsx'), 'Incidents'),
   ),
   route(
+    '/data',
+    lazyRouteComponent(() => import('../pages/data/data.tsx'), 'Data'),
+  ),
+  route(
     '/workflows',
     lazyRouteComponent(() => import('../pages/workflows/workflows.tsx'), 'Workflows'),
   ),

@@ -1,11 +1,13 @@
 /** Finds pages, groups, nodes and faults by name; orders, keys, events and actors as the server remembers them. */
 import { Autocomplete } from '@base-ui/react/autocomplete'
+import { printable } from '@synod/cluster/printable'
 import { useNavigate } from '@tanstack/react-router'
 import { type ReactNode, useEffect, useState } from 'react'
 import type { SearchView } from '../../server/search/search.view.ts'
 import { timeOfDay } from '../components/numbers.ts'
 import { readView, useView } from '../feed/index.ts'
 import { kinds } from '../pages/faults/draft.ts'
+import { parseRunId } from '../pages/workflows/run-parts.tsx'
 import { useTimeSelection } from '../time-selection/selection.ts'
 import { pages } from './pages.ts'
 
@@ -147,15 +149,10 @@ function useRecorded(text: string): Recorded {
       note: timeOfDay(atMs),
       open: () => void navigate({ to: '/transactions/$id', params: { id } }),
     })),
-    ...Object.entries(actors).map(([actor, words]) => ({
-      words,
+    ...Object.values(actors).map(name => ({
+      words: printable(name),
       note: 'actor',
-      open: () =>
-        void navigate({
-          to: '/actors/{-$node}/{-$type}/{-$name}',
-          params: {},
-          search: (before: object): object => ({ ...before, find: words, actor }),
-        }),
+      open: () => void navigate({ to: '/data', search: (): object => parseRunId(name) }),
     })),
     ...Object.entries(events).map(([, { text, atMs }]) => ({
       words: text,

@@ -11,8 +11,8 @@ import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
 import { useTimeSelection } from '../../time-selection/selection.ts'
 import { ActorTable, type Row } from './actor-table.tsx'
+import { ApplicationActors } from './application-actors.tsx'
 import { Inspector } from './inspector.tsx'
-import { Instances } from './instances.tsx'
 import { Sagas } from './sagas.tsx'
 
 const sections = {
@@ -30,7 +30,7 @@ export function Actors(): ReactNode {
   if (overview === undefined || !isApplication(overview)) return <NodesActors />
   const ownSection = of === 'sagas' ? 'sagas' : 'application'
   const section = of === 'nodes' || node !== undefined ? 'nodes' : ownSection
-  const content = section === 'sagas' ? <Sagas /> : <Instances />
+  const content = section === 'sagas' ? <Sagas /> : <ApplicationActors />
   return (
     <>
       <nav aria-label="Sections" className="flex gap-5 px-6 pt-3">

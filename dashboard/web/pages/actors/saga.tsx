@@ -1,9 +1,8 @@
 /** One saga: its state, steps and errors, and the commands that apply. */
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
-import type { SagaView } from '../../../server/actors/instances.view.ts'
+import type { SagaView } from '../../../server/actors/saga.ts'
 import type { RequestRow } from '../../../server/requests/requests.view.ts'
-import { timeOfDay } from '../../components/numbers.ts'
 import { type Step, type StepState, Steps } from '../../components/steps.tsx'
 import { useView } from '../../feed/index.ts'
 import { RunCommands } from '../workflows/run-commands.tsx'
@@ -34,10 +33,9 @@ const states = {
 
 interface Props {
   readonly saga: SagaView
-  readonly deadlineMs?: number | undefined
 }
 
-export function Saga({ saga, deadlineMs }: Props): ReactNode {
+export function Saga({ saga }: Props): ReactNode {
   const { type, key, summary, failure, steps, args } = saga
   const { value } = useView('requests', { about: key, lastMs: hourMs, order: 'newest' })
   const requests = Object.values(value?.requests ?? {})
@@ -73,7 +71,6 @@ export function Saga({ saga, deadlineMs }: Props): ReactNode {
           <RunLink run={saga}>Open time chart</RunLink>
         </p>
       )}
-      {deadlineMs !== undefined && <p className="mt-2 text-ink2">Deadline: {timeOfDay(deadlineMs)}</p>}
       {args !== undefined && (
         <>
           <h3 className="mt-4 font-semibold">Arguments</h3>

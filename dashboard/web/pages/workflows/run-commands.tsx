@@ -1,5 +1,5 @@
 import { type ReactNode, useState } from 'react'
-import type { SagaView } from '../../../server/actors/instances.view.ts'
+import type { SagaView } from '../../../server/actors/saga.ts'
 import { Button } from '../../components/button.tsx'
 import { useReport } from '../../components/report.tsx'
 import { useWhyNot } from '../../feed/access.ts'

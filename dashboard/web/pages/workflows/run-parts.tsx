@@ -1,4 +1,5 @@
-/** How runs, steps and stored values are shown, here and on the Actors page. */
+/** How runs, steps and stored values are shown, here and on the Actors and Data pages. */
+import { printableLines } from '@synod/cluster/printable'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { SagaStep, SagaView } from '../../../server/actors/saga.ts'
@@ -68,7 +69,7 @@ export function StoredText({ text }: { readonly text: string }): ReactNode {
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it.
     <pre tabIndex={0} className="max-h-60 overflow-y-auto whitespace-pre-wrap font-code text-ink2">
-      {text}
+      {printableLines(text)}
     </pre>
   )
 }

@@ -1,0 +1,190 @@
+/** [DB19, DB20] The Data page: actor types and keyspaces, their keys, and one actor or value. */
+import {
+  ActorNotFound,
+  type ActorSummary,
+  askAny,
+  callAny,
+  type FoundCluster,
+  keyspacesOf,
+  listActors,
+  listActorTypes,
+  listEntries,
+  readActor,
+  shellWord,
+} from '@synod/cluster/cli'
+import { z } from 'zod'
+import { sagaIn } from '../actors/saga.ts'
+import { unreadable } from '../actors/sagas.view.ts'
+import { view } from '../views/view.ts'
+
+/** JSON as text, because the feed cannot carry `null`. */
+export interface Excerpt {
+  readonly text: string
+  readonly isTruncated: boolean
+}
+
+export interface KeyPage {
+  readonly keys: readonly { readonly key: string; readonly preview: string }[]
+  readonly next?: string | undefined
+}
+
+export interface ActorView extends Omit<ActorSummary, 'state' | 'timers'> {
+  readonly state?: Excerpt
+  readonly counters: readonly { readonly name: string; readonly value: string }[]
+  readonly timers: readonly { readonly name: string; readonly dueAt: number; readonly schedule?: string }[]
+  /** The timers and pending sagas beyond the limit. */
+  readonly omitted: number
+  /** If the row is the journal of a saga or workflow. */
+  readonly sagaSummary?: string | undefined
+  /** The type and key, quoted for a shell. */
+  readonly shellName: string
+}
+
+interface Scanned {
+  readonly entries: readonly { readonly key: string; readonly value: unknown; readonly version: number }[]
+  readonly more: boolean
+}
+
+const maxRows = { keys: 50, entries: 20, scheduled: 100 }
+const maxCharacters = { preview: 120, entry: 2_000, value: 65_536 }
+const everyMs = 3_000
+
+const name = z.string().min(1).max(100)
+const key = z.string().max(1_024)
+const paging = { prefix: key.default(''), after: key.optional() }
+
+export const actorTypes = view({
+  query: z.strictObject({}),
+  everyMs,
+  read: async (_, { cluster }) => listActorTypes(await cluster.running()).catch(unreadable),
+})
+
+export const keyspaces = view({
+  query: z.strictObject({}),
+  everyMs,
+  async read(_, { cluster }) {
+    const map = await askAny<Parameters<typeof keyspacesOf>[0]>(await cluster.running(), '/map').catch(
+      unreadable,
+    )
+    return { names: keyspacesOf(map).sort() }
+  },
+})
+
+export const keys = view({
+  query: z.strictObject({ of: z.enum(['type', 'keyspace']), name, ...paging }),
+  everyMs,
+  async read({ of, name, ...range }, { cluster }): Promise<KeyPage> {
+    const found = await cluster.running()
+    const query = { ...range, limit: maxRows.keys }
+    if (of === 'keyspace') {
+      const { entries, more } = await scan(found, name, query)
+      return {
+        keys: entries.map(({ key, value }) => ({ key, preview: preview(JSON.stringify(value)) })),
+        next: more ? entries.at(-1)?.key : undefined,
+      }
+    }
+    const { actors, next } = await listActors(found, { type: name, ...query }).catch(unreadable)
+    return {
+      keys: actors.map(({ key, state }) => ({
+        key,
+        preview: preview(sagaIn(name, key, state)?.summary ?? JSON.stringify(state) ?? 'initial state'),
+      })),
+      next,
+    }
+  },
+})
+
+export const storedValue = view({
+  query: z.strictObject({ keyspace: name, key }),
+  everyMs,
+  async read({ keyspace, key }, { cluster }) {
+    // Unlike the path of a read, a prefix can be any key.
+    const [entry] = (await scan(await cluster.running(), keyspace, { prefix: key, limit: 1 })).entries
+    return {
+      row: entry?.key === key ? { value: indented(entry.value), version: entry.version } : undefined,
+      command: `cluster kv get ${shellWord(key)} --keyspace ${shellWord(keyspace)}`,
+    }
+  },
+})
+
+export const storedActor = view({
+  query: z.strictObject({ type: name, key }),
+  everyMs,
+  async read(query, { cluster }): Promise<{ readonly actor?: ActorView }> {
+    const stored = await readActor(await cluster.running(), query).catch((error: unknown) =>
+      error instanceof ActorNotFound ? undefined : unreadable(error),
+    )
+    if (stored === undefined) return {}
+    const { state, counters, timers, pendingSagas, ...rest } = stored
+    const excess = ({ length }: readonly unknown[]): number => Math.max(0, length - maxRows.scheduled)
+    return {
+      actor: {
+        ...rest,
+        ...(state !== undefined && { state: indented(state) }),
+        counters: counters.map(({ name, value }) => ({ name, value: preview(JSON.stringify(value)) })),
+        timers: timers.slice(0, maxRows.scheduled).map(({ schedule, ...timer }) => ({
+          ...timer,
+          ...(schedule && { schedule: `${schedule.cron}, ${schedule.timeZone}, missed: ${schedule.missed}` }),
+        })),
+        pendingSagas: pendingSagas.slice(0, maxRows.scheduled),
+        omitted: excess(timers) + excess(pendingSagas),
+        sagaSummary: sagaIn(query.type, query.key, state)?.summary,
+        shellName: `${query.type} ${shellWord(query.key)}`,
+      },
+    }
+  },
+})
+
+export const entries = view({
+  /** Newest first. `before` is an index, which stays valid in a link after the collection was cleared. */
+  query: z.strictObject({
+    type: name,
+    key,
+    collection: name,
+    before: z.coerce.number().int().min(0).optional(),
+  }),
+  everyMs,
+  async read({ before, ...collection }, { cluster }) {
+    const query = { ...collection, after: before?.toString(), reverse: true, limit: maxRows.entries }
+    const page = await listEntries(await cluster.running(), query).catch(unreadable)
+    return {
+      entries: page.entries.map(({ index, value }) => ({
+        index,
+        ...excerpt(JSON.stringify(value), maxCharacters.entry),
+      })),
+      next: page.next === undefined ? undefined : page.entries.at(-1)?.index,
+    }
+  },
+})
+
+async function scan(
+  found: FoundCluster,
+  keyspace: string,
+  {
+    prefix,
+    after,
+    limit,
+  }: { readonly prefix: string; readonly after?: string | undefined; readonly limit: number },
+): Promise<Scanned> {
+  const query = new URLSearchParams({ prefix, limit: String(limit), ...(after !== undefined && { after }) })
+  return (await callAny(found, `/kv/${encodeURIComponent(keyspace)}?${query}`).catch(unreadable))
+    .body as Scanned
+}
+
+function excerpt(text: string, maxLength: number): Excerpt {
+  const isTruncated = text.length > maxLength
+  return { text: isTruncated ? `${text.slice(0, maxLength).toWellFormed()}…` : text, isTruncated }
+}
+
+function preview(text: string): string {
+  return excerpt(text, maxCharacters.preview).text
+}
+
+/** Large values stay compact, because indentation can multiply their size. */
+function indented(value: unknown): Excerpt {
+  const compact = JSON.stringify(value)
+  return excerpt(
+    compact.length > maxCharacters.value ? compact : JSON.stringify(value, null, 2),
+    maxCharacters.value,
+  )
+}

@@ -1,0 +1,81 @@
+/** The selection of the Data page, which its URL holds, and how the page shows stored text. */
+import { printable } from '@synod/cluster/printable'
+import { Link } from '@tanstack/react-router'
+import type { ReactNode } from 'react'
+import type { Excerpt } from '../../../server/data/data.view.ts'
+import { useFilters } from '../../hooks/filters.ts'
+import { link, StoredText } from '../workflows/run-parts.tsx'
+
+const parameters = ['type', 'keyspace', 'prefix', 'after', 'key', 'collection', 'before'] as const
+
+export type Selection = Readonly<Partial<Record<(typeof parameters)[number], string | undefined>>>
+
+export interface Source {
+  readonly of: 'type' | 'keyspace'
+  readonly name: string
+}
+
+export function useSelection(): Selection {
+  const [filters] = useFilters<keyof Selection>()
+  const given = parameters.filter(name => filters[name] !== undefined && filters[name] !== '')
+  // The router parses `key=7` in a typed URL as JSON.
+  const text = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value))
+  return Object.fromEntries(given.map(name => [name, text(filters[name])]))
+}
+
+interface DataLinkProps {
+  /** Replaces the whole selection. */
+  readonly select: Selection
+  readonly className?: string
+  readonly children: ReactNode
+}
+
+export function DataLink({ select, className = link, children }: DataLinkProps): ReactNode {
+  return (
+    <Link to="/data" search={({ win }) => ({ win, ...select })} resetScroll={false} className={className}>
+      {children}
+    </Link>
+  )
+}
+
+export function ListItem({
+  select,
+  isSelected,
+  children,
+}: DataLinkProps & { readonly isSelected: boolean }): ReactNode {
+  const look = isSelected ? 'border-ink bg-wash' : 'border-transparent'
+  return (
+    <li className="border-rule border-b">
+      <DataLink
+        select={select}
+        className={`flex justify-between gap-3 border-l-2 px-2 py-1.5 hover:bg-wash ${look}`}
+      >
+        {children}
+      </DataLink>
+    </li>
+  )
+}
+
+/** [DB20] Isolated, so that right-to-left text cannot reorder its neighbours. */
+export function Literal({
+  text,
+  className = 'whitespace-pre-wrap',
+}: {
+  readonly text: string
+  readonly className?: string
+}): ReactNode {
+  return (
+    <bdi dir="ltr" className={`font-code ${className}`}>
+      {printable(text)}
+    </bdi>
+  )
+}
+
+export function Value({ text, isTruncated }: Excerpt): ReactNode {
+  return (
+    <>
+      <StoredText text={text} />
+      {isTruncated && <p className="mt-1 text-ink2">Truncated. The command below prints the whole value.</p>}
+    </>
+  )
+}

@@ -1,0 +1,136 @@
+/** [DB19] Actor types and keyspaces, the keys of the selected one, and the data of the selected key. */
+import { isApplication } from '@synod/cluster/overview'
+import { memo, type ReactNode, useEffect } from 'react'
+import { LiveOnly } from '../../components/live-only.tsx'
+import { digits } from '../../components/numbers.ts'
+import { Empty, Head } from '../../components/panel.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
+import { useView } from '../../feed/index.ts'
+import { useFilters } from '../../hooks/filters.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
+import { ListItem, type Selection, type Source, useSelection } from './data-parts.tsx'
+import { Details } from './details.tsx'
+import { KeyList } from './key-list.tsx'
+
+export function Data(): ReactNode {
+  return (
+    <div className="px-6 pt-3 pb-4">
+      <h1 className="sr-only">Data</h1>
+      <Content />
+    </div>
+  )
+}
+
+function Content(): ReactNode {
+  const { isLive } = useTimeSelection()
+  const news = useView('overview')
+  if (news.value === undefined)
+    return (
+      <ViewBoundary news={news} reading="Loading data">
+        {() => null}
+      </ViewBoundary>
+    )
+  if (!isLive || news.value.recorded !== undefined)
+    return <LiveOnly title="Stored data is available only in the live view." />
+  return <Browser hasActors={isApplication(news.value)} />
+}
+
+/** Memoized, because the overview changes four times a second. */
+const Browser = memo(({ hasActors }: { readonly hasActors: boolean }): ReactNode => {
+  const selection = useSelection()
+  const source = sourceOf(selection)
+  const { key } = selection
+  return (
+    <div className="wrap-anywhere grid grid-cols-1 gap-x-9 gap-y-6 min-[1000px]:grid-cols-[170px_320px_minmax(0,1fr)]">
+      <div className="space-y-6">
+        {hasActors && <Types source={source} />}
+        <Keyspaces source={source} selectsFirst={!hasActors} />
+      </div>
+      {source !== undefined && (
+        <>
+          <KeyList key={`${source.of} ${source.name}`} source={source} />
+          {key === undefined ? (
+            <Empty title="No key selected.">Select a key to see its data.</Empty>
+          ) : (
+            <Details source={source} storedKey={key} />
+          )}
+        </>
+      )}
+    </div>
+  )
+})
+
+function sourceOf({ type, keyspace }: Selection): Source | undefined {
+  if (type !== undefined) return { of: 'type', name: type }
+  return keyspace === undefined ? undefined : { of: 'keyspace', name: keyspace }
+}
+
+interface SourcesProps {
+  readonly source: Source | undefined
+}
+
+const sourceList = 'max-h-52 overflow-y-auto min-[1000px]:max-h-[50vh]'
+
+function Types({ source }: SourcesProps): ReactNode {
+  const news = useView('actorTypes')
+  const [largest] = news.value?.types.toSorted((one, other) => other.count - one.count) ?? []
+  useDefault('type', source === undefined ? largest?.type : undefined)
+  return (
+    <section aria-label="Types">
+      <Head title="Types" aside="actors" />
+      <ViewBoundary news={news} reading="Loading types">
+        {({ types, more }) =>
+          types.length === 0 ? (
+            <Empty title="No actors are stored.">An actor is listed after its first write.</Empty>
+          ) : (
+            <ul className={sourceList}>
+              {types.map(({ type, count }) => (
+                <ListItem
+                  key={type}
+                  select={{ type }}
+                  isSelected={source?.of === 'type' && source.name === type}
+                >
+                  <span>{type}</span> <span className="shrink-0 text-ink2">{digits(count)}</span>
+                </ListItem>
+              ))}
+              {more && <li className="p-2 text-ink2">Further types are omitted.</li>}
+            </ul>
+          )
+        }
+      </ViewBoundary>
+    </section>
+  )
+}
+
+function Keyspaces({ source, selectsFirst }: SourcesProps & { readonly selectsFirst: boolean }): ReactNode {
+  const news = useView('keyspaces')
+  useDefault('keyspace', source === undefined && selectsFirst ? news.value?.names[0] : undefined)
+  return (
+    <section aria-label="Keyspaces">
+      <Head title="Keyspaces" />
+      <ViewBoundary news={news} reading="Loading keyspaces">
+        {({ names }) => (
+          <ul className={sourceList}>
+            {names.map(keyspace => (
+              <ListItem
+                key={keyspace}
+                select={{ keyspace }}
+                isSelected={source?.of === 'keyspace' && source.name === keyspace}
+              >
+                {keyspace}
+              </ListItem>
+            ))}
+          </ul>
+        )}
+      </ViewBoundary>
+    </section>
+  )
+}
+
+/** Writes the default to the URL, so that the selection does not follow changes of the list. */
+function useDefault(parameter: Source['of'], name: string | undefined): void {
+  const [, setFilters] = useFilters<Source['of']>()
+  useEffect(() => {
+    if (name !== undefined) setFilters({ [parameter]: name })
+  }, [parameter, name, setFilters])
+}
