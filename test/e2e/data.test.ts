@@ -62,7 +62,7 @@ test('[DB19, DB20] a viewer finds an actor, and pages through its collection', a
 
   await test.step('stored text stays text, and large values are truncated', async () => {
     await site.app.get(Wallet, oddText).deposit({ amount: 1, note: oddText + 'x'.repeat(5_000) })
-    await site.app.get(Note, '7').write(oddText + 'x'.repeat(500_000))
+    await site.app.get(Note, '-7').write(oddText + 'x'.repeat(500_000))
     await keys.filter({ hasText: escaped }).click()
     await page.reload()
     await expect(entries).toContainText(escaped)
@@ -70,7 +70,8 @@ test('[DB19, DB20] a viewer finds an actor, and pages through its collection', a
     expect(await page.locator('main').textContent()).not.toMatch(/[\u202e\u009b]/)
     await expect(page.locator('main img')).toHaveCount(0)
     await checkAppearance(page, 'data-text')
-    await page.goto(`${site.dashboard}/data?type=notes&key=7`)
+    await page.goto(`${site.dashboard}/data?type=notes&key=-7`)
+    await expect(details).toContainText('/_synod -- notes -7')
     await expect(details).toContainText(escaped)
     expect((await details.textContent())?.length).toBeLessThan(70_000)
     await page.goto(`${site.dashboard}/actors?actor=missing/notes`)

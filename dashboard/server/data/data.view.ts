@@ -102,7 +102,8 @@ export const storedValue = view({
     const [entry] = (await scan(await cluster.running(), keyspace, { prefix: key, limit: 1 })).entries
     return {
       row: entry?.key === key ? { value: indented(entry.value), version: entry.version } : undefined,
-      command: `cluster kv get ${shellWord(key)} --keyspace ${shellWord(keyspace)}`,
+      command: `cluster kv get --keyspace ${shellWord(keyspace)}`,
+      shellKey: shellWord(key),
     }
   },
 })

@@ -9,10 +9,19 @@ export function useCommandLine(): (command: string) => string {
     `${value?.before ?? 'cluster'} ${command.replace(/^cluster /, '')} ${value?.after ?? ''}`.trim()
 }
 
-/** `command`: as for `useCommandLine`. */
-export function Command({ command }: { readonly command: string }): ReactNode {
-  const line = useCommandLine()(command)
-  const [words, where] = line.split(/ (?=--data )/)
+interface Props {
+  /** As for `useCommandLine`. */
+  readonly command: string
+  /** Quoted arguments with stored text, which must not be taken for options. */
+  readonly operands?: string
+}
+
+export function Command({ command, operands = '' }: Props): ReactNode {
+  const lineOf = useCommandLine()
+  const line = /(^|[ '])-/.test(operands)
+    ? `${lineOf(command)} -- ${operands}`
+    : lineOf(`${command} ${operands}`.trim())
+  const [words, ...where] = line.split(/ (?=--data )/)
   const [copied, setCopied] = useState<string>()
   // A browser offers it only to pages that came safely.
   const { clipboard } = navigator as { readonly clipboard?: Clipboard }
@@ -24,10 +33,14 @@ export function Command({ command }: { readonly command: string }): ReactNode {
     <span className="flex items-baseline gap-3">
       <code className="min-w-0 font-code text-ink2 leading-4 [overflow-wrap:anywhere]">
         {/* The folder stays in one piece if the line has to break. */}
-        {words} <span className="inline-block">{where}</span>
+        {words} <span className="inline-block">{where.join(' ')}</span>
       </code>
       {clipboard !== undefined && (
-        <button type="button" className="text-ink3 text-label hover:text-ink" onClick={() => void copy()}>
+        <button
+          type="button"
+          className="shrink-0 text-ink3 text-label hover:text-ink"
+          onClick={() => void copy()}
+        >
           <span aria-live="polite">{copied === line ? 'copied' : 'copy'}</span>
         </button>
       )}

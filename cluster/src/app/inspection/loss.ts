@@ -55,7 +55,7 @@ function actorLoss(name: ActorName, before: Row, after: Row | undefined): Loss |
   return {
     dropped: `${new Intl.ListFormat('en-GB').format(named)} of ${name.type} ${name.key}`,
     remedy: isJournalState(state as object)
-      ? `To end a saga safely: synod saga cancel ${name.type} ${quoted(name.key)}`
+      ? `To end a saga safely: synod saga cancel ${operands(name)}`
       : callRemedy(name),
     previous: ifSmall(previous as Json),
   }
@@ -67,8 +67,12 @@ function keepsTimer(before: Row, after: Row | undefined, name: string): boolean 
   return timerIn(after, name) !== undefined
 }
 
-function callRemedy({ type, key }: ActorName): string {
-  return `To change an actor safely: synod app call ${type} ${quoted(key)} METHOD [JSON]`
+function callRemedy(name: ActorName): string {
+  return `To change an actor safely: synod app call ${operands(name)} METHOD [JSON]`
+}
+
+function operands({ type, key }: ActorName): string {
+  return `${key.startsWith('-') ? '-- ' : ''}${type} ${quoted(key)}`
 }
 
 function entryCount(row: unknown): number {

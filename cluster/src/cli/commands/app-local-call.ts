@@ -2,6 +2,7 @@
 import { errorMessage } from '@synod/runtime/errors'
 import { reportCall } from '../../admin-client/actors.ts'
 import type { FoundCluster } from '../../admin-client/find-cluster.ts'
+import { clientNodes } from '../../admin-client/node-routes.ts'
 import { outcomeUnknownExitCode } from '../../admin-client/sagas.ts'
 import { connect } from '../../app/connect/connect.ts'
 import { callMethod } from '../../app/inspection/call.ts'
@@ -48,7 +49,7 @@ async function run(
   idempotencyKey: string,
 ): Promise<CallResult> {
   const app = await connect({
-    urls: nodes.map(({ url }) => url),
+    urls: [...new Set((await clientNodes(nodes, token)).map(({ url }) => url))],
     token,
     actors: [actor],
     sagas,

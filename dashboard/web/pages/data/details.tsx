@@ -31,7 +31,7 @@ function ValueDetails({ source, storedKey }: Props): ReactNode {
   const news = useView('storedValue', { keyspace: source.name, key: storedKey })
   return (
     <ViewBoundary news={news} reading="Loading the value">
-      {({ row, command }) =>
+      {({ row, command, shellKey }) =>
         row === undefined ? (
           <Empty title="This key does not exist." />
         ) : (
@@ -41,7 +41,7 @@ function ValueDetails({ source, storedKey }: Props): ReactNode {
             </Fact>
             <Fact name="Version">{digits(row.version)}</Fact>
             <Fact name="Command">
-              <Command command={command} />
+              <Command command={command} operands={shellKey} />
             </Fact>
           </dl>
         )
@@ -126,8 +126,10 @@ function ActorFacts({ actor }: ActorProps): ReactNode {
       </Fact>
       <Fact name="Commands">
         <div className="space-y-2">
-          <Command command={`cluster app get ${shellName}`} />
-          {sagaSummary === undefined && <Command command={`cluster app call ${shellName} METHOD`} />}
+          <Command command="cluster app get" operands={shellName} />
+          {sagaSummary === undefined && (
+            <Command command="cluster app call" operands={`${shellName} METHOD`} />
+          )}
         </div>
       </Fact>
     </dl>
