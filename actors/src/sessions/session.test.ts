@@ -129,9 +129,9 @@ describe('a transaction', () => {
   it.each([true, false])('[DT5] a hint outlasts the end of a route that it overtook: reachable %s', isUp => {
     const [n2, n3] = [nodeId('n2'), nodeId('n3')]
     actor.peer(n2, !isUp)
-    actor.message(self, { type: 'detours', over: { n2: n3 }, away: [] })
+    actor.message(self, { type: 'detours', over: { n2: n3 }, away: [] } as never)
     actor.peer(n2, isUp)
-    actor.message(self, { type: 'detours', over: {}, away: isUp ? [n2] : [] })
+    actor.message(self, { type: 'detours', over: {}, away: isUp ? [n2] : [] } as never)
     expect(actor.state.down.has(n2)).toBe(!isUp)
   })
 
