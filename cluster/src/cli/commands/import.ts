@@ -2,6 +2,7 @@
 import { createReadStream, readFileSync, statSync } from 'node:fs'
 import { InvalidArgumentError, Option } from 'commander'
 import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
+import { clientNodes } from '../../admin-client/node-routes.ts'
 import { type Counts, totalOf } from '../../import/checkpoint.ts'
 import type { ColumnType } from '../../import/csv-values.ts'
 import { type ConflictPolicy, Loader } from '../../import/loader.ts'
@@ -151,11 +152,8 @@ async function act(file: string, options: Options): Promise<void> {
     if (file !== '-' && statSync(file).isDirectory()) throw new Failure(`${file} is a folder`, exitCode.usage)
     const settings = await stageOptions(options)
     const found = await findCluster(options, { isDataOnly: true })
-    target = new SocketTarget(
-      found.nodes.map(({ url }) => url),
-      found.token,
-      retry,
-    )
+    const nodes = await clientNodes(found.nodes, found.token)
+    target = new SocketTarget([...new Set(nodes.map(({ url }) => url))], found.token, retry)
     await target.open()
     staging = new Staging()
     const input = file === '-' ? process.stdin : createReadStream(file)
