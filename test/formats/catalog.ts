@@ -50,6 +50,8 @@ import type { runIndex } from '../../cluster/src/app/replica/run-index.ts'
 import type { timerIndexes } from '../../cluster/src/app/replica/timer-index.ts'
 import type { BackupFrame } from '../../cluster/src/backup/format.ts'
 import type { salvaged } from '../../cluster/src/backup/salvage/salvage.ts'
+import type { BackupLabel } from '../../cluster/src/backup/segments.ts'
+import type { UploadRecord } from '../../cluster/src/backup/storage/bucket.ts'
 import type { agreementOf } from '../../cluster/src/config/agreement.ts'
 import type { clusterSchema, nodeSchema } from '../../cluster/src/config/schema.ts'
 import type { StoredFacts } from '../../cluster/src/config/stored-layout.ts'
@@ -109,6 +111,8 @@ type ShardRow<Name extends keyof typeof table> = RowIn<ReturnType<(typeof table)
 /** Formats that are sent or stored as `unknown`, as JSON or as bytes, so that the search cannot see their types. */
 export interface DeclaredTypes {
   'backup frame': BackupFrame
+  'backup label': BackupLabel
+  'backup upload': UploadRecord
   'client request': ClientRequest | SessionRequest
   'client response':
     | Exclude<MemberResponse, { type: 'noAnswer' }>

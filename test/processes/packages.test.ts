@@ -4,12 +4,14 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { release } from '../../cluster/src/config/release.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { ensureNode, nodeVersions } from '../node-versions.ts'
+import { ensureServer } from '../server-package.ts'
 import { root } from './cluster.fixture.ts'
+import { startMinio } from './minio.fixture.ts'
 import { contentsOf } from './packages.fixture.ts'
 
 const place = mkdtempSync(join(tmpdir(), 'synod-packages-'))
@@ -108,6 +110,50 @@ test('an application with scheduled backups runs as a single bundled file', asyn
   }
 })
 
+const bucketProgram = `
+import { actor, join } from 'synod'
+const Counter = actor({ type: 'counters', state: () => ({ count: 0 }), on: { add: counter => ++counter.count } })
+join({ actors: [Counter], ...JSON.parse(process.argv[2]) }).then(async app => {
+  console.log(await app.get(Counter, 'visits').add())
+  await app.leave()
+})
+`
+
+test('[BU86] encrypted backups in a bucket work from the package, from bundles and from the command', async () => {
+  const minio = await startMinio()
+  onTestFinished(() => minio.stop())
+  const folder = await minio.createBucket()
+  const identity = join(place, 'identity.txt')
+  const keygen = await ensureServer('age-keygen', 'age')
+  await run(place, keygen.path, '-o', identity)
+  const { stdout: recipients } = await run(place, keygen.path, '-y', identity)
+  await install(tools, 'esbuild@0.28.2')
+  writeFileSync(join(tools, 'bucket.mjs'), bucketProgram)
+  const bundles = { esm: 'bundle.mjs', cjs: 'bundle.cjs' }
+  for (const [format, file] of Object.entries(bundles)) {
+    const options = [
+      '--bundle',
+      '--minify',
+      '--platform=node',
+      '--external:better-sqlite3',
+      `--format=${format}`,
+    ]
+    await run(tools, 'npx', '--no-install', 'esbuild', 'bucket.mjs', ...options, `--outfile=${file}`)
+  }
+  for (const [at, file] of ['bucket.mjs', ...Object.values(bundles)].entries()) {
+    const options = {
+      data: `machine-${at}`,
+      restore: folder,
+      identity,
+      backup: { folder, encryption: { recipients } },
+    }
+    const result = await run(tools, at === 0 ? leastNode : process.execPath, file, JSON.stringify(options))
+    expect(result).toEqual({ stdout: `${at + 1}\n`, stderr: '' })
+  }
+  const { stdout } = await synod('export', folder, '--timeline', 'latest', '--identity', identity)
+  expect(stdout).toContain('"count":3')
+})
+
 test('an application loads neither the command line nor the dashboard', async () => {
   const program = `
     import { registerHooks } from 'node:module'
@@ -118,6 +164,7 @@ test('an application loads neither the command line nor the dashboard', async ()
   const allowed =
     /^node:|\/node_modules\/(synod\/dist\/synod\/|better-sqlite3|@?msgpackr|node-gyp-build|detect-libc)/
   expect(stdout).toContain('/dist/synod/client.js')
+  expect(stdout).not.toContain('s3-client')
   expect(
     stdout
       .trim()

@@ -3,6 +3,7 @@ import { existsSync, statSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Restore } from '../backup/restore.ts'
+import { isBucket, locationFrom, locationProblem } from '../config/backup.ts'
 import { isInstalled } from '../config/command.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 
@@ -34,7 +35,8 @@ export function dataOption(data: string): string[] {
 }
 
 /** For the help of `--restore`. */
-export const restoreHelp = 'restore a new cluster from a backup file or a folder of backups'
+export const restoreHelp =
+  'restore a new cluster from a backup file, a folder of backups or s3://bucket/prefix'
 
 /** For the help of `--at`. */
 export const atHelp =
@@ -43,13 +45,35 @@ export const atHelp =
 /** For the help of `--timeline`. */
 export const timelineHelp = 'the timeline to restore, if the folder has several (see backup --list)'
 
-/** What `--restore`, `--at` and `--timeline` mean together. */
+/** For the help of `--identity`. */
+export const identityHelp = 'age identity file with the private key for encrypted backups'
+
+/** The absolute path of `--identity`. */
+export function identityFile(path: string): string {
+  if (path !== '' && !/AGE-SECRET-KEY-(PQ-)?1/.test(path)) return resolve(path)
+  throw new Failure('--identity takes the path of the file that holds the key', exitCode.usage)
+}
+
+/** The absolute path or bucket URL of a backup argument. */
+export function backupLocation(argument: string): string {
+  const problem = locationProblem(process.cwd(), argument)
+  if (problem !== undefined) throw new Failure(`the backup location ${problem}`, exitCode.usage)
+  return isBucket(argument) ? locationFrom(process.cwd(), argument) : resolve(argument)
+}
+
+/** What `--restore`, `--at`, `--timeline` and `--identity` mean together. */
 export function restored(
   path: string | undefined,
   atMs: number | undefined,
   timeline?: string,
+  identity?: string,
 ): Restore | undefined {
-  if (path !== undefined) return { path: resolve(path), atMs, timeline }
+  if (path !== undefined) return { path: backupLocation(path), atMs, timeline, identity }
+  if (identity !== undefined)
+    throw new Failure(
+      '--identity requires --restore; to encrypt backups, set backup.encryption',
+      exitCode.usage,
+    )
   if (atMs === undefined && timeline === undefined) return undefined
   const flag = atMs === undefined ? '--timeline' : '--at'
   throw new Failure(`${flag} requires --restore with a backup folder`, exitCode.usage)

@@ -8,11 +8,13 @@ export {
   Unavailable,
 } from '../client/errors.ts'
 export type { ReadOptions } from '../client/read-options.ts'
+export type { BackupEncryption } from '../config/backup.ts'
 export type { App as Application } from './application/application.ts'
 export type { Logger, PinoLogger } from './application/logger.ts'
 export { type Connected, type ConnectionOptions, connect } from './connect/connect.ts'
 export type { EraseOptions, EraseResult } from './erasure/erase.ts'
 export type { RunSummary } from './groups/remote/run-queries.ts'
+export type { BackupOptions } from './join/backup-options.ts'
 export { join } from './join/join.ts'
 export type { JoinOptions } from './join/join-options.ts'
 export type { Joined, LeaveOptions } from './join/member.ts'

@@ -1,11 +1,15 @@
-/** Lists the restore points of a file or folder, and selects the one to restore (SPEC.md, BU9, BU16 and BU17). */
+/** Lists the restore points of a file, folder or bucket, and selects the one to restore (SPEC.md, BU9, BU16 and BU17). */
 import { lstat, readdir, stat } from 'node:fs/promises'
-import { basename, join } from 'node:path'
+import { basename } from 'node:path'
+import { isBucket } from '../config/backup.ts'
 import { quoted } from '../config/command.ts'
 import { codeOf, exitCode, Failure } from '../process/failure.ts'
-import { type Begin, salvageWarnings, timelineName } from './format.ts'
-import { type Inspection, inspectBackup } from './tail.ts'
+import { type BackupHeader, salvageWarnings, timelineName } from './format.ts'
+import { type BackupReader, type Contents, type Extent, withReader } from './reader.ts'
+import { logSuffix } from './segments.ts'
+import { BucketError, namesObject, within } from './storage/storage.ts'
 import { formatTimestamp, parseTimestamp } from './time-format.ts'
+import { supersededTimelines } from './timeline.ts'
 
 /** The intact restore points of a file. Times are Unix milliseconds. */
 export interface RestoreRange {
@@ -35,23 +39,41 @@ export interface RestorePoint {
   readonly atMs: number
   /** Where it ends in the file. */
   readonly bytes: number
+  /** Replaces `bytes` if the backup is not a plain local file. */
+  readonly extent?: Extent
   /** Problems that do not prevent the restore. Callers must show them. */
   readonly warnings: readonly string[]
 }
 
-interface Entry extends Inspection {
+/** The folder or prefix was listed successfully, and holds no part of a backup. */
+export class NoBackups extends Failure {}
+
+interface FindOptions {
+  readonly checksFrames?: boolean
+  /** The path or text of an age identity file. */
+  readonly identity?: string | undefined
+}
+
+/** [BU87] Selects the timeline that has replaced all others. */
+export const latestTimeline = 'latest'
+
+interface Entry extends Contents {
   readonly file: string
 }
 
 /** Checks every byte of a backup, or of those in a folder. Throws `Failure` if there is none. */
-export async function catalogOf(path: string, timeline?: string): Promise<Catalog> {
-  const entries = ofTimeline(path, await entriesIn(path, false), timeline)
+export async function catalogOf(path: string, timeline?: string, identity?: string): Promise<Catalog> {
+  const entries = ofTimeline(
+    path,
+    await withReader(path, identity, reader => entriesIn(reader, path, false)),
+    timeline,
+  )
   return { ranges: rangesOf(entries), errors: entries.flatMap(errorOf), warnings: entries.flatMap(warningOf) }
 }
 
 /** Only the ranges, without a report of corruption. Throws `Failure` if there is no backup file. */
 export async function rangesIn(path: string): Promise<readonly RestoreRange[]> {
-  return rangesOf(await entriesIn(path, true))
+  return rangesOf(await withReader(path, undefined, reader => entriesIn(reader, path, true)))
 }
 
 /**
@@ -59,26 +81,45 @@ export async function rangesIn(path: string): Promise<readonly RestoreRange[]> {
  * name. Throws `Failure` if no timeline or several have such a point, or if corruption may hide a later one. With
  * `checksFrames`, the caller checks the base backup, so it is checked here only if another file could replace it.
  */
-export async function findRestorePoint(
+export function findRestorePoint(
   path: string,
   atMs?: number,
   timeline?: string,
-  { checksFrames = false } = {},
+  options: FindOptions = {},
 ): Promise<RestorePoint> {
-  let entries = ofTimeline(path, await entriesIn(path, true), timeline)
+  return withReader(path, options.identity, reader => findWith(reader, path, atMs, timeline, options))
+}
+
+/** Like `findRestorePoint`, with an open reader. */
+export async function findWith(
+  reader: BackupReader,
+  path: string,
+  atMs?: number,
+  timeline?: string,
+  { checksFrames = false }: FindOptions = {},
+): Promise<RestorePoint> {
+  let entries = ofTimeline(path, await entriesIn(reader, path, true), timeline)
   for (;;) {
     const best = select(path, entries, atMs, timeline)
     const { file, fromMs, toMs } = best
-    const checked = await inspectBackup(file, {
-      untilMs: atMs ?? toMs,
-      skipBase: checksFrames && entries.length === 1,
-    })
-    if (checked.bytes !== undefined) {
+    const outline = entries.find(entry => entry.file === file) as Entry
+    const skipBase = checksFrames && entries.length === 1
+    // No other backup could replace this one, so a check would only download it twice.
+    const isFinal =
+      checksFrames && outline.extent !== undefined && (atMs === undefined || (skipBase && atMs === toMs))
+    const checked: Contents = isFinal
+      ? outline
+      : await reader.inspect(file, { untilMs: atMs ?? toMs, skipBase })
+    if (checked.lacksKey) throw new Failure(`${file} ${checked.damage?.reason}; nothing was changed`)
+    const { bytes, extent, damage } = checked
+    const hasNewDamage =
+      extent !== undefined && damage !== undefined && damage.reason !== outline.damage?.reason
+    if (bytes !== undefined && !hasNewDamage) {
       const torn = entries.filter(entry => atMs === undefined && (entry.file === file || entry.last))
       const warnings = [
         ...entries.flatMap(errorOf),
         ...torn.flatMap(warningOf),
-        ...salvageWarnings(checked.begin ?? {}),
+        ...salvageWarnings(checked.begin?.salvage ? { salvage: checked.begin.salvage } : {}),
       ]
       if (atMs !== undefined && atMs < fromMs) {
         warnings.push(
@@ -88,10 +129,15 @@ export async function findRestorePoint(
       if (byHistory(rangesOf(entries)).length > 1) {
         warnings.push(`${path} has several timelines, of which only one covers this time. ${heading(best)}`)
       }
-      return { file, atMs: checked.last?.atMs ?? fromMs, bytes: checked.bytes, warnings }
+      return { file, atMs: checked.last?.atMs ?? fromMs, bytes, ...(extent && { extent }), warnings }
     }
-    // The base backup is corrupt, which the first pass did not check.
-    entries = entries.map(entry => (entry.file === file ? { file, ...checked } : entry))
+    // The corruption is in a part that the first pass did not check.
+    const corrupt = {
+      file,
+      ...checked,
+      ...(damage && outline.extent && { damage: { ...damage, lastSeenMs: toMs } }),
+    }
+    entries = entries.map(entry => (entry === outline ? corrupt : entry))
   }
 }
 
@@ -151,38 +197,59 @@ function lastSeenMs({ begin, last, damage }: Entry): number {
   return Math.max(begin?.madeMs ?? 0, last?.atMs ?? 0, damage?.lastSeenMs ?? 0)
 }
 
-async function entriesIn(path: string, skipBase: boolean): Promise<readonly Entry[]> {
+async function entriesIn(reader: BackupReader, path: string, isOutline: boolean): Promise<readonly Entry[]> {
   const entries: Entry[] = []
-  for (const file of await filesIn(path)) {
+  const files = await filesIn(reader, path)
+  for (const file of files) {
+    if (file !== path && file.endsWith(logSuffix)) {
+      entries.push({ file, damage: { reason: 'has restore points whose base backup is missing' } })
+      continue
+    }
     try {
-      entries.push({ file, ...(await inspectBackup(file, { skipBase })) })
+      entries.push({ file, ...(await (isOutline ? reader.outline(file) : reader.inspect(file))) })
     } catch (error) {
+      // [BU84] Retention may be deleting it, or it is archived. Any other error says nothing about this backup.
+      if (error instanceof BucketError && file !== path && ['ENOENT', 'EACCES'].includes(error.code)) {
+        entries.push({ file, damage: { reason: `is unavailable: ${error.message}` } })
+        continue
+      }
       if (!(error instanceof Error && 'syscall' in error)) throw error
       // Retention may have deleted the file meanwhile. A dangling link is a missing backup.
       if ((await lstat(file).catch(codeOf)) === 'ENOENT') continue
       entries.push({ file, damage: { reason: `cannot be read (${error.message.split(',')[0]})` } })
     }
   }
-  if (entries.length === 0) throw new Failure(`${path} has no backup files (*.synod)`, exitCode.usage)
+  if (entries.length === 0) throw new NoBackups(`${path} has no backup files (*.synod)`, exitCode.usage)
   return entries
 }
 
-const compressed = /\.(gz|zst|xz|bz2|zip)$/
+const converted = /\.(age|gz|zst|xz|bz2|zip)$/
 
-async function filesIn(path: string): Promise<readonly string[]> {
+/** The backups, and the segment folders that lack theirs. */
+async function filesIn({ storage }: BackupReader, path: string): Promise<readonly string[]> {
+  if (namesObject(path)) return [path]
+  if (isBucket(path)) {
+    const { files, folders } = await storage.list(path)
+    return backupsAmong(path, [...files.map(({ name }) => name), ...folders])
+  }
   try {
     if (!(await stat(path)).isDirectory()) return [path]
   } catch (error) {
     if (codeOf(error) === 'ENOENT') throw new Failure(`there is no file ${path}`, exitCode.usage)
     throw error
   }
-  const names = await readdir(path)
-  const isBackup = (name: string) => {
-    const plain = name.replace(compressed, '')
-    // macOS stores metadata in `._NAME` on network shares.
-    return plain.endsWith('.synod') && !name.startsWith('._') && (plain === name || !names.includes(plain))
+  return backupsAmong(path, await readdir(path))
+}
+
+function backupsAmong(folder: string, names: readonly string[]): readonly string[] {
+  const all = new Set(names)
+  const isBackup = (name: string): boolean => {
+    if (/Z-[\da-f]{8}\.synod(\.age)?\.log$/.test(name)) return !all.has(name.slice(0, -logSuffix.length))
+    const plain = name.replace(converted, '')
+    return plain.endsWith('.synod') && (plain === name || !all.has(plain) || all.has(name + logSuffix))
   }
-  return names.filter(isBackup).map(name => join(path, name))
+  // macOS stores metadata in `._NAME` on network shares.
+  return names.filter(name => isBackup(name) && !name.startsWith('._')).map(name => within(folder, name))
 }
 
 function rangesOf(entries: readonly Entry[]): readonly RestoreRange[] {
@@ -211,7 +278,7 @@ function warningOf(entry: Entry): string[] {
 
 type History = Pick<RestoreRange, 'cluster' | 'timeline' | 'timelineId' | 'forkedAtMs'>
 
-function historyOf({ cluster, clusterId, timeline, map }: Begin): History {
+function historyOf({ cluster, clusterId, timeline, map }: BackupHeader): History {
   const timelineId = timeline?.id ?? clusterId ?? map.id
   return { cluster, timeline: timelineName(timeline), timelineId, forkedAtMs: timeline?.forkedAtMs }
 }
@@ -232,6 +299,13 @@ export function byHistory<Item extends History>(items: readonly Item[]): readonl
 /** Keeps unidentified files, which may belong to any timeline. */
 function ofTimeline(path: string, entries: readonly Entry[], selector: string | undefined): readonly Entry[] {
   if (selector === undefined) return entries
+  if (selector === latestTimeline && !entries.some(({ begin }) => begin?.cluster === selector)) {
+    const idOf = ({ begin }: Entry): string | undefined => begin && historyOf(begin).timelineId
+    const superseded = supersededTimelines(
+      entries.map(entry => ({ id: idOf(entry), timeline: entry.begin?.timeline, toMs: lastSeenMs(entry) })),
+    )
+    return entries.filter(entry => !superseded.has(idOf(entry)))
+  }
   const own = entries.filter(({ begin }) => begin === undefined || isOfTimeline(begin, selector))
   if (own.length > 0) return own
   throw new Failure(
@@ -240,7 +314,7 @@ function ofTimeline(path: string, entries: readonly Entry[], selector: string | 
   )
 }
 
-function isOfTimeline(begin: Begin, selector: string): boolean {
+function isOfTimeline(begin: BackupHeader, selector: string): boolean {
   const { cluster, timeline, timelineId } = historyOf(begin)
   // A very short prefix could match by accident.
   const isPrefix = selector.length >= 4 && timelineId?.startsWith(selector) === true

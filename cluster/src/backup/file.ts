@@ -1,19 +1,26 @@
-/** Reads and writes backups in files, pipes and devices (SPEC.md, BU4 and BU18). All I/O is asynchronous. */
-import { randomBytes } from 'node:crypto'
+/** Reads and writes backups in files, buckets, pipes and devices (SPEC.md, BU4 and BU18). All I/O is asynchronous. */
+import { createHash, randomBytes } from 'node:crypto'
 import { constants, createReadStream } from 'node:fs'
 import { type FileHandle, open, readdir, readlink, realpath, rename, rm, stat } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { freeBuffer } from '@synod/runtime/protocol'
+import { type BackupEncryption, isBucket, recipientsOf } from '../config/backup.ts'
 import { codeOf, exitCode, Failure } from '../process/failure.ts'
 import { BackgroundSync } from './background-sync.ts'
 import type { BlockLocations } from './block-locations.ts'
-import { findRestorePoint } from './catalog.ts'
+import { findWith } from './catalog.ts'
 import { DiskReservation, type ReservationOptions } from './disk-space.ts'
+import { checkSha256, encrypt, prepend } from './encryption.ts'
 import { type BackupFrame, readEncodedFrames, salvageWarnings, signature } from './format.ts'
 import { type GroupStates, type LoadOptions, loadGroupStates } from './group-states.ts'
+import { type BackupReader, withReader } from './reader.ts'
+import { labelOf } from './segments.ts'
+import { readOnlyDisk } from './storage/disk.ts'
+import { ignoring, isContentError, type Write } from './storage/storage.ts'
 import { framesInPlace, inspectBackup } from './tail.ts'
+import { uploadBackup } from './upload.ts'
 
 export interface Backup extends GroupStates {
   readonly file: string
@@ -25,15 +32,17 @@ export interface Backup extends GroupStates {
  * The state at the point that `findRestorePoint` selects from a file or folder, or at the last one in a pipe. `-` is
  * standard input. Throws `Failure` if the backup is missing, corrupt or ambiguous.
  */
-export async function readBackup(
+export function readBackup(
   path: string,
   atMs?: number,
   timeline?: string,
-  options?: LoadOptions,
+  options?: LoadOptions & { readonly identity?: string | undefined },
 ): Promise<Backup> {
-  const { file, frames, warnings } = await openBackup(path, atMs, timeline, options)
-  const copies = await loadGroupStates(frames, options)
-  return { ...copies, file, warnings: warnings ?? salvageWarnings(copies.begin) }
+  return withReader(path, options?.identity, async reader => {
+    const { file, frames, warnings } = await openBackup(reader, path, atMs, timeline, options)
+    const copies = await loadGroupStates(frames, options)
+    return { ...copies, file, warnings: warnings ?? salvageWarnings(copies.begin) }
+  })
 }
 
 interface OpenedBackup {
@@ -45,6 +54,7 @@ interface OpenedBackup {
 
 /** The frames that `readBackup` reads. */
 async function openBackup(
+  reader: BackupReader,
   path: string,
   atMs?: number,
   timeline?: string,
@@ -52,9 +62,12 @@ async function openBackup(
 ): Promise<OpenedBackup> {
   if (path !== '-' && !(await isStream(path))) {
     const inode = await inodeOf(path)
-    const { file, bytes, warnings } = await findRestorePoint(path, atMs, timeline, { checksFrames: true })
+    const { file, bytes, extent, warnings } = await findWith(reader, path, atMs, timeline, {
+      checksFrames: true,
+    })
     async function* frames(): AsyncGenerator<BackupFrame> {
       try {
+        if (extent !== undefined) return yield* reader.frames(file, extent)
         // Temporary files keep no reference to the blocks.
         yield* framesOf(
           file,
@@ -69,7 +82,7 @@ async function openBackup(
         if (error instanceof Failure && inode !== (await inodeOf(path)))
           throw new Failure(`${file} changed while it was read: try again`)
         // The full check throws a more precise error.
-        if (error instanceof Failure) await findRestorePoint(path, atMs, timeline)
+        if (isContentError(error)) await findWith(reader, path, atMs, timeline)
         throw error
       }
     }
@@ -79,11 +92,16 @@ async function openBackup(
     throw new Failure('--at and --timeline need a file or folder: save the stream to a file', exitCode.usage)
   }
   const file = path === '-' ? 'standard input' : path
-  return { file, frames: framesOf(file, () => (path === '-' ? process.stdin : createReadStream(path))) }
+  return {
+    file,
+    frames: framesOf(file, () =>
+      reader.keyring.decrypt(file, path === '-' ? process.stdin : createReadStream(path)),
+    ),
+  }
 }
 
 async function inodeOf(path: string): Promise<number | undefined> {
-  return (await stat(path).catch(ignoring('ENOENT')))?.ino
+  return isBucket(path) ? undefined : (await stat(path).catch(ignoring('ENOENT')))?.ino
 }
 
 /** Opens the stream on the first read, because an earlier error would have no listener. */
@@ -104,11 +122,12 @@ async function* framesOf(
 export async function isBackupFile(path: string): Promise<boolean> {
   if ((await stat(path).catch(ignoring('ENOENT')))?.isFile() !== true) return false
   const { buffer } = await withHandle(path, 'r', handle => handle.read(Buffer.alloc(signature.length)))
-  return signature.equals(buffer)
+  return signature.equals(buffer) || buffer.toString().startsWith('age-encrypt')
 }
 
 /** Whether the path leads to a pipe or device. */
 export async function isStream(path: string): Promise<boolean> {
+  if (isBucket(path)) return false
   const found = await stat(path).catch(ignoring('ENOENT'))
   return found !== undefined && !found.isFile() && !found.isDirectory()
 }
@@ -122,9 +141,20 @@ async function checkBackup(file: string): Promise<void> {
 export interface Written {
   readonly bytes: number
   readonly groups: readonly string[]
+  /** Of an encrypted backup. */
+  readonly sha256?: string
+  /** Of the object, for a backup in a bucket. */
+  readonly url?: string
 }
 
-export interface WriteOptions extends Pick<ReservationOptions, 'dataDisk' | 'estimatedBytes'> {
+export interface EncryptionOptions {
+  /** [BU93] Default: the setting of the node that took the backup. */
+  readonly encryption?: BackupEncryption | false | undefined
+}
+
+export interface WriteOptions
+  extends EncryptionOptions,
+    Pick<ReservationOptions, 'dataDisk' | 'estimatedBytes'> {
   /** Aborts the write and removes its temporary file, even if the source is stalled. */
   readonly signal?: AbortSignal | undefined
 }
@@ -135,16 +165,44 @@ export function writeBackup(
   pieces: AsyncIterable<Uint8Array>,
   options: WriteOptions = {},
 ): Promise<Written> {
-  return writeOutput(file, pieces, sendBackup, { ...options, name: 'backup file', check: checkBackup })
+  if (isBucket(file)) return writeObject(file, pieces, options)
+  let sha256: string | undefined
+  const send = async (source: AsyncIterable<Uint8Array>, write: Write): Promise<Written> => {
+    const written = await sendBackup(source, write, options, file)
+    sha256 = written.sha256
+    return written
+  }
+  const check = (draft: string): Promise<void> =>
+    sha256 === undefined ? checkBackup(draft) : checkSha256(file, readOnlyDisk.read(draft), sha256)
+  return writeOutput(file, pieces, send, { ...options, name: 'backup file', check })
+}
+
+async function writeObject(
+  target: string,
+  pieces: AsyncIterable<Uint8Array>,
+  options: WriteOptions,
+): Promise<Written> {
+  const { signal } = options
+  const source = pieces[Symbol.asyncIterator]()
+  const next = () => abortable(() => source.next(), signal)
+  try {
+    const backup = await encodeBackup({ [Symbol.asyncIterator]: () => ({ next }) }, options, target)
+    const url = await uploadBackup(target, backup.isEncrypted, backup.send, signal)
+    return { ...backup.written(), url }
+  } finally {
+    const closed = Promise.allSettled([source.return?.()])
+    if (signal?.aborted !== true) await closed
+  }
 }
 
 /** Like `writeBackup`, for frames that this process has just encoded. It frees their buffers. */
-export function writeOwnBackup(
+export async function writeOwnBackup(
   file: string,
   frames: AsyncIterable<Uint8Array>,
   options: WriteOptions,
 ): Promise<void> {
-  return writeOutput(file, frames, sendFrames, { ...options, name: 'backup file', check: checkBackup })
+  if (options.encryption || isBucket(file) || file.endsWith('.age')) await writeBackup(file, frames, options)
+  else await writeOutput(file, frames, sendFrames, { ...options, name: 'backup file', check: checkBackup })
 }
 
 /** Writes each frame while the next one is produced. */
@@ -207,18 +265,67 @@ export async function writeOutput<Piece, Result>(
 /** Passes on each frame after checking it. Throws `Failure` if the backup is corrupt or incomplete. */
 export async function sendBackup(
   pieces: AsyncIterable<Uint8Array>,
-  write: (bytes: Uint8Array) => Promise<void>,
+  write: Write,
+  options: EncryptionOptions = {},
+  target = '',
 ): Promise<Written> {
+  const backup = await encodeBackup(pieces, options, target)
+  await backup.send(write)
+  return backup.written()
+}
+
+interface EncodedBackup {
+  readonly isEncrypted: boolean
+  send(write: Write): Promise<void>
+  /** Call it once, after `send`. */
+  written(): Written
+}
+
+/** Reads the first frame, which names the default recipients. */
+async function encodeBackup(
+  pieces: AsyncIterable<Uint8Array>,
+  { encryption }: EncryptionOptions,
+  target: string,
+): Promise<EncodedBackup> {
+  const frames = readEncodedFrames('the backup', pieces)
+  const first = await frames.next()
+  if (first.done === true || first.value.frame.type !== 'begin')
+    throw new Failure('the backup does not start with a shard map')
+  const begin = first.value.frame
+  const all = prepend(first.value, frames)
+  const recipients = encryption === undefined ? begin.recipients : recipientsOf(encryption)
+  if (recipients === undefined && target.endsWith('.age')) {
+    throw new Failure(
+      `${target} would not be encrypted: set backup.encryption, or add --recipient; nothing was written`,
+      exitCode.usage,
+    )
+  }
+  // [BU92] Only nodes need a label, to manage their scheduled backups.
+  const label = begin.sequence === undefined ? undefined : { ...labelOf(begin), recipients }
+  const hash = recipients && createHash('sha256')
   let bytes = 0
   let groups: readonly string[] = []
-  for await (const { frame, parts } of readEncodedFrames('the backup', pieces)) {
-    for (const part of parts) {
-      await write(part)
-      bytes += part.length
+  async function* plaintext(): AsyncGenerator<Uint8Array> {
+    for await (const { frame, parts } of all) {
+      yield* parts
+      if (frame.type === 'end') ({ groups } = frame)
     }
-    if (frame.type === 'end') ({ groups } = frame)
   }
-  return { bytes, groups }
+  return {
+    isEncrypted: recipients !== undefined,
+    async send(write) {
+      try {
+        for await (const part of recipients ? encrypt(plaintext(), recipients, label) : plaintext()) {
+          hash?.update(part)
+          await write(part)
+          bytes += part.length
+        }
+      } finally {
+        await frames.return(undefined)
+      }
+    },
+    written: () => ({ bytes, groups, ...(hash && { sha256: hash.digest('hex') }) }),
+  }
 }
 
 async function replace<Result>(
@@ -315,10 +422,4 @@ function abortable<Result>(start: () => Promise<Result>, signal: AbortSignal | u
       .finally(() => signal?.removeEventListener('abort', abort))
       .then(done, fail)
   })
-}
-
-function ignoring(...codes: readonly string[]): (error: unknown) => undefined {
-  return error => {
-    if (!codes.includes(codeOf(error))) throw error
-  }
 }

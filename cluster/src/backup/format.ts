@@ -38,7 +38,7 @@ export function guardFrames(level: number): readonly Group[] {
 export interface Timeline {
   readonly id: string
   readonly name?: string
-  /** Absent if it forked from the original history. */
+  /** The ID of the timeline or original cluster from which it forked. Releases before 0.4.0 may omit the latter. */
   readonly parent?: string
   /** The restore point from which it started. */
   readonly forkedAtMs?: number
@@ -92,7 +92,17 @@ export interface Begin {
   readonly tokens?: SavedTokens
   /** The approximate size of the block streams, if there are any. */
   readonly estimatedBytes?: number
+  /** [BU93] The public keys for which the node is configured to encrypt backups. */
+  readonly recipients?: readonly string[]
 }
+
+type HeaderField = 'clusterId' | 'timeline' | 'level' | 'sequence' | 'isUpgraded' | 'recipients' | 'salvage'
+
+/** The part of the first frame that selection and retention need. */
+export type BackupHeader = Pick<Begin, 'cluster' | 'madeMs'> & {
+  readonly [Field in HeaderField]?: Begin[Field] | undefined
+} & { readonly map: { readonly id?: string | undefined } }
+
 /** The state of a group at `slot`, whose entries follow, and then the values up to `cut`. */
 export interface Group {
   readonly type: 'group'
@@ -123,6 +133,18 @@ export type BackupFrame =
   | { readonly type: 'end'; readonly groups: readonly string[] }
   | LogPart
   | Moment
+  | SegmentLabel
+
+/** [BU81] The first frame of a segment. It tells the next writer where to continue; a replay ignores it. */
+export interface SegmentLabel {
+  readonly type: 'segment'
+  /** Whether the segment ends with a restore point. */
+  readonly hasPoint: boolean
+  /** The time of the last restore point so far, in Unix milliseconds. */
+  readonly atMs: number
+  /** Where the logs end after this segment. */
+  readonly cuts: Positions
+}
 
 /** After `end`: what a group has chosen from `slot` on, as packed batches. A slot may be in a file twice. */
 export interface LogPart {
@@ -158,6 +180,7 @@ const conversions: readonly (readonly [start: RegExp, problem: string])[] = [
   [/^28b52ffd/, 'is compressed with zstd: decompress it first (unzstd)'],
   [/^fd377a58/, 'is compressed with xz: decompress it first (unxz)'],
   [/^425a68/, 'is compressed with bzip2: decompress it first (bunzip2)'],
+  [/^(2d){5}424547494e2041/, 'is an ASCII-armored age file: decrypt it first (age -d)'],
   [/^504b0304/, 'is a ZIP archive: extract it first (unzip)'],
   [/^63336c756232/, 'is encoded as Base64: decode it first (base64 -d)'],
   [/^(efbbbf|fffe|feff|(00)?73007900)/, `was re-encoded as text: ${convertedAsText}`],

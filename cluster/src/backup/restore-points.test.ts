@@ -6,6 +6,7 @@ import { valuesIn } from '@synod/actors'
 import type { Application } from '@synod/runtime/simulation'
 import { afterAll, afterEach, beforeEach, expect, test } from 'vitest'
 import { Failure } from '../process/failure.ts'
+import { AppendedLog } from './archive-log.ts'
 import { Bank, sumOf, total } from './bank.fixture.ts'
 import { collect } from './collect.ts'
 import { readBackup, writeBackup } from './file.ts'
@@ -34,12 +35,10 @@ const startMs = Date.parse('2026-12-24T10:00:00Z')
 
 function momentsOf(bank: Bank, app: Application, node = 'n1'): RestorePointWriter {
   return new RestorePointWriter({
-    fs,
+    log: new AppendedLog(fs, join(folder, node)),
     everyMs: 50,
-    reservation: () => ({ take: async () => {}, release() {} }),
     freeBytes: () => Number.POSITIVE_INFINITY,
     newest: () => (existsSync(file) ? file : undefined),
-    spool: join(folder, node),
     wallMs: () => clockMs(app),
     cluster: async () => ({ asker: { ask: app.through(node).ask, outside: app }, map: bank.map, level: 2 }),
   })

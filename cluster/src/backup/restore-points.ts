@@ -1,28 +1,25 @@
 /** Archives the groups' logs in the newest backup, with a restore point every few seconds (SPEC.md, BU9 to BU11). */
-import { dataGroups, type GroupConfig, type ShardMap } from '@synod/actors'
+import { dataGroups, type GroupConfig } from '@synod/actors'
 import { Failure } from '../process/failure.ts'
+import type { ArchiveLog, LogCursor } from './archive-log.ts'
 import { cutThrough } from './collect.ts'
-import { type DiskReservation, DiskShortage } from './disk-space.ts'
+import { DiskShortage } from './disk-space.ts'
 import { chosenAfter, endOf, isHistory, positionsNow, RangeEnded } from './follow.ts'
 import { encodeFrame, type Moment, type Position, type Positions, pack } from './format.ts'
 import type { Asking } from './requests.ts'
-import type { IsolatedFs } from './scheduled/isolated-fs.ts'
 import { maxClockSkewMs } from './scheduled/retention.ts'
 import { logLimits } from './scheduled/schedule.ts'
+import { layoutOf } from './segments.ts'
 import type { ClusterAccess } from './source.ts'
-import { tailIn } from './tail.ts'
+import { BucketError } from './storage/storage.ts'
 import { nextSecond } from './time-format.ts'
 
 export interface RestorePointPorts {
-  readonly fs: IsolatedFs
+  readonly log: ArchiveLog
   /** The interval between restore points. */
   readonly everyMs: number
   /** The newest backup of this cluster and timeline. */
   newest(): string | undefined
-  /** Receives the log while no backup can be continued. */
-  readonly spool: string
-  /** For one append. */
-  reservation(): Pick<DiskReservation, 'take' | 'release'>
   /** In the backup folder. */
   freeBytes(): number
   wallMs(): number
@@ -36,13 +33,9 @@ export interface RestorePoint {
   readonly atMs: number
 }
 
-/** The file that is being appended to. */
+/** The log that is being appended to. */
 interface Archive {
-  readonly file: string
-  /** The size of the full backup at its start. */
-  readonly backupBytes: number
-  /** The expected size. Any other size means that another process has written. */
-  bytes: number
+  end: LogCursor
   /** The time of the last restore point. */
   atMs: number
   readonly layout: string
@@ -57,10 +50,12 @@ interface Archive {
 /** The end of a restore point in an archive. */
 export interface Mark {
   readonly archive: Archive
-  readonly bytes: number
+  readonly cursor: LogCursor
 }
 
 const maxBufferedBytes = 1 << 20
+/** Bounds the listing of a backup's segments, and the requests of a restore. */
+const rotateSegments = 50_000
 
 export class RestorePointWriter {
   readonly #ports: RestorePointPorts
@@ -68,6 +63,9 @@ export class RestorePointWriter {
   #last: RestorePoint | undefined
   /** Monotonic. */
   #dueMs = 0
+  /** The calls of `requestPoint`, and how many of them a restore point in a backup covers. */
+  #requests = 0
+  #storedRequests = 0
   #queue: Promise<unknown> = Promise.resolve()
 
   constructor(ports: RestorePointPorts) {
@@ -83,12 +81,22 @@ export class RestorePointWriter {
     return this.#archive?.layout
   }
 
+  /** The backup that receives the restore points. */
+  get file(): string | undefined {
+    const end = this.#archive?.end
+    return end === undefined || isSpool(end) ? undefined : end.file
+  }
+
   get needsBackup(): boolean {
-    const archive = this.#archive
-    return (
-      archive !== undefined &&
-      (archive.file === this.#ports.spool || logBytes(archive) > this.#limits(archive).rotateBytes)
-    )
+    const end = this.#archive?.end
+    if (end === undefined) return false
+    return isSpool(end) || end.logBytes > this.#limits(end).rotateBytes || end.segments > rotateSegments
+  }
+
+  /** Makes a restore point due. The result tells whether a backup has one that started after this call. */
+  requestPoint(): () => boolean {
+    const request = ++this.#requests
+    return () => this.#storedRequests >= request
   }
 
   /** Archives what was chosen since the last call, and adds a restore point if one is due. */
@@ -108,43 +116,40 @@ export class RestorePointWriter {
     return this.#serially(async () => {
       // If the error persists, the next poll reports it.
       const archive = await this.#poll(true).catch(() => undefined)
-      return { mark: archive && { archive, bytes: archive.bytes }, result: await cut() }
+      return { mark: archive && { archive, cursor: archive.end }, result: await cut() }
     })
   }
 
   /** Switches to a new backup, and copies to it what was archived since its mark. */
-  continueIn(file: string, mark: Mark | undefined): Promise<void> {
-    return this.#serially(async () => {
-      const { fs, spool } = this.#ports
+  async continueIn(file: string, mark: Mark | undefined): Promise<void> {
+    const { log } = this.#ports
+    let copied: { readonly source: LogCursor; readonly target: LogCursor } | undefined
+    const copyUpTo = async (source: LogCursor, { cursor }: Mark): Promise<LogCursor> => {
+      const target = await log.copy(
+        copied?.target ?? (await log.start(file)),
+        copied?.source ?? cursor,
+        source,
+      )
+      copied = { source, target }
+      return target
+    }
+    // Polls continue during most of a slow copy, because the log of a busy group holds only seconds.
+    const [bulk] = await Promise.allSettled([log.isImmutable && mark && copyUpTo(mark.archive.end, mark)])
+    await this.#serially(async () => {
       const archive = this.#archive
       // If the switch fails, the next poll asks for another backup.
       this.#archive = undefined
-      if (mark === undefined || archive?.file !== mark.archive.file) return
-      if (archive.file === spool && archive !== mark.archive) return
-      const backupBytes = await fs.call('size', file)
-      let bytes = backupBytes
-      for await (const block of fs.blocks(archive.file, mark.bytes, archive.bytes))
-        bytes = await this.#append(file, bytes, block)
-      if (bytes - backupBytes !== archive.bytes - mark.bytes)
-        throw new RangeEnded(`${archive.file} was truncated`)
-      this.#archive = { ...archive, file, backupBytes, bytes }
-      await fs.call('remove', spool)
+      if (bulk.status === 'rejected') throw bulk.reason
+      if (mark === undefined || archive?.end.file !== mark.cursor.file) return
+      if (isSpool(archive.end) && archive !== mark.archive) return
+      this.#archive = { ...archive, end: await copyUpTo(archive.end, mark) }
+      await log.removeSpool()
       await this.#poll(true)
     })
   }
 
-  #limits({ backupBytes }: Pick<Archive, 'backupBytes'>): ReturnType<typeof logLimits> {
+  #limits({ backupBytes }: LogCursor): ReturnType<typeof logLimits> {
     return logLimits(backupBytes, this.#ports.freeBytes())
-  }
-
-  async #append(file: string, size: number, bytes: Uint8Array): Promise<number> {
-    const space = this.#ports.reservation()
-    try {
-      await space.take(bytes.length)
-      return await this.#ports.fs.append(file, size, bytes)
-    } finally {
-      space.release()
-    }
   }
 
   #serially<Result>(operation: () => Promise<Result>): Promise<Result> {
@@ -160,10 +165,15 @@ export class RestorePointWriter {
     this.#archive = archive
     try {
       for (const group of dataGroups(map)) await this.#readLog(archive, asker, group)
-      if (isForced || asker.outside.nowMs() >= this.#dueMs) await this.#addRestorePoint(archive, cluster)
+      const isRequested = this.#requests > this.#storedRequests && !isSpool(archive.end)
+      if (isForced || isRequested || asker.outside.nowMs() >= this.#dueMs)
+        await this.#addRestorePoint(archive, cluster)
     } catch (error) {
       // After an I/O error, the content of the file is unknown.
-      if (!(error instanceof Failure) || error instanceof RangeEnded || error instanceof DiskShortage)
+      if (
+        !(error instanceof Failure) ||
+        [RangeEnded, DiskShortage, BucketError].some(kind => error instanceof kind)
+      )
         this.#archive = undefined
       throw error
     }
@@ -171,7 +181,8 @@ export class RestorePointWriter {
   }
 
   async #addRestorePoint(archive: Archive, { asker, map }: ClusterAccess): Promise<void> {
-    const { cluster, wallMs, spool, everyMs } = this.#ports
+    const { cluster, wallMs, everyMs } = this.#ports
+    const requests = this.#requests
     const groups = dataGroups(map)
     const slots = await cutThrough(asker, groups)
     // The file may lack a keyspace or a group that was created before the cut.
@@ -180,43 +191,41 @@ export class RestorePointWriter {
     const nowMs = wallMs()
     if (nowMs < archive.atMs - maxClockSkewMs) throw new RangeEnded('the system clock moved backwards')
     for (const [at, group] of groups.entries()) await this.#readLog(archive, asker, group, slots[at])
-    // The log must be durable before the restore point that refers to it.
-    await this.#flush(archive)
     const atMs = Math.max(nextSecond(nowMs), archive.atMs)
     const hasNewTokens = tokens !== undefined && tokens.version !== archive.tokensVersion
-    const point: Moment = {
-      type: 'moment',
-      atMs,
-      cuts: Object.fromEntries(archive.positions),
-      ...(hasNewTokens && { tokens }),
-    }
-    archive.bytes = await this.#append(archive.file, archive.bytes, encodeFrame(point))
+    const cuts = Object.fromEntries(archive.positions)
+    await this.#flush(archive, { type: 'moment', atMs, cuts, ...(hasNewTokens && { tokens }) })
     archive.atMs = atMs
     if (hasNewTokens) archive.tokensVersion = tokens.version
-    if (archive.file !== spool) this.#last = { file: archive.file, atMs }
+    if (!isSpool(archive.end)) {
+      this.#last = { file: archive.end.file, atMs }
+      this.#storedRequests = requests
+    }
     this.#dueMs = asker.outside.nowMs() + everyMs
   }
 
   async #open(cluster: ClusterAccess): Promise<Archive> {
-    const { fs, newest, spool } = this.#ports
+    const { log, newest } = this.#ports
     const file = newest()
     const resumed = file === undefined ? undefined : await this.#resume(file, cluster)
-    await fs.call(resumed === undefined ? 'create' : 'remove', spool)
-    return resumed ?? emptyArchive(spool, cluster, await positionsNow(cluster.asker, dataGroups(cluster.map)))
+    if (resumed !== undefined) {
+      await log.removeSpool()
+      return resumed
+    }
+    const spool = await log.createSpool()
+    return emptyArchive(spool, cluster, await positionsNow(cluster.asker, dataGroups(cluster.map)))
   }
 
   /** [BU11] Undefined unless the file is intact, has the same history, and the logs still hold what follows. */
   async #resume(file: string, cluster: ClusterAccess): Promise<Archive | undefined> {
-    const { fs, wallMs } = this.#ports
-    const size = await fs.call('size', file)
-    const tail = await tailIn({ size, read: (at, length) => fs.call('read', file, at, length) })
-    if (tail?.last === undefined || layoutOf(tail.begin) !== layoutOf(cluster)) return undefined
-    const { last, backupBytes, bytes } = tail
-    if (size - backupBytes > this.#limits(tail).maxBytes || wallMs() < last.atMs - maxClockSkewMs)
-      return undefined
-    if (!(await isHistory(cluster.asker, dataGroups(cluster.map), last.cuts))) return undefined
-    if (size > bytes) await fs.call('truncate', file, bytes)
-    return { ...emptyArchive(file, cluster, last.cuts), backupBytes, bytes, atMs: last.atMs }
+    const { log, wallMs } = this.#ports
+    const end = await log.findEnd(file)
+    if (end?.layout !== layoutOf(cluster)) return undefined
+    const { cursor, atMs, cuts } = end
+    if (cursor.logBytes > this.#limits(cursor).maxBytes || wallMs() < atMs - maxClockSkewMs) return undefined
+    if (!(await isHistory(cluster.asker, dataGroups(cluster.map), cuts))) return undefined
+    await end.trim?.()
+    return { ...emptyArchive(cursor, cluster, cuts), atMs }
   }
 
   /** Buffers what a group has chosen, up to slot `to` if given. */
@@ -235,26 +244,27 @@ export class RestorePointWriter {
     }
   }
 
-  async #flush(archive: Archive): Promise<void> {
-    if (logBytes(archive) > this.#limits(archive).maxBytes)
-      throw new RangeEnded(`${archive.file} is too large for more restore points`)
+  /** Writes the buffered log, and then the restore point. */
+  async #flush(archive: Archive, point?: Moment): Promise<void> {
+    const { end } = archive
+    if (end.logBytes > this.#limits(end).maxBytes)
+      throw new RangeEnded(`${end.file} is too large for more restore points`)
     const frames = await Promise.all(
       [...archive.buffered].map(async ([group, { slot, values }]) =>
         encodeFrame({ type: 'log', group, slot, packed: await pack(values) }),
       ),
     )
-    archive.bytes = await this.#append(archive.file, archive.bytes, Buffer.concat(frames))
+    const state = point ?? { atMs: archive.atMs, cuts: Object.fromEntries(archive.positions) }
+    archive.end = await this.#ports.log.append(end, Buffer.concat(frames), state)
     archive.buffered.clear()
     archive.bufferedBytes = 0
   }
 }
 
-function emptyArchive(file: string, cluster: ClusterAccess, cuts: Positions): Archive {
+function emptyArchive(end: LogCursor, cluster: ClusterAccess, cuts: Positions): Archive {
   const positions = new Map(Object.entries(cuts))
   return {
-    file,
-    backupBytes: 0,
-    bytes: 0,
+    end,
     atMs: 0,
     layout: layoutOf(cluster),
     positions,
@@ -263,12 +273,6 @@ function emptyArchive(file: string, cluster: ClusterAccess, cuts: Positions): Ar
   }
 }
 
-function logBytes({ bytes, backupBytes }: Archive): number {
-  return bytes - backupBytes
-}
-
-/** [BU14, BU27] What must stay the same within one file. Shards may move, and groups may change their members. */
-function layoutOf({ map, level }: { readonly map: ShardMap; readonly level?: number }): string {
-  const groups = dataGroups(map).map(({ group }) => group)
-  return JSON.stringify([level, groups, map.ended, Object.keys(map.keyspaces).sort()])
+function isSpool({ backupBytes }: LogCursor): boolean {
+  return backupBytes === 0
 }

@@ -42,8 +42,10 @@ import { firstIncarnation, highestVersion, versionFloor } from './timeline.ts'
 
 /** What a new cluster begins with. */
 export interface Restore {
-  /** A backup, or a folder of them. */
+  /** A backup, or a folder or bucket of them. */
   readonly path: string
+  /** The path or text of an age identity file. */
+  readonly identity?: string | undefined
   /** In Unix milliseconds. Without it, the last moment counts. */
   readonly atMs?: number | undefined
   /** The id or name of a timeline, if the folder has several. */

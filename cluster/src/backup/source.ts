@@ -2,6 +2,7 @@
 import type { ShardMap } from '@synod/actors'
 import { newestClusterVersion, type RunningNode } from '@synod/runtime/host'
 import { freeBuffer, supports } from '@synod/runtime/protocol'
+import { type BackupEncryption, recipientsOf } from '../config/backup.ts'
 import { Failure } from '../process/failure.ts'
 import { collect } from './collect.ts'
 import type { DataDisk } from './disk-space.ts'
@@ -15,6 +16,7 @@ export interface SourcePorts {
   readonly node: Pick<RunningNode, 'ask'> & Partial<Pick<RunningNode, 'node'>>
   readonly dataDisk?: DataDisk
   readonly cluster: string
+  readonly encryption?: BackupEncryption | false | undefined
   readonly keyspaces: NonNullable<Begin['keyspaces']>
   /** As the directory has it now. Throws `Failure` if nobody can tell. */
   readonly map: () => Promise<ShardMap>
@@ -73,11 +75,12 @@ export class BackupSource {
   }
 
   /** [BU44] Starts again if a snapshot is lost, unless the target cannot be rewound. */
-  async writeTo(file: string): Promise<void> {
+  async writeTo(file: string, encryption: SourcePorts['encryption'] = this.#ports.encryption): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       const stream = await this.begin()
       try {
         await writeOwnBackup(file, stream, {
+          encryption,
           dataDisk: this.#ports.dataDisk,
           estimatedBytes: stream.estimatedBytes,
         })
@@ -106,6 +109,7 @@ export class BackupSource {
     const timeline = this.#ports.timeline()
     const security = this.#ports.security?.()
     const tokens = this.#ports.tokens?.()
+    const recipients = recipientsOf(this.#ports.encryption)
     const begin: Begin = {
       ...first,
       // [BU9] Everything in it began before this time.
@@ -115,6 +119,7 @@ export class BackupSource {
       ...(this.#ports.isUpgraded === true && { isUpgraded: true }),
       ...(security && { security }),
       ...(tokens && { tokens }),
+      ...(recipients && { recipients }),
       ...(timeline && { timeline }),
       ...(sequence !== undefined && { sequence }),
     }

@@ -38,7 +38,7 @@ export interface Inspection extends Partial<Tail> {
   readonly tornBytes?: number
 }
 
-interface InspectOptions {
+export interface InspectOptions {
   /** Stops at the first restore point after this time, in Unix milliseconds. */
   readonly untilMs?: number | undefined
   /** Skips the checksums of the data in the base backup. Restore points are always checked. */

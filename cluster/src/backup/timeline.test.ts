@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Begin } from './format.ts'
 import type { GroupStates } from './group-states.ts'
-import { highestVersion, newTimeline, versionFloor } from './timeline.ts'
+import { highestVersion, newTimeline, supersededTimelines, versionFloor } from './timeline.ts'
 
 test('[BU30, BU34] two restores with a clock that is behind get different timelines and versions', () => {
   const begin = { id: 'point', madeMs: 7, timeline: { id: 'parent' } } as Begin
@@ -12,4 +12,22 @@ test('[BU30, BU34] two restores with a clock that is behind get different timeli
   const floors = timelines.map(timeline => versionFloor(highestVersion(copies), timeline))
   expect(Math.min(...floors)).toBeGreaterThan(version)
   expect(new Set(floors).size).toBe(2)
+})
+
+test('[BU87] a restore supersedes only the timelines of its cluster that had ended', () => {
+  const original = (id: string, toMs: number) => ({ id, timeline: undefined, toMs })
+  const restored = (id: string, parent: string, startedMs: number) => ({
+    id,
+    timeline: { id, parent, forkedAtMs: 5, startedMs },
+    toMs: startedMs + 5,
+  })
+  const recoveries = [restored('b', 'a', 20), restored('c', 'b', 30), restored('d', 'a', 40)]
+  expect([...supersededTimelines([original('a', 10), original('other', 1), ...recoveries])]).toEqual([
+    'a',
+    'b',
+    'c',
+  ])
+  expect([
+    ...supersededTimelines([original('a', 10), original('a', 22), restored('drill', 'a', 20)]),
+  ]).toEqual([])
 })

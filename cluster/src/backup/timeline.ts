@@ -8,7 +8,7 @@ import type { GroupStates } from './group-states.ts'
 export function newTimeline(begin: Begin, nowMs: number): RestoredTimeline {
   const id = randomUUID()
   const stamp = new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, '')
-  const parent = begin.timeline?.id ?? begin.map.id
+  const parent = begin.timeline?.id ?? begin.clusterId ?? begin.map.id
   return {
     id,
     name: `restore-${stamp}-${id.slice(0, 4)}`,
@@ -17,6 +17,41 @@ export function newTimeline(begin: Begin, nowMs: number): RestoredTimeline {
     restorePoint: begin.id,
     startedMs: nowMs,
   }
+}
+
+export interface TimelineBackup {
+  /** Of its timeline or original cluster, if known. */
+  readonly id: string | undefined
+  readonly timeline: Timeline | undefined
+  /** Its last restore point. */
+  readonly toMs: number
+}
+
+/**
+ * [BU87] The timelines that had ended when a restore of the same original cluster started. One that continued may be
+ * production, and the restore a drill.
+ */
+export function supersededTimelines(backups: readonly TimelineBackup[]): ReadonlySet<string | undefined> {
+  const timelines = new Map(
+    backups.flatMap(({ timeline }) => (timeline ? [[timeline.id, timeline] as const] : [])),
+  )
+  const rootOf = (id: string): string => {
+    let root = id
+    for (let depth = 0; depth < timelines.size; depth++) root = timelines.get(root)?.parent ?? root
+    return root
+  }
+  const endsMs = new Map<string, number>()
+  for (const { id, toMs } of backups)
+    if (id !== undefined) endsMs.set(id, Math.max(toMs, endsMs.get(id) ?? 0))
+  const superseded = new Set<string>()
+  for (const [id, endMs] of endsMs) {
+    const replaces = ({ id: other, parent, forkedAtMs = 0, startedMs = 0 }: Timeline): boolean =>
+      (parent === id && endMs <= forkedAtMs) ||
+      (other !== id && endMs <= startedMs && rootOf(other) === rootOf(id))
+    if ([...timelines.values()].some(replaces)) superseded.add(id)
+  }
+  // Only wrong clocks let timelines replace each other.
+  return superseded.size < endsMs.size ? superseded : new Set()
 }
 
 export function highestVersion({ groups, keys }: GroupStates): number {

@@ -4,6 +4,7 @@ import { dirname, resolve } from 'node:path'
 import { parseDocument } from 'yaml'
 import type { z } from 'zod'
 import { decodeText, detectEncoding } from '../process/text-input.ts'
+import { type BackupEncryption, locationFrom, locationProblem } from './backup.ts'
 import { ConfigError } from './config-error.ts'
 import { splitEndpoint } from './endpoint.ts'
 import { type KeyspaceSettings, settleKeyspaces, type Unsaid, unsaidOf } from './keyspaces.ts'
@@ -30,16 +31,19 @@ export interface Settings {
   readonly idempotency?: SharedInput['idempotency']
   /** Whether the flight recorder stores values; by default it does. */
   readonly recordValues?: boolean | undefined
-  /** Backups that the cluster makes by itself. The folder is an absolute path. */
+  /** Backups that the cluster makes by itself. The folder is an absolute path or a bucket URL. */
   readonly backup?: BackupSettings | undefined
 }
 export interface BackupSettings {
+  /** A path, or `s3://bucket/prefix`. */
   readonly folder: string
   readonly everyMs: number
   /** The number of files that stay. */
   readonly keep: number
   /** How often a moment is added to the last one. 0: never. */
   readonly momentsMs: number
+  /** `false` allows unencrypted backups after encrypted ones. */
+  readonly encryption?: BackupEncryption | false
 }
 export interface ClusterConfig extends Settings {
   /** Undefined: created at the first start and kept in the data folder. */
@@ -269,7 +273,10 @@ function settle(
     const path = setting === undefined ? ['keyspaces', name] : ['keyspaces', name, setting]
     throw new ConfigError([`${place(path)}: ${path.join('.')}: ${problem}`])
   })
-  const backups = backup && { ...backup, folder: pathFrom(folder, backup.folder) }
+  const problem = backup && locationProblem(folder, backup.folder)
+  if (problem !== undefined)
+    throw new ConfigError([`${place(['backup', 'folder'])}: backup.folder: ${problem}`])
+  const backups = backup && { ...backup, folder: locationFrom(folder, backup.folder) }
   return {
     keyspaces,
     faults,

@@ -2,6 +2,7 @@
 
 import { quorums, replications } from '@synod/actors'
 import { z } from 'zod'
+import { type BackupEncryption, encryptionProblem } from './backup.ts'
 import { endpointForm } from './endpoint.ts'
 import { suggestion } from './suggestions.ts'
 
@@ -120,6 +121,11 @@ const shared = {
     momentsMs: z
       .union([z.literal(0), whole(1_000, 3_600_000)], { error: 'must be 0, or from 1000 to 3600000' })
       .default(10_000),
+    encryption: z
+      .custom<BackupEncryption | false>(value => encryptionProblem(value) === undefined, {
+        error: ({ input }) => encryptionProblem(input),
+      })
+      .exactOptional(),
   }).optional(),
   access: settings({
     /** The bearer token that callers from other machines must send. */

@@ -19,7 +19,8 @@ import { startRecording } from './start-recording.ts'
 import { resourceSampler } from './status/resources.ts'
 import { TokenService } from './tokens/token-service.ts'
 
-export interface HostedNode extends Pick<Served, 'calls' | 'backups' | 'part' | 'hasHeardLeader'> {
+export interface HostedNode
+  extends Pick<Served, 'calls' | 'backups' | 'flushBackups' | 'part' | 'hasHeardLeader'> {
   readonly running: RunningNode
   /** The latest that this node knows. */
   readonly map: () => ShardMap
@@ -92,7 +93,13 @@ export async function startHost(
       membershipOf(joins, actors),
     )
   }
-  const { calls, backups, part, hasHeardLeader, isReady, stop } = serve(config, actors, door, logs, tokens)
+  const { calls, backups, flushBackups, part, hasHeardLeader, isReady, stop } = serve(
+    config,
+    actors,
+    door,
+    logs,
+    tokens,
+  )
   const { running, capacity } = actors
   records.eventLog.recordResources(
     resourceSampler(() => ({
@@ -109,6 +116,7 @@ export async function startHost(
     capacityError: capacity.capacityError,
     budget: capacity.budget,
     backups,
+    flushBackups,
     whenReady: running.whenReady,
     hasHeardLeader,
     whenLed: withinMs => whenLed(running, map, isReady, withinMs),

@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs'
 import { type ShardMap, withChangeListener } from '@synod/actors'
 import { monotonicMs, StorageError } from '@synod/runtime/host'
 import { Budget, errorMessage, nodeId } from '@synod/runtime/protocol'
+import { latestTimeline, NoBackups } from '../backup/catalog.ts'
 import { readBackup } from '../backup/file.ts'
 import {
   discardUnusedStore,
@@ -18,6 +19,7 @@ import { Scratch } from '../backup/scratch.ts'
 import { securityWarnings } from '../backup/security.ts'
 import { formatTimestamp } from '../backup/time-format.ts'
 import { newTimeline } from '../backup/timeline.ts'
+import { isBucket } from '../config/backup.ts'
 import type { NodeConfig } from '../config/config.ts'
 import type { RestoredTimeline } from '../config/history.ts'
 import { mapOf } from '../config/shard-map.ts'
@@ -117,6 +119,9 @@ async function prepareRestore(
   const { cluster, data, node, members, later = [] } = config
   const { path, atMs, carried } = restore
   const isAlone = members.length + later.length === 1
+  // [BU87] This configuration stays the same through any number of lost machines.
+  const followsOwnBucket =
+    isBucket(path) && path === config.backup?.folder && atMs === undefined && restore.timeline === undefined
   const map = mapOf(config)
   const lines = new ActivityLog(log)
   const work = new Budget({
@@ -127,7 +132,8 @@ async function prepareRestore(
   let staged: StagedBackup
   try {
     log('info', 'reading the backup', { path })
-    const copies = await readBackup(path, atMs, restore.timeline, {
+    const copies = await readBackup(path, atMs, followsOwnBucket ? latestTimeline : restore.timeline, {
+      identity: restore.identity,
       scratch,
       indexesOf(group, machine) {
         if (!map.groups[group]?.members.includes(nodeId(node))) return undefined
@@ -141,6 +147,10 @@ async function prepareRestore(
     staged = await stageBackup(copies, scratch, map, carried)
     work.release('restore')
   } catch (cause) {
+    if (cause instanceof NoBackups && followsOwnBucket && isAlone && config.isApplication) {
+      log('warn', 'the bucket has no backup under this prefix, so the application starts empty', { path })
+      return undefined
+    }
     const error = scratch.explain(cause)
     work.release('restore', errorMessage(error))
     if (isAlone || !(error instanceof Failure || codeOf(error) !== undefined)) throw error

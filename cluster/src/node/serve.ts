@@ -73,6 +73,7 @@ export interface Served {
     clusterId(): string | undefined
   }
   readonly backups: BackupSource
+  flushBackups(): Promise<void>
   readonly part: AppMember
   hasHeardLeader(): boolean
   isReady(): boolean
@@ -303,6 +304,7 @@ export function serve(
       clusterId: () => level.report().identity?.id,
     },
     backups: backups.source,
+    flushBackups: backups.flush,
     part,
     hasHeardLeader: () => readiness.hasHeardLeader(now.report().groups),
     isReady: () => (readiness.whyNot(now.report().groups) ?? tokens.notReady()) === undefined,

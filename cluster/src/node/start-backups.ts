@@ -4,12 +4,14 @@ import { hostname } from 'node:os'
 import { directoryGroup, type ShardMap, type TokenTable } from '@synod/actors'
 import { monotonicMs, oldestClusterVersion } from '@synod/runtime/host'
 import { supports } from '@synod/runtime/protocol'
+import { checkRecipients } from '../backup/encryption.ts'
 import { IsolatedFs } from '../backup/scheduled/isolated-fs.ts'
 import type { Owner } from '../backup/scheduled/retention.ts'
 import { tickMs } from '../backup/scheduled/schedule.ts'
 import { BackupScheduler, type BackupStatus } from '../backup/scheduled/scheduler.ts'
 import { savedTokens, securityOf } from '../backup/security.ts'
 import { BackupSource } from '../backup/source.ts'
+import { isBucket, recipientsOf } from '../config/backup.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { readLayout, storeFacts } from '../config/stored-layout.ts'
 import { Failure } from '../process/failure.ts'
@@ -21,6 +23,8 @@ export interface Backups {
   readonly source: BackupSource
   /** Undefined without scheduled backups. */
   last(): BackupStatus | undefined
+  /** [BU88] Stores a last restore point, if the bucket is the only other copy of the data. Never rejects. */
+  flush(): Promise<void>
   stop(): void
 }
 
@@ -28,10 +32,16 @@ export interface Backups {
 const clusterIdTimeoutMs = 15_000
 
 const createTimeoutMs = 2_000
+const flushTimeoutMs = 10_000
 
-/** [BU24] A usable folder exists by the time the node is ready. The scheduler reports and retries any other. */
+/**
+ * [BU24] A usable folder exists by the time the node is ready. The scheduler reports and retries any other.
+ * [BU91] Throws `Failure` for an invalid recipient.
+ */
 export async function createBackupFolder({ backup }: NodeConfig, log: Log): Promise<void> {
   if (backup === undefined) return
+  await checkRecipients(recipientsOf(backup.encryption))
+  if (isBucket(backup.folder)) return
   const fs = new IsolatedFs(createTimeoutMs)
   // Nothing else may be keeping the event loop alive yet.
   const keepAlive = setInterval(() => undefined, createTimeoutMs)
@@ -58,6 +68,7 @@ export function startBackups(
   const dataDisk = { folder: data, budget: actors.capacity.budget }
   const source = new BackupSource({
     dataDisk,
+    encryption: backup?.encryption,
     storedLevel: () => running.storedLevel(),
     node: running,
     cluster,
@@ -81,7 +92,8 @@ export function startBackups(
       return map
     },
   })
-  if (backup === undefined) return { source, last: () => undefined, stop: () => undefined }
+  if (backup === undefined)
+    return { source, last: () => undefined, flush: async () => undefined, stop: () => undefined }
 
   let readyMs = Number.POSITIVE_INFINITY
   void running.whenReady.then(() => {
@@ -90,24 +102,47 @@ export function startBackups(
   const owner = (): Owner | undefined => {
     const isRestored = clusterId() !== null && level.clusterId.generated() === undefined
     if (clusterId() === null && !isUpgraded && monotonicMs() - readyMs < clusterIdTimeoutMs) return undefined
-    return { cluster, clusterId: clusterId(), timelineId: actors.timeline()?.id, isRestored, isUpgraded }
+    return {
+      cluster,
+      clusterId: clusterId(),
+      timelineId: actors.timeline()?.id,
+      parentId: actors.timeline()?.parent,
+      isRestored,
+      isUpgraded,
+    }
   }
+  // Pods of different namespaces have the same host name, folder and node name.
+  const peers = isBucket(backup.folder) ? config.members.map(({ host }) => host) : []
   const scheduler = new BackupScheduler(backup, {
     source,
     dataDisk,
     cluster,
     owner,
-    writerId: createHash('sha256').update(`${hostname()} ${data} ${node}`).digest('hex').slice(0, 12),
+    writerId: createHash('sha256')
+      .update([hostname(), data, node, ...peers].join(' '))
+      .digest('hex')
+      .slice(0, 12),
     isLeader: () => leadsDirectory(running),
     wallMs: () => Date.now(),
     monotonicMs,
     log,
   })
-  records.metrics.backups = () => ({ ...backup, ...scheduler.status(), failures: scheduler.failures })
+  records.metrics.backups = () => ({
+    ...backup,
+    ...scheduler.status(),
+    failures: scheduler.failures,
+    isEncrypted: Boolean(backup.encryption),
+  })
   const timer = setInterval(() => void scheduler.tick(), tickMs).unref()
   return {
     source,
     last: () => scheduler.status(),
+    async flush() {
+      const hasPeers = present.nodes().some(({ id, hasLeft }) => id !== node && !hasLeft)
+      if (!isBucket(backup.folder) || hasPeers || (await scheduler.flush(flushTimeoutMs))) return
+      const why = scheduler.status().problem ?? `no restore point within ${flushTimeoutMs / 1_000} s`
+      log('error', 'the last writes are not in the bucket: keep the data folder', { why })
+    },
     stop() {
       clearInterval(timer)
       scheduler.stop()

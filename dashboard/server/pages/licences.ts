@@ -20,6 +20,8 @@ export function licencesOf(files: readonly string[]): string {
 function licenceIn(folder: string): string {
   const { name, version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
   const licences = globSync('{LICEN[CS]E,licen[cs]e}*', { cwd: folder }).sort()
+  // A few parts of the AWS SDK are published without the licence file that covers all of it.
+  if (licences.length === 0 && name.startsWith('@aws-sdk/')) licences.push('../core/LICENSE')
   if (licences.length === 0) throw new Error(`${name} has no licence file, so it cannot be bundled`)
   const files = [...licences, ...globSync('NOTICE*', { cwd: folder })]
   const text = files.map(file => readFileSync(join(folder, file), 'utf8').trim()).join('\n\n')

@@ -5,19 +5,21 @@ import type { Server } from 'node:http'
 import { join as inFolder } from 'node:path'
 import { Server as TlsServer } from 'node:tls'
 import { usageError } from '@synod/runtime/protocol'
+import { isIdentityText } from '../../backup/encryption.ts'
 import type { Restore } from '../../backup/restore.ts'
 import { expectedTime, parseTimestamp } from '../../backup/time-format.ts'
 import type { BackupSettings, Member, NodeConfig } from '../../config/config.ts'
 import { endpointForm, splitEndpoint } from '../../config/endpoint.ts'
 import { pathFrom } from '../../config/path.ts'
 import { defaultLimits } from '../../config/schema.ts'
-import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import { type OptionNames, warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import { checkLogger, type Logger, type PinoLogger } from '../application/logger.ts'
 import { carried, layoutFor } from '../groups/layout.ts'
 import { type Actor, byType } from '../model/actors/definition.ts'
 import { type IdempotencyOptions, idempotencyLimits } from '../model/idempotency/records.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { type WorkerOptions, workerSettings } from '../sagas/worker-options.ts'
+import { backupSettingsOf, locationOf, rejectMisplacedEncryption } from './backup-options.ts'
 import { type TlsOptions, tlsSettingsOf } from './member-tls.ts'
 
 /** The options of `join`. */
@@ -94,8 +96,11 @@ export interface JoinOptions extends WorkerOptions {
    */
   readonly begin?: boolean | undefined
   /**
-   * A backup file or folder from which to restore a new cluster, the same for all members. The membership may differ
+   * A backup file, folder or `s3://` URL from which to restore a new cluster, the same for all members. The membership may differ
    * from that of the backup. The restore waits for all members (see `begin`). Ignored if any member has data.
+   *
+   * If it is the bucket URL of `backup.folder`, the latest timeline is restored, and a single process starts empty if the
+   * prefix has no backup yet.
    */
   readonly restore?: string | undefined
   /**
@@ -105,10 +110,13 @@ export interface JoinOptions extends WorkerOptions {
   readonly at?: string | Date | undefined
   /** With `restore`: the name or id of a timeline, if the folder has backups of several. Each restore starts a new one. */
   readonly timeline?: string | undefined
+  /** With `restore`: the private key for encrypted backups, as the path or the text of an age identity file. */
+  readonly identity?: string | undefined
   /**
    * Scheduled backups. One member writes a full backup to `folder` every `everyMs` (default: 24 hours), and retains
    * the latest `keep` (default: 7). In between, it writes a restore point every `momentsMs` (default: 10,000; 0
-   * disables them).
+   * disables them). `folder` may be `s3://bucket/prefix`. With `encryption: { recipients }`, all backups are encrypted for
+   * these age public keys.
    */
   readonly backup?: Partial<BackupSettings> & Pick<BackupSettings, 'folder'>
   /**
@@ -141,7 +149,7 @@ export interface JoinOptions extends WorkerOptions {
 export const path = '/_synod'
 const alone = { name: 'n1', members: { n1: '127.0.0.1:1' } }
 
-const checkOptionNames = warnOnUnknownOptions<JoinOptions>('join', {
+const optionNames: OptionNames<JoinOptions> = {
   actors: true,
   sagas: true,
   worker: true,
@@ -162,6 +170,7 @@ const checkOptionNames = warnOnUnknownOptions<JoinOptions>('join', {
   restore: true,
   at: true,
   timeline: true,
+  identity: true,
   backup: true,
   deadlineMs: true,
   idempotency: true,
@@ -169,18 +178,14 @@ const checkOptionNames = warnOnUnknownOptions<JoinOptions>('join', {
   recordValues: true,
   finalizeUpgrade: true,
   onFatal: true,
-})
-const checkBackupNames = warnOnUnknownOptions<BackupSettings>('backup of join', {
-  folder: true,
-  everyMs: true,
-  keep: true,
-  momentsMs: true,
-})
+}
+const checkOptionNames = warnOnUnknownOptions<JoinOptions>('join', optionNames)
 
 /** Throws a `TypeError` that says what to change. */
 export function configOf(options: JoinOptions): NodeConfig {
+  if (options.backup?.encryption === undefined)
+    rejectMisplacedEncryption(options, optionNames, /backup.*(crypt|recip)|crypt.*backup/i)
   checkOptionNames(options)
-  checkBackupNames(options.backup)
   const { actors, sagas = [], data, secret, replicas, deadlineMs = 10_000 } = options
   byType([...actors, ...sagas])
   idempotencyLimits(options.idempotency)
@@ -217,7 +222,7 @@ export function configOf(options: JoinOptions): NodeConfig {
     faults: false,
     deadlineMs,
     limits: defaultLimits,
-    backup: backupOf(options),
+    backup: backupSettingsOf(options.backup),
     recordValues,
   }
 }
@@ -227,12 +232,16 @@ export function checkWorker(worker: unknown = true): void {
 }
 
 /** Throws a `TypeError` if `at` is no time. */
-export function restoreOf({ restore, at, timeline }: JoinOptions): Restore | undefined {
+export function restoreOf({ restore, at, timeline, identity }: JoinOptions): Restore | undefined {
   if (restore === undefined) return undefined
   const atMs = at instanceof Date ? at.getTime() : at && parseTimestamp(at, Date.now())
   if (at !== undefined && !Number.isFinite(atMs))
     throw usageError(`at: ${JSON.stringify(at)} is not ${expectedTime(String(at), Date.now())}`)
-  return { path: pathFrom(process.cwd(), restore), atMs: atMs || undefined, timeline, carried }
+  if (identity !== undefined && (typeof identity !== 'string' || identity.trim() === ''))
+    throw usageError('identity must be the path or the text of an age identity file')
+  const key =
+    identity === undefined || isIdentityText(identity) ? identity : pathFrom(process.cwd(), identity)
+  return { path: locationOf('restore', restore), identity: key, atMs: atMs || undefined, timeline, carried }
 }
 
 function acceptedSecretOf({ secret, acceptedSecret }: JoinOptions): string | undefined {
@@ -241,17 +250,6 @@ function acceptedSecretOf({ secret, acceptedSecret }: JoinOptions): string | und
     throw usageError('acceptedSecret must be a string of at least 16 characters')
   if (secret === undefined) throw usageError('acceptedSecret requires secret')
   return acceptedSecret
-}
-
-function backupOf({ backup }: JoinOptions): BackupSettings | undefined {
-  if (backup === undefined) return undefined
-  const { folder, everyMs = 86_400_000, keep = 7, momentsMs = 10_000 } = backup
-  if (typeof folder !== 'string') throw usageError('backup.folder must be the path of a folder')
-  if (!(everyMs >= 1_000 && keep >= 1))
-    throw usageError('backup.everyMs must be at least 1000, and backup.keep at least 1')
-  if (momentsMs !== 0 && !(momentsMs >= 1_000))
-    throw usageError('backup.momentsMs must be 0, or at least 1000')
-  return { folder: pathFrom(process.cwd(), folder), everyMs, keep, momentsMs }
 }
 
 function membersOf({ name, members: all, address, later = {}, server }: JoinOptions) {

@@ -9,7 +9,6 @@ import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { detached } from '../../client/tracing.ts'
 import type { NodeConfig } from '../../config/config.ts'
 import { urlOfMember } from '../../config/endpoint.ts'
-import { pathFrom } from '../../config/path.ts'
 import { mapOf } from '../../config/shard-map.ts'
 import type { TlsMaterial } from '../../config/tls-material.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
@@ -34,6 +33,7 @@ import { messageOf } from '../model/sagas/errors.ts'
 import { defineIndexes, listenerFor, type Replica, replicasOf } from '../replica/replicas.ts'
 import { WallClock } from '../timers/wall-clock.ts'
 import { attachAdmin } from './admin.ts'
+import { type BackupOptions, backupOptionsOf, locationOf } from './backup-options.ts'
 import { ClientService } from './client-service.ts'
 import { requireInitialMembers, withResultBudget } from './join-folder.ts'
 import { type JoinOptions, path, restoreOf } from './join-options.ts'
@@ -63,9 +63,9 @@ export interface Joined extends App {
   leave(options?: LeaveOptions): Promise<void>
   /**
    * Writes an online backup of the whole cluster, for the `restore` option of `join`. The file is created or replaced
-   * only when the backup is complete.
+   * only when the backup is complete. It may be an `s3://` URL.
    */
-  backup(file: string): Promise<void>
+  backup(file: string, options?: BackupOptions): Promise<void>
 }
 
 const maxCheckWaitMs = 5_000
@@ -179,7 +179,7 @@ export class Member {
     const app = Object.assign(this.#createApplication(options, hosted, started.promise), {
       ready: hosted.running.whenReady,
       leave: (leaveOptions?: LeaveOptions) => this.#leave(hosted, leaveOptions),
-      backup: (file: string) => this.#backup(hosted, file),
+      backup: (file: string, backupOptions?: BackupOptions) => this.#backup(hosted, file, backupOptions),
     })
     this.#app = app
     void app.ready.then(() => hosted.part.begin())
@@ -191,6 +191,7 @@ export class Member {
       await app.leave()
       throw failed.error
     }
+    this.#resources.add(hosted.flushBackups)
     reportFatal = error => this.#onFatal(error)
     void failure.promise.then(({ error }) => reportFatal(error))
     startBackgroundWork(started.resolve)
@@ -287,10 +288,12 @@ export class Member {
   }
 
   /** One at a time, so that calls to a hanging share cannot fill libuv's thread pool. */
-  #backup({ running, backups }: HostedNode, file: string): Promise<void> {
+  #backup({ running, backups }: HostedNode, file: string, options: unknown): Promise<void> {
     const write = async (): Promise<void> => {
+      const { encryption } = backupOptionsOf(options)
+      const target = locationOf('the target of backup', file)
       await running.whenReady
-      await backups.writeTo(pathFrom(process.cwd(), file)).catch(operationFailed)
+      await backups.writeTo(target, encryption).catch(operationFailed)
     }
     this.#lastBackup = this.#lastBackup.then(write, write)
     return this.#lastBackup

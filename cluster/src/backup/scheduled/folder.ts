@@ -1,12 +1,28 @@
-/** One cluster's scheduled backups in a folder that other clusters may share. */
-import { join } from 'node:path'
+/** One cluster's scheduled backups in a folder or bucket that other clusters may share. */
+
 import type { Log } from '@synod/runtime/host'
+import { isBucket, recipientsOf } from '../../config/backup.ts'
 import type { BackupSettings } from '../../config/config.ts'
 import { codeOf, Failure } from '../../process/failure.ts'
-import { type DataDisk, DiskReservation } from '../disk-space.ts'
-import { type Begin, readFrames } from '../format.ts'
+import { AppendedLog, type ArchiveLog, SegmentedLog } from '../archive-log.ts'
+import type { DataDisk } from '../disk-space.ts'
+import { checkSha256 } from '../encryption.ts'
+import { sendBackup } from '../file.ts'
+import { type BackupHeader, readFrames } from '../format.ts'
+import { checksumFile, fileStamp, readHeader, removeBackup, uniqueName } from '../segments.ts'
 import type { BackupStream } from '../source.ts'
-import { blockBytes, type FileEntry, type IsolatedFs } from './isolated-fs.ts'
+import { Bucket } from '../storage/bucket.ts'
+import { Disk } from '../storage/disk.ts'
+import {
+  type BackupStorage,
+  BucketError,
+  type FileEntry,
+  ignoring,
+  isContentError,
+  readAll,
+  within,
+} from '../storage/storage.ts'
+import type { IsolatedFs } from './isolated-fs.ts'
 import { type BackupFile, expired, inOrder, isOwnedBy, type Owner } from './retention.ts'
 
 export interface FolderPorts {
@@ -24,34 +40,52 @@ export interface FolderPorts {
 /** What is known about a file while its size and modification time stay the same. */
 interface CachedFile extends FileEntry {
   readonly unchangedSinceMs: number
-  readonly begin: Begin | undefined
+  readonly begin: BackupHeader | undefined
   isIntact?: boolean
 }
 
-const backupName = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.synod$/
+const backupName = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z(?:-[\da-f]{8})?\.synod(?:\.age)?$/
 const draftName = /^\d{8}T\d{6}Z\.synod(\.\w+)?\.partial$/
 const spoolName = /^\w+\.next$/
 const maxIdleMs = 600_000
 
 export class BackupFolder {
-  /** Holds restore points until a backup exists to which they can be appended. */
-  readonly spool: string
+  readonly log: ArchiveLog
   /** As of the last scan. */
   freeBytes: number = Number.POSITIVE_INFINITY
   readonly #settings: BackupSettings
-  readonly #fs: IsolatedFs
+  readonly #storage: BackupStorage
+  readonly #recipients: readonly string[] | undefined
   readonly #ports: FolderPorts
   #cache = new Map<string, CachedFile>()
   #backups: readonly BackupFile[] = []
   #draft: string | undefined
-  #hasExisted = false
   #scanning: Promise<unknown> = Promise.resolve()
 
   constructor(settings: BackupSettings, fs: IsolatedFs, ports: FolderPorts) {
     this.#settings = settings
-    this.#fs = fs
     this.#ports = ports
-    this.spool = this.#path(`${ports.writerId}.next`)
+    this.#storage = isBucket(settings.folder) ? new Bucket() : new Disk(fs, ports.dataDisk)
+    this.#recipients = recipientsOf(settings.encryption)
+    const spoolOf = (tag: string): string => this.#path(`${tag}.next`)
+    this.log =
+      isBucket(settings.folder) || this.#recipients !== undefined
+        ? new SegmentedLog({
+            storage: this.#storage,
+            recipients: this.#recipients,
+            spoolOf,
+            sizeOf: file => this.#cache.get(file)?.size,
+          })
+        : new AppendedLog(fs, spoolOf(ports.writerId), ports.dataDisk)
+  }
+
+  close(): void {
+    this.#storage.close()
+  }
+
+  /** As of the last scan. */
+  has(file: string): boolean {
+    return this.#cache.has(file)
   }
 
   /** As of the last scan. */
@@ -71,46 +105,40 @@ export class BackupFolder {
     return scanning
   }
 
-  /** [BU4, BU7] Returns the file, which appears only after it was read back, and never replaces another. */
+  /** [BU4, BU7] Returns the file, which was read back, and never replaces another. */
   async write(pieces: BackupStream, atMs: number): Promise<string> {
-    const draft = this.#path(`${stampOf(atMs)}.synod.${this.#ports.writerId}.partial`)
+    const draft = this.#path(`${fileStamp(atMs)}.synod.${this.#ports.writerId}.partial`)
     this.#draft = draft
-    const space = this.reservation('backup file', pieces.estimatedBytes)
+    const recipients = this.#recipients
+    let sha256: string | undefined
     try {
-      await this.#fs.call('create', draft)
-      let size = 0
-      for await (const block of inBlocks(pieces)) {
-        await space.take(block.length)
-        size = await this.#fs.append(draft, size, block)
-      }
-      space.release()
-      await this.#verify(draft)
-      for (let ms = atMs; ; ms += 1_000) {
-        const file = this.#path(`${stampOf(ms)}.synod`)
-        if (await this.#fs.call('publish', draft, file)) return file
-      }
+      const file = await this.#storage.write({
+        draft,
+        estimatedBytes: pieces.estimatedBytes,
+        name: attempt =>
+          this.#path(
+            this.log.isImmutable
+              ? uniqueName(atMs, recipients !== undefined)
+              : `${fileStamp(atMs + attempt * 1_000)}.synod`,
+          ),
+        async fill(write) {
+          if (recipients === undefined) for await (const piece of pieces) await write(piece)
+          else sha256 = (await sendBackup(pieces, write, { encryption: { recipients } })).sha256
+        },
+        check: stored => this.#verify(stored, sha256),
+      })
+      if (sha256 !== undefined) await this.#storage.create(checksumFile(file), Buffer.from(sha256))
+      return file
     } catch (error) {
-      // After a timeout, this would only delay the report. The next scan removes the draft.
-      if (error instanceof Failure || codeOf(error) !== '') await this.#removeTemporary(draft)
+      // After a timeout or in an outage, this would only delay the report. The next scan removes the draft.
+      const isReachable =
+        !(error instanceof BucketError) && (error instanceof Failure || codeOf(error) !== '')
+      if (isReachable) await this.#removeTemporary(draft)
       throw error
     } finally {
       this.#draft = undefined
-      space.release()
       await pieces[Symbol.asyncIterator]().return?.()
     }
-  }
-
-  /** [BU47] */
-  reservation(name: string, estimatedBytes?: number): DiskReservation {
-    const { folder } = this.#settings
-    const { dataDisk } = this.#ports
-    return new DiskReservation({
-      name,
-      folder,
-      dataDisk,
-      estimatedBytes,
-      measure: () => this.#fs.call('volume', folder),
-    })
   }
 
   /** [BU20] Deletes expired backups, after verifying those that supersede them. */
@@ -122,21 +150,17 @@ export class BackupFolder {
       const { file } = backups[at] as BackupFile
       if (!(await this.#isIntact(file))) old = expired(backups, this.#settings, corrupt.add(file))
     }
-    for (const { file } of old) await this.#fs.call('remove', file)
+    for (const { file } of old) await removeBackup(this.#storage, file)
   }
 
   async #scan(): Promise<void> {
     const { folder } = this.#settings
     const { cluster, monotonicMs, wallMs } = this.#ports
-    // A folder that disappears is probably an unmounted share. Creating it again would put backups on the local disk.
-    if (!this.#hasExisted) await this.#fs.call('mkdir', folder)
-    const entries = await this.#fs.call('list', folder, `${cluster}-`)
-    this.#hasExisted = true
-    const { totalBytes, freeBytes } = await this.#fs.call('volume', folder)
-    if (totalBytes > 0) this.freeBytes = freeBytes
+    this.freeBytes = await this.#storage.prepare(folder)
+    const { files: entries } = await this.#storage.list(folder, `${cluster}-`)
     const owner = this.#ports.owner()
     const cache = new Map<string, CachedFile>()
-    const found: (BackupFile & { readonly begin: Begin })[] = []
+    const found: (BackupFile & { readonly begin: BackupHeader })[] = []
     for (const entry of entries) {
       const suffix = entry.name.slice(cluster.length + 1)
       const file = this.#path(suffix)
@@ -161,6 +185,21 @@ export class BackupFolder {
       found.filter(({ begin }) => isOwnedBy(begin, { ...owner, isUpgraded })),
       wallMs(),
     )
+    // [BU93] A failed scan stops backups and restore points. A restored cluster looks at the timeline that it came from.
+    const previous =
+      this.#backups.at(-1) ??
+      inOrder(
+        found.filter(
+          ({ begin }) =>
+            owner.parentId !== undefined && (begin.timeline?.id ?? begin.clusterId) === owner.parentId,
+        ),
+        wallMs(),
+      ).at(-1)
+    if (this.#settings.encryption === undefined && previous?.file.endsWith('.age')) {
+      throw new Error(
+        `${previous.file} is encrypted, but this node has no backup.encryption: add it, or set it to false to write plaintext`,
+      )
+    }
   }
 
   /** [BU25] The wall clock alone never decides: it may differ from the file server's. */
@@ -171,22 +210,23 @@ export class BackupFolder {
     if (spoolName.test(suffix)) return idleMs > maxIdleMs + momentsMs
     if (!draftName.test(suffix) || this.#path(suffix) === this.#draft) return false
     if (suffix.endsWith(`.${writerId}.partial`)) return true
-    return idleMs >= 5_000 && Math.max(idleMs, wallMs() - mtimeMs) >= Math.min(maxIdleMs, 4 * everyMs)
+    // The draft of an upload changes only once per part.
+    const minIdleMs = isBucket(this.#settings.folder) ? 120_000 : 5_000
+    return idleMs >= minIdleMs && Math.max(idleMs, wallMs() - mtimeMs) >= Math.min(maxIdleMs, 4 * everyMs)
   }
 
   async #removeTemporary(file: string): Promise<void> {
-    await this.#fs.call('remove', file).catch((error: unknown) => {
+    await removeBackup(this.#storage, file).catch((error: unknown) => {
       this.#ports.log('warn', 'cannot remove a temporary backup file', { file, why: String(error) })
     })
   }
 
   /** Undefined if the file is not a backup, belongs to another user, or has just been deleted. */
-  async #readBegin(file: string): Promise<Begin | undefined> {
+  async #readBegin(file: string): Promise<BackupHeader | undefined> {
     try {
-      const { value } = await readFrames(file, this.#fs.blocks(file)).next()
-      return value?.type === 'begin' ? value : undefined
+      return await readHeader(this.#storage, file)
     } catch (error) {
-      if (error instanceof Failure || ['ENOENT', 'EACCES'].includes(codeOf(error))) return undefined
+      if (isContentError(error) || ['ENOENT', 'EACCES'].includes(codeOf(error))) return undefined
       throw error
     }
   }
@@ -194,10 +234,10 @@ export class BackupFolder {
   async #isIntact(file: string): Promise<boolean> {
     const cached = this.#cache.get(file)
     if (cached === undefined) return false
-    cached.isIntact ??= await this.#verify(file).then(
+    cached.isIntact ??= await this.#verify(file, await this.#storedChecksum(file)).then(
       () => true,
       (error: unknown) => {
-        if (!(error instanceof Failure)) throw error
+        if (!isContentError(error)) throw error
         this.#ports.log('error', 'a backup is corrupt, so an older one is retained', { why: error.message })
         return false
       },
@@ -205,37 +245,32 @@ export class BackupFolder {
     return cached.isIntact
   }
 
-  async #verify(file: string): Promise<void> {
+  /** Undefined for an unencrypted file. Empty if the writer stopped before it had verified the file. */
+  async #storedChecksum(file: string): Promise<string | undefined> {
+    if (!file.endsWith('.age')) return undefined
+    const stored = await readAll(this.#storage.read(checksumFile(file))).catch(ignoring('ENOENT'))
+    return stored?.toString() ?? ''
+  }
+
+  async #verify(file: string, sha256: string | undefined): Promise<void> {
+    if (sha256 !== undefined) return checkSha256(file, this.#readBack(file), sha256)
+    for await (const _ of readFrames(file, this.#readBack(file)));
+  }
+
+  async *#readBack(file: string): AsyncGenerator<Uint8Array> {
     let touchedMs = this.#ports.monotonicMs()
-    for await (const _ of readFrames(file, this.#fs.blocks(file))) {
+    for await (const block of this.#storage.read(file)) {
+      yield block
       if (file !== this.#draft || this.#ports.monotonicMs() - touchedMs < 1_000) continue
       // [BU25] Other nodes remove a draft that has stopped changing.
-      await this.#fs.call('touch', file)
+      await this.#storage.touch(file)
       touchedMs = this.#ports.monotonicMs()
     }
   }
 
   #path(suffix: string): string {
-    return join(this.#settings.folder, `${this.#ports.cluster}-${suffix}`)
+    return within(this.#settings.folder, `${this.#ports.cluster}-${suffix}`)
   }
-}
-
-async function* inBlocks(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const buffered: Uint8Array[] = []
-  let bytes = 0
-  for await (const piece of pieces) {
-    buffered.push(piece)
-    bytes += piece.length
-    if (bytes < blockBytes) continue
-    yield Buffer.concat(buffered.splice(0))
-    bytes = 0
-  }
-  yield Buffer.concat(buffered)
-}
-
-/** `20261224T075200Z` sorts by time and is a valid name on every file system. */
-function stampOf(ms: number): string {
-  return new Date(ms).toISOString().replace(/[-:]|\.\d+/g, '')
 }
 
 function timeOf(suffix: string): number {

@@ -17,7 +17,7 @@ test('[BU24] hanging calls leave the thread pool free and time out, and later ca
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   const fs = new IsolatedFs()
   for (let round = 0; round < 4; round++) {
-    expect(await fs.call('list', folder, '')).toEqual([])
+    expect(await fs.call('list', folder, '')).toEqual({ files: [], folders: [] })
     const hanging = Array.from({ length: 8 }, () => fs.call('size', pipe).catch(String))
     await pack([])
     vi.runAllTimers()

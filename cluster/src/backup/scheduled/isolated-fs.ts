@@ -4,18 +4,15 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { Volume } from '../disk-space.ts'
-
-export interface FileEntry {
-  readonly name: string
-  readonly size: number
-  readonly mtimeMs: number
-}
+import type { Listing } from '../storage/storage.ts'
 
 /** No file stays open between operations, so the child can be replaced at any time. */
 interface Operations {
   mkdir(folder: string): void
-  /** The regular files whose names start with `prefix`. Fails if the folder is not writable. */
-  list(folder: string, prefix: string): FileEntry[]
+  /** Unlike `mkdir`, it is durable, and fails if the parent is missing. */
+  subfolder(folder: string): void
+  /** The regular files and folders whose names start with `prefix`. Fails if the folder is not writable. */
+  list(folder: string, prefix: string): Listing
   size(file: string): number
   volume(folder: string): Volume
   /** May return fewer bytes only at the end of the file. */
@@ -29,6 +26,7 @@ interface Operations {
   touch(file: string): void
   /** Renames durably. Returns false if `target` exists. */
   publish(file: string, target: string): boolean
+  /** Also removes an empty folder. */
   remove(file: string): void
 }
 
@@ -42,20 +40,25 @@ async function withFile(path, flags, use) {
   const handle = await fs.open(path, flags)
   try { return await use(handle) } finally { await handle.close() }
 }
+const syncParent = path =>
+  withFile(dirname(path), 'r', handle => handle.sync()).catch(ignore('EINVAL', 'ENOTSUP', 'EPERM'))
 const operations = {
   async mkdir(folder) {
     if (await fs.stat(folder).catch(ignore('ENOENT'))) return
     await operations.mkdir(dirname(folder))
     await fs.mkdir(folder, { mode: 0o700 }).catch(ignore('EEXIST'))
   },
+  subfolder: folder => fs.mkdir(folder, { mode: 0o700 }).then(() => syncParent(folder), ignore('EEXIST')),
   async list(folder, prefix) {
     const names = (await fs.readdir(folder)).filter(name => name.startsWith(prefix))
     await fs.access(folder, W_OK)
+    const folders = []
     const entries = await Promise.all(names.map(async name => {
       const stat = await fs.lstat(join(folder, name)).catch(ignore('ENOENT'))
+      if (stat?.isDirectory()) folders.push(name)
       return stat?.isFile() ? [{ name, size: stat.size, mtimeMs: stat.mtimeMs }] : []
     }))
-    return entries.flat()
+    return { files: entries.flat(), folders }
   },
   async volume(folder) {
     const { blocks = 0, bavail = 0, bsize = 0 } = await fs.statfs(folder).catch(ignore('ENOSYS', 'ENOTSUP')) ?? {}
@@ -90,10 +93,10 @@ const operations = {
       await fs.rename(file, target)
     }
     await operations.remove(file)
-    await withFile(dirname(target), 'r', handle => handle.sync()).catch(ignore('EINVAL', 'ENOTSUP', 'EPERM'))
+    await syncParent(target)
     return true
   },
-  remove: file => fs.unlink(file).catch(ignore('ENOENT')),
+  remove: file => fs.lstat(file).then(stat => stat.isDirectory() ? fs.rmdir(file) : fs.unlink(file)).catch(ignore('ENOENT')),
 }
 // A normal exit would wait for a hanging call.
 const exit = () => process.kill(process.pid, 'SIGKILL')

@@ -1,6 +1,6 @@
 /** Which files of a backup folder belong to a cluster, their order, and which have expired. Pure. */
 import type { BackupSettings } from '../../config/config.ts'
-import type { Begin } from '../format.ts'
+import type { BackupHeader } from '../format.ts'
 
 /** The tolerated difference between the wall clocks of nodes. */
 export const maxClockSkewMs = 60_000
@@ -10,6 +10,8 @@ export interface Owner {
   /** Null until the cluster has an id (LV8). */
   readonly clusterId: string | null
   readonly timelineId: string | undefined
+  /** The timeline or cluster from which this one was restored. */
+  readonly parentId?: string | undefined
   /** Releases before 0.3.0 mark the backups of a restored cluster only by the id in their shard map. */
   readonly isRestored: boolean
   /** Whether the cluster once ran a release before 0.3.0. */
@@ -25,7 +27,7 @@ export interface BackupFile {
 }
 
 /** [BU20] */
-export function isOwnedBy({ cluster, clusterId, timeline, map }: Begin, owner: Owner): boolean {
+export function isOwnedBy({ cluster, clusterId, timeline, map }: BackupHeader, owner: Owner): boolean {
   if (cluster !== owner.cluster || timeline?.id !== owner.timelineId) return false
   if (clusterId === owner.clusterId) return true
   if (typeof clusterId === 'string' || !owner.isUpgraded) return false

@@ -14,8 +14,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ShardMap } from '@synod/actors'
 import { Budget } from '@synod/runtime/protocol'
+import { generateX25519Identity, identityToRecipient } from 'age-encryption'
 import { afterAll, afterEach, beforeEach, expect, test } from 'vitest'
 import type { BackupSettings } from '../../config/config.ts'
+import { readBackup } from '../file.ts'
 import { type Begin, encodeFrame } from '../format.ts'
 import { IsolatedFs } from './isolated-fs.ts'
 import { BackupScheduler } from './scheduler.ts'
@@ -239,4 +241,60 @@ test('[BU25] abandoned temporary files are removed, but not one that grows', asy
   writeFileSync(join(folder, growing), 'more')
   await advance(scheduler, hourMs)
   expect(names()).toEqual([growing, foreign])
+})
+
+const identity = await generateX25519Identity()
+const encrypted = { momentsMs: 1_000, encryption: { recipients: await identityToRecipient(identity) } }
+const backups = () => names().filter(name => /\.synod(\.age)?$/.test(name))
+const restoredMs = async (atMs?: number) =>
+  (await readBackup(folder, atMs, undefined, { identity })).begin.madeMs
+
+test('[BU92] nodes without a private key continue, verify and expire encrypted backups', async () => {
+  await advance(start(encrypted), 0)
+  leader = 'n2'
+  const next = start(encrypted, { node: 'n2' })
+  await advance(next, 5_000)
+  expect([await restoredMs(), backups().length]).toEqual([wallMs, 1])
+  await advance(next, hourMs)
+  writeFileSync(next.status().file ?? '', 'corrupt', { flag: 'a' })
+  await advance(next, hourMs)
+  expect(backups()).toHaveLength(3)
+  await advance(next, hourMs, hourMs)
+  expect(backups()).toHaveLength(2)
+  expect(names()).toEqual(backups().flatMap(name => [name, `${name}.log`]))
+})
+
+test.for(['missing', 'corrupt'])(
+  '[BU81, BU16] a %s segment never yields an older state silently',
+  async damage => {
+    const scheduler = start(encrypted)
+    await advance(scheduler, 0, 1_000, 1_000, 1_000)
+    const log = `${scheduler.status().file}.log`
+    const segment = join(log, readdirSync(log).sort().at(-3) ?? '')
+    if (damage === 'missing') rmSync(segment)
+    else truncateSync(segment, statSync(segment).size - 1)
+    await expect(restoredMs()).rejects.toThrow(new RegExp(`is ${damage}.*add --at`, 's'))
+    await expect(restoredMs(wallMs)).rejects.toThrow(`is ${damage}`)
+    await expect(restoredMs(wallMs - 1_000)).rejects.toThrow(`is ${damage}`)
+    expect(await restoredMs(wallMs - 2_000)).toBe(wallMs - 2_000)
+  },
+)
+
+test('[BU93] other recipients start a new backup, and a lost setting writes nothing', async () => {
+  await advance(start({ momentsMs: 1_000 }), 0)
+  const plain = readFileSync(join(folder, nameAt('07')))
+  const recipients = await identityToRecipient(await generateX25519Identity())
+  await advance(start({ ...encrypted, encryption: { recipients } }), 1_000)
+  await advance(start(encrypted), 1_000)
+  expect([await restoredMs(), backups().length]).toEqual([wallMs, 3])
+  expect(readFileSync(join(folder, nameAt('07')))).toEqual(plain)
+  const before = names()
+  const forgetful = start({ momentsMs: 1_000 })
+  await advance(forgetful, hourMs)
+  expect([forgetful.status().problem, names()]).toEqual([
+    expect.stringContaining('no backup.encryption'),
+    before,
+  ])
+  await advance(start({ encryption: false }), 0)
+  expect(backups().at(-1)).toMatch(/T080002Z\.synod$/)
 })

@@ -1,11 +1,12 @@
 /** [BU7] Scheduled backups: runs the tasks that `schedule.ts` selects, and reports their status. */
 
+import { setTimeout as sleep } from 'node:timers/promises'
 import { errorMessage } from '@synod/runtime/errors'
 import type { BackupSettings } from '../../config/config.ts'
-import { Failure } from '../../process/failure.ts'
 import { DiskShortage } from '../disk-space.ts'
 import { RestorePointWriter } from '../restore-points.ts'
 import type { BackupSource, BackupStream } from '../source.ts'
+import { isContentError } from '../storage/storage.ts'
 import { BackupFolder, type FolderPorts } from './folder.ts'
 import { ConcurrentWrite, IsolatedFs } from './isolated-fs.ts'
 import {
@@ -39,10 +40,11 @@ export interface SchedulerPorts extends FolderPorts {
   isLeader(): boolean
 }
 
+const flushPollMs = 50
+
 export class BackupScheduler {
   readonly #ports: SchedulerPorts
   readonly #schedule: Schedule
-  readonly #fs: IsolatedFs
   readonly #folder: BackupFolder
   readonly #restorePoints: RestorePointWriter | undefined
   #retentionProblem: string | undefined
@@ -51,16 +53,13 @@ export class BackupScheduler {
 
   constructor(settings: BackupSettings, ports: SchedulerPorts, fs = new IsolatedFs()) {
     this.#ports = ports
-    this.#fs = fs
     this.#schedule = newSchedule(settings)
     this.#folder = new BackupFolder(settings, fs, ports)
     if (settings.momentsMs === 0) return
     this.#restorePoints = new RestorePointWriter({
-      fs,
+      log: this.#folder.log,
       everyMs: settings.momentsMs,
       newest: () => this.#folder.newest?.file,
-      spool: this.#folder.spool,
-      reservation: () => this.#folder.reservation('restore point'),
       freeBytes: () => this.#folder.freeBytes,
       wallMs: ports.wallMs,
       cluster: () => ports.source.cluster(),
@@ -83,10 +82,21 @@ export class BackupScheduler {
     await Promise.all(onTick(this.#schedule, now).map(task => this.#run(task)))
   }
 
+  /** [BU88] Waits for a restore point with all writes so far. Returns false if there is none in time. */
+  async flush(timeoutMs: number): Promise<boolean> {
+    const isStored = this.#restorePoints?.requestPoint() ?? (() => true)
+    const deadlineMs = this.#ports.monotonicMs() + timeoutMs
+    while (!isStored() && this.#ports.monotonicMs() < deadlineMs) {
+      void this.tick()
+      await sleep(flushPollMs)
+    }
+    return isStored()
+  }
+
   /** Does not wait for I/O. The next scan removes an unfinished backup. */
   stop(): void {
     this.#isStopped = true
-    this.#fs.close()
+    this.#folder.close()
   }
 
   /** Does no I/O. */
@@ -116,7 +126,7 @@ export class BackupScheduler {
   async #run(task: Task): Promise<void> {
     let failure: TaskError | undefined
     try {
-      if (task === 'scan') await this.#folder.scan()
+      if (task === 'scan') await this.#scan()
       else if (task === 'poll') await this.#restorePoints?.poll()
       else await this.#backUp()
     } catch (error) {
@@ -127,6 +137,14 @@ export class BackupScheduler {
         this.#ports.log('error', failureMessages[task], { why: failure.message })
     }
     onDone(this.#schedule, task, this.#ports.monotonicMs(), failure)
+  }
+
+  async #scan(): Promise<void> {
+    const file = this.#restorePoints?.file
+    await this.#folder.scan()
+    // Segments can still be added when their base backup has been deleted, but they restore nothing.
+    if (file !== undefined && file === this.#restorePoints?.file && !this.#folder.has(file))
+      this.#restorePoints.detach()
   }
 
   async #backUp(): Promise<void> {
@@ -160,6 +178,6 @@ function taskError(error: unknown): TaskError {
   return {
     message: errorMessage(error),
     isTransient:
-      (error instanceof Failure && !(error instanceof DiskShortage)) || error instanceof ConcurrentWrite,
+      (isContentError(error) && !(error instanceof DiskShortage)) || error instanceof ConcurrentWrite,
   }
 }

@@ -2,8 +2,11 @@
 import { resolve } from 'node:path'
 import { fetchBackup } from '../../admin-client/fetch-backup.ts'
 import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
-import type { Written } from '../../backup/file.ts'
+import { backupLocation, identityFile, identityHelp } from '../../admin-client/paths.ts'
+import type { EncryptionOptions, Written } from '../../backup/file.ts'
+import { BucketError } from '../../backup/storage/storage.ts'
 import { formatTimestamp } from '../../backup/time-format.ts'
+import { encryptionProblem, recipientsOf } from '../../config/backup.ts'
 import { clusterLine } from '../../config/command.ts'
 import { exitCode, Failure, systemProblem } from '../../process/failure.ts'
 import { duration } from '../../text/format.ts'
@@ -15,26 +18,51 @@ interface Options extends WhereOptions {
   readonly from?: string
   readonly list?: true
   readonly timeline?: string
+  readonly identity?: string
+  readonly recipient?: readonly string[]
+  readonly recipientsFile?: readonly string[]
+  readonly encryption: boolean
   readonly json?: true
 }
 
 export const backup: CommandDefinition = {
-  examples: ['backup shop.synod', 'backup --list /backups', 'backup --from .synod/n3 last.synod'],
+  examples: [
+    'backup shop.synod',
+    'backup s3://backups/shop --recipients-file recipients.txt',
+    'backup --list /backups',
+    'backup --from .synod/n3 last.synod',
+  ],
   define(command) {
     command.argument(
       '<file>',
-      'output file, or - for standard output; an existing file is replaced once the backup is verified',
+      'output file, s3:// URL, or - for standard output; an existing file is replaced once the backup is verified',
     )
     whereOptions(command)
       .option(
         '--from <folder>',
         'back up the data folder of one stopped node (disaster recovery after losing a majority)',
       )
+      .option(
+        '--recipient <key>',
+        "encrypt for this age public key; repeatable (default: the cluster's backup.encryption)",
+        repeated,
+      )
+      .option(
+        '--recipients-file <file>',
+        'encrypt for the age public keys in this file; repeatable',
+        repeated,
+      )
+      .option('--no-encryption', 'write plaintext although the cluster encrypts its backups')
       .option('--list', 'check a backup or a folder of backups, and list the restore points')
+      .option('--identity <file>', identityHelp, identityFile)
       .option('--timeline <name>', 'list only this timeline or cluster')
       .option('--json', 'print JSON')
       .action(act)
   },
+}
+
+function repeated(value: string, earlier: readonly string[] = []): readonly string[] {
+  return [...earlier, value]
 }
 
 const configHint =
@@ -50,64 +78,98 @@ interface Target {
 }
 
 async function act(name: string, options: Options): Promise<void> {
-  if (options.list === true) return list(resolve(name), options)
+  if (options.list === true) return list(backupLocation(name), options)
   if (options.timeline !== undefined) throw new Failure('--timeline requires --list', exitCode.usage)
-  const target = await targetOf(name)
-  if (options.from === undefined) await fromCluster(target, options)
-  else await fromFolder(target, resolve(options.from), options)
+  if (options.identity !== undefined)
+    throw new Failure('--identity requires --list; to encrypt a backup, use --recipient', exitCode.usage)
+  const target = await targetOf(name, await encryptionOf(options))
+  const { url: file = target.file, sha256 } =
+    options.from === undefined
+      ? await fromCluster(target, options)
+      : await fromFolder(target, resolve(options.from), options)
   if (options.json === true || target.isStream) return
-  print(`Verify it   ${clusterLine('verify', target.file)}`)
-  print(`Restore it  ${clusterLine('start', '--restore', target.file, '--data', 'restored')}`)
+  const key = sha256 === undefined ? [] : ['--identity', 'KEY_FILE']
+  print(`Verify it   ${clusterLine('verify', file, ...key)}`)
+  print(`Restore it  ${clusterLine('start', '--restore', file, ...key, '--data', 'restored')}`)
   print(configHint)
 }
 
-async function fromCluster({ file, isStream, write, report }: Target, options: Options): Promise<void> {
+async function encryptionOf({
+  recipient = [],
+  recipientsFile = [],
+  encryption,
+}: Options): Promise<EncryptionOptions> {
+  if (recipient.length + recipientsFile.length === 0) return encryption ? {} : { encryption: false }
+  if (!encryption) throw new Failure('use either recipients or --no-encryption', exitCode.usage)
+  const { checkRecipients, readKeyFile } = await import('../../backup/encryption.ts')
+  const recipients = [...recipient, ...(await Promise.all(recipientsFile.map(readKeyFile)))]
+  const problem = encryptionProblem({ recipients })
+  if (problem !== undefined) throw new Failure(`the backup ${problem}; nothing was written`, exitCode.usage)
+  await checkRecipients(recipientsOf({ recipients }))
+  return { encryption: { recipients } }
+}
+
+async function fromCluster(target: Target, options: Options): Promise<Written> {
+  const { isStream, write, report } = target
   const beganMs = performance.now()
   // `fetchBackup` tries the next node after a thrown error, so errors that must not be retried are returned.
   const result = await fetchBackup(await findCluster(options), 'backup', pieces =>
     write(pieces).catch((error: Error) => {
+      if (error instanceof BucketError || (error instanceof Failure && error.exitCode === exitCode.usage))
+        return error
       if (!isStream && !('syscall' in error)) throw error
       return new Failure(`the backup is incomplete: ${systemProblem(error) ?? error.message}`)
     }),
   )
   if (result instanceof Failure) throw result
-  const { bytes } = result
+  const { bytes, url: file = target.file, sha256 } = result
   const tookMs = Math.round(performance.now() - beganMs)
   if (options.json === true) report(JSON.stringify({ file, bytes, tookMs }))
-  else report(`backup written to ${file}: ${(bytes / 1e6).toFixed(1)} MB in ${duration(tookMs)}`)
+  else
+    report(
+      `${sha256 === undefined ? '' : 'encrypted '}backup written to ${file}: ${(bytes / 1e6).toFixed(1)} MB in ${duration(tookMs)}`,
+    )
+  return result
 }
 
-async function fromFolder({ file, write, report }: Target, folder: string, { json }: Options): Promise<void> {
+async function fromFolder(target: Target, folder: string, { json }: Options): Promise<Written> {
+  const { write, report } = target
   const { salvaged } = await import('../../backup/salvage/salvage.ts')
   const { salvageWarnings } = await import('../../backup/format.ts')
   const { applicationModel } = await import('../../app/model/salvage.ts')
   const { lastMs, pieces, ...salvage } = salvaged(folder, applicationModel)
-  const { bytes } = await write(pieces)
-  if (json === true) return report(JSON.stringify({ file, bytes, lastMs, ...salvage }))
+  const written = await write(pieces)
+  const { bytes, url: file = target.file } = written
+  if (json === true) {
+    report(JSON.stringify({ file, bytes, lastMs, ...salvage }))
+    return written
+  }
   const until = lastMs === 0 ? '' : ` (last log entry: ${formatTimestamp(lastMs)})`
   report(`${file} has the data that ${salvage.node} stored${until}: ${(bytes / 1e6).toFixed(1)} MB`)
   for (const warning of salvageWarnings({ salvage })) report(`warning: ${warning}`)
+  return written
 }
 
-async function targetOf(name: string): Promise<Target> {
+async function targetOf(name: string, options: EncryptionOptions): Promise<Target> {
   const { isStream, sendBackup, writeBackup } = await import('../../backup/file.ts')
   if (isStdout(name)) {
     if (process.stdout.isTTY) {
       throw new Failure('standard output is a terminal: redirect it, or name a file', exitCode.usage)
     }
-    const write: Target['write'] = pieces => sendBackup(pieces, writeToStdout)
+    const write: Target['write'] = pieces => sendBackup(pieces, writeToStdout, options)
     return { file: 'standard output', isStream: true, write, report: printError }
   }
-  const file = resolve(name)
+  const file = backupLocation(name)
   if (await isStream(file))
-    return { file, isStream: true, write: pieces => writeBackup(file, pieces), report: print }
-  const write: Target['write'] = pieces => interruptible(signal => writeBackup(file, pieces, { signal }))
+    return { file, isStream: true, write: pieces => writeBackup(file, pieces, options), report: print }
+  const write: Target['write'] = pieces =>
+    interruptible(signal => writeBackup(file, pieces, { ...options, signal }))
   return { file, isStream: false, write, report: print }
 }
 
-async function list(path: string, { json, timeline }: Options): Promise<void> {
+async function list(path: string, { json, timeline, identity }: Options): Promise<void> {
   const { byHistory, catalogOf, formatRanges } = await import('../../backup/catalog.ts')
-  const { ranges, errors, warnings } = await catalogOf(path, timeline)
+  const { ranges, errors, warnings } = await catalogOf(path, timeline, identity)
   if (json === true) printJson(ranges)
   else if (ranges.length > 0) {
     const lastMs = Math.max(...ranges.map(({ toMs }) => toMs))
@@ -117,6 +179,7 @@ async function list(path: string, { json, timeline }: Options): Promise<void> {
       byHistory(ranges).length > 1
         ? ['--timeline', 'NAME_OR_ID']
         : [...selected, '--at', formatTimestamp(lastMs)]
+    if (identity !== undefined) flags.push('--identity', identity)
     print(`${formatRanges(ranges)}\n`)
     print(`Verify one   ${clusterLine('verify', path, ...flags)}`)
     print(`Restore one  ${clusterLine('start', '--restore', path, ...flags, '--data', 'restored')}`)

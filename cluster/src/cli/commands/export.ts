@@ -3,8 +3,9 @@ import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { fetchBackup } from '../../admin-client/fetch-backup.ts'
 import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
-import { atHelp } from '../../admin-client/paths.ts'
+import { atHelp, backupLocation, identityFile, identityHelp } from '../../admin-client/paths.ts'
 import { formatTimestamp } from '../../backup/time-format.ts'
+import { isBucket } from '../../config/backup.ts'
 import type { ExportLine, ExportSummary } from '../../export/ndjson.ts'
 import { exitCode, Failure, systemProblem } from '../../process/failure.ts'
 import { moment } from '../arguments.ts'
@@ -17,6 +18,7 @@ interface Options extends WhereOptions {
   readonly keyspace?: readonly string[]
   readonly at?: number
   readonly timeline?: string
+  readonly identity?: string
 }
 
 export const exportData: CommandDefinition = {
@@ -24,7 +26,7 @@ export const exportData: CommandDefinition = {
   define(command) {
     command.argument(
       '[backup]',
-      'read a backup file, a folder or standard input (-) instead of a running cluster',
+      'read a backup file, a folder, an s3:// URL or standard input (-) instead of a running cluster',
     )
     whereOptions(command)
       .option(
@@ -37,6 +39,7 @@ export const exportData: CommandDefinition = {
         (names: string, earlier: string[] = []) => [...earlier, ...names.split(',')],
       )
       .option('--at <time>', atHelp, moment)
+      .option('--identity <file>', identityHelp, identityFile)
       .option('--timeline <name>', 'the timeline or cluster, if the folder has several (see backup --list)')
       .action(act)
   },
@@ -61,7 +64,7 @@ function checkSource(backup: string | undefined, { at, timeline, url, data }: Op
   if (url !== undefined || data !== undefined) {
     throw new Failure(`export either a backup (${backup}) or a cluster, not both; ${hint}`, exitCode.usage)
   }
-  if (backup !== '-' && !existsSync(backup)) {
+  if (backup !== '-' && !isBucket(backupLocation(backup)) && !existsSync(backup)) {
     throw new Failure(`there is no backup ${resolve(backup)}; ${hint}`, exitCode.usage)
   }
 }
@@ -75,7 +78,12 @@ async function* read(backup: string | undefined, options: Options): AsyncGenerat
   const scratch = new Scratch()
   try {
     const file =
-      backup === undefined ? undefined : await readBackup(backup, options.at, options.timeline, { scratch })
+      backup === undefined
+        ? undefined
+        : await readBackup(isBucket(backup) ? backupLocation(backup) : backup, options.at, options.timeline, {
+            scratch,
+            identity: options.identity,
+          })
     const copies =
       file ??
       (await fetchBackup(await findCluster(options), 'export', pieces =>

@@ -1,6 +1,14 @@
 /** `cluster node`: one node of a cluster whose members may be on several machines. */
 
-import { atHelp, beginHelp, restored, restoreHelp, timelineHelp } from '../../admin-client/paths.ts'
+import {
+  atHelp,
+  beginHelp,
+  identityFile,
+  identityHelp,
+  restored,
+  restoreHelp,
+  timelineHelp,
+} from '../../admin-client/paths.ts'
 import { runNode } from '../../node/process.ts'
 import { moment } from '../arguments.ts'
 import { outliveReader } from '../closed-pipe.ts'
@@ -12,6 +20,7 @@ interface Options {
   readonly restore?: string
   readonly at?: number
   readonly timeline?: string
+  readonly identity?: string
 }
 
 export const node: CommandDefinition = {
@@ -22,12 +31,13 @@ export const node: CommandDefinition = {
       .option('--begin', beginHelp)
       .option('--restore <path>', restoreHelp)
       .option('--at <time>', atHelp, moment)
+      .option('--identity <file>', identityHelp, identityFile)
       .option('--timeline <name>', timelineHelp)
-      .action(async ({ config, begin, restore, at, timeline }: Options) => {
+      .action(async ({ config, begin, restore, at, timeline, identity }: Options) => {
         outliveReader()
         await runNode(config, process.cwd(), {
           begin,
-          restore: restored(restore, at, timeline),
+          restore: restored(restore, at, timeline, identity),
         })
         // Never resolves: a signal ends the process.
         await new Promise(() => undefined)

@@ -10,6 +10,8 @@ import {
   beginHelp,
   dataHelp,
   dataOption,
+  identityFile,
+  identityHelp,
   restored,
   restoreHelp,
   timelineHelp,
@@ -17,6 +19,7 @@ import {
 } from '../../admin-client/paths.ts'
 import type { Restore } from '../../backup/restore.ts'
 import { formatTimestamp } from '../../backup/time-format.ts'
+import { isBucket } from '../../config/backup.ts'
 import { clusterLine, quoted } from '../../config/command.ts'
 import { type ClusterConfig, loadClusterConfig } from '../../config/config.ts'
 import { ConfigError } from '../../config/config-error.ts'
@@ -57,6 +60,7 @@ interface Options extends TlsOptions {
   readonly restore?: string
   readonly at?: number
   readonly timeline?: string
+  readonly identity?: string
   readonly detach?: true
   readonly json?: true
 }
@@ -87,6 +91,7 @@ export const start: CommandDefinition = {
       .option('--begin', beginHelp)
       .option('--restore <path>', restoreHelp)
       .option('--at <time>', atHelp, moment)
+      .option('--identity <file>', identityHelp, identityFile)
       .option('--timeline <name>', timelineHelp)
       .option('--faults', 'enable fault injection')
       .option('--no-restart', 'do not restart a node that exits unexpectedly')
@@ -108,7 +113,7 @@ async function act(options: Options, remedy: string): Promise<void> {
   const how: StartOptions = {
     fresh: options.fresh === true,
     begin: options.begin === true,
-    restore: await chosen(restored(options.restore, options.at, options.timeline)),
+    restore: await chosen(restored(options.restore, options.at, options.timeline, options.identity)),
     ...(options.config === undefined && { inherit: { tls: options.tls !== false, requireToken: true } }),
   }
   const report = (running: RunningCluster) => {
@@ -136,10 +141,16 @@ async function chosen(restore: Restore | undefined): Promise<Restore | undefined
   const { isStream } = await import('../../backup/file.ts')
   // A pipe can be read only once.
   if (await isStream(restore.path)) return restore
-  const { file, atMs, warnings } = await findRestorePoint(restore.path, restore.atMs, restore.timeline)
+  const { identity } = restore
+  // The launcher checks what it downloads, before it changes anything.
+  const checksFrames = isBucket(restore.path)
+  const { file, atMs, warnings } = await findRestorePoint(restore.path, restore.atMs, restore.timeline, {
+    identity,
+    checksFrames,
+  })
   for (const warning of warnings) printError(`warning: ${warning}`)
   printError(`restoring ${formatTimestamp(atMs)}, from ${file}`)
-  return { path: file, atMs }
+  return { path: file, atMs, identity }
 }
 
 /** Without a configuration file, a start uses the settings that the data was created with. */

@@ -9,7 +9,7 @@ import {
   type WhereOptions,
   whereOptions,
 } from '../../admin-client/find-cluster.ts'
-import { atHelp } from '../../admin-client/paths.ts'
+import { atHelp, backupLocation, identityFile, identityHelp } from '../../admin-client/paths.ts'
 import { formatTimestamp } from '../../backup/time-format.ts'
 import type { NodeStatusReport } from '../../node/status/node-status.ts'
 import { codeOf, exitCode, Failure } from '../../process/failure.ts'
@@ -24,6 +24,7 @@ import { colour, errorColour, print, printable, printError, printJson } from '..
 interface Options extends WhereOptions {
   readonly at?: number
   readonly timeline?: string
+  readonly identity?: string
   readonly history?: string
   readonly wait: number
   readonly rows: boolean
@@ -37,10 +38,11 @@ export const verify: CommandDefinition = {
   define(command) {
     command.argument(
       '[backup]',
-      'check a backup file, a folder or standard input (-) instead of a running cluster',
+      'check a backup file, a folder, an s3:// URL or standard input (-) instead of a running cluster',
     )
     whereOptions(command)
       .option('--at <time>', atHelp, moment)
+      .option('--identity <file>', identityHelp, identityFile)
       .option('--timeline <name>', 'the timeline or cluster, if the folder has several (see backup --list)')
       .option('--history <file>', 'check a recorded history (load --history) instead of the data')
       .option('--wait <seconds>', 'how long to wait for the cluster to become idle', within(0, mostWaitS), 20)
@@ -66,8 +68,9 @@ async function act(backup: string | undefined, options: Options): Promise<void> 
 }
 
 function judged(backup: string | undefined, options: Options): Promise<Judged> {
-  if (backup !== undefined) return ofBackup(backup === '-' ? backup : resolve(backup), options)
+  if (backup !== undefined) return ofBackup(backup === '-' ? backup : backupLocation(backup), options)
   if (options.timeline !== undefined) throw new Failure('--timeline requires a backup folder', exitCode.usage)
+  if (options.identity !== undefined) throw new Failure('--identity requires a backup', exitCode.usage)
   if (options.at !== undefined) throw new Failure('--at requires a backup folder', exitCode.usage)
   return options.history === undefined ? data(options) : ofHistory(resolve(options.history))
 }
@@ -85,7 +88,7 @@ interface Judged {
   }
 }
 
-async function ofBackup(path: string, { at, timeline }: Options): Promise<Judged> {
+async function ofBackup(path: string, { at, timeline, identity }: Options): Promise<Judged> {
   const began = performance.now()
   const { readBackup } = await import('../../backup/file.ts')
   const { judgeBackup } = await import('../../verify/backup.ts')
@@ -94,7 +97,7 @@ async function ofBackup(path: string, { at, timeline }: Options): Promise<Judged
   const { withScratch } = await import('../../backup/scratch.ts')
   const { begin, file, warnings, findings } = await withScratch(
     async scratch => {
-      const backup = await readBackup(path, at, timeline, { scratch })
+      const backup = await readBackup(path, at, timeline, { scratch, identity })
       return { ...backup, findings: judgeBackup(backup) }
     },
     { defersBlocks: true },

@@ -181,7 +181,7 @@ export class Replacement {
       statSync(file, { throwIfNoEntry: false })?.isFile() === true &&
       realpathSync(file).startsWith(path + sep)
     const files = this.#entries(folder).flatMap(name => filesIn(join(path, name)))
-    const lost = needed.find(isInside) ?? files.find(file => file.endsWith('.synod'))
+    const lost = needed.find(isInside) ?? files.find(file => /\.synod(\.age)?$/.test(file))
     if (lost === undefined) return
     throw new Failure(
       `--fresh would delete ${lost}: move it out of ${path}; nothing was changed`,

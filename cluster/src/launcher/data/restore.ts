@@ -62,15 +62,17 @@ export async function prepareData(
     replacement.begin(nodes, [config.tokenFile])
     settleLayout(replacement.staged(), config)
   } else {
+    const identityFile = restore.identity
     const onBegin = (begin: Begin): void => {
       rejectIncomplete(begin, data)
       settled = withSecurity(begin, { ...config, keyspaces: restoredKeyspaces(begin, config) }, options)
-      replacement.begin(nodes, [restore.path, config.tokenFile])
+      replacement.begin(nodes, [restore.path, identityFile, config.tokenFile])
     }
     const load = async (scratch: Scratch): Promise<void> => {
       const copies = await readBackup(restore.path, restore.atMs, restore.timeline, {
         scratch,
         onBegin,
+        identity: identityFile,
         indexesOf: (_, machine) => machine.indexes,
       })
       await stage(settled, copies, scratch, replacement)

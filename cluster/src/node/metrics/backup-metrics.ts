@@ -8,6 +8,7 @@ export interface BackupFigures {
   readonly backupAtMs?: number
   readonly atMs?: number
   readonly problem?: string
+  readonly isEncrypted?: boolean
   readonly failures?: number
 }
 
@@ -36,6 +37,11 @@ export function backupMetrics(figures: BackupFigures): readonly Metric[] {
       'synod_backup_failing',
       '1 while backups or restore points are failing or stale',
       Number(problem !== undefined),
+    ),
+    gauge(
+      'synod_backup_encrypted',
+      '1 if this node encrypts its backups',
+      Number(figures.isEncrypted === true),
     ),
     counter('synod_backup_failures_total', 'Failed backups, folder scans and restore point writes', failures),
   ]

@@ -1,0 +1,83 @@
+/** Checks the backup options of `join` and `app.backup` (../../backup/SPEC.md, BU91). */
+import { inspect } from 'node:util'
+import { usageError } from '@synod/runtime/protocol'
+import {
+  type BackupEncryption,
+  encryptionProblem,
+  isBucket,
+  locationFrom,
+  locationProblem,
+} from '../../config/backup.ts'
+import type { BackupSettings } from '../../config/config.ts'
+import { nearest, suggestion } from '../../config/suggestions.ts'
+import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+
+/** The options of `app.backup`. */
+export interface BackupOptions {
+  /** The recipients of this backup, or `false` for none. Default: `backup.encryption` of `join`. */
+  readonly encryption?: BackupEncryption | false
+}
+
+const settingNames = { folder: true, everyMs: true, keep: true, momentsMs: true, encryption: true } as const
+const checkSettingNames = warnOnUnknownOptions<BackupSettings>('backup of join', settingNames)
+const checkOptionNames = warnOnUnknownOptions<BackupOptions>('backup', { encryption: true })
+
+export function backupSettingsOf(backup: Partial<BackupSettings> | undefined): BackupSettings | undefined {
+  if (backup === undefined) return undefined
+  const { folder, everyMs = 86_400_000, keep = 7, momentsMs = 10_000 } = backup
+  const encryption = encryptionIn(backup, settingNames)
+  const unknown = Object.keys(backup).find(name => !Object.hasOwn(settingNames, name))
+  // With an ignored `endpoint`, for example, the data would go to another service.
+  if (unknown !== undefined && isBucket(String(folder))) {
+    const hint = suggestion(unknown, Object.keys(settingNames))
+    throw usageError(
+      `backup has no option ${JSON.stringify(unknown)} (the AWS_* variables configure the bucket); ${hint}`,
+    )
+  }
+  checkSettingNames(backup)
+  if (typeof folder !== 'string') throw usageError('backup.folder must be the path of a folder')
+  if (!(everyMs >= 1_000 && keep >= 1))
+    throw usageError('backup.everyMs must be at least 1000, and backup.keep at least 1')
+  if (momentsMs !== 0 && !(momentsMs >= 1_000))
+    throw usageError('backup.momentsMs must be 0, or at least 1000')
+  return { folder: locationOf('backup.folder', folder), everyMs, keep, momentsMs, ...encryption }
+}
+
+export function backupOptionsOf(options: unknown): BackupOptions {
+  if (typeof options === 'string' || Array.isArray(options))
+    throw usageError('the options of backup must be { encryption: { recipients: [age1…] } }')
+  // `files.map(app.backup)` passes an index.
+  if (typeof options !== 'object' || options === null) return {}
+  const checked = encryptionIn(options, { encryption: true })
+  checkOptionNames(options)
+  return checked
+}
+
+export function locationOf(option: string, location: string): string {
+  const problem = locationProblem(process.cwd(), location)
+  if (problem !== undefined) throw usageError(`${option} ${problem}`)
+  return locationFrom(process.cwd(), location)
+}
+
+/** An `encryption` that is present but undefined usually comes from a missing environment variable. */
+function encryptionIn(options: BackupOptions, known: object): BackupOptions {
+  rejectMisplacedEncryption(options, known, /crypt|recip|cipher|^age|key|pass(word|phrase)|secret|identit/i)
+  if (!Object.hasOwn(options, 'encryption') && options.encryption === undefined) return {}
+  const problem = encryptionProblem(options.encryption)
+  if (problem !== undefined) throw usageError(`backup.encryption ${problem}`)
+  return { encryption: structuredClone(options.encryption as BackupEncryption | false) }
+}
+
+/** Other unknown options only cause a warning, but ignoring one of these would write plaintext. */
+export function rejectMisplacedEncryption(options: object, known: object, suspectNames: RegExp): void {
+  for (const [name, value] of Object.entries(options)) {
+    if (Object.hasOwn(known, name) || value === false) continue
+    const isSuspect =
+      suspectNames.test(name) || nearest(name, ['encryption', 'encrypt', 'recipients']) !== undefined
+    if (!isSuspect && !/\bage1[a-z\d]{50}/.test(inspect(value))) continue
+    throw usageError(
+      `the unknown option ${JSON.stringify(name)} would leave backups unencrypted: ` +
+        'use encryption: { recipients: [age1…] } in the options of backup',
+    )
+  }
+}

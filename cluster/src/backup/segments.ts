@@ -1,0 +1,150 @@
+/**
+ * [BU81] Objects and age files cannot be appended to. So the restore points of such a backup are numbered files, its
+ * segments, in the folder `FILE.log`. The decrypted base backup and segments, concatenated, are an ordinary backup file.
+ */
+import { createHash, randomBytes } from 'node:crypto'
+import { dataGroups } from '@synod/actors'
+import { Failure } from '../process/failure.ts'
+import { isEncrypted, labelIn, prepend, readHead } from './encryption.ts'
+import {
+  type BackupFrame,
+  type BackupHeader,
+  type Begin,
+  encodeFrame,
+  readFrames,
+  type SegmentLabel,
+  signature,
+} from './format.ts'
+import {
+  type BackupStorage,
+  type FileEntry,
+  ignoring,
+  type ReadableStorage,
+  readAll,
+  within,
+} from './storage/storage.ts'
+
+/** [BU92] What nodes without a private key know about a scheduled backup. */
+export interface BackupLabel extends BackupHeader {
+  readonly layout: string
+}
+
+export interface Segment {
+  readonly file: string
+  readonly size: number
+}
+
+export const logSuffix = '.log'
+export const maxConcurrentRequests = 16
+
+/** The file with the SHA-256 of an encrypted base backup. */
+export function checksumFile(backup: string): string {
+  return within(backup + logSuffix, 'sha256')
+}
+
+export function segmentFile(backup: string, index: number): string {
+  return within(backup + logSuffix, String(index).padStart(10, '0') + (backup.endsWith('.age') ? '.age' : ''))
+}
+
+/** `20261224T075200Z` sorts by time and is a valid name on every file system. */
+export function fileStamp(ms: number): string {
+  return new Date(ms).toISOString().replace(/[-:]|\.\d+/g, '')
+}
+
+/** [BU82] An upload needs its name at the start, when another cluster may be choosing one for the same second. */
+export function uniqueName(atMs: number, isEncrypted: boolean): string {
+  return `${fileStamp(atMs)}-${randomBytes(4).toString('hex')}.synod${isEncrypted ? '.age' : ''}`
+}
+
+/** [BU14, BU27] What must stay the same within one backup. Shards may move, and groups may change their members. */
+export function layoutOf({ map, level }: Pick<Begin, 'map' | 'level'>): string {
+  const groups = dataGroups(map).map(({ group }) => group)
+  const layout = JSON.stringify([level, groups, map.ended, Object.keys(map.keyspaces).sort()])
+  return createHash('sha256').update(layout).digest('hex')
+}
+
+/** Omits the shard map, whose boundaries are keys, and the security settings. */
+export function labelOf(begin: Begin): BackupLabel {
+  const { cluster, clusterId, timeline, madeMs, level, sequence, isUpgraded, recipients, map } = begin
+  const header = { cluster, clusterId, timeline, madeMs, level, sequence, isUpgraded, recipients }
+  return { ...header, map: { id: map.id }, layout: layoutOf(begin) }
+}
+
+export async function readBegin(file: string, plaintext: AsyncIterable<Uint8Array>): Promise<Begin> {
+  for await (const frame of readFrames(file, plaintext)) {
+    if (frame.type === 'begin') return frame
+    break
+  }
+  throw new Failure(`${file} does not start with a shard map`)
+}
+
+/** Needs no key. Undefined for an encrypted file without a label. Throws `Failure` if the file is not a backup. */
+export async function readHeader(storage: ReadableStorage, file: string): Promise<BackupLabel | undefined> {
+  const source = storage.read(file)
+  try {
+    const head = await readHead(source)
+    if (isEncrypted(head)) {
+      const label = labelIn<BackupLabel>(head)
+      return label?.map && label.cluster && Number.isFinite(label.madeMs) ? label : undefined
+    }
+    const begin = await readBegin(file, prepend(head, source))
+    return { ...labelOf(begin), salvage: begin.salvage }
+  } finally {
+    await source.return(undefined)
+  }
+}
+
+async function logFiles(storage: ReadableStorage, backup: string): Promise<readonly FileEntry[] | undefined> {
+  const listing = await storage.list(backup + logSuffix).catch(ignoring('ENOENT', 'ENOTDIR'))
+  return listing?.files.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+}
+
+/** In order, up to the first one that is missing. */
+export async function listSegments(
+  storage: ReadableStorage,
+  backup: string,
+): Promise<{ readonly segments: readonly Segment[]; readonly hasGap: boolean }> {
+  const segments: Segment[] = []
+  for (const { name, size } of (await logFiles(storage, backup)) ?? []) {
+    if (!/^\d{10}(\.age)?$/.test(name)) continue
+    const index = Number.parseInt(name, 10)
+    if (index > segments.length) return { segments, hasGap: true }
+    segments[index] = { file: within(backup + logSuffix, name), size }
+  }
+  return { segments, hasGap: false }
+}
+
+/** Throws `Failure` unless the segment is complete. */
+export async function segmentFrames(file: string, plaintext: Uint8Array): Promise<BackupFrame[]> {
+  const frames: BackupFrame[] = []
+  for await (const frame of readFrames(file, [
+    signature,
+    plaintext,
+    encodeFrame({ type: 'end', groups: [] }),
+  ])) {
+    if (frame.type !== 'end') frames.push(frame)
+  }
+  const [label] = frames
+  if (label?.type === 'segment' && label.hasPoint === (frames.at(-1)?.type === 'moment')) return frames
+  throw new Failure(`${file} is truncated`)
+}
+
+/** Needs no key. Throws `Failure` if it is corrupt. */
+export async function readSegmentLabel(storage: ReadableStorage, file: string): Promise<SegmentLabel> {
+  const bytes = await readAll(storage.read(file))
+  const label = isEncrypted(bytes) ? labelIn<SegmentLabel>(bytes) : (await segmentFrames(file, bytes))[0]
+  if (label?.type === 'segment' && label.cuts && Number.isFinite(label.atMs) && 'hasPoint' in label)
+    return label
+  throw new Failure(`${file} has a corrupt header`)
+}
+
+/** The base backup goes last, because it shows who must finish an interrupted removal. */
+export async function removeBackup(storage: BackupStorage, backup: string): Promise<void> {
+  const files = (await logFiles(storage, backup))?.map(({ name }) => within(backup + logSuffix, name))
+  if (files !== undefined) {
+    while (files.length > 0)
+      await Promise.all(files.splice(-maxConcurrentRequests).map(file => storage.remove(file)))
+    await storage.remove(backup + logSuffix)
+  }
+  await storage.remove(backup)
+}

@@ -1,0 +1,171 @@
+/** Backups in S3 or a compatible object store (../SPEC.md, BU80 to BU86). */
+import { dirname } from 'node:path/posix'
+import { codeOf } from '../../process/failure.ts'
+import { type RequestLimits, S3Requests } from './s3-requests.ts'
+import {
+  type BackupStorage,
+  BlockWriter,
+  type FileEntry,
+  ignoring,
+  type Listing,
+  type NewFile,
+  readAll,
+  type Write,
+  within,
+} from './storage.ts'
+
+/** Small, for readers of a header. */
+const firstRangeBytes = 256 << 10
+const rangeBytes = 8 << 20
+const firstPartBytes = 8 << 20
+/** An upload has at most 10,000 parts, so their size doubles after this many. That allows 484 GiB. */
+const partsPerSize = 2_000
+/** A server may take minutes to assemble an object. Each part extends the timeout as this many bytes would. */
+const assemblyBytesPerPart = 50_000
+
+/** [BU83] The content of a draft. Some servers cannot list the multipart uploads under a prefix. */
+export interface UploadRecord {
+  readonly name: string
+  readonly uploadId: string
+}
+
+export class Bucket implements BackupStorage {
+  readonly #requests: S3Requests
+
+  constructor(limits?: RequestLimits) {
+    this.#requests = new S3Requests(limits)
+  }
+
+  async prepare(): Promise<number> {
+    return Number.POSITIVE_INFINITY
+  }
+
+  async list(folder: string, prefix = ''): Promise<Listing> {
+    const files: FileEntry[] = []
+    const folders: string[] = []
+    let token: string | undefined
+    do {
+      const page = await this.#requests.run('list', `${folder}/`, 0, async (s3, { Bucket, Key }, options) => {
+        const query = { Bucket, Prefix: Key + prefix, Delimiter: '/', ContinuationToken: token }
+        const result = await s3.listObjectsV2(query, options)
+        // The SDK reads any page with status 200 as an empty listing.
+        if (result.IsTruncated === undefined || (result.IsTruncated && !result.NextContinuationToken))
+          throw new Error('the response is not an S3 listing')
+        return { ...result, nameOffset: Key.length }
+      })
+      for (const { Key = '', Size = 0, LastModified } of page.Contents ?? [])
+        files.push({ name: Key.slice(page.nameOffset), size: Size, mtimeMs: LastModified?.getTime() ?? 0 })
+      for (const { Prefix = '' } of page.CommonPrefixes ?? []) folders.push(Prefix.slice(page.nameOffset, -1))
+      token = page.IsTruncated ? page.NextContinuationToken : undefined
+    } while (token !== undefined)
+    return { files, folders }
+  }
+
+  /** Reads in ranges, so that a broken connection repeats little, and a slow consumer holds none open. */
+  async *read(file: string): AsyncGenerator<Uint8Array> {
+    let version: string | undefined
+    for (let at = 0, size = firstRangeBytes; at < size; ) {
+      const length = Math.min(rangeBytes, size - at)
+      const query = { Range: `bytes=${at}-${at + length - 1}`, IfMatch: version }
+      const range = await this.#requests
+        .run('read', file, length, async (s3, object, options) => {
+          const response = await s3.getObject({ ...object, ...query }, options)
+          return { ...response, bytes: await readAll(response.Body as AsyncIterable<Uint8Array>) }
+        })
+        // An empty object has no valid range.
+        .catch(ignoring('InvalidRange'))
+      if (range === undefined || range.bytes.length === 0) return
+      version = range.ETag
+      at += range.bytes.length
+      size = Number(range.ContentRange?.split('/')[1] ?? at)
+      yield range.bytes
+    }
+  }
+
+  async write({ name, draft, fill, check }: NewFile): Promise<string> {
+    const file = name(0)
+    const parts: { PartNumber: number; ETag: string | undefined }[] = []
+    let upload: UploadRecord | undefined
+    const sendPart: Write = async bytes => {
+      upload ??= await this.#startUpload(file)
+      // [BU25] Other nodes remove a draft that has stopped changing.
+      await this.#put(draft, Buffer.from(JSON.stringify(upload)))
+      const part = { UploadId: upload.uploadId, PartNumber: parts.length + 1, Body: bytes }
+      const { ETag } = await this.#requests.run('write', file, bytes.length, (s3, object, options) =>
+        s3.uploadPart({ ...object, ...part }, options),
+      )
+      parts.push({ PartNumber: part.PartNumber, ETag })
+    }
+    const blocks = new BlockWriter(() => firstPartBytes << Math.floor(parts.length / partsPerSize), sendPart)
+    await fill(blocks.write)
+    if (upload === undefined) await this.#put(file, blocks.rest)
+    else {
+      await sendPart(blocks.rest)
+      const all = { UploadId: upload.uploadId, MultipartUpload: { Parts: parts } }
+      await this.#requests
+        .run('write', file, parts.length * assemblyBytesPerPart, (s3, object, options) =>
+          s3.completeMultipartUpload({ ...object, ...all }, options),
+        )
+        // An attempt whose response was lost may have completed it. The check decides.
+        .catch(ignoring('NoSuchUpload'))
+      // Credentials that may not delete can still take backups.
+      await this.#delete(draft).catch(ignoring('AccessDenied'))
+    }
+    await check(file)
+    return file
+  }
+
+  async create(file: string, bytes: Uint8Array): Promise<boolean> {
+    try {
+      await this.#put(file, bytes, '*')
+      return true
+    } catch (error) {
+      if (codeOf(error) !== 'PreconditionFailed') throw error
+      // An attempt whose response was lost may have stored it.
+      return (await readAll(this.read(file))).equals(bytes)
+    }
+  }
+
+  touch(file: string): Promise<void> {
+    return this.#put(file, Buffer.alloc(0))
+  }
+
+  async remove(file: string): Promise<void> {
+    if (file.endsWith('.partial')) await this.#abortUpload(file).catch(ignoring('ENOENT', 'NoSuchUpload'))
+    await this.#delete(file)
+  }
+
+  close(): void {
+    this.#requests.close()
+  }
+
+  async #startUpload(file: string): Promise<UploadRecord> {
+    const { UploadId = '' } = await this.#requests.run('write', file, 0, (s3, object, options) =>
+      s3.createMultipartUpload(object, options),
+    )
+    return { name: file.slice(dirname(file).length + 1), uploadId: UploadId }
+  }
+
+  async #abortUpload(draft: string): Promise<void> {
+    const text = String((await this.read(draft).next()).value)
+    // A draft that was copied from a folder holds the data itself.
+    if (!text.startsWith('{"name":')) return
+    const { name, uploadId } = JSON.parse(text) as UploadRecord
+    await this.#requests.run('abort the upload of', within(dirname(draft), name), 0, (s3, object, options) =>
+      s3.abortMultipartUpload({ ...object, UploadId: uploadId }, options),
+    )
+  }
+
+  async #put(file: string, bytes: Uint8Array, ifNoneMatch?: '*'): Promise<void> {
+    await this.#requests.run('write', file, bytes.length, async (s3, object, options) => {
+      const { ETag } = await s3.putObject({ ...object, Body: bytes, IfNoneMatch: ifNoneMatch }, options)
+      if (ETag === undefined) throw new Error('the response does not confirm the object')
+    })
+  }
+
+  async #delete(file: string): Promise<void> {
+    await this.#requests
+      .run('delete', file, 0, (s3, object, options) => s3.deleteObject(object, options))
+      .catch(ignoring('ENOENT'))
+  }
+}

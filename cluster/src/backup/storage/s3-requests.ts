@@ -1,0 +1,151 @@
+/** [BU84] Gives requests to a bucket a timeout, retries with backoff, and errors that name the remedy. */
+import { setMaxListeners } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { codeOf } from '../../process/failure.ts'
+import type { S3 } from './s3-client.ts'
+import { BucketError } from './storage.ts'
+
+export interface RequestLimits {
+  /** For one attempt, in addition to the time that its bytes take on a slow link. */
+  readonly timeoutMs: number
+  /** Before the first retry. It doubles with each. */
+  readonly backoffMs: number
+}
+
+type Send<Result> = (
+  client: S3,
+  object: { readonly Bucket: string; readonly Key: string },
+  options: { readonly abortSignal: AbortSignal },
+) => Promise<Result>
+
+interface SdkError extends Error {
+  readonly $metadata?: { readonly httpStatusCode?: number; readonly clockSkewCorrected?: boolean }
+}
+
+const maxAttempts = 8
+const maxTimeouts = 2
+const slowLinkBytesPerMs = 100
+
+export class S3Requests {
+  readonly #limits: RequestLimits
+  readonly #closed = new AbortController()
+  #loading: Promise<S3> | undefined
+  #client: S3 | undefined
+
+  constructor(limits: RequestLimits = { timeoutMs: 10_000, backoffMs: 75 }) {
+    this.#limits = limits
+    setMaxListeners(0, this.#closed.signal)
+  }
+
+  /** Throws `BucketError`, after which the request may or may not have taken effect. */
+  async run<Result>(action: string, url: string, bytes: number, send: Send<Result>): Promise<Result> {
+    const timeoutMs = this.#limits.timeoutMs + bytes / slowLinkBytesPerMs
+    for (let attempt = 1, timeouts = 0; ; attempt++) {
+      try {
+        return await this.#attempt(url, timeoutMs, send)
+      } catch (cause) {
+        const error = cause as SdkError
+        if (codeOf(error) === 'ETIMEDOUT') timeouts++
+        if (attempt === maxAttempts || timeouts === maxTimeouts || !isRetryable(error)) {
+          // The next client reads the credentials again, which may have been renewed.
+          if (credentialErrors.test(error.name)) this.#loading = undefined
+          throw explain(action, url, error)
+        }
+      }
+      const delayMs = this.#limits.backoffMs * 2 ** (attempt - 1) * (0.5 + Math.random() / 2)
+      await sleep(delayMs, undefined, { signal: this.#closed.signal })
+    }
+  }
+
+  close(): void {
+    this.#closed.abort()
+    this.#client?.destroy()
+  }
+
+  async #load(): Promise<S3> {
+    try {
+      const { createClient } = await import('./s3-client.ts')
+      this.#client?.destroy()
+      this.#client = await createClient()
+      return this.#client
+    } catch (error) {
+      this.#loading = undefined
+      // Without its code, a missing CA file cannot be taken for a missing object.
+      throw new Error(`the S3 client did not start: ${(error as Error).message}`)
+    }
+  }
+
+  async #attempt<Result>(url: string, timeoutMs: number, send: Send<Result>): Promise<Result> {
+    this.#loading ??= this.#load()
+    const client = await this.#loading
+    const { signal } = this.#closed
+    signal.throwIfAborted()
+    const [bucket = '', ...key] = url.split('/').slice(2)
+    const request = new AbortController()
+    // The SDK ignores the signal while it waits for credentials.
+    const aborted = Promise.withResolvers<never>()
+    const abort = (): void => {
+      const message = `no complete response within ${Math.round(timeoutMs / 1_000)} s`
+      aborted.reject(signal.reason ?? Object.assign(new Error(message), { code: 'ETIMEDOUT' }))
+      request.abort()
+    }
+    const timer = setTimeout(abort, timeoutMs)
+    signal.addEventListener('abort', abort)
+    try {
+      const response = send(client, { Bucket: bucket, Key: key.join('/') }, { abortSignal: request.signal })
+      return await Promise.race([aborted.promise, response])
+    } finally {
+      clearTimeout(timer)
+      signal.removeEventListener('abort', abort)
+    }
+  }
+}
+
+const networkErrors = /^E(CONN|PIPE|TIMEDOUT|NOTFOUND|AI_AGAIN|HOSTUNREACH|NETUNREACH|RR_STREAM_PREMATURE)/
+const credentialErrors =
+  /^(CredentialsProviderError|InvalidAccessKeyId|SignatureDoesNotMatch|ExpiredToken|InvalidToken)/
+
+function isRetryable(error: SdkError): boolean {
+  const { httpStatusCode = 0, clockSkewCorrected = false } = error.$metadata ?? {}
+  return (
+    clockSkewCorrected ||
+    [408, 409, 429, 500, 502, 503, 504].includes(httpStatusCode) ||
+    ['RequestTimeout', 'InternalError', 'SlowDown', 'BadDigest', 'IncompleteBody'].includes(error.name) ||
+    networkErrors.test(codeOf(error))
+  )
+}
+
+const remedies: readonly (readonly [cause: RegExp, remedy: string])[] = [
+  [credentialErrors, 'check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN'],
+  [/^AccessDenied/, 'check the credentials and their permissions for this prefix'],
+  [/^(NoSuchBucket|InvalidBucketName)/, 'check the name of the bucket, or create it'],
+  [/^NoSuchKey/, 'check the name with backup --list'],
+  [/^(NoSuchUpload|PreconditionFailed)/, 'another process changed it meanwhile, so try again'],
+  [/^InvalidObjectState/, 'retrieve it from its archive storage class first'],
+  [/^(PermanentRedirect|AuthorizationHeaderMalformed)/, 'set AWS_REGION to the region of the bucket'],
+  [/^(SlowDown|TooManyRequests)/, 'the server is throttling requests, so try again later'],
+  [/^NotImplemented/, 'the server must support conditional writes (If-None-Match)'],
+  [/^RequestTimeTooSkewed/, 'correct the clock of this machine'],
+  [/Quota|StorageFull/, 'free some space in the bucket'],
+  [/CERT|LEAF_SIGNATURE/, 'for a private CA, set AWS_CA_BUNDLE'],
+]
+
+/** The errors that callers handle as they do for a file. */
+const fileCodes: Readonly<Record<string, string>> = { NoSuchKey: 'ENOENT', InvalidObjectState: 'EACCES' }
+
+function explain(action: string, url: string, error: SdkError): BucketError {
+  const cause = codeOf(error) || error.name
+  const status = error.$metadata?.httpStatusCode
+  const [, remedy = 'check the server, the network and AWS_ENDPOINT_URL'] =
+    remedies.find(([pattern]) => pattern.test(cause)) ?? []
+  const message = error.message.replace(/\.?(\n.*)?$/s, '').slice(0, 300)
+  const details = [
+    status && `HTTP ${status}`,
+    cause !== 'Error' && !message.includes(cause) && cause,
+    message,
+  ]
+  return new BucketError(
+    `cannot ${action} ${url} (${details.filter(Boolean).join(': ')}); ${remedy}`,
+    fileCodes[error.name] ?? error.name,
+  )
+}

@@ -1,0 +1,308 @@
+/** Backups in a real S3 server, and their encryption, checked with the `age` program. */
+import { execFileSync, spawn } from 'node:child_process'
+import { randomBytes, randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { actor, type Joined, type JoinOptions, join as joinCluster } from '../../cluster/src/app/index.ts'
+import { SegmentedLog } from '../../cluster/src/backup/archive-log.ts'
+import { catalogOf, rangesIn } from '../../cluster/src/backup/catalog.ts'
+import { readBackup, writeBackup } from '../../cluster/src/backup/file.ts'
+import { encodeFrame } from '../../cluster/src/backup/format.ts'
+import { removeBackup, uniqueName } from '../../cluster/src/backup/segments.ts'
+import { Bucket } from '../../cluster/src/backup/storage/bucket.ts'
+import { readAll } from '../../cluster/src/backup/storage/storage.ts'
+import { asOwner } from '../as-owner.fixture.ts'
+import { ensureServer } from '../server-package.ts'
+import { cli, RealCluster, until } from './cluster.fixture.ts'
+import { type Fault, type Minio, objectAt, startMinio } from './minio.fixture.ts'
+
+const Counter = actor({ type: 'counters', state: () => ({ count: 0 }), on: { add: state => ++state.count } })
+const add = (app: Joined): Promise<number> => app.get(Counter, 'confidential').add()
+
+const root = mkdtempSync(join(tmpdir(), 'synod-buckets-'))
+const newPath = (): string => join(root, randomUUID())
+const identity = newPath()
+let encryption: { recipients: string }
+let age: (input: Uint8Array, ...args: string[]) => Buffer
+let minio: Minio
+let bucket: Bucket
+let folder: string
+
+beforeAll(async () => {
+  minio = await startMinio()
+  const keygen = await ensureServer('age-keygen', 'age')
+  const { path } = await ensureServer('age')
+  age = (input, ...args) => execFileSync(path, args, { input, maxBuffer: 1 << 28 })
+  execFileSync(keygen.path, ['-o', identity], { stdio: 'ignore' })
+  encryption = { recipients: String(execFileSync(keygen.path, ['-y', identity])) }
+  bucket = new Bucket({ timeoutMs: 60_000, backoffMs: 1 })
+})
+beforeEach(async () => {
+  folder = `${await minio.createBucket()}/eu west/größe+1`
+})
+afterEach(() => {
+  minio.fault = undefined
+})
+afterAll(async () => {
+  bucket.close()
+  await minio.stop()
+  rmSync(root, { recursive: true })
+})
+
+async function start(options: Partial<JoinOptions>): Promise<Joined> {
+  const app = await joinCluster({ actors: [Counter], data: newPath(), deadlineMs: 120_000, ...options })
+  onTestFinished(() => app.leave())
+  return app
+}
+
+/** Returns the time of a restore point with all writes so far. */
+async function nextRestorePoint(): Promise<number> {
+  const afterMs = Date.now() + 1_000
+  const latest = async (): Promise<number> => Math.max(...(await rangesIn(folder)).map(({ toMs }) => toMs))
+  await until('there is a restore point', async () => (await latest()) > afterMs)
+  const firstMs = await latest()
+  await until('a later one has started', async () => (await latest()) > firstMs)
+  const atMs = await latest()
+  await until('its second is over', () => Date.now() > atMs)
+  return atMs
+}
+
+async function* syntheticBackup(mebibytes: number): AsyncGenerator<Uint8Array> {
+  const map = { epoch: 1, keyspaces: {}, groups: {} }
+  yield encodeFrame({ type: 'begin', format: 1, id: 'b', cluster: 'shop', madeMs: 1_000, level: 4, map })
+  for (let count = 0; count < mebibytes; count++)
+    yield encodeFrame({ type: 'blocks', group: 'kv.0', blocks: randomBytes(1 << 20) })
+  yield encodeFrame({ type: 'end', groups: [] })
+}
+
+async function unfinishedUploads(file: string): Promise<number> {
+  const { Bucket, Key } = objectAt(file)
+  return (await minio.client.listMultipartUploads({ Bucket, Prefix: Key })).Uploads?.length ?? 0
+}
+
+test('[BU87, BU88] a single process returns on an empty machine, repeatedly, with one configuration', async () => {
+  const options = { restore: `${folder}/`, identity, backup: { folder, encryption, momentsMs: 1_000 } }
+  const program = join(import.meta.dirname, 'bucket-app.fixture.ts')
+  const child = spawn(process.execPath, [program, JSON.stringify({ ...options, data: newPath() })], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
+  onTestFinished(() => void child.kill('SIGKILL'))
+  let acknowledged = 0
+  createInterface(child.stdout).on('line', () => acknowledged++)
+  await until('it writes', () => acknowledged > 10)
+  const stored = acknowledged
+  await nextRestorePoint()
+  child.kill('SIGKILL')
+  await once(child, 'close')
+
+  const second = await start(options)
+  let count = await add(second)
+  expect(count).toBeGreaterThan(stored)
+  await second.leave()
+  for (let round = 0; round < 2; round++) {
+    const next = await start({ ...options, backup: { folder, encryption, momentsMs: 3_600_000 } })
+    await until('it has a backup', async () => (await rangesIn(folder)).length >= 3 + round)
+    expect(await add(next)).toBe(++count)
+    await next.leave()
+  }
+  await expect(start({ restore: folder, identity })).rejects.toThrow('several timelines')
+  await expect(start({ ...options, identity: undefined })).rejects.toThrow(
+    'is encrypted: give its private key',
+  )
+})
+
+test('[BU84] a bucket that cannot be read never counts as empty', async () => {
+  const data = newPath()
+  const from = (url: string) => start({ data, restore: url, backup: { folder: url } })
+  await expect(from('s3://no-such-bucket/app')).rejects.toThrow('check the name of the bucket')
+  await expect(start({ data, restore: folder })).rejects.toThrow('has no backup files')
+  vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'wrong-secret')
+  const denied = from(folder).finally(() =>
+    vi.stubEnv('AWS_SECRET_ACCESS_KEY', minio.env.AWS_SECRET_ACCESS_KEY),
+  )
+  await expect(denied).rejects.toThrow('check AWS_ACCESS_KEY_ID')
+  for (const [fault, message] of [
+    ['web-page', 'not an S3 listing'],
+    ['reset', 'ECONNRESET'],
+  ] as const) {
+    minio.fault = () => fault
+    await expect(from(folder)).rejects.toThrow(message)
+  }
+  minio.fault = undefined
+  await bucket.create(`${folder}/app-${uniqueName(0, false)}.log/0000000000`, Buffer.of(1))
+  await expect(from(folder)).rejects.toThrow('base backup is missing')
+  expect(existsSync(join(data, 'node.db'))).toBe(false)
+})
+
+test('[BU81] more than 1,000 segments are listed, restored and deleted under throttling', async () => {
+  const file = `${folder}/shop-${uniqueName(0, false)}`
+  await writeBackup(file, syntheticBackup(0))
+  const log = new SegmentedLog({ storage: bucket, recipients: undefined, spoolOf: String, sizeOf: () => 1 })
+  const point = (second: number) => ({ type: 'moment', atMs: second * 1_000, cuts: {} }) as const
+  let requests = 0
+  minio.fault = () => (++requests % 20 === 0 ? 'throttle' : undefined)
+  const first = await log.start(file)
+  for (let second = 1, end = first; second <= 1_010; second++)
+    end = await log.append(end, Buffer.alloc(0), point(second))
+  await expect(log.append(first, Buffer.alloc(0), point(5))).rejects.toThrow('another process has written')
+  expect((await log.findEnd(file))?.cursor.segments).toBe(1_010)
+  expect((await readBackup(folder)).begin.madeMs).toBe(1_010_000)
+  expect((await readBackup(folder, 7_500)).begin.madeMs).toBe(7_000)
+  await removeBackup(bucket, file)
+  minio.fault = undefined
+  expect(await minio.objects(folder)).toEqual([])
+})
+
+test.for<Fault>(['throttle', 'reset', 'lose-response'])(
+  '[BU83] an upload survives "%s" on each request',
+  async fault => {
+    let requests = 0
+    minio.fault = ({ headers }) => (++requests % 2 === 0 ? undefined : headers.range ? 'cut-response' : fault)
+    const { url } = await writeBackup(folder, syntheticBackup(9))
+    expect(await bucket.create(`${folder}/once`, Buffer.of(1))).toBe(true)
+    minio.fault = undefined
+    expect(await minio.objects(folder)).toEqual([url, `${folder}/once`])
+    expect(await catalogOf(folder)).toMatchObject({ ranges: [{ file: url }], errors: [] })
+  },
+)
+
+test('[BU83] an interrupted multipart upload leaves the previous object, and no parts', async () => {
+  const file = `${folder}/shop.synod`
+  const { bytes } = await writeBackup(file, syntheticBackup(0))
+  const controller = new AbortController()
+  minio.fault = ({ url }) => {
+    if (!url?.includes('partNumber=2')) return undefined
+    controller.abort()
+    return 'reset'
+  }
+  await expect(
+    writeBackup(file, syntheticBackup(20), { signal: controller.signal, encryption }),
+  ).rejects.toThrow('aborted')
+  expect([await minio.objects(folder), await unfinishedUploads(file)]).toEqual([[file], 0])
+
+  // A writer that is killed leaves its draft for the next one.
+  const draft = `${folder}/shop.partial`
+  const upload = bucket.write({
+    name: () => file,
+    draft,
+    fill: write => write(Buffer.alloc(9 << 20)),
+    check: async () => {},
+  })
+  await expect(upload).rejects.toThrow(`cannot write ${file}`)
+  expect(await unfinishedUploads(file)).toBe(1)
+  await removeBackup(bucket, draft)
+  expect([await minio.objects(folder), await unfinishedUploads(file)]).toEqual([[file], 0])
+  expect(await readAll(bucket.read(file))).toHaveLength(bytes)
+})
+
+test('[BU82] two clusters with one name and prefix retain and restore their own backups', async () => {
+  const [daily, frequent] = await Promise.all([
+    start({ backup: { folder, momentsMs: 1_000 } }),
+    start({ backup: { folder, momentsMs: 1_000, everyMs: 2_000, keep: 1, encryption } }),
+  ])
+  await Promise.all([add(daily), add(frequent), add(frequent)])
+  const seen = new Set<string>()
+  await until('retention has deleted a backup', async () => {
+    const objects = await minio.objects(folder)
+    for (const url of objects) if (url.endsWith('.synod.age')) seen.add(url)
+    return [...seen].some(backup => !objects.some(url => url.startsWith(backup)))
+  })
+  await Promise.all([daily.leave(), frequent.leave()])
+  await expect(start({ restore: folder, backup: { folder } })).rejects.toThrow(
+    'several timelines or clusters',
+  )
+  const ranges = await rangesIn(folder)
+  const timelineOf = (suffix: string) => ranges.find(({ file }) => file.endsWith(suffix))?.timelineId
+  expect(await add(await start({ restore: folder, timeline: timelineOf('.synod') }))).toBe(2)
+  expect(await add(await start({ restore: folder, timeline: timelineOf('.age'), identity }))).toBe(3)
+})
+
+test('[BU90] age decrypts every object into a plain backup, and Synod reads what age encrypts', async () => {
+  const app = await start({ backup: { folder, encryption } })
+  await until('it has a backup', async () => (await rangesIn(folder)).length > 0)
+  await add(app)
+  const manual = newPath()
+  await app.backup(manual)
+  expect(age(readFileSync(manual), '-d', '-i', identity).includes('synod backup')).toBe(true)
+  await app.leave()
+  const parts: Buffer[] = []
+  for (const url of await minio.objects(folder)) {
+    if (!url.endsWith('/sha256')) parts.push(age(await readAll(bucket.read(url)), '-d', '-i', identity))
+  }
+  const [plain, encrypted, uploaded] = [newPath(), newPath(), `${folder}/copy/app.synod`]
+  writeFileSync(plain, Buffer.concat(parts))
+  writeFileSync(encrypted, age(Buffer.concat(parts), '-e', '-i', identity))
+  await bucket.create(uploaded, Buffer.concat(parts))
+  for (const restore of [plain, encrypted, uploaded])
+    expect(await add(await start({ restore, identity: readFileSync(identity, 'utf8') }))).toBe(2)
+})
+
+test('[BU80, BU85] a cluster keeps writing while its bucket hangs, reports it, and is restored from it', async () => {
+  const config = newPath()
+  const backup = { folder, encryption, momentsMs: 1_000 }
+  writeFileSync(config, JSON.stringify({ shop: false, keyspaces: { kv: { shards: 2, groups: 1 } }, backup }))
+  const cluster = await RealCluster.start('--config', config)
+  onTestFinished(() => cluster.destroy())
+  const put = async (value: number): Promise<void> => {
+    const response = await asOwner(`${cluster.url(value)}/kv/kv/key`, { method: 'PUT', body: String(value) })
+    expect(response.ok).toBe(true)
+  }
+  const isFailing = async (): Promise<boolean> => {
+    const pages = await Promise.all(cluster.urls.map(async url => (await asOwner(`${url}/metrics`)).text()))
+    return pages.some(page => /^synod_backup_failing\S* 1$/m.test(page))
+  }
+  await put(100)
+  const atMs = await nextRestorePoint()
+  minio.fault = () => 'hang'
+  await expect.poll(isFailing, { interval: 1_000, timeout: 120_000 }).toBe(true)
+  for (const value of [101, 102, 103]) await put(value)
+  expect((await cluster.cli('status')).stdout).toContain('no complete response within')
+  minio.fault = undefined
+  await expect.poll(isFailing, { interval: 1_000, timeout: 120_000 }).toBe(false)
+  await cluster.signal(await cluster.leaderOf('directory'), 'SIGKILL')
+  await nextRestorePoint()
+  expect((await cluster.cli('backup', `${folder}/manual`)).stdout).toMatch(
+    /^encrypted backup written to s3:.*\.age:/,
+  )
+  await cluster.killAll()
+
+  const key = ['--identity', identity]
+  expect(await cli('backup', '--list', folder, ...key)).toMatchObject({ code: 0, stderr: '' })
+  expect(await cli('verify', `${folder}/manual`, ...key)).toMatchObject({ code: 0, stderr: '' })
+  expect((await cli('export', folder, '--at', new Date(atMs).toISOString(), ...key)).stdout).toContain(
+    '"value":100',
+  )
+  const restored = await RealCluster.start('--restore', folder, '--nodes', '1', ...key)
+  onTestFinished(() => restored.destroy())
+  expect(await (await asOwner(`${restored.url(0)}/kv/kv/key`)).json()).toMatchObject({ value: 103 })
+})
+
+test('[BU86] an encrypted backup of 512 MiB streams to a bucket and back with a 256 MB heap', async () => {
+  const source = (name: string): string =>
+    JSON.stringify(new URL(`../../cluster/src/backup/${name}.ts`, import.meta.url))
+  const program = `
+    import { catalogOf } from ${source('catalog')}
+    import { writeBackup } from ${source('file')}
+    import { encodeFrame } from ${source('format')}
+    const { folder, encryption, identity } = ${JSON.stringify({ folder, encryption, identity })}
+    async function* frames() {
+      yield encodeFrame({ type: 'begin', format: 1, cluster: 'shop', madeMs: 0, level: 4, map: {} })
+      const frame = encodeFrame({ type: 'blocks', group: 'kv.0', blocks: Buffer.alloc(1 << 20) })
+      for (let count = 0; count < 512; count++) yield frame
+      yield encodeFrame({ type: 'end', groups: [] })
+    }
+    await writeBackup(folder, frames(), { encryption })
+    const { ranges } = await catalogOf(folder, undefined, identity)
+    console.log(JSON.stringify({ bytes: ranges[0].bytes, rssBytes: process.resourceUsage().maxRSS * 1024 }))`
+  const child = spawn(process.execPath, ['--max-old-space-size=256', '--input-type=module', '-e', program], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
+  const { bytes, rssBytes } = JSON.parse(String(await readAll(child.stdout)))
+  expect(bytes).toBeGreaterThan(512 << 20)
+  // Buffers are outside the heap.
+  expect(rssBytes).toBeLessThan(450 << 20)
+})
