@@ -34,10 +34,10 @@ const examples = [
 /**
  * OpenTelemetry is bundled. As a dependency, it would add 19 MB to each installation, and its API version could conflict
  * with the application's SDK. The collector also relies on the behavior of the tested exporter version. The S3 client
- * (21 MB as a dependency) and age are bundled too, because the library has its own copies.
+ * (21 MB as a dependency), age, acorn and croner are bundled too, because the library has its own copies.
  */
 const external =
-  /^(?!@(synod|opentelemetry|aws|aws-sdk|smithy|noble|scure)\/|(age-encryption|tslib|bowser)$)[^./#]/
+  /^(?!@(synod|opentelemetry|aws|aws-sdk|smithy|noble|scure)\/|(acorn|croner|age-encryption|tslib|bowser)$)[^./#]/
 
 /** Package managers omit or prune folders named `node_modules`. */
 function entryFileNames({ name }: PreRenderedChunk): string {

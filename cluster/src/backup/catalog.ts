@@ -59,6 +59,7 @@ export const latestTimeline = 'latest'
 
 interface Entry extends Contents {
   readonly file: string
+  readonly isSkipped?: true
 }
 
 /** Checks every byte of a backup, or of those in a folder. Throws `Failure` if there is none. */
@@ -115,7 +116,9 @@ export async function findWith(
     const hasNewDamage =
       extent !== undefined && damage !== undefined && damage.reason !== outline.damage?.reason
     if (bytes !== undefined && !hasNewDamage) {
-      const torn = entries.filter(entry => atMs === undefined && (entry.file === file || entry.last))
+      const torn = entries.filter(
+        entry => entry.isSkipped || (atMs === undefined && (entry.file === file || entry.last)),
+      )
       const warnings = [
         ...entries.flatMap(errorOf),
         ...torn.flatMap(warningOf),
@@ -220,7 +223,11 @@ async function entriesIn(reader: BackupReader, path: string, isOutline: boolean)
     }
   }
   if (entries.length === 0) throw new NoBackups(`${path} has no backup files (*.synod)`, exitCode.usage)
-  return entries
+  if (isBucket(path) || !reader.keyring.isEmpty || entries.every(({ lacksKey }) => lacksKey)) return entries
+  // Earlier releases ignored the copies that operators had encrypted themselves.
+  const isCopy = ({ file, lacksKey, begin }: Entry): boolean =>
+    lacksKey === true && !begin && file.endsWith('.age')
+  return entries.map(entry => (isCopy(entry) ? { file: entry.file, isSkipped: true } : entry))
 }
 
 const converted = /\.(age|gz|zst|xz|bz2|zip)$/
@@ -269,6 +276,7 @@ function errorOf({ file, begin, last, bytes, damage }: Entry): string[] {
 }
 
 function warningOf(entry: Entry): string[] {
+  if (entry.isSkipped) return [`${entry.file} is encrypted, and was skipped: to include it, add --identity`]
   if (entry.tornBytes === undefined) return []
   return [
     `${entry.file} is truncated or still being written: ${entry.tornBytes} bytes of an incomplete restore point ` +

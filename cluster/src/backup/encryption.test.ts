@@ -100,3 +100,9 @@ test('[BU93] a manual backup is encrypted like those of its node, unless that is
   await writeBackup(file, backup(encryption), { encryption: false })
   expect(readFileSync(file).includes('confidential')).toBe(true)
 })
+
+test('[BU90] an unreadable age file among plain backups causes only a warning', async () => {
+  await writeBackup(file, backup())
+  await writeBackup(join(folder, 'offsite.synod.age'), backup(), { encryption })
+  expect(await readBackup(folder)).toMatchObject({ file, warnings: [expect.stringContaining('skipped')] })
+})

@@ -128,6 +128,10 @@ export class Keyring {
     return new Keyring(decrypter)
   }
 
+  get isEmpty(): boolean {
+    return this.#decrypter === undefined
+  }
+
   /** Passes unencrypted bytes through. Throws `MissingKey`, `Failure` for corruption, or the error of the source. */
   async *decrypt(name: string, stored: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     const source = stored[Symbol.asyncIterator]()
