@@ -189,6 +189,9 @@ function addFileNames({ source, inventory }: Collector, node: Node): void {
 function pathsIn(node: Node): readonly Node[] {
   if (ast.isTemplateExpression(node)) return /^`\$.*\}\.[a-z]{4,}`$/.test(node.getText()) ? [node] : []
   if (!ast.isCallExpression(node) || !ast.isIdentifier(node.expression)) return []
+  // The equivalent of `join` for backups, which may be in a bucket.
+  if (node.expression.text === 'within' && node.getSourceFile().fileName.includes('/backup/'))
+    return node.arguments.slice(1)
   if (node.expression.text === 'join')
     return node.getText().includes('import.meta') ? [] : [...node.arguments]
   return /^(open|writeFile|rename|exists)Sync$/.test(node.expression.text) ? node.arguments.slice(0, 1) : []

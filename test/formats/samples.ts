@@ -37,7 +37,9 @@ import { isJournalState, timerNames } from '../../cluster/src/app/model/sagas/jo
 import { cursorOf } from '../../cluster/src/app/replica/cursor.ts'
 import { storedName } from '../../cluster/src/app/replica/index-definitions.ts'
 import { sortable } from '../../cluster/src/app/replica/timer-index.ts'
+import { labelStanza } from '../../cluster/src/backup/encryption.ts'
 import { encodeFrame, guardGroups, signature, type Timeline } from '../../cluster/src/backup/format.ts'
+import { segmentFile } from '../../cluster/src/backup/segments.ts'
 import { firstIncarnation } from '../../cluster/src/backup/timeline.ts'
 import { digestOf as mapDigest } from '../../cluster/src/config/agreement.ts'
 import { checkpointKey } from '../../cluster/src/import/checkpoint.ts'
@@ -100,6 +102,7 @@ function constants(): Record<string, unknown> {
   const { wake, deadline, expire, wait } = timerNames
   return {
     'backup file': { signature: signature.toString(), guard: guardGroups[3], guard4: guardGroups[4] },
+    'backup segment': { stanza: labelStanza, name: segmentFile('s3://bucket/a.synod.age', 7) },
     'client socket': { path: clientPath, protocol: briefAnswers },
     'client socket leader reports': leaderReports,
     'client socket close codes': clientCloseCodes,

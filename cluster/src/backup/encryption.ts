@@ -10,7 +10,7 @@ type Bytes = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
 
 const ageSignature = 'age-encryption.org/v1\n'
 /** The type of the header stanza that holds a label. Other age programs ignore it. */
-const labelStanza = 'synod-label'
+export const labelStanza = 'synod-label'
 const maxHeaderBytes = 1 << 20
 /** The cipher is synchronous, so the event loop runs after each step. */
 const stepBytes = 128 << 10
