@@ -161,6 +161,7 @@ test('[RT1] an application is operated through a round-robin proxy with a path p
     `backup ${folder}/a.synod`,
     `export --output ${folder}/a.ndjson`,
     'token create web --write app',
+    'app list',
   ])
     expect(await run(line), line).not.toContain('ENOTFOUND')
 })

@@ -214,8 +214,11 @@ test('[RT9] load generators use the entry point if the advertised addresses lead
     urlsOf(await clientNodes((await findCluster({ url, token })).nodes, token))
   const local = await startNodes()
   expect(await urlsFrom(local[0].url)).toEqual(urlsOf(local))
-  const [{ url }] = await startNodes({ advertised: urlsOf(local) })
+  const advertised = urlsOf(local)
+  const [{ url }, n2] = await startNodes({ advertised })
   expect(await urlsFrom(url)).toEqual([url, url, url])
+  advertised[1] = n2.url
+  expect(await urlsFrom(url)).toEqual([n2.url, n2.url, n2.url])
 })
 
 test('[RT10] the certificate behind a port forward must cover the given name', async () => {

@@ -93,26 +93,29 @@ class NodeRoutes {
   }
 
   async clientNodes<Node extends NodeAt>(nodes: readonly Node[], headers: Headers): Promise<readonly Node[]> {
-    const members = nodes.flatMap(({ url }) => this.#members.get(normalized(url)) ?? [])
-    const others = members.filter(({ url }) => !this.#entries.includes(url))
-    if (others.length === 0) return nodes
-    const direct = others.map(member => (probe: NodeRequest) => this.#probeDirect(member, probe))
-    const entries = this.#entries.map(base => async (probe: NodeRequest): Promise<Route> => {
+    const checks = nodes.map(async ({ url }): Promise<void> => {
+      const member = this.#members.get(normalized(url))
+      if (member === undefined || this.#entries.includes(member.url)) return
+      await firstRoute([probe => this.#probeDirect(member, probe)], headers)
+    })
+    const results = await Promise.allSettled(checks)
+    const reachable = nodes.filter((_, at) => results[at]?.status === 'fulfilled')
+    if (reachable.length === nodes.length) return nodes
+    const url = reachable[0]?.url ?? (await this.#entryNode(headers))
+    return nodes.map(node => (reachable.includes(node) ? node : { ...node, url }))
+  }
+
+  /** An entry point that is not a base port, which has no client socket. */
+  async #entryNode(headers: Headers): Promise<string> {
+    const candidates = this.#entries.map(base => async (probe: NodeRequest): Promise<Route> => {
       const { node } = await jsonOf(await fetchBalanced(base, anyNode, probe))
-      if (node === undefined) throw new Error(`${base} is not a node`)
+      if (node === undefined) throw new Error(`${base} is not a node's port, which this operation requires`)
       return { base, kind: 'relayed' }
     })
-    try {
-      // Not a race: one slow probe must not put a whole benchmark on one node.
-      await firstRoute(direct, headers)
-      return nodes
-    } catch (unreachable) {
-      const { base } = await firstRoute(entries, headers).catch(({ errors }: AggregateError) => {
-        const reasons = reasonsOf([...errors, ...(unreachable as AggregateError).errors])
-        throw new Failure(`this operation must connect to a node: ${reasons}`)
-      })
-      return nodes.map(node => ({ ...node, url: base }))
-    }
+    const { base } = await firstRoute(candidates, headers).catch(({ errors }: AggregateError) => {
+      throw new Failure(`no node is reachable at its advertised address; ${reasonsOf(errors)}`)
+    })
+    return base
   }
 
   async #sendTo(member: Member, request: NodeRequest, mayRetry = true): Promise<Response> {
@@ -281,8 +284,8 @@ export function nextHop(url: string): string {
 }
 
 /**
- * [RT9] For clients that open their own connections, which any node can serve. If the advertised addresses are
- * unreachable, each node gets the URL of the entry point. Throws `Failure` if that is not a node.
+ * [RT9] For clients that open their own connections, which any node can serve. A node whose advertised address is
+ * unusable gets the URL of another node, or of the entry point. Throws `Failure` if there is none.
  */
 export function clientNodes<Node extends NodeAt>(
   nodes: readonly Node[],
