@@ -30,9 +30,31 @@ export function judgeUpgrades(
   // Without a listener, Node serves upgrades as requests by itself, and nobody could take one.
   const listener = () => undefined
   server.on('upgrade', listener)
+  const restoreCallback = serveBodiesAsRequests(server, takerOf)
   return () => {
     restore()
+    restoreCallback()
     server.off('upgrade', listener)
+  }
+}
+
+/** Node 26 consumes the body of an upgrade request, which `readAgain` then cannot replay. */
+function serveBodiesAsRequests(
+  server: Server & { shouldUpgradeCallback?: (request: IncomingMessage) => boolean },
+  takerOf: (request: IncomingMessage) => Server | undefined,
+): () => void {
+  const original = server.shouldUpgradeCallback
+  if (original === undefined || Number.parseInt(process.versions.node, 10) < 26) return () => undefined
+  let isActive = true
+  server.shouldUpgradeCallback = request => {
+    const { 'content-length': length, 'transfer-encoding': encoding } = request.headers
+    const hasBody = Number(length) > 0 || encoding !== undefined
+    // `takerOf` may rewrite the URL, so it gets a copy.
+    const isDeclined = isActive && hasBody && takerOf(Object.create(request)) === undefined
+    return !isDeclined && original.call(server, request)
+  }
+  return () => {
+    isActive = false
   }
 }
 
