@@ -2,7 +2,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { createCa, issueCertificate } from '../launcher/certificates.ts'
 import { type Contents, inDays, openssl, threeLevels, writeTlsFiles } from './tls.fixture.ts'
-import { loadTls } from './tls-material.ts'
+import { loadNodeTls, loadTls, reloadTls } from './tls-material.ts'
 
 const host = '127.0.0.1'
 const [ca, otherCa] = [await createCa(), await createCa()]
@@ -83,6 +83,19 @@ test.for<[RegExp, Parameters<typeof threeLevels>[0]]>([
 ])('[TL4, TL8] rejects a chain with %s', async ([message, profiles]) => {
   await expect(load(threeLevels(profiles).files)).rejects.toThrow(message)
 })
+
+test.for([{ issuer: { extension: 'extendedKeyUsage=serverAuth' } }, { root: { curve: 'brainpoolP256r1' } }])(
+  '[TL4] a node without peers starts and reloads with a warning: %j',
+  async profiles => {
+    const settings = writeTlsFiles(threeLevels(profiles).files)
+    const warnings: string[] = []
+    const start = (hasPeers: boolean) => loadNodeTls(settings, host, hasPeers, text => warnings.push(text))
+    await expect(start(true)).rejects.toThrow('its CA certificate')
+    const material = await start(false)
+    await reloadTls(material, material.files)
+    expect(warnings).toEqual([expect.stringContaining('its CA certificate')])
+  },
+)
 
 test('[TL4, TL10] the certificate for clients needs a handshake, but no known CA', async () => {
   const withServer = (extension: string) => {

@@ -36,6 +36,8 @@ export interface TlsMaterial {
   readonly settings: TlsSettings
   readonly nodeHost: string | undefined
   readonly files: TlsFiles
+  /** The chain only has to work for clients. */
+  readonly isServerOnly: boolean
   /** From `caFile`. */
   readonly trusted: Chain
   /** From `certFile`. */
@@ -57,10 +59,11 @@ export async function loadTls(
   settings: TlsSettings,
   nodeHost?: string,
   read?: TlsFiles,
+  isServerOnly = false,
 ): Promise<TlsMaterial> {
   const files = read ?? (await readTlsFiles(settings))
   const trusted = parseCertificates(files.caFile, rejecter(settings, 'caFile'))
-  const source = { settings, nodeHost, files, trusted }
+  const source = { settings, nodeHost, files, trusted, isServerOnly }
   const load = (name: CertSetting): Promise<Identity> =>
     loadIdentity(source, name).catch((error: unknown) => {
       if (error instanceof ConfigError) throw error
@@ -74,9 +77,26 @@ export async function loadTls(
   }
 }
 
+/** [TL4] For the start of a node. Without mutual TLS, a chain that only its peers would reject is a warning. */
+export async function loadNodeTls(
+  settings: TlsSettings,
+  nodeHost: string | undefined,
+  hasPeers: boolean,
+  warn: (problem: string) => void,
+): Promise<TlsMaterial> {
+  try {
+    return await loadTls(settings, nodeHost)
+  } catch (error) {
+    if (hasPeers && settings.mode !== 'allow') throw error
+    const material = await loadTls(settings, nodeHost, undefined, true)
+    warn(errorMessage(error))
+    return material
+  }
+}
+
 /** As `loadTls`. The CAs of clients are unknown, but the previous chain shows which intermediate CA they need. */
 export async function reloadTls(previous: TlsMaterial, files: TlsFiles): Promise<TlsMaterial> {
-  const next = await loadTls(previous.settings, previous.nodeHost, files)
+  const next = await loadTls(previous.settings, previous.nodeHost, files, previous.isServerOnly)
   for (const [role, name] of [
     ['node', 'certFile'],
     ['server', 'serverCertFile'],
@@ -108,7 +128,7 @@ export function identityFor(
 }
 
 async function loadIdentity(
-  { settings, nodeHost, files, trusted }: Source,
+  { settings, nodeHost, files, trusted, isServerOnly }: Source,
   name: CertSetting,
 ): Promise<Identity> {
   const reject: Reject = rejecter(settings, name)
@@ -128,10 +148,11 @@ async function loadIdentity(
   const isForPeers = name === 'certFile' && nodeHost !== undefined
   // The handshake decides. These checks come first because they can name the certificate and the remedy.
   for (const certificate of chain) {
+    const isExempt = isServerOnly && certificate !== leaf
     const problem =
       validityProblem(certificate) ??
-      curveProblem(certificate) ??
-      usageProblem(certificate, isForPeers ? nodeUsages : ['serverAuth'])
+      (isExempt ? undefined : curveProblem(certificate)) ??
+      usageProblem(certificate, isForPeers && !isExempt ? nodeUsages : ['serverAuth'])
     if (problem === undefined) continue
     reject(
       `${certificate === leaf ? 'the certificate' : `its CA certificate ${quoted(certificate.subject)}`} ${problem}`,
@@ -153,7 +174,7 @@ async function loadIdentity(
     ca: trustAnchors(trusted),
   }
   const client = isForPeers ? options : { ca: top.toString(), allowPartialTrustChain: true }
-  const problem = await tryHandshake({ ...options, requestCert: isForPeers }, client)
+  const problem = await tryHandshake({ ...options, requestCert: isForPeers && !isServerOnly }, client)
   if (problem !== undefined) {
     reject(`it fails a test handshake ${problem}; check the keys, key usages and constraints in its chain`)
   }

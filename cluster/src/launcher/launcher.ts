@@ -374,7 +374,7 @@ async function prepareTls(config: ClusterConfig): Promise<readonly string[] | un
   const hosts = config.tls === true ? certificateHosts(config.host, config.hosts) : undefined
   if (hosts !== undefined) await ensureCertificates(config.data, hosts)
   const tls = processTls(config)
-  if (tls !== undefined) await checkCertificates(tls, reachable(config.host))
+  if (tls !== undefined) await checkCertificates(tls, reachable(config.host), config.nodes > 1)
   trustCaFile(tls?.caFile, 'tls.caFile')
   return hosts
 }

@@ -12,7 +12,7 @@ import type { ClusterConfig } from '../config/config.ts'
 import { trustCaFile } from '../config/tls-client.ts'
 import { rejecter, type TlsSettings } from '../config/tls-files.ts'
 import { tryHandshake } from '../config/tls-handshake.ts'
-import { identityFor, loadTls } from '../config/tls-material.ts'
+import { identityFor, loadNodeTls } from '../config/tls-material.ts'
 import { writeDurably } from '../process/durable-file.ts'
 import { Failure } from '../process/failure.ts'
 import type { Credentials } from './certificates.ts'
@@ -67,8 +67,13 @@ export async function ensureCertificates(data: string, hosts: readonly string[])
 }
 
 /** The launcher and its dashboard are clients of the nodes, so they must trust the certificate for `host`. */
-export async function checkCertificates(settings: TlsSettings, host: string): Promise<void> {
-  const material = await loadTls(settings, host)
+export async function checkCertificates(
+  settings: TlsSettings,
+  host: string,
+  hasPeers: boolean,
+): Promise<void> {
+  // Each node logs the warning.
+  const material = await loadNodeTls(settings, host, hasPeers, () => undefined)
   const identity = identityFor(material, host)
   if (identity === material.node) return
   const problem = await tryHandshake(identity.options, {

@@ -1,7 +1,7 @@
 /** The life of one node process: configuration, port, node, readiness, and the ways it ends. */
 import { DamagedRow } from '@synod/runtime/host'
 import { loadNodeConfig, type NodeConfig } from '../config/config.ts'
-import { loadTls } from '../config/tls-material.ts'
+import { loadNodeTls } from '../config/tls-material.ts'
 import { exitCode, Failure, writableFolder } from '../process/failure.ts'
 import { isIgnored } from '../process/hangup.ts'
 import { parent } from '../process/parent.ts'
@@ -43,8 +43,12 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
   const log = logTo(output, { node: config.node })
   if (config.advice !== undefined) log('warn', config.advice, {})
   const admin = adminToken(config.secret)
-  const self = [...config.members, ...(config.later ?? [])].find(({ id }) => id === config.node)
-  const credentials = config.tls && new TlsCredentials(await loadTls(config.tls, self?.host), log).watch()
+  const members = [...config.members, ...(config.later ?? [])]
+  const self = members.find(({ id }) => id === config.node)
+  const warn = (problem: string): void =>
+    log('warn', 'other nodes would reject the TLS certificate', { problem })
+  const material = config.tls && (await loadNodeTls(config.tls, self?.host, members.length > 1, warn))
+  const credentials = material && new TlsCredentials(material, log).watch()
   const tls = credentials && { credentials, agent: credentials.agent, status: () => credentials.status() }
   const door = createNodeServer(
     config.node,
