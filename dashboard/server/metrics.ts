@@ -1,5 +1,5 @@
 /** `GET /metrics` at the base port: traces and the consistency check. docs/reference/metrics.md lists them. */
-import { counter, gauge, type Metric, prometheus } from '@synod/cluster/edge'
+import { clusterInfo, counter, gauge, type Metric, prometheus } from '@synod/cluster/edge'
 import { type ChecksView, checks } from '@synod/cluster/overview'
 import { Hono } from 'hono'
 import type { Collector, SpanExport } from './collector/index.ts'
@@ -26,6 +26,11 @@ export function metricsRoute(
       ]),
     ),
   )
+}
+
+/** [OV35] Names the cluster in `ConsistencyCheckFailed`. That alert compares no nodes, so the ID is empty. */
+export function clusterMetrics(name: string | undefined): readonly Metric[] {
+  return name === undefined ? [] : [clusterInfo(name, '')]
 }
 
 /** [OV30] */

@@ -24,7 +24,7 @@ import {
 } from '@synod/cluster/edge'
 import { Cluster } from './cluster/cluster.ts'
 import { Nodes } from './cluster/nodes.ts'
-import { type Collecting, metricsRoute } from './metrics.ts'
+import { type Collecting, clusterMetrics, metricsRoute } from './metrics.ts'
 import { buildPages, installedPages } from './pages/build.ts'
 import { Pages } from './pages/pages.ts'
 import { SavedRecording } from './saved/saved-recording.ts'
@@ -90,7 +90,7 @@ async function start(settings: DashboardSettings): Promise<void> {
     store,
     () => collecting,
     () => sources.cluster.failedCheck(),
-    () => [...tls.metrics(), ...rejections.metrics()],
+    () => [...tls.metrics(), ...clusterMetrics(sources.cluster.name), ...rejections.metrics()],
   ).route('/', traceRoutes(store, mostBytes))
   const pages = new Pages()
   const known = { store, ...(settings.jaeger !== undefined && { jaeger: settings.jaeger }) }

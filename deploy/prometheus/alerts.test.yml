@@ -15,7 +15,7 @@ tests:
       - alertname: NodeDown
         eval_time: 50s
         exp_alerts:
-          - exp_labels: { job: synod, node: n1 }
+          - exp_labels: { severity: warning, job: synod, node: n1 }
             exp_annotations: { summary: "n1 is unreachable; fault tolerance is reduced" }
       - { alertname: LeadersChangeOften, eval_time: 100s }
 
@@ -28,7 +28,7 @@ tests:
       - alertname: GroupWithoutLeader
         eval_time: 25s
         exp_alerts:
-          - exp_labels: { group: kv.0 }
+          - exp_labels: { severity: critical, group: kv.0 }
             exp_annotations: { summary: "kv.0 has no leader, so its keys are unavailable" }
 
   - name: transactions are in doubt for a moment, then one of them for long
@@ -43,7 +43,7 @@ tests:
       - alertname: TransactionInDoubt
         eval_time: 20s
         exp_alerts:
-          - exp_labels: { group: stock.0, node: n3 }
+          - exp_labels: { severity: warning, group: stock.0, node: n3 }
             exp_annotations:
               summary: a transaction in stock.0 is in doubt and holds its locks
 
@@ -59,14 +59,14 @@ tests:
       - alertname: Overloaded
         eval_time: 150s
         exp_alerts:
-          - exp_labels: { node: n1 }
+          - exp_labels: { severity: warning, node: n1 }
             exp_annotations: { summary: "n1 is overloaded and is rejecting requests" }
       - { alertname: Overloaded, eval_time: 6m }
       - { alertname: SlowDisk, eval_time: 3m }
       - alertname: SlowDisk
         eval_time: 10m
         exp_alerts:
-          - exp_labels: { node: n1 }
+          - exp_labels: { severity: warning, node: n1 }
             exp_annotations: { summary: "p99 disk commit latency on n1 is above 100 ms" }
 
   - name: the disk of n1 stalls for three minutes, while n2 blocks its event loop
@@ -84,14 +84,14 @@ tests:
       - alertname: DiskStalled
         eval_time: 165s
         exp_alerts:
-          - exp_labels: { node: n1 }
+          - exp_labels: { severity: critical, node: n1 }
             exp_annotations: { summary: "a disk commit on n1 has been running for over 5 s" }
       - alertname: NodeSlow
         eval_time: 4m
         exp_alerts:
-          - exp_labels: { node: n1, cause: disk }
+          - exp_labels: { severity: warning, node: n1, cause: disk }
             exp_annotations: { summary: "n1 has a high disk delay; see `synod status`" }
-          - exp_labels: { node: n2, cause: event loop }
+          - exp_labels: { severity: warning, node: n2, cause: event loop }
             exp_annotations: { summary: "n2 has a high event loop delay; see `synod status`" }
       - { alertname: DiskStalled, eval_time: 6m }
       - { alertname: NodeSlow, eval_time: 6m }
@@ -111,28 +111,28 @@ tests:
       - alertname: SagaParked
         eval_time: 25m
         exp_alerts:
-          - exp_labels: { type: orders }
+          - exp_labels: { severity: warning, type: orders }
             exp_annotations:
               summary: sagas of type orders are parked; see `synod saga list`
       - { alertname: SagaStuck, eval_time: 5m }
       - alertname: SagaStuck
         eval_time: 25m
         exp_alerts:
-          - exp_labels: { type: payouts }
+          - exp_labels: { severity: warning, type: payouts }
             exp_annotations:
               summary: sagas of type payouts make no progress; see `synod saga list`
       - { alertname: IdempotencyKeysNearLimit, eval_time: 5m }
       - alertname: IdempotencyKeysNearLimit
         eval_time: 25m
         exp_alerts:
-          - exp_labels: { group: app.0 }
+          - exp_labels: { severity: warning, group: app.0 }
             exp_annotations:
               summary: app.0 is above 80% of its key limit; raise idempotency.maxKeys
       - { alertname: IdempotencyKeysRejected, eval_time: 5m }
       - alertname: IdempotencyKeysRejected
         eval_time: 25m
         exp_alerts:
-          - exp_labels: { node: n1 }
+          - exp_labels: { severity: critical, node: n1 }
             exp_annotations:
               summary: n1 rejects new sagas and once calls; raise idempotency.maxKeys
   - name: the mail queue stalls in one group, and reports have a constant delay
@@ -146,7 +146,7 @@ tests:
       - alertname: QueueBacklogOld
         eval_time: 68m
         exp_alerts:
-          - exp_labels: { queue: mail }
+          - exp_labels: { severity: warning, queue: mail }
             exp_annotations:
               summary: steps have waited in queue mail for over an hour; see `synod saga queues`
   - name: backups move to another node after 10 minutes, and stop after 50
@@ -170,14 +170,14 @@ tests:
       - alertname: RestorePointStale
         eval_time: 60m
         exp_alerts:
-          - exp_labels: { job: synod }
+          - exp_labels: { severity: critical, job: synod }
             exp_annotations:
               summary: no recent restore point exists; see `synod status`
       - { alertname: BackupStale, eval_time: 60m }
       - alertname: BackupStale
         eval_time: 85m
         exp_alerts:
-          - exp_labels: { job: synod }
+          - exp_labels: { severity: critical, job: synod }
             exp_annotations:
               summary: no recent full backup exists; see `synod status`
   - name: no backup ever succeeds, on either leader
@@ -200,19 +200,19 @@ tests:
       - alertname: BackupFailing
         eval_time: 7m
         exp_alerts:
-          - exp_labels: { job: synod }
+          - exp_labels: { severity: warning, job: synod }
             exp_annotations:
               summary: scheduled backups are failing; see `synod status`
       - alertname: BackupStale
         eval_time: 40m
         exp_alerts:
-          - exp_labels: { job: synod }
+          - exp_labels: { severity: critical, job: synod }
             exp_annotations:
               summary: no recent full backup exists; see `synod status`
       - alertname: RestorePointStale
         eval_time: 40m
         exp_alerts:
-          - exp_labels: { job: synod }
+          - exp_labels: { severity: critical, job: synod }
             exp_annotations:
               summary: no recent restore point exists; see `synod status`
   - name: scheduled backups are disabled
@@ -237,8 +237,8 @@ tests:
     input_series:
       - { series: 'up{job="synod", node="n2"}', values: "1x40" }
       - { series: 'up{job="synod", node="n3"}', values: "0x40" }
-      - { series: 'synod_link_up{node="n1", peer="n2"}', values: "0x40" }
-      - { series: 'synod_link_up{node="n1", peer="n3"}', values: "0x40" }
+      - { series: 'synod_link_up{job="synod", node="n1", peer="n2"}', values: "0x40" }
+      - { series: 'synod_link_up{job="synod", node="n1", peer="n3"}', values: "0x40" }
       - { series: 'synod_queue_delay_seconds{node="n1"}', values: "0.08x40" }
       - { series: 'synod_queue_delay_seconds{node="n2"}', values: "0.001x40" }
       - { series: 'synod_queue_delay_seconds{node="n4"}', values: "0.013x40" }
@@ -249,20 +249,81 @@ tests:
       - alertname: PeerUnreachable
         eval_time: 7m
         exp_alerts:
-          - exp_labels: { node: n1, peer: n2 }
+          - exp_labels: { severity: warning, job: synod, node: n1, peer: n2 }
             exp_annotations: { summary: "n1 cannot reach n2; check the network" }
       - alertname: NodeSlow
         eval_time: 7m
         exp_alerts:
-          - exp_labels: { node: n1 }
+          - exp_labels: { severity: warning, node: n1 }
             exp_annotations: { summary: "n1 has a high queueing delay; see `synod status`" }
       - alertname: ReplicaLagging
         eval_time: 7m
         exp_alerts:
-          - exp_labels: { node: n1, group: kv.0 }
+          - exp_labels: { severity: warning, node: n1, group: kv.0 }
             exp_annotations: { summary: "n1 is lagging in kv.0" }
       - alertname: LeadersChangeOften
         eval_time: 7m
         exp_alerts:
-          - exp_labels: { group: kv.0 }
+          - exp_labels: { severity: warning, group: kv.0 }
             exp_annotations: { summary: "kv.0 has frequent leader changes; see `synod events`" }
+  - name: a token expires while it is in use, restored tokens stay disabled, and a client has a wrong token
+    interval: 1m
+    input_series:
+      - { series: 'synod_token_expiring{node="n1", token="web"}', values: "0x4 1x25" }
+      - { series: 'synod_token_expiring{node="n2", token="web"}', values: "0x4 1x25" }
+      - { series: 'synod_tokens_disabled{node="n1"}', values: "2x30" }
+      - { series: 'synod_auth_rejections_total{node="n1", reason="expired"}', values: "0x19 1+1x10" }
+      - { series: 'synod_auth_rejections_total{node="n1", reason="invalid"}', values: "0+5x30" }
+      - { series: 'synod_auth_rejections_total{node="n1", reason="missing"}', values: "0+1x30" }
+    alert_rule_test:
+      - { alertname: TokenExpiring, eval_time: 8m }
+      - alertname: TokenExpiring
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { severity: warning, token: web }
+            exp_annotations: { summary: "the token web expires soon or has expired; replace it, and revoke it" }
+      - { alertname: TokensDisabled, eval_time: 8m }
+      - alertname: TokensDisabled
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations: { summary: "restored tokens are disabled; see `synod token list`" }
+      - { alertname: InactiveTokenUsed, eval_time: 8m }
+      - alertname: InactiveTokenUsed
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { severity: critical, node: n1, reason: expired }
+            exp_annotations: { summary: "n1 rejects a client whose token is expired; see `synod token list`" }
+      - { alertname: AccessDeniedOften, eval_time: 8m }
+      - alertname: AccessDeniedOften
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { severity: warning, node: n1, reason: invalid }
+            exp_annotations: { summary: "n1 keeps denying access (invalid); see its audit log" }
+  - name: "clusters: production loses its targets, while those of staging gain a cluster label"
+    interval: 1m
+    input_series:
+      - { series: 'up{job="synod", cluster="production", instance="a"}', values: "1x2 stale" }
+      - { series: 'up{job="synod", instance="b"}', values: "1x2 stale" }
+      - { series: 'up{job="synod", cluster="staging", instance="b"}', values: "_x3 1x5" }
+    alert_rule_test:
+      - alertname: NoNodesDiscovered
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: production, job: synod }
+            exp_annotations: { summary: "Prometheus has no nodes to scrape; check its service discovery" }
+  - name: "clusters: the leader reports no ID during an upgrade, and a node without labels goes down"
+    interval: 1m
+    input_series:
+      - { series: 'synod_group_leader{job="synod", instance="a", group="kv.0"}', values: "1x5" }
+      - { series: 'synod_group_leader{job="synod", instance="b", group="kv.0"}', values: "0x2 stale" }
+      - series: 'synod_cluster_info{job="synod", instance="b", cluster_id="1", cluster_name="shop"}'
+        values: "1x2 stale"
+      - { series: 'up{job="synod", instance="b"}', values: "1x2 0x3" }
+    alert_rule_test:
+      - { alertname: GroupWithoutLeader, eval_time: 2m }
+      - alertname: NodeDown
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: shop, job: synod, instance: b }
+            exp_annotations: { summary: "b is unreachable; fault tolerance is reduced" }

@@ -2,7 +2,6 @@
  * The metrics of real nodes: as `promtool` wants them, as docs/reference/metrics.md describes them, and as the shipped alerts and
  * board ask for them in a real Prometheus.
  */
-import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -11,7 +10,7 @@ import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
 import { connect } from '../../cluster/src/client/index.ts'
 import { ensureServer } from '../server-package.ts'
 import { RealCluster, root, until } from './cluster.fixture.ts'
-import { Prometheus } from './prometheus.fixture.ts'
+import { Prometheus, promtool } from './prometheus.fixture.ts'
 
 let cluster: RealCluster
 let ofNode = ''
@@ -90,27 +89,17 @@ async function applicationMetrics() {
   }
 }
 
-async function promtool(args: readonly string[], input = '') {
-  const { path, env } = await ensureServer('promtool', 'prometheus')
-  const options = { input, encoding: 'utf8', env: { ...process.env, ...env } } as const
-  const { status, stdout, stderr } = spawnSync(path, args, options)
-  return { status, said: stdout + stderr }
-}
-
 test('promtool has no complaint about the metrics of a node', async () => {
-  expect(await promtool(['check', 'metrics'], ofNode + ofApplication)).toEqual({ status: 0, said: '' })
-})
-
-test('the shipped alerts are raised in time, and only then', async () => {
-  const stories = join(root, 'deploy', 'prometheus', 'alerts.test.yml')
-  expect(await promtool(['test', 'rules', stories])).toMatchObject({ status: 0 })
+  expect(await promtool(['check', 'metrics'], ofNode + ofApplication)).toEqual({ status: 0, output: '' })
 })
 
 test('docs/reference/metrics.md lists the metrics of nodes and dashboards, their labels and their meaning', () => {
   const page = readFileSync(join(root, 'docs/reference/metrics.md'), 'utf8')
   const described = [...page.matchAll(/^\| `(\w+)(?:\{([\w,]+)\})?` *\| (.*?) *\|/gm)]
+  // Nodes and the dashboard have some metrics in common.
+  const helps = new Map([...text.matchAll(/^# HELP (\w+) (.*)$/gm)].map(([, name, help]) => [name, help]))
   expect(described.map(([, name, labels, meaning]) => [name, labels, meaning]).sort()).toEqual(
-    [...text.matchAll(/^# HELP (\w+) (.*)$/gm)].map(([, name, help]) => [name, labelsOf(name), help]).sort(),
+    [...helps].map(([name, help]) => [name, labelsOf(name), help]).sort(),
   )
 })
 
@@ -133,9 +122,21 @@ test('a real Prometheus finds data for each query of the board, and can judge ea
   const { panels } = JSON.parse(readFileSync(file, 'utf8')) as Board
   for (const { title, targets } of panels) {
     for (const { expr } of targets) {
-      // Without the filter at the end: all may be well.
-      const query = expr.replaceAll('$__rate_interval', '1m').replace(/ > 0$/, '')
-      await until(`"${title}" shows ${query}`, async () => (await asked.series(query)) > 0)
+      // Without the filters, because all may be well.
+      const queryFor = (name: string): string =>
+        expr
+          .replaceAll('$__rate_interval', '1m')
+          .replaceAll(' > 0', '')
+          .replaceAll('$job', 'synod')
+          .replaceAll('$namespace', '')
+          .replaceAll('$instance', '.*')
+          .replaceAll('$cluster', name)
+      const query = queryFor(/cluster_name="(.+?)"/.exec(ofNode)?.[1] ?? '')
+      // This Prometheus scrapes no application.
+      const applicationMetric = /synod_app_\w+/.exec(expr)?.[0]
+      if (applicationMetric !== undefined) expect(sampleOf(applicationMetric)).toBeDefined()
+      else await until(`"${title}" shows ${query}`, async () => (await asked.series(query)) > 0)
+      expect(await asked.series(queryFor('another')), title).toBe(0)
     }
   }
   const { groups } = (await asked.get('rules')) as { groups: { rules: { name: string; health: string }[] }[] }

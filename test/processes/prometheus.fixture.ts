@@ -1,10 +1,20 @@
 /** A real Prometheus on the shipped configuration, with other ports and shorter intervals. */
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { ServerProgram } from '../server-package.ts'
+import { ensureServer, type ServerProgram } from '../server-package.ts'
 import { root } from './cluster.fixture.ts'
+
+export async function promtool(
+  args: readonly string[],
+  input = '',
+): Promise<{ status: number | null; output: string }> {
+  const { path, env } = await ensureServer('promtool', 'prometheus')
+  const options = { input, encoding: 'utf8', env: { ...process.env, ...env } } as const
+  const { status, stdout, stderr } = spawnSync(path, args, options)
+  return { status, output: stdout + stderr }
+}
 
 export class Prometheus {
   readonly url: string

@@ -24,7 +24,7 @@ import { isQuiet, place } from './members/place.ts'
 import { Planner } from './members/planner.ts'
 import { changeWitnesses } from './members/witnesses.ts'
 import type { Latencies } from './metrics/latencies.ts'
-import type { Metric } from './metrics/metric.ts'
+import { clusterInfo, type Metric } from './metrics/metric.ts'
 import { recorderMetrics } from './metrics/recorder-metrics.ts'
 import { residentBytes } from './metrics/resident-memory.ts'
 import { tlsMetrics } from './metrics/tls-metrics.ts'
@@ -242,6 +242,7 @@ export function serve(
       ...rejections.metrics(),
       mismatch.metric(),
       unlisted.metric(),
+      clusterInfo(config.cluster, level.report().identity?.id),
       ...memory.metrics(),
       ...capacity.metrics(),
       ...recorderMetrics(recordings),

@@ -24,6 +24,8 @@ export class Cluster {
   readonly address: string
   /** Undefined if the cluster runs. */
   readonly saved: SavedRecording | undefined
+  /** Known once `failedCheck` has reached a node. */
+  name: string | undefined
   readonly #nodes: Nodes
   readonly #observer: ClusterObserver
   readonly #proof: CheckScheduler | undefined
@@ -83,8 +85,9 @@ export class Cluster {
   async failedCheck(): Promise<ChecksView | undefined> {
     // [VF13] The nodes may have recorded a mismatch before this process started.
     if (this.#proof === undefined || (this.#hasReachedNode && !this.#proof.hasFailed)) return undefined
-    const { nodes, proof } = await this.overview()
+    const { cluster, nodes, proof } = await this.overview()
     this.#hasReachedNode ||= Object.values(nodes).some(({ state }) => state === 'ready')
+    if (this.#hasReachedNode) this.name = cluster
     return proof
   }
 

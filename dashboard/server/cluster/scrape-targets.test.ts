@@ -18,6 +18,7 @@ test('the targets are the members that the best connected node knows, without dr
   const response = await discover({
     n1: { ready: true, links: { n2: { silentForMs: 9 } }, nodes: founders, groups: [] },
     n2: {
+      cluster: 'shop',
       ready: true,
       links: { n4: {} },
       nodes: [node('n1', true), node('n2'), node('n3', true), node('n4')],
@@ -27,7 +28,7 @@ test('the targets are the members that the best connected node knows, without dr
   expect(await response.json()).toEqual(
     ['n1', 'n2', 'n4'].map(id => ({
       targets: [`${id}:8001`],
-      labels: { node: id, __scheme__: 'https', __metrics_path__: '/_synod/metrics' },
+      labels: { cluster: 'shop', node: id, __scheme__: 'https', __metrics_path__: '/_synod/metrics' },
     })),
   )
 })

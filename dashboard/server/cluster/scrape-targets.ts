@@ -34,7 +34,7 @@ function reachablePeers({ links }: NodeStatusReport): number {
 
 /** A node that is down stays a target until it has been drained or replaced. */
 function targetsOf(now: NodeStatusReport, sourceUrl: string): TargetGroup[] {
-  const { nodes, groups } = now
+  const { cluster, nodes, groups } = now
   return advertisedNodes(sourceUrl, now)
     .filter(({ id, leaves }) => !leaves || groups.some(({ members }) => members.includes(id)))
     .map(({ id, url }) => {
@@ -42,7 +42,7 @@ function targetsOf(now: NodeStatusReport, sourceUrl: string): TargetGroup[] {
       const { host, protocol, pathname } = new URL(`${nodes.length === 1 ? sourceUrl : url}/metrics`)
       return {
         targets: [host],
-        labels: { node: id, __scheme__: protocol.slice(0, -1), __metrics_path__: pathname },
+        labels: { cluster, node: id, __scheme__: protocol.slice(0, -1), __metrics_path__: pathname },
       }
     })
 }

@@ -24,6 +24,8 @@ interface Query {
   readonly wallMs: number
 }
 
+const inactiveTokenReasons: readonly string[] = ['expired', 'disabled']
+
 /** Each returns the values to compare with the rule's threshold. */
 const expressions = {
   LeadersChangeOften: ({ read, range }) => increase(range(read('synod_group_leader_changes_total', 'group'))),
@@ -35,6 +37,10 @@ const expressions = {
   ClockOff: ({ read }) => mapped(read('synod_link_clock_offset_seconds', 'peer'), Math.abs),
   CertificateExpiring: ({ read }) => read('synod_tls_certificate_expiring'),
   CertificateReloadFailing: ({ read }) => read('synod_tls_reload_failing'),
+  TokenExpiring: ({ read }) => read('synod_token_expiring', 'token'),
+  TokensDisabled: ({ read }) => read('synod_tokens_disabled'),
+  InactiveTokenUsed: query => rejections(query, reason => inactiveTokenReasons.includes(reason)),
+  AccessDeniedOften: query => rejections(query, reason => !inactiveTokenReasons.includes(reason)),
   SagaParked: ({ read }) => read('synod_sagas', 'type', { state: 'parked' }),
   SagaStuck: ({ read }) => {
     const parked = read('synod_sagas', 'type', { state: 'parked' })
@@ -202,6 +208,12 @@ function mapped(values: Values, change: (value: number, subject: string) => numb
 
 function increase(range: readonly Values[]): Values {
   return mapped(range.at(-1) ?? new Map(), (value, subject) => value - (range[0]?.get(subject) ?? 0))
+}
+
+/** The 401 and 403 responses within the rule's window, by reason. */
+function rejections({ read, range }: Query, includes: (reason: string) => boolean): Values {
+  const counts = [...read('synod_auth_rejections_total', 'reason')].filter(([reason]) => includes(reason))
+  return increase(range(new Map(counts)))
 }
 
 /** The upper bound of the quantile's bucket. That is exact enough, because the threshold is a bucket bound. */

@@ -36,6 +36,10 @@ export const healthRules = {
   ClockOff: { threshold: 1, forSeconds: 60 },
   CertificateExpiring: { threshold: 0, forSeconds: 0 },
   CertificateReloadFailing: { threshold: 0, forSeconds: 60 },
+  TokenExpiring: { threshold: 0, forSeconds: 300 },
+  TokensDisabled: { threshold: 0, forSeconds: 900 },
+  InactiveTokenUsed: { threshold: 0, forSeconds: 60, windowSeconds: 300 },
+  AccessDeniedOften: { threshold: 10, forSeconds: 900, windowSeconds: 300 },
   SagaParked: { threshold: 0, forSeconds: 60 },
   SagaStuck: { threshold: 0, forSeconds: 900 },
   QueueBacklogOld: { threshold: 3_600, forSeconds: 300 },
@@ -76,7 +80,7 @@ export const backupGraceSeconds = 60
 export interface ActiveAlert {
   /** An `AlertName` of the node's release. */
   readonly name: string
-  /** The group, peer or saga type. Empty if the condition concerns the node itself. */
+  /** Such as a group, peer, token or saga type. Empty if the condition concerns the node itself. */
   readonly subject: string
   readonly forMs: number
 }

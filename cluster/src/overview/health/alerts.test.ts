@@ -34,49 +34,65 @@ import { healthStatusOf } from './status.ts'
 beforeEach(() => void vi.useFakeTimers({ now: 1_800_000_000_000 }))
 afterEach(() => void vi.useRealTimers())
 
-type Alert = { alert: AlertName; expr: string; for?: string }
+type Alert = { alert: AlertName; expr: string; for?: string; labels: Record<string, string> }
 const file = new URL('../../../../deploy/prometheus/alerts.yml', import.meta.url)
-const shipped: Alert[] = parse(readFileSync(file, 'utf8')).groups.flatMap(
-  ({ rules }: { rules: Alert[] }) => rules,
+const shipped: Alert[] = parse(readFileSync(file, 'utf8')).groups.flatMap(({ rules }: { rules: Alert[] }) =>
+  rules.filter(rule => 'alert' in rule),
 )
 
+const cluster = 'cluster, namespace, job, cluster_id'
+const withId = '* on (cluster, namespace, job, instance) group_left (cluster_id) synod:target:info'
+const nodeJobs = 'job=~"synod.*", job!~".*dashboard.*"'
+/** Aggregates over the nodes of each cluster. */
+const across = (value: string, by?: string, operator = 'max') =>
+  `${operator} by (${cluster}${by === undefined ? '' : `, ${by}`}) ( ${value} ${withId} )`
 const stale = (time: string, interval: string) =>
-  `time() - max by (job) (${time}) > $T * max by (job) (${interval} > 0) + ${backupGraceSeconds}`
+  `time() - ${across(time)} > $T * ${across(`(${interval} > 0)`)} + ${backupGraceSeconds}`
 const longDelay = `(synod_delay_seconds{cause="disk"} > ${slowAboveMs.diskMs / 1_000} or synod_delay_seconds{cause="event loop"} > ${slowAboveMs.loopMs / 1_000})`
 /** What each health rule computes, in PromQL. `$T` is its threshold, and `$W` its window. */
 const expressions: Record<AlertName, string> = {
   ConsistencyCheckFailed: 'synod_consistency_check_failed > $T',
-  ReplicasDiffer: 'max by (job) (synod_replica_mismatch) > $T',
-  MembersUnlisted: 'max by (job) (synod_unlisted_members) > $T',
-  NodeDown: 'up{job="synod"} == $T',
+  ReplicasDiffer: `${across('synod_replica_mismatch')} > $T`,
+  MembersUnlisted: `${across('synod_unlisted_members')} > $T`,
+  NodeDown: `up{${nodeJobs}} == $T`,
   NodeNotReady: 'synod_starting > $T',
-  NoNodesDiscovered: 'absent(up{job="synod"})',
-  PeerUnreachable:
-    'synod_link_up == $T and on (peer) label_replace(up{job="synod"} == 1, "peer", "$1", "node", "(.*)")',
-  GroupWithoutLeader: 'max by (group) (synod_group_leader) == $T',
-  LeadersChangeOften:
-    'max by (group) (synod_group_leader_changes_total - synod_group_leader_changes_total offset $W) > $T',
+  NoNodesDiscovered: [
+    `group by (cluster, namespace, job) (last_over_time(up{${nodeJobs}, cluster!=""}[1d])) unless on (cluster, namespace, job) up`,
+    `or group by (namespace, job) (last_over_time(up{${nodeJobs}, cluster=""}[1d])) unless on (namespace, job) up`,
+    `or on () absent(up{${nodeJobs}})`,
+  ].join(' '),
+  PeerUnreachable: `(synod_link_up == $T) ${withId} and on (${cluster}, peer) label_replace( (up{${nodeJobs}} == 1) ${withId}, "peer", "$1", "node", "(.*)" )`,
+  GroupWithoutLeader: `${across('synod_group_leader', 'group')} == $T`,
+  LeadersChangeOften: `${across('(synod_group_leader_changes_total - synod_group_leader_changes_total offset $W)', 'group')} > $T`,
   TransactionInDoubt: 'synod_transactions_longest_doubt_seconds > $T',
   RequestsFailing: 'synod_requests_failing > $T',
   Overloaded: 'rate(synod_admission_refused_total[$W]) > $T',
   NoRoom: 'synod_full > $T',
   PausedForDisk: 'synod_background_paused{resource="disk"} > $T',
   PausedForMemory: 'synod_background_paused{resource="heap"} > $T',
-  NodeSlow: `synod_queue_delay_seconds > $T and synod_queue_delay_seconds >= ${slowFactor} * scalar(min(synod_queue_delay_seconds)) or ${longDelay} >= on (cause) group_left () ${slowFactor} * min by (cause) (synod_delay_seconds)`,
+  NodeSlow: [
+    `(synod_queue_delay_seconds > $T) ${withId} >= on (${cluster}) group_left ()`,
+    `${slowFactor} * ${across('synod_queue_delay_seconds', undefined, 'min')}`,
+    `or ${longDelay} ${withId} >= on (${cluster}, cause) group_left ()`,
+    `${slowFactor} * ${across('synod_delay_seconds', 'cause', 'min')}`,
+  ].join(' '),
   DiskStalled: 'synod_commit_age_seconds > $T',
   ReplicaLagging: 'synod_group_lag_seconds > $T',
-  SlowDisk: `histogram_quantile(${commitQuantile}, sum by (node, le) (rate(synod_commit_duration_seconds_bucket[$W]))) > $T`,
+  SlowDisk: `histogram_quantile(${commitQuantile}, rate(synod_commit_duration_seconds_bucket[$W])) > $T`,
   ActorFailed: 'increase(synod_actor_failures_total[$W]) > $T',
   ClockOff: 'abs(synod_link_clock_offset_seconds) > $T',
   CertificateExpiring: 'synod_tls_certificate_expiring > $T',
   CertificateReloadFailing: 'synod_tls_reload_failing > $T',
-  SagaParked: 'max by (type) (synod_sagas{state="parked"}) > $T',
-  SagaStuck: 'max by (type) (synod_sagas_stuck - ignoring (state) synod_sagas{state="parked"}) > $T',
-  QueueBacklogOld: 'max by (queue) (synod_app_queue_oldest_age_seconds) > $T',
-  IdempotencyKeysNearLimit:
-    'max by (group) (synod_app_idempotency_keys / synod_app_idempotency_max_keys) > $T',
+  TokenExpiring: `${across('synod_token_expiring', 'token')} > $T`,
+  TokensDisabled: `${across('synod_tokens_disabled')} > $T`,
+  InactiveTokenUsed: 'increase(synod_auth_rejections_total{reason=~"expired|disabled"}[$W]) > $T',
+  AccessDeniedOften: 'increase(synod_auth_rejections_total{reason!~"expired|disabled"}[$W]) > $T',
+  SagaParked: `${across('synod_sagas{state="parked"}', 'type')} > $T`,
+  SagaStuck: `${across('(synod_sagas_stuck - ignoring (state) synod_sagas{state="parked"})', 'type')} > $T`,
+  QueueBacklogOld: `${across('synod_app_queue_oldest_age_seconds', 'queue')} > $T`,
+  IdempotencyKeysNearLimit: `${across('synod_app_idempotency_keys / synod_app_idempotency_max_keys', 'group')} > $T`,
   IdempotencyKeysRejected: 'increase(synod_app_idempotency_rejections_total[$W]) > $T',
-  BackupFailing: 'max by (job) (max_over_time(synod_backup_failing[$W])) > $T',
+  BackupFailing: `${across('max_over_time(synod_backup_failing[$W])')} > $T`,
   BackupStale: stale('synod_backup_last_success_timestamp_seconds', 'synod_backup_interval_seconds'),
   RestorePointStale: stale(
     'synod_backup_restore_point_timestamp_seconds',
@@ -97,6 +113,14 @@ test('[OV28] alerts and health rules have the same names, expressions, threshold
     `${rule.forSeconds}s`,
   ])
   expect(alerts.sort()).toEqual(rules.sort())
+})
+
+test('[OV35] every alert has a severity and a cluster label', () => {
+  for (const { alert, labels } of shipped)
+    expect(labels, alert).toEqual({
+      severity: expect.stringMatching(/^(critical|warning)$/),
+      cluster: expect.stringContaining('$labels.cluster'),
+    })
 })
 
 type Changes = NonNullable<Parameters<typeof nodeNow>[1]>
@@ -126,6 +150,16 @@ const monitored: Record<MonitoredAlert, (value: number, seconds: number) => read
   ClockOff: value => [metric('synod_link_clock_offset_seconds', -value, { peer: 'n2' })],
   CertificateExpiring: value => [metric('synod_tls_certificate_expiring', value)],
   CertificateReloadFailing: value => [metric('synod_tls_reload_failing', value)],
+  TokenExpiring: value => [metric('synod_token_expiring', value, { token: 'web' })],
+  TokensDisabled: value => [metric('synod_tokens_disabled', value)],
+  InactiveTokenUsed: (value, seconds) => [
+    metric('synod_auth_rejections_total', value * seconds, { reason: 'expired' }),
+  ],
+  AccessDeniedOften: (value, seconds) => [
+    metric('synod_auth_rejections_total', Math.ceil(value) * Math.floor(seconds / 295), {
+      reason: 'invalid',
+    }),
+  ],
   SagaParked: value => [parked(value), metric('synod_sagas', 9, { type: 'orders', state: 'running' })],
   SagaStuck: value => [parked(0), metric('synod_sagas_stuck', value, { type: 'orders' })],
   QueueBacklogOld: value => [
@@ -196,7 +230,7 @@ test.for(['NodeSlow', 'ReplicaLagging', 'RequestsFailing', 'NodeNotReady'] as co
   name => {
     for (const value of [0, 1]) {
       const metrics = new HealthMonitor(() => []).metrics(nodeNow('n1', measured[name](value)))
-      expect(metrics.find(one => expressions[name].startsWith(`${one.name} `))?.samples).toMatchObject([
+      expect(metrics.find(one => one.name === /\w+/.exec(expressions[name])?.[0])?.samples).toMatchObject([
         { value },
       ])
     }

@@ -38,6 +38,11 @@ const warnings: Readonly<Record<Warning, Describe>> = {
     `${nodes} rejected new sagas or once calls in the last ${IdempotencyKeysRejected.windowSeconds / 60} minutes.`,
     'Raise idempotency.maxKeys.',
   ],
+  InactiveTokenUsed: (nodes, reasons) => [
+    'Clients use inactive tokens.',
+    `${nodes} rejected ${reasons} tokens in the last ${healthRules.InactiveTokenUsed.windowSeconds / 60} minutes.`,
+    'List the tokens (synod token list), then replace or enable them.',
+  ],
   PausedForDisk: nodes => [
     'Background work is paused.',
     `There is not enough disk space for it on ${nodes}.`,
@@ -68,6 +73,16 @@ const warnings: Readonly<Record<Warning, Describe>> = {
     `The previous certificates remain in use on ${nodes}.`,
     'Correct the files before the next restart; synod status shows the cause.',
   ],
+  TokenExpiring: (_, tokens) => [
+    'Tokens need replacement.',
+    `These tokens expire soon or have expired: ${tokens}.`,
+    'Create and deploy new tokens, then revoke the old ones.',
+  ],
+  TokensDisabled: () => [
+    'Restored tokens are disabled.',
+    'Clients that use them are rejected.',
+    'Revoke those that you no longer trust, and enable the others (synod token enable --all).',
+  ],
   SagaParked: (_, types) => [
     'Sagas are parked.',
     `Sagas of type ${types} are waiting for an operator.`,
@@ -97,6 +112,11 @@ const warnings: Readonly<Record<Warning, Describe>> = {
     'Idempotency keys are near their limit.',
     `Over ${IdempotencyKeysNearLimit.threshold * 100}% of the limit is used in ${groups}.`,
     'Raise idempotency.maxKeys.',
+  ],
+  AccessDeniedOften: (nodes, reasons) => [
+    'Access is often denied.',
+    `${nodes} repeatedly responded with 401 or 403 (${reasons}).`,
+    'The audit log identifies the clients.',
   ],
   ClockOff: nodes => [
     'Clocks differ.',
