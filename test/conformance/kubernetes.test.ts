@@ -6,7 +6,7 @@ import { parseAllDocuments } from 'yaml'
 const manifest = readFileSync(new URL('../../deploy/kubernetes/synod.yaml', import.meta.url), 'utf8')
 const { spec } = parseAllDocuments(manifest)
   .map(document => document.toJS())
-  .find(({ kind }) => kind === 'StatefulSet')
+  .find(resource => resource?.kind === 'StatefulSet')
 
 test('a rollout outlasts a DNS cache of 30 s before it stops the next pod', () => {
   expect(spec.minReadySeconds).toBeGreaterThan(30)

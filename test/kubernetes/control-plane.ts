@@ -3,14 +3,16 @@ import { generateKeyPairSync, randomUUID } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
 import { request } from 'node:https'
-import { join } from 'node:path'
+import { delimiter, dirname, join } from 'node:path'
 import { until } from '../processes/cluster.fixture.ts'
-import { Program } from './programs.ts'
+import { ensureTool, Program, type Tool } from './programs.ts'
 
-const controllers = ['statefulset', 'serviceaccount', 'disruption'].map(name => `${name}-controller`)
+const controllers = ['statefulset', 'deployment', 'replicaset', 'serviceaccount', 'disruption'].map(
+  name => `${name}-controller`,
+)
 
 export class ControlPlane {
-  /** With it, `kubectl` knows this cluster and no other. */
+  /** With it, `kubectl` and `helm` know this cluster and no other. */
   readonly env: NodeJS.ProcessEnv
   readonly #folder: string
   readonly #base: number
@@ -21,13 +23,20 @@ export class ControlPlane {
   constructor(folder: string, base: number) {
     this.#folder = folder
     this.#base = base
-    this.env = { ...process.env, KUBECONFIG: this.#file('kubeconfig'), KUBECACHEDIR: this.#file('cache') }
+    this.env = {
+      PATH: process.env.PATH,
+      HOME: folder,
+      KUBECONFIG: this.#file('kubeconfig'),
+      KUBECACHEDIR: this.#file('cache'),
+    }
   }
 
   async start(): Promise<void> {
     const [store, peer] = [1, 2].map(offset => `http://127.0.0.1:${this.#base + offset}`)
     this.#writeCredentials()
-    this.#run('etcd', {
+    const clients = [await ensureTool('kubectl'), await ensureTool('helm')]
+    this.env.PATH = [...clients.map(path => dirname(path)), this.env.PATH].join(delimiter)
+    await this.#run('etcd', {
       'data-dir': this.#file('etcd'),
       'listen-client-urls': store,
       'advertise-client-urls': store,
@@ -35,7 +44,7 @@ export class ControlPlane {
       'initial-advertise-peer-urls': peer,
       'initial-cluster': `default=${peer}`,
     })
-    this.#run('kube-apiserver', {
+    await this.#run('kube-apiserver', {
       'etcd-servers': store,
       'bind-address': '127.0.0.1',
       'advertise-address': '127.0.0.1',
@@ -50,7 +59,7 @@ export class ControlPlane {
       'service-account-signing-key-file': this.#file('accounts.key'),
     })
     await this.#answers('/readyz')
-    this.#run('kube-controller-manager', {
+    await this.#run('kube-controller-manager', {
       kubeconfig: this.env.KUBECONFIG,
       controllers: controllers.join(),
       'secure-port': 0,
@@ -90,9 +99,9 @@ export class ControlPlane {
     return until(`the API server has ${path}`, async () => (await this.call('GET', path)) !== '')
   }
 
-  #run(name: string, flags: Readonly<Record<string, unknown>>): void {
+  async #run(name: Tool, flags: Readonly<Record<string, unknown>>): Promise<void> {
     const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`)
-    this.#programs.push(new Program([name, ...args], this.#file(`${name}.log`)))
+    this.#programs.push(new Program([await ensureTool(name), ...args], this.#file(`${name}.log`)))
   }
 
   #writeCredentials(): void {

@@ -1,45 +1,15 @@
-/**
- * Plays the kubelet: runs the command of each pod as a process, reports its probes, and ends it when the pod is deleted.
- * Instead of a container, a pod has a folder and a port. Its paths and addresses are rewritten to them.
- */
+/** A simulated kubelet: starts the pods of a control plane as processes, reports their probes, and stops deleted ones. */
 import assert from 'node:assert/strict'
-import { mkdirSync, writeFileSync } from 'node:fs'
-import { delimiter, join } from 'node:path'
+import { homedir } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
-import { quoted } from '../../cluster/src/config/command.ts'
-import { main } from '../processes/cluster.fixture.ts'
 import type { ControlPlane } from './control-plane.ts'
-import { Program } from './programs.ts'
+import { type Pod, type PodProcess, PodRuntime } from './pod-runtime.ts'
 
-interface Probe {
-  readonly httpGet: { readonly path: string }
-  readonly timeoutSeconds: number
-  readonly periodSeconds: number
-  readonly failureThreshold: number
-}
-interface Container extends Readonly<Record<'startupProbe' | 'livenessProbe' | 'readinessProbe', Probe>> {
-  readonly command: readonly string[]
-  readonly ports: readonly [{ readonly containerPort: number }]
-  readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[]
-}
-interface Volume {
-  readonly name: string
-  readonly configMap?: { readonly name: string }
-  readonly secret?: { readonly secretName: string }
-  readonly persistentVolumeClaim?: { readonly claimName: string }
-}
-interface Pod {
-  readonly metadata: { readonly name: string; readonly uid: string; readonly deletionTimestamp?: string }
-  readonly spec: {
-    readonly subdomain: string
-    readonly terminationGracePeriodSeconds: number
-    readonly containers: readonly [Container]
-    readonly volumes: readonly Volume[]
-  }
-}
+/** With the fields that the API server adds. */
+type StoredPod = Pod & { readonly metadata: { readonly uid: string; readonly deletionTimestamp?: string } }
 interface Started {
-  readonly pod: Pod
-  readonly program: Program
+  readonly pod: StoredPod
+  readonly program: PodProcess
   hasStarted: boolean
   isReady: boolean
   /** Of its start, or its last good probe. */
@@ -51,25 +21,29 @@ const lookMs = 500
 
 export class Kubelet {
   readonly #plane: ControlPlane
-  readonly #folder: string
-  readonly #base: number
+  readonly #runtime: PodRuntime
   readonly #pods = new Map<string, Started>()
   #isOver = false
 
   /** Pod `name-N` listens on port `base + N`. */
   constructor(plane: ControlPlane, folder: string, base: number) {
     this.#plane = plane
-    this.#folder = folder
-    this.#base = base
-    mkdirSync(join(folder, 'bin'))
-    const synod = `#!/bin/sh\nexec ${quoted(process.execPath)} ${quoted(main)} "$@"\n`
-    writeFileSync(join(folder, 'bin', 'synod'), synod, { mode: 0o755 })
+    this.#runtime = new PodRuntime({
+      folder,
+      base,
+      // The test's own commands find the tokens of the nodes there.
+      env: { HOME: homedir() },
+      read: async (kind, name) =>
+        JSON.parse(await plane.call('GET', `${api}/${kind.toLowerCase()}s/${name}`)).data,
+    })
   }
 
   /** Until `stop`. Rejects where a real kubelet would restart a container: none has a reason to fail here. */
   async run(): Promise<void> {
     while (!this.#isOver) {
-      const { items } = JSON.parse(await this.#plane.call('GET', `${api}/pods`)) as { readonly items: Pod[] }
+      const { items } = JSON.parse(await this.#plane.call('GET', `${api}/pods`)) as {
+        readonly items: StoredPod[]
+      }
       await Promise.all(items.map(pod => this.#look(pod)))
       await pause(lookMs)
     }
@@ -88,17 +62,17 @@ export class Kubelet {
   }
 
   url(name: string): string {
-    return `http://127.0.0.1:${this.#port(name)}`
+    return `http://127.0.0.1:${this.#runtime.port(name)}`
   }
 
   /** How to run a line of the shell in a pod, as `kubectl exec` does. */
   inPod(name: string, line: string): { readonly line: string; readonly env: NodeJS.ProcessEnv } {
     const started = this.#pods.get(name)
     assert.ok(started, `the pod ${name} does not run`)
-    return { line: this.#rewritten(started.pod, line), env: this.#env(name) }
+    return { line: started.program.localize(line), env: started.program.env }
   }
 
-  async #look(pod: Pod): Promise<void> {
+  async #look(pod: StoredPod): Promise<void> {
     const { name, uid, deletionTimestamp } = pod.metadata
     const started = this.#pods.get(name)
     if (deletionTimestamp !== undefined) {
@@ -109,43 +83,27 @@ export class Kubelet {
     else await this.#start(pod)
   }
 
-  async #start(pod: Pod): Promise<void> {
+  async #start(pod: StoredPod): Promise<void> {
     const { name } = pod.metadata
     // A pod without a node would be deleted at once, without its time of grace.
     await this.#plane.call('POST', `${api}/pods/${name}/binding`, {
       metadata: { name },
       target: { name: 'test' },
     })
-    mkdirSync(join(this.#folder, name, 'tmp'), { recursive: true })
-    for (const volume of pod.spec.volumes) await this.#mount(pod, volume)
-    const command = pod.spec.containers[0].command.map(word => this.#rewritten(pod, word))
-    if (this.#isOver) return
-    const program = new Program(command, join(this.#folder, `${name}.log`), this.#env(name))
+    const program = await this.#runtime.start(pod)
+    if (this.#isOver) return program.stop()
     this.#pods.set(name, { pod, program, hasStarted: false, isReady: false, aliveMs: performance.now() })
-  }
-
-  async #mount(pod: Pod, volume: Volume): Promise<void> {
-    const folder = this.#folderOf(pod, volume)
-    mkdirSync(folder, { recursive: true })
-    const { configMap, secret } = volume
-    const path = configMap ? `configmaps/${configMap.name}` : secret && `secrets/${secret.secretName}`
-    if (path === undefined) return
-    const { data } = JSON.parse(await this.#plane.call('GET', `${api}/${path}`)) as {
-      readonly data: Readonly<Record<string, string>>
-    }
-    for (const [file, text] of Object.entries(data))
-      writeFileSync(join(folder, file), secret ? Buffer.from(text, 'base64') : this.#rewritten(pod, text))
   }
 
   async #probe(started: Started): Promise<void> {
     const { name } = started.pod.metadata
     const [{ startupProbe, livenessProbe, readinessProbe }] = started.pod.spec.containers
     const life = started.hasStarted ? livenessProbe : startupProbe
-    if (await this.#passes(name, life))
+    if (await started.program.passes(life))
       Object.assign(started, { hasStarted: true, aliveMs: performance.now() })
-    const isReady = started.hasStarted && (await this.#passes(name, readinessProbe))
+    const isReady = started.hasStarted && (await started.program.passes(readinessProbe))
     if (this.#isOver) return
-    assert.ok(!started.program.hasEnded, `${name} has ended by itself`)
+    assert.ok(!started.program.hasEnded(), `${name} has ended by itself`)
     const patienceMs = life.periodSeconds * life.failureThreshold * 1_000
     assert.ok(performance.now() - started.aliveMs < patienceMs, `${name} fails ${life.httpGet.path}`)
     if (isReady === started.isReady) return
@@ -154,45 +112,5 @@ export class Kubelet {
       status: { phase: 'Running', conditions: [ready] },
     })
     started.isReady = isReady
-  }
-
-  /** No answer is a probe that has failed. */
-  #passes(name: string, { httpGet, timeoutSeconds }: Probe): Promise<boolean> {
-    const signal = AbortSignal.timeout(timeoutSeconds * 1_000)
-    return fetch(`${this.url(name)}${httpGet.path}`, { signal }).then(
-      ({ ok }) => ok,
-      () => false,
-    )
-  }
-
-  /** A claim outlives its pod. */
-  #folderOf({ metadata }: Pod, { name, persistentVolumeClaim: claim }: Volume): string {
-    return claim ? join(this.#folder, claim.claimName) : join(this.#folder, metadata.name, name)
-  }
-
-  /** The text with the folders of the pod for its paths, and with ports on loopback for the addresses of pods. */
-  #rewritten(pod: Pod, text: string): string {
-    const { name: own } = pod.metadata
-    const { subdomain, volumes, containers } = pod.spec
-    const [{ volumeMounts, ports }] = containers
-    const [{ containerPort }] = ports
-    const folders = new Map([['/tmp', join(this.#folder, own, 'tmp')]])
-    for (const volume of volumes) {
-      const mount = volumeMounts.find(({ name }) => name === volume.name)
-      if (mount !== undefined) folders.set(mount.mountPath, this.#folderOf(pod, volume))
-    }
-    const address = new RegExp(`(?:([\\w$-]+)\\.${subdomain}:|0\\.0\\.0\\.0:|\\b)${containerPort}\\b`, 'g')
-    return text
-      .replace(address, (_, name = own) => `127.0.0.1:${this.#port(name === '$HOSTNAME' ? own : name)}`)
-      .replace(/(?<= )\/\w+(?=\/)/g, path => folders.get(path) ?? assert.fail(`${own} has no ${path}`))
-  }
-
-  #port(name: string): number {
-    return this.#base + Number(name.slice(name.lastIndexOf('-') + 1))
-  }
-
-  #env(name: string): NodeJS.ProcessEnv {
-    const PATH = `${join(this.#folder, 'bin')}${delimiter}${process.env.PATH}`
-    return { PATH, HOSTNAME: name, HOME: process.env.HOME }
   }
 }

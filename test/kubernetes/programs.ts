@@ -1,20 +1,23 @@
 /** The programs of this test: each writes to a log file, and ends with the test. */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { appendFileSync, closeSync, existsSync, openSync } from 'node:fs'
-import { delimiter, join } from 'node:path'
+import { appendFileSync, closeSync, openSync } from 'node:fs'
+import { ensureCondaServer, ensureServer } from '../server-package.ts'
 
-const needed = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kubectl', 'openssl']
+const packages = {
+  helm: ['kubernetes-helm', '4.2.0'],
+  kubectl: ['kubernetes-client', '1.34.3'],
+  'kube-apiserver': ['kubernetes-server', '1.34.3'],
+  'kube-controller-manager': ['kubernetes-server', '1.34.3'],
+} as const
 
-/** What to install, or undefined if everything is there. */
-export function missing(): string | undefined {
-  const folders = (process.env.PATH ?? '').split(delimiter)
-  const absent = needed.filter(name => !folders.some(folder => existsSync(join(folder, name))))
-  if (absent.length === 0) return undefined
-  return [
-    `PATH has no ${absent.join(', ')}. For example, from conda-forge:`,
-    '  micromamba create -y -p ~/kube -c conda-forge kubernetes-server kubernetes-client etcd openssl',
-    '  export PATH=~/kube/bin:$PATH',
-  ].join('\n')
+export type Tool = keyof typeof packages | 'etcd'
+export const tools = ['etcd', ...Object.keys(packages)] as readonly Tool[]
+
+/** Returns the path of a tool, which is downloaded if necessary. */
+export async function ensureTool(name: Tool): Promise<string> {
+  if (name === 'etcd') return (await ensureServer(name, 'etcd-server')).path
+  const [from, version] = packages[name]
+  return (await ensureCondaServer(name, version, name.toUpperCase().replaceAll('-', '_'), from)).path
 }
 
 const running = new Set<ChildProcess>()
@@ -26,9 +29,14 @@ export class Program {
   readonly #child: ChildProcess
   readonly #closed: Promise<void>
 
-  constructor([program = '', ...args]: readonly string[], log: string, env: NodeJS.ProcessEnv = process.env) {
+  constructor(
+    [program = '', ...args]: readonly string[],
+    log: string,
+    env: NodeJS.ProcessEnv = process.env,
+    cwd?: string,
+  ) {
     const file = openSync(log, 'a')
-    const child = spawn(program, args, { stdio: ['ignore', file, file], env })
+    const child = spawn(program, args, { stdio: ['ignore', file, file], env, cwd })
     closeSync(file)
     running.add(child)
     child.once('error', error => appendFileSync(log, `${error.message}\n`))
@@ -45,9 +53,9 @@ export class Program {
     return !running.has(this.#child)
   }
 
-  /** SIGTERM, and SIGKILL after the time of grace. */
+  /** Sends SIGTERM, and SIGKILL after the grace period. Without one, it kills the process at once. */
   async stop(graceMs = 0): Promise<void> {
-    this.#child.kill('SIGTERM')
+    this.#child.kill(graceMs > 0 ? 'SIGTERM' : 'SIGKILL')
     const timer = setTimeout(() => this.#child.kill('SIGKILL'), graceMs)
     await this.#closed
     clearTimeout(timer)

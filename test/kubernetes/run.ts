@@ -16,14 +16,8 @@ import { cli, root, until } from '../processes/cluster.fixture.ts'
 import { type Load, startLoad } from '../processes/load.fixture.ts'
 import { ControlPlane } from './control-plane.ts'
 import { Kubelet } from './kubelet.ts'
-import { missing } from './programs.ts'
 
 readArguments([], { usage: 'pnpm test:kubernetes' })
-const problem = missing()
-if (problem !== undefined) {
-  console.error(`test:kubernetes cannot run here: ${problem}`)
-  process.exit(1)
-}
 
 const shipped = join(root, 'deploy', 'kubernetes')
 const page = readFileSync(join(shipped, 'README.md'), 'utf8')

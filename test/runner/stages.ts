@@ -1,6 +1,7 @@
 /** The stages of both suites. Those that find mistakes fastest come first. */
 import { buildPages } from '../../dashboard/server/pages/build.ts'
 import { ensureChromium } from '../e2e/chromium.ts'
+import { ensureTool, tools } from '../kubernetes/programs.ts'
 import { ensureNode, nodeVersions } from '../node-versions.ts'
 import { ensureCommit, latestRelease, releases } from '../releases/released.ts'
 import { ensureServer } from '../server-package.ts'
@@ -75,4 +76,5 @@ async function downloadPrograms({ write }: StageContext): Promise<void> {
   const warn = (error: Error): void => write(`warning: ${error.message}\n`)
   for (const name of ['nginx', 'haproxy', 'prometheus']) await ensureServer(name).catch(warn)
   for (const version of Object.values(nodeVersions)) await ensureNode(version).catch(warn)
+  for (const name of tools) await ensureTool(name).catch(warn)
 }

@@ -1,6 +1,6 @@
 /** Runs the agent with a mock model. `MOCK_TOKEN_MS` sets the pause after each of its tokens. */
 import { createServer } from 'node:http'
-import { join } from 'synod'
+import { join, optionsFromEnvironment } from 'synod'
 import { agentWith, Budget } from './agent.ts'
 import { mockModel, mockTools } from './mocks.ts'
 import { serve } from './routes.ts'
@@ -12,13 +12,20 @@ const Agent = agentWith(
 )
 const server = createServer()
 // After a crash, a running step resumes when its lease expires.
-const app = await join({ actors: [Budget], sagas: [Agent], server, data: 'data/agent', leaseMs: 3_000 })
+const app = await join({
+  actors: [Budget],
+  sagas: [Agent],
+  server,
+  data: 'data/agent',
+  leaseMs: 3_000,
+  ...optionsFromEnvironment(),
+})
 server.on('request', (request, response) => void serve(app, Agent, request, response))
 process.once('SIGTERM', async () => {
   server.close()
   await app.leave()
   process.exit()
 })
-server.listen(port, '127.0.0.1', () =>
+server.listen(port, process.env.HOST ?? '127.0.0.1', () =>
   console.log(`process ${process.pid} listens on http://127.0.0.1:${port}`),
 )

@@ -1,6 +1,6 @@
 /** `node server.ts` runs the whole service. `node server.ts NAME` runs one of three members, and needs `worker.ts`. */
 import { createServer } from 'node:http'
-import { join } from 'synod'
+import { join, optionsFromEnvironment } from 'synod'
 import { actors, sagas } from './actors.ts'
 import { serve } from './routes.ts'
 
@@ -15,9 +15,10 @@ const app = await join({
   data: `data/${name ?? 'alone'}`,
   recordValues: false,
   ...(name !== undefined && { name, members, secret: process.env.SECRET, worker: false }),
+  ...optionsFromEnvironment(),
 })
 server.on('request', (request, response) => void serve(app, request, response))
-server.listen(port, '127.0.0.1')
+server.listen(port, process.env.HOST ?? '127.0.0.1')
 process.once('SIGTERM', async () => {
   server.close()
   await app.leave()

@@ -4,7 +4,7 @@
  * `nginx.conf` configures a load balancer for them.
  */
 import { createServer } from 'node:http'
-import { join } from 'synod'
+import { join, optionsFromEnvironment } from 'synod'
 import { actors, Courier, Packet, placingWith } from './actors.ts'
 import { paymentsAt, paymentsPort, startPayments } from './payments.ts'
 import { serve } from './routes.ts'
@@ -20,9 +20,13 @@ const app = await join({
   data: `data/${name ?? 'alone'}`,
   server,
   ...(name !== undefined && { name, members, secret: process.env.SECRET ?? 'only for this machine' }),
+  ...optionsFromEnvironment(),
 })
 server.on('request', (request, response) => void serve(app, Placing, request, response))
-server.listen(Number(process.env.PORT ?? (name === undefined ? 3000 : `300${name.slice(1)}`)))
+server.listen(
+  Number(process.env.PORT ?? (name === undefined ? 3000 : `300${name.slice(1)}`)),
+  process.env.HOST,
+)
 process.once('SIGTERM', async () => {
   server.close()
   await app.leave()

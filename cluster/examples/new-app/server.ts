@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { actor, join } from 'synod'
+import { actor, join, optionsFromEnvironment } from 'synod'
 
 const Counter = actor({
   type: 'counters',
@@ -19,8 +19,6 @@ const Counter = actor({
   },
 })
 
-const app = await join({ actors: [Counter], data: process.env.DATA ?? 'data' })
-
 const server = createServer((request, response) => {
   const visits = app.get(Counter, 'visits')
   const counted = request.method === 'DELETE' ? visits.reset() : visits.add({ by: 1 })
@@ -30,6 +28,19 @@ const server = createServer((request, response) => {
   )
 })
 
-await once(server.listen(process.env.PORT ?? 3000), 'listening')
+// In production, the environment adds the other members, TLS and backups.
+const app = await join({
+  actors: [Counter],
+  data: process.env.DATA ?? 'data',
+  server,
+  ...optionsFromEnvironment(),
+})
+process.once('SIGTERM', async () => {
+  server.close()
+  await app.leave()
+  process.exit()
+})
+
+await once(server.listen(Number(process.env.PORT ?? 3000), process.env.HOST), 'listening')
 export const url = `http://localhost:${(server.address() as AddressInfo).port}`
 console.log(url)

@@ -15,6 +15,7 @@ export { type Connected, type ConnectionOptions, connect } from './connect/conne
 export type { EraseOptions, EraseResult } from './erasure/erase.ts'
 export type { RunSummary } from './groups/remote/run-queries.ts'
 export type { BackupOptions } from './join/backup-options.ts'
+export { optionsFromEnvironment } from './join/environment-options.ts'
 export { join } from './join/join.ts'
 export type { JoinOptions } from './join/join-options.ts'
 export type { Joined, LeaveOptions } from './join/member.ts'

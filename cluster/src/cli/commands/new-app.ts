@@ -12,7 +12,7 @@ import { print } from '../output.ts'
 import { pack } from '../pack.ts'
 
 const examples = fileURLToPath(new URL('../../../examples', import.meta.url))
-const common = ['package.json', 'tsconfig.json']
+const common = ['package.json', 'tsconfig.json', 'Dockerfile', '.dockerignore']
 /** Folder → its files. */
 const files: Readonly<Record<string, readonly string[]>> = {
   'new-app': ['README.md', 'server.test.ts', 'server.ts'],

@@ -1,0 +1,7 @@
+apiVersion: v2
+name: synod
+description: A standalone Synod cluster, or an application that embeds Synod
+type: application
+version: 0.4.0
+appVersion: 0.4.0
+kubeVersion: ">=1.25.0-0"
