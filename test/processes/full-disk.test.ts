@@ -6,8 +6,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import { mountSmallDisk } from '../operators/small-disk.ts'
 import type { Command } from './application/small-disk.ts'
+import { main } from './cluster.fixture.ts'
 
 const program = join(import.meta.dirname, 'application', 'small-disk.ts')
 const eventually = (read: () => unknown) => expect.poll(read, { timeout: 60_000, interval: 250 })
@@ -115,4 +117,36 @@ test('[FU31, RP63] a member with a smaller disk pauses, and returns after a dele
   await eventually(() => small.sizeMb('state')).toBeLessThan(30)
   await eventually(small.log).toMatch(/rebuilt/)
   expect(await n3.run({ type: 'count', key: 'kept/' })).toBe(10)
+})
+
+test('[IM9] an import waits while the disk is full, and then finishes', async () => {
+  const disk = await diskOf(600)
+  const port = await freeBasePort()
+  const member = disk.start({ port })
+  expect(await member.run(newData)).toBe(true)
+  disk.shell(`fallocate -l ${disk.freeMb() - 30}M other`)
+  await eventually(() =>
+    member.run({ type: 'fill', key: crypto.randomUUID(), mb: 0.1 }).then(String),
+  ).toMatch(/insufficient storage/)
+  const token = adminToken('a secret for local tests only')
+  const child = spawn(process.execPath, [
+    main,
+    'import',
+    '-',
+    '--type',
+    'texts',
+    '--url',
+    `${port}/_synod`,
+    '--token',
+    token,
+  ])
+  onTestFinished(() => void child.kill('SIGKILL'))
+  const exited = once(child, 'exit')
+  let stderr = ''
+  child.stderr.on('data', text => (stderr += text))
+  child.stdin.end('id,text\nimported,abc')
+  await eventually(() => stderr).toMatch(/waiting: .*(storage|disk)/)
+  disk.shell('rm other')
+  expect(await exited).toEqual([0, null])
+  expect(await member.run({ type: 'length', key: 'imported' })).toBe(3)
 })

@@ -95,6 +95,10 @@ export class Loader {
           `${keyspace} is a quorum keyspace, without conditional writes: do not change the imported keys until the import has finished`,
         )
     }
+    // The library's metadata starts with a slash, and no actor's key does.
+    const isMetadata = (key: string): boolean => this.#target.isApplication && key.startsWith('/')
+    if ([...fewKeys.values()].every(keys => keys !== undefined && [...keys].every(isMetadata)))
+      return { ...counts, created: counts.created + this.#staging.size - totalOf(counts) }
     const problems: { line: number; problem: string }[] = []
     let problemCount = 0
     const positions = new Map<Lane, string>()

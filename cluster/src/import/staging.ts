@@ -9,28 +9,26 @@ import { type Lane, laneIndexOf, lanesPerKeyspace } from './checkpoint.ts'
 import { actorRowOf, type EntryPlace, type ImportRecord } from './record.ts'
 
 const setup = `
-  PRAGMA page_size = 16384;
+  PRAGMA page_size = 4096;
   PRAGMA journal_mode = OFF;
   PRAGMA synchronous = OFF;
   PRAGMA locking_mode = EXCLUSIVE;
   PRAGMA cache_size = -49152;
   BEGIN;
-  CREATE TABLE records (keyspace TEXT, lane INT, key TEXT, line INT, hasEntries INT, body TEXT, UNIQUE (keyspace, lane, key));
+  CREATE TABLE records (lane INT, key TEXT, hasEntries INT, body TEXT, UNIQUE (lane, key));
   CREATE TABLE entries (owner TEXT, field TEXT, generation TEXT, start INT, body TEXT, UNIQUE (owner, field, generation, start));`
 
-const selectRecords = 'SELECT keyspace, key, line, body FROM records'
+const selectRecords = 'SELECT body FROM records'
 const queries = {
-  add: 'INSERT OR IGNORE INTO records VALUES (?, ?, ?, ?, ?, ?)',
-  replace: 'INSERT OR REPLACE INTO records VALUES (?, ?, ?, ?, ?, ?)',
-  get: `${selectRecords} WHERE keyspace = ? AND lane = ? AND key = ?`,
-  after: `${selectRecords} WHERE keyspace = ? AND lane = ? AND key > ? ORDER BY key`,
+  add: 'INSERT OR IGNORE INTO records VALUES (?, ?, ?, ?)',
+  replace: 'INSERT OR REPLACE INTO records VALUES (?, ?, ?, ?)',
+  get: `${selectRecords} WHERE lane = ? AND key = ?`,
+  after: `${selectRecords} WHERE lane = ? AND key > ? ORDER BY key`,
   withEntries: `${selectRecords} WHERE hasEntries`,
   first: `${selectRecords} ORDER BY rowid LIMIT ?`,
   addEntry: 'INSERT OR IGNORE INTO entries VALUES (?, ?, ?, ?, ?)',
   entry: 'SELECT body FROM entries WHERE owner = ? AND field = ? AND generation = ? AND start = ?',
 } as const
-
-type StoredRecord = readonly [keyspace: string, key: string, line: number, body: string]
 
 /** Of a row and its index entry, besides the key and the body. */
 const overheadBytes = 64
@@ -40,7 +38,7 @@ export class Staging {
   size = 0
   /** The counter fields of each actor type, as far as they are known. */
   readonly counterNames = new Map<string, Set<string>>()
-  readonly keyspaces = new Set<string>()
+  readonly keyspaces: string[] = []
   readonly #database: Database.Database
   readonly #statements: Record<keyof typeof queries, Statement>
   readonly #space: DiskReservation
@@ -58,7 +56,7 @@ export class Staging {
     }
     const prepared = Object.entries(queries).map(([name, query]) => {
       const statement = this.#database.prepare(query)
-      return [name, statement.reader ? statement.raw() : statement]
+      return [name, statement.reader ? statement.pluck() : statement]
     })
     this.#statements = Object.fromEntries(prepared)
   }
@@ -66,10 +64,10 @@ export class Staging {
   /** If the key is taken, adds nothing and returns the earlier record. */
   add(record: ImportRecord): ImportRecord | undefined {
     const { keyspace, key } = record
+    if (!this.keyspaces.includes(keyspace)) this.keyspaces.push(keyspace)
     if (!this.#write(this.#statements.add, record))
-      return decode(this.#statements.get.get(keyspace, laneIndexOf(key), key))
+      return decode(this.#statements.get.get(this.#laneId(keyspace, laneIndexOf(key)), key))
     this.size += 1
-    this.keyspaces.add(keyspace)
     return undefined
   }
 
@@ -79,10 +77,10 @@ export class Staging {
 
   #write(statement: Statement, record: ImportRecord): boolean {
     const { keyspace, key, line, value, actor } = record
-    const body = JSON.stringify(actor === undefined ? [value] : [value, actor])
+    const body = JSON.stringify([keyspace, key, line, value, actor])
     const hasEntries = Number(actorRowOf(record)?.collections !== undefined)
     this.#unreservedBytes += overheadBytes + 2 * key.length + body.length
-    return statement.run(keyspace, laneIndexOf(key), key, line, hasEntries, body).changes > 0
+    return statement.run(this.#laneId(keyspace, laneIndexOf(key)), key, hasEntries, body).changes > 0
   }
 
   /** Returns false if the place is taken. */
@@ -93,8 +91,8 @@ export class Staging {
   }
 
   entry(owner: string, { field, generation, index }: EntryPlace): Json | undefined {
-    const found = this.#statements.entry.get(owner, field, generation, index) as [string] | undefined
-    return found && JSON.parse(found[0])
+    const found = this.#statements.entry.get(owner, field, generation, index) as string | undefined
+    return found && JSON.parse(found)
   }
 
   /** [BU47] Call it regularly while adding. Throws `DiskShortage`. */
@@ -104,8 +102,12 @@ export class Staging {
     this.#unreservedBytes = 0
   }
 
+  #laneId(keyspace: string, index: number): number {
+    return this.keyspaces.indexOf(keyspace) * lanesPerKeyspace + index
+  }
+
   lanes(): Lane[] {
-    return [...this.keyspaces].flatMap(keyspace =>
+    return this.keyspaces.flatMap(keyspace =>
       Array.from({ length: lanesPerKeyspace }, (_, index) => ({ keyspace, index })),
     )
   }
@@ -115,11 +117,11 @@ export class Staging {
     const records: ImportRecord[] = []
     let rows = 0
     let bytes = 0
-    for (const stored of this.#statements.after.iterate(keyspace, index, after)) {
+    for (const stored of this.#statements.after.iterate(this.#laneId(keyspace, index), after)) {
       const record = decode(stored)
       records.push(record)
       rows += rowCountOf(record)
-      bytes += record.key.length + (stored as StoredRecord)[3].length
+      bytes += (stored as string).length
       if (rows >= maxRows || bytes >= maxBytes) break
     }
     return records
@@ -141,9 +143,8 @@ export class Staging {
 }
 
 function decode(stored: unknown): ImportRecord {
-  const [keyspace, key, line, body] = stored as StoredRecord
-  const [value, actor] = JSON.parse(body)
-  return { keyspace, key, line, value: value ?? undefined, actor }
+  const [keyspace, key, line, value, actor] = JSON.parse(stored as string)
+  return { keyspace, key, line, value: value ?? undefined, actor: actor ?? undefined }
 }
 
 function rowCountOf(record: ImportRecord): number {

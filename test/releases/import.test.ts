@@ -1,0 +1,35 @@
+/** Imports what the latest release exports. */
+import { execFile } from 'node:child_process'
+import { readFileSync, rmSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { promisify } from 'node:util'
+import { expect, onTestFinished, test } from 'vitest'
+import { parseExport } from '../../cluster/src/export/export.fixture.ts'
+import { opened } from './archives.fixture.ts'
+import { startCluster } from './cluster.fixture.ts'
+import { outputOf } from './commands.ts'
+import { checkOut, latestRelease } from './released.ts'
+
+function valuesIn(exported: string): Record<string, unknown> {
+  return Object.fromEntries(
+    parseExport(exported).map(({ keyspace, key, value }) => [`${keyspace}/${key}`, value]),
+  )
+}
+
+test(`[IM2, IM11] an export of ${latestRelease} loads into a new cluster`, async () => {
+  const source = await checkOut(latestRelease)
+  onTestFinished(() => rmSync(source, { recursive: true }))
+  const { data } = await opened(`${latestRelease}-backup.tar.br`)
+  const file = join(source, 'export.ndjson')
+  const options = ['--timeline', 'original', '--keyspace', 'kv,orders,stock,payment', '--output', file]
+  await promisify(execFile)(process.execPath, [
+    join(source, 'cluster/src/cli/main.ts'),
+    'export',
+    data,
+    ...options,
+  ])
+  const cluster = await startCluster(join(dirname(data), 'imported'), '--nodes', '1')
+  expect(await outputOf(cluster.cli('import', file))).toMatch(/\d created/)
+  expect(valuesIn(await outputOf(cluster.cli('export')))).toEqual(valuesIn(readFileSync(file, 'utf8')))
+  await cluster.verified()
+})
