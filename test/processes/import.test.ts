@@ -78,7 +78,7 @@ describe('a cluster with TLS', () => {
     const { child, ended } = start(args, input)
     const firstKeys = async (): Promise<string[]> =>
       (await db.scan('kv', 'k', 2)).entries.map(({ key }) => key)
-    await expect.poll(firstKeys, { timeout: 60_000 }).toHaveLength(2)
+    await expect.poll(firstKeys).toHaveLength(2)
     child.kill('SIGKILL')
     expect(await ended).toMatchObject({ status: 'SIGKILL', stdout: '' })
     expect(readdirSync(scratch)).toEqual([])
@@ -128,6 +128,6 @@ test('[IM2, IM6] actors move to five partitions whose members have no actor code
   expect(await app.get(Chat, 'plain').show()).toEqual({ topic: '1', log: 3 })
   for (const key of keys) {
     expect(await readAll(app, key)).toEqual([0, 1])
-    await expect.poll(() => readAll(app, `${key}/due`), { timeout: 30_000 }).toEqual(['reminder'])
+    await expect.poll(() => readAll(app, `${key}/due`)).toEqual(['reminder'])
   }
 })

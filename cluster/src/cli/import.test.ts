@@ -55,7 +55,7 @@ test('[IM2, IM5, XP6] a round trip keeps every part of an actor, and replaces ev
   expect((await importInto(target, text, '--on-conflict', 'replace')).out).toContain(
     '1 replaced, 1 unchanged',
   )
-  await expect.poll(() => exportFrom(target), { timeout: 20_000 }).not.toContain('later')
+  await expect.poll(() => exportFrom(target)).not.toContain('later')
   expect(await target.app.get(Wallet, 'acme/ann').show()).toMatchObject({ points: 0 })
   expect(await ledgerOf(target, 'acme/ann')).toEqual([1, null])
 })
@@ -63,7 +63,7 @@ test('[IM2, IM5, XP6] a round trip keeps every part of an actor, and replaces ev
 test('[IM2] a timer from a much older cluster fires after its remaining time', async () => {
   const value = { state: { zip: '', balance: 0 }, form: 2, timers: { fee: 1e12 + 10 } }
   await importInto(source, exportOf([{ key: 'due/wallets', value, clockMs: 1e12 }]))
-  await expect.poll(() => ledgerOf(source, 'due'), { timeout: 20_000 }).toEqual(['fee'])
+  await expect.poll(() => ledgerOf(source, 'due')).toEqual(['fee'])
 })
 
 test('[IM3, IM6] plain rows replace an actor only on request, and keep its timers and collections', async () => {

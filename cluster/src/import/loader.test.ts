@@ -82,7 +82,7 @@ test('[IM5] entries of an actor that the application creates meanwhile are colle
   expect(await load(rows, 'skip')).toMatchObject({ skipped: 1 })
   const rowCount = async () =>
     [...((await real.fewKeys('app')) ?? [])].filter(key => key.startsWith('raced/')).length
-  await expect.poll(rowCount, { timeout: 20_000 }).toBe(2)
+  await expect.poll(rowCount).toBe(2)
   expect(await ledgerOf('raced')).toEqual(['own'])
 })
 
