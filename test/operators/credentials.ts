@@ -86,7 +86,7 @@ export async function servedFingerprint(url: string): Promise<string> {
   const socket = connect({ host: hostname, port: Number(port), ca: ca.cert })
   try {
     await once(socket, 'secureConnect')
-    return socket.getPeerCertificate().fingerprint256
+    return socket.getPeerX509Certificate()?.fingerprint256 ?? ''
   } finally {
     socket.destroy()
   }

@@ -1,6 +1,6 @@
 /** Certificate chains, trust anchors and host names, without the functions of Node.js that crash on some keys. */
 import type { X509Certificate } from 'node:crypto'
-import { checkServerIdentity, type PeerCertificate, type TLSSocket } from 'node:tls'
+import { checkServerIdentity, type PeerCertificate, TLSSocket } from 'node:tls'
 
 /** The leaf is first. */
 export type Chain = readonly [X509Certificate, ...X509Certificate[]]
@@ -93,14 +93,20 @@ export function covers(certificate: X509Certificate, host: string): boolean {
  * with a segmentation fault if one of them has a curve without a NIST name, so this replaces the conversion.
  */
 export function avoidLegacyCertificates(socket: TLSSocket): TLSSocket {
-  return Object.assign(socket, { getPeerCertificate })
+  return Object.assign(socket, { getPeerCertificate, getPeerX509Certificate })
 }
 
 /** In some versions of Node.js, `getPeerX509Certificate` removes the certificate from the socket. */
-const identities = new WeakMap<TLSSocket, PeerCertificate>()
+const peerCertificates = new WeakMap<TLSSocket, X509Certificate>()
+const takePeerCertificate = TLSSocket.prototype.getPeerX509Certificate
+
+function getPeerX509Certificate(this: TLSSocket): X509Certificate | undefined {
+  const certificate = peerCertificates.get(this) ?? takePeerCertificate.call(this)
+  if (certificate !== undefined) peerCertificates.set(this, certificate)
+  return certificate
+}
 
 function getPeerCertificate(this: TLSSocket): Partial<PeerCertificate> {
-  const certificate = identities.has(this) ? undefined : this.getPeerX509Certificate()
-  if (certificate !== undefined) identities.set(this, identityOf(certificate))
-  return identities.get(this) ?? {}
+  const certificate = this.getPeerX509Certificate()
+  return certificate === undefined ? {} : identityOf(certificate)
 }
