@@ -13,3 +13,6 @@ const { endWithRunner } = await import('./package-runner.ts')
 endWithRunner()
 const { run } = await import('./program.ts')
 process.exitCode = await run(process.argv.slice(2))
+// The user's module may have opened a connection pool or started a timer, which would keep the process alive.
+if (process.argv.some(argument => /^--module(=|$)/.test(argument)))
+  process.stderr.write('', () => process.stdout.write('', () => process.exit()))

@@ -26,20 +26,15 @@ export async function callWithModule(
         `warning: the audit log has the call, but not its outcome (the report failed: ${errorMessage(error)})`,
       ),
     )
-  try {
-    const definitions = await loadActorModule(file, call.type)
-    await reportCall(found, call, idempotencyKey, 'started')
-    const result = await run(found, definitions, call, idempotencyKey).catch(async (error: unknown) => {
-      const code = exitCodeOf(error)
-      await reportOutcome(code === outcomeUnknownExitCode ? 'unknown' : 'failed')
-      throw new Failure(errorMessage(error), code)
-    })
-    await reportOutcome(result.isReplay ? 'replayed' : 'committed')
-    return result
-  } finally {
-    // The module may have opened a connection pool or started a timer, which would keep the process alive.
-    setTimeout(() => process.stdout.write('', () => process.exit())).unref()
-  }
+  const definitions = await loadActorModule(file, call.type)
+  await reportCall(found, call, idempotencyKey, 'started')
+  const result = await run(found, definitions, call, idempotencyKey).catch(async (error: unknown) => {
+    const code = exitCodeOf(error)
+    await reportOutcome(code === outcomeUnknownExitCode ? 'unknown' : 'failed')
+    throw new Failure(errorMessage(error), code)
+  })
+  await reportOutcome(result.isReplay ? 'replayed' : 'committed')
+  return result
 }
 
 async function run(
