@@ -43,7 +43,7 @@ import type { QueueState } from '../../cluster/src/app/model/queues/queue-actor.
 import type { StoredJournal } from '../../cluster/src/app/model/sagas/journal-format.ts'
 import type { HistoryEntry, StreamEntry } from '../../cluster/src/app/model/workflows/state.ts'
 import type { readEntries } from '../../cluster/src/app/queries/entries.ts'
-import type { keyIndex } from '../../cluster/src/app/replica/index-definitions.ts'
+import type { counterIndex, keyIndex } from '../../cluster/src/app/replica/index-definitions.ts'
 import type { journalIndex } from '../../cluster/src/app/replica/journal-index.ts'
 import type { recordIndex } from '../../cluster/src/app/replica/record-index.ts'
 import type { runIndex } from '../../cluster/src/app/replica/run-index.ts'
@@ -179,6 +179,7 @@ export interface LiteralCode {
 /** Code whose string literals are stored or sent names. */
 export interface NamingCode {
   'http idempotency': typeof recordedIdempotency
+  'index of counters': typeof counterIndex
   'index of idempotency records': typeof recordIndex
   'index of keys': typeof keyIndex
   'index of placements': typeof placementIndexes

@@ -56,6 +56,12 @@ test('[DA1, DA2, DA4, DA5] a scoped token reads all groups, and calls a method f
   expect(await run(...call, 'sendReceipt', '--module', file)).toMatchObject({ code: 0 })
   await expect.poll(() => worker.sagas.status(Receipt, 't1/w1')).toMatchObject({ state: 'completed' })
   expect((await run('get', 'wallets', 't1/w1')).out).toContain('collection ledger: length 2')
+  const rows = join(site.folder, 'rows.csv')
+  writeFileSync(rows, 'id,balance\nimported,5\n')
+  expect(await runAs(token, 'import', rows, '--type', 'wallets', '--module', file)).toMatchObject({ code: 0 })
+  await Promise.all(keys.slice(0, 20).map(key => worker.get(Wallet, `only-${key}`).reward(1)))
+  expect((await listActors(found, { type: 'wallets', prefix: 'only-' })).actors).toHaveLength(20)
+  expect((await run('list')).out).toMatch(/wallets +321/)
   await expect
     .poll(() => readFileSync(join(site.folder, 'n1', 'node.log'), 'utf8').match(/(?<=phase\\":\\")\w+/g))
     .toEqual(['committed', 'replayed', 'failed', 'committed'].flatMap(outcome => ['started', outcome]))

@@ -45,7 +45,11 @@ test('[DA1] an actor has its state, counters, timers and paged entries', async (
     collections: [{ name: 'ledger', length: 3 }],
   })
   expect(actor.timers).toHaveLength(2)
-  expect(actor.timers).toContainEqual({ name: 'remind', dueAt: expect.closeTo(Date.now() + 3_600_000, -6) })
+  expect(actor.timers).toContainEqual({
+    name: 'remind',
+    dueAt: expect.closeTo(Date.now() + 3_600_000, -6),
+    dueClockMs: expect.any(Number),
+  })
   expect(await json('get', 'wallets', 'acme')).toMatchObject({ counters: [{ value: 9 }] })
   const entries = ['get', 'wallets', key, '--collection', 'ledger', '--reverse', '--limit', '2']
   const page = await json(...entries)
@@ -162,4 +166,31 @@ test('[DA6] the write of a program succeeds with a warning, from which it can be
     out: 'deleted\n',
     err: expect.stringContaining('warning: this write dropped the collection ledger'),
   })
+})
+
+test('[DA6] a write that omits the state version is a loss', async () => {
+  const put = (row: object) => kv('put', 'a/plans', JSON.stringify(row), '--on-loss', 'reject')
+  await put({ state: { cents: 1 }, form: 2 })
+  expect((await put({ state: { cents: 2 } })).err).toContain('would drop the state version (2, so migrations')
+  expect(await put({ state: { cents: 2 }, form: 2 })).toMatchObject({ code: 0 })
+  expect(await kv('delete', 'a/plans', '--on-loss', 'reject')).toMatchObject({ code: 0 })
+})
+
+test('[DA8] an actor that stores only counters is listed and counted once', async () => {
+  const putAll = (keys: string[], value: unknown) =>
+    http('POST', '/tx', { operations: keys.map(key => ({ op: 'put', keyspace: 'app', key, value })) })
+  await putAll(['a/pages#views', 'a/pages#likes', 'a/pages#likes/x', 'c/pages#views'], 1)
+  expect((await json('list')).types).toContainEqual({ type: 'pages', count: 3 })
+  await putAll(['b/pages', 'c/pages'], { state: {} })
+  expect((await json('list')).types).toContainEqual({ type: 'pages', count: 4 })
+  const first = await json('list', 'pages', '--limit', '2')
+  const second = await json('list', 'pages', '--after', first.next)
+  expect([first, second].flatMap(keysOf)).toEqual(['a', 'a/x', 'b', 'c'])
+
+  for (let batch = 0; batch < 10; batch++)
+    await putAll(
+      Array.from({ length: 1_000 }, (_, at) => `d/pages#views/${batch}.${at}`),
+      1,
+    )
+  expect((await run('app', 'list')).out).toMatch(/pages +10002\+/)
 })

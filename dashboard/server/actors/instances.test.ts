@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { scheduledIn } from './instances.view.ts'
+import { instanceOf, scheduledIn } from './instances.view.ts'
 
 test('an actor shows its dates, schedules and pending saga requests', () => {
   const dueAt = Date.UTC(2030, 2)
@@ -13,4 +13,10 @@ test('an actor shows its dates, schedules and pending saga requests', () => {
     'renew: due 2030-03-01T00:00:00.000Z (@monthly, UTC, missed: all)',
     'saga renewals a: waiting to start',
   ])
+})
+
+test('a delay has the time of its group and is not among the dates, as in 0.3.0', () => {
+  const timers = [{ name: 'remind', dueAt: Date.UTC(2030, 2), dueClockMs: 9_000 }]
+  const actor = { type: 'plans', key: 'a', version: 1, timers, collections: [], pendingSagas: [] }
+  expect(instanceOf(actor)).toMatchObject({ timers: { remind: 9_000 }, scheduled: [] })
 })

@@ -12,9 +12,9 @@ export interface Instance {
   readonly key: string
   /** JSON. */
   readonly state: string
-  /** Timer → when it is due, in Unix milliseconds. */
+  /** Timer → when it is due, by the clock of the group; for a date, in Unix milliseconds. */
   readonly timers: Readonly<Record<string, number>>
-  /** Its timers, cron schedules and pending saga requests, one line each. */
+  /** Its dates, cron schedules and pending saga requests, one line each. */
   readonly scheduled: readonly string[]
   readonly collections: ActorSummary['collections']
   readonly version: number
@@ -54,20 +54,20 @@ export async function findInstances(cluster: Cluster, find: string, limit: numbe
     const { actors, next } = await listActors(found, { ...query, limit: remaining }).catch(unreadable)
     characters += JSON.stringify(actors).length
     for (const actor of actors)
-      if (!actor.isInvalid) instances[rowKey(actor.type, actor.key)] = instanceOf(actor)
+      if (!actor.isInvalid && actor.version > 0) instances[rowKey(actor.type, actor.key)] = instanceOf(actor)
     if (next !== undefined) return { instances, more: true }
   }
   return { instances, more }
 }
 
-function instanceOf(actor: ActorSummary): Instance {
+export function instanceOf(actor: ActorSummary): Instance {
   const { type, key, state = {}, timers, collections, version } = actor
   const saga = sagaIn(type, key, state)
   return {
     type,
     key,
     state: JSON.stringify(state),
-    timers: Object.fromEntries(timers.map(({ name, dueAt }) => [name, dueAt])),
+    timers: Object.fromEntries(timers.map(({ name, dueAt, dueClockMs }) => [name, dueClockMs ?? dueAt])),
     scheduled: scheduledIn(actor),
     collections,
     version,
@@ -79,8 +79,9 @@ export function scheduledIn({
   timers,
   pendingSagas,
 }: Pick<ActorSummary, 'timers' | 'pendingSagas'>): string[] {
+  const dates = timers.filter(({ dueClockMs }) => dueClockMs === undefined)
   return [
-    ...timers.map(({ name, dueAt, schedule }) => {
+    ...dates.map(({ name, dueAt, schedule }) => {
       const due = `${name}: due ${new Date(dueAt).toJSON()}`
       return schedule ? `${due} (${schedule.cron}, ${schedule.timeZone}, missed: ${schedule.missed})` : due
     }),

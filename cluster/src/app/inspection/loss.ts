@@ -48,6 +48,9 @@ function actorLoss(name: ActorName, before: Row, after: Row | undefined): Loss |
     .filter(request => !after?.outbox?.some(kept => isDeepStrictEqual(kept, request)))
     .map(({ type, key }) => `the pending saga ${type} ${key}`)
   const parts = [...collections, ...timers, ...sagas]
+  // A row without `form` has version 1, so the next call would migrate a state that is already current.
+  if (after !== undefined && after.form === undefined && (before.form ?? 1) > 1)
+    parts.push(`the state version (${before.form}, so migrations run again)`)
   if (parts.length === 0) return undefined
   const named = parts.slice(0, maxNamedParts).map(part => part.slice(0, maxPartLength))
   if (parts.length > named.length) named.push(`${parts.length - named.length} more`)

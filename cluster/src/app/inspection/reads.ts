@@ -18,6 +18,7 @@ import { actorIn, checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
 import { readTargets, type TargetPorts } from '../queries/read-targets.ts'
+import type { TypeCount } from '../replica/indexes.ts'
 import { batchBytes } from '../replica/seek.ts'
 import { isApplicationType, summarize } from './summary.ts'
 
@@ -26,12 +27,14 @@ export async function countTypes(ports: TargetPorts, caller: Caller): Promise<Ty
   const responses = await Promise.all(
     targets.map(({ group, point }) => ports.members.ask(group, { type: 'types', point }, caller)),
   )
-  const counts = new Map<string, number>()
-  for (const { type, count } of responses.flatMap(({ items }) => items))
-    counts.set(type, count + (counts.get(type) ?? 0))
+  const counts = new Map<string, TypeCount>()
+  for (const item of responses.flatMap(({ items }) => items)) {
+    const earlier = counts.get(item.type)
+    counts.set(item.type, { ...earlier, ...item, count: item.count + (earlier?.count ?? 0) })
+  }
   const names = [...counts.keys()].filter(isApplicationType).sort()
   return {
-    types: names.slice(0, pageLimits.max).map(type => ({ type, count: counts.get(type) ?? 0 })),
+    types: names.slice(0, pageLimits.max).map(type => counts.get(type) as TypeCount),
     more: names.length > pageLimits.max || responses.some(({ more }) => more),
   }
 }
@@ -46,6 +49,7 @@ export async function listActors(ports: TargetPorts, query: ActorQuery, caller: 
     to: undefined,
     reverse: false,
     index: undefined,
+    withCounters: true,
     limit: limit + 1,
     maxBytes: batchBytes / targets.length,
   }
@@ -55,7 +59,7 @@ export async function listActors(ports: TargetPorts, query: ActorQuery, caller: 
         seek,
       )
       const entries = items
-        .map(({ row, kept }) => ({ key: keyOf(row), value: kept as unknown as Json, version: 0 }))
+        .map(({ row, kept }) => ({ key: keyOf(row), value: (kept ?? null) as unknown as Json, version: 0 }))
         .filter(({ key }) => key.startsWith(prefix))
       return { entries, more: more && entries.length === items.length }
     }),
@@ -72,7 +76,8 @@ export async function listActors(ports: TargetPorts, query: ActorQuery, caller: 
     rows.map((row, at) => describe(ports, { type, key: keys[at] as string }, row, caller)),
   )
   return {
-    actors: actors.filter(({ version }) => version > 0),
+    // Omits an actor that was deleted meanwhile, but not one that has only counters.
+    actors: actors.filter(({ version }, at) => version > 0 || page.entries[at]?.value === null),
     next: page.more ? keys.at(-1) : undefined,
   }
 }

@@ -42,6 +42,7 @@ function timersOf({ timers = {}, dates = {} }: Row, { earliestMs, wallMs }: Clus
     ...Object.entries(timers).map(([name, dueMs]) => ({
       name,
       dueAt: Math.round(wallMs + dueMs - earliestMs),
+      dueClockMs: dueMs,
     })),
     ...Object.entries(dates).map(([name, { atMs, schedule }]) => ({
       name,

@@ -31,6 +31,26 @@ function listedActor(row: string): ReturnType<typeof actorIn> {
   return actor?.type === onceType || actor?.type.includes('#') ? undefined : actor
 }
 
+/** [DA8] The same for the rows of counters, whose type is `<type>#<field>`. An actor may have no other row. */
+export const counterIndex = rowIndex({
+  name: 'counters',
+  version: 1,
+  byName: true,
+  position(row) {
+    const counter = counterIn(row)
+    return counter && `${counter.type}/${counter.key}`
+  },
+  tally(row) {
+    const counter = counterIn(row)
+    return counter && [[counter.type, 1]]
+  },
+})
+
+function counterIn(row: string): ReturnType<typeof actorIn> {
+  const name = row.includes('#') ? actorIn(row) : undefined
+  return name !== undefined && name.type.indexOf('#') > 0 && !name.type.endsWith('[]') ? name : undefined
+}
+
 /** [OQ7] Precedes the key of an actor whose value cannot be computed. It sorts after all values. */
 export const unknownPrefix = afterElements
 
@@ -44,7 +64,12 @@ export class IndexDefinitions {
 
   /** The same array until a definition changes. */
   get all(): readonly IndexDefinition[] {
-    this.#all ??= [keyIndex, ...systemIndexes, ...[...this.#types.values()].flatMap(({ own }) => own)]
+    this.#all ??= [
+      keyIndex,
+      counterIndex,
+      ...systemIndexes,
+      ...[...this.#types.values()].flatMap(({ own }) => own),
+    ]
     return this.#all
   }
 

@@ -9,11 +9,11 @@ import { inRowOrder } from '../model/compat/row-order.ts'
 import type { Environment } from '../model/environment.ts'
 import { encode, type IndexKey, keyAt } from '../model/indexes/encoding.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
-import { type Keys, keysUnder, mapped } from '../model/indexes/key-ranges.ts'
+import { firstKeys, type Keys, keysUnder, mapped, unionOf } from '../model/indexes/key-ranges.ts'
 import { namePrefix } from '../model/indexes/row-index.ts'
 import type { ChangeFeed } from './change-feed.ts'
 import type { Candidates } from './choices.ts'
-import { keyIndex, storedName, unknownPrefix } from './index-definitions.ts'
+import { counterIndex, keyIndex, storedName, unknownPrefix } from './index-definitions.ts'
 import { IndexValidation } from './index-validation.ts'
 import {
   type Entry,
@@ -44,6 +44,17 @@ interface Delay {
   readonly retryMs: number
 }
 
+export interface TypeCount {
+  readonly type: string
+  readonly count: number
+  readonly isLowerBound?: true
+}
+
+/** The number of rows of each counter of a type, by `<type>#<field>`. */
+type CounterSizes = ReadonlyMap<string, number>
+
+/** Bounds how long a count blocks the event loop. */
+const maxMergedKeys = 10_000
 /** Raw writes can create any number of types. */
 const maxCountedTypes = 2_000
 const pollMs = 20
@@ -173,14 +184,42 @@ export class Indexes {
     return this.#stored(keyIndex.name).count(type)
   }
 
-  /** The first types in name order, with their numbers of actors. */
-  counts(): { readonly items: { readonly type: string; readonly count: number }[]; readonly more: boolean } {
-    const items: { type: string; count: number }[] = []
-    for (const [type, count] of this.#stored(keyIndex.name).counters()) {
-      if (items.length === maxCountedTypes) return { items, more: true }
-      items.push({ type, count })
+  /** [DA8] The first types, with their numbers of actors. Throws `Unavailable` while the index of counters is built. */
+  counts(): { readonly items: TypeCount[]; readonly more: boolean } {
+    const counters = this.#countersByType()
+    const types = new Set(counters.keys())
+    for (const [type] of this.#stored(keyIndex.name).counters())
+      if (types.add(type).size > maxCountedTypes) break
+    let budget = maxMergedKeys
+    const items = firstKeys(types, maxCountedTypes).map((type): TypeCount => {
+      const own = counters.get(type)
+      const sizes = [this.count(type), ...(own?.values() ?? [])].filter(size => size > 0)
+      const total = sizes.reduce((sum, size) => sum + size, 0)
+      if (sizes.length <= 1) return { type, count: total }
+      if (total > budget) return { type, count: Math.max(...sizes), isLowerBound: true }
+      budget -= total
+      return { type, count: [...this.#keysWithCounters(type, {}, own)].length }
+    })
+    return { items, more: types.size > items.length }
+  }
+
+  #countersByType(): ReadonlyMap<string, CounterSizes> {
+    const index = this.#stored(counterIndex.name)
+    if (!index.isReady) throw new Unavailable(building('the index of counters', index).reason)
+    const byType = new Map<string, Map<string, number>>()
+    let remaining = maxCountedTypes
+    for (const [name, size] of index.counters()) {
+      if (remaining-- === 0) break
+      const type = name.slice(0, name.indexOf('#'))
+      byType.set(type, (byType.get(type) ?? new Map<string, number>()).set(name, size))
     }
-    return { items, more: false }
+    return byType
+  }
+
+  #keysWithCounters(type: string, range: IndexScan, counters = this.#countersByType().get(type)): Keys {
+    const index = this.#stored(counterIndex.name)
+    const owners = Array.from(counters?.keys() ?? [], name => keysUnder(index, `${name}/`, range))
+    return unionOf([this.#keys(type, range), ...owners])
   }
 
   /** A page of the actors of a type, in key order. */
@@ -191,7 +230,9 @@ export class Indexes {
           ...change,
           position: keyOf(change.row),
         }))
-      : mapped(this.#keys(type, seek), key => this.#entry(type, key, key))
+      : mapped(seek.withCounters ? this.#keysWithCounters(type, seek) : this.#keys(type, seek), key =>
+          this.#entry(type, key, key),
+        )
     return { ...firstRows(entries, seek.limit, seek.maxBytes), unknown: [] }
   }
 

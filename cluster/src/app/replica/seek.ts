@@ -19,6 +19,8 @@ export interface Seek extends Interval {
   readonly limit: number
   /** At most `maxPageBytes`, the default. 0.3.0 ignores it. */
   readonly maxBytes?: number
+  /** [DA8] An ascending list without an upper bound also returns the actors that store only counters. 0.3.0 ignores it. */
+  readonly withCounters?: boolean
 }
 
 export interface Entry extends Change {
@@ -70,7 +72,7 @@ export function firstRows<Of extends Change>(
   let bytes = 0
   for (const row of rows) {
     entries.push(row)
-    bytes += sizeOf(row.kept as unknown as Json)
+    bytes += sizeOf((row.kept ?? null) as unknown as Json)
     if (entries.length >= limit || bytes > Math.min(maxBytes, maxPageBytes)) return { entries, more: true }
   }
   return { entries, more: false }

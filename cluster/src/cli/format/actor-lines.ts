@@ -8,7 +8,11 @@ export function typesText({ types, more }: TypeList): string {
   if (types.length === 0) return 'no actors are stored'
   const rows = table(types, [
     { title: 'type', value: ({ type }) => type },
-    { title: 'actors', right: true, value: ({ count }) => count },
+    {
+      title: 'actors',
+      right: true,
+      value: ({ count, isLowerBound }) => (isLowerBound ? `${count}+` : count),
+    },
   ])
   return more ? `${rows}\nfurther types are omitted` : rows
 }
@@ -57,7 +61,7 @@ export function entriesText({ entries, next }: EntryList): string {
   return (entries.length === 0 ? 'no entries' : rows) + nextPage(next)
 }
 
-function preview(text = ''): string {
+function preview(text = 'initial state'): string {
   return text.length <= maxPreviewLength ? text : `${text.slice(0, maxPreviewLength)}…`
 }
 

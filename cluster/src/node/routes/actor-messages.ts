@@ -12,7 +12,12 @@ export interface ActorName {
 }
 
 export interface TypeList {
-  readonly types: readonly { readonly type: string; readonly count: number }[]
+  readonly types: readonly {
+    readonly type: string
+    readonly count: number
+    /** [DA8] The type may have further actors that store only counters. */
+    readonly isLowerBound?: true
+  }[]
   /** Whether types were omitted because of the limit. */
   readonly more: boolean
 }
@@ -21,6 +26,8 @@ export interface TimerSummary {
   readonly name: string
   /** In Unix milliseconds. For a delay, it is estimated from the group's clock. */
   readonly dueAt: number
+  /** Only for a delay: when it is due by the group's clock, as it is stored. */
+  readonly dueClockMs?: number
   readonly schedule?: { readonly cron: string; readonly timeZone: string; readonly missed: string }
 }
 

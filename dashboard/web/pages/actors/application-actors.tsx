@@ -12,7 +12,12 @@ import { DataLink } from '../data/data-parts.tsx'
 
 const columns: readonly Column<ValueOf<'actorTypes'>['types'][number]>[] = [
   { head: 'type', cell: ({ type }) => <DataLink select={{ type }}>{type}</DataLink>, by: ({ type }) => type },
-  { head: 'stored actors', cell: ({ count }) => digits(count), by: ({ count }) => count, align: 'right' },
+  {
+    head: 'stored actors',
+    cell: ({ count, isLowerBound }) => digits(count) + (isLowerBound ? '+' : ''),
+    by: ({ count }) => count,
+    align: 'right',
+  },
 ]
 
 export function ApplicationActors(): ReactNode {

@@ -84,13 +84,17 @@ function Types({ source }: SourcesProps): ReactNode {
             <Empty title="No actors are stored.">An actor is listed after its first write.</Empty>
           ) : (
             <ul className={sourceList}>
-              {types.map(({ type, count }) => (
+              {types.map(({ type, count, isLowerBound }) => (
                 <ListItem
                   key={type}
                   select={{ type }}
                   isSelected={source?.of === 'type' && source.name === type}
                 >
-                  <span>{type}</span> <span className="shrink-0 text-ink2">{digits(count)}</span>
+                  <span>{type}</span>{' '}
+                  <span className="shrink-0 text-ink2">
+                    {digits(count)}
+                    {isLowerBound && '+'}
+                  </span>
                 </ListItem>
               ))}
               {more && <li className="p-2 text-ink2">Further types are omitted.</li>}

@@ -9,6 +9,7 @@ import { type IndexIdentity, identityOf } from '../../model/index-identity/ident
 import type { IndexKey } from '../../model/indexes/encoding.ts'
 import type { Commit } from '../../replica/change-feed.ts'
 import type { LogPosition } from '../../replica/cursor.ts'
+import type { TypeCount } from '../../replica/indexes.ts'
 import type { Mismatch, ScanNotice } from '../../replica/scan-reports.ts'
 import type { Seek } from '../../replica/seek.ts'
 import type { RangeName } from '../range.ts'
@@ -116,7 +117,7 @@ export interface QueryResponses extends RunResponses {
   /** 0.2.0 sends no `keyCount`, and takes the retention of idempotency keys from `rememberMs`. */
   readonly time: ClusterTime & { readonly rememberMs: number; readonly keyCount?: number }
   readonly types: {
-    readonly items: readonly { readonly type: string; readonly count: number }[]
+    readonly items: readonly TypeCount[]
     readonly more: boolean
   }
   readonly snapshot: {

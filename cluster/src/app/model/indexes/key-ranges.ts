@@ -13,6 +13,18 @@ export function keysUnder(index: IndexReader, prefix: string, { from = '', to, r
   return mapped(index.scan(range), position => position.slice(prefix.length))
 }
 
+/** Merges ascending ranges, and yields each key once. */
+export function* unionOf(ranges: readonly Keys[]): Keys {
+  const heads = ranges.map(range => range.next().value)
+  for (;;) {
+    // `sort` puts undefined last.
+    const [key] = heads.toSorted()
+    if (key === undefined) return undefined
+    yield key
+    for (const [at, range] of ranges.entries()) if (heads[at] === key) heads[at] = range.next().value
+  }
+}
+
 export function firstKeys(keys: Iterable<string>, limit: number): string[] {
   const head: string[] = []
   for (const key of keys) if (head.push(key) >= limit) break
