@@ -1,4 +1,5 @@
 /** [IM8] Infers the types of CSV columns, and converts their cells. */
+import { isIPv4 } from 'node:net'
 import { parseJson } from './input.ts'
 import { excerpt, InvalidRow } from './record.ts'
 
@@ -12,7 +13,9 @@ const numberForms: Readonly<Record<DecimalMark, RegExp>> = {
 }
 const plainInteger = /^(0|-?[1-9]\d{0,14})$/
 /** Postal codes, telephone numbers and long IDs. */
-const identifier = /^(0\d+|\+\d{7,}|-?\d{16,}|=".*")$/
+const identifier = /^(0\d+([.,]\d+)?|\+\d{7,}|-?\d{16,}|=".*")$/
+/** A colour or a short hash. Programs write scientific notation with one digit before the decimal mark. */
+const hexadecimal = /^\d{2,}e\d+$/i
 /** What a cell format adds to a number. */
 const decoration = /[\p{Sc}%()]|^'|-$/gu
 /** How a spreadsheet saves a number of 12 digits or more. */
@@ -30,6 +33,7 @@ export function inferType(cells: readonly string[]): ColumnType {
   const values = cells.map(cell => cell.trim()).filter(cell => cell !== '')
   const mostly = (test: (cell: string) => boolean): boolean => 2 * values.filter(test).length >= values.length
   if (values.length === 0 || values.some(cell => identifier.test(cell))) return 'string'
+  if (mostly(isIPv4)) return 'string'
   if (mostly(cell => booleanWord.test(cell))) return 'boolean'
   return mostly(cell => marksOf(cell.replace(decoration, '').trim()).length > 0) ? 'number' : 'string'
 }
@@ -54,6 +58,8 @@ export interface CellFormat {
   readonly type: ColumnType
   readonly source: 'option' | 'definition' | 'inferred'
   readonly decimal: DecimalMark | undefined
+  /** Only other columns suggest `decimal`, and the delimiter suggests the other mark. */
+  readonly isDecimalUncertain: boolean
   readonly delimiter: string
 }
 
@@ -86,6 +92,8 @@ function parseNumber(text: string, format: CellFormat): number {
     throw new InvalidRow(
       `${excerpt(text)} would lose characters as a number, but the earlier rows have numbers`,
     )
+  if (format.source === 'inferred' && hexadecimal.test(text))
+    throw new InvalidRow(`${excerpt(text)} may be a code or a number in scientific notation`)
   const mark = decimalMarkFor(text, format)
   const digits = text
     .replace(mark === '.' ? /[,'’\s]/g : /[.'’\s]/g, '')
@@ -94,12 +102,15 @@ function parseNumber(text: string, format: CellFormat): number {
   const value = Number(digits)
   const significant = digits.replace(/e.*|\D/gi, '').replace(/^0+|0+$/g, '')
   const isUnsafe = !/e/i.test(digits) && Math.abs(value) > Number.MAX_SAFE_INTEGER
-  if (!Number.isFinite(value) || isUnsafe || significant.length > 17)
+  const isUnderflow = value === 0 && significant !== ''
+  if (!Number.isFinite(value) || isUnsafe || isUnderflow || significant.length > 17)
     throw new InvalidRow(`${excerpt(text)} has too many digits for a number`)
   return value
 }
 
-function decimalMarkFor(text: string, { decimal, delimiter }: CellFormat): DecimalMark {
+function decimalMarkFor(text: string, { decimal, isDecimalUncertain, delimiter }: CellFormat): DecimalMark {
+  if (isDecimalUncertain && text.includes(decimal === ',' ? '.' : ',') && marksOf(text).length > 1)
+    throw ambiguousNumber(text)
   if (decimal !== undefined && numberForms[decimal].test(text)) return decimal
   const [mark, other] = marksOf(text)
   if (mark === undefined) throw new InvalidRow(`${excerpt(text)} is not a plain number`)
@@ -107,9 +118,12 @@ function decimalMarkFor(text: string, { decimal, delimiter }: CellFormat): Decim
     throw new InvalidRow(`${excerpt(text)} does not use the decimal mark "${decimal}" (--decimal)`)
   // In a comma-separated file, 1.234 has a decimal point unless other values contradict that.
   const isAmbiguous = other !== undefined && (delimiter === ',' ? /,/ : /[.,]/).test(text)
-  if (isAmbiguous)
-    throw new InvalidRow(
-      `${excerpt(text)} may have a decimal mark or a thousands separator: add --decimal point or --decimal comma`,
-    )
+  if (isAmbiguous) throw ambiguousNumber(text)
   return mark
+}
+
+function ambiguousNumber(text: string): InvalidRow {
+  return new InvalidRow(
+    `${excerpt(text)} may have a decimal mark or a thousands separator: add --decimal point or --decimal comma`,
+  )
 }

@@ -49,6 +49,8 @@ interface Column extends CellFormat {
 }
 
 const delimiters = [',', ';', '\t', '|']
+/** As SQL databases export a missing value. */
+const nullMarkers = ['NULL', '\\N']
 const maxTitleLines = 20
 const sampleLimits = { rows: 10_000, length: 2 << 20 } as const
 
@@ -132,7 +134,12 @@ async function* parseRows(
   delimiter: string,
   line: number,
 ): AsyncGenerator<CsvRow[]> {
-  const parser = new RowParser({ delimiter, record_delimiter: '\n', relax_column_count: true, trim: true })
+  const parser = new RowParser({
+    delimiter,
+    record_delimiter: '\n',
+    relax_column_count: true,
+    trim: true,
+  })
   parser.line = line
   const feed = (chunk?: string): Promise<void> =>
     new Promise((resolve, reject) => {
@@ -207,12 +214,27 @@ function columnsOf(
       reporter.warning(
         `column ${excerpt(name)} has dates in a regional format, such as ${excerpt(date)}; they stay text`,
       )
+    const marker =
+      chosen === undefined && type === 'string' ? cells.find(cell => nullMarkers.includes(cell)) : undefined
+    if (marker !== undefined)
+      reporter.warning(
+        `column ${excerpt(name)} is imported as text, including ${marker}: for a missing value, leave the cell empty`,
+      )
     return { name, type, source, cells }
   })
   const decimal =
     options.decimal ??
     inferDecimalMark(columns.flatMap(({ type, cells }) => (type === 'number' ? cells : [])))
-  return columns.map(({ cells: _, ...column }) => ({ ...column, decimal, delimiter: options.delimiter }))
+  const { delimiter } = options
+  const isUnusual =
+    options.decimal === undefined &&
+    ((delimiter === ',' && decimal === ',') || (delimiter === ';' && decimal === '.'))
+  return columns.map(({ cells, ...column }) => ({
+    ...column,
+    decimal,
+    isDecimalUncertain: isUnusual && inferDecimalMark(cells) === undefined,
+    delimiter,
+  }))
 }
 
 function headerProblem(names: readonly string[], { key, columns }: CsvOptions): string | undefined {

@@ -67,6 +67,7 @@ export class ExportRows {
   #entryRows = 0
   #withoutClock = 0
   #foreignValues = 0
+  #pendingSagas = 0
 
   constructor(staging: Staging, cluster: Cluster, selection: ExportSelection, reporter: Reporter) {
     this.#staging = staging
@@ -170,6 +171,7 @@ export class ExportRows {
     if (value.collections !== undefined && !headsSchema.safeParse(value.collections).success)
       throw new InvalidRow('each of "value.collections" must have a generation and a length')
     this.#noteType(type, value.form ?? 1)
+    this.#pendingSagas += value.outbox?.length ?? 0
     const sourceMs = typeof clockMs === 'number' ? clockMs : this.#selection.sourceUptimeMs
     if (value.timers !== undefined && sourceMs === undefined) this.#withoutClock += 1
     return { ...owner, value: carried(value, -(sourceMs ?? 0)), actor: {} }
@@ -213,6 +215,10 @@ export class ExportRows {
     if (type !== undefined && !this.stateVersions.has(type))
       throw invalidInput(`the export has no actors of the type ${excerpt(type)}`)
     this.#checkCollections()
+    if (this.#pendingSagas > 0)
+      this.#reporter.warning(
+        `the export has ${counted(this.#pendingSagas, 'pending saga request')} ("outbox"), which the target starts even if the source cluster has done so since`,
+      )
     if (this.#withoutClock === 0) return
     this.#reporter.warning(
       `this export of release 0.3.0 lacks the remaining time of the timers of ${counted(this.#withoutClock, 'actor')}, so they ` +

@@ -30,13 +30,16 @@ const binaryFormats: Readonly<Record<string, string>> = {
   '28b52ffd': 'compressed: pipe it through unzstd, and import standard input (-)',
 }
 
-/** All line endings become line feeds. */
+/** Line endings become line feeds. If the first one already is, the text is unchanged, because a cell may contain CR. */
 export async function* decodeInput(bytes: AsyncIterable<Buffer>, encoding?: string): AsyncGenerator<string> {
   const remedy = 'name its encoding, as in --encoding windows-1252, or save it as UTF-8'
   const decoder = new ChunkDecoder('the input', { encoding, remedy })
   let isFirst = true
   let endedWithReturn = false
+  let firstEnding: string | undefined
   const normalize = (text: string): string => {
+    firstEnding ??= /[\r\n]/.exec(text)?.[0]
+    if (firstEnding !== '\r') return text
     const rest = endedWithReturn && text.startsWith('\n') ? text.slice(1) : text
     if (text !== '') endedWithReturn = text.endsWith('\r')
     return rest.replace(/\r\n?/g, '\n')

@@ -6,6 +6,7 @@ import { Failure } from '../process/failure.ts'
 import { ndjson, staged, Wallet } from './import.fixture.ts'
 import { type ConflictPolicy, Loader } from './loader.ts'
 import { SocketTarget } from './socket-target.ts'
+import type { StageOptions } from './stage.ts'
 import { Retryable, type Target } from './target.ts'
 
 let member: Awaited<ReturnType<typeof startOrders>>
@@ -34,10 +35,11 @@ async function load(
   onConflict: ConflictPolicy,
   commit: Target['commit'] = real.commit.bind(real),
   pauses: number[] = [],
+  options: StageOptions = {},
 ) {
   const { staging, reporter, result } = await staged(
     ndjson(rows),
-    { type: 'wallets', actor: Wallet as unknown as Actor },
+    { type: 'wallets', actor: Wallet as unknown as Actor, ...options },
     real,
   )
   const target: Target = {
@@ -110,6 +112,17 @@ test('[IM4] a retry after a lost response keeps later changes and deletions', as
     { zip: 'later' },
     { zip: '' },
   ])
+})
+
+test('[IM4] a run does not resume past records that an interrupted one omitted or skipped', async () => {
+  const rows = [{ id: 'omitted/a', balance: -1 }, { id: 'omitted/b' }]
+  await expect(load(rows, 'fail', crash, [], { skipInvalid: true })).rejects.toThrow('killed')
+  await expect(load(rows, 'fail', undefined, [], { actor: undefined })).rejects.toThrow('add --restart')
+  expect(await load(rows, 'fail', undefined, [], { skipInvalid: true })).toMatchObject({ created: 1 })
+
+  const changed = [{ id: 'omitted/b', balance: 2 }]
+  await expect(load(changed, 'skip', crash)).rejects.toThrow('killed')
+  await expect(load(changed, 'replace')).rejects.toThrow('add --restart')
 })
 
 test('[IM4] a delayed batch is rejected, even if its rows were deleted', async () => {

@@ -75,10 +75,16 @@ export class Loader {
     return sum
   }
 
-  /** Reads the checkpoints of an earlier run. */
+  /** Reads the checkpoints of an earlier run. Throws `Failure` if it has passed over records that this run must write. */
   async resume(): Promise<void> {
     await this.#eachLane(async lane => {
       await this.#readCheckpoint(lane)
+      const { after, counts } = lane.checkpoint
+      const hasOmitted = this.#staging.countThrough(lane, after) > totalOf(counts)
+      if (hasOmitted || (counts.skipped > 0 && this.#options.onConflict === 'replace'))
+        throw new Failure(
+          'an interrupted import of this input omitted or skipped records that these options include: resume it with its own options, or add --restart',
+        )
       return false
     })
   }

@@ -96,6 +96,7 @@ export interface ActorRowOptions {
   readonly key: string | undefined
   /** False for a `recordedActor`. */
   readonly isComplete: boolean
+  readonly replacesExisting: boolean
   readonly staging: Staging
   readonly reporter: Reporter
 }
@@ -143,6 +144,7 @@ export class ActorRows implements PlainRows {
   #build(key: string, given: Fields, line: number): ImportRecord {
     const actor = this.#actor
     const initial = firstState(actor)
+    if (this.#options.replacesExisting) this.#reportResets(initial.state, given, line)
     // A recorded default may be a random ID. The application adds missing fields when it reads the actor (AP36).
     const state: Record<string, unknown> = this.#options.isComplete ? { ...initial.state } : {}
     const replaces = collectionsOf(actor).filter(name => Object.hasOwn(given, name))
@@ -171,6 +173,16 @@ export class ActorRows implements PlainRows {
     }
   }
 
+  #reportResets(initial: object, given: Fields, line: number): void {
+    for (const name of Object.keys(initial)) {
+      if (Object.hasOwn(given, name) || this.#reported.has(name)) continue
+      this.#reported.add(name)
+      this.#options.reporter.warning(
+        `line ${line} has no field ${excerpt(name)}: --on-conflict replace resets it to its initial value`,
+      )
+    }
+  }
+
   #fieldValue(name: string, value: unknown): unknown {
     if (!this.#names.has(name)) this.#checkUnknownField(name)
     const expected = this.fieldTypes.get(name)
@@ -195,7 +207,7 @@ export class ActorRows implements PlainRows {
       throw new InvalidRow(
         `${problem}: remove it, or add --module if it is a collection or an optional field`,
       )
-    if (this.#reported.size === maxReportedFields) return
+    if (this.#reported.size >= maxReportedFields) return
     this.#reported.add(name)
     this.#options.reporter.warning(`${problem}; it is imported as an additional field`)
   }

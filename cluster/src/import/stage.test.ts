@@ -32,11 +32,40 @@ test.for<[string, string | Buffer[], StageOptions?]>([
   expect(values).toEqual(expected)
 })
 
+test('[IM8] addresses, codes and carriage returns in cells are preserved', async () => {
+  const { values } = await staged('id,ip,kg,code,text\na,192.168.100.200,1.250,01.10,"x\r\ny\rz"\r\n')
+  expect(values).toEqual({ a: { ip: '192.168.100.200', kg: 1.25, code: '01.10', text: 'x\r\ny\rz' } })
+})
+
+test('[IM8] the null marker of a database causes a warning', async () => {
+  expect((await staged('id,n\na,NULL\nb,NULL\nc,5')).messages).toEqual([
+    expect.stringContaining('including NULL'),
+  ])
+})
+
+test('[IM6] a newer module and fields that are reset cause one warning each', async () => {
+  const state = { fields: {}, counters: {} }
+  const record = { version: 1, revision: 1, mayOmit: false, accepted: state, latest: state }
+  const { messages } = await staged(
+    'id,balance\na,1\nb,2',
+    { type: 'wallets', actor: Wallet as unknown as Actor, onConflict: 'replace' },
+    { ...clusterWith('app'), initialState: async () => record },
+  )
+  expect(messages).toEqual([
+    expect.stringContaining('the application defines version 1'),
+    expect.stringContaining('line 2 has no field "zip"'),
+  ])
+})
+
 const lateZip = `id,zip\n${Array.from({ length: 10_000 }, (_, id) => `${id},80331\n`).join('')}x,01067\n`
 const exported = exportOf([{ key: 'a', value: 1 }], 'kv')
 
 test.for<[RegExp, string | Buffer[]]>([
   [/line 2 is not valid UTF-8.*--encoding windows-1252/, windows1252],
+  [/^line 2: .*"1.250" may have a decimal mark/, 'id,tags,kg\na,"1,2",1.250'],
+  [/^line 2: .*"1,250" may have a decimal mark/, 'id;release;kg\na;2.5;1,250'],
+  [/^line 3: .*"557e90" may be a code/, 'id,colour\na,314659\nb,557e90'],
+  [/^line 2: .*too many digits/, 'id,n\na,1e-400'],
   [/compressed/, [gzipSync(clean)]],
   [/empty/, '\n'],
   [/^line 2: .*"1.234" may have a decimal mark/, 'id;n\na;1.234'],
@@ -137,4 +166,12 @@ test('[IM1] an export must have every entry of its collections, also after packe
     clusterWith('app'),
   )
   expect(messages).toEqual(['line 5: the export lacks entry 502 of "ledger" of actor wallets "a"'])
+})
+
+test('[IM2] a pending saga request is kept, with a warning', async () => {
+  const value = { state: {}, outbox: [{ type: 'receipts', key: 'a', args: {}, atMs: 1 }] }
+  expect(await staged(exportOf([{ key: 'a/wallets', value }]), {}, clusterWith('app'))).toMatchObject({
+    values: { 'a/wallets': value },
+    messages: [expect.stringContaining('1 pending saga request')],
+  })
 })

@@ -28,6 +28,7 @@ export interface StageOptions extends ExportSelection, CsvOptions {
   /** The definition of `type`. */
   readonly actor?: Actor | undefined
   readonly onDuplicate?: 'fail' | 'first' | 'last' | undefined
+  readonly onConflict?: string | undefined
   readonly skipInvalid?: boolean | undefined
 }
 
@@ -163,11 +164,13 @@ async function stageExport(
     const record = await cluster.initialState(type)
     for (const name of Object.keys(record?.latest.counters ?? {})) staging.counterNames.get(type)?.add(name)
     if (record !== undefined && record.version < version)
-      reporter.warning(
-        `${type} has states of version ${version}, but the application defines version ${record.version}: their calls fail until it is updated`,
-      )
+      reporter.warning(newerStates(type, version, record.version))
   }
   return { invalid, duplicates: 0, excluded: exported.excluded }
+}
+
+function newerStates(type: string, version: number, deployed: number): string {
+  return `${type} has states of version ${version}, but the application defines version ${deployed}: their calls fail until it is updated`
 }
 
 async function stagePlain(
@@ -218,10 +221,20 @@ async function plainRowsFor(
     if (type === undefined)
       throw invalidInput('the target is an application: name the actor type of the rows with --type')
     rejectOptions({ value }, 'actors')
-    const definition = actor ?? recordedActor(type, await cluster.initialState(type))
+    const record = await cluster.initialState(type)
+    const definition = actor ?? recordedActor(type, record)
+    const { version = 1 } = definition.definition
+    if (record !== undefined && record.version < version)
+      reporter.warning(newerStates(type, version, record.version))
     if (actor === undefined)
       reporter.warning('without --module, rows are not checked against schemas, counter bounds and indexes')
-    return new ActorRows(definition, { key, isComplete: actor !== undefined, staging, reporter })
+    return new ActorRows(definition, {
+      key,
+      isComplete: actor !== undefined,
+      replacesExisting: options.onConflict === 'replace',
+      staging,
+      reporter,
+    })
   }
   if (type !== undefined)
     throw invalidInput('the target is a standalone cluster: use --keyspace instead of --type')

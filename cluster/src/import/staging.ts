@@ -24,6 +24,7 @@ const queries = {
   replace: 'INSERT OR REPLACE INTO records VALUES (?, ?, ?, ?)',
   get: `${selectRecords} WHERE lane = ? AND key = ?`,
   after: `${selectRecords} WHERE lane = ? AND key > ? ORDER BY key`,
+  countThrough: 'SELECT count(*) FROM records WHERE lane = ? AND key <= ?',
   withEntries: `${selectRecords} WHERE hasEntries`,
   first: `${selectRecords} ORDER BY rowid LIMIT ?`,
   addEntry: 'INSERT OR IGNORE INTO entries VALUES (?, ?, ?, ?, ?)',
@@ -125,6 +126,11 @@ export class Staging {
       if (rows >= maxRows || bytes >= maxBytes) break
     }
     return records
+  }
+
+  /** The number of a lane's records up to and including a key. */
+  countThrough({ keyspace, index }: Lane, key: string): number {
+    return this.#statements.countThrough.get(this.#laneId(keyspace, index), key) as number
   }
 
   *withEntries(): Generator<ImportRecord> {
