@@ -75,7 +75,8 @@ test('[XP5] another node replaces one that fails while it sends', async () => {
     else if (path === '/n2/admin/backup') response.end(bytes)
     else {
       const nodes = ['n1', 'n2'].map(id => ({ id, url: `${url}/${id}` }))
-      response.setHeader('Content-Type', 'application/json').end(JSON.stringify({ nodes }))
+      const node = path?.match(/^\/(n\d)\//)?.[1]
+      response.setHeader('Content-Type', 'application/json').end(JSON.stringify({ node, nodes }))
     }
   })
   const url = await listen(server)
