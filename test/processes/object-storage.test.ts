@@ -9,7 +9,7 @@ import { createInterface } from 'node:readline'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { actor, type Joined, type JoinOptions, join as joinCluster } from '../../cluster/src/app/index.ts'
 import { SegmentedLog } from '../../cluster/src/backup/archive-log.ts'
-import { catalogOf, rangesIn } from '../../cluster/src/backup/catalog.ts'
+import { catalogOf, findRestorePoint, rangesIn } from '../../cluster/src/backup/catalog.ts'
 import { readBackup, writeBackup } from '../../cluster/src/backup/file.ts'
 import { encodeFrame } from '../../cluster/src/backup/format.ts'
 import { removeBackup, uniqueName } from '../../cluster/src/backup/segments.ts'
@@ -113,6 +113,80 @@ test('[BU87, BU88] a single process returns on an empty machine, repeatedly, wit
   await expect(start({ ...options, identity: undefined })).rejects.toThrow(
     'is encrypted: give its private key',
   )
+})
+
+test('[BU94] a replacement that starts too early has the last writes of the old process', async () => {
+  const options = { restore: folder, identity, backup: { folder, encryption } }
+  const old = await start(options)
+  await until('it has a restore point', async () =>
+    (await minio.objects(folder)).some(url => /age\.log\/0/.test(url)),
+  )
+  // Only a restore lists the whole prefix.
+  let listings = 0
+  minio.fault = ({ url = '' }) => {
+    if (/prefix=[^&]*%2B1%2F(&|$)/.test(url)) listings++
+    return undefined
+  }
+  const replacement = start(options)
+  await until('the replacement waits', () => listings >= 3)
+  await add(old)
+  await old.leave()
+  expect(await add(await replacement)).toBe(2)
+})
+
+test('[BU88] the restore point of a shutdown is preferred to a full backup of the same second', async () => {
+  const file = `${folder}/shop-${uniqueName(0, false)}`
+  for (const url of [file, `${folder}/shop-${uniqueName(1_000, false)}`])
+    await writeBackup(url, syntheticBackup(0))
+  const log = new SegmentedLog({ storage: bucket, recipients: undefined, spoolOf: String, sizeOf: () => 1 })
+  await log.append(await log.start(file), Buffer.alloc(0), { type: 'moment', atMs: 1_000, cuts: {} }, 0)
+  expect(await findRestorePoint(folder)).toMatchObject({ file })
+})
+
+test('[BU89] retention deletes earlier timelines, except one with writes that a restore left behind', async () => {
+  const backup = { folder, encryption, momentsMs: 1_000, everyMs: 2_000, keep: 1 }
+  const timelines = async (): Promise<string[]> => [
+    ...new Set((await rangesIn(folder)).map(({ timeline }) => timeline)),
+  ]
+  const original = await start({ backup })
+  const manual = newPath()
+  await add(original)
+  await nextRestorePoint()
+  await original.backup(manual)
+  await add(original)
+  await nextRestorePoint()
+  await original.leave()
+  const endMs = Date.now() + 1_000
+  await until('its last second is over', () => Date.now() > endMs)
+  const abandoned = (await rangesIn(folder)).at(-1)?.file
+  await (await start({ restore: manual, identity, backup })).leave()
+  for (const count of [2, 3]) {
+    const previous = (await timelines()).at(-1) ?? ''
+    const app = await start({ restore: folder, identity, backup })
+    expect(await add(app)).toBe(count)
+    await until('the previous timeline is deleted', async () => !(await timelines()).includes(previous))
+    await app.leave()
+  }
+  expect(await timelines()).toEqual(['original', expect.stringMatching(/^restore-/)])
+  expect(await minio.objects(folder)).toContain(abandoned)
+})
+
+test('[BU25] a new process removes what a process that died before its first backup left long ago', async () => {
+  const [old, recent] = [`${folder}/app-old.next`, `${folder}/app-recent.next`]
+  for (const url of [old, `${old}.log/0000000000`, recent]) await bucket.create(url, Buffer.of(1))
+  const list = bucket.list.bind(bucket)
+  const backdating = vi.spyOn(Bucket.prototype, 'list').mockImplementation(async (...args) => {
+    const { files, folders } = await list(...args)
+    return {
+      folders,
+      files: files.map(file =>
+        file.name === 'app-old.next' ? { ...file, mtimeMs: file.mtimeMs - 3_600_000 } : file,
+      ),
+    }
+  })
+  onTestFinished(() => backdating.mockRestore())
+  await (await start({ backup: { folder } })).leave()
+  expect((await minio.objects(folder)).filter(url => /app-(old|recent)/.test(url))).toEqual([recent])
 })
 
 test('[BU84] a bucket that cannot be read never counts as empty', async () => {

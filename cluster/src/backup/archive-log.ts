@@ -52,7 +52,7 @@ export interface ArchiveLog {
   /** Undefined if the backup cannot be continued. */
   findEnd(file: string): Promise<LogEnd | undefined>
   /** Adds `log` frames, and then `state` if it is a restore point. */
-  append(end: LogCursor, frames: Uint8Array, state: LogState): Promise<LogCursor>
+  append(end: LogCursor, frames: Uint8Array, state: LogState, nextInMs?: number): Promise<LogCursor>
   /** Appends a part of another log. */
   copy(end: LogCursor, from: LogCursor, to: LogCursor): Promise<LogCursor>
 }
@@ -184,7 +184,7 @@ export class SegmentedLog implements ArchiveLog {
     }
   }
 
-  async append(end: LogCursor, frames: Uint8Array, state: LogState): Promise<LogCursor> {
+  async append(end: LogCursor, frames: Uint8Array, state: LogState, nextInMs?: number): Promise<LogCursor> {
     const { storage, recipients } = this.#options
     // [BU92] The label is public, so it omits the tokens of a restore point.
     const label: SegmentLabel = {
@@ -192,6 +192,7 @@ export class SegmentedLog implements ArchiveLog {
       hasPoint: 'type' in state,
       atMs: state.atMs,
       cuts: state.cuts,
+      ...(nextInMs !== undefined && { nextInMs }),
     }
     // [BU25] Other nodes remove a spool that has stopped changing.
     if (end.file === this.#spool && label.hasPoint) await storage.touch(end.file)

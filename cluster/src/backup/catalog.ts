@@ -41,6 +41,8 @@ export interface RestorePoint {
   readonly bytes: number
   /** Replaces `bytes` if the backup is not a plain local file. */
   readonly extent?: Extent
+  /** [BU94] When its writer planned the next one, if known. */
+  readonly nextInMs?: number
   /** Problems that do not prevent the restore. Callers must show them. */
   readonly warnings: readonly string[]
 }
@@ -132,7 +134,15 @@ export async function findWith(
       if (byHistory(rangesOf(entries)).length > 1) {
         warnings.push(`${path} has several timelines, of which only one covers this time. ${heading(best)}`)
       }
-      return { file, atMs: checked.last?.atMs ?? fromMs, bytes, ...(extent && { extent }), warnings }
+      const nextInMs = checked.last?.nextInMs
+      return {
+        file,
+        atMs: checked.last?.atMs ?? fromMs,
+        bytes,
+        ...(nextInMs !== undefined && { nextInMs }),
+        ...(extent && { extent }),
+        warnings,
+      }
     }
     // The corruption is in a part that the first pass did not check.
     const corrupt = {
@@ -167,7 +177,10 @@ function select(path: string, entries: readonly Entry[], atMs?: number, timeline
     throw reject('has backups of several timelines or clusters: select one with --timeline, or name a file')
   }
   // Of equal candidates, the newest file has the least log to replay.
-  const best = candidates.reduce((one, other) => (other.toMs >= one.toMs ? other : one))
+  const newest = candidates.reduce((one, other) => (other.toMs >= one.toMs ? other : one))
+  // [BU88] But a full backup from the second of a shutdown may lack the last writes.
+  const closed = new Set(entries.filter(({ last }) => last?.nextInMs === 0).map(({ file }) => file))
+  const best = candidates.findLast(({ file, toMs }) => toMs === newest.toMs && closed.has(file)) ?? newest
   if (atMs !== undefined || !entries.some(entry => mayHideLaterPoint(entry, best, timeline))) return best
   const remedy = `To use the last intact restore point, add --at ${quoted(formatTimestamp(best.toMs))}`
   throw new Failure([...errors, 'Later restore points may be lost; nothing was changed.', remedy].join('\n'))

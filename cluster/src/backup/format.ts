@@ -40,6 +40,8 @@ export interface Timeline {
   readonly name?: string
   /** The ID of the timeline or original cluster from which it forked. Releases before 0.4.0 may omit the latter. */
   readonly parent?: string
+  /** The ID of its oldest known ancestor, which relates timelines after those between them were deleted. */
+  readonly origin?: string
   /** The restore point from which it started. */
   readonly forkedAtMs?: number
   /** When the restore took place. */
@@ -63,6 +65,11 @@ export interface SecuritySettings {
 export interface SavedTokens {
   readonly version: number
   readonly tokens: readonly DisabledToken[]
+}
+
+export interface Retention {
+  readonly keep: number
+  readonly everyMs: number
 }
 
 export interface Begin {
@@ -94,9 +101,19 @@ export interface Begin {
   readonly estimatedBytes?: number
   /** [BU93] The public keys for which the node is configured to encrypt backups. */
   readonly recipients?: readonly string[]
+  /** [BU89] The settings of a node that schedules backups in a bucket. */
+  readonly retention?: Retention
 }
 
-type HeaderField = 'clusterId' | 'timeline' | 'level' | 'sequence' | 'isUpgraded' | 'recipients' | 'salvage'
+type HeaderField =
+  | 'clusterId'
+  | 'timeline'
+  | 'level'
+  | 'sequence'
+  | 'isUpgraded'
+  | 'recipients'
+  | 'retention'
+  | 'salvage'
 
 /** The part of the first frame that selection and retention need. */
 export type BackupHeader = Pick<Begin, 'cluster' | 'madeMs'> & {
@@ -140,6 +157,8 @@ export interface SegmentLabel {
   readonly type: 'segment'
   /** Whether the segment ends with a restore point. */
   readonly hasPoint: boolean
+  /** [BU94] The time until the next restore point, or 0 after a shutdown. Only a node without peers records it. */
+  readonly nextInMs?: number
   /** The time of the last restore point so far, in Unix milliseconds. */
   readonly atMs: number
   /** Where the logs end after this segment. */

@@ -3,7 +3,13 @@ import { stat } from 'node:fs/promises'
 import { isBucket } from '../config/backup.ts'
 import { Failure } from '../process/failure.ts'
 import { isEncrypted, Keyring, MissingKey, readHead } from './encryption.ts'
-import { type BackupFrame, type BackupHeader, readEncodedFrames, readFrames } from './format.ts'
+import {
+  type BackupFrame,
+  type BackupHeader,
+  readEncodedFrames,
+  readFrames,
+  type SegmentLabel,
+} from './format.ts'
 import {
   listSegments,
   logSuffix,
@@ -29,7 +35,7 @@ export interface Extent {
 
 export interface Contents extends Pick<Inspection, 'bytes' | 'damage' | 'tornBytes'> {
   readonly begin?: BackupHeader | undefined
-  readonly last?: { readonly atMs: number }
+  readonly last?: Pick<SegmentLabel, 'atMs' | 'nextInMs'>
   /** Absent for a plain local file. */
   readonly extent?: Extent
   /** The `damage` is only the lack of a key. */

@@ -93,7 +93,7 @@ export class RestorePointWriter {
     return isSpool(end) || end.logBytes > this.#limits(end).rotateBytes || end.segments > rotateSegments
   }
 
-  /** Makes a restore point due. The result tells whether a backup has one that started after this call. */
+  /** Makes the last restore point before a shutdown due. The result tells whether a backup has one that started after this call. */
   requestPoint(): () => boolean {
     const request = ++this.#requests
     return () => this.#storedRequests >= request
@@ -194,7 +194,10 @@ export class RestorePointWriter {
     const atMs = Math.max(nextSecond(nowMs), archive.atMs)
     const hasNewTokens = tokens !== undefined && tokens.version !== archive.tokensVersion
     const cuts = Object.fromEntries(archive.positions)
-    await this.#flush(archive, { type: 'moment', atMs, cuts, ...(hasNewTokens && { tokens }) })
+    const point: Moment = { type: 'moment', atMs, cuts, ...(hasNewTokens && { tokens }) }
+    const isAlone = new Set(Object.values(map.groups).flatMap(({ members }) => members)).size === 1
+    const nextInMs = requests > 0 ? 0 : everyMs
+    await this.#flush(archive, point, isAlone ? nextInMs : undefined)
     archive.atMs = atMs
     if (hasNewTokens) archive.tokensVersion = tokens.version
     if (!isSpool(archive.end)) {
@@ -245,7 +248,7 @@ export class RestorePointWriter {
   }
 
   /** Writes the buffered log, and then the restore point. */
-  async #flush(archive: Archive, point?: Moment): Promise<void> {
+  async #flush(archive: Archive, point?: Moment, nextInMs?: number): Promise<void> {
     const { end } = archive
     if (end.logBytes > this.#limits(end).maxBytes)
       throw new RangeEnded(`${end.file} is too large for more restore points`)
@@ -255,7 +258,7 @@ export class RestorePointWriter {
       ),
     )
     const state = point ?? { atMs: archive.atMs, cuts: Object.fromEntries(archive.positions) }
-    archive.end = await this.#ports.log.append(end, Buffer.concat(frames), state)
+    archive.end = await this.#ports.log.append(end, Buffer.concat(frames), state, nextInMs)
     archive.buffered.clear()
     archive.bufferedBytes = 0
   }

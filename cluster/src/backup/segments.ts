@@ -67,7 +67,7 @@ export function layoutOf({ map, level }: Pick<Begin, 'map' | 'level'>): string {
 export function labelOf(begin: Begin): BackupLabel {
   const { cluster, clusterId, timeline, madeMs, level, sequence, isUpgraded, recipients, map } = begin
   const header = { cluster, clusterId, timeline, madeMs, level, sequence, isUpgraded, recipients }
-  return { ...header, map: { id: map.id }, layout: layoutOf(begin) }
+  return { ...header, retention: begin.retention, map: { id: map.id }, layout: layoutOf(begin) }
 }
 
 export async function readBegin(file: string, plaintext: AsyncIterable<Uint8Array>): Promise<Begin> {

@@ -17,6 +17,7 @@ export interface SourcePorts {
   readonly dataDisk?: DataDisk
   readonly cluster: string
   readonly encryption?: BackupEncryption | false | undefined
+  readonly retention?: Begin['retention']
   readonly keyspaces: NonNullable<Begin['keyspaces']>
   /** As the directory has it now. Throws `Failure` if nobody can tell. */
   readonly map: () => Promise<ShardMap>
@@ -110,6 +111,7 @@ export class BackupSource {
     const security = this.#ports.security?.()
     const tokens = this.#ports.tokens?.()
     const recipients = recipientsOf(this.#ports.encryption)
+    const { retention } = this.#ports
     const begin: Begin = {
       ...first,
       // [BU9] Everything in it began before this time.
@@ -120,6 +122,7 @@ export class BackupSource {
       ...(security && { security }),
       ...(tokens && { tokens }),
       ...(recipients && { recipients }),
+      ...(retention && { retention }),
       ...(timeline && { timeline }),
       ...(sequence !== undefined && { sequence }),
     }

@@ -31,3 +31,13 @@ test('[BU87] a restore supersedes only the timelines of its cluster that had end
     ...supersededTimelines([original('a', 10), original('a', 22), restored('drill', 'a', 20)]),
   ]).toEqual([])
 })
+
+test('[BU87] timelines stay related after those between them were deleted', () => {
+  let timeline = newTimeline({ clusterId: 'a', madeMs: 5 } as Begin, 20)
+  for (const madeMs of [30, 40]) timeline = newTimeline({ timeline, madeMs } as unknown as Begin, madeMs)
+  const backups = [
+    { id: 'a', timeline: undefined, toMs: 10 },
+    { id: timeline.id, timeline, toMs: 50 },
+  ]
+  expect([...supersededTimelines(backups)]).toEqual(['a'])
+})

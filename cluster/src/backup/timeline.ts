@@ -9,10 +9,12 @@ export function newTimeline(begin: Begin, nowMs: number): RestoredTimeline {
   const id = randomUUID()
   const stamp = new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, '')
   const parent = begin.timeline?.id ?? begin.clusterId ?? begin.map.id
+  const origin = begin.timeline?.origin ?? begin.timeline?.parent
   return {
     id,
     name: `restore-${stamp}-${id.slice(0, 4)}`,
     ...(parent !== undefined && { parent }),
+    ...(origin !== undefined && { origin }),
     forkedAtMs: begin.madeMs,
     restorePoint: begin.id,
     startedMs: nowMs,
@@ -37,7 +39,10 @@ export function supersededTimelines(backups: readonly TimelineBackup[]): Readonl
   )
   const rootOf = (id: string): string => {
     let root = id
-    for (let depth = 0; depth < timelines.size; depth++) root = timelines.get(root)?.parent ?? root
+    for (let depth = 0; depth < timelines.size; depth++) {
+      const timeline = timelines.get(root)
+      root = timeline?.origin ?? timeline?.parent ?? root
+    }
     return root
   }
   const endsMs = new Map<string, number>()

@@ -6,6 +6,7 @@ export const timelineSchema = z.object({
   id: z.string(),
   name: z.string(),
   parent: z.string().exactOptional(),
+  origin: z.string().exactOptional(),
   /** The id of the restore point from which the timeline started. */
   restorePoint: z.string(),
   /** The time of that restore point. */

@@ -1,10 +1,12 @@
 /** The data folder of a node at its start: the map that it was created with, and the backup that it may restore. */
 import { rmSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { type ShardMap, withChangeListener } from '@synod/actors'
 import { monotonicMs, StorageError } from '@synod/runtime/host'
 import { Budget, errorMessage, nodeId } from '@synod/runtime/protocol'
-import { latestTimeline, NoBackups } from '../backup/catalog.ts'
+import { findRestorePoint, latestTimeline, NoBackups } from '../backup/catalog.ts'
 import { readBackup } from '../backup/file.ts'
+import { waitForPreviousWriter } from '../backup/previous-writer.ts'
 import {
   discardUnusedStore,
   hasStore,
@@ -131,6 +133,18 @@ async function prepareRestore(
   }).of(node)
   let staged: StagedBackup
   try {
+    if (followsOwnBucket && isAlone) {
+      await waitForPreviousWriter(path, {
+        latestPoint: () =>
+          findRestorePoint(path, undefined, latestTimeline, {
+            checksFrames: true,
+            identity: restore.identity,
+          }),
+        wallMs: Date.now,
+        sleep,
+        log,
+      })
+    }
     log('info', 'reading the backup', { path })
     const copies = await readBackup(path, atMs, followsOwnBucket ? latestTimeline : restore.timeline, {
       identity: restore.identity,

@@ -69,6 +69,7 @@ export function startBackups(
   const source = new BackupSource({
     dataDisk,
     encryption: backup?.encryption,
+    ...(backup && isBucket(backup.folder) && { retention: { keep: backup.keep, everyMs: backup.everyMs } }),
     storedLevel: () => running.storedLevel(),
     node: running,
     cluster,

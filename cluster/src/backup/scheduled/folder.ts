@@ -9,7 +9,15 @@ import type { DataDisk } from '../disk-space.ts'
 import { checkSha256 } from '../encryption.ts'
 import { sendBackup } from '../file.ts'
 import { type BackupHeader, readFrames } from '../format.ts'
-import { checksumFile, fileStamp, readHeader, removeBackup, uniqueName } from '../segments.ts'
+import {
+  checksumFile,
+  fileStamp,
+  listSegments,
+  readHeader,
+  readSegmentLabel,
+  removeBackup,
+  uniqueName,
+} from '../segments.ts'
 import type { BackupStream } from '../source.ts'
 import { Bucket } from '../storage/bucket.ts'
 import { Disk } from '../storage/disk.ts'
@@ -23,7 +31,17 @@ import {
   within,
 } from '../storage/storage.ts'
 import type { IsolatedFs } from './isolated-fs.ts'
-import { type BackupFile, expired, inOrder, isOwnedBy, type Owner } from './retention.ts'
+import {
+  type BackupFile,
+  expired,
+  expiredInherited,
+  type InheritedFile,
+  inheritedBy,
+  inOrder,
+  isOwnedBy,
+  type LabeledFile,
+  type Owner,
+} from './retention.ts'
 
 export interface FolderPorts {
   readonly cluster: string
@@ -58,7 +76,8 @@ export class BackupFolder {
   readonly #recipients: readonly string[] | undefined
   readonly #ports: FolderPorts
   #cache = new Map<string, CachedFile>()
-  #backups: readonly BackupFile[] = []
+  #backups: readonly LabeledFile[] = []
+  #inherited: readonly InheritedFile[] = []
   #draft: string | undefined
   #scanning: Promise<unknown> = Promise.resolve()
 
@@ -151,6 +170,41 @@ export class BackupFolder {
       if (!(await this.#isIntact(file))) old = expired(backups, this.#settings, corrupt.add(file))
     }
     for (const { file } of old) await removeBackup(this.#storage, file)
+    await this.#pruneInherited(backups.slice(old.length))
+  }
+
+  /** [BU89] */
+  async #pruneInherited(own: readonly BackupFile[]): Promise<void> {
+    const inherited = this.#inherited
+    const removable = new Set<InheritedFile>()
+    for (const backup of expiredInherited(inherited, own, this.#settings))
+      if (await this.#endsAtFork(backup)) removable.add(backup)
+    if (removable.size === 0) return
+    // A process that restores at each start has many backups, and must not download them all each time.
+    const corrupt = new Set<string>()
+    let intact = 0
+    for (const { file } of [...inherited, ...own].reverse()) {
+      if (!(await this.#isIntact(file))) corrupt.add(file)
+      else if (++intact >= this.#settings.keep) break
+    }
+    for (const backup of expiredInherited(inherited, own, this.#settings, corrupt))
+      if (removable.has(backup)) await removeBackup(this.#storage, backup.file)
+  }
+
+  /** False if its timeline may have writes that this cluster lacks. */
+  async #endsAtFork({ timelineFiles, forkedAtMs }: InheritedFile): Promise<boolean> {
+    if (timelineFiles.some(({ begin }) => begin.madeMs > forkedAtMs)) return false
+    // The previous backup receives the restore points until the newest one is complete.
+    for (const { file } of timelineFiles.slice(-2)) {
+      const last = (await listSegments(this.#storage, file)).segments.at(-1)
+      try {
+        if (last && (await readSegmentLabel(this.#storage, last.file)).atMs > forkedAtMs) return false
+      } catch (error) {
+        if (isContentError(error) || ['ENOENT', 'EACCES'].includes(codeOf(error))) return false
+        throw error
+      }
+    }
+    return true
   }
 
   async #scan(): Promise<void> {
@@ -160,7 +214,11 @@ export class BackupFolder {
     const { files: entries } = await this.#storage.list(folder, `${cluster}-`)
     const owner = this.#ports.owner()
     const cache = new Map<string, CachedFile>()
-    const found: (BackupFile & { readonly begin: BackupHeader })[] = []
+    const found: LabeledFile[] = []
+    // A bucket's own clock dates its objects, so a short-lived process can tell how long one has been unchanged.
+    const serverMs = isBucket(folder)
+      ? entries.reduce((max, { mtimeMs }) => Math.max(max, mtimeMs), 0)
+      : undefined
     for (const entry of entries) {
       const suffix = entry.name.slice(cluster.length + 1)
       const file = this.#path(suffix)
@@ -168,7 +226,8 @@ export class BackupFolder {
       let cached = this.#cache.get(file)
       if (cached?.size !== entry.size || cached.mtimeMs !== entry.mtimeMs) {
         const begin = Number.isNaN(atMs) ? undefined : await this.#readBegin(file)
-        cached = { ...entry, begin, unchangedSinceMs: monotonicMs() }
+        const idleMs = serverMs === undefined ? 0 : serverMs - entry.mtimeMs
+        cached = { ...entry, begin, unchangedSinceMs: monotonicMs() - idleMs }
       }
       cache.set(file, cached)
       const { begin } = cached
@@ -185,6 +244,7 @@ export class BackupFolder {
       found.filter(({ begin }) => isOwnedBy(begin, { ...owner, isUpgraded })),
       wallMs(),
     )
+    if (isBucket(folder)) this.#inherited = inheritedBy(this.#backups[0]?.begin.timeline, found)
     // [BU93] A failed scan stops backups and restore points. A restored cluster looks at the timeline that it came from.
     const previous =
       this.#backups.at(-1) ??

@@ -1,6 +1,5 @@
 /** Which files of a backup folder belong to a cluster, their order, and which have expired. Pure. */
-import type { BackupSettings } from '../../config/config.ts'
-import type { BackupHeader } from '../format.ts'
+import type { BackupHeader, Retention, Timeline } from '../format.ts'
 
 /** The tolerated difference between the wall clocks of nodes. */
 export const maxClockSkewMs = 60_000
@@ -35,7 +34,7 @@ export function isOwnedBy({ cluster, clusterId, timeline, map }: BackupHeader, o
 }
 
 /** [BU21] Oldest first. Files of earlier releases have no sequence number, and are placed by their time. */
-export function inOrder(files: readonly BackupFile[], wallMs: number): BackupFile[] {
+export function inOrder<File extends BackupFile>(files: readonly File[], wallMs: number): File[] {
   let previous = 0
   return files
     .toSorted((a, b) => a.atMs - b.atMs)
@@ -53,7 +52,7 @@ export function inOrder(files: readonly BackupFile[], wallMs: number): BackupFil
  */
 export function expired(
   files: readonly BackupFile[],
-  { keep, everyMs }: Pick<BackupSettings, 'keep' | 'everyMs'>,
+  { keep, everyMs }: Retention,
   corrupt: ReadonlySet<string> = new Set(),
 ): readonly BackupFile[] {
   let ageMs = 0
@@ -65,4 +64,47 @@ export function expired(
     successor = file
   }
   return []
+}
+
+export interface LabeledFile extends BackupFile {
+  readonly begin: BackupHeader
+}
+
+/** A backup of a timeline from which the cluster descends. */
+export interface InheritedFile extends LabeledFile {
+  /** The restore point at which the cluster's history left that timeline. */
+  readonly forkedAtMs: number
+  /** All backups of that timeline. */
+  readonly timelineFiles: readonly LabeledFile[]
+}
+
+/** [BU89] The backups of the history before a timeline that record their retention, oldest first. */
+export function inheritedBy(timeline: Timeline | undefined, files: readonly LabeledFile[]): InheritedFile[] {
+  const byTimeline = Map.groupBy(files, ({ begin }) => begin.timeline?.id ?? begin.clusterId)
+  const inherited: InheritedFile[] = []
+  for (let child = timeline; child?.parent !== undefined; ) {
+    const { parent, forkedAtMs = 0 } = child
+    const timelineFiles = inOrder(byTimeline.get(parent) ?? [], Number.POSITIVE_INFINITY)
+    byTimeline.delete(parent)
+    const earlier = timelineFiles.filter(({ begin }) => begin.retention && begin.madeMs <= forkedAtMs)
+    inherited.unshift(...earlier.map(file => ({ ...file, forkedAtMs, timelineFiles })))
+    child = timelineFiles[0]?.begin.timeline
+  }
+  return inherited
+}
+
+/** [BU89] The oldest inherited backups, as far as both these settings and those of their writers expire them. */
+export function expiredInherited(
+  inherited: readonly InheritedFile[],
+  own: readonly BackupFile[],
+  settings: Retention,
+  corrupt: ReadonlySet<string> = new Set(),
+): readonly InheritedFile[] {
+  const history = [...inherited, ...own]
+  const old = inherited.slice(0, expired(history, settings, corrupt).length)
+  const firstKept = old.findIndex(
+    ({ begin: { retention } }, at) =>
+      retention === undefined || at >= expired(history, retention, corrupt).length,
+  )
+  return firstKept === -1 ? old : old.slice(0, firstKept)
 }
