@@ -11,7 +11,9 @@ import { actor, type Joined, type JoinOptions, join as joinCluster } from '../..
 import { SegmentedLog } from '../../cluster/src/backup/archive-log.ts'
 import { catalogOf, findRestorePoint, rangesIn } from '../../cluster/src/backup/catalog.ts'
 import { readBackup, writeBackup } from '../../cluster/src/backup/file.ts'
-import { encodeFrame } from '../../cluster/src/backup/format.ts'
+import { type Begin, encodeFrame } from '../../cluster/src/backup/format.ts'
+import { BackupFolder } from '../../cluster/src/backup/scheduled/folder.ts'
+import { IsolatedFs } from '../../cluster/src/backup/scheduled/isolated-fs.ts'
 import { removeBackup, uniqueName } from '../../cluster/src/backup/segments.ts'
 import { Bucket } from '../../cluster/src/backup/storage/bucket.ts'
 import { readAll } from '../../cluster/src/backup/storage/storage.ts'
@@ -71,9 +73,18 @@ async function nextRestorePoint(): Promise<number> {
   return atMs
 }
 
-async function* syntheticBackup(mebibytes: number): AsyncGenerator<Uint8Array> {
+async function* syntheticBackup(mebibytes: number, fields: Partial<Begin> = {}): AsyncGenerator<Uint8Array> {
   const map = { epoch: 1, keyspaces: {}, groups: {} }
-  yield encodeFrame({ type: 'begin', format: 1, id: 'b', cluster: 'shop', madeMs: 1_000, level: 4, map })
+  yield encodeFrame({
+    type: 'begin',
+    format: 1,
+    id: 'b',
+    cluster: 'shop',
+    madeMs: 1_000,
+    level: 4,
+    map,
+    ...fields,
+  })
   for (let count = 0; count < mebibytes; count++)
     yield encodeFrame({ type: 'blocks', group: 'kv.0', blocks: randomBytes(1 << 20) })
   yield encodeFrame({ type: 'end', groups: [] })
@@ -169,6 +180,43 @@ test('[BU89] retention deletes earlier timelines, except one with writes that a 
   }
   expect(await timelines()).toEqual(['original', expect.stringMatching(/^restore-/)])
   expect(await minio.objects(folder)).toContain(abandoned)
+})
+
+test.for([
+  [2_000, false],
+  [3_000, true],
+] as const)('[BU89] after a fork at 2000, a parent that ends at %i is kept: %s', async ([atMs, isKept]) => {
+  const retention = { keep: 1, everyMs: 1_000 }
+  const parent = `${folder}/shop-${uniqueName(1_000, false)}`
+  const timeline = { id: 'child', parent: 'parent', forkedAtMs: 2_000 }
+  await writeBackup(parent, syntheticBackup(0, { clusterId: 'parent', retention }))
+  await writeBackup(
+    `${folder}/shop-${uniqueName(9_000, false)}`,
+    syntheticBackup(0, { clusterId: 'child', timeline }),
+  )
+  const backups = new BackupFolder({ folder, ...retention, momentsMs: 1_000 }, new IsolatedFs(), {
+    cluster: 'shop',
+    writerId: 'n1',
+    owner: () => ({
+      cluster: 'shop',
+      clusterId: 'child',
+      timelineId: 'child',
+      isRestored: true,
+      isUpgraded: false,
+    }),
+    wallMs: () => 9_000,
+    monotonicMs: () => 0,
+    log: () => undefined,
+  })
+  onTestFinished(() => backups.close())
+  await backups.scan()
+  await backups.log.append(await backups.log.start(parent), Buffer.alloc(0), {
+    type: 'moment',
+    atMs,
+    cuts: {},
+  })
+  await backups.prune()
+  expect((await minio.objects(folder)).includes(parent)).toBe(isKept)
 })
 
 test('[BU25] a new process removes what a process that died before its first backup left long ago', async () => {
