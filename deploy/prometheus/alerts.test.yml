@@ -281,7 +281,8 @@ tests:
         eval_time: 25m
         exp_alerts:
           - exp_labels: { severity: warning, token: web }
-            exp_annotations: { summary: "the token web expires soon or has expired; replace it, and revoke it" }
+            exp_annotations:
+              { summary: "the token web expires soon or has expired; replace it, and revoke it" }
       - { alertname: TokensDisabled, eval_time: 8m }
       - alertname: TokensDisabled
         eval_time: 25m
