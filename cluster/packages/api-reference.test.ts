@@ -34,7 +34,8 @@ test.each(['app', 'client'])('the library reference covers every export and opti
 
 test('the error reference covers every error and warning code', () => {
   const errors = read(join(referencePage, '../errors.md'))
-  const codes = sources.match(/(?<=')SYNOD_\w+/g) ?? []
+  const variables = ['SYNOD_OPTIONS', 'SYNOD_SECRET_FILE', 'SYNOD_ACCEPTED_SECRET_FILE']
+  const codes = (sources.match(/(?<=')SYNOD_\w+/g) ?? []).filter(name => !variables.includes(name))
   expect(codes).toContain('SYNOD_UNAVAILABLE')
   expect(codes.filter(code => !errors.includes(`\`${code}\``))).toEqual([])
 })
