@@ -16,6 +16,8 @@ const plainInteger = /^(0|-?[1-9]\d{0,14})$/
 const identifier = /^(0\d+([.,]\d+)?|\+\d{7,}|-?\d{16,}|=".*")$/
 /** A colour or a short hash. Programs write scientific notation with one digit before the decimal mark. */
 const hexadecimal = /^\d{2,}e\d+$/i
+/** Spreadsheets group digits with a no-break space. */
+const telephoneNumber = /^\+?\d{1,3}( \d{3}){2,}$/
 /** What a cell format adds to a number. */
 const decoration = /[\p{Sc}%()]|^'|-$/gu
 /** How a spreadsheet saves a number of 12 digits or more. */
@@ -94,18 +96,33 @@ function parseNumber(text: string, format: CellFormat): number {
     )
   if (format.source === 'inferred' && hexadecimal.test(text))
     throw new InvalidRow(`${excerpt(text)} may be a code or a number in scientific notation`)
+  if (format.source === 'inferred' && telephoneNumber.test(text))
+    throw new InvalidRow(`${excerpt(text)} may be a telephone number or an amount`)
   const mark = decimalMarkFor(text, format)
   const digits = text
     .replace(mark === '.' ? /[,'’\s]/g : /[.'’\s]/g, '')
     .replace(',', '.')
     .replace('−', '-')
   const value = Number(digits)
-  const significant = digits.replace(/e.*|\D/gi, '').replace(/^0+|0+$/g, '')
+  const significant = significantDigits(digits)
   const isUnsafe = !/e/i.test(digits) && Math.abs(value) > Number.MAX_SAFE_INTEGER
   const isUnderflow = value === 0 && significant !== ''
-  if (!Number.isFinite(value) || isUnsafe || isUnderflow || significant.length > 17)
+  if (!Number.isFinite(value) || isUnsafe || isUnderflow || isRounded(value, significant))
     throw new InvalidRow(`${excerpt(text)} has too many digits for a number`)
   return value
+}
+
+function significantDigits(text: string): string {
+  return text.replace(/e.*|\D/gi, '').replace(/^0+|0+$/g, '')
+}
+
+/** A double holds any 15 digits, but only some numbers of 16 or 17. */
+function isRounded(value: number, significant: string): boolean {
+  const { length } = significant
+  if (length <= 15) return false
+  return (
+    length > 17 || ![String(value), value.toPrecision(length)].map(significantDigits).includes(significant)
+  )
 }
 
 function decimalMarkFor(text: string, { decimal, isDecimalUncertain, delimiter }: CellFormat): DecimalMark {

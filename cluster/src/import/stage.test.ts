@@ -66,6 +66,8 @@ test.for<[RegExp, string | Buffer[]]>([
   [/^line 2: .*"1,250" may have a decimal mark/, 'id;release;kg\na;2.5;1,250'],
   [/^line 3: .*"557e90" may be a code/, 'id,colour\na,314659\nb,557e90'],
   [/^line 2: .*too many digits/, 'id,n\na,1e-400'],
+  [/^line 3: .*too many digits/, 'id,n\na,0.10000000000000001\nb,900719925474099.37'],
+  [/^line 2: .*may be a telephone number.*--column/, 'id,phone\na,555 123 456'],
   [/compressed/, [gzipSync(clean)]],
   [/empty/, '\n'],
   [/^line 2: .*"1.234" may have a decimal mark/, 'id;n\na;1.234'],
