@@ -1,5 +1,6 @@
 /** Validates TLS files before a process uses them (node/http/SPEC.md, TL4). */
 import type { X509Certificate } from 'node:crypto'
+import { createSecureContext } from 'node:tls'
 import { errorMessage } from '@synod/runtime/errors'
 import { ConfigError } from './config-error.ts'
 import {
@@ -25,7 +26,7 @@ import {
   validityProblem,
 } from './x509.ts'
 
-/** A certificate that has passed a handshake. */
+/** A certificate with its key and its chain. */
 export interface Identity {
   /** PEM text, as `node:tls` takes it. */
   readonly options: { readonly cert: string; readonly key: string; readonly ca: string[] }
@@ -61,19 +62,33 @@ export async function loadTls(
   read?: TlsFiles,
   isServerOnly = false,
 ): Promise<TlsMaterial> {
-  const files = read ?? (await readTlsFiles(settings))
+  const material = parseTls(settings, nodeHost, read ?? (await readTlsFiles(settings)), isServerOnly)
+  await checkHandshake(material, 'certFile', material.node)
+  if (material.server !== undefined) await checkHandshake(material, 'serverCertFile', material.server)
+  return material
+}
+
+/** The checks of `loadTls` that need no handshake. Throws `ConfigError`. */
+export function parseTls(
+  settings: TlsSettings,
+  nodeHost: string | undefined,
+  files: TlsFiles,
+  isServerOnly = false,
+): TlsMaterial {
   const trusted = parseCertificates(files.caFile, rejecter(settings, 'caFile'))
   const source = { settings, nodeHost, files, trusted, isServerOnly }
-  const load = (name: CertSetting): Promise<Identity> =>
-    loadIdentity(source, name).catch((error: unknown) => {
+  const parse = (name: CertSetting): Identity => {
+    try {
+      return parseIdentity(source, name)
+    } catch (error) {
       if (error instanceof ConfigError) throw error
       return rejecter(settings, name)(`OpenSSL rejects the certificate: ${errorMessage(error)}`)
-    })
-  const node = await load('certFile')
+    }
+  }
   return {
     ...source,
-    node,
-    server: settings.serverCertFile === undefined ? undefined : await load('serverCertFile'),
+    node: parse('certFile'),
+    server: settings.serverCertFile === undefined ? undefined : parse('serverCertFile'),
   }
 }
 
@@ -127,10 +142,10 @@ export function identityFor(
   return covering ?? (mayFit ? server : node)
 }
 
-async function loadIdentity(
+function parseIdentity(
   { settings, nodeHost, files, trusted, isServerOnly }: Source,
   name: CertSetting,
-): Promise<Identity> {
+): Identity {
   const reject: Reject = rejecter(settings, name)
   const keySetting = keySettings[name]
   const presented = parseCertificates(files[name], reject)
@@ -173,12 +188,23 @@ async function loadIdentity(
     key: key.export({ type: 'pkcs8', format: 'pem' }).toString(),
     ca: trustAnchors(trusted),
   }
-  const client = isForPeers ? options : { ca: top.toString(), allowPartialTrustChain: true }
+  // Throws if OpenSSL cannot use them, for example because the key is too short.
+  createSecureContext(options)
+  return { options, chain }
+}
+
+async function checkHandshake(
+  { settings, nodeHost, isServerOnly }: Source,
+  name: CertSetting,
+  { options, chain }: Identity,
+): Promise<void> {
+  const reject: Reject = rejecter(settings, name)
+  const isForPeers = name === 'certFile' && nodeHost !== undefined
+  const client = isForPeers ? options : { ca: String(chain.at(-1)), allowPartialTrustChain: true }
   const problem = await tryHandshake({ ...options, requestCert: isForPeers && !isServerOnly }, client)
   if (problem !== undefined) {
     reject(`it fails a test handshake ${problem}; check the keys, key usages and constraints in its chain`)
   }
-  return { options, chain }
 }
 
 const quoted = (name = ''): string => JSON.stringify(name.replaceAll('\n', ', '))

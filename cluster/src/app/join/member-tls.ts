@@ -112,7 +112,12 @@ export class MemberTls implements NodeTls {
     const own = this.credentials?.certificates ?? []
     const [first, ...others] = [...own, ...configured, ...observed]
     if (first === undefined) return undefined
-    const status = this.credentials?.status() ?? { trustedCas: this.#trusted.length, plaintextConnections: 0 }
+    const status = this.credentials?.status() ?? {
+      mode: 'require' as const,
+      lacksMutualTls: true,
+      trustedCas: this.#trusted.length,
+      plaintextConnections: 0,
+    }
     return { ...status, ...expiryOf([first, ...others]), isHttpsServer: true }
   }
 

@@ -37,7 +37,7 @@ function describe(status: TlsStatus | undefined): string {
   const { mode, isHttpsServer, expiresAtMs, trustedCas, plaintextConnections, reloadError } = status
   const expiry = new Date(expiresAtMs).toISOString().replace('.000', '')
   return [
-    mode === undefined ? 'HTTPS without mutual TLS' : (isHttpsServer ? httpsSteps : steps)[mode],
+    status.lacksMutualTls ? 'HTTPS without mutual TLS' : (isHttpsServer ? httpsSteps : steps)[mode],
     `certificate ${expiresAtMs < Date.now() ? 'expired' : 'expires'} ${expiry}`,
     ...(trustedCas > 1 ? [`${trustedCas} trusted CAs`] : []),
     ...(mode === 'prefer' && !isHttpsServer

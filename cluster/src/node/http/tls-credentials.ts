@@ -1,5 +1,6 @@
 /** The certificate, key and CAs that a process currently uses, reloaded when their files change (SPEC.md, TL5 to TL7). */
 import type { X509Certificate } from 'node:crypto'
+import { EventEmitter } from 'node:events'
 import { Agent } from 'node:https'
 import type { Duplex } from 'node:stream'
 import {
@@ -11,8 +12,8 @@ import {
 } from 'node:tls'
 import { isDeepStrictEqual } from 'node:util'
 import type { Log } from '@synod/runtime/host'
-import { readTlsFiles, type TlsFiles, type TlsSettings } from '../../config/tls-files.ts'
-import { reloadTls, type TlsMaterial } from '../../config/tls-material.ts'
+import { readTlsFiles, readTlsFilesSync, type TlsFiles, type TlsSettings } from '../../config/tls-files.ts'
+import { type Identity, parseTls, reloadTls, type TlsMaterial } from '../../config/tls-material.ts'
 import { avoidLegacyCertificates, type Chain } from '../../config/x509.ts'
 import type { TlsStatus } from '../metrics/tls-metrics.ts'
 
@@ -24,7 +25,7 @@ const expiryWarningFraction = 0.2
 /** [TL10] A node offers this with ALPN to get the other node's `certFile`. It grants nothing, and is never selected. */
 export const peerProtocol = 'synod-peer'
 
-export class TlsCredentials {
+export class TlsCredentials extends EventEmitter<{ reload: [] }> {
   readonly settings: TlsSettings
   /** For mutual TLS with other nodes. Undefined in the mode `allow`. */
   readonly agent: Agent | undefined
@@ -39,7 +40,10 @@ export class TlsCredentials {
   #timer: NodeJS.Timeout | undefined
   #isStopped = false
 
-  constructor(material: TlsMaterial, log: Log) {
+  /** Prefer the result of `loadTls`: with settings and `nodeHost`, the first files get no test handshake. */
+  constructor(source: TlsMaterial | TlsSettings, log: Log, nodeHost?: string) {
+    super()
+    const material = 'files' in source ? source : parseTls(source, nodeHost, readTlsFilesSync(source))
     this.settings = material.settings
     this.#log = (...entry) => this.#isStopped || log(...entry)
     this.#material = material
@@ -50,6 +54,10 @@ export class TlsCredentials {
 
   get material(): TlsMaterial {
     return this.#material
+  }
+
+  get options(): Identity['options'] {
+    return this.#material.node.options
   }
 
   /** The chains of both certificates. */
@@ -105,6 +113,7 @@ export class TlsCredentials {
     }
     const { node, nodeHost, trusted } = this.#material
     this.#context = createSecureContext(node.options)
+    this.emit('reload')
     const { serialNumber, expiresAtMs, trustedCas } = this.status()
     const expires = new Date(expiresAtMs).toISOString()
     this.#log('info', 'TLS certificates reloaded', { serialNumber, expires, trustedCas })
@@ -130,9 +139,13 @@ export class TlsCredentials {
 
   /** Counts the connection once, and returns whether the mode permits it. */
   admitPlaintext(socket: Duplex): boolean {
-    if (!this.#plaintextSockets.has(socket)) this.#plaintextConnections++
+    if (!this.#plaintextSockets.has(socket)) this.countPlaintext()
     this.#plaintextSockets.add(socket)
     return this.settings.mode !== 'require'
+  }
+
+  countPlaintext(): void {
+    this.#plaintextConnections++
   }
 
   status(): TlsStatus {

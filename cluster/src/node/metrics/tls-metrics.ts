@@ -2,8 +2,9 @@
 import { counter, gauge, type Metric } from './metric.ts'
 
 export interface TlsStatus {
-  /** Absent for a member without the `tls` option. */
-  readonly mode?: 'allow' | 'prefer' | 'require'
+  readonly mode: 'allow' | 'prefer' | 'require'
+  /** For a member on a `node:https` server without the `tls` option. */
+  readonly lacksMutualTls?: boolean
   /** Whether the member runs on an application's `node:https` server. */
   readonly isHttpsServer?: boolean
   readonly serialNumber: string
