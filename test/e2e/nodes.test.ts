@@ -45,7 +45,8 @@ test('[NP6] pages warn of a dead node, and still list the requests that it serve
   await cluster.run('fault', 'kill', 'n1')
   const notice = page.getByRole('status', { name: 'Data sources' })
   await page.goto('/nodes')
-  for (const { path, title } of pages.filter(({ path }) => path !== '/' && path !== '/lab')) {
+  // Only an application has a link to Workflows.
+  for (const { path, title } of pages.filter(({ path }) => !['/', '/lab', '/workflows'].includes(path))) {
     await page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name: title }).click()
     await expect(page).toHaveURL(new RegExp(path))
     await expect(notice).toContainText('No current data from n1.')
