@@ -5,6 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { handshakeProblem } from '../config/tls-client.ts'
 import { anyNode, relayHeaders } from '../node/http/relay-headers.ts'
+import { abortable } from '../process/async.ts'
 import { Failure } from '../process/failure.ts'
 import {
   CannotRelay,
@@ -152,7 +153,8 @@ class NodeRoutes {
       // Callers get the error from `search`.
       search.then(settle, () => settle())
     }
-    return member.route ?? abortable(member.search, signal)
+    const { route, search } = member
+    return route ?? abortable(() => search, signal)
   }
 
   async #search(member: Member, headers: Headers): Promise<Route> {
@@ -240,15 +242,6 @@ function reasonsOf(errors: readonly unknown[]): string {
   )
   const distinct = [...new Set(reasons)]
   return distinct.filter(one => !distinct.some(other => other.endsWith(`: ${one}`))).join('; ')
-}
-
-function abortable<Value>(promise: Promise<Value>, signal: AbortSignal): Promise<Value> {
-  signal.throwIfAborted()
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason)
-    signal.addEventListener('abort', abort, { once: true })
-    void promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
-  })
 }
 
 function normalized(url: string): string {

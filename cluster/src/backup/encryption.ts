@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { setImmediate as nextRound } from 'node:timers/promises'
 import type { Decrypter, Encrypter } from 'age-encryption'
 import { keysIn } from '../config/backup.ts'
+import { prepend } from '../process/async.ts'
 import { codeOf, exitCode, Failure, systemProblem } from '../process/failure.ts'
 
 type Bytes = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
@@ -83,12 +84,6 @@ export async function readHead(source: AsyncIterator<Uint8Array>): Promise<Buffe
     head = Buffer.concat([head, value])
   }
   return head
-}
-
-/** The whole stream again, after its first item was read. */
-export async function* prepend<Item>(first: Item, rest: AsyncIterator<Item>): AsyncGenerator<Item> {
-  yield first
-  yield* { [Symbol.asyncIterator]: () => rest }
 }
 
 /** The private keys of a reader. */

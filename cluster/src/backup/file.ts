@@ -1,22 +1,23 @@
 /** Reads and writes backups in files, buckets, pipes and devices (SPEC.md, BU4 and BU18). All I/O is asynchronous. */
-import { createHash, randomBytes } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { constants, createReadStream } from 'node:fs'
 import { type FileHandle, open, readdir, readlink, realpath, rename, rm, stat } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { freeBuffer } from '@synod/runtime/protocol'
-import { type BackupEncryption, isBucket, recipientsOf } from '../config/backup.ts'
+import { isBucket } from '../config/backup.ts'
+import { abortable } from '../process/async.ts'
 import { codeOf, exitCode, Failure } from '../process/failure.ts'
 import { BackgroundSync } from './background-sync.ts'
 import type { BlockLocations } from './block-locations.ts'
 import { findWith } from './catalog.ts'
 import { DiskReservation, type ReservationOptions } from './disk-space.ts'
-import { checkSha256, encrypt, prepend } from './encryption.ts'
+import { type EncryptionOptions, encodeBackup, sendBackup, type Written } from './encode.ts'
+import { checkSha256 } from './encryption.ts'
 import { type BackupFrame, readEncodedFrames, salvageWarnings, signature } from './format.ts'
 import { type GroupStates, type LoadOptions, loadGroupStates } from './group-states.ts'
 import { type BackupReader, withReader } from './reader.ts'
-import { labelOf } from './segments.ts'
 import { readOnlyDisk } from './storage/disk.ts'
 import { ignoring, isContentError, type Write } from './storage/storage.ts'
 import { framesInPlace, inspectBackup } from './tail.ts'
@@ -138,20 +139,6 @@ async function checkBackup(file: string): Promise<void> {
   if (damage !== undefined) throw new Failure(`${file} ${damage.reason}`)
 }
 
-export interface Written {
-  readonly bytes: number
-  readonly groups: readonly string[]
-  /** Of an encrypted backup. */
-  readonly sha256?: string
-  /** Of the object, for a backup in a bucket. */
-  readonly url?: string
-}
-
-export interface EncryptionOptions {
-  /** [BU93] Default: the setting of the node that took the backup. */
-  readonly encryption?: BackupEncryption | false | undefined
-}
-
 export interface WriteOptions
   extends EncryptionOptions,
     Pick<ReservationOptions, 'dataDisk' | 'estimatedBytes'> {
@@ -262,72 +249,6 @@ export async function writeOutput<Piece, Result>(
   }
 }
 
-/** Passes on each frame after checking it. Throws `Failure` if the backup is corrupt or incomplete. */
-export async function sendBackup(
-  pieces: AsyncIterable<Uint8Array>,
-  write: Write,
-  options: EncryptionOptions = {},
-  target = '',
-): Promise<Written> {
-  const backup = await encodeBackup(pieces, options, target)
-  await backup.send(write)
-  return backup.written()
-}
-
-interface EncodedBackup {
-  readonly isEncrypted: boolean
-  send(write: Write): Promise<void>
-  /** Call it once, after `send`. */
-  written(): Written
-}
-
-/** Reads the first frame, which names the default recipients. */
-async function encodeBackup(
-  pieces: AsyncIterable<Uint8Array>,
-  { encryption }: EncryptionOptions,
-  target: string,
-): Promise<EncodedBackup> {
-  const frames = readEncodedFrames('the backup', pieces)
-  const first = await frames.next()
-  if (first.done === true || first.value.frame.type !== 'begin')
-    throw new Failure('the backup does not start with a shard map')
-  const begin = first.value.frame
-  const all = prepend(first.value, frames)
-  const recipients = encryption === undefined ? begin.recipients : recipientsOf(encryption)
-  if (recipients === undefined && target.endsWith('.age')) {
-    throw new Failure(
-      `${target} would not be encrypted: set backup.encryption, or add --recipient; nothing was written`,
-      exitCode.usage,
-    )
-  }
-  // [BU92] Only nodes need a label, to manage their scheduled backups.
-  const label = begin.sequence === undefined ? undefined : { ...labelOf(begin), recipients }
-  const hash = recipients && createHash('sha256')
-  let bytes = 0
-  let groups: readonly string[] = []
-  async function* plaintext(): AsyncGenerator<Uint8Array> {
-    for await (const { frame, parts } of all) {
-      yield* parts
-      if (frame.type === 'end') ({ groups } = frame)
-    }
-  }
-  return {
-    isEncrypted: recipients !== undefined,
-    async send(write) {
-      try {
-        for await (const part of recipients ? encrypt(plaintext(), recipients, label) : plaintext()) {
-          hash?.update(part)
-          await write(part)
-          bytes += part.length
-        }
-      } finally {
-        await frames.return(undefined)
-      }
-    },
-    written: () => ({ bytes, groups, ...(hash && { sha256: hash.digest('hex') }) }),
-  }
-}
-
 async function replace<Result>(
   file: string,
   fill: (handle: FileHandle, space: DiskReservation) => Promise<Result>,
@@ -411,15 +332,4 @@ async function withHandle<Result>(
   } finally {
     await handle.close()
   }
-}
-
-function abortable<Result>(start: () => Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
-  return new Promise((done, fail) => {
-    signal?.throwIfAborted()
-    const abort = () => fail(signal?.reason)
-    signal?.addEventListener('abort', abort)
-    start()
-      .finally(() => signal?.removeEventListener('abort', abort))
-      .then(done, fail)
-  })
 }

@@ -4,8 +4,9 @@
  */
 import { createHash, randomBytes } from 'node:crypto'
 import { dataGroups } from '@synod/actors'
+import { prepend } from '../process/async.ts'
 import { Failure } from '../process/failure.ts'
-import { isEncrypted, labelIn, prepend, readHead } from './encryption.ts'
+import { isEncrypted, labelIn, readHead } from './encryption.ts'
 import {
   type BackupFrame,
   type BackupHeader,

@@ -1,6 +1,7 @@
 /** Reads CSV as spreadsheets save it: finds the delimiter and the header, and gives each column a type. */
 import { Parser } from 'csv-parse'
 import { quoted } from '../config/command.ts'
+import { prepend } from '../process/async.ts'
 import { codeOf } from '../process/failure.ts'
 import {
   type CellFormat,
@@ -18,7 +19,6 @@ import {
   invalidInput,
   maxRowLength,
   missingKeyField,
-  prepend,
 } from './input.ts'
 import { excerpt, InvalidRow, type Reporter } from './record.ts'
 
@@ -57,7 +57,7 @@ const sampleLimits = { rows: 10_000, length: 2 << 20 } as const
 /** `start` is the beginning of the text, including the header. Yields the rows of each chunk together. */
 export async function* readCsv(
   start: string,
-  rest: AsyncIterable<string>,
+  rest: AsyncIterator<string>,
   options: CsvOptions,
   reporter: Reporter,
 ): AsyncGenerator<InputRow[]> {

@@ -69,11 +69,6 @@ export async function readStart(text: AsyncIterator<string>, length: number): Pr
   return start
 }
 
-export async function* prepend<Item>(first: Item, rest: AsyncIterable<Item>): AsyncGenerator<Item> {
-  yield first
-  yield* rest
-}
-
 /** Yields the rows of each chunk together. Blank lines are ignored. */
 export async function* readNdjson(text: AsyncIterable<string>): AsyncGenerator<InputRow[]> {
   let line = 0

@@ -2,18 +2,11 @@
 import { createHash, type Hash } from 'node:crypto'
 import { shopKeyspaces } from '@synod/actors'
 import type { Actor } from '../app/model/actors/definition.ts'
+import { prepend } from '../process/async.ts'
 import { counted } from '../text/format.ts'
 import { type CsvOptions, readCsv } from './csv.ts'
 import { ExportRows, type ExportSelection, isExportLine } from './export-rows.ts'
-import {
-  decodeInput,
-  type Fields,
-  type InputRow,
-  invalidInput,
-  prepend,
-  readNdjson,
-  readStart,
-} from './input.ts'
+import { decodeInput, type Fields, type InputRow, invalidInput, readNdjson, readStart } from './input.ts'
 import { ActorRows, keyspaceRows, type PlainRows, recordedActor } from './plain-rows.ts'
 import { describeRecord, InvalidRow, type Reporter, tenantOf } from './record.ts'
 import type { Staging } from './staging.ts'
@@ -174,7 +167,7 @@ function newerStates(type: string, version: number, deployed: number): string {
 }
 
 async function stagePlain(
-  { format, start, text }: { format: InputFormat; start: string; text: AsyncIterable<string> },
+  { format, start, text }: { format: InputFormat; start: string; text: AsyncIterator<string> },
   options: StageOptions,
   context: StageContext,
 ): Promise<OmittedRows> {

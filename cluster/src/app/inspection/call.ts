@@ -1,5 +1,5 @@
 /** [DA4] Calls a method by name, at most once per idempotency key. Members and the CLI share this code and its records. */
-import { createHash, randomUUID } from 'node:crypto'
+import { randomUUID } from 'node:crypto'
 import { errorMessage } from '@synod/runtime/errors'
 import type { Json } from '@synod/runtime/protocol'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
@@ -9,9 +9,9 @@ import type { CallResult, MethodCall } from '../../node/routes/actor-messages.ts
 import { codeOf } from '../../process/failure.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { checkKey } from '../model/actors/keys.ts'
-import { isFields } from '../model/actors/row.ts'
 import { Invalid } from '../model/actors/schema.ts'
 import { ResultExpired } from '../model/idempotency/records.ts'
+import { digestOf } from '../model/sagas/digest.ts'
 import type { Transaction } from '../model/transaction.ts'
 
 interface Transactor {
@@ -41,7 +41,7 @@ export async function callMethod(
   const methods = Object.keys(actor.definition.on)
   if (!methods.includes(method))
     throw new HttpProblem(`${type} has no method ${JSON.stringify(method)}; ${suggestion(method, methods)}`)
-  const request = { fingerprint: digest({ method, args }), requestId: randomUUID() }
+  const request = { fingerprint: digestOf({ method, args } as Json), requestId: randomUUID() }
   const body = async (tx: Transaction): Promise<CallRecord> => {
     const invoke = tx.get(actor, key)[method] as (args: unknown) => Promise<unknown>
     return { ...request, result: toJson(await invoke(args)) }
@@ -65,15 +65,7 @@ export async function callMethod(
 /** In the actor's partition, so that one group commits both, and the tenant's erasure deletes the result. */
 export function callRecordKey(type: string, key: string, idempotencyKey: string): string {
   const [partition = ''] = key.split('/', 1)
-  return `${partition.slice(0, maxPartitionLength).toWellFormed()}/call-${digest([type, key, idempotencyKey])}`
-}
-
-/** It does not depend on the order of fields. */
-function digest(value: object): string {
-  const text = JSON.stringify(value, (_, part: unknown) =>
-    isFields(part) ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1))) : part,
-  )
-  return createHash('sha256').update(text).digest('base64url')
+  return `${partition.slice(0, maxPartitionLength).toWellFormed()}/call-${digestOf([type, key, idempotencyKey])}`
 }
 
 /** A method may return values that JSON lacks. */

@@ -6,8 +6,8 @@ import type { BackupSettings } from '../../config/config.ts'
 import { codeOf, Failure } from '../../process/failure.ts'
 import { AppendedLog, type ArchiveLog, SegmentedLog } from '../archive-log.ts'
 import type { DataDisk } from '../disk-space.ts'
+import { sendBackup } from '../encode.ts'
 import { checkSha256 } from '../encryption.ts'
-import { sendBackup } from '../file.ts'
 import { type BackupHeader, readFrames } from '../format.ts'
 import {
   checksumFile,

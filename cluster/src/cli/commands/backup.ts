@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import { fetchBackup } from '../../admin-client/fetch-backup.ts'
 import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
 import { backupLocation, identityFile, identityHelp } from '../../admin-client/paths.ts'
-import type { EncryptionOptions, Written } from '../../backup/file.ts'
+import type { EncryptionOptions, Written } from '../../backup/encode.ts'
 import { BucketError } from '../../backup/storage/storage.ts'
 import { formatTimestamp } from '../../backup/time-format.ts'
 import { encryptionProblem, recipientsOf } from '../../config/backup.ts'
@@ -151,7 +151,8 @@ async function fromFolder(target: Target, folder: string, { json }: Options): Pr
 }
 
 async function targetOf(name: string, options: EncryptionOptions): Promise<Target> {
-  const { isStream, sendBackup, writeBackup } = await import('../../backup/file.ts')
+  const { sendBackup } = await import('../../backup/encode.ts')
+  const { isStream, writeBackup } = await import('../../backup/file.ts')
   if (isStdout(name)) {
     if (process.stdout.isTTY) {
       throw new Failure('standard output is a terminal: redirect it, or name a file', exitCode.usage)

@@ -1,5 +1,3 @@
-/** Hosts the saga state machine in an actor, so that it commits with other actors, and has durable timers. */
-import { createHash } from 'node:crypto'
 import { sizeOf } from '@synod/actors'
 import { assert, type Json, sameJson, usageError, withCode } from '@synod/runtime/protocol'
 import { Unavailable } from '../../../client/errors.ts'
@@ -8,6 +6,7 @@ import { collection } from '../collections/collection.ts'
 import { CapacityExceeded, type RecordSettings, replaceState } from '../idempotency/records.ts'
 import { type ChildEnded, workflowLimits } from '../workflows/state.ts'
 import { awaitedChild, hasInboxSpace, isWorkflow } from '../workflows/transitions.ts'
+import { digestOf } from './digest.ts'
 import type { Abort, Claim, SagaEffects, SagaEvent, SagaTimer, Start } from './events.ts'
 import {
   isDeletable,
@@ -352,13 +351,4 @@ function progressOf(journal: Journal): string {
 
 function hasArguments({ args, argsDigest }: StoredJournal, given: Json): boolean {
   return argsDigest === undefined ? sameJson(args, given) : argsDigest === digestOf(given)
-}
-
-/** Independent of the order of fields, like `sameJson`. */
-export function digestOf(value: Json): string {
-  const sorted = (_: string, part: unknown): unknown =>
-    typeof part === 'object' && part !== null && !Array.isArray(part)
-      ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1)))
-      : part
-  return createHash('sha256').update(JSON.stringify(value, sorted)).digest('base64url')
 }
