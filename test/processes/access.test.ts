@@ -5,6 +5,7 @@ import { launcherApp } from '../../cluster/src/launcher/http.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { adminApp } from '../../cluster/src/node/admin/admin.ts'
 import { gateway } from '../../cluster/src/node/gateway.fixture.ts'
+import { actorRoutes } from '../../cluster/src/node/routes/actors.ts'
 import { administration } from '../../dashboard/server/administration.ts'
 import { traceRoutes } from '../../dashboard/server/traces/routes.ts'
 import {
@@ -30,7 +31,8 @@ test('[ND8] each route has a row', () => {
     app.routes.map(({ method, path }) => `${method} ${path}`).filter(route => route !== 'ALL /*')
   const cluster = { launcher: 'http://127.0.0.1:1', adminToken: '' }
   const rowsOf = (doors: Doors) => new Set(Object.values(doors).flatMap(routesIn))
-  const nodes = [...found(gateway().app), ...found(adminApp({ node: {} } as never))]
+  const actors = { routes: actorRoutes({} as never, {} as never) }
+  const nodes = [...found(gateway().app), ...found(actors), ...found(adminApp({ node: {} } as never))]
   expect(nodes.filter(route => !rowsOf(ofNodes).has(route))).toEqual([])
   const launchers = [{}, { faults: {}, secrets: {} }].flatMap(parts => found(launcherApp(parts as never)))
   expect(new Set(launchers)).toEqual(new Set(routesIn(ofLaunchers)))

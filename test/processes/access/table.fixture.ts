@@ -34,6 +34,10 @@ export const ofNodes = {
     POST /payment/cancel/:user_id/:order_id  GET /payment/status/:user_id/:order_id
     POST /payment/status/:user_id/:order_id  POST /payment/batch_init/:n/:starting_money
     POST /payment/batch_init/:n/:starting_money/:prefix`,
+  /** Like `clients`, in an application only. */
+  actors: `
+    GET /app/types        GET /app/actors    GET /app/actor    GET /app/entries
+    POST /app/call        POST /app/call-report`,
   admins: `
     GET /admin/status     GET /admin/now     GET /admin/actors GET /admin/inspect/:type/:name
     GET /admin/links      GET /admin/deadletters               GET /admin/events     GET /admin/recording
@@ -218,7 +222,7 @@ export async function violations(base: number, caller: Caller): Promise<string[]
   await check(1, 'GET /_synod POST /orders UPGRADE /own', 'all')
   await check(1, `${ofNodes.health} ${ofNodes.mesh}`, 'all', '/_synod')
   await check(1, ofNodes.metrics, caller.metrics ?? application, '/_synod')
-  await check(1, `${ofNodes.home} ${ofNodes.clients}`, application, '/_synod')
+  await check(1, `${ofNodes.home} ${ofNodes.clients} ${ofNodes.actors}`, application, '/_synod')
   await check(1, ofNodes.admins, admins, '/_synod')
   await check(2, ofDashboards.everybody, 'all')
   await check(2, ofDashboards.discovery, caller.metrics ?? clients)
