@@ -93,6 +93,8 @@ test.for([{ issuer: { extension: 'extendedKeyUsage=serverAuth' } }, { root: { cu
     await expect(start(true)).rejects.toThrow('its CA certificate')
     const material = await start(false)
     await reloadTls(material, material.files)
+    const corrected = await reloadTls(material, (await load({})).files)
+    await expect(reloadTls(corrected, material.files)).rejects.toThrow('its CA certificate')
     expect(warnings).toEqual([expect.stringContaining('its CA certificate')])
   },
 )

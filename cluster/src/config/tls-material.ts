@@ -111,7 +111,12 @@ export async function loadNodeTls(
 
 /** As `loadTls`. The CAs of clients are unknown, but the previous chain shows which intermediate CA they need. */
 export async function reloadTls(previous: TlsMaterial, files: TlsFiles): Promise<TlsMaterial> {
-  const next = await loadTls(previous.settings, previous.nodeHost, files, previous.isServerOnly)
+  const { settings, nodeHost, isServerOnly } = previous
+  // [TL4] Once a chain works for peers, all later ones must.
+  const next = await loadTls(settings, nodeHost, files).catch((error: unknown) => {
+    if (!isServerOnly) throw error
+    return loadTls(settings, nodeHost, files, true)
+  })
   for (const [role, name] of [
     ['node', 'certFile'],
     ['server', 'serverCertFile'],
