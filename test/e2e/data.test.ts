@@ -40,6 +40,8 @@ test('[DB19, DB20] a viewer finds an actor, and pages through its collection', a
     }
     await expect(keys.last()).toContainText('user-398')
     await expect(page.getByText('Next keys')).toBeHidden()
+    await find('nobody')
+    await expect(page.getByText('No matching keys.')).toBeVisible()
     await find('acme/user-20')
     await expect(keys).toHaveCount(10)
   })

@@ -79,7 +79,10 @@ const actorFields = {
   key: string,
   version,
   timers: listOf(
-    record({ name: string, dueAt: described({ type: 'number' }, 'In Unix milliseconds.') }, { schedule }),
+    record(
+      { name: string, dueAt: described({ type: 'number' }, 'In Unix milliseconds.') },
+      { schedule, dueClockMs: { type: 'number' } },
+    ),
   ),
   collections: listOf(record({ name: string, length: integer })),
   pendingSagas: listOf(record({ type: string, key: string })),
@@ -87,7 +90,10 @@ const actorFields = {
 const stateFields = { state: value, stateVersion: integer, isInvalid: boolean }
 
 export const actorResponses = {
-  types: record({ types: listOf(record({ type: string, count: integer })), more: boolean }),
+  types: record({
+    types: listOf(record({ type: string, count: integer }, { isLowerBound: boolean })),
+    more: boolean,
+  }),
   list: record({ actors: listOf(record(actorFields, stateFields)) }, { next }),
   get: record({ ...actorFields, counters: listOf(record({ name: string, value })) }, stateFields),
   entries: record({ entries: listOf(record({ index: integer, value })), length: integer }, { next }),

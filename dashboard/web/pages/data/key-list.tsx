@@ -26,14 +26,7 @@ export function KeyList({ source }: { readonly source: Source }): ReactNode {
       <ViewBoundary news={news} reading="Loading keys">
         {({ keys }) =>
           keys.length === 0 ? (
-            <Empty title="No matching keys.">
-              {source.of === 'type' && prefix !== '' && (
-                <>
-                  An actor that stores only counters is not listed.{' '}
-                  <DataLink select={withKey(prefix)}>Open this exact key</DataLink>
-                </>
-              )}
-            </Empty>
+            <Empty title="No matching keys." />
           ) : (
             <ul className="max-h-52 overflow-y-auto min-[1000px]:max-h-[55vh]">
               {keys.map(({ key, preview }) => (
