@@ -1,5 +1,8 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Note, Wallet } from '../app/inspection/wallets.fixture.ts'
 import { startOrders } from '../app/join/admin.fixture.ts'
@@ -126,31 +129,47 @@ test('[DA4] without a response, the command prints the key for a retry', async (
   expect(err).toMatch(/idempotency key: (\S+)\n.*--idempotency-key \1/s)
 })
 
-test('[DA6] in a terminal, every kind of raw write is rejected if it would drop data', async () => {
-  const { isTTY } = process.stderr
-  onTestFinished(() => void Object.assign(process.stderr, { isTTY }))
-  process.stderr.isTTY = true
+test('[DA6] every kind of raw write can be rejected if it would drop data', async () => {
+  const strict = (...args: string[]) => kv(...args, '--on-loss', 'reject')
   const { value, version } = await http('GET', '/kv/app/w4%2Fwallets')
   const corrected = '{"state":{"balance":5}}'
   for (const { code, err } of [
-    await kv('put', 'w4/wallets', corrected),
-    await kv('cas', 'w4/wallets', JSON.stringify(value), corrected),
-    await kv('delete', 'w4/wallets'),
-    await run('tx', '[{"op":"put","keyspace":"app","key":"w4/wallets","value":5}]'),
+    await strict('put', 'w4/wallets', corrected),
+    await strict('cas', 'w4/wallets', JSON.stringify(value), corrected),
+    await strict('delete', 'w4/wallets'),
+    await run('tx', '[{"op":"put","keyspace":"app","key":"w4/wallets","value":5}]', '--on-loss', 'reject'),
   ]) {
     expect(code).toBe(1)
     expect(err).toContain('would drop the collection ledger (1 entry) and the timer remind of wallets w4')
     expect(err).toContain('synod app call wallets w4 METHOD')
   }
   const entry = `w4/wallets#ledger[]/${value.collections.ledger.generation}.0000000000`
-  expect((await kv('delete', entry)).err).toContain('would drop 1 entry of the collection ledger')
+  expect((await strict('delete', entry)).err).toContain('would drop 1 entry of the collection ledger')
   expect(await json('get', 'wallets', 'w4')).toMatchObject({ version })
   const complete = JSON.stringify({ ...value, state: { balance: 5 } })
-  expect(await kv('put', 'w4/wallets', complete)).toMatchObject({ code: 0, err: '' })
+  expect(await strict('put', 'w4/wallets', complete)).toMatchObject({ code: 0, err: '' })
   await wallet('w4').deposit({ amount: 1 })
-  expect((await kv('put', 'w4/wallets', complete)).err).toContain(
+  expect((await strict('put', 'w4/wallets', complete)).err).toContain(
     'would drop 1 entry of the collection ledger',
   )
+})
+
+test.each([
+  ['at a prompt', true, undefined, 1, 'would drop'],
+  ['in a shell script', false, undefined, 0, 'warning: this write dropped'],
+  ['in a package script', true, 'reset', 0, 'warning: this write dropped'],
+])('[DA6] the default for a raw write in a terminal, %s', async (_, detached, script, code, message) => {
+  await wallet('typed').deposit({ amount: 1 })
+  const terminal = '--import=data:text/javascript,process.stderr.isTTY=true'
+  const command = ['kv', 'delete', 'typed/wallets', '--keyspace', 'app', '--url', site.url]
+  const child = spawn(process.execPath, [terminal, join(import.meta.dirname, 'main.ts'), ...command], {
+    detached,
+    env: { ...process.env, SYNOD_TOKEN: site.token, npm_lifecycle_event: script },
+  })
+  expect(await Promise.all([text(child.stderr), once(child, 'exit')])).toEqual([
+    expect.stringContaining(message),
+    [code, null],
+  ])
 })
 
 test('[DA6] the write of a program succeeds with a warning, from which it can be undone', async () => {
