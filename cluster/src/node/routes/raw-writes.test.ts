@@ -1,16 +1,21 @@
 import type { SessionRequest } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { rawWriteGuard } from '../../app/inspection/loss.ts'
 import { gateway, type Reply } from '../gateway.fixture.ts'
 
 const withTimer = { state: {}, timers: { remind: 1 } }
 
 /** Overwrites an actor. After each read of the guard, a call commits the next of the `concurrent` rows. */
-async function put(concurrent: Json[], headers: Record<string, string>) {
+async function put(
+  concurrent: Json[],
+  headers: Record<string, string>,
+  onRequest?: (request: SessionRequest) => void,
+) {
   let row = { value: { state: {} } as Json, version: 1 }
   let isWritten = false
   const { app, node } = gateway((request: SessionRequest): Reply => {
+    onRequest?.(request)
     if (request.type !== 'transact') {
       const values = [row]
       const value = concurrent.shift()
@@ -53,4 +58,15 @@ test.each([
     isWritten: status === 200,
     text: expect.stringContaining(text),
   })
+})
+
+test('[DA7] all attempts share the deadline of the request', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const deadlines: number[] = []
+  await put([withTimer], {}, request => {
+    deadlines.push((request as { deadlineMs: number }).deadlineMs)
+    vi.advanceTimersByTime(100)
+  })
+  expect(deadlines.map(ms => Number(deadlines[0]) - ms)).toEqual([0, 100, 200, 300])
 })

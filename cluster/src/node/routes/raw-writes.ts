@@ -50,14 +50,16 @@ export async function guardedTransact(
   const writes = guard === undefined ? [] : guardedWrites(c, guard, operations)
   if (guard === undefined || writes.length === 0) return transact(c, node, deadlineMs, operations)
   const rejects = rejectsLoss(c)
+  const dueMs = performance.now() + deadlineMs
+  const remainingMs = (): number => Math.max(1, Math.ceil(dueMs - performance.now()))
   for (let attempt = 1; attempt <= maxAttempts; attempt++) {
-    const inspected = await inspect(c, node, deadlineMs, guard, writes)
+    const inspected = await inspect(c, node, remainingMs, guard, writes)
     if (inspected.status !== 'answered') return inspected
     const rows = inspected.result
     if (rejects) requireNoLoss(rows)
     const isConditional = rejects || (attempt < maxAttempts && idempotencyKey(c) === undefined)
     const sent = isConditional ? withVersions(operations, rows) : operations
-    const reply = await transact(c, node, deadlineMs, sent)
+    const reply = await transact(c, node, remainingMs(), sent)
     if (reply.status !== 'answered') return reply
     const { outcome } = reply.result
     if (outcome.status === 'committed') {
@@ -109,7 +111,7 @@ function rejectsLoss(c: Context): boolean {
 async function inspect(
   c: Context,
   node: TransactingNode,
-  deadlineMs: number,
+  remainingMs: () => number,
   guard: RawWriteGuard,
   writes: readonly Write[],
 ): Promise<ServiceReply<readonly Inspected[]>> {
@@ -118,7 +120,7 @@ async function inspect(
   while (rows.length < writes.length) {
     const batch = writes.slice(rows.length, rows.length + batchSize)
     const keys = batch.map(({ key }) => ({ keyspace: guard.keyspace, key }))
-    const reply = await askSession(node, { type: 'read', keys, deadlineMs }, requestOf(c))
+    const reply = await askSession(node, { type: 'read', keys, deadlineMs: remainingMs() }, requestOf(c))
     if (reply.status !== 'answered')
       return reply.status === 'unknown' ? { ...reply, status: 'unavailable' } : reply
     const { result } = reply
