@@ -18,6 +18,8 @@ import { avoidLegacyCertificates, type Chain } from '../../config/x509.ts'
 import type { TlsStatus } from '../metrics/tls-metrics.ts'
 
 const pollIntervalMs = 1_000
+/** Rejected files are checked again, because a certificate may not have been valid yet. */
+const maxPollsBetweenChecks = 32
 const maxExpiryWarningMs = 14 * 86_400_000
 /** Of the validity period, so that a short-lived certificate is not always about to expire. */
 const expiryWarningFraction = 0.2
@@ -35,6 +37,7 @@ export class TlsCredentials extends EventEmitter<{ reload: [] }> {
   #material: TlsMaterial
   #context: SecureContext
   #lastRead: TlsFiles | string
+  #stablePolls = 0
   #reloadError: string | undefined
   #plaintextConnections = 0
   #timer: NodeJS.Timeout | undefined
@@ -94,7 +97,10 @@ export class TlsCredentials extends EventEmitter<{ reload: [] }> {
     const read = await readTlsFiles(this.settings).catch((error: Error) => error.message)
     const isStable = isDeepStrictEqual(read, this.#lastRead)
     this.#lastRead = read
-    if (!isStable) return
+    this.#stablePolls = isStable ? this.#stablePolls + 1 : 0
+    const isDue =
+      Number.isInteger(Math.log2(this.#stablePolls)) || this.#stablePolls % maxPollsBetweenChecks === 0
+    if (!isStable || !isDue) return
     const problem = typeof read === 'string' ? read : await this.#reload(read)
     if (problem !== undefined && problem !== this.#reloadError) {
       this.#log('error', 'TLS reload failed; the previous certificates remain in use', { problem })

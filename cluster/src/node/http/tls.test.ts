@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { duplexPair } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { type ConnectionOptions, connect } from 'node:tls'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { WebSocketServer } from 'ws'
 import { dial } from '../../../../runtime/src/mesh/connect.fixture.ts'
 import { inDays, openssl, temporaryFolder, threeLevels, writeTlsFiles } from '../../config/tls.fixture.ts'
@@ -146,6 +146,19 @@ test('[TL5] credentials can be constructed from settings, and announce a reload'
   await tls.poll()
   await tls.poll()
   expect(serials).toEqual([new X509Certificate(renewed.cert).serialNumber])
+})
+
+test('[TL5] the checks of rejected files back off, and a correction applies at once', async () => {
+  const files = writeTlsFiles(good)
+  const { tls, port, reload } = await start(files)
+  const checks = vi.spyOn(await import('../../config/tls-material.ts'), 'reloadTls')
+  onTestFinished(() => checks.mockRestore())
+  writeFileSync(files.certFile, renewed.cert)
+  for (let poll = 0; poll < 100; poll++) await tls.poll()
+  expect(checks).toHaveBeenCalledTimes([1, 2, 4, 8, 16, 32, 64, 96].length)
+  writeFileSync(files.keyFile, renewed.key)
+  await reload()
+  await expectServed(port, renewed)
 })
 
 test('[TL5] missing, half-written and mismatched files are reported once and change nothing', async () => {
