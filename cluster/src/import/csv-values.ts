@@ -56,6 +56,19 @@ export function isRegionalDate(cell: string): boolean {
   )
 }
 
+/** A spreadsheet saves an unformatted date as the days since 1900. Only the column's name distinguishes it from an amount. */
+export function hasSerialDates(name: string, cells: readonly string[]): boolean {
+  const words = name.replace(/([a-z])([A-Z])/g, '$1 $2').replaceAll('_', ' ')
+  const values = cells.filter(cell => cell !== '')
+  return (
+    /\b(date|day|birthday|born|created|updated|joined|opened|expires|since|timestamp)\b| (at|on)$/i.test(
+      words,
+    ) &&
+    values.length > 0 &&
+    values.every(cell => /^[1-6]\d{4}([.,]\d+)?$/.test(cell))
+  )
+}
+
 export interface CellFormat {
   readonly type: ColumnType
   readonly source: 'option' | 'definition' | 'inferred'

@@ -8,6 +8,7 @@ import {
   type ColumnType,
   convertCell,
   type DecimalMark,
+  hasSerialDates,
   inferDecimalMark,
   inferType,
   isRegionalDate,
@@ -213,6 +214,10 @@ function columnsOf(
     if (date !== undefined)
       reporter.warning(
         `column ${excerpt(name)} has dates in a regional format, such as ${excerpt(date)}; they stay text`,
+      )
+    if (chosen === undefined && hasSerialDates(name, cells))
+      reporter.warning(
+        `column ${excerpt(name)} seems to hold a spreadsheet's day numbers, which are not converted: format it as YYYY-MM-DD`,
       )
     const marker =
       chosen === undefined && type === 'string' ? cells.find(cell => nullMarkers.includes(cell)) : undefined

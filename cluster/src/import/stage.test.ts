@@ -177,3 +177,11 @@ test('[IM2] a pending saga request is kept, with a warning', async () => {
     messages: [expect.stringContaining('1 pending saga request')],
   })
 })
+
+test('[IM8] dates that a spreadsheet has reformatted cause a warning', async () => {
+  const { messages } = await staged('id,paidAt,salary,born\na,46023,46023,24.12.1990\n')
+  expect(messages).toEqual([
+    expect.stringMatching(/paidAt.*day numbers/),
+    expect.stringMatching(/born.*regional format/),
+  ])
+})
