@@ -145,6 +145,27 @@ test('[BU94] a replacement that starts too early has the last writes of the old 
   expect(await add(await replacement)).toBe(2)
 })
 
+test('[BU95] a point in time that was left in the configuration is not restored twice', async () => {
+  const options = { restore: folder, identity, backup: { folder, encryption, momentsMs: 1_000 } }
+  const original = await start(options)
+  await add(original)
+  const at = new Date(await nextRestorePoint())
+  const { file } = await findRestorePoint(folder, at.getTime(), undefined, { identity })
+  await original.leave()
+  const restored = await start({ ...options, at })
+  expect(await add(restored)).toBe(2)
+  await nextRestorePoint()
+  await restored.leave()
+
+  await expect(start({ ...options, at })).rejects.toThrow(
+    `To return to the older point again, restore from ${file}`,
+  )
+  const latest = await start(options)
+  expect(await add(latest)).toBe(3)
+  await latest.leave()
+  expect(await add(await start({ ...options, at, restore: file }))).toBe(2)
+})
+
 test('[BU88] the restore point of a shutdown is preferred to a full backup of the same second', async () => {
   const file = `${folder}/shop-${uniqueName(0, false)}`
   for (const url of [file, `${folder}/shop-${uniqueName(1_000, false)}`])

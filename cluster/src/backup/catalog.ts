@@ -154,6 +154,25 @@ export async function findWith(
   }
 }
 
+/** [BU95] Throws `Failure` if `path` has a timeline that started from the restore point `begin`. */
+export async function rejectRepeatedRestore(
+  path: string,
+  { begin, file }: { readonly begin: BackupHeader; readonly file: string },
+  identity: string | undefined,
+): Promise<void> {
+  const entries = await withReader(path, identity, reader => entriesIn(reader, path, true))
+  const { timelineId } = historyOf(begin)
+  const later = rangesOf(entries.filter(entry => entry.begin?.timeline?.parent === timelineId)).findLast(
+    ({ forkedAtMs }) => forkedAtMs === begin.madeMs,
+  )
+  if (later === undefined) return
+  throw new Failure(
+    `the restore point ${formatTimestamp(begin.madeMs)} was already restored, and timeline ${later.timeline} has newer data, up to ` +
+      `${formatTimestamp(later.toMs)}; nothing was changed. To continue from there, remove the options "at" and "timeline". ` +
+      `To return to the older point again, restore from ${file}`,
+  )
+}
+
 function select(path: string, entries: readonly Entry[], atMs?: number, timeline?: string): RestoreRange {
   const ranges = rangesOf(entries)
   const errors = entries.flatMap(errorOf)

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type ShardMap, withChangeListener } from '@synod/actors'
 import { monotonicMs, StorageError } from '@synod/runtime/host'
 import { Budget, errorMessage, nodeId } from '@synod/runtime/protocol'
-import { findRestorePoint, latestTimeline, NoBackups } from '../backup/catalog.ts'
+import { findRestorePoint, latestTimeline, NoBackups, rejectRepeatedRestore } from '../backup/catalog.ts'
 import { readBackup } from '../backup/file.ts'
 import { waitForPreviousWriter } from '../backup/previous-writer.ts'
 import {
@@ -121,9 +121,9 @@ async function prepareRestore(
   const { cluster, data, node, members, later = [] } = config
   const { path, atMs, carried } = restore
   const isAlone = members.length + later.length === 1
+  const isOwnBucket = isBucket(path) && path === config.backup?.folder
   // [BU87] This configuration stays the same through any number of lost machines.
-  const followsOwnBucket =
-    isBucket(path) && path === config.backup?.folder && atMs === undefined && restore.timeline === undefined
+  const followsOwnBucket = isOwnBucket && atMs === undefined && restore.timeline === undefined
   const map = mapOf(config)
   const lines = new ActivityLog(log)
   const work = new Budget({
@@ -157,6 +157,7 @@ async function prepareRestore(
       onProgress: progress => work.progress('restore', progress),
       onBegin: begin => requireKeyspaces(begin, map),
     })
+    if (isOwnBucket && !followsOwnBucket) await rejectRepeatedRestore(path, copies, restore.identity)
     for (const warning of copies.warnings) log('warn', warning, {})
     staged = await stageBackup(copies, scratch, map, carried)
     work.release('restore')
