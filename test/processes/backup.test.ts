@@ -129,7 +129,8 @@ test('[BU18] `backup -` streams to standard output, and fails if the pipe is clo
 /** A node that sends all but the last byte of a backup. */
 async function failingNode(then: 'ends' | 'stalls') {
   const bytes = await buffer(launch('backup', '-', '--data', cluster.data).stdout)
-  const server = createServer(({ url }, response) => {
+  const server = createServer(({ url, headers }, response) => {
+    response.setHeader('Synod-Node', headers['synod-node'] === 'n2' ? 'n2' : 'n1')
     const nodes = ['n1', 'n2'].map(id => ({ id, url: `http://${address()}` }))
     if (url === '/admin/backup') response[then === 'ends' ? 'end' : 'write'](bytes.subarray(0, -1))
     else response.setHeader('Content-Type', 'application/json').end(JSON.stringify({ nodes }))
