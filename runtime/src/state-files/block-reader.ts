@@ -40,18 +40,18 @@ export class BlockReader implements StateReader {
 
   get(key: string): Uint8Array | undefined {
     const wanted = keyBytes(key)
-    this.#deferred?.load(wanted)
-    const row = this.#covering.get(wanted)
+    const block = this.blockOf(wanted)
+    const value = valueIn(block, wanted)
+    freeBlock(block)
+    return value
+  }
+
+  blockOf(key: Buffer): StoredBlock {
+    this.#deferred?.load(key)
+    const row = this.#covering.get(key)
     const block = decodeBlock(row?.[0], row?.[1])
-    const data = block.data as Buffer<ArrayBuffer>
-    if (!covers(block, wanted)) throw missingBlock()
-    const entry = new EntryCursor(block.entries)
-    let order = -1
-    while (order < 0 && entry.next()) order = entry.compare(wanted)
-    const value = order === 0 ? Buffer.from(entry.value()) : undefined
-    // Dead buffers count towards V8's next full collection. Under steady misses, it would run every second.
-    if (data.buffer.byteLength === data.length) data.buffer.transfer(0)
-    return value && new Uint8Array(value.buffer, value.byteOffset, value.length)
+    if (!covers(block, key)) throw missingBlock()
+    return block
   }
 
   page({ from, to, reverse, maxRows, maxBytes }: PageRequest): StatePage {
@@ -133,6 +133,21 @@ export class BlockReader implements StateReader {
     } while (this.#deferred?.load(fence ?? high, 'below'))
     throw missingBlock()
   }
+}
+
+/** Returns a copy. The block must cover the key. */
+export function valueIn(block: StoredBlock, key: Buffer): Uint8Array | undefined {
+  const entry = new EntryCursor(block.entries)
+  let order = -1
+  while (order < 0 && entry.next()) order = entry.compare(key)
+  const value = order === 0 ? Buffer.from(entry.value()) : undefined
+  return value && new Uint8Array(value.buffer, value.byteOffset, value.length)
+}
+
+/** Dead buffers count towards V8's next full collection. Under steady misses, it would run every second. */
+export function freeBlock(block: StoredBlock): void {
+  const data = block.data as Buffer<ArrayBuffer>
+  if (data.buffer.byteLength === data.length) data.buffer.transfer(0)
 }
 
 export function missingBlock(): InvalidData {

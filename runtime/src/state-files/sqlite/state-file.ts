@@ -5,8 +5,8 @@ import type { Activities } from '../../budget/activities.ts'
 import { supports } from '../../cluster-version.ts'
 import { DiskFull, freeBytesAt, shrinksInPlace } from '../../storage/disk-space.ts'
 import { DescriptorsExhausted, StorageError, type StoreSpace } from '../../storage/storage.ts'
-import { noBytes } from '../block.ts'
-import { BlockReader } from '../block-reader.ts'
+import { covers, keyBytes, largeEntryBytes, noBytes, type StoredBlock } from '../block.ts'
+import { BlockReader, freeBlock, valueIn } from '../block-reader.ts'
 import {
   type BlockStream,
   isBarrier,
@@ -59,6 +59,8 @@ export class SqliteStateFile implements StateFile {
   readonly #settings: FileSettings
   readonly #report: (error: StorageError) => void
   #reader: BlockReader
+  /** [DF34] */
+  #lastBlock: StoredBlock | undefined
   readonly #snapshots = new Set<BlockReader>()
   readonly #streams = new Set<SqliteStream>()
   readonly #writerOptions: WriterOptions
@@ -126,10 +128,18 @@ export class SqliteStateFile implements StateFile {
   }
 
   get(key: string): Uint8Array | undefined {
-    return this.#use(() => {
+    const wanted = keyBytes(key)
+    if (this.#lastBlock && !this.#isClosed && !this.failure && covers(this.#lastBlock, wanted))
+      return valueIn(this.#lastBlock, wanted)
+    const block = this.#use(() => {
       this.#beginSharedRead()
-      return this.#reader.get(key)
+      return this.#reader.blockOf(wanted)
     })
+    const value = valueIn(block, wanted)
+    // Another process may write a read-only file.
+    if (this.#settings.readOnly || block.data.length > largeEntryBytes) freeBlock(block)
+    else this.#lastBlock = block
+    return value
   }
 
   page(request: PageRequest): StatePage {
@@ -368,6 +378,7 @@ export class SqliteStateFile implements StateFile {
 
   #use<T>(work: () => T): T {
     this.#checkOpen()
+    this.#dropLastBlock()
     try {
       if (this.failure) throw this.failure
       if (!this.#reader.database.open) this.#reopenReader()
@@ -380,6 +391,11 @@ export class SqliteStateFile implements StateFile {
       this.#report(error)
       throw error
     }
+  }
+
+  #dropLastBlock(): void {
+    if (this.#lastBlock) freeBlock(this.#lastBlock)
+    this.#lastBlock = undefined
   }
 
   /** [DF31] */
@@ -437,6 +453,7 @@ export class SqliteStateFile implements StateFile {
   }
 
   #record({ error, space, hasUnzeroedPages, hasReturnedToWal }: WriterResponse): void {
+    this.#dropLastBlock()
     if (hasReturnedToWal) this.#mayUseJournal = false
     if (hasUnzeroedPages) this.#compaction.isUrgent = true
     if (space) {

@@ -1,10 +1,11 @@
 import { existsSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { actorId } from '../../address.ts'
 import { seededRandom } from '../../simulation/random.ts'
 import { look } from '../../storage/sqlite/sqlite.fixture.ts'
 import { openSqlite } from '../../storage/sqlite/sqlite.ts'
+import { BlockReader } from '../block-reader.ts'
 import { batchOf, newFolder, numbered, pathIn, type Row, rowsOf, start, textOf } from '../sqlite.fixture.ts'
 import { stateFilesContract } from '../state-files.contract.ts'
 import { owner } from './crash.fixture.ts'
@@ -216,4 +217,23 @@ test('[DF30] running actors share one budget, by the size of their files', () =>
   expect(budget.cacheBytes).toBeGreaterThan(5 * other.budget.cacheBytes)
   other.reset()
   expect(budget).toEqual({ cacheBytes: 20e6, dirtyBytes: 10e6 })
+})
+
+test('[DF34] adjacent point reads share one block, which is never older than another read', async () => {
+  const { files, write } = start()
+  const file = files.create('a')
+  await write(batchOf([['a', 'old']]))
+  const lookups = vi.spyOn(BlockReader.prototype, 'blockOf')
+  onTestFinished(() => lookups.mockRestore())
+  const values = ['a', 'a1', 'a2', 'a'].map(key => file.get(key))
+  expect(lookups).toHaveBeenCalledTimes(1)
+
+  const committed = write(batchOf([['a', 'new']]))
+  // The worker commits while this thread cannot receive its response.
+  const scan = () => textOf(file.page({ from: 'a', maxRows: 1, maxBytes: 1 }).values[0])
+  const deadlineMs = Date.now() + 60_000
+  while (scan() === 'old' && Date.now() < deadlineMs) file.get('a')
+  expect(textOf(file.get('a'))).toBe('new')
+  await committed
+  expect(values.map(textOf)).toEqual(['old', undefined, undefined, 'old'])
 })
