@@ -99,6 +99,17 @@ test.each([
   }),
 )
 
+test('[SG41] a worker that loses the race to start a saga runs the saga of the winner at once', () =>
+  play({ actors: [] }, async ({ sim, environment, connect }) => {
+    const change = () => environment.sleep(100).then(() => 'done')
+    const Job = saga({ type: 'jobs', steps: { work: { change } } })
+    const callers = [connect({ sagas: [Job] }), connect({ sagas: [Job], worker: false })]
+    await environment.sleep(2_000)
+    for (const results of await Promise.all(callers.map(caller => caller.run(Job, 'a', {}))))
+      expect(results).toEqual({ work: 'done' })
+    expect(sim.now).toBeLessThan(2_800)
+  }))
+
 test('[CN6] a saga and a timer wait for a worker that connects much later', () =>
   play({ actors: [] }, async ({ environment, connect }) => {
     const TopUp = chargedBy('script')

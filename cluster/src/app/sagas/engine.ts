@@ -406,7 +406,7 @@ export class SagaEngine implements SagaCommands {
       if (
         current !== undefined &&
         isPulled &&
-        journal.revision >= current.client.journal.revision &&
+        !current.client.isAheadOf(journal) &&
         !this.limiter.isQueued(current.client)
       )
         current.next = assignment
@@ -462,8 +462,7 @@ export class SagaEngine implements SagaCommands {
       const entry = this.#workers.get(row)
       if (entry?.client !== client) return
       this.#workers.delete(row)
-      if (entry.next !== undefined && entry.next.journal.revision >= client.journal.revision)
-        this.assign(entry.next)
+      if (entry.next !== undefined && !client.isAheadOf(entry.next.journal)) this.assign(entry.next)
     })
     this.#workers.set(row, { client, ended })
   }

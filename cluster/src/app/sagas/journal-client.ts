@@ -121,6 +121,11 @@ export class JournalClient {
     return this.#journal.revision === Number.POSITIVE_INFINITY
   }
 
+  /** [SG41] Revisions compare only within a journal. After a lost race to start, the stored one has another ID. */
+  isAheadOf({ id, revision }: StoredJournal): boolean {
+    return id === this.#journal.id && revision < this.#journal.revision
+  }
+
   holds(fence: Fence): boolean {
     return holdsLease(this.#journal, fence) && !this.#ports.hasStopped()
   }
