@@ -1,3 +1,4 @@
+/** Hosts the saga state machine in an actor, so that it commits with other actors, and has durable timers. */
 import { sizeOf } from '@synod/actors'
 import { assert, type Json, sameJson, usageError, withCode } from '@synod/runtime/protocol'
 import { Unavailable } from '../../../client/errors.ts'
