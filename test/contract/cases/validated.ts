@@ -14,8 +14,16 @@ const Driver = actor({
   },
 })
 
+/** Its own type, because other cases may write before their process labels its writes. */
+const Mover = actor({
+  type: 'movers',
+  state: () => ({ zone: '' }),
+  index: { zone: mover => mover.zone },
+  on: { move: (mover, { zone }: { zone: string }) => void Object.assign(mover, { zone }) },
+})
+
 export const validated: Feature = {
-  actors: [Driver],
+  actors: [Driver, Mover],
   cases: {
     async 'concurrent empty takes create one actor'({ app, other }) {
       const hires = [app, other, app, other].map((caller, at) =>
@@ -28,16 +36,18 @@ export const validated: Feature = {
       assert.equal(new Set(await Promise.all(hires)).size, 1)
     },
     async 'only a matching write restarts an empty take'({ app, other }) {
+      // [VD4, VD6] Waits until the writer has learned the version of the new cluster, and so labels its writes.
+      await other.transaction(tx => tx.take(Mover, 'zone', 'south', { validate: true }))
       for (const [zone, expected] of [
         ['west', 1],
         ['east', 2],
       ] as const) {
         const searched = Promise.withResolvers<void>()
-        const moved = searched.promise.then(() => other.get(Driver, 'mover').move({ zone }))
+        const moved = searched.promise.then(() => other.get(Mover, 'mover').move({ zone }))
         let attempts = 0
         await app.transaction(async tx => {
           attempts++
-          await tx.take(Driver, 'zone', 'east', { validate: true })
+          await tx.take(Mover, 'zone', 'east', { validate: true })
           searched.resolve()
           await moved
         })
