@@ -3,6 +3,7 @@
  * checksums and fence keys (DF20). Each read is one statement, so it sees one commit.
  */
 import type { Database } from 'better-sqlite3'
+import { freeBuffer } from '../disposable.ts'
 import {
   covers,
   decodeBlock,
@@ -42,7 +43,7 @@ export class BlockReader implements StateReader {
     const wanted = keyBytes(key)
     const block = this.blockOf(wanted)
     const value = valueIn(block, wanted)
-    freeBlock(block)
+    freeBuffer(block.data)
     return value
   }
 
@@ -142,12 +143,6 @@ export function valueIn(block: StoredBlock, key: Buffer): Uint8Array | undefined
   while (order < 0 && entry.next()) order = entry.compare(key)
   const value = order === 0 ? Buffer.from(entry.value()) : undefined
   return value && new Uint8Array(value.buffer, value.byteOffset, value.length)
-}
-
-/** Dead buffers count towards V8's next full collection. Under steady misses, it would run every second. */
-export function freeBlock(block: StoredBlock): void {
-  const data = block.data as Buffer<ArrayBuffer>
-  if (data.buffer.byteLength === data.length) data.buffer.transfer(0)
 }
 
 export function missingBlock(): InvalidData {

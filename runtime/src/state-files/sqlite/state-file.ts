@@ -3,10 +3,11 @@
 import { dirname } from 'node:path'
 import type { Activities } from '../../budget/activities.ts'
 import { supports } from '../../cluster-version.ts'
+import { freeBuffer } from '../../disposable.ts'
 import { DiskFull, freeBytesAt, shrinksInPlace } from '../../storage/disk-space.ts'
 import { DescriptorsExhausted, StorageError, type StoreSpace } from '../../storage/storage.ts'
 import { covers, keyBytes, largeEntryBytes, noBytes, type StoredBlock } from '../block.ts'
-import { BlockReader, freeBlock, valueIn } from '../block-reader.ts'
+import { BlockReader, valueIn } from '../block-reader.ts'
 import {
   type BlockStream,
   isBarrier,
@@ -137,7 +138,7 @@ export class SqliteStateFile implements StateFile {
     })
     const value = valueIn(block, wanted)
     // Another process may write a read-only file.
-    if (this.#settings.readOnly || block.data.length > largeEntryBytes) freeBlock(block)
+    if (this.#settings.readOnly || block.data.length > largeEntryBytes) freeBuffer(block.data)
     else this.#lastBlock = block
     return value
   }
@@ -394,7 +395,7 @@ export class SqliteStateFile implements StateFile {
   }
 
   #dropLastBlock(): void {
-    if (this.#lastBlock) freeBlock(this.#lastBlock)
+    if (this.#lastBlock) freeBuffer(this.#lastBlock.data)
     this.#lastBlock = undefined
   }
 
