@@ -60,13 +60,26 @@ test.each([
   })
 })
 
-test('[DA7] all attempts share the deadline of the request', async () => {
+test('[DA7] with reject, all attempts share the deadline of the request', async () => {
   vi.useFakeTimers({ toFake: ['performance'] })
   onTestFinished(() => void vi.useRealTimers())
   const deadlines: number[] = []
-  await put([withTimer], {}, request => {
+  await put([{ state: { a: 1 } }], reject, request => {
     deadlines.push((request as { deadlineMs: number }).deadlineMs)
     vi.advanceTimersByTime(100)
   })
   expect(deadlines.map(ms => Number(deadlines[0]) - ms)).toEqual([0, 100, 200, 300])
+})
+
+test('[DA7] on a slow disk, a conflict does not use up the deadline of a write that only warns', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const deadlines: number[] = []
+  const result = await put(Array(9).fill(withTimer), {}, request => {
+    if (request.type !== 'transact') return
+    deadlines.push(request.deadlineMs as number)
+    vi.advanceTimersByTime(0.6 * Number(deadlines[0]))
+  })
+  expect(result).toMatchObject({ status: 200, isWritten: true })
+  expect(deadlines).toEqual([deadlines[0], deadlines[0]])
 })

@@ -38,6 +38,8 @@ interface Inspected extends Write {
 
 const maxAttempts = 5
 const firstBackoffMs = 5
+/** The share of the deadline after which a write that only warns becomes unconditional. */
+const retryShare = 0.1
 
 /** Like `transact`. Throws `HttpProblem` if the request asks for the rejection of a loss, and would cause one. */
 export async function guardedTransact(
@@ -50,16 +52,18 @@ export async function guardedTransact(
   const writes = guard === undefined ? [] : guardedWrites(c, guard, operations)
   if (guard === undefined || writes.length === 0) return transact(c, node, deadlineMs, operations)
   const rejects = rejectsLoss(c)
-  const dueMs = performance.now() + deadlineMs
-  const remainingMs = (): number => Math.max(1, Math.ceil(dueMs - performance.now()))
+  const startedMs = performance.now()
+  const elapsedMs = (): number => Math.floor(performance.now() - startedMs)
+  const timeoutMs = (): number => (rejects ? Math.max(1, deadlineMs - elapsedMs()) : deadlineMs)
   for (let attempt = 1; attempt <= maxAttempts; attempt++) {
-    const inspected = await inspect(c, node, remainingMs, guard, writes)
+    const inspected = await inspect(c, node, timeoutMs, guard, writes)
     if (inspected.status !== 'answered') return inspected
     const rows = inspected.result
     if (rejects) requireNoLoss(rows)
-    const isConditional = rejects || (attempt < maxAttempts && idempotencyKey(c) === undefined)
+    const canRetry = attempt < maxAttempts && elapsedMs() < retryShare * deadlineMs
+    const isConditional = rejects || (canRetry && idempotencyKey(c) === undefined)
     const sent = isConditional ? withVersions(operations, rows) : operations
-    const reply = await transact(c, node, remainingMs(), sent)
+    const reply = await transact(c, node, timeoutMs(), sent)
     if (reply.status !== 'answered') return reply
     const { outcome } = reply.result
     if (outcome.status === 'committed') {
@@ -111,7 +115,7 @@ function rejectsLoss(c: Context): boolean {
 async function inspect(
   c: Context,
   node: TransactingNode,
-  remainingMs: () => number,
+  timeoutMs: () => number,
   guard: RawWriteGuard,
   writes: readonly Write[],
 ): Promise<ServiceReply<readonly Inspected[]>> {
@@ -120,7 +124,7 @@ async function inspect(
   while (rows.length < writes.length) {
     const batch = writes.slice(rows.length, rows.length + batchSize)
     const keys = batch.map(({ key }) => ({ keyspace: guard.keyspace, key }))
-    const reply = await askSession(node, { type: 'read', keys, deadlineMs: remainingMs() }, requestOf(c))
+    const reply = await askSession(node, { type: 'read', keys, deadlineMs: timeoutMs() }, requestOf(c))
     if (reply.status !== 'answered')
       return reply.status === 'unknown' ? { ...reply, status: 'unavailable' } : reply
     const { result } = reply
