@@ -93,7 +93,7 @@ export class Application {
   run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<ResultsOf<Saga<Of>>> {
     const [args, options] = input as [args?: object, options?: RunOptions]
     const run = (caller: Caller): Promise<ResultsOf<Saga<Of>>> =>
-      this.#wiring.engine.run(caller, saga, key, args, options) as Promise<ResultsOf<Saga<Of>>>
+      this.#wiring.sagaRequests.run(caller, saga, key, args, options) as Promise<ResultsOf<Saga<Of>>>
     const cost = { argumentBytes: argumentBytesOf(args), kind: 'saga' } as const
     return withCallSite(() => this.#wiring.calls.run(saga.type, key, run, cost, `${saga.type} run`))
   }

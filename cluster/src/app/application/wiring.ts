@@ -45,6 +45,7 @@ import type { Replica } from '../replica/replicas.ts'
 import { RetainedChanges } from '../replica/retained-changes.ts'
 import { SagaEngine } from '../sagas/engine.ts'
 import { JournalStore } from '../sagas/journal-store.ts'
+import { SagaRequests } from '../sagas/requests.ts'
 import type { WorkerOptions } from '../sagas/worker-options.ts'
 import { AccessDenied, whileAllowed } from '../store/access-errors.ts'
 import { Store } from '../store/store.ts'
@@ -123,6 +124,7 @@ export class Wiring {
   readonly journals: JournalStore
   readonly queues: QueueStore
   readonly engine: SagaEngine
+  readonly sagaRequests: SagaRequests
   readonly histories: Histories
   readonly erasure: Omit<ErasurePorts, 'call'>
   readonly #ports: ApplicationPorts
@@ -217,7 +219,6 @@ export class Wiring {
       transact: (body, caller) => this.transact(body)(caller),
     })
     this.engine = new SagaEngine(registry, {
-      once: this.once,
       queues: this.queues,
       drainMs: ports.drainMs,
       leaseMs: ports.leaseMs,
@@ -231,6 +232,12 @@ export class Wiring {
       traced: (name, key, run, span) => (callLog === undefined ? run() : callLog.run(name, key, run, span)),
       transaction: (name, key, body, span) =>
         calls.record(name, key, this.transact(body, { hasFastReads: true }), span),
+    })
+    this.sagaRequests = new SagaRequests(registry, this.engine, {
+      once: this.once,
+      queues: this.queues,
+      store: journals,
+      environment,
       transact: (body, caller, skipsQueue = false) => this.transact(body, { skipsQueue })(caller),
     })
     this.histories = new Histories({ store, journals, caller: async () => ({ dueAt: await this.#begin() }) })
@@ -244,7 +251,7 @@ export class Wiring {
       bodies: new Bodies(environment, deadlineMs, bodyGraceMs),
       largeStates: new LargeStateQueues(environment, 'transactions'),
       catchUp: caller => catchUp(store, groups, caller),
-      sagas: this.engine,
+      sagas: this.sagaRequests,
     }
     this.erasure = {
       activity: budget.erasure,
@@ -295,12 +302,12 @@ export class Wiring {
   }
 
   #plannerPorts(): PlannerPorts {
-    const { journals, engine, queues, histories } = this
+    const { journals, sagaRequests, queues, histories } = this
     const { environment, verifiesReplay = false } = this.#ports
     return {
       environment,
       journals,
-      engine,
+      sagaRequests,
       queues,
       histories,
       verifiesReplay,

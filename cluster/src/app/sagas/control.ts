@@ -105,7 +105,7 @@ type RunCall = <Result>(
 export interface ControlPorts extends RunListPorts {
   readonly journals: JournalStore
   readonly queues: Pick<QueueStore, 'statuses'>
-  readonly engine: { requireWorkflows(type: string): Promise<void> }
+  readonly sagaRequests: { requireWorkflows(type: string): Promise<void> }
   readonly histories: {
     history(name: SagaName, options?: HistoryOptions): Promise<HistoryPage>
     check(saga: Saga, key: string): Promise<string | undefined>
@@ -115,7 +115,7 @@ export interface ControlPorts extends RunListPorts {
 const bulkLimits = { restarts: 64, replays: 4, problems: 100 } as const
 
 export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
-  const { journals: store, engine, histories } = ports
+  const { journals: store, sagaRequests, histories } = ports
   /** A run that changes meanwhile moves to the front of the list, so it is not visited twice. */
   const forEach = async (
     options: RunListOptions,
@@ -133,7 +133,7 @@ export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
     } while (after !== undefined)
   }
   const restart = async (saga: SagaType, key: string): Promise<SagaStatus> => {
-    await engine.requireWorkflows(saga.type)
+    await sagaRequests.requireWorkflows(saga.type)
     return send(saga, key, { type: 'restart' })
   }
   const send = ({ type }: SagaType, key: string, command: SagaCommand): Promise<SagaStatus> =>

@@ -11,9 +11,9 @@ import { bodyOf } from '../model/workflows/transitions.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
 import { isInterruption } from '../sagas/attempts.ts'
 import { restartChild } from '../sagas/children.ts'
-import type { SagaEngine } from '../sagas/engine.ts'
 import type { JournalStore, SagaName } from '../sagas/journal-store.ts'
 import type { LeaseScope } from '../sagas/planner.ts'
+import type { SagaRequests } from '../sagas/requests.ts'
 import type { Drafts } from '../transactions/drafts.ts'
 import { Batch } from './batch.ts'
 import { requirePayload } from './context.ts'
@@ -25,7 +25,7 @@ import { RunningCalls } from './running-calls.ts'
 export interface DriverPorts {
   readonly environment: Environment
   readonly journals: JournalStore
-  readonly engine: Pick<SagaEngine, 'start'>
+  readonly sagaRequests: Pick<SagaRequests, 'start'>
   readonly queues: Pick<QueueStore, 'publish'>
   /** Resolves when `wallMs` is recent. */
   syncClock(name: SagaName): Promise<void> | undefined
@@ -184,7 +184,7 @@ export class Driver {
   async #commit(batch: Batch): Promise<void> {
     const { client, attempts } = this.#scope
     if (batch.children.length === 0 && !client.hasDeferredWrite) return client.commit(this.#eventsOf(batch))
-    const { engine, journals } = this.#ports
+    const { sagaRequests, journals } = this.#ports
     const parent = { ...this.#name, id: this.#run.id }
     const span =
       batch.children.length === 0
@@ -197,7 +197,13 @@ export class Driver {
           batch.children.map(({ suffix, generation, request: { saga, args, options } }) =>
             generation
               ? restartChild(journals, tx, { type: saga.type, key: parent.key + suffix }, args as Json)
-              : engine.start((tx as Drafts).target(saga, parent.key + suffix), args, options, span, parent),
+              : sagaRequests.start(
+                  (tx as Drafts).target(saga, parent.key + suffix),
+                  args,
+                  options,
+                  span,
+                  parent,
+                ),
           ),
         )
         return this.#eventsOf(batch)

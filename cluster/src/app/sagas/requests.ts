@@ -1,0 +1,238 @@
+/** Starts, signals and reschedules sagas, and passes those that need a worker to the engine. */
+
+import { IndefiniteError, Unavailable } from '../../client/errors.ts'
+import type { CallSpan } from '../../client/tracing.ts'
+import { checkKey } from '../model/actors/keys.ts'
+import type { Registry } from '../model/actors/registry.ts'
+import type { Caller } from '../model/environment.ts'
+import { requireSagaNotErased } from '../model/erasure/tombstones.ts'
+import type { OnceActor } from '../model/idempotency/once.ts'
+import {
+  type RescheduleOptions,
+  type RunOptions,
+  type Saga,
+  type SignalOptions,
+  workOf,
+} from '../model/sagas/definition.ts'
+import type { Start } from '../model/sagas/events.ts'
+import type { Parent, Task } from '../model/sagas/journal.ts'
+import {
+  needsLibraryRecords,
+  needsWorkflows,
+  newJournal,
+  requireWorkflows,
+} from '../model/sagas/journal-actor.ts'
+import type { StoredJournal } from '../model/sagas/journal-format.ts'
+import { readinessOf } from '../model/sagas/lanes.ts'
+import { spanContextOf, storedTraceOf } from '../model/sagas/step-spans.ts'
+import { noEffects } from '../model/sagas/transitions.ts'
+import type { SignalOutcome } from '../model/sagas/waits.ts'
+import type { Transaction } from '../model/transaction.ts'
+import type { QueueStore } from '../queues/queue-store.ts'
+import type { SagaCommands, SagaTarget } from '../transactions/drafts.ts'
+import { DeferredStart, type StartPorts } from './deferred-start.ts'
+import type { Assignment, SagaEngine } from './engine.ts'
+import { maxDeferralMs } from './journal-client.ts'
+import { reschedule, sendSignal, sendSignalOnce } from './signals.ts'
+import { checkedStart, firstTask, isDeferrable, queuesOf } from './start-request.ts'
+
+export interface SagaRequestPorts extends StartPorts {
+  readonly once: OnceActor
+  readonly queues: Pick<QueueStore, 'publish'>
+}
+
+/** [SG39] */
+const maxFollowDelayMs = 500
+const versionWait = { timeoutMs: 8_000, pollMs: 50 } as const
+
+export class SagaRequests implements SagaCommands {
+  readonly #registry: Registry
+  readonly #engine: SagaEngine
+  readonly #ports: SagaRequestPorts
+  #versionWaitEndsMs: number | undefined
+
+  constructor(registry: Registry, engine: SagaEngine, ports: SagaRequestPorts) {
+    this.#registry = registry
+    this.#engine = engine
+    this.#ports = ports
+  }
+
+  /** Starts a saga, or finds the one with this key, and resolves to the results of its steps. */
+  async run(
+    caller: Caller,
+    requested: Saga,
+    key: string,
+    args?: object,
+    options?: RunOptions,
+  ): Promise<unknown> {
+    const { store } = this.#ports
+    const saga = this.#registry.require(requested)
+    const start = checkedStart(saga, key, args, options)
+    checkKey(saga.type, key)
+    if (needsWorkflows(start)) await this.#prepare(saga)
+    const name = { type: saga.type, key }
+    const { row } = store.locate(name)
+    const journal = await this.#startAwaited(caller, saga, key, start)
+    const ended = this.#engine.workerEnded(row)
+    const followAfterMs = Math.min(maxFollowDelayMs, start.withinMs ?? maxFollowDelayMs)
+    return this.#engine.outcomes.of(name, journal, ended && { ended, followAfterMs })
+  }
+
+  async #startAwaited(caller: Caller, saga: Saga, key: string, start: Start): Promise<StoredJournal> {
+    const { store, transact, environment } = this.#ports
+    const name = { type: saga.type, key }
+    const unpin = store.pin(name)
+    try {
+      const deferUntilMs = environment.nowMs() + maxDeferralMs
+      const isReady = (): boolean =>
+        environment.nowMs() <= deferUntilMs &&
+        this.#engine.canRunFirstStep(saga) &&
+        !this.#engine.hasWorker(store.locate(name).row)
+      const mayDefer = isDeferrable(start) && !(needsLibraryRecords(start) && store.writesLegacyFormat)
+      // Other sagas may take the last slot during the read.
+      if (mayDefer && isReady() && (await store.isUnused(name, caller)) && isReady())
+        return await this.#startWithFirstChange(caller, saga, key, start)
+      const started = await transact(tx => this.#startIn(tx, saga, key, start, caller.spans?.[0]), caller)
+      this.#engine.assign({ ...started, isAwaited: true })
+      return started.journal
+    } finally {
+      unpin()
+    }
+  }
+
+  /** [SG36] The worker takes its slot before this returns. */
+  #startWithFirstChange(caller: Caller, saga: Saga, key: string, start: Start): Promise<StoredJournal> {
+    const { environment } = this.#ports
+    const span = caller.spans?.[0]
+    const [owner, sinceMs] = [environment.unique(), environment.nowMs()]
+    const request = {
+      ...start,
+      id: owner,
+      claim: this.#engine.claimFor(saga, owner),
+      trace: span && storedTraceOf(span),
+    }
+    const deferred = new DeferredStart(this.#ports, { type: saga.type, key }, request, caller)
+    const journal = newJournal(request, noEffects)
+    this.#engine.assign({
+      saga,
+      key,
+      owner,
+      sinceMs,
+      journal,
+      context: span?.context,
+      isAwaited: true,
+      deferred,
+    })
+    return span === undefined ? deferred.committed : deferred.committed.then(stored => linked(span, stored))
+  }
+
+  /** Starts a saga in a transaction, or finds the one with this key. */
+  async start(
+    target: SagaTarget,
+    args?: object,
+    options?: RunOptions,
+    span?: CallSpan,
+    parent?: Parent,
+  ): Promise<void> {
+    const saga = this.#registry.require(target.saga)
+    const start = checkedStart(saga, target.key, args, options)
+    if (needsWorkflows(start)) await this.#prepare(saga)
+    const started = await this.#startIn(
+      target.tx,
+      saga,
+      target.key,
+      parent ? { ...start, parent } : start,
+      span,
+    )
+    // [SG41] Children go through their lane, so that a fan-out uses all workers.
+    if (parent !== undefined && readinessOf(saga.type, started.journal) !== undefined) return
+    target.afterCommit(() => this.#engine.assign(started))
+  }
+
+  async #startIn(
+    tx: Transaction,
+    saga: Saga,
+    key: string,
+    start: Start,
+    span?: CallSpan,
+  ): Promise<Assignment> {
+    const { environment, store } = this.#ports
+    if (needsLibraryRecords(start)) await this.#awaitVersion()
+    const [owner, sinceMs] = [environment.unique(), environment.nowMs()]
+    const claim =
+      start.parent === undefined && this.#canStartAtOnce(saga)
+        ? this.#engine.claimFor(saga, owner)
+        : undefined
+    const request = { ...start, id: owner, claim, trace: span && storedTraceOf(span) }
+    await requireSagaNotErased(tx, store.actor(saga.type), key)
+    const journal = linked(span, await tx.get(store.actor(saga.type), key).start(request))
+    return { saga, key, owner, sinceMs, journal, context: journal.id === owner ? span?.context : undefined }
+  }
+
+  /** [SG23] */
+  async signal(
+    target: SagaTarget,
+    name: string,
+    value: unknown,
+    options?: SignalOptions,
+  ): Promise<SignalOutcome> {
+    const { store, environment, once } = this.#ports
+    const { tx, key } = target
+    const saga = this.#registry.require(target.saga)
+    await this.#awaitVersion()
+    const own = { tx, store, saga, key }
+    const { outcome, journal } = await (saga.workflow && options
+      ? sendSignalOnce(own, once, name, value, options)
+      : sendSignal(own, name, value))
+    if (outcome !== 'accepted' || journal === undefined) return outcome
+    const assignment = { saga, key, journal, owner: environment.unique(), sinceMs: environment.nowMs() }
+    target.afterCommit(() => this.#engine.assign(assignment))
+    return outcome
+  }
+
+  /** [SG27] */
+  async reschedule({ tx, saga, key }: SagaTarget, options: RescheduleOptions): Promise<void> {
+    await reschedule({ tx, store: this.#ports.store, saga: this.#registry.require(saga), key }, options)
+  }
+
+  /** [SG29] A new member needs a few seconds to learn the cluster version. Only the first calls wait for that. */
+  async #awaitVersion(isReached = (): boolean => !this.#ports.store.writesLegacyFormat): Promise<void> {
+    const { environment } = this.#ports
+    this.#versionWaitEndsMs ??= environment.nowMs() + versionWait.timeoutMs
+    while (!isReached() && environment.nowMs() < this.#versionWaitEndsMs)
+      await environment.sleep(versionWait.pollMs)
+  }
+
+  /** [SG46] */
+  async requireWorkflows(type: string): Promise<void> {
+    const { store } = this.#ports
+    if (!store.supportsWorkflows()) await this.#awaitVersion(() => store.supportsWorkflows())
+    requireWorkflows(type, store)
+  }
+
+  /** [QU6] */
+  async #prepare(saga: Saga): Promise<void> {
+    await this.requireWorkflows(saga.type)
+    try {
+      for (const queue of queuesOf(saga)) await this.#ports.queues.publish(queue)
+    } catch (error) {
+      if (!(error instanceof IndefiniteError)) throw error
+      throw new Unavailable(
+        `the limits of a queue of ${saga.type} could not be stored in time; the saga did not start`,
+      )
+    }
+  }
+
+  /** [SG9] A slot cannot be reserved for a transaction that may not commit. So a step with a limit claims later. */
+  #canStartAtOnce(saga: Saga): boolean {
+    return (
+      this.#engine.canRunFirstStep(saga) && workOf(saga, firstTask(saga) as Task).concurrency === undefined
+    )
+  }
+}
+
+/** [OT5] Links the span of a call to the one that started the saga. */
+function linked(span: CallSpan | undefined, journal: StoredJournal): StoredJournal {
+  if (journal.trace !== undefined) span?.link(spanContextOf(journal.trace), 'saga_start')
+  return journal
+}
