@@ -15,12 +15,14 @@ test('[BU30, BU34] two restores with a clock that is behind get different timeli
 })
 
 test('[BU87] a restore supersedes only the timelines of its cluster that had ended', () => {
-  const original = (id: string, toMs: number) => ({ id, timeline: undefined, toMs })
-  const restored = (id: string, parent: string, startedMs: number) => ({
+  const original = (id: string, endSeconds: number) => ({ id, timeline: undefined, toMs: 1_000 * endSeconds })
+  const restored = (id: string, parent: string, startSeconds: number) => ({
     id,
-    timeline: { id, parent, forkedAtMs: 5, startedMs },
-    toMs: startedMs + 5,
+    timeline: { id, parent, forkedAtMs: 5_000, startedMs: 1_000 * startSeconds },
+    toMs: 1_000 * (startSeconds + 5),
   })
+  // A shutdown at 19.2 s writes the restore point of second 20.
+  expect([...supersededTimelines([original('a', 20), restored('b', 'a', 19.5)])]).toEqual(['a'])
   const recoveries = [restored('b', 'a', 20), restored('c', 'b', 30), restored('d', 'a', 40)]
   expect([...supersededTimelines([original('a', 10), original('other', 1), ...recoveries])]).toEqual([
     'a',

@@ -4,6 +4,7 @@ import type { NodeId } from '@synod/runtime/protocol'
 import type { RestoredTimeline } from '../config/history.ts'
 import type { Begin, Timeline } from './format.ts'
 import type { GroupStates } from './group-states.ts'
+import { nextSecond } from './time-format.ts'
 
 export function newTimeline(begin: Begin, nowMs: number): RestoredTimeline {
   const id = randomUUID()
@@ -31,7 +32,7 @@ export interface TimelineBackup {
 
 /**
  * [BU87] The timelines that had ended when a restore of the same original cluster started. One that continued may be
- * production, and the restore a drill.
+ * production, and the restore a drill. The times of restore points are rounded up to a second.
  */
 export function supersededTimelines(backups: readonly TimelineBackup[]): ReadonlySet<string | undefined> {
   const timelines = new Map(
@@ -52,7 +53,7 @@ export function supersededTimelines(backups: readonly TimelineBackup[]): Readonl
   for (const [id, endMs] of endsMs) {
     const replaces = ({ id: other, parent, forkedAtMs = 0, startedMs = 0 }: Timeline): boolean =>
       (parent === id && endMs <= forkedAtMs) ||
-      (other !== id && endMs <= startedMs && rootOf(other) === rootOf(id))
+      (other !== id && endMs <= nextSecond(startedMs) && rootOf(other) === rootOf(id))
     if ([...timelines.values()].some(replaces)) superseded.add(id)
   }
   // Only wrong clocks let timelines replace each other.
