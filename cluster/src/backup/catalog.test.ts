@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { findRestorePoint, type RestoreRange, rangesIn } from './catalog.ts'
+import { findRestorePoint, type RestoreRange, rangesIn, rejectRepeatedRestore } from './catalog.ts'
 import { type Begin, backupFormat, encodeFrame } from './format.ts'
 
 const minuteMs = 60_000
@@ -138,4 +138,29 @@ test('[BU19] the stamp in a file name selects its base backup, unless an older f
   await expect(at(2.5)).rejects.toThrow('has no restore point')
   const older = write('older.synod', 0, [1, 3])
   expect(await at(2)).toMatchObject({ file: older, warnings: [] })
+})
+
+test.each([
+  ['a child of that point', 'a', 5, 9, true, true],
+  ['a child of another point', 'a', 4, 9, true, false],
+  ['a child that forked before the last point, without a time', 'a', 4, 9, false, true],
+  ['a drill that ended earlier, without a time', 'a', 2, 3, false, false],
+  ['a later timeline whose parent was deleted', 'deleted', 7, 9, true, true],
+  ['an earlier timeline whose parent was deleted', 'deleted', 2, 3, true, false],
+])('[BU95] a restore of minute 5, given %s', async (_, parent, forked, last, hasTime, isRejected) => {
+  const file = write('a.synod', 0, [4, 5], { clusterId: 'a' })
+  write('b.synod', last, [], { timeline: { id: 'b', parent, forkedAtMs: nine + forked * minuteMs } })
+  const madeMs = nine + 5 * minuteMs
+  const begin = {
+    type: 'begin',
+    format: backupFormat,
+    id: 'a',
+    cluster: 'shop',
+    clusterId: 'a',
+    madeMs,
+    map: {},
+  } as const
+  const checked = rejectRepeatedRestore(folder, { begin, file }, hasTime ? { atMs: madeMs } : {})
+  if (isRejected) await expect(checked).rejects.toThrow('timeline b has data up to')
+  else await expect(checked).resolves.toBeUndefined()
 })

@@ -154,22 +154,29 @@ export async function findWith(
   }
 }
 
-/** [BU95] Throws `Failure` if `path` has a timeline that started from the restore point `begin`. */
+/** [BU95] Throws `Failure` if `path` has a timeline that may stem from an earlier restore with the same options. */
 export async function rejectRepeatedRestore(
   path: string,
   { begin, file }: { readonly begin: BackupHeader; readonly file: string },
-  identity: string | undefined,
+  { atMs, identity }: { readonly atMs?: number | undefined; readonly identity?: string | undefined },
 ): Promise<void> {
   const entries = await withReader(path, identity, reader => entriesIn(reader, path, true))
   const { timelineId } = historyOf(begin)
-  const later = rangesOf(entries.filter(entry => entry.begin?.timeline?.parent === timelineId)).findLast(
-    ({ forkedAtMs }) => forkedAtMs === begin.madeMs,
-  )
+  const present = new Set(rangesOf(entries).map(range => range.timelineId))
+  const mayContinue = (entry: Entry): boolean => {
+    const { id, parent, forkedAtMs = 0 } = entry.begin?.timeline ?? {}
+    if (id === undefined || id === timelineId) return false
+    // [BU89] Retention may have deleted the timelines in between.
+    if (parent !== timelineId) return !present.has(parent) && forkedAtMs >= begin.madeMs
+    return forkedAtMs === begin.madeMs || (atMs === undefined && lastSeenMs(entry) > begin.madeMs)
+  }
+  const later = rangesOf(entries.filter(mayContinue)).at(-1)
   if (later === undefined) return
+  const point = formatTimestamp(begin.madeMs)
   throw new Failure(
-    `the restore point ${formatTimestamp(begin.madeMs)} was already restored, and timeline ${later.timeline} has newer data, up to ` +
-      `${formatTimestamp(later.toMs)}; nothing was changed. To continue from there, remove the options "at" and "timeline". ` +
-      `To return to the older point again, restore from ${file}`,
+    `the options "at" or "timeline" may be left over from an earlier restore: they select ${point}, but timeline ${later.timeline} ` +
+      `has data up to ${formatTimestamp(later.toMs)}; nothing was changed. To continue from the latest timeline, remove them. ` +
+      `To return to the older point, keep them, and restore from ${file}`,
   )
 }
 

@@ -157,7 +157,7 @@ async function prepareRestore(
       onProgress: progress => work.progress('restore', progress),
       onBegin: begin => requireKeyspaces(begin, map),
     })
-    if (isOwnBucket && !followsOwnBucket) await rejectRepeatedRestore(path, copies, restore.identity)
+    if (isOwnBucket && !followsOwnBucket) await rejectRepeatedRestore(path, copies, restore)
     for (const warning of copies.warnings) log('warn', warning, {})
     staged = await stageBackup(copies, scratch, map, carried)
     work.release('restore')
