@@ -83,3 +83,10 @@ test('[DA7] on a slow disk, a conflict does not use up the deadline of a write t
   expect(result).toMatchObject({ status: 200, isWritten: true })
   expect(deadlines).toEqual([deadlines[0], deadlines[0]])
 })
+
+test('[DA7] with reject, no write is sent after the deadline', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const result = await put([], reject, () => vi.advanceTimersByTime(600_000))
+  expect(result).toMatchObject({ status: 503, isWritten: false })
+})

@@ -40,6 +40,8 @@ const maxAttempts = 5
 const firstBackoffMs = 5
 /** The share of the deadline after which a write that only warns becomes unconditional. */
 const retryShare = 0.1
+/** The share after which a write with `reject` is not sent, because its outcome would probably be unknown. */
+const checkShare = 0.9
 
 /** Like `transact`. Throws `HttpProblem` if the request asks for the rejection of a loss, and would cause one. */
 export async function guardedTransact(
@@ -60,6 +62,8 @@ export async function guardedTransact(
     if (inspected.status !== 'answered') return inspected
     const rows = inspected.result
     if (rejects) requireNoLoss(rows)
+    if (rejects && elapsedMs() > checkShare * deadlineMs)
+      return { status: 'unavailable', detail: 'the check for data loss timed out' }
     const canRetry = attempt < maxAttempts && elapsedMs() < retryShare * deadlineMs
     const isConditional = rejects || (canRetry && idempotencyKey(c) === undefined)
     const sent = isConditional ? withVersions(operations, rows) : operations
