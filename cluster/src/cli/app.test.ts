@@ -155,17 +155,22 @@ test('[DA6] every kind of raw write can be rejected if it would drop data', asyn
 })
 
 test.each([
-  ['at a prompt', true, undefined, 1, 'would drop'],
-  ['in a shell script', false, undefined, 0, 'warning: this write dropped'],
-  ['in a package script', true, 'reset', 0, 'warning: this write dropped'],
-])('[DA6] the default for a raw write in a terminal, %s', async (_, detached, script, code, message) => {
+  ['at a prompt', 'set -m; "$@"; exit $?', undefined, 1, 'would drop'],
+  ['in its own session', 'exec "$@"', undefined, 0, 'warning: this write dropped'],
+  ['in a shell script', '"$@"; exit $?', undefined, 0, 'warning: this write dropped'],
+  ['in a package script', 'set -m; "$@"; exit $?', 'reset', 0, 'warning: this write dropped'],
+])('[DA6] the default for a raw write in a terminal, %s', async (_, shell, script, code, message) => {
   await wallet('typed').deposit({ amount: 1 })
   const terminal = '--import=data:text/javascript,process.stderr.isTTY=true'
   const command = ['kv', 'delete', 'typed/wallets', '--keyspace', 'app', '--url', site.url]
-  const child = spawn(process.execPath, [terminal, join(import.meta.dirname, 'main.ts'), ...command], {
-    detached,
-    env: { ...process.env, SYNOD_TOKEN: site.token, npm_lifecycle_event: script },
-  })
+  const child = spawn(
+    'bash',
+    ['-c', shell, 'bash', process.execPath, terminal, join(import.meta.dirname, 'main.ts'), ...command],
+    {
+      detached: true,
+      env: { ...process.env, SYNOD_TOKEN: site.token, npm_lifecycle_event: script },
+    },
+  )
   expect(await Promise.all([text(child.stderr), once(child, 'exit')])).toEqual([
     expect.stringContaining(message),
     [code, null],

@@ -131,6 +131,8 @@ function statOf(pid: number): string[] {
 }
 /** 0 if the process is gone, or has no parent. */
 export const parentOf = (pid: number): number => Number(statOf(pid)[1] ?? 0)
+/** False without `/proc`. */
+export const leadsSession = (pid: number): boolean => Number(statOf(pid)[3]) === pid
 const beganOf = (pid: number) => statOf(pid)[19] ?? ''
 
 /**
