@@ -60,6 +60,8 @@ test('a lost message is reported once with its reason, whichever end noted it', 
       ['accepted', undefined],
     ])
   }
+  const duplicated = await timeSliceOf([...entries, byReceiver], {}, query, noPause)
+  expect(duplicated.messages.map(message => message.lost)).toEqual([undefined, undefined])
 })
 
 test('of too many messages some are reported, but every lost one, and only those of the wanted groups', async () => {

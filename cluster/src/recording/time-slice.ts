@@ -199,7 +199,9 @@ class SliceBuilder {
     }
     for (const [key, entry] of this.#sent) {
       const [there, here] = [`at ${key}`, senderLossKey(entry, entry.event)]
-      const loss = losses.get(there) ?? losses.get(here)
+      // Of a duplicated message, one copy may be lost and the other handled.
+      const isDelivered = this.#handled.get(key)?.threw === false
+      const loss = isDelivered ? undefined : (losses.get(there) ?? losses.get(here))
       losses.delete(there)
       losses.delete(here)
       const arrivedAt = this.#arrivals.get(key)
