@@ -12,6 +12,8 @@ async function put(
   headers: Record<string, string>,
   onRequest?: (request: SessionRequest) => void,
 ) {
+  vi.useFakeTimers({ toFake: ['performance'] })
+  onTestFinished(() => void vi.useRealTimers())
   let row = { value: { state: {} } as Json, version: 1 }
   let isWritten = false
   const { app, node } = gateway((request: SessionRequest): Reply => {
@@ -61,8 +63,6 @@ test.each([
 })
 
 test('[DA7] with reject, all attempts share the deadline of the request', async () => {
-  vi.useFakeTimers({ toFake: ['performance'] })
-  onTestFinished(() => void vi.useRealTimers())
   const deadlines: number[] = []
   await put([{ state: { a: 1 } }], reject, request => {
     deadlines.push((request as { deadlineMs: number }).deadlineMs)
@@ -72,8 +72,6 @@ test('[DA7] with reject, all attempts share the deadline of the request', async 
 })
 
 test('[DA7] on a slow disk, a conflict does not use up the deadline of a write that only warns', async () => {
-  vi.useFakeTimers({ toFake: ['performance'] })
-  onTestFinished(() => void vi.useRealTimers())
   const deadlines: number[] = []
   const result = await put(Array(9).fill(withTimer), {}, request => {
     if (request.type !== 'transact') return
@@ -85,8 +83,6 @@ test('[DA7] on a slow disk, a conflict does not use up the deadline of a write t
 })
 
 test('[DA7] with reject, no write is sent after the deadline', async () => {
-  vi.useFakeTimers({ toFake: ['performance'] })
-  onTestFinished(() => void vi.useRealTimers())
   const result = await put([], reject, () => vi.advanceTimersByTime(600_000))
   expect(result).toMatchObject({ status: 503, isWritten: false })
 })
