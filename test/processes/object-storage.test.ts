@@ -158,7 +158,7 @@ test('[BU95] a point in time that was left in the configuration is not restored 
   await restored.leave()
 
   await expect(start({ ...options, at })).rejects.toThrow(
-    `To return to the older point, keep them, and restore from ${file}`,
+    `If it was a drill, or to return to the older point, keep them, and restore from ${file}`,
   )
   const latest = await start(options)
   expect(await add(latest)).toBe(3)

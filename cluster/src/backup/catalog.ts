@@ -175,8 +175,8 @@ export async function rejectRepeatedRestore(
   const point = formatTimestamp(begin.madeMs)
   throw new Failure(
     `the options "at" or "timeline" may be left over from an earlier restore: they select ${point}, but timeline ${later.timeline} ` +
-      `has data up to ${formatTimestamp(later.toMs)}; nothing was changed. To continue from the latest timeline, remove them. ` +
-      `To return to the older point, keep them, and restore from ${file}`,
+      `has data up to ${formatTimestamp(later.toMs)}; nothing was changed. If that timeline has the current data, remove them. ` +
+      `If it was a drill, or to return to the older point, keep them, and restore from ${file}`,
   )
 }
 
