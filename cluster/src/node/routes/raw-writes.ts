@@ -63,7 +63,11 @@ export async function guardedTransact(
     const rows = inspected.result
     if (rejects) requireNoLoss(rows)
     if (rejects && elapsedMs() > checkShare * deadlineMs)
-      return { status: 'unavailable', detail: 'the check for data loss timed out' }
+      return {
+        status: 'unavailable',
+        detail:
+          'the check for data loss timed out; no changes were applied. Retry, or write fewer actors at a time',
+      }
     const canRetry = attempt < maxAttempts && elapsedMs() < retryShare * deadlineMs
     const isConditional = rejects || (canRetry && idempotencyKey(c) === undefined)
     const sent = isConditional ? withVersions(operations, rows) : operations
