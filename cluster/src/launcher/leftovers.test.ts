@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, utimesSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
-import { isAlive, type ProcessId, processId, signal } from '../process/process-id.ts'
+import { isAlive, leadsSession, type ProcessId, processId, signal } from '../process/process-id.ts'
 import { endLeftovers } from './leftovers.ts'
 import { writeJson } from './running.ts'
 
@@ -23,8 +23,8 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(folder, { recursive: true }))
 
-async function program(name: string) {
-  const child = spawn('sh', ['-c', 'read line', name, 'node.yaml'])
+async function program(name: string, detached = false) {
+  const child = spawn('sh', ['-c', 'read line', name, 'node.yaml'], { detached })
   onTestFinished(() => void child.kill())
   const exited = once(child, 'exit')
   await once(child, 'spawn')
@@ -62,4 +62,9 @@ test('a zombie is gone', async () => {
   signal(id, 'SIGKILL')
   const deadline = performance.now() + 60_000
   while (isAlive(id)) expect(performance.now()).toBeLessThan(deadline)
+})
+
+test.each([true, false])('only a detached process leads a session: %s', async detached => {
+  const { id } = await program(node, detached)
+  expect(leadsSession(id.pid)).toBe(detached)
 })

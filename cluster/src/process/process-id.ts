@@ -86,6 +86,7 @@ export function signal(id: ProcessId, name: NodeJS.Signals): void {
 
 interface PsEntry {
   readonly isZombie: boolean
+  readonly leadsSession: boolean
   readonly startedAtMs: number
   readonly command: string
 }
@@ -103,7 +104,8 @@ function askPs(pid: number): PsEntry | undefined {
   )
   const [, state = '', time, command = ''] = /^\s*(\S+)\s+(.+?:\d\d \d{4})\s*(.*)/.exec(stdout ?? '') ?? []
   const startedAtMs = Date.parse(`${time} UTC`)
-  return Number.isNaN(startedAtMs) ? undefined : { isZombie: state.startsWith('Z'), startedAtMs, command }
+  if (Number.isNaN(startedAtMs)) return undefined
+  return { isZombie: state.startsWith('Z'), leadsSession: state.includes('s'), startedAtMs, command }
 }
 
 const hasProc = (): boolean => beganOf(process.pid) !== ''
@@ -131,8 +133,8 @@ function statOf(pid: number): string[] {
 }
 /** 0 if the process is gone, or has no parent. */
 export const parentOf = (pid: number): number => Number(statOf(pid)[1] ?? 0)
-/** False without `/proc`. */
-export const leadsSession = (pid: number): boolean => Number(statOf(pid)[3]) === pid
+export const leadsSession = (pid: number): boolean =>
+  hasProc() ? Number(statOf(pid)[3]) === pid : askPs(pid)?.leadsSession === true
 const beganOf = (pid: number) => statOf(pid)[19] ?? ''
 
 /**
