@@ -36,7 +36,6 @@ const timeouts: Readonly<Record<string, readonly string[]>> = {
   'cluster/src/node/tokens/routes.ts': ['changeTimeoutMs'],
   // Learning the version of a new cluster
   'cluster/src/app/store/version-gate.ts': ['versionWaitMs'],
-  'cluster/src/app/sagas/requests.ts': ['versionWait.timeoutMs'],
   // Failure detection. An election or a new connection would drop claims and repeat requests.
   'actors/src/replicated/log-tuning.ts': ['handOverMs'],
   'actors/src/paxos/leading.ts': ['silenceTicks'],

@@ -29,6 +29,7 @@ import { noEffects } from '../model/sagas/transitions.ts'
 import type { SignalOutcome } from '../model/sagas/waits.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
+import { type VersionWait, versionWait } from '../store/version-gate.ts'
 import type { SagaCommands, SagaTarget } from '../transactions/drafts.ts'
 import { DeferredStart, type StartPorts } from './deferred-start.ts'
 import type { Assignment, SagaEngine } from './engine.ts'
@@ -43,18 +44,18 @@ export interface SagaRequestPorts extends StartPorts {
 
 /** [SG39] */
 const maxFollowDelayMs = 500
-const versionWait = { timeoutMs: 8_000, pollMs: 50 } as const
 
 export class SagaRequests implements SagaCommands {
   readonly #registry: Registry
   readonly #engine: SagaEngine
   readonly #ports: SagaRequestPorts
-  #versionWaitEndsMs: number | undefined
+  readonly #awaitVersion: VersionWait
 
   constructor(registry: Registry, engine: SagaEngine, ports: SagaRequestPorts) {
     this.#registry = registry
     this.#engine = engine
     this.#ports = ports
+    this.#awaitVersion = versionWait(ports.environment)
   }
 
   /** Starts a saga, or finds the one with this key, and resolves to the results of its steps. */
@@ -157,7 +158,7 @@ export class SagaRequests implements SagaCommands {
     span?: CallSpan,
   ): Promise<Assignment> {
     const { environment, store } = this.#ports
-    if (needsLibraryRecords(start)) await this.#awaitVersion()
+    if (needsLibraryRecords(start)) await this.#awaitVersion(() => !store.writesLegacyFormat)
     const [owner, sinceMs] = [environment.unique(), environment.nowMs()]
     const claim =
       start.parent === undefined && this.#canStartAtOnce(saga)
@@ -179,7 +180,7 @@ export class SagaRequests implements SagaCommands {
     const { store, environment, once } = this.#ports
     const { tx, key } = target
     const saga = this.#registry.require(target.saga)
-    await this.#awaitVersion()
+    await this.#awaitVersion(() => !store.writesLegacyFormat)
     const own = { tx, store, saga, key }
     const { outcome, journal } = await (saga.workflow && options
       ? sendSignalOnce(own, once, name, value, options)
@@ -193,14 +194,6 @@ export class SagaRequests implements SagaCommands {
   /** [SG27] */
   async reschedule({ tx, saga, key }: SagaTarget, options: RescheduleOptions): Promise<void> {
     await reschedule({ tx, store: this.#ports.store, saga: this.#registry.require(saga), key }, options)
-  }
-
-  /** [SG29] A new member needs a few seconds to learn the cluster version. Only the first calls wait for that. */
-  async #awaitVersion(isReached = (): boolean => !this.#ports.store.writesLegacyFormat): Promise<void> {
-    const { environment } = this.#ports
-    this.#versionWaitEndsMs ??= environment.nowMs() + versionWait.timeoutMs
-    while (!isReached() && environment.nowMs() < this.#versionWaitEndsMs)
-      await environment.sleep(versionWait.pollMs)
   }
 
   /** [SG46] */

@@ -16,22 +16,33 @@ export type VersionGate = (operations: readonly Operation[], caller: Caller) => 
 const versionWaitMs = 8_000
 const pollMs = 50
 
-export function versionGate(environment: Environment, version: () => number): VersionGate {
-  let waitEndsAt: number | undefined
-  const requireFeature = async ({ dueAt }: Caller, feature: Feature, description: string): Promise<void> => {
-    const needed = featureVersions[feature]
-    waitEndsAt ??= environment.nowMs() + versionWaitMs
-    while (!supports(version(), feature)) {
-      if (environment.nowMs() + 2 * pollMs >= Math.min(waitEndsAt, dueAt)) {
-        throw new Refused(
-          'unsupported',
-          0,
-          `${description} need cluster version ${needed}; no changes were applied. If this member has just joined, or the upgrade was just finalized, retry. ` +
-            `Otherwise upgrade all members to ${clusterVersions.find(one => one.level === needed)?.release}, and run: synod upgrade --confirm`,
-        )
-      }
+/** Resolves to whether the version was reached in time. */
+export type VersionWait = (isReached: () => boolean, dueAt?: number) => Promise<boolean>
+
+/** [SG29] A new member needs a few seconds to learn the cluster version. Only the first calls wait for that. */
+export function versionWait(environment: Environment): VersionWait {
+  let endsAt: number | undefined
+  return async (isReached, dueAt = Number.POSITIVE_INFINITY) => {
+    endsAt ??= environment.nowMs() + versionWaitMs
+    while (!isReached()) {
+      if (environment.nowMs() + 2 * pollMs >= Math.min(endsAt, dueAt)) return false
       await environment.sleep(pollMs)
     }
+    return true
+  }
+}
+
+export function versionGate(environment: Environment, version: () => number): VersionGate {
+  const waitUntil = versionWait(environment)
+  const requireFeature = async ({ dueAt }: Caller, feature: Feature, description: string): Promise<void> => {
+    if (await waitUntil(() => supports(version(), feature), dueAt)) return
+    const needed = featureVersions[feature]
+    throw new Refused(
+      'unsupported',
+      0,
+      `${description} need cluster version ${needed}; no changes were applied. If this member has just joined, or the upgrade was just finalized, retry. ` +
+        `Otherwise upgrade all members to ${clusterVersions.find(one => one.level === needed)?.release}, and run: synod upgrade --confirm`,
+    )
   }
   return (operations, caller) => {
     if (!supports(version(), 'validatedReads') && operations.some(one => 'predicate' in one))
