@@ -138,7 +138,7 @@ test('[BU94] a replacement that starts too early has the last writes of the old 
     if (/prefix=[^&]*%2B1%2F(&|$)/.test(url)) listings++
     return undefined
   }
-  const replacement = start(options)
+  const replacement = start({ ...options, timeline: 'latest' })
   await until('the replacement waits', () => listings >= 3)
   await add(old)
   await old.leave()
@@ -157,13 +157,23 @@ test('[BU95] a point in time that was left in the configuration is not restored 
   await nextRestorePoint()
   await restored.leave()
 
-  await expect(start({ ...options, at })).rejects.toThrow(
-    `If it was a drill, or to return to the older point, keep them, and restore from ${file}`,
+  for (const restore of [folder, file]) {
+    await expect(start({ ...options, at, restore })).rejects.toThrow(
+      `restore from ${folder} without "at", and without "timeline"`,
+    )
+  }
+  await expect(start({ ...options, at: `${at.toISOString().slice(11, 19)}Z` })).rejects.toThrow(
+    'needs a date',
   )
   const latest = await start(options)
   expect(await add(latest)).toBe(3)
   await latest.leave()
-  expect(await add(await start({ ...options, at, restore: file }))).toBe(2)
+
+  const { message } = await start({ ...options, at }).catch(error => error)
+  const listed: string[] = message.match(/s3:.*\.age$/gm)
+  for (const url of await minio.objects(folder))
+    if (listed.some(backup => url.startsWith(backup))) await bucket.remove(url)
+  expect(await add(await start({ ...options, at }))).toBe(2)
 })
 
 test('[BU88] the restore point of a shutdown is preferred to a full backup of the same second', async () => {

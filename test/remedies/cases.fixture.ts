@@ -437,6 +437,7 @@ export const exemptions: Readonly<Record<string, readonly string[]>> = {
     'would share the groups of',
     'configure the same replication',
     'has other keyspaces',
+    '"at" needs a date',
     'mark it as external',
   ],
   'needs gigabytes of concurrent writes': ['its snapshots were closed repeatedly'],

@@ -157,26 +157,36 @@ export async function findWith(
 /** [BU95] Throws `Failure` if `path` has a timeline that may stem from an earlier restore with the same options. */
 export async function rejectRepeatedRestore(
   path: string,
-  { begin, file }: { readonly begin: BackupHeader; readonly file: string },
+  begin: BackupHeader,
   { atMs, identity }: { readonly atMs?: number | undefined; readonly identity?: string | undefined },
 ): Promise<void> {
   const entries = await withReader(path, identity, reader => entriesIn(reader, path, true))
   const { timelineId } = historyOf(begin)
   const present = new Set(rangesOf(entries).map(range => range.timelineId))
+  const rootOf = (header: BackupHeader): string | undefined =>
+    header.timeline?.origin ?? header.timeline?.parent ?? historyOf(header).timelineId
+  const later = entries.filter(entry => {
+    const other = entry.begin
+    if (other?.timeline === undefined || other.timeline.id === timelineId) return false
+    const isRelated = other.timeline.parent === timelineId || rootOf(other) === rootOf(begin)
+    return isRelated && Math.max(lastSeenMs(entry), other.timeline.forkedAtMs ?? 0) >= begin.madeMs
+  })
   const mayContinue = (entry: Entry): boolean => {
-    const { id, parent, forkedAtMs = 0 } = entry.begin?.timeline ?? {}
-    if (id === undefined || id === timelineId) return false
+    const { parent, forkedAtMs = 0 } = entry.begin?.timeline ?? {}
     // [BU89] Retention may have deleted the timelines in between.
     if (parent !== timelineId) return !present.has(parent) && forkedAtMs >= begin.madeMs
-    return forkedAtMs === begin.madeMs || (atMs === undefined && lastSeenMs(entry) > begin.madeMs)
+    return forkedAtMs === begin.madeMs || (atMs === undefined && forkedAtMs < begin.madeMs)
   }
-  const later = rangesOf(entries.filter(mayContinue)).at(-1)
-  if (later === undefined) return
-  const point = formatTimestamp(begin.madeMs)
+  if (rangesOf(later.filter(mayContinue)).length === 0) return
+  const isLatestUnique = byHistory(rangesOf(ofTimeline(path, entries, latestTimeline))).length === 1
   throw new Failure(
-    `the options "at" or "timeline" may be left over from an earlier restore: they select ${point}, but timeline ${later.timeline} ` +
-      `has data up to ${formatTimestamp(later.toMs)}; nothing was changed. If that timeline has the current data, remove them. ` +
-      `If it was a drill, or to return to the older point, keep them, and restore from ${file}`,
+    [
+      `the restore options may be left over from an earlier restore: they select ${formatTimestamp(begin.madeMs)}, ` +
+        'but other timelines have later data; nothing was changed.',
+      formatRanges(rangesOf(later)),
+      `To continue with the current data, restore from ${path} without "at", and ${isLatestUnique ? 'without "timeline"' : 'set "timeline" to the one that has it'}.`,
+      'To discard a timeline, such as a drill, move its backups and their .log folders to another prefix.',
+    ].join('\n'),
   )
 }
 

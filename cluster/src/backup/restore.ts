@@ -48,6 +48,8 @@ export interface Restore {
   readonly identity?: string | undefined
   /** In Unix milliseconds. Without it, the last moment counts. */
   readonly atMs?: number | undefined
+  /** [BU95] Whether `atMs` was given as a time of day. */
+  readonly lacksDate?: boolean
   /** The id or name of a timeline, if the folder has several. */
   readonly timeline?: string | undefined
   /** For values that name a time by the clock of their group. */

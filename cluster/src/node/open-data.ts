@@ -19,6 +19,7 @@ import {
 } from '../backup/restore.ts'
 import { Scratch } from '../backup/scratch.ts'
 import { securityWarnings } from '../backup/security.ts'
+import { namesObject } from '../backup/storage/storage.ts'
 import { formatTimestamp } from '../backup/time-format.ts'
 import { newTimeline } from '../backup/timeline.ts'
 import { isBucket } from '../config/backup.ts'
@@ -121,9 +122,14 @@ async function prepareRestore(
   const { cluster, data, node, members, later = [] } = config
   const { path, atMs, carried } = restore
   const isAlone = members.length + later.length === 1
-  const isOwnBucket = isBucket(path) && path === config.backup?.folder
+  const prefix = namesObject(path) ? path.slice(0, path.lastIndexOf('/')) : path
+  const isOwnBucket = isBucket(prefix) && prefix === config.backup?.folder
   // [BU87] This configuration stays the same through any number of lost machines.
-  const followsOwnBucket = isOwnBucket && atMs === undefined && restore.timeline === undefined
+  const followsOwnBucket =
+    isOwnBucket &&
+    path === prefix &&
+    atMs === undefined &&
+    (restore.timeline ?? latestTimeline) === latestTimeline
   const map = mapOf(config)
   const lines = new ActivityLog(log)
   const work = new Budget({
@@ -133,6 +139,11 @@ async function prepareRestore(
   }).of(node)
   let staged: StagedBackup
   try {
+    if (isOwnBucket && atMs !== undefined && restore.lacksDate) {
+      throw new Failure(
+        `"at" needs a date, or a later restore with this setting would select another day; use "${formatTimestamp(atMs)}"`,
+      )
+    }
     if (followsOwnBucket && isAlone) {
       await waitForPreviousWriter(path, {
         latestPoint: () =>
@@ -157,7 +168,7 @@ async function prepareRestore(
       onProgress: progress => work.progress('restore', progress),
       onBegin: begin => requireKeyspaces(begin, map),
     })
-    if (isOwnBucket && !followsOwnBucket) await rejectRepeatedRestore(path, copies, restore)
+    if (isOwnBucket && !followsOwnBucket) await rejectRepeatedRestore(prefix, copies.begin, restore)
     for (const warning of copies.warnings) log('warn', warning, {})
     staged = await stageBackup(copies, scratch, map, carried)
     work.release('restore')

@@ -7,7 +7,7 @@ import { Server as TlsServer } from 'node:tls'
 import { usageError } from '@synod/runtime/protocol'
 import { isIdentityText } from '../../backup/encryption.ts'
 import type { Restore } from '../../backup/restore.ts'
-import { expectedTime, parseTimestamp } from '../../backup/time-format.ts'
+import { expectedTime, lacksDate, parseTimestamp } from '../../backup/time-format.ts'
 import type { BackupSettings, Member, NodeConfig } from '../../config/config.ts'
 import { endpointForm, splitEndpoint } from '../../config/endpoint.ts'
 import { pathFrom } from '../../config/path.ts'
@@ -241,7 +241,14 @@ export function restoreOf({ restore, at, timeline, identity }: JoinOptions): Res
     throw usageError('identity must be the path or the text of an age identity file')
   const key =
     identity === undefined || isIdentityText(identity) ? identity : pathFrom(process.cwd(), identity)
-  return { path: locationOf('restore', restore), identity: key, atMs: atMs || undefined, timeline, carried }
+  return {
+    path: locationOf('restore', restore),
+    identity: key,
+    atMs: atMs || undefined,
+    lacksDate: typeof at === 'string' && lacksDate(at),
+    timeline,
+    carried,
+  }
 }
 
 function acceptedSecretOf({ secret, acceptedSecret }: JoinOptions): string | undefined {

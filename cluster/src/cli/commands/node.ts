@@ -9,6 +9,7 @@ import {
   restoreHelp,
   timelineHelp,
 } from '../../admin-client/paths.ts'
+import { lacksDate } from '../../backup/time-format.ts'
 import { runNode } from '../../node/process.ts'
 import { moment } from '../arguments.ts'
 import { outliveReader } from '../closed-pipe.ts'
@@ -18,7 +19,7 @@ interface Options {
   readonly config: string
   readonly begin?: true
   readonly restore?: string
-  readonly at?: number
+  readonly at?: { readonly ms: number; readonly lacksDate: boolean }
   readonly timeline?: string
   readonly identity?: string
 }
@@ -30,14 +31,15 @@ export const node: CommandDefinition = {
       .requiredOption('--config <file>', 'node configuration file (YAML)')
       .option('--begin', beginHelp)
       .option('--restore <path>', restoreHelp)
-      .option('--at <time>', atHelp, moment)
+      .option('--at <time>', atHelp, text => ({ ms: moment(text), lacksDate: lacksDate(text) }))
       .option('--identity <file>', identityHelp, identityFile)
       .option('--timeline <name>', timelineHelp)
       .action(async ({ config, begin, restore, at, timeline, identity }: Options) => {
         outliveReader()
+        const source = restored(restore, at?.ms, timeline, identity)
         await runNode(config, process.cwd(), {
           begin,
-          restore: restored(restore, at, timeline, identity),
+          restore: source && { ...source, lacksDate: at?.lacksDate === true },
         })
         // Never resolves: a signal ends the process.
         await new Promise(() => undefined)
