@@ -157,6 +157,13 @@ test('[DA6] every kind of raw write can be rejected if it would drop data', asyn
 test.each([
   ['at a prompt', 'set -m; "$@"; exit $?', undefined, 1, 'would drop'],
   ['in its own session', 'exec "$@"', undefined, 0, 'warning: this write dropped'],
+  [
+    'under an init process',
+    `exec -a init bash -c 'set -m; "$@"; exit $?' init "$@"`,
+    undefined,
+    0,
+    'warning: this write dropped',
+  ],
   ['in a shell script', '"$@"; exit $?', undefined, 0, 'warning: this write dropped'],
   ['in a package script', 'set -m; "$@"; exit $?', 'reset', 0, 'warning: this write dropped'],
 ])('[DA6] the default for a raw write in a terminal, %s', async (_, shell, script, code, message) => {

@@ -4,7 +4,7 @@ import { callAny } from '../admin-client/call-node.ts'
 import type { AdminCall, FoundCluster } from '../admin-client/find-cluster.ts'
 import { type LossWarning, onLossHeader } from '../node/routes/actor-messages.ts'
 import { codeOf, Failure } from '../process/failure.ts'
-import { leadsSession } from '../process/process-id.ts'
+import { leadsSession, parentCommandOf } from '../process/process-id.ts'
 import { printable, printError } from './output.ts'
 import { runnersAbove } from './package-runner.ts'
 
@@ -39,15 +39,18 @@ export async function sendRawWrite(
   return body
 }
 
+const shellCommand = /^-?(\S*\/)?(\w*sh|nu)( |$)/
+
 /**
  * A script can have a terminal too, but only a command that is typed at a prompt gets its own process group within the
- * shell's session. `ssh -t` and `docker exec -t`, which scripts also use, start a new session.
+ * shell's session. `ssh -t` and `docker exec -t`, which scripts also use, start a new session. An init process such as
+ * tini creates a process group, but is not a shell.
  */
 function isInteractive(): boolean {
   const isPackageScript = ![undefined, 'npx', 'cluster'].includes(process.env.npm_lifecycle_event)
   if (!process.stderr.isTTY || isPackageScript) return false
   return [process, ...runnersAbove(process.ppid)].some(
-    ({ pid }) => leadsProcessGroup(pid) && !leadsSession(pid),
+    ({ pid }) => leadsProcessGroup(pid) && !leadsSession(pid) && shellCommand.test(parentCommandOf(pid)),
   )
 }
 

@@ -5,7 +5,14 @@ import { mkdtempSync, rmSync, utimesSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
-import { isAlive, leadsSession, type ProcessId, processId, signal } from '../process/process-id.ts'
+import {
+  isAlive,
+  leadsSession,
+  type ProcessId,
+  parentCommandOf,
+  processId,
+  signal,
+} from '../process/process-id.ts'
 import { endLeftovers } from './leftovers.ts'
 import { writeJson } from './running.ts'
 
@@ -67,4 +74,9 @@ test('a zombie is gone', async () => {
 test.each([true, false])('only a detached process leads a session: %s', async detached => {
   const { id } = await program(node, detached)
   expect(leadsSession(id.pid)).toBe(detached)
+})
+
+test('the command of a parent is found', async () => {
+  const { id } = await program(node)
+  expect(parentCommandOf(id.pid)).toContain('vitest')
 })

@@ -3,6 +3,7 @@
 import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { codeOf, Failure } from './failure.ts'
+import { commandOf } from './port-holder.ts'
 
 export interface ProcessId {
   readonly pid: number
@@ -87,6 +88,7 @@ export function signal(id: ProcessId, name: NodeJS.Signals): void {
 interface PsEntry {
   readonly isZombie: boolean
   readonly leadsSession: boolean
+  readonly parent: number
   readonly startedAtMs: number
   readonly command: string
 }
@@ -95,17 +97,24 @@ interface PsEntry {
 function askPs(pid: number): PsEntry | undefined {
   const { stdout } = spawnSync(
     'ps',
-    ['-ww', '-o', 'stat=', '-o', 'lstart=', '-o', 'args=', '-p', String(pid)],
+    ['-ww', '-o', 'stat=', '-o', 'ppid=', '-o', 'lstart=', '-o', 'args=', '-p', String(pid)],
     {
       encoding: 'utf8',
       env: { PATH: `/bin:/usr/bin:${process.env.PATH ?? '/bin'}`, LC_ALL: 'C', TZ: 'UTC' },
       timeout: 10_000,
     },
   )
-  const [, state = '', time, command = ''] = /^\s*(\S+)\s+(.+?:\d\d \d{4})\s*(.*)/.exec(stdout ?? '') ?? []
+  const [, state = '', parent, time, command = ''] =
+    /^\s*(\S+)\s+(\d+)\s+(.+?:\d\d \d{4})\s*(.*)/.exec(stdout ?? '') ?? []
   const startedAtMs = Date.parse(`${time} UTC`)
   if (Number.isNaN(startedAtMs)) return undefined
-  return { isZombie: state.startsWith('Z'), leadsSession: state.includes('s'), startedAtMs, command }
+  return {
+    isZombie: state.startsWith('Z'),
+    leadsSession: state.includes('s'),
+    parent: Number(parent),
+    startedAtMs,
+    command,
+  }
 }
 
 const hasProc = (): boolean => beganOf(process.pid) !== ''
@@ -135,6 +144,10 @@ function statOf(pid: number): string[] {
 export const parentOf = (pid: number): number => Number(statOf(pid)[1] ?? 0)
 export const leadsSession = (pid: number): boolean =>
   hasProc() ? Number(statOf(pid)[3]) === pid : askPs(pid)?.leadsSession === true
+/** The command line of the parent. Empty if it is unknown. */
+export function parentCommandOf(pid: number): string {
+  return hasProc() ? commandOf(parentOf(pid)) : (askPs(askPs(pid)?.parent ?? 0)?.command ?? '')
+}
 const beganOf = (pid: number) => statOf(pid)[19] ?? ''
 
 /**
