@@ -126,7 +126,8 @@ function forward(
     const { method, url: path, headers } = incoming
     const upstream = request({ host, port, method, path, headers }, result => {
       response.writeHead(result.statusCode ?? 502, result.headers)
-      if (fault === 'lose-response') result.resume().on('end', () => response.destroy())
+      if (response.destroyed) result.destroy()
+      else if (fault === 'lose-response') result.resume().on('end', () => response.destroy())
       else if (fault === 'cut-response')
         result.once('data', (bytes: Buffer) =>
           response.write(bytes.subarray(0, 10), () => response.destroy()),
