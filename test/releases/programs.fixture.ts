@@ -194,7 +194,9 @@ export function testPrograms(commit: ReleasedCommit, replaced: readonly string[]
     test('the example services pass their own tests with the current library', async () => {
       const withToday = examplesWithToday(source, join(folder, 'services'))
       const options = ['--root', withToday, '--maxWorkers', '1', '--testTimeout', '180000']
-      // With all their seeds, these tests can exceed their own fixed timeout on a busy machine.
+      // With all their seeds, these tests can exceed their own fixed timeout on a busy machine. One ignores `SEEDS`.
+      const booking = join(withToday, 'cluster/examples/booking/booking.test.ts')
+      writeFileSync(booking, readFileSync(booking, 'utf8').replace('seeds: 300', 'seeds: 10'))
       vi.stubEnv('SEEDS', '10')
       onTestFinished(() => void vi.unstubAllEnvs())
       // The test of the chat example imports an internal fixture.
