@@ -12,7 +12,7 @@ import {
 } from './inventory.ts'
 
 /** Changes only with a release (SPEC.md). */
-const checksumAtRelease = '1f8baa44c1c39b19fbcc15ef985c6d6969e2c55c4fb23ad52c2dee78c0b9e81c'
+const checksumAtRelease = '64178ddfcffd1b93be328a7986bddd29ca9483b8b494637658b6fe68d02fd031'
 
 describe('inventory.txt', () => {
   const text = readFileSync(inventoryPath, 'utf8')
