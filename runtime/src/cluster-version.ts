@@ -17,6 +17,7 @@ export const clusterVersions: readonly ClusterVersionInfo[] = [
   { level: 2, file: 8, release: '0.2.0' },
   { level: 3, file: 9, release: '0.3.0' },
   { level: 4, file: 10, release: '0.4.0' },
+  { level: 5, file: 11, release: '0.5.0' },
 ]
 export const oldestClusterVersion: number = 1
 export const newestClusterVersion: number = clusterVersions.length

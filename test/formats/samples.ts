@@ -101,7 +101,12 @@ function itemsOf(value: unknown): string[] {
 function constants(): Record<string, unknown> {
   const { wake, deadline, expire, wait } = timerNames
   return {
-    'backup file': { signature: signature.toString(), guard: guardGroups[3], guard4: guardGroups[4] },
+    'backup file': {
+      signature: signature.toString(),
+      guard: guardGroups[3],
+      guard4: guardGroups[4],
+      guard5: guardGroups[5],
+    },
     'backup segment': { stanza: labelStanza, name: segmentFile('s3://bucket/a.synod.age', 7) },
     'client socket': { path: clientPath, protocol: briefAnswers },
     'client socket leader reports': leaderReports,

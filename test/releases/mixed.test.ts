@@ -243,7 +243,7 @@ describe('from d7cd9f5c', () => {
   testFinalization('0.2.0')
 
   test('[LV5] the release rejects a backup taken afterwards', async () => {
-    await expect(verifyBackupWithRelease('after.synod')).rejects.toThrow('needs Synod 0.4.0')
+    await expect(verifyBackupWithRelease('after.synod')).rejects.toThrow(`needs Synod ${newest?.release}`)
   })
 })
 
@@ -268,7 +268,7 @@ describe('from 686c67cb', () => {
   testFinalization(version)
 
   test('[LV5] the release rejects a backup taken afterwards', async () => {
-    await expect(verifyBackupWithRelease('after.synod')).rejects.toThrow('needs Synod 0.4.0')
+    await expect(verifyBackupWithRelease('after.synod')).rejects.toThrow(`needs Synod ${newest?.release}`)
   })
 })
 

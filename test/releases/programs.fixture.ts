@@ -136,7 +136,7 @@ export function testPrograms(commit: ReleasedCommit, replaced: readonly string[]
         (line === 'verify shop.synod' || line.startsWith('export ')) &&
         clusterVersion < newestClusterVersion
       )
-        await expect(output).rejects.toThrow('needs Synod 0.4.0')
+        await expect(output).rejects.toThrow('needs Synod 0.5.0')
       // An overloaded machine makes the cluster degraded.
       else if (line === 'status --check')
         await output.catch(error => expect(error).toMatchObject({ code: 4 }))
