@@ -24,21 +24,28 @@ const settledWithinMs = 60_000
 type Place = Pick<ClusterConfig, 'host' | 'port' | 'data' | 'tls'>
 
 export class Dashboard {
-  /** Undefined if the program is not installed. */
+  /** Undefined if the dashboard is disabled or not installed. */
   readonly child: NodeProcess | undefined
+  readonly #isDisabled: boolean
+  readonly #configure: () => void
   #settled = Promise.withResolvers<void>()
   #isOverdue = false
   /** The first message about a taken port: the next one is for a cluster that already runs. */
   #taken: string | undefined
 
   constructor(
-    program: string,
+    program: string | false,
     config: Place,
     settings: () => DashboardSettings,
     changed: () => void,
     note: Note,
   ) {
-    if (!existsSync(program)) return
+    this.#isDisabled = program === false
+    this.#configure = () => {
+      mkdirSync(dashboardFolder(config.data), { recursive: true, mode: 0o700 })
+      writeJson(dashboardFile(config.data), settings())
+    }
+    if (program === false || !existsSync(program)) return
     const heard = (dashboard: NodeProcess) => {
       if (isForPort(dashboard.detail, config.port)) this.#taken ??= dashboard.detail
       if (dashboard.state !== 'starting') {
@@ -47,11 +54,12 @@ export class Dashboard {
       }
       changed()
     }
-    this.child = new NodeProcess(specOf(program, config, settings), heard, note)
+    this.child = new NodeProcess(specOf(program, config, this.#configure), heard, note)
   }
 
   /** The reason why nothing answers at the base port. It follows the word "dashboard". */
   get problem(): string | undefined {
+    if (this.#isDisabled) return 'is disabled by --no-dashboard'
     if (this.child === undefined) {
       return 'is not installed (dashboard/server is missing): the cluster runs without it'
     }
@@ -62,8 +70,9 @@ export class Dashboard {
   }
 
   start(): void {
-    // The settings of an earlier start name a launcher that is gone.
-    this.child?.spec.configure()
+    // The settings of an earlier start name a launcher that is gone. The file is needed without a dashboard too,
+    // because `synod token` and the next start read it.
+    this.#configure()
     this.child?.start()
   }
 
@@ -86,7 +95,7 @@ export class Dashboard {
   }
 }
 
-function specOf(program: string, config: Place, settings: () => DashboardSettings): NodeSpec {
+function specOf(program: string, config: Place, configure: () => void): NodeSpec {
   const folder = dashboardFolder(config.data)
   const configFile = dashboardFile(config.data)
   return {
@@ -95,10 +104,7 @@ function specOf(program: string, config: Place, settings: () => DashboardSetting
     url: baseUrl(config),
     configFile,
     flags: dashboardFlags,
-    configure() {
-      mkdirSync(folder, { recursive: true, mode: 0o700 })
-      writeJson(configFile, settings())
-    },
+    configure,
     logFile: join(folder, 'dashboard.log'),
     listen: { host: config.host, port: config.port },
     restart: true,

@@ -53,8 +53,8 @@ const stopWithinMs = 5000
 export interface StartOptions extends DataOptions {
   /** A majority is enough, also for a new cluster. */
   readonly begin?: boolean
-  /** The program of the dashboard, if it is not the usual one. */
-  readonly dashboard?: string
+  /** The program of the dashboard, if it is not the usual one. With `false`, no dashboard starts. */
+  readonly dashboard?: string | false
 }
 
 export class Launcher {

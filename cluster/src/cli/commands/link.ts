@@ -9,11 +9,12 @@ import { isLoopback } from '../../config/endpoint.ts'
 import { baseUrl } from '../../launcher/addresses.ts'
 import type { DashboardSettings } from '../../launcher/dashboard-settings.ts'
 import { dashboardFile } from '../../launcher/data/data-folder.ts'
+import { readRunning } from '../../launcher/running.ts'
 import { adminToken } from '../../node/http/auth/access.ts'
 import { loginLink, type Role, roles, sessionLifetimeMs } from '../../node/http/auth/signed-sessions.ts'
 import { codeOf, exitCode, Failure } from '../../process/failure.ts'
 import type { CommandDefinition } from '../command.ts'
-import { print } from '../output.ts'
+import { print, printError } from '../output.ts'
 
 export interface TokenOptions {
   readonly data?: string
@@ -56,6 +57,8 @@ function act({ address, ...options }: Options): void {
   print(loginLink(base, tokenFor(options), role))
   const [minutes, days] = [sessionLifetimeMs.link / 60_000, sessionLifetimeMs.cookie / 86_400_000]
   print(`This link expires in ${minutes} minutes. It grants ${may[role]} for ${days} days.`)
+  const problem = options.url === undefined ? readRunning(dataFolder(options))?.dashboardProblem : undefined
+  if (problem !== undefined) printError(`warning: the dashboard ${problem}`)
 }
 
 /** The admin token. Throws `Failure` if this user has none. */

@@ -53,6 +53,7 @@ interface Options extends TlsOptions {
   readonly config?: string
   readonly faults?: true
   readonly restart: boolean
+  readonly dashboard: boolean
   readonly otlp?: string
   readonly jaeger?: string
   readonly fresh?: true
@@ -95,6 +96,10 @@ export const start: CommandDefinition = {
       .option('--timeline <name>', timelineHelp)
       .option('--faults', 'enable fault injection')
       .option('--no-restart', 'do not restart a node that exits unexpectedly')
+      .option(
+        '--no-dashboard',
+        'start only the nodes; nothing serves the base port, or stores or exports traces',
+      )
       .option('--otlp <url>', 'also export traces to this OTLP endpoint, such as Jaeger')
       .option('--jaeger <url>', 'URL of the Jaeger UI that the dashboard links to')
       .option('--detach', 'run in the background; return when the cluster is ready')
@@ -109,10 +114,15 @@ async function act(options: Options, remedy: string): Promise<void> {
   const begun = performance.now()
   const config = configOf(options)
   if (!config.requireToken) checkListenAddress(config.host, config.tokenFile, remedy)
+  if (!options.dashboard && (config.otlp !== undefined || config.otlpPort !== undefined))
+    printError(
+      'warning: the OTLP settings have no effect with --no-dashboard, because the dashboard handles traces',
+    )
   const { json } = options
   const how: StartOptions = {
     fresh: options.fresh === true,
     begin: options.begin === true,
+    ...(!options.dashboard && { dashboard: false }),
     restore: await chosen(restored(options.restore, options.at, options.timeline, options.identity)),
     ...(options.config === undefined && { inherit: { tls: options.tls !== false, requireToken: true } }),
   }
