@@ -16,31 +16,57 @@ const exclude = [
   'cluster/examples/new-app/**',
 ]
 export const unitFiles: readonly string[] = globSync(include, { cwd: root, exclude }).sort()
-/** Mocked and reloaded modules would leak into the other files of a shared process, and a warning is printed once per process. */
-const isolated = unitFiles.filter(file =>
-  /vi\.(mock|doMock|resetModules)\(|spyOn\(console, 'warn'/.test(readFileSync(join(root, file), 'utf8')),
-)
+
+/** Mocks of modules and of their exports need Vite's module runner. They would leak into other files of a process. */
+const mocksModules = /vi\.(mock|doMock|resetModules)\(|^import \* as (\w+) .*spyOn\(\2,/ms
+
+function projectOf(file: string): keyof typeof projects {
+  const source = readFileSync(join(root, file), 'utf8')
+  if (mocksModules.test(source)) return 'mocking'
+  // Node.js cannot load JSX.
+  if (file.startsWith('dashboard/web/')) return 'web'
+  // A warning is printed once per process.
+  return source.includes("spyOn(console, 'warn'") ? 'isolated' : 'shared'
+}
+
+/** Vite's module runner turns each use of an import into a getter call, which slows simulations by a third. */
+const nativeLoader = { viteModuleRunner: false, nodeLoader: false }
+
+/** A process per file takes as long as the tests themselves, so most tests share processes and undo their changes. */
+const projects = {
+  shared: { isolate: false, experimental: nativeLoader },
+  isolated: { experimental: nativeLoader },
+  web: { isolate: false },
+  mocking: {},
+}
+const filesByProject = Map.groupBy<string, string>(unitFiles, projectOf)
 
 export default defineConfig({
   test: {
     // What programs print is compared with texts, whatever who runs the tests prefers.
     env: { FORCE_COLOR: '0' },
-    projects: [
-      // A process per file takes as long as the tests themselves, so tests share processes and undo their changes.
-      {
-        extends: true,
-        test: { name: 'shared', include, exclude: [...exclude, ...isolated], isolate: false },
+    projects: Object.entries(projects).map(([name, options]) => ({
+      extends: true,
+      test: {
+        name,
+        ...options,
+        // With a pattern, watch mode also finds new files.
+        ...(name === 'shared'
+          ? {
+              include,
+              exclude: [...exclude, ...unitFiles.filter(file => !filesByProject.get(name)?.includes(file))],
+            }
+          : { include: filesByProject.get(name) ?? [] }),
       },
-      { extends: true, test: { name: 'isolated', include: isolated } },
-    ],
+    })),
     // By default, a missing snapshot or golden trace is written and its test passes. `-u` overrides this.
     update: 'none',
     setupFiles: ['test/setup.ts', 'test/unit-setup.ts'],
     testTimeout: testTimeoutMs,
     hookTimeout: testTimeoutMs,
     expect: { poll: { timeout: pollTimeoutMs } },
-    // The default leaves one core free, which is half of a small machine. Each worker needs one of the four port lanes.
-    maxWorkers: Math.min(availableParallelism(), 4),
+    // An extra worker uses the time in which others wait for a disk. Each worker needs one of the four port lanes.
+    maxWorkers: Math.min(availableParallelism() + 1, 4),
     sequence: { sequencer: LongestFirst },
   },
 })

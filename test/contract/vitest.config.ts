@@ -4,6 +4,7 @@ import { longTestTimeoutMs, stageTimeoutMs } from '../timeouts.ts'
 export default defineConfig({
   test: {
     include: ['test/contract/runs/*.test.ts'],
+    experimental: { viteModuleRunner: false, nodeLoader: false },
     setupFiles: ['test/setup.ts'],
     // `Deployment` detects hangs, and `describeContract` limits the concurrency. A hook waits for earlier deployments.
     testTimeout: longTestTimeoutMs,
