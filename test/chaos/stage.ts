@@ -34,7 +34,7 @@ export async function onCluster(
   scene: (scene: Scene) => Promise<void>,
   options: readonly string[] = [],
 ): Promise<void> {
-  const cluster = await RealCluster.start('--faults', ...options)
+  const cluster = await RealCluster.startWithDashboard('--faults', ...options)
   const folder = historyFolder()
   try {
     await unlessInterrupted(

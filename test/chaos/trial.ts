@@ -10,7 +10,7 @@ export async function tryCluster(
   run: (cluster: RealCluster, say: Say) => Promise<readonly string[]>,
   verdict: { readonly passed: string; readonly failed: string },
 ): Promise<void> {
-  const cluster = await RealCluster.start()
+  const cluster = await RealCluster.startWithDashboard()
   const prove = async () => {
     const failures = await run(cluster, line => console.log(line))
     await cluster.verified()

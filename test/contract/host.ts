@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
+import { flushCompileCache } from 'node:module'
 import {
   type Application,
   type Connected,
@@ -19,6 +20,9 @@ import { deadlineMs, startedFlag } from './timeouts.ts'
 
 /** `storage`: it has no definitions. `caller`: it has them, but runs no saga steps. */
 export type Role = 'storage' | 'caller' | 'worker'
+
+// The process will be killed, and Node.js would save its compile cache only at a normal exit.
+flushCompileCache()
 
 const definitions = {
   actors: Object.values(features).flatMap(({ actors }) => actors),

@@ -19,7 +19,7 @@ export function applyPatches(patches: readonly Patch[], path: string, source: st
       assert.equal(
         count,
         1,
-        `${file} has ${count} matches of ${expression}: update the patch in test/contract`,
+        `${file} has ${count} matches of ${expression}: update the patch in test/contract or test/build`,
       )
       return text.replace(expression, replacement)
     }, source)

@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { compile, root } from '../../cluster/packages/compile.ts'
 import { ownPackage } from '../../cluster/packages/manifest.ts'
 import { bundledMsgpackr, privateZod } from '../../cluster/packages/private-modules.ts'
+import { lateOptimizationFlags } from '../build/programs.ts'
 import { type Handlers, openChannel, type Request } from './channel.ts'
 import { applyPatches, type Patch } from './patches.ts'
 
@@ -64,7 +65,7 @@ function startHost(
   env: NodeJS.ProcessEnv = {},
 ): Host {
   const child = fork(file, {
-    execArgv,
+    execArgv: [...execArgv, ...lateOptimizationFlags],
     env: { ...process.env, ...env },
     stdio: ['ignore', 'inherit', 'pipe', 'ipc'],
   })

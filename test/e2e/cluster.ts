@@ -8,8 +8,9 @@ import { promisify } from 'node:util'
 import { test as base, type Cookie, expect } from '@playwright/test'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { asOwner } from '../as-owner.fixture.ts'
+import { builtProgram } from '../build/programs.ts'
 
-const program = join(import.meta.dirname, '..', '..', 'cluster', 'src', 'cli', 'main.ts')
+const program = builtProgram('cli')
 
 interface Started {
   /** The data folder. */

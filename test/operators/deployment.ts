@@ -12,6 +12,8 @@ import { type Model, vrKeyspace } from './model.ts'
 export interface DeploymentOptions {
   /** Added to the environment of the nodes. */
   readonly env?: Readonly<Record<string, string>>
+  /** The CLI that runs the nodes. */
+  readonly program?: string
   /** [OS8] */
   readonly isConstrained?: boolean
 }
@@ -29,10 +31,16 @@ export class Deployment {
   readonly #founders: readonly string[]
   readonly #keyspaces: Readonly<Record<string, object>>
   readonly #env: DeploymentOptions['env']
+  readonly #program: string
   readonly #addresses: Record<string, string> = {}
   readonly #nodes = new Nodes({
     members: this.#addresses,
-    command: id => [...(this.constraints?.nodeCommand(id) ?? [process.execPath]), main, 'node', '--config'],
+    command: id => [
+      ...(this.constraints?.nodeCommand(id) ?? [process.execPath]),
+      this.#program,
+      'node',
+      '--config',
+    ],
   })
   readonly #sparePorts: number[] = []
   /** The nodes that the CLI and clients are pointed at. Restarting nodes stay in the set. */
@@ -40,12 +48,13 @@ export class Deployment {
   #commands = 0
   #isClosed = false
 
-  constructor(model: Model, { env, isConstrained }: DeploymentOptions) {
+  constructor(model: Model, { env, isConstrained, program = main }: DeploymentOptions) {
     this.constraints = isConstrained ? new Constraints() : undefined
     this.credentials = new Credentials(this.folder, model)
     this.#keyspaces = Object.fromEntries(model.keyspaces.map(name => [name, keyspaceSettings(name)]))
     this.#founders = model.founders
     this.#env = env
+    this.#program = program
   }
 
   /** Contains the configuration files, logs and data folders. */

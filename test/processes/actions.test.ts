@@ -8,7 +8,7 @@ import { processesWith, RealCluster, until } from './cluster.fixture.ts'
 
 let cluster: RealCluster
 beforeAll(async () => {
-  cluster = await RealCluster.start()
+  cluster = await RealCluster.startWithDashboard()
 })
 afterAll(() => cluster.destroy())
 

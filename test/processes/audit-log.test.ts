@@ -22,7 +22,7 @@ function entries(file: string, action: string) {
 }
 
 beforeAll(async () => {
-  cluster = await RealCluster.start('--faults')
+  cluster = await RealCluster.startWithDashboard('--faults')
   dashboard = `http://127.0.0.1:${cluster.port}`
   await until('the cluster version supports named tokens', async () => {
     const { code, stdout, stderr } = await cluster.cli('token', 'create', 'alice', '--role', 'operator')

@@ -13,10 +13,11 @@ import { readRunning, stillStarting } from '../../cluster/src/launcher/running.t
 import { commandOf } from '../../cluster/src/process/port-holder.ts'
 import { tokenAt } from '../../cluster/src/process/port-token.ts'
 import { asOwner } from '../as-owner.fixture.ts'
+import { builtProgram } from '../build/programs.ts'
 import { testTimeoutMs } from '../timeouts.ts'
 
 export const root = join(import.meta.dirname, '..', '..')
-export const main = join(root, 'cluster', 'src', 'cli', 'main.ts')
+export const main: string = builtProgram('cli')
 
 export interface CliResult {
   readonly code: number
@@ -71,10 +72,21 @@ export class RealCluster {
   readonly port: number
   readonly #program: string
   urls: readonly string[] = []
+  /** Whether `start` also starts the dashboard, which costs as much as a node. A released program always starts it. */
+  hasDashboard = false
   dashboard = ''
 
-  static async start(...options: readonly string[]): Promise<RealCluster> {
+  static start(...options: readonly string[]): Promise<RealCluster> {
+    return RealCluster.#create(false, options)
+  }
+
+  static startWithDashboard(...options: readonly string[]): Promise<RealCluster> {
+    return RealCluster.#create(true, options)
+  }
+
+  static async #create(hasDashboard: boolean, options: readonly string[]): Promise<RealCluster> {
     const cluster = new RealCluster(await mkdtemp(join(tmpdir(), 'synod-cluster-')), await freeBasePort())
+    cluster.hasDashboard = hasDashboard
     await cluster.start(...options)
     return cluster
   }
@@ -88,6 +100,7 @@ export class RealCluster {
 
   async start(...options: readonly string[]): Promise<void> {
     const where = ['--data', this.data, '--port', String(this.port)]
+    if (this.#program === main && !this.hasDashboard) where.push('--no-dashboard')
     const { code, stdout, stderr } = await this.#run('start', '--detach', '--json', ...where, ...options)
     if (code !== 0) throw new Error(`start ended with ${code}: ${stderr}${stdout}`)
     const started = JSON.parse(stdout) as Started

@@ -11,7 +11,7 @@ let cluster: RealCluster
 let shop: Shop
 beforeAll(async () => {
   await other.start()
-  cluster = await RealCluster.start('--faults', '--otlp', other.url)
+  cluster = await RealCluster.startWithDashboard('--faults', '--otlp', other.url)
   shop = new Shop(cluster)
 })
 afterAll(async () => {

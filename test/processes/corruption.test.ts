@@ -93,7 +93,7 @@ test('a value changed in one replica: verify names the group and the replicas, a
 })
 
 test('[OV1, OV15] the same change in all replicas: money appeared from nowhere, and the overview says so', async () => {
-  cluster = await RealCluster.start()
+  cluster = await RealCluster.startWithDashboard()
   const shop = new Shop(cluster)
   await shop.must(shop.post('/payment/batch_init/10/100'))
   await cluster.verified()
@@ -116,7 +116,7 @@ test('[OV1, OV15] the same change in all replicas: money appeared from nowhere, 
 })
 
 test('[VF11, VF13, OV30, OV31] under steady writes, verify, the dashboard, its metric and status report a diverged replica', async () => {
-  const running = await RealCluster.start()
+  const running = await RealCluster.startWithDashboard()
   cluster = running
   const shop = new Shop(running)
   await shop.must(shop.post('/payment/batch_init/10/100'))

@@ -9,7 +9,7 @@ import { cli, main, RealCluster, until } from './cluster.fixture.ts'
 
 let cluster: RealCluster
 beforeAll(async () => {
-  cluster = await RealCluster.start()
+  cluster = await RealCluster.startWithDashboard()
 })
 afterAll(() => cluster.destroy())
 

@@ -11,7 +11,7 @@ import { cli, RealCluster, until } from './cluster.fixture.ts'
 
 let cluster: RealCluster
 beforeAll(async () => {
-  cluster = await RealCluster.start('--faults')
+  cluster = await RealCluster.startWithDashboard('--faults')
 })
 beforeEach(async () => {
   // The previous test may have stopped the cluster, or a part of it.

@@ -9,7 +9,7 @@ import { historyFolder, startLoad } from './load.fixture.ts'
 
 let cluster: RealCluster
 beforeAll(async () => {
-  cluster = await RealCluster.start('--nodes', '1', '--faults')
+  cluster = await RealCluster.startWithDashboard('--nodes', '1', '--faults')
 })
 afterAll(() => cluster.destroy())
 

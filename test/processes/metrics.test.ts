@@ -20,7 +20,7 @@ let text = ''
 let prometheus: Prometheus | undefined
 beforeAll(async () => {
   ofApplication = await applicationMetrics()
-  cluster = await RealCluster.start()
+  cluster = await RealCluster.startWithDashboard()
   const url = cluster.url(0)
   await fetch(`${url}/kv/kv/a`, { method: 'PUT', body: '1' })
   const client = connect([url])

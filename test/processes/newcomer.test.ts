@@ -10,7 +10,7 @@ const root = join(import.meta.dirname, '..', '..')
 
 let cluster: RealCluster
 beforeAll(async () => {
-  cluster = await RealCluster.start('--nodes', '1')
+  cluster = await RealCluster.startWithDashboard('--nodes', '1')
 })
 afterAll(() => cluster?.destroy())
 

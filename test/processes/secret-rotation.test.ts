@@ -79,7 +79,7 @@ test('[ND40] separate nodes keep their quorum through all steps, and name a skip
 })
 
 test('[ND41] rotate-secret resumes after interruptions, and then the old secret opens nothing', async () => {
-  const cluster = await RealCluster.start('--faults')
+  const cluster = await RealCluster.startWithDashboard('--faults')
   onTestFinished(() => cluster.destroy())
   const { data } = cluster
   const old = secretIn(join(data, 'secret'))
@@ -126,7 +126,7 @@ test('[ND41] rotate-secret resumes after interruptions, and then the old secret 
 })
 
 test('[GW39] a retry with the rotated operator token gets the first response', async () => {
-  const cluster = await RealCluster.start('--nodes', '1')
+  const cluster = await RealCluster.startWithDashboard('--nodes', '1')
   onTestFinished(() => cluster.destroy())
   const put = async () => {
     const token = adminToken(secretIn(join(cluster.data, 'secret')))

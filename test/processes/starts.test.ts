@@ -8,7 +8,7 @@ import { main, RealCluster, root, until } from './cluster.fixture.ts'
 
 let cluster: RealCluster
 beforeAll(async () => {
-  cluster = await RealCluster.start()
+  cluster = await RealCluster.startWithDashboard()
   await cluster.stop()
 })
 afterEach(async () => {

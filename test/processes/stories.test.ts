@@ -9,7 +9,7 @@ import { processesWith, RealCluster, until } from './cluster.fixture.ts'
 
 let cluster: RealCluster
 beforeAll(async () => {
-  cluster = await RealCluster.start('--faults')
+  cluster = await RealCluster.startWithDashboard('--faults')
 })
 afterAll(() => cluster.destroy())
 

@@ -7,7 +7,7 @@ import { RealCluster, until } from './cluster.fixture.ts'
 
 let cluster: RealCluster
 beforeAll(async () => {
-  cluster = await RealCluster.start('--faults')
+  cluster = await RealCluster.startWithDashboard('--faults')
 })
 afterAll(() => cluster.destroy())
 

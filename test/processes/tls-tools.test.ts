@@ -19,7 +19,7 @@ const ownFiles = () => [
 ]
 
 beforeAll(async () => {
-  cluster = await RealCluster.start('--tls', '--faults')
+  cluster = await RealCluster.startWithDashboard('--tls', '--faults')
   cpSync(path('tls'), path('own'), { recursive: true })
   trustCaFile(path('own/ca.crt'))
   await cluster.allReady()

@@ -19,7 +19,7 @@ let metrics = ''
 beforeAll(async () => {
   const config = join(folder, 'cluster.yaml')
   writeFileSync(config, 'access: { requireToken: true }\n')
-  cluster = await RealCluster.start('--config', config, '--faults')
+  cluster = await RealCluster.startWithDashboard('--config', config, '--faults')
   web = await run('token', 'create', 'web', '--write', 'kv', '--read', 'stock', '--expires', '1d')
   metrics = await run('token', 'create', 'prometheus', '--role', 'metrics')
 })

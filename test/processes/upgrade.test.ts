@@ -6,7 +6,7 @@ import { Load } from './load.fixture.ts'
 
 let cluster: RealCluster
 beforeAll(async () => {
-  cluster = await RealCluster.start()
+  cluster = await RealCluster.startWithDashboard()
 })
 afterAll(() => cluster.destroy())
 
@@ -32,7 +32,7 @@ test.each([
   [['--nodes', '1'], 'a single-node cluster is unavailable during a restart: stop and start the cluster\n'],
   [['--no-restart'], 'automatic restarts are disabled (--no-restart): stop and start the cluster\n'],
 ])('a cluster of start %j is left alone', async (options, stderr) => {
-  const other = await RealCluster.start(...options)
+  const other = await RealCluster.startWithDashboard(...options)
   try {
     expect(await other.cli('upgrade', '--restart')).toMatchObject({ code: 1, stderr })
   } finally {

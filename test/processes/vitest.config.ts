@@ -7,6 +7,8 @@ export default defineConfig({
     // Tests compare the output of programs with texts, so colours are off, whatever the user's settings.
     env: { FORCE_COLOR: '0' },
     include: ['test/processes/**/*.test.ts'],
+    globalSetup: ['test/build/build.ts'],
+    experimental: { viteModuleRunner: false, nodeLoader: false },
     setupFiles: ['test/setup.ts', 'test/processes/setup.ts'],
     testTimeout: longTestTimeoutMs,
     hookTimeout: longTestTimeoutMs,

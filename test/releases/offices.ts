@@ -5,6 +5,7 @@ import { copyFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { applicationFlags } from '../build/programs.ts'
 import { cli, until } from '../processes/cluster.fixture.ts'
 import type { ClubSettings } from './club.ts'
 import { noKeepAlive } from './confirmed.ts'
@@ -63,11 +64,15 @@ export class Offices {
         deadlineMs,
         ...this.#settings,
       }
-      const child = spawn(process.execPath, [this.#programOf(name), JSON.stringify(start)], {
-        stdio: 'inherit',
-        // Most of a start is spent on compiling the library.
-        env: { NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache'), ...process.env },
-      })
+      const child = spawn(
+        process.execPath,
+        [...applicationFlags, this.#programOf(name), JSON.stringify(start)],
+        {
+          stdio: 'inherit',
+          // Most of a start is spent on compiling the library.
+          env: { NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache'), ...process.env },
+        },
+      )
       this.#running.set(name, child)
     }
     for (const name of started) {

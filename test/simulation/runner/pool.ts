@@ -2,9 +2,10 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { builtProgram } from '../../build/programs.ts'
 import type { Outcome, Task } from './one-seed.ts'
 
-const worker = join(import.meta.dirname, 'worker.ts')
+const worker = builtProgram('simulation')
 
 /**
  * Reading and compiling the sources takes longer than most seeds. So the next process uses the compiled code of this

@@ -1,0 +1,3 @@
+import { testRandomSequences } from './operators-random.fixture.ts'
+
+testRandomSequences(1)
