@@ -4,8 +4,8 @@ import { parseArgs } from 'node:util'
 export interface Usage {
   /** Printed for `--help`, and below an error. */
   readonly usage: string
-  /** Names that may be given without an option. By default none. */
-  readonly names?: readonly string[]
+  /** Names that may be given without an option. By default none. With `any`, the caller checks them. */
+  readonly names?: readonly string[] | 'any'
 }
 
 export interface Arguments<Name extends string> {
@@ -28,7 +28,7 @@ export function readArguments<Name extends string>(
     console.log(usage)
     process.exit(0)
   }
-  const unknown = positionals.filter(name => names?.includes(name) !== true)
+  const unknown = positionals.filter(name => names !== 'any' && names?.includes(name) !== true)
   if (unknown.length > 0)
     wrong(`unknown ${names === undefined ? 'argument' : 'stage'}: ${unknown.join(', ')}`)
   const numbers: Partial<Record<Name, number>> = {}

@@ -3,17 +3,21 @@
 import { endWithRunner } from '../cluster/src/cli/package-runner.ts'
 import { readArguments } from './arguments.ts'
 import { runStages, summarize } from './runner/pipeline.ts'
+import { type Plan, planOf, stageNames, UsageError } from './runner/plan.ts'
 import { withSlowdown } from './runner/slowdown.ts'
-import { stagesOf } from './runner/stages.ts'
 import { fixedSeed, seedOfDate, testSeed } from './seed.ts'
 import { stageTimeoutMs } from './timeouts.ts'
 
 const maxCpuSlowdown = 10
-const stageNames = stagesOf('all').map(({ name }) => name)
-const usage = `pnpm test                  the CI suite: fixed seeds; stops at the first failing stage
-pnpm test ci STAGE …       these stages of the CI suite
+const suiteTitles = { quick: 'quick suite', rest: 'rest of the CI suite', ci: 'CI suite', all: 'full suite' }
+const usage = `pnpm test                  the quick suite: run it after every change
+pnpm test ci               the CI suite, which includes the quick suite
+pnpm test rest             the CI suite without the quick suite
 pnpm test all              the full suite: every test, with a seed from the date
-pnpm test [all] STAGE …    these stages of the full suite
+pnpm test changed [BASE]   the stages of the full suite that the changes since BASE concern
+                           (default: since the branch left origin/HEAD, or else main)
+pnpm test [SUITE] STAGE …  these stages of quick, ci, rest or all (default: all)
+pnpm test list …           print the stages that the other arguments select, and run nothing
   --seed N                 repeat a run with the seed that it printed
   --cpu-slowdown N         leave the tests about 1/N of each core (at most ${maxCpuSlowdown})
   --fsync-delay-ms N       add N ms to every fsync (Linux; needs a C compiler)
@@ -25,20 +29,31 @@ function rejectUsage(message: string): never {
   process.exit(2)
 }
 
+function readPlan(words: readonly string[]): Plan {
+  try {
+    return planOf(words)
+  } catch (error) {
+    if (error instanceof UsageError) rejectUsage(error.message)
+    throw error
+  }
+}
+
 const { names, numbers } = readArguments(['seed', 'cpu-slowdown', 'fsync-delay-ms'], {
   usage,
-  names: ['ci', 'all', ...stageNames],
+  names: 'any',
 })
-if (names.includes('ci') && names.includes('all')) rejectUsage('choose either ci or all')
-const suite = names.length === 0 || names.includes('ci') ? 'ci' : 'all'
-const selected = names.filter(name => stageNames.includes(name))
-const stages = stagesOf(suite).filter(({ name }) => selected.length === 0 || selected.includes(name))
-const absent = selected.find(name => !stages.some(stage => stage.name === name))
-if (absent !== undefined) rejectUsage(`only the full suite has the stage ${absent}: pnpm test all ${absent}`)
 const { 'cpu-slowdown': cpuSlowdown = 1, 'fsync-delay-ms': fsyncDelayMs = 0 } = numbers
 if (cpuSlowdown > maxCpuSlowdown) rejectUsage(`--cpu-slowdown must be at most ${maxCpuSlowdown}`)
 
-const defaultSeed = suite === 'ci' ? fixedSeed : seedOfDate(new Date())
+const isListing = names[0] === 'list'
+const { suite, stages, reasons } = readPlan(names.slice(isListing ? 1 : 0))
+for (const reason of reasons) console.error(reason)
+if (isListing) {
+  console.log(stages.map(({ name }) => name).join('\n'))
+  process.exit(0)
+}
+
+const defaultSeed = suite === 'all' ? seedOfDate(new Date()) : fixedSeed
 const seed = numbers.seed ?? (process.env.SYNOD_TEST_SEED ? testSeed : defaultSeed)
 const interrupt = new AbortController()
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
@@ -48,14 +63,12 @@ process.stdout.on('error', error => interrupt.abort(error))
 endWithRunner()
 
 const options = Object.entries({ seed, ...numbers })
-console.log(
-  [`${suite === 'ci' ? 'CI' : 'full'} suite`, ...options.map(option => option.join(' '))].join(', '),
-)
+console.log([suiteTitles[suite], ...options.map(option => option.join(' '))].join(', '))
 const results = await withSlowdown({ cpuSlowdown, fsyncDelayMs }, env => {
   Object.assign(process.env, env)
   return runStages(stages, {
     seed,
-    stopOnFailure: suite === 'ci' && cpuSlowdown === 1 && fsyncDelayMs === 0,
+    stopOnFailure: suite !== 'all' && cpuSlowdown === 1 && fsyncDelayMs === 0,
     requireAllStages: !['', '0', 'false'].includes(process.env.CI ?? ''),
     stageTimeoutMs: stageTimeoutMs * cpuSlowdown,
     signal: interrupt.signal,

@@ -1,4 +1,4 @@
-# The full suite, each night with a new seed.
+# The full suite, each night with a new seed. Each stage has its own job.
 name: Night
 on:
   schedule:
@@ -9,7 +9,29 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        # `pnpm test list all` prints these, and a test compares the two lists.
+        stage:
+          - lint
+          - types
+          - unit
+          - simulation
+          - contract
+          - processes-1
+          - processes-2
+          - processes-3
+          - operators-1
+          - operators-2
+          - operators-3
+          - releases-1
+          - releases-2
+          - packages
+          - chaos
+          - browser
+    # A stage has a budget of 40 minutes. The margin is for the installation and for a slow runner.
+    timeout-minutes: 75
     steps:
       - uses: actions/checkout@v6
         with:
@@ -20,8 +42,8 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       # The operator sequences mount small disks in user namespaces.
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-      - run: .ci/run all
-      - if: failure()
+      - run: .ci/run all ${{ matrix.stage }}
+      - if: failure() && matrix.stage == 'browser'
         uses: actions/upload-artifact@v6
         with:
           name: browser

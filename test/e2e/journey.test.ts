@@ -58,7 +58,7 @@ test('the first visit: an order, its story, its trace, and back', async ({ clust
 })
 
 test('a leader dies under load: another one leads, and in the end money and goods are proved', {
-  tag: '@ci',
+  tag: '@quick',
 }, async ({ page }) => {
   const leader = page.getByRole('button', { name: /^Node / }).filter({ hasText: /orders\.0\s*leader/ })
   await page.goto('/')

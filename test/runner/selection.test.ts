@@ -2,12 +2,14 @@ import { globSync, readFileSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
+import { parse } from 'yaml'
 import { random, reseed, seedOfDate } from '../seed.ts'
+import { runBatch } from '../simulation/runner/batch.ts'
 import type { Outcome, Task } from '../simulation/runner/one-seed.ts'
 import { catchPlanted, seedsOf } from '../simulation/runner/planted-seeds.ts'
 import { ledger } from '../simulation/suites/ledger.ts'
 import { pollTimeoutMs } from '../timeouts.ts'
-import { filesOf, seedRangesOf, slowUnitFiles } from './selection.ts'
+import { filesOf, partsOf, seedRangesOf, slowUnitFiles, type VitestStage } from './selection.ts'
 import { root } from './stage.ts'
 import { stagesOf } from './stages.ts'
 
@@ -22,8 +24,11 @@ test('[CI4] the full suite runs every test file once', () => {
     file => !/^(test\/e2e|cluster\/examples\/new-app)\/.*\.test\.ts$/.test(file),
   )
   const files = filesOf('all')
-  expect(Object.values(files).flat().sort()).toEqual(expected.sort())
-  expect(stagesOf('all').map(({ name }) => name)).toEqual(expect.arrayContaining(Object.keys(files)))
+  const parts = Object.keys(files).flatMap(stage => partsOf('all', stage as VitestStage))
+  expect(parts.flatMap(({ files }) => files).sort()).toEqual(expected.sort())
+  expect(stagesOf('all').map(({ name, partOf }) => partOf ?? name)).toEqual(
+    expect.arrayContaining(Object.keys(files)),
+  )
 })
 
 test('[CI4] the selection of the CI suite names only files that exist', () => {
@@ -35,6 +40,36 @@ test('[CI4] the CI suite has a stage for its selected files, and no empty one', 
   const stages = stagesOf('ci').map(({ name }) => name)
   for (const [name, files] of Object.entries(filesOf('ci')))
     expect(stages.includes(name), name).toBe(files.length > 0)
+})
+
+test('[CI4] no file runs in both halves of the CI suite, and no unit test in neither', () => {
+  const files = [filesOf('quick'), filesOf('rest')].flatMap(stages => Object.values(stages).flat())
+  expect(files.toSorted()).toEqual([...new Set(Object.values(filesOf('ci')).flat())].sort())
+  expect([...filesOf('ci').unit, ...slowUnitFiles].sort()).toEqual(filesOf('all').unit)
+})
+
+test('[CI4] both halves together simulate and repeat the same seeds as the CI suite', async () => {
+  const runsOf = async (...suites: ('quick' | 'rest' | 'ci')[]) => {
+    const runs: string[] = []
+    const record =
+      (kind: string) =>
+      async ({ seed }: Task) => {
+        runs.push(`${kind} ${seed}`)
+        return { seed, goals: [], setup: {} } as unknown as Outcome
+      }
+    for (const { planted = true, ...range } of suites.flatMap(suite => seedRangesOf(suite, 1))) {
+      await runBatch({ run: record('run'), runFresh: record('repeat') }, { suite: ledger, ...range })
+      if (planted) runs.push('planted bugs')
+    }
+    return runs.sort()
+  }
+  expect(await runsOf('ci')).toHaveLength(13)
+  expect(await runsOf('quick', 'rest')).toEqual(await runsOf('ci'))
+})
+
+test('[CI14] the nightly workflow has a job for each stage', () => {
+  const { jobs } = parse(readFileSync(join(root, '.github/workflows/night.yml'), 'utf8'))
+  expect(jobs.test.strategy.matrix.stage).toEqual(stagesOf('all').map(({ name }) => name))
 })
 
 test('[CI5] the full suite simulates new histories every day, and the CI suite the same ones', () => {

@@ -1,13 +1,15 @@
 /**
  * Which test files each suite runs in which stage. The full suite finds its files by pattern, so a new file needs no
- * entry here. Browser tests join the CI suite with the tag `@ci`.
+ * entry here. Browser tests join the CI suite with the tag `@ci`, and the quick suite with `@quick`.
  */
 import { globSync } from 'node:fs'
 import { unitFiles as unit } from '../../vitest.config.ts'
 import type { SeedRange } from './simulation.ts'
 import { root } from './stage.ts'
 
-export type SuiteName = 'ci' | 'all'
+/** `rest` is the CI suite without the quick suite. */
+export const suiteNames = ['quick', 'rest', 'ci', 'all'] as const
+export type SuiteName = (typeof suiteNames)[number]
 export type VitestStage = 'unit' | 'contract' | 'processes' | 'releases' | 'packages' | 'operators' | 'chaos'
 
 /** Unit test files that only the full suite runs: searches over many seeds or states, and many cluster starts. */
@@ -69,25 +71,96 @@ export const slowUnitFiles: readonly string[] = [
   'test/runner/slowdown.test.ts',
 ]
 
-export function filesOf(suite: SuiteName): Readonly<Record<VitestStage, readonly string[]>> {
-  if (suite === 'ci') {
-    return {
-      unit: unit.filter(file => !slowUnitFiles.includes(file)),
-      contract: named('contract/runs', ['pairwise']),
-      // One stage, so that the others run while the lifecycle test waits for its cluster.
-      processes: named('processes', [
-        'lifecycle',
-        'operators-fixed',
-        'built-packages',
-        'access',
-        'host-process',
-      ]),
-      releases: named('releases', ['exports', 'folders', 'backups', 'rolling']),
-      packages: [],
-      operators: [],
-      chaos: [],
-    }
-  }
+/** Unit test files of the CI suite that the quick suite leaves out, because each takes several seconds. */
+export const ciUnitFiles: readonly string[] = [
+  'actors/src/relay/cut-links.test.ts',
+  'actors/src/replicated/slow-leader.test.ts',
+  'actors/src/wrong-clocks.test.ts',
+  'cluster/src/app/groups/groups.test.ts',
+  'cluster/src/app/join/reload.test.ts',
+  'cluster/src/app/join/tls.test.ts',
+  'cluster/src/app/queries/ordered.test.ts',
+  'cluster/src/app/sagas/orders-simulated.test.ts',
+  'cluster/src/app/simulation/simulate.test.ts',
+  'cluster/src/backup/salvage/salvage.test.ts',
+  'cluster/src/client/resend.test.ts',
+  'runtime/src/node/node.test.ts',
+  'runtime/src/storage/journal/journal.test.ts',
+  'runtime/src/storage/sqlite/file.test.ts',
+  'runtime/src/storage/sqlite/sqlite.test.ts',
+  'runtime/src/storage/threaded.test.ts',
+  'runtime/src/storage/wal/recovery.test.ts',
+  'test/formats/coverage.test.ts',
+  'test/runner/pipeline.test.ts',
+]
+
+type Files = Readonly<Record<VitestStage, readonly string[]>>
+
+const noFiles: Files = {
+  unit: [],
+  contract: [],
+  processes: [],
+  releases: [],
+  packages: [],
+  operators: [],
+  chaos: [],
+}
+
+const quickFiles: Files = {
+  ...noFiles,
+  unit: unit.filter(file => !slowUnitFiles.includes(file) && !ciUnitFiles.includes(file)),
+  contract: named('contract/runs', ['web']),
+  processes: named('processes', ['failover']),
+}
+
+const restFiles: Files = {
+  ...noFiles,
+  unit: ciUnitFiles,
+  contract: named('contract/runs', ['pairwise']),
+  // One stage, so that the others run while the lifecycle test waits for its cluster.
+  processes: named('processes', ['lifecycle', 'operators-fixed', 'built-packages', 'access', 'host-process']),
+  releases: named('releases', ['exports', 'folders', 'backups', 'rolling']),
+}
+
+const fullFiles: Files = findAllFiles()
+
+export function filesOf(suite: SuiteName): Files {
+  if (suite === 'quick') return quickFiles
+  if (suite === 'rest') return restFiles
+  if (suite === 'all') return fullFiles
+  const files = { ...noFiles }
+  for (const stage of Object.keys(files) as VitestStage[])
+    files[stage] = [...quickFiles[stage], ...restFiles[stage]]
+  return files
+}
+
+/** The stages of the full suite that would take more than 40 minutes as a whole, and their number of parts. */
+const partCounts: Partial<Record<VitestStage, number>> = { processes: 3, operators: 3, releases: 2 }
+
+export interface Part {
+  readonly name: string
+  readonly files: readonly string[]
+}
+
+/** Assigns the files of a stage to its parts round-robin, because files with similar names take similarly long. */
+export function partsOf(suite: SuiteName, stage: VitestStage): readonly Part[] {
+  const files = filesOf(suite)[stage]
+  const length = Math.min(files.length, suite === 'all' ? (partCounts[stage] ?? 1) : 1)
+  return Array.from({ length }, (_, part) => ({
+    name: length === 1 ? stage : `${stage}-${part + 1}`,
+    files: files.filter((_, index) => index % length === part),
+  }))
+}
+
+/** Playwright's arguments for each suite. */
+export const browserArguments: Readonly<Record<SuiteName, readonly string[]>> = {
+  quick: ['--grep=@quick', '--workers=1'],
+  rest: ['--grep=@ci', '--grep-invert=@quick', '--workers=1'],
+  ci: ['--grep=@quick|@ci', '--workers=1'],
+  all: [],
+}
+
+function findAllFiles(): Files {
   const packages = named('processes', [
     'built-packages',
     'packages',
@@ -111,11 +184,15 @@ export function filesOf(suite: SuiteName): Readonly<Record<VitestStage, readonly
   }
 }
 
+const quickSeeds = 2
+const ciSeeds = 10
 const freshSeeds = 100
 
 /** The seeds of each simulation suite. The fresh ranges of two test seeds do not overlap. */
 export function seedRangesOf(suite: SuiteName, seed: number): readonly SeedRange[] {
-  if (suite === 'ci') return [{ from: 1, seeds: 10 }]
+  if (suite === 'quick') return [{ from: 1, seeds: quickSeeds, planted: false }]
+  if (suite === 'rest') return [{ from: 1, seeds: ciSeeds, skip: quickSeeds }]
+  if (suite === 'ci') return [{ from: 1, seeds: ciSeeds }]
   return [
     { from: 1, seeds: 300 },
     { from: seed * freshSeeds, seeds: freshSeeds },

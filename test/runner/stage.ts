@@ -22,6 +22,8 @@ export interface StageContext {
 
 export interface Stage {
   readonly name: string
+  /** The name that selects all parts of a split stage, such as `processes` for `processes-2`. */
+  readonly partOf?: string
   run(context: StageContext): Promise<Count>
 }
 

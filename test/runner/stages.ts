@@ -1,58 +1,69 @@
-/** The stages of both suites. Those that find mistakes fastest come first. */
+/** The stages of each suite. Those that find mistakes fastest come first. */
 import { buildPages } from '../../dashboard/server/pages/build.ts'
+import { setup as buildPrograms } from '../build/build.ts'
 import { ensureChromium } from '../e2e/chromium.ts'
 import { ensureTool, tools } from '../kubernetes/programs.ts'
 import { ensureNode, nodeVersions } from '../node-versions.ts'
-import { ensureCommit, latestRelease, releases } from '../releases/released.ts'
+import { ensureCommit, releases } from '../releases/released.ts'
 import { ensureServer } from '../server-package.ts'
 import { playwright } from './playwright.ts'
-import { filesOf, type SuiteName, seedRangesOf, type VitestStage } from './selection.ts'
+import { browserArguments, partsOf, type SuiteName, seedRangesOf, type VitestStage } from './selection.ts'
 import { simulate } from './simulation.ts'
 import { type Count, type Stage, type StageContext, sum, tool } from './stage.ts'
 import { vitest } from './vitest.ts'
 
 export function stagesOf(suite: SuiteName): readonly Stage[] {
-  const isCi = suite === 'ci'
-  const files = filesOf(suite)
-  const unit = { config: 'vitest.config.ts', files: files.unit }
-  const onClusters = (name: VitestStage, folder: 'processes' | 'releases'): Stage => ({
-    name,
-    run: withPages(async context => {
-      if (!isCi && (name === 'processes' || name === 'packages')) await downloadPrograms(context)
-      // Concurrent fetches into a shallow clone would fail on its lock file.
-      if (name === 'releases')
-        for (const commit of isCi ? [latestRelease] : Object.keys(releases)) await ensureCommit(commit)
-      const config = `test/${folder}/vitest.config.ts`
-      return vitest(context, { config, files: files[name] })
-    }),
-  })
-  const stages: readonly Stage[] = [
+  const isFull = suite === 'all'
+  const vitestStages = (stage: VitestStage, folder: string, steps: readonly Preparation[]): Stage[] =>
+    partsOf(suite, stage).map(({ name, files }) => ({
+      name,
+      partOf: stage,
+      run: after(steps, context => vitest(context, { config: `${folder}/vitest.config.ts`, files })),
+    }))
+  const downloads = isFull ? [downloadPrograms] : []
+  const staticChecks: readonly Stage[] = [
     { name: 'lint', run: context => tool(context, 'biome', ['check', '--error-on-warnings', '.']) },
     { name: 'types', run: checkTypes },
-    { name: 'unit', run: withPages(context => vitest(context, unit)) },
-    { name: 'simulation', run: context => simulate(context, seedRangesOf(suite, context.seed)) },
+  ]
+  return [
+    ...(suite === 'rest' ? [] : staticChecks),
+    ...vitestStages('unit', '.', [pages]),
     {
-      name: 'contract',
-      run: context => vitest(context, { config: 'test/contract/vitest.config.ts', files: files.contract }),
+      name: 'simulation',
+      run: after([buildPrograms], context => simulate(context, seedRangesOf(suite, context.seed))),
     },
-    onClusters('processes', 'processes'),
-    {
-      name: 'operators',
-      run: context => vitest(context, { config: 'test/processes/vitest.config.ts', files: files.operators }),
-    },
-    onClusters('releases', 'releases'),
-    onClusters('packages', 'processes'),
-    onClusters('chaos', 'processes'),
+    ...vitestStages('contract', 'test/contract', []),
+    ...vitestStages('processes', 'test/processes', [pages, ...downloads]),
+    ...vitestStages('operators', 'test/processes', []),
+    ...vitestStages('releases', 'test/releases', [fetchReleases, pages]),
+    ...vitestStages('packages', 'test/processes', [pages, ...downloads]),
+    ...vitestStages('chaos', 'test/processes', [pages]),
     {
       name: 'browser',
-      run: async context => {
-        await ensureChromium()
-        await buildPages(context.folder)
-        return playwright(context, 'test/e2e/playwright.config.ts', isCi ? ['--grep=@ci', '--workers=1'] : [])
-      },
+      run: after([ensureChromium, buildPrograms, pages], context =>
+        playwright(context, 'test/e2e/playwright.config.ts', browserArguments[suite]),
+      ),
     },
   ]
-  return stages.filter(({ name }) => !isCi || files[name as VitestStage]?.length !== 0)
+}
+
+/** The stages that the names select, in the order of the suite. The name of a split stage selects all of its parts. */
+export function stagesNamed(stages: readonly Stage[], names: readonly string[]): readonly Stage[] {
+  return stages.filter(({ name, partOf = name }) => names.includes(name) || names.includes(partOf))
+}
+
+type Preparation = (context: StageContext) => Promise<unknown>
+
+function after(steps: readonly Preparation[], run: Stage['run']): Stage['run'] {
+  return async context => {
+    for (const step of steps) await step(context)
+    return run(context)
+  }
+}
+
+/** Concurrent fetches into a shallow clone would fail on its lock file. */
+async function fetchReleases(): Promise<void> {
+  for (const commit of Object.keys(releases)) await ensureCommit(commit)
 }
 
 /** The dashboard's pages run in browsers, so they have their own compiler settings. */
@@ -64,11 +75,8 @@ async function checkTypes(context: StageContext): Promise<Count> {
 }
 
 /** Builds the dashboard's pages first. Otherwise each cluster starts its own build, which competes with its nodes. */
-function withPages(run: Stage['run']): Stage['run'] {
-  return async context => {
-    await buildPages(context.folder)
-    return run(context)
-  }
+function pages({ folder }: StageContext): Promise<string> {
+  return buildPages(folder)
 }
 
 /** Test files run in parallel and share these programs. If one is unavailable, only the tests that need it fail. */

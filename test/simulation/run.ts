@@ -30,14 +30,22 @@ interface Count {
 const shown = 3
 
 async function batch(pool: Pool, suite: Suite, wanted: Wanted): Promise<Count> {
-  const { from, planted, less, details, suites } = wanted
+  const { from, skip, planted, less, details, suites } = wanted
   const most = suites.length === 1 ? undefined : suite.mostSeeds
   const seeds = Math.min(wanted.seeds, most ?? wanted.seeds)
-  if (seeds === 0) return { passed: 0, failed: 0 }
-  const range = `seeds ${from} to ${from + seeds - 1}`
+  if (seeds <= skip) return { passed: 0, failed: 0 }
+  const range = `seeds ${from + skip} to ${from + seeds - 1}`
   const started = performance.now()
   const progress = (done: number, failed: number) => showProgress(suite, range, done, failed)
-  const wish: Batch = { suite, from, seeds, ...less, ...(planted === undefined ? {} : { planted }), progress }
+  const wish: Batch = {
+    suite,
+    from,
+    seeds,
+    skip,
+    ...less,
+    ...(planted === undefined ? {} : { planted }),
+    progress,
+  }
   progress(0, 0)
   const result = await runBatch(pool, wish)
   endProgress()

@@ -1,4 +1,7 @@
-import { pairwiseVariants } from '../matrix.ts'
+import { pairwiseVariants, webVariant } from '../matrix.ts'
 import { describeContract } from '../suite.ts'
 
-await describeContract('[DC1]', pairwiseVariants(), { withSlowCases: false })
+// `web.test.ts` runs the remaining variant.
+const variants = pairwiseVariants().filter(variant => variant !== webVariant)
+
+await describeContract('[DC1]', variants, { withSlowCases: false })

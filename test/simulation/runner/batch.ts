@@ -10,6 +10,8 @@ export interface Batch extends Less {
   readonly suite: Suite
   readonly from: number
   readonly seeds: number
+  /** How many of the first seeds an earlier run has covered. Together, both runs do the work of one batch. */
+  readonly skip?: number
   readonly planted?: string
   /** Called after each seed. */
   readonly progress?: (done: number, failed: number) => void
@@ -46,16 +48,19 @@ export async function runBatch(processes: Processes, batch: Batch): Promise<Batc
     if (outcome.error !== undefined) failed += 1
     batch.progress?.(outcomes.length, failed)
   }
-  await Promise.all(Array.from({ length: batch.seeds }, (_, index) => one(batch.from + index)))
+  const seeds = Array.from({ length: batch.seeds }, (_, index) => batch.from + index).slice(batch.skip)
+  await Promise.all(seeds.map(one))
   outcomes.sort((a, b) => a.seed - b.seed)
-  const sample = outcomes.filter((outcome, index) => index % repeatEvery === 0 && outcome.error === undefined)
+  const sample = outcomes.filter(
+    ({ seed, error }) => (seed - batch.from) % repeatEvery === 0 && error === undefined,
+  )
   const failures = [...outcomes.filter(isFailure), ...(await repeat(processes, batch, sample))]
   const goals = summed(batch.suite, outcomes)
   return {
-    passed: batch.seeds - failures.length,
+    passed: seeds.length - failures.length,
     failures,
     goals,
-    missedGoals: batch.seeds >= goalsFrom ? batch.suite.goals.filter(goal => goals.get(goal) === 0) : [],
+    missedGoals: seeds.length >= goalsFrom ? batch.suite.goals.filter(goal => goals.get(goal) === 0) : [],
     drawn: drawn(outcomes),
     repeated: sample.length,
     events: total(outcomes, outcome => outcome.events),

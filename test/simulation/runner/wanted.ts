@@ -12,6 +12,7 @@ export interface Wanted {
   readonly suites: readonly Suite[]
   readonly from: number
   readonly seeds: number
+  readonly skip: number
   /** Run only this seed, and show its outcome. */
   readonly one: boolean
   readonly jobs: number
@@ -33,6 +34,7 @@ const options = {
   suite: { type: 'string', default: 'all' },
   seeds: { type: 'string', default: '100' },
   from: { type: 'string', default: String(fixedSeeds) },
+  skip: { type: 'string', default: '0' },
   jobs: { type: 'string', default: String(availableParallelism()) },
   seed: { type: 'string' },
   without: { type: 'string' },
@@ -59,6 +61,7 @@ export function wanted(): Wanted {
     suites: chosen,
     from: one ? whole('seed', values.seed) : whole('from', values.from),
     seeds: one ? 1 : whole('seeds', values.seeds),
+    skip: whole('skip', values.skip),
     one,
     jobs: Math.max(1, whole('jobs', values.jobs)),
     planted: values.planted,
