@@ -49,7 +49,12 @@ function withContext<Result>(context: Context, run: () => Result): Result {
 
 /** [OT4, CX2] Starts background work, which must not inherit the context of the request that happens to trigger it. */
 export function detached<Result>(run: () => Result): Result {
-  return inEmptyContext(isTracing() ? () => withContext(ROOT_CONTEXT, run) : run)
+  return inEmptyContext(() => withoutSpan(run))
+}
+
+/** Runs `run` without an active span, but keeps the values of the application's storages. */
+export function withoutSpan<Result>(run: () => Result): Result {
+  return isTracing() ? withContext(ROOT_CONTEXT, run) : run()
 }
 
 /** Runs `run` with `span` as the active span, if there is one. */

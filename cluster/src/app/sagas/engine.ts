@@ -1,7 +1,7 @@
 /** Gives a worker to the sagas that this process has started, or whose timer it fires. */
 
 import type { Attributes } from '@opentelemetry/api'
-import { type CallSpan, detached, inSpan } from '../../client/tracing.ts'
+import { type CallSpan, inSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
 import type { ApplicationBudget } from '../budget/application-budget.ts'
 import type { LaneCapacity } from '../groups/remote/client-protocol.ts'
@@ -20,6 +20,7 @@ import { preview } from '../model/sagas/transitions.ts'
 import { overdueMs as timerOverdueMs } from '../model/schedules/timers.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
+import { CallerContexts } from './caller-contexts.ts'
 import { notifyParent } from './children.ts'
 import { ConcurrencyLimiter, lanesOf, poolOf } from './concurrency.ts'
 import type { DeferredStart } from './deferred-start.ts'
@@ -74,6 +75,7 @@ const shutdown = { finishMs: 1_000, commitMs: 1_000 } as const
 
 export class SagaEngine {
   readonly outcomes: Outcomes
+  readonly callers = new CallerContexts()
   /** By saga type. */
   readonly counters = new Map<string, SagaCounters>()
   readonly #ports: SagaEnginePorts
@@ -276,7 +278,8 @@ export class SagaEngine {
     })
     const unsubscribe = store.subscribe(name, newer => client.observe(newer))
     const unpin = store.pin(name)
-    const ended = detached(() => worker.run(isLastResort, isPulled)).then(() => {
+    const running = this.callers.runWorker(journal.id, () => worker.run(isLastResort, isPulled))
+    const ended = running.then(() => {
       unsubscribe()
       unpin()
       // The caller needs an outcome, even if the worker has stopped before its first commit.

@@ -31,6 +31,7 @@ import type { Transaction } from '../model/transaction.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
 import { type VersionWait, versionWait } from '../store/version-gate.ts'
 import type { SagaCommands, SagaTarget } from '../transactions/drafts.ts'
+import type { AwaitingCaller } from './caller-contexts.ts'
 import { DeferredStart, type StartPorts } from './deferred-start.ts'
 import type { Assignment, SagaEngine } from './engine.ts'
 import { maxDeferralMs } from './journal-client.ts'
@@ -73,13 +74,26 @@ export class SagaRequests implements SagaCommands {
     if (needsWorkflows(start)) await this.#prepare(saga)
     const name = { type: saga.type, key }
     const { row } = store.locate(name)
-    const journal = await this.#startAwaited(caller, saga, key, start)
-    const ended = this.#engine.workerEnded(row)
-    const followAfterMs = Math.min(maxFollowDelayMs, start.withinMs ?? maxFollowDelayMs)
-    return this.#engine.outcomes.of(name, journal, ended && { ended, followAfterMs })
+    const awaiting = this.#engine.callers.register()
+    try {
+      const journal = await this.#startAwaited(caller, awaiting, saga, key, start)
+      const ended = this.#engine.workerEnded(row)
+      const followAfterMs = Math.min(maxFollowDelayMs, start.withinMs ?? maxFollowDelayMs)
+      // No `await`, which would retain the journal.
+      return this.#engine.outcomes.of(name, journal, ended && { ended, followAfterMs }).finally(awaiting.end)
+    } catch (error) {
+      awaiting.end()
+      throw error
+    }
   }
 
-  async #startAwaited(caller: Caller, saga: Saga, key: string, start: Start): Promise<StoredJournal> {
+  async #startAwaited(
+    caller: Caller,
+    awaiting: AwaitingCaller,
+    saga: Saga,
+    key: string,
+    start: Start,
+  ): Promise<StoredJournal> {
     const { store, transact, environment } = this.#ports
     const name = { type: saga.type, key }
     const unpin = store.pin(name)
@@ -92,8 +106,12 @@ export class SagaRequests implements SagaCommands {
       const mayDefer = isDeferrable(start) && !(needsLibraryRecords(start) && store.writesLegacyFormat)
       // Other sagas may take the last slot during the read.
       if (mayDefer && isReady() && (await store.isUnused(name, caller)) && isReady())
-        return await this.#startWithFirstChange(caller, saga, key, start)
-      const started = await transact(tx => this.#startIn(tx, saga, key, start, caller.spans?.[0]), caller)
+        return await this.#startWithFirstChange(caller, awaiting, saga, key, start)
+      const started = await transact(async tx => {
+        const assignment = await this.#startIn(tx, saga, key, start, caller.spans?.[0])
+        awaiting.starts(assignment.owner)
+        return assignment
+      }, caller)
       this.#engine.assign({ ...started, isAwaited: true })
       return started.journal
     } finally {
@@ -102,7 +120,13 @@ export class SagaRequests implements SagaCommands {
   }
 
   /** [SG36] The worker takes its slot before this returns. */
-  #startWithFirstChange(caller: Caller, saga: Saga, key: string, start: Start): Promise<StoredJournal> {
+  #startWithFirstChange(
+    caller: Caller,
+    awaiting: AwaitingCaller,
+    saga: Saga,
+    key: string,
+    start: Start,
+  ): Promise<StoredJournal> {
     const { environment } = this.#ports
     const span = caller.spans?.[0]
     const [owner, sinceMs] = [environment.unique(), environment.nowMs()]
@@ -114,6 +138,7 @@ export class SagaRequests implements SagaCommands {
     }
     const deferred = new DeferredStart(this.#ports, { type: saga.type, key }, request, caller)
     const journal = newJournal(request, noEffects)
+    awaiting.starts(owner)
     this.#engine.assign({
       saga,
       key,
