@@ -22,6 +22,7 @@ import { countersOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import { type Caller, callerOf, dueSecond, shareTransactionId } from '../model/environment.ts'
 import { splitOrReject } from '../store/commit-batcher.ts'
 import type { Store } from '../store/store.ts'
+import { KnownBacklogs } from './backlog-wait.ts'
 import type { DropRecorder } from './dropped-runs.ts'
 import { LargeStateQueues, StateReservation } from './large-states.ts'
 import { type CacheEntry, RowCache } from './row-cache.ts'
@@ -72,6 +73,7 @@ const noRows: PrefetchedRows = new Map()
 
 export class ActorCalls {
   readonly cache: RowCache
+  readonly backlogs = new KnownBacklogs()
   readonly #store: Store
   readonly #groups: Groups
   readonly #drops: DropRecorder
@@ -156,7 +158,7 @@ export class ActorCalls {
     const { entry } = queue
     try {
       const caller = callerOf(calls)
-      const gate = new BacklogGate(calls.some(({ method }) => method !== undefined))
+      const gate = new BacklogGate(this.backlogs, this.#store.environment, caller, calls)
       const commit = async (): Promise<void> => {
         const reservation = new StateReservation(this.#largeStates, caller)
         const batch = { queue, entry, actor, key, calls, gate, caller, reservation }
@@ -166,7 +168,7 @@ export class ActorCalls {
           reservation.release()
         }
       }
-      await gate.run(this.#store.environment, caller, commit, () => releaseScheduler(calls, queue.waiting))
+      await gate.run(commit, method => release(method, calls, queue.waiting))
     } catch (error) {
       entry.known = undefined
       queue.isSplitting = true
@@ -221,7 +223,7 @@ export class ActorCalls {
     }
     const ports = { ...committer, commit, paces: undefined, contendedWith: counterClaims }
     const nowMs = this.#store.environment.nowMs()
-    const mustClaim = entry.pace.mustClaim(nowMs, entry.isContended)
+    const mustClaim = entry.pace.mustClaim(nowMs, entry.isContended) || entry.hasMissedRuns
     if (mustClaim) entry.pace.hadTurn(nowMs)
     const remote = entry.group.isHere ? undefined : `${actor.type}.${batch.calls[0]?.method?.name}`
     // [AP78]
@@ -230,6 +232,7 @@ export class ActorCalls {
     const { draft, settlers } = await untilCommitted(attempt, ports, mustClaim ? [at] : [])
     if (remote !== undefined) this.#remoteWriters[draft.isChanged ? 'add' : 'delete'](remote)
     this.cache.store(entry, draft, version)
+    entry.hasMissedRuns = draft.hasMissedRuns
     this.#drops.record(draft)
     shareTransactionId(batch.calls, caller)
     for (const settle of settlers) settle()
@@ -251,8 +254,12 @@ export class ActorCalls {
     if (time !== undefined) await time
     // Due timers fire here.
     const timerSpan = calls.find(({ method }) => method === undefined)?.caller.spans?.[0]
-    const draft = new Draft(actor, key, stored, entry.group.now, entry.group.unique, timerSpan)
-    const settlers = batch.gate.holds(draft) ? [] : calls.map(call => runMethod(draft, call))
+    const { draft, results: settlers } = batch.gate.attempt(
+      rowKey(actor.type, key),
+      stored.row,
+      shared => new Draft(actor, key, stored, entry.group.now, entry.group.unique, timerSpan, shared),
+      opened => calls.map(call => runMethod(opened, call)),
+    )
     const isChecked = draft.isChanged && !draft.isDoubtful
     // No commit would detect that these results are stale.
     if (known !== undefined && !isChecked) {
@@ -315,11 +322,13 @@ function addLateCalls({ queue, entry, actor, calls, caller }: Batch): boolean {
   return true
 }
 
-/** [WT18] The scheduler must not wait for a backlog, because it drains the outbox that the backlog fills. */
-function releaseScheduler(calls: readonly Call[], waiting: Call[]): void {
-  const index = waiting.findIndex(({ method }) => method === undefined)
-  const queued = index < 0 ? [] : waiting.splice(index, 1)
-  for (const { method, resolve } of [...calls, ...queued]) if (method === undefined) resolve(undefined)
+/** [WT18] Resolves the calls with this method, in a batch that a backlog holds and in the queue behind it. */
+function release(method: Method | undefined, calls: readonly Call[], waiting: Call[]): void {
+  for (const call of calls) if (call.method === method) call.resolve(undefined)
+  for (const call of waiting.splice(0)) {
+    if (call.method === method) call.resolve(undefined)
+    else waiting.push(call)
+  }
 }
 
 /** Returns the function that settles the call after the commit. */

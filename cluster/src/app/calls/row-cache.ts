@@ -21,6 +21,8 @@ export interface CacheEntry {
   knownAt: number
   /** Other processes change the row too, so calls claim it instead of trying the known row. */
   isContended: boolean
+  /** [WT24] The last call has left missed timer runs, so the next one claims the row. */
+  hasMissedRuns: boolean
   readonly pace: KeyClaimPolicy
 }
 
@@ -118,6 +120,7 @@ export class RowCache {
       known: undefined,
       knownAt: 0,
       isContended: false,
+      hasMissedRuns: false,
       pace: new KeyClaimPolicy(),
     }
     this.#entries.delete(row)

@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { KeyClaimPolicy } from '../../client/claim-policy.ts'
 import { mark, registerSdk, request } from '../../client/tracing.fixture.ts'
 import type { Application } from '../application/application.ts'
 import { applicationMetrics } from '../join/metrics.ts'
@@ -91,14 +92,15 @@ test('[WT8, WT18] with several groups, a backlog starts every saga although the 
     { ...code, replicas: 3, deadlineMs: 60_000 },
   ))
 
-test('[WT18] calls keep their order, and the deadline loses no run, through a client without a worker', () =>
+test('[WT18] calls keep their order, and a short deadline loses no run, through a client without a worker', () =>
   play(async ({ connect, jump }) => {
     const [client, hasty] = [10_000, 20].map(deadlineMs =>
       connect({ ...code, worker: false, deadlineMs }),
     ) as [Application, Application]
     await client.get(Rental, 'a').start({})
     await jump(3_000 * day)
-    await expect(stops.call(hasty)).rejects.toThrow('still firing missed timer runs')
+    expect(await hasty.get(Rental, 'a').text()).toBe('')
+    expect((await client.read(Rental, 'a')).state.runs).toBeLessThan(3_000)
     expect(await Promise.all([stops.call(client), stops.call(client)])).toEqual([3_000, 0])
   }, onClients))
 
@@ -118,6 +120,53 @@ test.each([
     { ...code, sagas: [], deadlineMs: 2_000 },
   ),
 )
+
+test.each(['mail', 'append'] as const)(
+  '[WT21] calls run between missed runs that %s, and only the first one waits',
+  kind =>
+    play(async ({ connect, jump, wallMs }) => {
+      const app = connect({ ...code, worker: false, deadlineMs: kind === 'mail' ? 400 : 40 })
+      // The first election takes longer than that deadline.
+      await jump(0)
+      await app.get(Rental, 'a').start({ kind })
+      await jump(30_000 * day, 0)
+      await app.get(Rental, 'a').text()
+      const sinceMs = wallMs()
+      // Each call would add a request to the outbox if it fired a run.
+      const calls = kind === 'mail' ? 60 : 3
+      for (let call = 0; call < calls; call++) await app.get(Rental, 'a').text()
+      expect((wallMs() - sinceMs) / calls).toBeLessThan(50)
+      await app.transaction(tx => tx.get(Rental, 'a').mail('owner'))
+      expect(await stops.transaction(app)).toSatisfy((runs: number) => runs > 0 && runs < 30_000)
+    }, onClients),
+)
+
+test('[WT24] the scheduler claims an actor for each further commit of its backlog', () => {
+  // On a slow machine, commits are too far apart for the policy to request a claim.
+  const policy = vi.spyOn(KeyClaimPolicy.prototype, 'mustClaim').mockReturnValue(false)
+  const claims = vi.spyOn(KeyClaimPolicy.prototype, 'hadTurn')
+  onTestFinished(() => {
+    policy.mockRestore()
+    claims.mockRestore()
+  })
+  return play(async ({ app, jump }) => {
+    await app.get(Rental, 'a').start({})
+    // These runs take three commits.
+    await jump(600 * day)
+    expect(await stops.call(app)).toBe(600)
+    expect(claims).toHaveBeenCalledTimes(2)
+  }, code)
+})
+
+test('[WT21] a call waits again for the next backlog of its actor', () =>
+  play(async ({ app, jump }) => {
+    await app.get(Rental, 'a').start({})
+    await jump(600 * day, 0)
+    await app.get(Rental, 'a').text()
+    await jump(0, 10_000)
+    await jump(600 * day, 0)
+    expect(await stops.call(app)).toBe(1_200)
+  }, code))
 
 test.each(['members', 'clients'])('[WT19] dropped runs count once, with racing calls on %s', where =>
   play(

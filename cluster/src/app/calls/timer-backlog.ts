@@ -1,99 +1,220 @@
 /** [WT18] Holds calls back while their actor fires more missed runs than fit in one commit. */
+import { type CallResult, resultOf } from '../../client/bodies.ts'
 import { Refused, Unavailable } from '../../client/errors.ts'
-import { awaitBacklog, type Draft } from '../model/actors/draft.ts'
+import type { CallSpan } from '../../client/tracing.ts'
+import { awaitBacklog, type Draft, type Method } from '../model/actors/draft.ts'
 import type { Caller, Environment } from '../model/environment.ts'
+import type { Backlog } from '../model/schedules/backlog.ts'
+import type { SharedPass } from '../model/schedules/timer-pass.ts'
+import type { Scheduled } from '../model/schedules/timers.ts'
 import type { ActorCalls } from './actor-calls.ts'
+import { hasWaitedEnough, type KnownBacklogs } from './backlog-wait.ts'
+import { overtake, runIfCancelling } from './overtaking.ts'
 
 const pauseMs = { first: 10, max: 200 } as const
-/** A call that has queued for most of its deadline must not mistake a short pause for a stall. */
-const minStallMs = 500
+
+type Clock = Pick<Environment, 'nowMs' | 'sleep'>
+/** Creates a draft of the row, which fires its due timers. */
+type CreateDraft = (shared?: SharedPass) => Draft
+/** The scheduler's calls have no method. */
+type Calls = readonly { readonly method: Method | undefined }[]
 
 function backlogError({ actor }: Draft): Unavailable {
   return new Unavailable(
-    `an actor of type ${actor.type} is still firing missed timer runs; the call applied no changes. Retry later`,
+    `an actor of type ${actor.type} is still firing missed timer runs; the call applied no changes. ` +
+      'Retry later, or call a method that cancels their schedule',
   )
 }
 
 /** For the calls that share a commit. */
 export class BacklogGate {
-  #behind: Draft | undefined
-  #isStalled = false
-  readonly #hasMethods: boolean
+  readonly #known: KnownBacklogs
+  readonly #clock: Clock
+  readonly #caller: Caller
+  readonly #calls: Calls
+  readonly #startMs: number
+  #backlog: Backlog | undefined
+  /** The draft of the latest attempt, if the methods did not run on it. */
+  #held: Draft | undefined
+  #mayOvertake = false
+  #isRefused = false
 
-  constructor(hasMethods: boolean) {
-    this.#hasMethods = hasMethods
+  constructor(known: KnownBacklogs, clock: Clock, caller: Caller, calls: Calls) {
+    this.#known = known
+    this.#clock = clock
+    this.#caller = caller
+    this.#calls = calls
+    this.#startMs = clock.nowMs()
   }
 
-  /** Whether the methods must not run on this draft. Call it in every attempt. */
-  holds(draft: Draft): boolean {
-    this.#behind = draft.isBehind && this.#hasMethods && !this.#isStalled ? draft : undefined
-    return this.#behind !== undefined
+  /** Returns the draft that an attempt commits, and the results of `run`. There are none if the methods must wait. */
+  attempt<Result>(
+    rowKey: string,
+    row: Scheduled | undefined,
+    create: CreateDraft,
+    run: (draft: Draft) => Result[],
+  ): { draft: Draft; results: Result[] } {
+    this.#held = undefined
+    const mayHold = !this.#isRefused && this.#calls.some(({ method }) => method !== undefined)
+    this.#backlog ??= this.#known.find(rowKey, row)
+    this.#mayOvertake ||= this.#hasWaitedEnough
+    const backlog = this.#backlog
+    if (mayHold && this.#mayOvertake && backlog !== undefined) {
+      const draft = create({ backlog, repeats: this.#calls.some(({ method }) => method === undefined) })
+      if (draft.isBehind) backlog.observe(row, draft.scheduled, draft.now())
+      const results = overtake(draft, backlog)
+        ? run(draft)
+        : runIfCancelling(draft, backlog, () => run(draft))
+      if (results !== undefined) return { draft, results }
+    }
+    const draft = create()
+    if (!mayHold || !draft.isBehind) return { draft, results: run(draft) }
+    this.#backlog ??= this.#known.add(draft, this.#clock.nowMs())
+    this.#backlog.observe(row, draft.scheduled, draft.now())
+    this.#held = draft
+    return { draft, results: [] }
   }
 
-  /** Repeats `commit` until the methods have run. Calls `onHeld` after each commit without them. */
-  async run(
-    environment: Environment,
-    caller: Caller,
-    commit: () => Promise<void>,
-    onHeld: () => void,
-  ): Promise<void> {
-    let progressAt = environment.nowMs()
-    let minLagMs: number | undefined
-    const stallMs = Math.max((caller.dueAt - progressAt) / 2, minStallMs)
+  /** Repeats `commit` until the methods have run. `release` resolves the calls with this method, which need not wait. */
+  async run(commit: () => Promise<void>, release: (method: Method | undefined) => void): Promise<void> {
     for (let waitMs: number = pauseMs.first; ; ) {
-      const startedAt = environment.nowMs()
+      const startedAt = this.#clock.nowMs()
       try {
         await commit()
       } catch (error) {
-        if (!(error instanceof Refused) || this.#behind === undefined || this.#isStalled) throw error
+        if (!(error instanceof Refused) || this.#held === undefined || this.#isRefused) throw error
         // The state is too large or the storage is full, which only a method can repair.
-        this.#isStalled = true
+        this.#isRefused = true
         continue
       }
-      const draft = this.#behind
+      const draft = this.#held
       if (draft === undefined) return
-      onHeld()
-      const nowMs = environment.nowMs()
-      // A commit that is cut short would end in an indefinite error.
-      if (nowMs + 2 * (nowMs - startedAt) + waitMs >= caller.dueAt) throw backlogError(draft)
-      // A commit alone is no progress: runs may come due faster than they fire.
-      minLagMs ??= draft.lagMs
-      if (draft.lagMs < minLagMs) [minLagMs, progressAt] = [draft.lagMs, nowMs]
-      this.#isStalled = nowMs - progressAt > stallMs
+      // The scheduler drains the outbox that the backlog fills.
+      release(undefined)
+      const nowMs = this.#clock.nowMs()
+      const [commitMs, leftMs] = [nowMs - startedAt, this.#caller.dueAt - nowMs]
+      const isBlocked = this.#mayOvertake
+      this.#mayOvertake ||= this.#hasWaitedEnough || 3 * commitMs + waitMs >= leftMs
+      if (this.#mayOvertake) {
+        release(awaitBacklog)
+        if (this.#calls.every(({ method }) => method === undefined || method === awaitBacklog)) return
+        // A commit that is cut short would end in an indefinite error. One that overtakes has fewer runs to fire.
+        if (leftMs <= (isBlocked ? 2 * commitMs + waitMs : commitMs / 2)) throw backlogError(draft)
+        if (!isBlocked) continue
+      }
       const mustPause = !draft.isChanged || draft.isOutboxBusy
-      if (mustPause) await environment.sleep(waitMs)
+      if (mustPause) await this.#clock.sleep(waitMs)
       waitMs = mustPause ? Math.min(2 * waitMs, pauseMs.max) : pauseMs.first
     }
   }
+
+  get #hasWaitedEnough(): boolean {
+    return (
+      this.#backlog !== undefined &&
+      hasWaitedEnough(this.#backlog, this.#startMs, this.#caller.dueAt, this.#clock.nowMs())
+    )
+  }
 }
 
-/** For one transaction. An attempt that meets a backlog is abandoned, so that it holds no claims while it waits. */
+interface HeldDraft {
+  readonly draft: Draft
+  readonly backlog: Backlog
+  readonly mayOvertake: boolean
+  isAbandoned?: boolean
+}
+
+/** For one transaction. An attempt that must wait for a backlog is abandoned, so that it holds no claims meanwhile. */
 export class TransactionBacklogs {
-  #behind: Draft[] = []
-  readonly #stalled: string[] = []
+  readonly #actorCalls: Pick<ActorCalls, 'call' | 'backlogs'>
+  readonly #clock: Clock
+  readonly #caller: Caller
+  readonly #startMs: number
+  /** The drafts that the current attempt cannot commit. */
+  #held: HeldDraft[] = []
+  /** The backlogs that the transaction has waited for, by row. Most transactions meet none. */
+  #awaited: Map<string, Backlog | 'refused'> | undefined
+
+  constructor(actorCalls: Pick<ActorCalls, 'call' | 'backlogs'>, clock: Clock, caller: Caller) {
+    this.#actorCalls = actorCalls
+    this.#clock = clock
+    this.#caller = caller
+    this.#startMs = clock.nowMs()
+  }
 
   beginAttempt(): void {
-    this.#behind = []
+    this.#held = []
   }
 
-  /** Throws if the attempt must not use the draft. */
-  admit(draft: Draft): Draft {
-    if (!draft.isBehind || this.#stalled.includes(draft.rowKey)) return draft
-    this.#behind.push(draft)
-    throw backlogError(draft)
+  /** Throws if the attempt must not use the row. Methods must run on the draft through `run`. */
+  open(rowKey: string, row: Scheduled | undefined, create: CreateDraft): Draft {
+    const awaited = this.#awaited?.get(rowKey)
+    if (awaited === 'refused') return create()
+    const { backlogs } = this.#actorCalls
+    const known = backlogs.find(rowKey, row)
+    const draft = create(known && { backlog: known, repeats: false })
+    if (!draft.isBehind) return draft
+    const nowMs = this.#clock.nowMs()
+    const backlog = known ?? awaited ?? backlogs.add(draft, nowMs)
+    backlog.observe(row, draft.scheduled, draft.now())
+    const mayOvertake =
+      awaited !== undefined || hasWaitedEnough(backlog, this.#startMs, this.#caller.dueAt, nowMs)
+    // A full pass leaves no capacity in the commit.
+    const shared = mayOvertake && known === undefined ? create({ backlog, repeats: false }) : draft
+    if (mayOvertake && overtake(shared, backlog)) return shared
+    this.#held.push({ draft: shared, backlog, mayOvertake })
+    if (!mayOvertake) throw backlogError(draft)
+    return shared
   }
 
-  /** Throws the error of `admit` again, because the body may have caught it. */
+  /** [WT23] On a draft that is held, only a method that cancels the backlog succeeds. */
+  run(draft: Draft, method: Method, span: CallSpan | undefined): unknown {
+    const held = this.#held.find(one => one.draft === draft)
+    if (held === undefined) return draft.run(method, span)
+    if (held.isAbandoned) throw backlogError(draft)
+    const result = runIfCancelling(draft, held.backlog, (): CallResult<unknown> => {
+      try {
+        return { value: draft.run(method, span) }
+      } catch (error) {
+        return { error }
+      }
+    })
+    if (result === undefined) this.#abandon(held)
+    this.#held = this.#held.filter(one => one !== held)
+    return resultOf(result)
+  }
+
+  /** Throws if the draft is held. Call it before its state is used without a method. */
+  requireCurrent(draft: Draft): Draft {
+    const held = this.#held.find(one => one.draft === draft)
+    return held === undefined ? draft : this.#abandon(held)
+  }
+
+  /** The body may catch the error, so a later cancellation must not make this attempt valid. */
+  #abandon(held: HeldDraft): never {
+    held.isAbandoned = true
+    throw backlogError(held.draft)
+  }
+
+  /** Throws the error of a held draft again, because the body may have caught it. */
   endAttempt(): void {
-    if (this.#behind[0] !== undefined) throw backlogError(this.#behind[0])
+    if (this.#held[0] !== undefined) throw backlogError(this.#held[0].draft)
   }
 
   /** Resolves when the transaction can start again. Throws `error` unless a backlog has caused it. */
-  async catchUp(error: unknown, actorCalls: Pick<ActorCalls, 'call'>, caller: Caller): Promise<void> {
-    if (this.#behind.length === 0 || !(error instanceof Unavailable)) throw error
-    const waits = this.#behind.splice(0).map(async ({ actor, key, rowKey }) => {
-      if (await actorCalls.call(actor, key, awaitBacklog, caller)) this.#stalled.push(rowKey)
+  async catchUp(error: unknown): Promise<void> {
+    const held = this.#held.splice(0)
+    if (held.length === 0 || !(error instanceof Unavailable)) throw error
+    const startedAt = this.#clock.nowMs()
+    const waits = held.map(async ({ draft: { actor, key, rowKey }, backlog }) => {
+      const isRefused = await this.#actorCalls.call(actor, key, awaitBacklog, this.#caller)
+      this.#awaited ??= new Map()
+      this.#awaited.set(rowKey, isRefused ? 'refused' : backlog)
     })
     await Promise.all(waits)
+    if (!held.some(({ mayOvertake }) => mayOvertake)) return
+    // [WT22] The transaction waits for a timer that it cannot overtake.
+    const nowMs = this.#clock.nowMs()
+    if (nowMs + 2 * (nowMs - startedAt) + pauseMs.max >= this.#caller.dueAt) throw error
+    await this.#clock.sleep(pauseMs.first)
   }
 }

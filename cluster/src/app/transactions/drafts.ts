@@ -13,7 +13,7 @@ import { Draft } from '../model/actors/draft.ts'
 import { actorIn, checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
 import { refTo } from '../model/actors/ref.ts'
 import type { Registry } from '../model/actors/registry.ts'
-import type { Row } from '../model/actors/row.ts'
+import type { Row, StoredActor } from '../model/actors/row.ts'
 import { foundIn, rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import type { Caller } from '../model/environment.ts'
 import { foldTombstoneChecks } from '../model/erasure/tombstones.ts'
@@ -103,7 +103,8 @@ export class Drafts implements Transaction {
       actor,
       async method => {
         this.#requireOpen()
-        return (await this.#draftOf(actor, key)).run(method, this.#ports.caller.spans?.[0])
+        const { backlogs, caller } = this.#ports
+        return backlogs.run(await this.#draftOf(actor, key), method, caller.spans?.[0])
       },
       given,
     )
@@ -176,7 +177,7 @@ export class Drafts implements Transaction {
         !positionIn(actor, index, { row, kept: storedActorOf(actor, [found]).row })?.startsWith(encode(value))
       )
         continue
-      const draft = await this.#draftOf(actor, name.key)
+      const draft = this.#ports.backlogs.requireCurrent(await this.#draftOf(actor, name.key))
       if (this.#taken.has(row) || !sameValue(draft.valueIn(index), value)) continue
       this.#taken.add(row)
       return row
@@ -186,20 +187,13 @@ export class Drafts implements Transaction {
 
   /** Opens the actor as a replica knows it, if it has the value. A timer that is due may change it. */
   #openWith(actor: Actor, row: string, known: readonly Found[], index: string, value: IndexKey): boolean {
-    const { ahead, groups } = this.#ports
+    const { ahead, backlogs } = this.#ports
     const key = actorIn(row)?.key ?? ''
     const rows = rowsOf(actor, key)
     const claimed = foundIn(ahead, rows)
     const isNewer = (claimed?.[0]?.version ?? 0) > (known[0]?.version ?? 0)
     const found = isNewer && claimed !== undefined ? claimed : known
-    const draft = new Draft(
-      actor,
-      key,
-      storedActorOf(actor, found),
-      groups.of(row).now,
-      groups.of(row).unique,
-    )
-    this.#ports.backlogs.admit(draft)
+    const draft = backlogs.requireCurrent(this.#createDraft(actor, key, storedActorOf(actor, found)))
     if (!sameValue(draft.valueIn(index), value)) return false
     this.#check(rows, found)
     if (rows.length > 1) this.#withCounters.push(draft)
@@ -211,7 +205,7 @@ export class Drafts implements Transaction {
   /** An actor with the value among those that this transaction has already read or changed. */
   async #ownWith(actor: Actor, index: string, value: IndexKey): Promise<string | undefined> {
     for (const [row, opened] of this.#drafts) {
-      const draft = await opened
+      const draft = this.#ports.backlogs.requireCurrent(await opened)
       if (this.#taken.has(row) || draft.actor !== actor || !sameValue(draft.valueIn(index), value)) continue
       this.#taken.add(row)
       return row
@@ -299,9 +293,19 @@ export class Drafts implements Transaction {
     const group = this.#ports.groups.of(rowKey(actor.type, key))
     // [AP17] Always yields, so that the body is awaiting the method, and appears in the stack of its error.
     await this.#ports.timeFor(group, stored.row)
-    const draft = this.#ports.backlogs.admit(new Draft(actor, key, stored, group.now, group.unique))
+    const draft = this.#createDraft(actor, key, stored)
     if (rows.length > 1) this.#withCounters.push(draft)
     return draft
+  }
+
+  #createDraft(actor: Actor, key: string, stored: StoredActor): Draft {
+    const row = rowKey(actor.type, key)
+    const { now, unique } = this.#ports.groups.of(row)
+    return this.#ports.backlogs.open(
+      row,
+      stored.row,
+      shared => new Draft(actor, key, stored, now, unique, undefined, shared),
+    )
   }
 
   #check(rows: readonly OnKey[], found: readonly Found[]): void {

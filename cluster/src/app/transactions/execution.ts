@@ -70,12 +70,12 @@ export async function transact<Result>(
   body: Body<Result>,
   caller: Caller,
 ): Promise<Result> {
-  const backlogs = new TransactionBacklogs()
+  const backlogs = new TransactionBacklogs(parts.actorCalls, parts.store.environment, caller)
   for (;;) {
     try {
       return await new Execution(parts, body, caller, backlogs).run()
     } catch (error) {
-      await backlogs.catchUp(error, parts.actorCalls, caller)
+      await backlogs.catchUp(error)
     }
   }
 }

@@ -17,7 +17,7 @@ export interface Context<Timers extends string = string> {
   /**
    * Sets a durable timer, or reschedules it if it is already set. A number is a delay in milliseconds on the group's
    * clock, which pauses during downtime. `{ at }` is a wall-clock date, and `{ cron }` repeats until it is cancelled.
-   * A timer that is due fires before the actor's next method.
+   * A timer that is due fires before the actor's next method, except for a long backlog of missed runs.
    */
   timer(name: Timers, due: TimerDue): void
   /**

@@ -11,8 +11,8 @@ import type { IndexKey } from '../indexes/encoding.ts'
 import { valueIn } from '../indexes/index-values.ts'
 import { Agenda, isOutboxBusy, scheduledIn } from '../schedules/agenda.ts'
 import type { ScheduleStep } from '../schedules/cron.ts'
-import { type DroppedRuns, TimerPass } from '../schedules/timer-pass.ts'
-import { dueTimers, type SagaRequest, timerIn } from '../schedules/timers.ts'
+import { type DroppedRuns, type SharedPass, TimerPass } from '../schedules/timer-pass.ts'
+import { dueTimers, type SagaRequest, type Scheduled, timerIn } from '../schedules/timers.ts'
 import { observeAssignments } from './assignments.ts'
 import { errorForCaller } from './caller-error.ts'
 import { answerOf, copyOf, copyTree } from './copy.ts'
@@ -97,6 +97,9 @@ export class Draft {
   /** Undefined if no timer was due. */
   #pass: TimerPass | undefined
   #dropped: readonly DroppedRuns[] = []
+  readonly #shared: SharedPass | undefined
+  /** [WT22] The due timers that the methods overtake. */
+  #postponed: readonly string[] | undefined
   #isDoubtful = false
   /** [VD1] The counters whose `validatedValue` was read. */
   #validated: Set<string> | undefined
@@ -109,7 +112,9 @@ export class Draft {
     now: () => ClusterTime,
     unique = (): string => crypto.randomUUID(),
     timerSpan?: CallSpan,
+    shared?: SharedPass,
   ) {
+    this.#shared = shared
     this.actor = actor
     this.rowKey = rowKey(actor.type, key)
     this.key = key
@@ -161,7 +166,7 @@ export class Draft {
 
   /** [AP83] The method counts only if it removes a timer that throws. All other due timers fire before it. */
   #recover(method: Method, { error }: TimerFailure, span: CallSpan | undefined): unknown {
-    const rollBack = this.#checkpoint()
+    const rollBack = this.checkpoint()
     try {
       const failures = this.#fireDue(true)
       const answer = this.#call(method, span)
@@ -176,11 +181,44 @@ export class Draft {
     }
   }
 
-  #checkpoint(): () => void {
-    const saved = [this.#row, new Map(this.#sums), this.#mustStore, this.#pass, this.#dropped] as const
+  /** Returns a function that undoes all later timers and methods. Call that function at most once. */
+  checkpoint(): () => void {
+    const state = [this.#row, new Map(this.#sums), this.#mustStore] as const
+    const timers = [this.#pass, this.#dropped, this.#failure, this.#postponed] as const
     return () => {
-      ;[this.#row, this.#sums, this.#mustStore, this.#pass, this.#dropped] = saved
+      ;[this.#row, this.#sums, this.#mustStore] = state
+      ;[this.#pass, this.#dropped, this.#failure, this.#postponed] = timers
     }
+  }
+
+  /** [WT22] Fires the due timers again. The postponed ones stay due, and do not hold back methods. */
+  fireExcept(postponed: readonly string[]): void {
+    this.#postponed = postponed
+    this.#pass = undefined
+    this.#failure = this.#fireDue(false)[0]
+  }
+
+  /** [WT23] Reverts the changes that handlers have made to these postponed dates and schedules. */
+  restoreDates(names: readonly string[], before: Scheduled | undefined): void {
+    const row = this.#row ?? rowOf(this.actor, this.#first, {})
+    const dates = Object.entries(before?.dates ?? {}).filter(([name]) => names.includes(name))
+    if (dates.every(([name, date]) => timerIn(row, name) === date)) return
+    this.#row = { ...row, dates: { ...row.dates, ...Object.fromEntries(dates) } }
+    this.#dropped = this.#dropped.filter(({ timer }) => !names.includes(timer))
+    // The pass must know the runs, to count them when a method drops them.
+    this.fireExcept(this.#postponed ?? names)
+  }
+
+  get scheduled(): Scheduled | undefined {
+    return this.#row
+  }
+
+  get failedTimer(): string | undefined {
+    return this.#failure?.timer
+  }
+
+  now(): ClusterTime {
+    return this.#now()
   }
 
   /** [WT18] Whether it must be committed without methods, because more missed runs may follow. */
@@ -188,8 +226,9 @@ export class Draft {
     return this.#pass?.isBehind ?? false
   }
 
-  get lagMs(): number {
-    return this.#pass?.lagMs ?? 0
+  /** Unlike `isBehind`, this includes the runs that methods have overtaken. */
+  get hasMissedRuns(): boolean {
+    return this.isBehind || this.#postponed !== undefined
   }
 
   get isOutboxBusy(): boolean {
@@ -352,7 +391,8 @@ export class Draft {
       isInternal,
       now: this.#now,
       row: () => this.#row,
-      defines: timer => this.#defines(timer),
+      shared: this.#shared,
+      defines: timer => this.#defines(timer) && !this.#postponed?.includes(timer),
       fire: (timer, step, appended) => {
         const fire = (): void => this.#fire(timer, step, { span, appended, isTimer: true })
         // [AP102]
@@ -361,7 +401,7 @@ export class Draft {
       drop: runs => {
         this.#dropped = [...this.#dropped, runs]
       },
-      checkpoint: () => this.#checkpoint(),
+      checkpoint: () => this.checkpoint(),
     })
     pass.run(continues)
     this.#pass = pass
@@ -531,5 +571,5 @@ function sizeOfRow(row: Row | undefined): number {
   return row === undefined ? 0 : sizeOf(row as unknown as Json)
 }
 
-/** A call that only waits for the backlog. It resolves to true if the backlog has stalled. */
+/** A call that only waits for the backlog. It resolves to true if a commit of the missed runs was rejected. */
 export const awaitBacklog: Method = { name: '', args: undefined }

@@ -4,6 +4,7 @@ import type { TimerFailure } from '../actors/draft.ts'
 import type { AppendTotals } from '../collections/method-changes.ts'
 import type { ClusterTime } from '../environment.ts'
 import { isOutboxBusy, maxChainLength } from './agenda.ts'
+import type { Backlog } from './backlog.ts'
 import { advance, countOccurrences, latestOccurrence, type ScheduleStep } from './cron.ts'
 import { type DateTimer, dueTimers, effectiveMs, type Scheduled, timerIn } from './timers.ts'
 
@@ -18,7 +19,15 @@ export interface DroppedRuns {
   readonly sinceMs: number | undefined
 }
 
+/** [WT21] The pass shares its commit with methods that overtake the backlog, so it must leave capacity for them. */
+export interface SharedPass {
+  readonly backlog: Backlog
+  /** Whether a recurring timer may fire more than once. Only the scheduler needs that. */
+  readonly repeats: boolean
+}
+
 export interface TimerPassPorts {
+  readonly shared: SharedPass | undefined
   /** The library's own timers fire at most once per commit. */
   readonly isInternal: boolean
   now(): ClusterTime
@@ -54,7 +63,6 @@ export class TimerPass {
   readonly #latest = new Map<DateTimer, number>()
   #left: readonly Due[] = []
   #isBehind = false
-  #lagMs = 0
 
   constructor(ports: TimerPassPorts) {
     this.#ports = ports
@@ -67,18 +75,16 @@ export class TimerPass {
     return this.#isBehind
   }
 
-  /** [WT18] How late the timer is at which the pass stopped. */
-  get lagMs(): number {
-    return this.#lagMs
-  }
-
   /** `continues`: past a timer that throws. */
   run(continues: boolean): void {
     for (let repeats = 0; ; ) {
       this.#left = this.#due()
       const next = this.#left.find(({ name }) => this.#canFire(name))
       if (next === undefined || (this.failures.length > 0 && !continues)) return
-      this.#lagMs = this.#firstLateMs(next.timer)
+      if (this.#yieldsAt(next.name)) {
+        this.#isBehind = true
+        return
+      }
       if (this.#fired.has(next.name)) {
         const isFull = ++repeats > repeatLimits.runs || this.#isExhausted
         this.#isBehind =
@@ -97,6 +103,13 @@ export class TimerPass {
       if (timerIn(before, due.name) === due.timer && this.#isRemoved(due))
         this.#drop(due, 'cancelled', this.#start.wallMs)
     }
+  }
+
+  #yieldsAt(name: string): boolean {
+    const { shared, row } = this.#ports
+    if (!shared?.backlog.recurs(row(), name)) return false
+    if (isOutboxBusy(row()) || this.#appended.entries >= repeatLimits.sharedEntries) return true
+    return !shared.repeats && this.#fired.has(name)
   }
 
   get #isExhausted(): boolean {
