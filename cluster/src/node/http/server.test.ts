@@ -1,6 +1,7 @@
 import { type IncomingMessage, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { setImmediate as nextIteration } from 'node:timers/promises'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { createNodeServer, type NodeServer } from './server.ts'
 
 let door: NodeServer
@@ -106,7 +107,11 @@ describe('the server of a node', () => {
   })
 
   test('drains at once if no request is in progress', async () => {
-    await door.drain(60_000)
+    // With a stopped clock, a drain that waits for any timeout loses the race, however slow the machine is.
+    vi.useFakeTimers({ toFake: ['setTimeout', 'setInterval'] })
+    onTestFinished(() => void vi.useRealTimers())
+    const drained = door.drain(60_000).then(() => 'drained')
+    expect(await Promise.race([drained, nextIteration('still waiting')])).toBe('drained')
   })
 })
 
