@@ -24,6 +24,7 @@ import type { table } from '../../actors/src/transactions/rows.ts'
 import type { loggedValues } from '../../cluster/src/admin-client/logged-values.ts'
 import type { saveRecording } from '../../cluster/src/admin-client/save-recording.ts'
 import type { InitialStateRecord } from '../../cluster/src/app/calls/initial-state.ts'
+import type { LegacyCountersRecord } from '../../cluster/src/app/calls/legacy-counters.ts'
 import type { connect } from '../../cluster/src/app/connect/connect.ts'
 import type {
   ClientRequest,
@@ -135,6 +136,7 @@ export interface DeclaredTypes {
   'library idempotency record': OnceRecord
   'library call record': CallRecord
   'library initial state': InitialStateRecord
+  'library legacy counters': LegacyCountersRecord
   'library saga journal': StoredJournal
   'library workflow history entry': HistoryEntry
   'library workflow stream entry': StreamEntry

@@ -184,7 +184,14 @@ export function restoreInto(storage: Storage, staged: StagedBackup, target: Rest
   // There is no earlier release to go back to, and the rows may be of the newest level.
   storage.raise?.(newestClusterVersion)
   ensureLayout(data, map)
-  storeFacts(data, { id: timeline.id, timeline, written: newestClusterVersion })
+  // Only backups of 0.2.0 lack both fields. A backup of a stopped node lacks the version.
+  const upgradedFrom = staged.begin.level ?? (staged.begin.clusterId === undefined ? 2 : undefined)
+  storeFacts(data, {
+    id: timeline.id,
+    timeline,
+    written: newestClusterVersion,
+    ...(upgradedFrom && { upgradedFrom }),
+  })
   const seen = nodesOf(map)
     .filter(member => member !== node)
     .map(member => [member, { incarnation: firstIncarnation(timeline, member), turn: 0 }] as const)

@@ -142,6 +142,8 @@ export interface StoredFacts {
   readonly mismatch?: { readonly id: string; readonly detail: string; readonly sinceMs: number }
   readonly held?: number
   readonly written?: number
+  /** The cluster version of the data before its last upgrade or its restore (VD10). Only `readLayout` returns it. */
+  readonly upgradedFrom?: number
   /** The latest map, if it differs from the initial one. */
   readonly present?: ShardMap
 }

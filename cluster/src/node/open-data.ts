@@ -87,7 +87,11 @@ export async function openData(
   if (isNew) {
     // An empty node learns its timeline from its peers. [LV8] Its folder may be a copy, so it proposes a new ID.
     const { isNamed } = ensureLayout(data, first)
-    storeFacts(data, { mayBeEmpty: true }, isNamed ? ['proposedId'] : ['proposedId', 'id', 'timeline'])
+    storeFacts(data, { mayBeEmpty: true }, [
+      'proposedId',
+      'upgradedFrom',
+      ...(isNamed ? [] : (['id', 'timeline'] as const)),
+    ])
   }
   const map = ensureLayout(data, first)
   return {

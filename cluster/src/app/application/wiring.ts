@@ -13,6 +13,7 @@ import { CallRunner } from '../calls/call-runner.ts'
 import { DropRecorder } from '../calls/dropped-runs.ts'
 import { checkInitialStates } from '../calls/initial-state.ts'
 import { LargeStateQueues } from '../calls/large-states.ts'
+import { type CounterCheck, checkLegacyCounters } from '../calls/legacy-counters.ts'
 import { asBody, refuseInBody } from '../calls/nested-calls.ts'
 import type { ErasurePorts } from '../erasure/erase.ts'
 import { catchUp, mark, type Points } from '../groups/catch-up.ts'
@@ -299,6 +300,17 @@ export class Wiring {
   async checkInitialStates(report: (message: string) => void): Promise<void> {
     const caller = { dueAt: this.store.environment.nowMs() + checkTimeoutMs }
     await checkInitialStates(this.store, [...this.registry.actors.values()], caller, report)
+  }
+
+  /** `upgradedFrom` is the earlier cluster version that a member's data folder records. */
+  async checkLegacyCounters(
+    host: Pick<CounterCheck, 'isMember' | 'warn'>,
+    upgradedFrom?: number,
+  ): Promise<void> {
+    const { store, registry } = this
+    const caller = { dueAt: store.environment.nowMs() + checkTimeoutMs }
+    const versions = [upgradedFrom, this.#ports.level?.()]
+    await checkLegacyCounters({ ...host, store, caller, versions, actors: [...registry.actors.values()] })
   }
 
   #plannerPorts(): PlannerPorts {

@@ -10,6 +10,7 @@ import { type App, Application } from '../application/application.ts'
 import { startBackgroundWork } from '../application/build-phase.ts'
 import { checkLogger, type Logger, type PinoLogger, warningsTo, withLogger } from '../application/logger.ts'
 import { releasableTimers, environment as system } from '../application/releasable-timers.ts'
+import { runStartupCheck } from '../application/startup-check.ts'
 import { checkWorker, path } from '../join/join-options.ts'
 import { type Actor, byType } from '../model/actors/definition.ts'
 import type { Saga } from '../model/sagas/definition.ts'
@@ -94,6 +95,7 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
   try {
     const info = await pool.ready(deadlineMs)
     if (worker === true && !info.canWrite) throw new AccessDenied(readOnly)
+    const warn = warningsTo(log, () => true)
     const app = new Application({
       ...clientPorts(pool, info, environment),
       actors,
@@ -104,7 +106,7 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
       leaseMs: options.leaseMs,
       spanAttributes: {},
       logger: log,
-      warn: warningsTo(log, () => true),
+      warn,
       started: new Promise(resolve => startBackgroundWork(resolve)),
     })
     let closing: Promise<void> | undefined
@@ -112,6 +114,9 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
       closing ??= app.wiring.end().finally(release)
       return closing
     }
+    // The check runs in the background, because a client can connect while the cluster has no quorum.
+    const check = (): Promise<void> => app.wiring.checkLegacyCounters({ isMember: false, warn })
+    void runStartupCheck(check, warn, () => closing !== undefined)
     return Object.assign(app, { close })
   } catch (error) {
     release()

@@ -5,11 +5,11 @@ import { isDeepStrictEqual } from 'node:util'
 import { pendingRebuild, replicaAddress } from '@synod/actors'
 import { monotonicMs } from '@synod/runtime/host'
 import { actorOf, address, nodeId, withCode } from '@synod/runtime/protocol'
-import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { detached } from '../../client/tracing.ts'
 import type { NodeConfig } from '../../config/config.ts'
 import { urlOfMember } from '../../config/endpoint.ts'
 import { mapOf } from '../../config/shard-map.ts'
+import { readLayout } from '../../config/stored-layout.ts'
 import type { TlsMaterial } from '../../config/tls-material.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { Warn } from '../../config/warnings.ts'
@@ -24,12 +24,12 @@ import { type App, Application } from '../application/application.ts'
 import { startBackgroundWork } from '../application/build-phase.ts'
 import { warningsTo, withLogger } from '../application/logger.ts'
 import { environment, releasableTimers } from '../application/releasable-timers.ts'
+import { runStartupCheck } from '../application/startup-check.ts'
 import { CallLog } from '../calls/call-log.ts'
 import { refuseOtherLayout } from '../groups/layout.ts'
 import { remoteServer } from '../groups/remote/server.ts'
 import type { SessionNode } from '../model/environment.ts'
 import { idempotencyLimits } from '../model/idempotency/records.ts'
-import { messageOf } from '../model/sagas/errors.ts'
 import { defineIndexes, listenerFor, type Replica, replicasOf } from '../replica/replicas.ts'
 import { WallClock } from '../timers/wall-clock.ts'
 import { attachAdmin } from './admin.ts'
@@ -69,7 +69,6 @@ export interface Joined extends App {
 }
 
 const maxCheckWaitMs = 5_000
-const checkRetryMs = 500
 const rebuildPollMs = 10
 
 /** [AP117] The fake timers of Jest, Vitest and Sinon have a `clock` property. */
@@ -276,9 +275,15 @@ export class Member {
   async #checkInitialStates(): Promise<void> {
     const app = this.#app
     if (app === undefined || this.#ending !== undefined) return
-    const checked = app.ready.then(() =>
-      reportInitialStates(app, this.#warn, () => this.#ending !== undefined),
-    )
+    const warn = this.#warn
+    const check = async (): Promise<void> => {
+      await app.wiring.checkLegacyCounters(
+        { isMember: true, warn },
+        readLayout(this.#config.data)?.upgradedFrom,
+      )
+      await app.wiring.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))
+    }
+    const checked = app.ready.then(() => runStartupCheck(check, warn, () => this.#ending !== undefined))
     // Members cannot wait for each other here: their servers may not listen yet. A server that does needs `app` now.
     if (this.#hasPeers || this.#server?.listening === true) return
     const timeout = Promise.withResolvers<void>()
@@ -363,21 +368,6 @@ async function whenRebuilt({ running, map }: HostedNode): Promise<void> {
     pendingRebuild(running.kernel?.state(actorOf(replicaAddress(running.node, group))))?.hasPeers === false
   while (Object.keys(map().groups).some(rebuildsAlone) && monotonicMs() < deadline)
     await environment.sleep(rebuildPollMs)
-}
-
-/** [AP82] Retries until the cluster is available. */
-async function reportInitialStates(app: Application, warn: Warn, hasLeft: () => boolean): Promise<void> {
-  while (!hasLeft()) {
-    try {
-      return await app.wiring.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))
-    } catch (error) {
-      if (hasLeft()) return
-      if (!(error instanceof Unavailable || error instanceof IndefiniteError)) {
-        return warn('SYNOD_INITIAL_STATE_UNCHECKED', `cannot check the initial states: ${messageOf(error)}`)
-      }
-      await environment.sleep(checkRetryMs)
-    }
-  }
 }
 
 /** The URL of this process for the CLI. A single member has no configured address, so its server's port is used. */

@@ -29,7 +29,7 @@ export interface VersionPorts extends IdentityPorts {
   save(
     facts:
       | { readonly held: number }
-      | { readonly written: number }
+      | { readonly written: number; readonly upgradedFrom?: number }
       | { readonly isBootstrapping: boolean }
       | { readonly proposedId: string }
       | ClusterId,
@@ -222,7 +222,9 @@ export class ClusterVersion implements GossipSubscriber {
   /** [LV1] */
   #write(node: Running, version: number): void {
     if (version <= node.writtenLevel) return
-    this.#ports.save({ written: version })
+    // A new node also starts at the oldest version, so a rise from there is not recorded as an upgrade.
+    const upgradedFrom = node.writtenLevel
+    this.#ports.save({ written: version, ...(upgradedFrom > oldestClusterVersion && { upgradedFrom }) })
     node.writtenLevel = version
   }
 

@@ -130,3 +130,24 @@ test('[VD8] a caller can save a copy whose counter has changed since, but cannot
   expect(String(warn.mock.calls)).toContain('SYNOD_COUNTER_ASSIGNED')
   expect(() => run('save', { tickets: 7 })).toThrow('use tickets.add')
 })
+
+test.each([false, true])('[VD9] loops and copies omit hidden counters, with alwaysStore: %s', alwaysStore => {
+  const { call } = open({ state, alwaysStore, enumerableCounters: false })
+  const copy = { title: 'a', saved: null }
+  expect(call(show => Object.keys(show))).toEqual(['title', 'saved'])
+  expect(call(show => [{ ...show }, structuredClone(show), JSON.parse(JSON.stringify(show))])).toEqual([
+    copy,
+    copy,
+    copy,
+  ])
+  call(show => {
+    show.tickets.add(-1)
+    show.saved = { ...show }
+  })
+  expect(call(show => show)).toStrictEqual({ title: 'a', saved: copy, tickets: 499 })
+  expect(() => call(show => Object.assign(show, { tickets: 1 }))).toThrow(TypeError)
+})
+
+test('[VD9] enumerableCounters must be a boolean', () => {
+  expect(() => open({ enumerableCounters: 'false' })).toThrow('enumerableCounters must be a boolean')
+})

@@ -1,4 +1,4 @@
-/** [VD7, VD8] Adds the counters to the state that a method sees, and removes them from the state that is stored. */
+/** [VD7 to VD9] Adds the counters to the state that a method sees, and removes them from the state that is stored. */
 import { type Json, usageError } from '@synod/runtime/protocol'
 import { warnOnce } from '../../../config/warnings.ts'
 import { collectionsOf } from '../collections/fields.ts'
@@ -45,7 +45,12 @@ function createAccessor(name: string): Accessor {
   return { slot, descriptor }
 }
 
-export function defineCounter(state: object, name: string, binding: Binding): void {
+export function defineCounter(actor: Actor, state: object, name: string, binding: Binding): void {
+  if (actor.definition.enumerableCounters === false) {
+    // Copies omit this property, so it needs no setter for assigning them back.
+    Object.defineProperty(state, name, { value: binding.counter, configurable: true })
+    return
+  }
   const { slot, descriptor } = accessors.get(name) ?? createAccessor(name)
   Object.defineProperty(state, slot, { value: binding })
   Object.defineProperty(state, name, descriptor)
@@ -55,6 +60,8 @@ export function defineCounter(state: object, name: string, binding: Binding): vo
 export function descriptorForCopy(owner: object, name: string | symbol): PropertyDescriptor | undefined {
   if (typeof name === 'symbol' && accessors.get(name.description ?? '')?.slot === name) return undefined
   const own = Object.getOwnPropertyDescriptor(owner, name)
+  // A state that a method returns has its counters, even if they are not enumerable.
+  if (own?.value instanceof Counter) return { ...own, enumerable: true }
   const isCounter = own?.get !== undefined && own.get === accessors.get(name)?.descriptor.get
   return isCounter ? { value: Reflect.get(owner, name), enumerable: true } : own
 }

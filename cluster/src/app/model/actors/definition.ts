@@ -90,6 +90,11 @@ export interface Definition<
    * By default such a state is not stored, so it changes when a later release changes `state`.
    */
   readonly alwaysStore?: boolean
+  /**
+   * Whether `Object.keys`, `Object.values`, spreading and `JSON.stringify` include the counters of the state in a method or
+   * timer. Default: true. Set it to false for the behaviour of 0.3.0. Either value silences `SYNOD_ENUMERABLE_COUNTERS`.
+   */
+  readonly enumerableCounters?: boolean
   /** Raise it to accept a change of the initial state that is reported at startup; default 1. */
   readonly initialStateRevision?: number
   /** The methods by name. Each receives the state, one argument and a `Context`. */
@@ -234,6 +239,7 @@ const checkDefinition = warnOnUnknownOptions<AnyDefinition>(
     type: true,
     state: true,
     alwaysStore: true,
+    enumerableCounters: true,
     initialStateRevision: true,
     on: true,
     timers: true,
@@ -284,8 +290,10 @@ export function actor<
   for (const [name, part] of Object.entries({ state, ...on, ...timers, ...index })) {
     if (typeof part !== 'function') throw usageError(`actor type ${type}: ${name} is not a function`)
   }
-  const { alwaysStore = false, initialStateRevision = 1 } = definition
+  const { alwaysStore = false, enumerableCounters = true, initialStateRevision = 1 } = definition
   if (typeof alwaysStore !== 'boolean') throw usageError(`actor type ${type}: alwaysStore must be a boolean`)
+  if (typeof enumerableCounters !== 'boolean')
+    throw usageError(`actor type ${type}: enumerableCounters must be a boolean`)
   if (!Number.isSafeInteger(initialStateRevision) || initialStateRevision < 1) {
     throw usageError(`actor type ${type}: initialStateRevision must be an integer of at least 1`)
   }

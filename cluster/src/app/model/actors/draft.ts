@@ -514,7 +514,7 @@ export class Draft {
     for (const [name, sum] of this.#sums) {
       const value = sum.counter.from(totalOf(sum))
       counters.set(name, value)
-      defineCounter(state, name, { counter: value, stored: this.#row?.state, args })
+      defineCounter(this.actor, state, name, { counter: value, stored: this.#row?.state, args })
     }
     const agenda = new Agenda(this.#row, this.#now, this.actor.isInternal)
     const { type } = this.actor
