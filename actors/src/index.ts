@@ -144,5 +144,6 @@ export {
   resolveInDoubt as settle,
   resolveInDoubtInSteps,
   resolveInDoubtInSteps as settleInSteps,
+  resolveTransactions,
 } from './transactions/resolve-in-doubt.ts'
 export { talliesIn } from './transactions/rows.ts'

@@ -132,7 +132,7 @@ async function failingNode(then: 'ends' | 'stalls') {
   const server = createServer(({ url, headers }, response) => {
     response.setHeader('Synod-Node', headers['synod-node'] === 'n2' ? 'n2' : 'n1')
     const nodes = ['n1', 'n2'].map(id => ({ id, url: `http://${address()}` }))
-    if (url === '/admin/backup') response[then === 'ends' ? 'end' : 'write'](bytes.subarray(0, -1))
+    if (url?.startsWith('/admin/backup?')) response[then === 'ends' ? 'end' : 'write'](bytes.subarray(0, -1))
     else response.setHeader('Content-Type', 'application/json').end(JSON.stringify({ nodes }))
   })
   const address = () => `127.0.0.1:${(server.address() as AddressInfo).port}`

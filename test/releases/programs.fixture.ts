@@ -4,7 +4,6 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileS
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { newestClusterVersion } from '@synod/runtime/host'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { parseYaml } from '../../cluster/src/config/parse.ts'
 import { clusterSchema, nodeSchema } from '../../cluster/src/config/schema.ts'
@@ -131,15 +130,8 @@ export function testPrograms(commit: ReleasedCommit, replaced: readonly string[]
     asking.sort((one, other) => rank(one) - rank(other))
     for (const line of asking) {
       const output = typed(here(line, order.order_id))
-      // [LV5] A release can take a backup of a later cluster level, but must not interpret it.
-      if (
-        (line === 'verify shop.synod' || line.startsWith('export ')) &&
-        clusterVersion < newestClusterVersion
-      )
-        await expect(output).rejects.toThrow('needs Synod 0.5.0')
       // An overloaded machine makes the cluster degraded.
-      else if (line === 'status --check')
-        await output.catch(error => expect(error).toMatchObject({ code: 4 }))
+      if (line === 'status --check') await output.catch(error => expect(error).toMatchObject({ code: 4 }))
       else await output
     }
   })

@@ -17,6 +17,14 @@ export function* resolveInDoubtInSteps(
   copies: ReadonlyMap<string, ShardCopy>,
   map: ShardMap,
 ): Walk<ShardPlaces> {
+  resolveTransactions(copies)
+  const [first] = copies.values()
+  if (first !== undefined && map.ended !== undefined) addTallies(first, map.ended.tallies)
+  return yield* endMove(copies, map)
+}
+
+/** Leaves moves and tallies as they are, so `resolveInDoubt` can still follow. */
+export function resolveTransactions(copies: ReadonlyMap<string, ShardCopy>): void {
   for (const { group, store } of copies.values()) {
     for (const [tx, { attempt, coordinator, prepared }] of [...table.prepared(store).scan()]) {
       const home = copies.get(coordinator)
@@ -38,7 +46,4 @@ export function* resolveInDoubtInSteps(
     if (finished.length === 0) continue
     copy.apply({ type: 'forget', finished, records: [], tombstones: [], sessions: [] } satisfies Forget)
   }
-  const [first] = copies.values()
-  if (first !== undefined && map.ended !== undefined) addTallies(first, map.ended.tallies)
-  return yield* endMove(copies, map)
 }

@@ -1,5 +1,6 @@
 /** Gets a backup from a running cluster, as a stream. */
 import { DiskShortage } from '../backup/disk-space.ts'
+import { backupRoute } from '../backup/format.ts'
 import { Failure } from '../process/failure.ts'
 import { type FoundCluster, request } from './find-cluster.ts'
 
@@ -15,7 +16,7 @@ export async function fetchBackup<Result>(
   const problems: string[] = []
   for (const { id, url } of nodes) {
     try {
-      const response = await request(`${url}/admin/backup`, { token, timeoutMs: sentWithinMs })
+      const response = await request(`${url}${backupRoute}`, { token, timeoutMs: sentWithinMs })
       if (response.ok && response.body !== null) return await take(response.body)
       const { detail } = (await response.json()) as { readonly detail?: string }
       problems.push(`${id}: ${detail ?? response.status}`)

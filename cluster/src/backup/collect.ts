@@ -39,7 +39,7 @@ const maxLogBytes = 32 << 20
 const maxPageKeys = 1_000
 const keepAliveMs = 5_000
 /** A backup whose consumer takes no frame for this long gives up its snapshots. */
-const maxIdleMs = 300_000
+export const maxIdleMs = 300_000
 /** Well below the time for which messages carry the name of a cut. */
 const mostCutMs = 5_000
 

@@ -5,7 +5,7 @@
 import { promisify } from 'node:util'
 import { brotliCompress, brotliDecompressSync, constants, crc32 } from 'node:zlib'
 import type { DisabledToken, ScanAnswer, ShardMap } from '@synod/actors'
-import { decode, encode } from '@synod/runtime/protocol'
+import { decode, encode, newestClusterVersion } from '@synod/runtime/protocol'
 import type { KeyspaceSettings } from '../config/keyspaces.ts'
 import { Failure } from '../process/failure.ts'
 import type { Salvage } from './salvage/report.ts'
@@ -14,6 +14,9 @@ export { type Salvage, salvageWarnings } from './salvage/report.ts'
 
 /** The newest format that this release reads. */
 export const backupFormat = 1
+
+/** [BU96] Requests a backup that this release can read. Nodes of earlier releases ignore the query. */
+export const backupRoute: string = `/admin/backup?clusterVersion=${newestClusterVersion}`
 
 /**
  * [LV5] By cluster version. A backup may have rows that earlier releases would misread. They reject a group that the map

@@ -10,7 +10,7 @@ import { openDeferredFile, openStateFile, type StandaloneStateFile, StorageError
 import { codeOf, Failure, systemProblem } from '../process/failure.ts'
 import { BackgroundSync, syncFile } from './background-sync.ts'
 import { BlockLocations } from './block-locations.ts'
-import { DiskReservation, DiskShortage } from './disk-space.ts'
+import { type DataDisk, DiskReservation, DiskShortage } from './disk-space.ts'
 
 /** For the dirty rows of all groups, and again for their caches. */
 const maxMemoryBytes = 32 << 20
@@ -21,6 +21,10 @@ export interface ScratchOptions {
   readonly folder?: string
   readonly signal?: AbortSignal | undefined
   readonly memoryBytes?: number
+  /** A running node keeps the files on its data disk, within its budget. */
+  readonly dataDisk?: DataDisk | undefined
+  /** On a data disk, this much is reserved in advance. */
+  readonly estimatedBytes?: number
   /** [BU49] For a reader that may need few rows. Only without `folder`. */
   readonly defersBlocks?: boolean
 }
@@ -40,8 +44,14 @@ export class Scratch {
 
   constructor(options: ScratchOptions = {}) {
     this.#options = options
-    this.#folder = options.folder ?? temporaryFolder()
-    this.#space = new DiskReservation({ name: 'temporary files', folder: this.#folder })
+    const { folder, dataDisk, estimatedBytes } = options
+    this.#folder = folder ?? dataDisk?.folder ?? temporaryFolder()
+    this.#space = new DiskReservation({
+      name: 'temporary files',
+      folder: this.#folder,
+      dataDisk,
+      estimatedBytes,
+    })
   }
 
   pathOf(group: string): string {
@@ -96,6 +106,8 @@ export class Scratch {
   async pause(): Promise<void> {
     if (performance.now() - this.#pausedMs >= stepMs) {
       await (this.#files.length === 0 ? nextRound() : this.reserve(0))
+      // A node's budget responds without I/O, so the reservation has not yielded to the event loop.
+      if (this.#options.dataDisk !== undefined) await nextRound()
       this.#pausedMs = performance.now()
     }
     this.#options.signal?.throwIfAborted()
@@ -122,6 +134,7 @@ export class Scratch {
     try {
       this.closeFiles()
     } finally {
+      this.#space.release()
       if (this.#options.folder !== undefined) rmSync(this.#folder, { recursive: true, force: true })
     }
   }

@@ -8,6 +8,7 @@ import { collect } from './collect.ts'
 import type { DataDisk } from './disk-space.ts'
 import { isStream, writeOwnBackup } from './file.ts'
 import { type BackupFrame, type Begin, encodeFrame, guardFrames } from './format.ts'
+import { type Frames, portableBackup } from './portable.ts'
 import type { Asking } from './requests.ts'
 import { SnapshotLost } from './snapshot-reader.ts'
 import { nextSecond } from './time-format.ts'
@@ -93,8 +94,11 @@ export class BackupSource {
     }
   }
 
-  /** Resolves when the cut is made. Throws `Failure` with what keeps the cluster from it. */
-  async begin(sequence?: number): Promise<BackupStream> {
+  /**
+   * Resolves when the cut is made. Throws `Failure` with what keeps the cluster from it. `readerVersion` is the highest
+   * cluster version that the consumer can read.
+   */
+  async begin(sequence?: number, readerVersion: number = newestClusterVersion): Promise<BackupStream> {
     const { cluster, keyspaces, map, dataDisk, storedLevel } = this.#ports
     const frames = collect(
       this.#asker(),
@@ -126,16 +130,17 @@ export class BackupSource {
       ...(timeline && { timeline }),
       ...(sequence !== undefined && { sequence }),
     }
-    const pieces = encoded([begin, ...guardFrames(level)], frames)
+    const portable = readerVersion < level && (await portableBackup({ ...begin, level }, frames, dataDisk))
+    const pieces = portable ? encoded([], portable) : encoded([begin, ...guardFrames(level)], frames)
     return { estimatedBytes: begin.estimatedBytes, [Symbol.asyncIterator]: () => pieces }
   }
 }
 
 /** Unlike a generator, this closes `others` even if it was never read. */
-function encoded(first: BackupFrame[], others: AsyncGenerator<BackupFrame>): AsyncIterator<Uint8Array> {
+function encoded(first: BackupFrame[], others: Frames): AsyncIterator<Uint8Array> {
   return {
     async next() {
-      const frame: BackupFrame | undefined = first.shift() ?? (await others.next()).value
+      const frame = first.shift() ?? (await others.next()).value
       if (frame === undefined) return { done: true, value: undefined }
       const value = encodeFrame(frame)
       if (frame.type === 'blocks') freeBuffer(frame.blocks)

@@ -71,8 +71,8 @@ test('[XP3] a failed export names the cause, and changes no file', async () => {
 
 test('[XP5] another node replaces one that fails while it sends', async () => {
   const server = createServer(({ url: path }, response) => {
-    if (path === '/n1/admin/backup') response.write(bytes.subarray(0, -1), () => response.destroy())
-    else if (path === '/n2/admin/backup') response.end(bytes)
+    if (path?.startsWith('/n1/admin/backup?')) response.write(bytes.subarray(0, -1), () => response.destroy())
+    else if (path?.startsWith('/n2/admin/backup?')) response.end(bytes)
     else {
       const nodes = ['n1', 'n2'].map(id => ({ id, url: `${url}/${id}` }))
       const node = path?.match(/^\/(n\d)\//)?.[1]

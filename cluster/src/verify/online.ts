@@ -1,6 +1,6 @@
 /** The checks that work while the cluster serves writes (SPEC.md, VF9 and VF11). */
 
-import { readFrames } from '../backup/format.ts'
+import { backupRoute, readFrames } from '../backup/format.ts'
 import { loadGroupStates } from '../backup/group-states.ts'
 import { askingOnce } from './answering.ts'
 import { judgeBackup } from './backup.ts'
@@ -21,7 +21,7 @@ export async function verifyOnline(cluster: Cluster, download?: Download): Promi
   const replicas = await compareStates(asked, map)
   if (replicas.verdict !== 'ok' || download === undefined || !('orders' in map.keyspaces)) return [replicas]
   const host = cluster.nodes.find(({ id }) => id === map.groups.directory?.members[0])
-  return [replicas, ...(await checkCut(`${host?.url}/admin/backup`, download))]
+  return [replicas, ...(await checkCut(`${host?.url}${backupRoute}`, download))]
 }
 
 class CutTooLarge extends Error {}

@@ -327,9 +327,20 @@ async function log(c: Context, options: AdminOptions): Promise<Response> {
 }
 
 /** Everything in one file (../../backup/SPEC.md). */
+/** [BU96] The CLIs up to 0.4.0 announce no version, and their requests do not differ. */
+const unannouncedVersion = 3
+
+function readerVersion(announced: string | undefined): number {
+  if (announced === undefined) return unannouncedVersion
+  if (/^[1-9]\d{0,5}$/.test(announced)) return Number(announced)
+  throw new HttpProblem(
+    'clusterVersion must be a positive integer: the highest cluster version that the caller reads',
+  )
+}
+
 async function sendBackup(c: Context, { backups }: AdminOptions): Promise<Response> {
   try {
-    return sendBlocks(await backups.begin())
+    return sendBlocks(await backups.begin(undefined, readerVersion(c.req.query('clusterVersion'))))
   } catch (error) {
     if (error instanceof Failure) return problem(c, 503, 'unavailable', error.message)
     throw error
