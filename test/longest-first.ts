@@ -8,6 +8,7 @@ const longest = [
     'delivery',
     'chaos',
     'stories',
+    'programs-6d6827d0',
     'programs-686c67cb',
     'programs-d7cd9f5c',
     'programs-f3f364cc',
@@ -20,6 +21,7 @@ const longest = [
   ],
   ...[
     'mixed',
+    'mixed-studio',
     'mixed-club',
     'mixed-sagas',
     'folders',

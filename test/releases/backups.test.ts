@@ -3,13 +3,21 @@ import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parseExport } from '../../cluster/src/export/export.fixture.ts'
 import { cli } from '../processes/cluster.fixture.ts'
-import { named, opened } from './archives.fixture.ts'
-import { expectBatches, expectNoBatch, expectPartitioned, startClub } from './club.fixture.ts'
+import { commitOf, named, namedInCi, opened } from './archives.fixture.ts'
+import { latestMarkers, markersOf, openBucket } from './bucket.fixture.ts'
+import { expectClubRestoresEarlierPoint } from './club.fixture.ts'
 import { expectAcknowledged, expectWritable, startCluster } from './cluster.fixture.ts'
 import { outputOf } from './commands.ts'
-import type { ConfirmedByBackup, ConfirmedByClub } from './confirmed.ts'
+import type { ConfirmedByBackup } from './confirmed.ts'
+import { releases } from './released.ts'
 import { send, sendAll } from './requests.ts'
-import { expectReadReplica, expectTokensAfterRestore, expectVr } from './version3.fixture.ts'
+import { expectStudioResumes, startStudio } from './studio.fixture.ts'
+import {
+  expectReadReplica,
+  expectRestoredTokens,
+  expectTokensAfterRestore,
+  expectVr,
+} from './version3.fixture.ts'
 
 test.each(named('backup'))('one node restores an earlier restore point of %s', async name => {
   const { data, confirmed } = await opened<ConfirmedByBackup>(name)
@@ -27,7 +35,8 @@ test.each(named('backup'))('one node restores an earlier restore point of %s', a
   }
   if (confirmed.readReplica !== undefined) {
     await expectVr(cluster)
-    await expectTokensAfterRestore(cluster.url(0))
+    if (releases[commitOf(name)].clusterVersion < 4) await expectTokensAfterRestore(cluster.url(0))
+    else await expectRestoredTokens(cluster)
     // A restored cluster has no read replicas.
     await outputOf(cluster.cli('join', '--read-replica'))
     await expectReadReplica(cluster, 'n2')
@@ -58,12 +67,27 @@ test.each(named('backup'))('[XP1] exports of %s have the values of their restore
   }
 })
 
-test.each(named('club'))('five members restore an earlier restore point of %s', async name => {
-  const { data, confirmed } = await opened<ConfirmedByClub>(name)
-  const restored = join(data, 'restored')
-  const club = await startClub(restored, { restore: join(data, 'backups'), at: confirmed.at })
-  await expectBatches(club, ['initial', 'earlier'], confirmed.calls)
-  await expectNoBatch(club.app, 'latest')
-  await expectPartitioned(club.app, restored)
-  await club.app.verified()
+test.each(namedInCi('club'))(
+  'five members restore an earlier restore point of %s',
+  expectClubRestoresEarlierPoint,
+)
+
+test.each(named('bucket'))(
+  '[BU87] an empty machine resumes the latest timeline of %s automatically',
+  async name => {
+    const { data, confirmed, source } = await openBucket(name)
+    const studio = await startStudio(join(data, 'restored'), 1, { ...source, backup: confirmed.backup })
+    expect(await markersOf(studio)).toEqual(latestMarkers)
+    await expectStudioResumes(studio, confirmed)
+  },
+)
+
+test.each(named('bucket'))('one process restores a given timeline and restore point of %s', async name => {
+  const { data, confirmed, source } = await openBucket(name)
+  const studio = await startStudio(join(data, 'restored'), 1, {
+    ...source,
+    timeline: 'original',
+    at: confirmed.originalAt,
+  })
+  expect(await markersOf(studio)).toEqual(['first'])
 })

@@ -76,7 +76,7 @@ export async function writeSagas(
   const writes = Object.entries(cases).map(async ([name, { start, faults = {}, isUnapproved, left }], at) => {
     const key = `${batch}-${name}`
     const [state, waitingFor = ''] = left
-    provider.faults = { ...provider.faults, [key]: faults }
+    provider.setFaults(key, faults)
     if (!isUnapproved) await app.call(at, '/approve', { key })
     await app.call(at, '/start', { key, ...start })
     await until(`${key} is ${state}`, async () => {

@@ -5,10 +5,13 @@ import { newestClusterVersion } from '@synod/runtime/host'
 import { expect, onTestFinished } from 'vitest'
 import { asOwner } from '../as-owner.fixture.ts'
 import { cli } from '../processes/cluster.fixture.ts'
+import { opened } from './archives.fixture.ts'
 import type { ClubSettings } from './club.ts'
 import { clubSize, datedSagaCases, deposit, pastDate, type SagaCases, sagaCases } from './club-data.ts'
+import type { ConfirmedByClub } from './confirmed.ts'
 import { clubToday, Offices } from './offices.ts'
 import { type ExternalCall, Provider } from './provider.ts'
+import { checkpointed, logOnly } from './stored-files.ts'
 
 export interface Club {
   readonly app: Offices
@@ -29,6 +32,30 @@ export async function startClub(
   return { app, provider }
 }
 
+export async function expectClubResumes(name: string): Promise<void> {
+  const { data, confirmed } = await opened<ConfirmedByClub>(name)
+  const club = await startClub(data)
+  for (const team of [checkpointed, logOnly]) {
+    expect(await club.app.call(0, '/payments', { key: `${team}-ann` }), team).toEqual([1])
+    expect(await club.app.call(1, '/ranking', { team, gte: 0 })).toEqual([`${team}-ann`])
+  }
+  await expectBatches(club, ['initial'], confirmed.calls)
+  await finalize(club.app)
+  await expectBatches(club, ['latest'], confirmed.calls)
+  await expectPartitioned(club.app, data)
+  await club.app.verified()
+}
+
+export async function expectClubRestoresEarlierPoint(name: string): Promise<void> {
+  const { data, confirmed } = await opened<ConfirmedByClub>(name)
+  const restored = join(data, 'restored')
+  const club = await startClub(restored, { restore: join(data, 'backups'), at: confirmed.at })
+  await expectBatches(club, ['initial', 'earlier'], confirmed.calls)
+  await expectNoBatch(club.app, 'latest')
+  await expectPartitioned(club.app, restored)
+  await club.app.verified()
+}
+
 /** Checks batches of write-club.ts. `released`: the external calls that the release made. */
 export async function expectBatches(
   club: Club,
@@ -43,7 +70,7 @@ export async function expectBatches(
   await Promise.all(checks)
 }
 
-export async function expectNoBatch(app: Offices, batch: string): Promise<void> {
+async function expectNoBatch(app: Offices, batch: string): Promise<void> {
   expect(await app.call(0, '/payments', { key: `${batch}-ann` })).toEqual([])
   expect(await app.call(1, '/ranking', { team: batch, gte: 0 })).toEqual([])
   expect(await app.call(2, '/status', { key: `${batch}-signalled` })).toBeNull()

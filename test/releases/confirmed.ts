@@ -1,5 +1,7 @@
 /** What the clients of a released program knew when it was killed. It is packed with the folder that they wrote. */
 import type { ExternalCall } from './provider.ts'
+import type { StudioSettings } from './studio.ts'
+import type { WrittenFilm } from './studio-films.ts'
 import type { Topology } from './topology.ts'
 
 export interface Exchange {
@@ -125,4 +127,18 @@ export interface ConfirmedByClub {
   /** The time of the restore point after the batch `earlier`, in UTC. */
   readonly at: string
   readonly calls: readonly ExternalCall[]
+}
+
+export interface ConfirmedByStudio {
+  readonly films: readonly WrittenFilm[]
+}
+
+/** write-bucket.ts describes the timelines and their restore points. */
+export interface ConfirmedByBucket extends ConfirmedByStudio {
+  readonly backup: NonNullable<StudioSettings['backup']>
+  readonly originalAt: string
+  readonly forkAt: string
+  readonly abandonedTimeline: string
+  /** The output of `backup --list --json`. */
+  readonly ranges: readonly { readonly timeline: string }[]
 }

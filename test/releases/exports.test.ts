@@ -10,6 +10,9 @@ const replacedState = {
   '@synod/actors replica': ['incoming', 'captures'],
 }
 
-test.each(['686c67cb'] as const)('every export of %s still exists, with a compatible type', async release => {
-  expect(await breakingChangesSince(release, undefined, replacedState)).toEqual({})
+test.each([
+  ['686c67cb', replacedState],
+  ['6d6827d0', {}],
+] as const)('every export of %s still exists, with a compatible type', async (release, replaced) => {
+  expect(await breakingChangesSince(release, undefined, replaced)).toEqual({})
 })

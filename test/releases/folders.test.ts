@@ -2,19 +2,20 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { expect, test } from 'vitest'
-import { named, opened } from './archives.fixture.ts'
-import { expectBatches, expectPartitioned, finalize, startClub } from './club.fixture.ts'
+import { named, namedInCi, opened } from './archives.fixture.ts'
+import { expectClubResumes } from './club.fixture.ts'
 import { clusterHolds, expectWritable, startCluster } from './cluster.fixture.ts'
 import {
-  type ConfirmedByClub,
   type ConfirmedByCluster,
   type ConfirmedByOffice,
+  type ConfirmedByStudio,
   type ConfirmedByWarehouse,
   routesOf,
 } from './confirmed.ts'
 import { expectPurchased, purchase, startOffices, stateOf } from './office.fixture.ts'
 import { addedKeyspace, movedKey } from './reconfigure.ts'
 import { checkpointed, logOnly } from './stored-files.ts'
+import { expectStudioResumes, startStudio } from './studio.fixture.ts'
 import { topologyOf } from './topology.ts'
 import { expectReadReplica, expectTokens, expectVr } from './version3.fixture.ts'
 import { vrViewAt } from './version3.ts'
@@ -75,7 +76,7 @@ test.each(named('office'))('an application goes on with the folders %s', async n
   await offices.verified()
 })
 
-test.each(named('warehouse'))(
+test.each(namedInCi('warehouse'))(
   'an application resumes the sagas, once records and timers of %s',
   async name => {
     const { data, confirmed } = await opened<ConfirmedByWarehouse>(name)
@@ -83,16 +84,15 @@ test.each(named('warehouse'))(
   },
 )
 
-test.each(named('club'))('five members resume the collections, schedules and sagas of %s', async name => {
-  const { data, confirmed } = await opened<ConfirmedByClub>(name)
-  const club = await startClub(data)
-  for (const team of [checkpointed, logOnly]) {
-    expect(await club.app.call(0, '/payments', { key: `${team}-ann` }), team).toEqual([1])
-    expect(await club.app.call(1, '/ranking', { team, gte: 0 })).toEqual([`${team}-ann`])
-  }
-  await expectBatches(club, ['initial'], confirmed.calls)
-  await finalize(club.app)
-  await expectBatches(club, ['latest'], confirmed.calls)
-  await expectPartitioned(club.app, data)
-  await club.app.verified()
+test.each(namedInCi('club'))(
+  'five members resume the collections, schedules and sagas of %s',
+  expectClubResumes,
+)
+
+test.each(named('studio'))('three members resume the workflows and queued jobs of %s', async name => {
+  const { data, confirmed } = await opened<ConfirmedByStudio>(name)
+  const studio = await startStudio(data, 3, { replicas: 3 })
+  expect(await studio.app.call(0, '/ledger', { key: 'markers' })).toEqual([checkpointed, logOnly])
+  await expectStudioResumes(studio, confirmed)
+  await studio.app.verified()
 })

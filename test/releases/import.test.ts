@@ -1,4 +1,4 @@
-/** Imports what the latest release exports. */
+/** Imports what the releases export. */
 import { execFile } from 'node:child_process'
 import { readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -8,7 +8,7 @@ import { parseExport } from '../../cluster/src/export/export.fixture.ts'
 import { opened } from './archives.fixture.ts'
 import { startCluster } from './cluster.fixture.ts'
 import { outputOf } from './commands.ts'
-import { checkOut, latestRelease } from './released.ts'
+import { checkOut } from './released.ts'
 
 function valuesIn(exported: string): Record<string, unknown> {
   return Object.fromEntries(
@@ -16,10 +16,10 @@ function valuesIn(exported: string): Record<string, unknown> {
   )
 }
 
-test(`[IM2, IM11] an export of ${latestRelease} loads into a new cluster`, async () => {
-  const source = await checkOut(latestRelease)
+test.each(['686c67cb', '6d6827d0'])('[IM2, IM11] an export of %s loads into a new cluster', async commit => {
+  const source = await checkOut(commit)
   onTestFinished(() => rmSync(source, { recursive: true }))
-  const { data } = await opened(`${latestRelease}-backup.tar.br`)
+  const { data } = await opened(`${commit}-backup.tar.br`)
   const file = join(source, 'export.ndjson')
   const options = ['--timeline', 'original', '--keyspace', 'kv,orders,stock,payment', '--output', file]
   await promisify(execFile)(process.execPath, [

@@ -17,37 +17,44 @@ import { sagaCases, writeSagas, writeWallets } from './club-data.ts'
 import { clubToday, type Offices, officeOf } from './offices.ts'
 import { checkOut, releases } from './released.ts'
 
-test('[LV1, LV2] an application survives a rolling upgrade from 686c67cb, a rollback, and finalization', async () => {
-  const source = await checkOut('686c67cb')
-  onTestFinished(() => rmSync(source, { recursive: true }))
-  const released = officeOf(source, clubToday)
-  const data = join(source, 'data')
-  let program = released
-  const club = await startClub(data, {}, () => program)
-  const { app } = club
-  const runs = () => app.call(0, '/runs', { key: 'ticks' }) as Promise<number[]>
-  await app.call(0, '/schedule', { key: 'ticks', schedule: { cron: '* * * * * *', missed: 'all' } })
+test.each(['686c67cb', '6d6827d0'] as const)(
+  '[LV1, LV2] an application survives a rolling upgrade from %s, a rollback, and finalization',
+  async commit => {
+    const source = await checkOut(commit)
+    onTestFinished(() => rmSync(source, { recursive: true }))
+    const released = officeOf(source, clubToday)
+    const data = join(source, 'data')
+    let program = released
+    const club = await startClub(data, {}, () => program)
+    const { app } = club
+    const runs = () => app.call(0, '/runs', { key: 'ticks' }) as Promise<number[]>
+    await app.call(0, '/schedule', { key: 'ticks', schedule: { cron: '* * * * * *', missed: 'all' } })
 
-  for (const [phase, next] of Object.entries({ upgrade: clubToday, rollback: released, again: clubToday })) {
-    program = next
-    for (const names of [app.names.slice(0, 2), app.names.slice(2)]) {
-      await expectSurvives(club, `${phase}-${names[0]}`, async () => {
-        for (const name of names) {
-          await app.stop('SIGKILL', name)
-          await app.start(name)
-        }
-      })
+    for (const [phase, next] of Object.entries({
+      upgrade: clubToday,
+      rollback: released,
+      again: clubToday,
+    })) {
+      program = next
+      for (const names of [app.names.slice(0, 2), app.names.slice(2)]) {
+        await expectSurvives(club, `${phase}-${names[0]}`, async () => {
+          for (const name of names) {
+            await app.stop('SIGKILL', name)
+            await app.start(name)
+          }
+        })
+      }
+      await expectClusterVersion(app, releases[commit].clusterVersion)
     }
-    await expectClusterVersion(app, releases['686c67cb'].clusterVersion)
-  }
-  await expectSurvives(club, 'finalized', () => finalize(app))
+    await expectSurvives(club, 'finalized', () => finalize(app))
 
-  await expect.poll(async () => (await runs()).at(-1)).toBeGreaterThan(Date.now())
-  const [first = 0, ...later] = await runs()
-  expect(later, 'each run fired once').toEqual(later.map((_, at) => first + 1_000 * (at + 1)))
-  await expectPartitioned(app, data)
-  await app.verified()
-})
+    await expect.poll(async () => (await runs()).at(-1)).toBeGreaterThan(Date.now())
+    const [first = 0, ...later] = await runs()
+    expect(later, 'each run fired once').toEqual(later.map((_, at) => first + 1_000 * (at + 1)))
+    await expectPartitioned(app, data)
+    await app.verified()
+  },
+)
 
 /** Writes a batch, runs `change` under load, and then finishes the batch. */
 async function expectSurvives(club: Club, batch: string, change: () => Promise<void>): Promise<void> {

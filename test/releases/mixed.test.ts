@@ -247,9 +247,9 @@ describe('from d7cd9f5c', () => {
   })
 })
 
-describe('from 686c67cb', () => {
-  const { version } = releases['686c67cb']
-  testMixedCluster('686c67cb', 401, { stock: { replication: 'vr' } })
+describe.each(['686c67cb', '6d6827d0'] as const)('from %s', commit => {
+  const { version } = releases[commit]
+  testMixedCluster(commit, 401, { stock: { replication: 'vr' } })
 
   test('[LV5] the release reads a backup taken before the upgrade is finalized', async () => {
     await verifyBackupWithRelease('before.synod')

@@ -1,4 +1,4 @@
-/** Starts the processes of the ticket office, the warehouse or the club, and calls them. */
+/** Starts the processes of the ticket office, the warehouse, the club or the studio, and calls them. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { copyFileSync } from 'node:fs'
@@ -10,11 +10,13 @@ import { cli, until } from '../processes/cluster.fixture.ts'
 import type { ClubSettings } from './club.ts'
 import { noKeepAlive } from './confirmed.ts'
 import type { Start } from './office.ts'
+import type { StudioSettings } from './studio.ts'
 import type { WarehouseSettings } from './warehouse.ts'
 
 export const officeToday = join(import.meta.dirname, 'office.ts')
 export const warehouseToday = join(import.meta.dirname, 'warehouse.ts')
 export const clubToday = join(import.meta.dirname, 'club.ts')
+export const studioToday = join(import.meta.dirname, 'studio.ts')
 
 /** The program with the library of a release, from its sources. */
 export function officeOf(source: string, file: string = officeToday): string {
@@ -32,7 +34,7 @@ export class Offices {
   readonly names: readonly string[]
   readonly #programOf: (name: string) => string
   readonly #data: string
-  readonly #settings: WarehouseSettings | ClubSettings | undefined
+  readonly #settings: WarehouseSettings | ClubSettings | StudioSettings | undefined
   readonly #running = new Map<string, ChildProcess>()
   #members: Readonly<Record<string, string>> = {}
 
@@ -40,7 +42,7 @@ export class Offices {
   constructor(
     programOf: (name: string) => string,
     data: string,
-    settings?: WarehouseSettings | ClubSettings,
+    settings?: WarehouseSettings | ClubSettings | StudioSettings,
     size = 3,
   ) {
     this.names = Array.from({ length: size }, (_, at) => `n${at + 1}`)

@@ -1,13 +1,25 @@
 /** The slower operations on released data: restart, finalizing the upgrade, membership changes, and restoring sagas. */
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { named, opened } from './archives.fixture.ts'
-import { expectBatches, startClub } from './club.fixture.ts'
+import { named, namedOutsideCi, opened } from './archives.fixture.ts'
+import {
+  expectBatches,
+  expectClubRestoresEarlierPoint,
+  expectClubResumes,
+  finalize,
+  startClub,
+} from './club.fixture.ts'
 import { clusterHolds, expectWritable, startCluster } from './cluster.fixture.ts'
 import { outputOf } from './commands.ts'
-import type { ConfirmedByClub, ConfirmedByCluster, ConfirmedByWarehouse } from './confirmed.ts'
+import type {
+  ConfirmedByClub,
+  ConfirmedByCluster,
+  ConfirmedByStudio,
+  ConfirmedByWarehouse,
+} from './confirmed.ts'
 import { expectPurchased, purchase, startOffices } from './office.fixture.ts'
 import { send } from './requests.ts'
+import { expectStudioResumes, startStudio } from './studio.fixture.ts'
 import { expectReadReplica, expectTokens } from './version3.fixture.ts'
 import { expectWarehouseResumes } from './warehouse.fixture.ts'
 
@@ -55,3 +67,39 @@ test.each(named('club'))('five members restore the latest state of %s', async na
   await expectBatches(club, ['initial', 'earlier', 'latest'], confirmed.calls)
   await club.app.verified()
 })
+
+test.each(named('studio'))('the workflows and queued jobs of %s resume after finalization', async name => {
+  const { data, confirmed } = await opened<ConfirmedByStudio>(name)
+  const studio = await startStudio(data, 3, { replicas: 3 })
+  await finalize(studio.app)
+  await expectStudioResumes(studio, confirmed)
+  await studio.app.verified()
+})
+
+test.each(named('studio'))(
+  'one process resumes the workflows and queued jobs from the backup in %s',
+  async name => {
+    const { data, confirmed } = await opened<ConfirmedByStudio>(name)
+    const studio = await startStudio(join(data, 'restored'), 1, { restore: join(data, 'backup.synod') })
+    await expectStudioResumes(studio, confirmed)
+    await studio.app.verified()
+  },
+)
+
+test.each(namedOutsideCi('club'))(
+  'five members resume the collections, schedules and sagas of %s',
+  expectClubResumes,
+)
+
+test.each(namedOutsideCi('club'))(
+  'five members restore an earlier restore point of %s',
+  expectClubRestoresEarlierPoint,
+)
+
+test.each(namedOutsideCi('warehouse'))(
+  'an application resumes the sagas, once records and timers of %s',
+  async name => {
+    const { data, confirmed } = await opened<ConfirmedByWarehouse>(name)
+    await expectWarehouseResumes(data, confirmed)
+  },
+)

@@ -28,8 +28,8 @@ const others = new Set([
 
 /** Their examples change the membership, and name nodes that must exist. So they run last, in this order. */
 const membershipCommands = ['join', 'promote', 'place', 'drain', 'replace']
-/** These examples read a stopped node's folder or scheduled backups, without a cluster. */
-const offline = /--from \.synod|\/backups/
+/** These examples need a stopped node's folder, scheduled backups or a bucket. */
+const offline = /--from \.synod|\/backups|s3:/
 /** The releases before 0.2.0, and what `upgrade` prints for a cluster of each. */
 const earlyReleases: Readonly<Record<string, string>> = {
   cdf0ece: 'stop the cluster, and start it again',
@@ -119,6 +119,7 @@ export function testPrograms(commit: ReleasedCommit, replaced: readonly string[]
     const { order } = JSON.parse(await typed('order demo --json')) as { order: { order_id: string } }
     await (await fetch(`${cluster.url(0)}/stock/batch_init/1/1/1`, { method: 'POST' })).text()
     writeFileSync(join(folder, 'operations.json'), '[{"op":"get","keyspace":"kv","key":"a"}]')
+    writeFileSync(join(folder, 'customers.csv'), 'email,name\nann@example.org,Ann\n')
     const examples = surface.filter(line => line.startsWith('$')).map(line => line.slice(2))
     const asking = examples.filter(
       line => !others.has(line.split(' ')[0] ?? '') && !line.includes('--url') && !offline.test(line),
@@ -189,6 +190,8 @@ export function testPrograms(commit: ReleasedCommit, replaced: readonly string[]
       // With all their seeds, these tests can exceed their own fixed timeout on a busy machine. One ignores `SEEDS`.
       const booking = join(withToday, 'cluster/examples/booking/booking.test.ts')
       writeFileSync(booking, readFileSync(booking, 'utf8').replace('seeds: 300', 'seeds: 10'))
+      // A test compares the examples with the guide.
+      symlinkSync(join(source, 'docs'), join(withToday, 'docs'))
       vi.stubEnv('SEEDS', '10')
       onTestFinished(() => void vi.unstubAllEnvs())
       // The test of the chat example imports an internal fixture.
@@ -199,6 +202,7 @@ export function testPrograms(commit: ReleasedCommit, replaced: readonly string[]
         'examples/booking/',
         'examples/delivery/',
         ...(isBefore030 ? [] : ['examples/billing/']),
+        ...(clusterVersion < 4 ? [] : ['examples/agent/', 'examples/workflows/']),
       )
     })
   }

@@ -1,4 +1,4 @@
-/** A mock of the external service that the sagas of warehouse.ts and club.ts call. It records every call. */
+/** A mock of the external service that warehouse.ts, club.ts and studio.ts call. It records every call. */
 import { once } from 'node:events'
 import { createServer, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -52,6 +52,17 @@ export class Provider {
   actionsOf(order: string): string[] {
     const actions = this.calls.filter(({ args }) => args.order === order).map(({ action }) => action)
     return [...new Set(actions)]
+  }
+
+  /** Returns the calls for an order, including repetitions, and removes them from `calls`. */
+  takeCalls(order: string): ExternalCall[] {
+    const all = this.calls.splice(0)
+    this.calls.push(...all.filter(({ args }) => args.order !== order))
+    return all.filter(({ args }) => args.order === order)
+  }
+
+  setFaults(order: string, faults: Faults[string]): void {
+    this.faults = { ...this.faults, [order]: faults }
   }
 
   close(): void {

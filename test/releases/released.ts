@@ -26,7 +26,6 @@ export const releases = {
 } as const satisfies Record<string, Release>
 
 export type ReleasedCommit = keyof typeof releases
-export const latestRelease: ReleasedCommit = '686c67cb'
 
 /** Fetches a commit from `origin` unless the clone has it. Throws a `MissingProgramError` if it is unavailable. */
 export async function ensureCommit(commit: string, clone: string = root): Promise<void> {

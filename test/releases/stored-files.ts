@@ -24,6 +24,11 @@ export function removeRecordings(folder: string): void {
   for (const file of globSync(join(folder, '*.rec'))) rmSync(file)
 }
 
+/** A node reserves disk space with a file of random bytes, and creates it again if it is missing. */
+export function removeBallast(folder: string): void {
+  for (const file of globSync(join(folder, '**/ballast'))) rmSync(file)
+}
+
 /** Replaces the paths of this machine in logs and settings. Throws if any file still has one. */
 export function removeLocalPaths(folder: string, source: string): void {
   const entries = readdirSync(folder, { recursive: true, withFileTypes: true })

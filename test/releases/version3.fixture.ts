@@ -3,6 +3,7 @@ import { expect } from 'vitest'
 import { asOwner } from '../as-owner.fixture.ts'
 import type { RealCluster } from '../processes/cluster.fixture.ts'
 import { expectWritable } from './cluster.fixture.ts'
+import { outputOf } from './commands.ts'
 import type { Asked } from './confirmed.ts'
 import { movedKey } from './reconfigure.ts'
 import { get, send } from './requests.ts'
@@ -39,6 +40,15 @@ export async function expectTokensAfterRestore(url: string): Promise<void> {
   await registerToken(url, 'web')
   await expect.poll(() => statusWith(url, 'web', readKv)).toBe(200)
   await expectWebScope(url)
+}
+
+/** Since 0.4.0, a backup contains the tokens, and a restore disables them. */
+export async function expectRestoredTokens(cluster: RealCluster): Promise<void> {
+  const url = cluster.url(0)
+  expect(await statusWith(url, 'web', readKv)).toBe(401)
+  await outputOf(cluster.cli('token', 'enable', '--all'))
+  await expect.poll(() => statusWith(url, 'web', readKv)).toBe(200)
+  await expectTokens(url)
 }
 
 export async function expectVr(cluster: RealCluster): Promise<void> {

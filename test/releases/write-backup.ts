@@ -122,12 +122,17 @@ function changes(phase: string, order: string, keyspaces: readonly string[]): As
 }
 
 /** Waits for a restore point that has every write acknowledged so far and no later one. Returns its time. */
-export async function nextRestorePoint(program: string, folder: string, clockOffsetMs = 0): Promise<string> {
+export async function nextRestorePoint(
+  program: string,
+  folder: string,
+  clockOffsetMs = 0,
+  ...options: readonly string[]
+): Promise<string> {
   // A restore point is stamped after its cut, and the time is rounded up to a second.
   const earliestMs = Date.now() + clockOffsetMs + 2_000
   let atMs = 0
   await until('a later restore point exists', async () => {
-    const output = await outputOf(runProgram(program, 'backup', '--list', folder, '--json'))
+    const output = await outputOf(runProgram(program, 'backup', '--list', folder, '--json', ...options))
     atMs = Math.max(...(JSON.parse(output) as { toMs: number }[]).map(({ toMs }) => toMs))
     return atMs > earliestMs
   })

@@ -7,17 +7,19 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pack } from './packed.ts'
 import { checkOut } from './released.ts'
-import { removeLocalPaths } from './stored-files.ts'
+import { removeBallast, removeLocalPaths } from './stored-files.ts'
 import { writeBackup } from './write-backup.ts'
+import { writeBucket } from './write-bucket.ts'
 import { writeClub } from './write-club.ts'
 import { writeCluster } from './write-cluster.ts'
 import { writeOffice } from './write-office.ts'
+import { writeStudio } from './write-studio.ts'
 import { writeWarehouse } from './write-warehouse.ts'
 
 /** Some moments cannot be forced: an election may come in between. */
 const mostTries = 5
 
-type Kind = 'cluster' | 'office' | 'warehouse' | 'backup' | 'club'
+type Kind = 'cluster' | 'office' | 'warehouse' | 'backup' | 'club' | 'studio' | 'bucket'
 interface Features {
   readonly kinds: readonly Kind[]
   readonly quorums: string | undefined
@@ -25,7 +27,7 @@ interface Features {
   readonly hasVersion3: boolean
 }
 const current: Features = {
-  kinds: ['cluster', 'warehouse', 'backup', 'club'],
+  kinds: ['cluster', 'warehouse', 'backup', 'club', 'studio', 'bucket'],
   quorums: 'presence',
   canReconfigure: true,
   hasVersion3: true,
@@ -34,6 +36,7 @@ const earlier: Readonly<Record<string, Features>> = {
   cdf0ece: { kinds: ['cluster'], quorums: undefined, canReconfigure: false, hasVersion3: false },
   f3f364cc: { kinds: ['cluster', 'office'], quorums: 'presence', canReconfigure: false, hasVersion3: false },
   d7cd9f5c: { ...current, kinds: ['cluster', 'office', 'warehouse', 'backup'], hasVersion3: false },
+  '686c67cb': { ...current, kinds: ['cluster', 'warehouse', 'backup', 'club'] },
 }
 
 const [commit, ...selected] = process.argv.slice(2)
@@ -43,12 +46,16 @@ const unknown = selected.find(name => !kinds.some(kind => kind === name))
 if (unknown !== undefined)
   throw new Error(`${commit} has no fixture ${unknown}; choose from ${kinds.join(', ')}`)
 const source = await checkOut(commit)
+// Failed steps store their stacks, which would put local paths into the fixtures.
+process.env.NODE_OPTIONS = '--stack-trace-limit=0'
 const writers: Readonly<Record<Kind, (data: string) => Promise<unknown>>> = {
   cluster: data => writeCluster({ source, data, ...features }),
   office: data => writeOffice(source, data),
   warehouse: data => writeWarehouse(source, data),
   backup: data => writeBackup(source, data, features.hasVersion3),
   club: data => writeClub(source, data),
+  studio: data => writeStudio(source, data),
+  bucket: data => writeBucket(source, data),
 }
 for (const kind of kinds)
   if (selected.length === 0 || selected.includes(kind)) await write(kind, writers[kind])
@@ -61,6 +68,7 @@ async function write(kind: string, work: (data: string) => Promise<unknown>): Pr
     return work(join(folder, 'data'))
   })
   writeFileSync(join(folder, 'confirmed.json'), JSON.stringify(confirmed))
+  removeBallast(folder)
   removeLocalPaths(folder, source)
   const file = join(import.meta.dirname, 'folders', `${commit}-${kind}.tar.br`)
   mkdirSync(join(import.meta.dirname, 'folders'), { recursive: true })

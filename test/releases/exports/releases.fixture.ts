@@ -9,7 +9,7 @@ import { readExports } from './read-exports.ts'
 import type { Exports, ObjectShape, Property } from './shape.ts'
 
 /** Oldest first. Each has a program in usage/. */
-const releases = ['cdf0ece', 'f3f364cc', 'd7cd9f5c', '686c67cb'] as const
+const releases = ['cdf0ece', 'f3f364cc', 'd7cd9f5c', '686c67cb', '6d6827d0'] as const
 export type Release = (typeof releases)[number]
 
 /** The usage programs of a release and of its predecessors. */

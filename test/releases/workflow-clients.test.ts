@@ -1,0 +1,71 @@
+/** Clients and the CLI of 0.4.0 with an application at the newest cluster version. */
+import { rmSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+import { newestClusterVersion } from '@synod/runtime/host'
+import { expect, onTestFinished, test } from 'vitest'
+import * as current from '../../cluster/src/app/index.ts'
+import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
+import { runProgram } from '../processes/cluster.fixture.ts'
+import { expectClusterVersion } from './club.fixture.ts'
+import { outputOf } from './commands.ts'
+import { Offices, officeToday, secret } from './offices.ts'
+import { checkOut } from './released.ts'
+
+/** `keys` receives the idempotency key of each call. The first call is declined. */
+async function connectWith(library: typeof current, url: string, worker: boolean, keys: string[]) {
+  const { actor, connect, Impossible, queue, workflow } = library
+  const Till = actor({ type: 'tills', state: () => ({ sales: 0 }), on: { sell: till => ++till.sales } })
+  const Cards = queue({ name: 'cards', concurrency: 1 })
+  const Receipt = workflow({
+    type: 'receipts',
+    run: ctx => ctx.transaction('sell', tx => tx.get(Till, 'a').sell()),
+  })
+  const Sale = workflow({
+    type: 'sales',
+    async run(ctx) {
+      const charge = async ({ key, emit }: current.WorkflowStepContext): Promise<void> => {
+        if (keys.push(key) === 1) throw new Impossible('declined')
+        await emit('paid')
+      }
+      await ctx.step('charge', charge, { queue: Cards })
+      return [await ctx.receive('collected'), await ctx.child('receipt', Receipt, {})]
+    },
+  })
+  const options = { urls: [url], token: adminToken(secret), worker, deadlineMs: 120_000, leaseMs: 120_000 }
+  const app = await connect({ ...options, actors: [Till], sagas: [Sale, Receipt] })
+  onTestFinished(() => app.close())
+  return { app, Sale }
+}
+
+test.each(['caller', 'worker'])(
+  'a %s and the CLI of 6d6827d0 run workflows on a finalized cluster',
+  async role => {
+    const source = await checkOut('6d6827d0')
+    onTestFinished(() => rmSync(source, { recursive: true }))
+    const released: typeof current = createRequire(import.meta.url)(join(source, 'cluster/src/app/index.ts'))
+    const members = new Offices(() => officeToday, join(source, 'data'), undefined, 1)
+    onTestFinished(() => members.stop('SIGKILL'))
+    await members.start()
+    await expectClusterVersion(members, newestClusterVersion)
+    const url = members.url(0)
+    const command = (...args: string[]): Promise<string> =>
+      outputOf(runProgram(join(source, 'cluster/src/cli/main.ts'), ...args, '--url', `${url}/_synod`))
+    const keys: string[] = []
+    await connectWith(role === 'worker' ? released : current, url, true, keys)
+    const { app, Sale } = await connectWith(role === 'caller' ? released : current, url, false, keys)
+
+    await expect(app.run(Sale, 'sale-1', {})).rejects.toThrow('declined')
+    await expect.poll(() => command('saga', 'list', '--state', 'failed')).toContain('sale-1')
+    await expect.poll(() => app.sagas.restart(Sale, 'sale-1')).toMatchObject({ restarts: 1 })
+    await command('saga', 'signal', 'sales', 'sale-1', 'collected', '"ann"')
+    expect(await app.run(Sale, 'sale-1', {})).toEqual(['ann', 1])
+    expect(keys).toEqual(['sales/sale-1/charge#1', 'sales/sale-1/charge#1~1'])
+    const emitted: unknown[] = []
+    for await (const { value } of app.stream(Sale, 'sale-1')) emitted.push(value)
+    expect(emitted).toEqual(['paid'])
+    expect(await app.sagas.queues()).toMatchObject([{ name: 'cards', depth: 0, admitted: 2 }])
+    expect(await command('saga', 'queues')).toContain('cards')
+    expect(await command('app', 'get', 'tills', 'a')).toMatch(/sales\W+1/)
+  },
+)

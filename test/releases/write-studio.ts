@@ -1,0 +1,58 @@
+/** Runs studio.ts on a released library, and kills it while it has open workflows and waiting jobs. */
+import { join } from 'node:path'
+import { writtenAt } from './club-data.ts'
+import type { ConfirmedByStudio } from './confirmed.ts'
+import { Offices, officeOf, studioToday } from './offices.ts'
+import { Provider } from './provider.ts'
+import { assertMarkers, checkpointed, logOnly, removeRecordings } from './stored-files.ts'
+import type { StudioSettings } from './studio.ts'
+import { blockedFilms, datedFilms, idleFilms, type Studio, writeFilms } from './studio-films.ts'
+import { writeBlockedJobs, writeOutbox } from './studio-jobs.ts'
+
+/** The lease is short, because a test waits for the rest of it before it takes over the calls in progress. */
+export async function writerSettings(provider: Provider): Promise<StudioSettings> {
+  return {
+    provider: await provider.listen(),
+    deployment: 1,
+    leaseMs: 2_000,
+    clockOffsetMs: writtenAt - Date.now(),
+  }
+}
+
+/** `inBetween` runs when the idle workflows and the outbox exist, and restarts the processes. */
+export async function writeOpenRuns(
+  first: Studio,
+  inBetween: () => Promise<Studio>,
+): Promise<ConfirmedByStudio> {
+  const idle = await writeFilms(first, 'open', idleFilms)
+  await writeOutbox(first, 'open')
+  const second = await inBetween()
+  await writeBlockedJobs(second)
+  return { films: [...idle, ...(await writeFilms(second, 'open', { ...blockedFilms, ...datedFilms }))] }
+}
+
+/** `data/backup.synod` has the same runs as the folders. */
+export async function writeStudio(source: string, data: string): Promise<ConfirmedByStudio> {
+  const program = officeOf(source, studioToday)
+  const provider = new Provider({})
+  const app = new Offices(() => program, data, { ...(await writerSettings(provider)), replicas: 3 })
+  try {
+    await app.start()
+    await app.call(0, '/append', { key: 'markers', entry: checkpointed })
+    const confirmed = await writeOpenRuns({ app, provider }, async () => {
+      // A shutdown empties the write-ahead logs, which would otherwise be most of the archive.
+      await app.stop('SIGTERM')
+      await app.start()
+      return { app, provider }
+    })
+    await app.call(0, '/backup', { file: join(data, 'backup.synod') })
+    await app.call(0, '/append', { key: 'markers', entry: logOnly })
+    await app.stop('SIGKILL')
+    assertMarkers(data, '*')
+    for (const name of app.names) removeRecordings(join(data, name))
+    return confirmed
+  } finally {
+    await app.stop('SIGKILL')
+    provider.close()
+  }
+}
