@@ -46,7 +46,7 @@ export function runIfCancelling<Result extends object>(
   draft.fireExcept(cancelled)
   if (overtake(draft, backlog, cancelled)) {
     // The methods may decide differently now. A cancellation by a handler must not count as theirs.
-    draft.restoreDates(cancelled, before)
+    draft.restoreTimers(cancelled, before)
     const result = run()
     if (cancelled.every(isCancelled)) return result
   }

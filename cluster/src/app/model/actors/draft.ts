@@ -198,12 +198,14 @@ export class Draft {
     this.#failure = this.#fireDue(false)[0]
   }
 
-  /** [WT23] Reverts the changes that handlers have made to these postponed dates and schedules. */
-  restoreDates(names: readonly string[], before: Scheduled | undefined): void {
-    const row = this.#row ?? rowOf(this.actor, this.#first, {})
-    const dates = Object.entries(before?.dates ?? {}).filter(([name]) => names.includes(name))
-    if (dates.every(([name, date]) => timerIn(row, name) === date)) return
-    this.#row = { ...row, dates: { ...row.dates, ...Object.fromEntries(dates) } }
+  /** [WT23] Reverts the changes that handlers have made to these postponed timers. */
+  restoreTimers(names: readonly string[], before: Scheduled | undefined): void {
+    if (names.every(name => timerIn(this.#row, name) === timerIn(before, name))) return
+    const agenda = new Agenda(this.#row, this.#now)
+    for (const name of names) agenda.put(name, timerIn(before, name))
+    // If a handler has deleted the actor, the restored timers must not make it count as stored.
+    const { timers, dates, ...rest }: Row = this.#row ?? { state: this.#first, isPlaceholder: true }
+    this.#row = { ...rest, ...agenda.scheduled }
     this.#dropped = this.#dropped.filter(({ timer }) => !names.includes(timer))
     // The pass must know the runs, to count them when a method drops them.
     this.fireExcept(this.#postponed ?? names)

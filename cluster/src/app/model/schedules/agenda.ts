@@ -51,15 +51,15 @@ export class Agenda {
 
   set(name: string, due: TimerDue): void {
     if (typeof due === 'object' && due !== null) {
-      this.#put(name, this.#dateTimer(name, due))
+      this.put(name, this.#dateTimer(name, due))
       return
     }
     milliseconds(`the delay of timer ${name}`, due, { least: 0 })
     const { earliestMs, latestMs } = this.#now()
     // [WT16] As a date, it precedes the rest of a backlog.
     const date = due === 0 && this.#firing !== undefined ? this.#date(this.#logicalNow()) : undefined
-    if (date !== undefined && date.chain !== maxChainLength) this.#put(name, date)
-    else this.#put(name, due === 0 ? Math.floor(earliestMs) : Math.ceil(latestMs + due))
+    if (date !== undefined && date.chain !== maxChainLength) this.put(name, date)
+    else this.put(name, due === 0 ? Math.floor(earliestMs) : Math.ceil(latestMs + due))
   }
 
   /** [WT16] The time at which this code would have run without downtime. */
@@ -79,7 +79,7 @@ export class Agenda {
   }
 
   cancel(name: string): void {
-    this.#put(name, undefined)
+    this.put(name, undefined)
   }
 
   /** [WT4] Removes a due timer, or advances its schedule. Returns the date to fire for, unless the run is skipped. */
@@ -94,7 +94,7 @@ export class Agenda {
       if (this.#scheduled.dates !== undefined && !this.#isInternal) this.#firing = { atMs: this.#logicalMs }
       return this.#logicalMs
     }
-    if (step !== undefined && Number.isFinite(step.nextMs)) this.#put(name, { ...timer, atMs: step.nextMs })
+    if (step !== undefined && Number.isFinite(step.nextMs)) this.put(name, { ...timer, atMs: step.nextMs })
     const atMs = step === undefined ? timer.atMs : step.fireMs
     if (atMs === undefined || this.#isInternal) return atMs
     this.#firing = { ...timer, atMs }
@@ -138,7 +138,8 @@ export class Agenda {
     return found
   }
 
-  #put(name: string, timer: number | DateTimer | undefined): void {
+  /** Sets or removes a timer in its stored form. */
+  put(name: string, timer: number | DateTimer | undefined): void {
     const [timers, dates] = [{ ...this.#scheduled.timers }, { ...this.#scheduled.dates }]
     if (typeof timer === 'number') timers[name] = timer
     else delete timers[name]
