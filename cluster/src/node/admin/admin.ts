@@ -326,7 +326,6 @@ async function log(c: Context, options: AdminOptions): Promise<Response> {
   return askGroup(c, options, { type: 'group.log', from: Math.max(1, chosen - count + 1), to: chosen }, told)
 }
 
-/** Everything in one file (../../backup/SPEC.md). */
 /** [BU96] The CLIs up to 0.4.0 announce no version, and their requests do not differ. */
 const unannouncedVersion = 3
 
@@ -338,6 +337,7 @@ function readerVersion(announced: string | undefined): number {
   )
 }
 
+/** Sends a full backup as one file (../../backup/SPEC.md). */
 async function sendBackup(c: Context, { backups }: AdminOptions): Promise<Response> {
   try {
     return sendBlocks(await backups.begin(undefined, readerVersion(c.req.query('clusterVersion'))))
