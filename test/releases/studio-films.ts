@@ -151,6 +151,10 @@ export const idleFilms: FilmCases = {
 /** These continue when all processes are replaced by deployment 2. */
 export const blockedFilms: FilmCases = {
   'parked-bug': { plan: { hasBug: true }, left: ['parked', 'a bug'], ...ships },
+}
+
+/** These are in a call that never returns, and continue after a crash. Repeated crashes would park them. */
+export const hangingFilms: FilmCases = {
   'in-step': {
     faults: { charge: 'hang' },
     left: ['running', 'charge'],
@@ -172,7 +176,7 @@ export const datedFilms: FilmCases = {
   },
 }
 
-export const allFilms: FilmCases = { ...idleFilms, ...blockedFilms, ...datedFilms }
+export const allFilms: FilmCases = { ...idleFilms, ...blockedFilms, ...hangingFilms, ...datedFilms }
 
 /** What the public API reports about a run. */
 export interface FilmView {

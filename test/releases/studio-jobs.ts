@@ -52,8 +52,8 @@ export const renders: Readonly<Record<string, Omit<JobArgs, 'queue'>>> = {
 }
 export const archives: readonly RunName[] = [1, 2, 3].map(at => ({ type: 'archives', key: `archive-${at}` }))
 
-/** Leaves jobs behind a rate limit, behind a call in progress, and behind a job that has a slot but no worker. */
-export async function writeBlockedJobs({ app, provider }: Studio): Promise<void> {
+/** Leaves jobs behind a rate limit, and behind a job that has a slot but no worker. */
+export async function writeBlockedJobs({ app }: Studio): Promise<void> {
   const start = async (key: string, args: JobArgs, state: 'completed' | 'waiting'): Promise<void> => {
     await app.call(0, '/start', { ...job(key), args })
     await untilState(app, job(key), state)
@@ -66,9 +66,13 @@ export async function writeBlockedJobs({ app, provider }: Studio): Promise<void>
 
   await app.call(0, '/archive', { keys: archives.map(({ key }) => key), token: adminToken(secret) })
   await until('an archive has a slot', async () => (await queuesOf(app)).archive?.ready === 1)
+}
 
+/** Leaves a job behind one that holds the only slot in a call that never returns. */
+export async function writeHangingJob({ app, provider }: Studio): Promise<void> {
   provider.setFaults('holder', { work: 'hang' })
   await app.call(0, '/start', { ...job('holder'), args: { queue: 'mutex', tenant: 'eve' } })
   await until('the holder is in its call', () => provider.actionsOf('holder').includes('work'))
-  await start('successor', { queue: 'mutex', tenant: 'eve' }, 'waiting')
+  await app.call(0, '/start', { ...job('successor'), args: { queue: 'mutex', tenant: 'eve' } })
+  await untilState(app, job('successor'), 'waiting')
 }

@@ -51,6 +51,7 @@ export async function expectStudioResumes(studio: Studio, { films }: ConfirmedBy
     expectOutboxDrains(studio, 'open'),
     expectBlockedJobsRun(studio),
   ])
+  expect(await expectJobsRunOnce(studio, [job('holder'), job('successor')])).toEqual(['holder', 'successor'])
   const empty = { depth: 0, ready: 0, running: 0, paused: 0 }
   await expect
     .poll(() => queuesOf(app))
@@ -199,7 +200,6 @@ export async function expectBlockedJobsRun(studio: Studio): Promise<void> {
     'urgent ann-1 bob-1 ann-2 bob-2 ann-3 late',
     'urgent bob-1 ann-1 bob-2 ann-2 ann-3 late',
   ]).toContain((await expectJobsRunOnce(studio, Object.keys(renders).map(job))).join(' '))
-  expect(await expectJobsRunOnce(studio, [job('holder'), job('successor')])).toEqual(['holder', 'successor'])
   // Their order is not guaranteed: a job that has no worker for a minute is parked, and the next one gets its slot.
   await expectJobsRunOnce(studio, archives)
 

@@ -6,8 +6,8 @@ import { Offices, officeOf, studioToday } from './offices.ts'
 import { Provider } from './provider.ts'
 import { assertMarkers, checkpointed, logOnly, removeRecordings } from './stored-files.ts'
 import type { StudioSettings } from './studio.ts'
-import { blockedFilms, datedFilms, idleFilms, type Studio, writeFilms } from './studio-films.ts'
-import { writeBlockedJobs, writeOutbox } from './studio-jobs.ts'
+import { blockedFilms, datedFilms, hangingFilms, idleFilms, type Studio, writeFilms } from './studio-films.ts'
+import { writeBlockedJobs, writeHangingJob, writeOutbox } from './studio-jobs.ts'
 
 /** The lease is short, because a test waits for the rest of it before it takes over the calls in progress. */
 export async function writerSettings(provider: Provider): Promise<StudioSettings> {
@@ -28,7 +28,13 @@ export async function writeOpenRuns(
   await writeOutbox(first, 'open')
   const second = await inBetween()
   await writeBlockedJobs(second)
-  return { films: [...idle, ...(await writeFilms(second, 'open', { ...blockedFilms, ...datedFilms }))] }
+  await writeHangingJob(second)
+  return {
+    films: [
+      ...idle,
+      ...(await writeFilms(second, 'open', { ...blockedFilms, ...hangingFilms, ...datedFilms })),
+    ],
+  }
 }
 
 /** `data/backup.synod` has the same runs as the folders. */
