@@ -8,6 +8,7 @@
  * pnpm sim --suite ledger --seeds 0 --search-planted
  * ```
  *
+ * This program also takes `--skip N`, which leaves out the first N seeds of each batch.
  * The last line counts: `N passed, N failed`. The exit code is 1 if anything failed, and 2 for wrong usage.
  */
 import { pnpm } from '../../cluster/src/config/command.ts'
