@@ -1,4 +1,5 @@
 /** An application of three real processes. They are killed in turn, and then get new code, while all of them work. */
+
 import { type ChildProcess, execFile, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -8,6 +9,7 @@ import { promisify } from 'node:util'
 import { afterAll, expect, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
+import { applicationFlags } from '../build/programs.ts'
 import type { Report, Start } from './application/member.ts'
 
 type Changed = Extract<Report, { type: 'changed' }>
@@ -42,7 +44,9 @@ async function start(name: string, { isNext = false, acceptedSecret = '' } = {})
     isNext,
     after: told.get(name)?.at(-1)?.point,
   }
-  const child = fork(join(import.meta.dirname, 'application', 'member.ts'), [JSON.stringify(options)])
+  const child = fork(join(import.meta.dirname, 'application', 'member.ts'), [JSON.stringify(options)], {
+    execArgv: [...applicationFlags],
+  })
   running.set(name, child)
   child.once('exit', code => {
     if (running.get(name) === child) failures.push(`${name} ended with ${code}`)

@@ -1,4 +1,5 @@
 /** Nodes without a launcher: one process per configuration file, as on separate machines. */
+
 import { execFile } from 'node:child_process'
 import { renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,6 +9,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { readLayout } from '../../cluster/src/config/stored-layout.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { nodeFlags } from '../../cluster/src/process/node-flags.ts'
+import { sourceProgram } from '../build/programs.ts'
 import { cli, until } from './cluster.fixture.ts'
 import { localMembers, Nodes } from './nodes.fixture.ts'
 
@@ -29,6 +31,10 @@ function hoursAhead(hours: number): Readonly<Record<string, string>> {
 
 describe('nodes without a launcher', () => {
   test('find each other, serve, can be inspected by URL, and end with 0 on SIGTERM', async () => {
+    // The test build has its own V8 flags, and this test checks those of production.
+    await nodes.destroy()
+    const command = () => [process.execPath, sourceProgram('cli'), 'node', '--config']
+    nodes = new Nodes({ members: localMembers(base), command })
     const started = nodes.ids.map(id => nodes.start(id))
     await nodes.allReady()
     expect(await cli('kv', 'put', 'a', '1', '--url', url('n2'))).toMatchObject({ code: 0, stderr: '' })

@@ -1,4 +1,5 @@
 /** Backups in a real S3 server, and their encryption, checked with the `age` program. */
+
 import { execFileSync, spawn } from 'node:child_process'
 import { randomBytes, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
@@ -18,6 +19,7 @@ import { removeBackup, uniqueName } from '../../cluster/src/backup/segments.ts'
 import { Bucket } from '../../cluster/src/backup/storage/bucket.ts'
 import { readAll } from '../../cluster/src/backup/storage/storage.ts'
 import { asOwner } from '../as-owner.fixture.ts'
+import { applicationFlags } from '../build/programs.ts'
 import { ensureServer } from '../server-package.ts'
 import { cli, RealCluster, until } from './cluster.fixture.ts'
 import { type Fault, type Minio, objectAt, startMinio } from './minio.fixture.ts'
@@ -98,9 +100,13 @@ async function unfinishedUploads(file: string): Promise<number> {
 test('[BU87, BU88] a single process returns on an empty machine, repeatedly, with one configuration', async () => {
   const options = { restore: `${folder}/`, identity, backup: { folder, encryption, momentsMs: 1_000 } }
   const program = join(import.meta.dirname, 'bucket-app.fixture.ts')
-  const child = spawn(process.execPath, [program, JSON.stringify({ ...options, data: newPath() })], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  })
+  const child = spawn(
+    process.execPath,
+    [...applicationFlags, program, JSON.stringify({ ...options, data: newPath() })],
+    {
+      stdio: ['ignore', 'pipe', 'inherit'],
+    },
+  )
   onTestFinished(() => void child.kill('SIGKILL'))
   let acknowledged = 0
   createInterface(child.stdout).on('line', () => acknowledged++)

@@ -1,4 +1,5 @@
 /** Three members, `connect` workers with a scoped token, and a mock payment service. */
+
 import assert from 'node:assert/strict'
 import { type ChildProcess, fork } from 'node:child_process'
 import { EventEmitter, once } from 'node:events'
@@ -9,6 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { GroupStatus } from '@synod/actors'
 import { vi } from 'vitest'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
+import { applicationFlags } from '../build/programs.ts'
 import { type Handlers, openChannel, type Request } from '../contract/channel.ts'
 import { pollTimeoutMs } from '../timeouts.ts'
 
@@ -134,7 +136,7 @@ export class WorkflowCluster {
 
   #fork(name: string): Request {
     const child = fork(join(import.meta.dirname, 'workflows-host.fixture.ts'), {
-      execArgv: ['--max-old-space-size=256'],
+      execArgv: ['--max-old-space-size=256', ...applicationFlags],
     })
     const request = openChannel(child, this.service.handlersFor(name))
     const exited = once(child, 'exit').then(() => this.#hosts.has(name) && this.crashes.push(name))

@@ -76,6 +76,7 @@ export const ciUnitFiles: readonly string[] = [
   'actors/src/relay/cut-links.test.ts',
   'actors/src/replicated/slow-leader.test.ts',
   'actors/src/wrong-clocks.test.ts',
+  'cluster/src/app/calls/overtaking.test.ts',
   'cluster/src/app/groups/groups.test.ts',
   'cluster/src/app/join/reload.test.ts',
   'cluster/src/app/join/tls.test.ts',
