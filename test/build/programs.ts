@@ -41,3 +41,6 @@ export const applicationFlags: readonly string[] = [
   `--import=${new URL('preload.ts', import.meta.url)}`,
   ...lateOptimizationFlags,
 ]
+
+/** Node.js flags for a node of a release. With a given heap setting, it does not restart itself with its own flags. */
+export const releasedNodeFlags: readonly string[] = ['--max-semi-space-size=32', ...applicationFlags]

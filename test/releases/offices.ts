@@ -1,7 +1,7 @@
 /** Starts the processes of the ticket office, the warehouse, the club or the studio, and calls them. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { copyFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
@@ -20,7 +20,10 @@ export const studioToday = join(import.meta.dirname, 'studio.ts')
 
 /** The program with the library of a release, from its sources. */
 export function officeOf(source: string, file: string = officeToday): string {
-  const program = join(source, 'cluster/examples', basename(file))
+  const scope = join(source, 'programs/node_modules/@synod')
+  if (mkdirSync(scope, { recursive: true }) !== undefined)
+    symlinkSync(join(source, 'cluster'), join(scope, 'cluster'))
+  const program = join(source, 'programs', basename(file))
   copyFileSync(file, program)
   return program
 }

@@ -51,8 +51,6 @@ export function testPrograms(commit: ReleasedCommit, replaced: readonly string[]
   let surface: readonly string[]
   beforeAll(async () => {
     source = await checkOut(commit)
-    // A development dependency of the release, so `checkOut` has not installed it.
-    if (!isEarly) symlinkSync('../src/app', join(source, 'cluster/node_modules/synod'))
     surface = await surfaceOf(source)
     program = join(source, 'cluster/src/cli/main.ts')
     // Commands find it there if they run in this folder.

@@ -1,9 +1,10 @@
 /** The programs of a released commit, taken from the history of this repository. */
 import { execFile } from 'node:child_process'
-import { cpSync, existsSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { homedir, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { cachedFolder } from '../build/cached-folder.ts'
 import { root } from '../processes/cluster.fixture.ts'
 import { MissingProgramError } from '../programs.ts'
 
@@ -54,18 +55,47 @@ export async function ensureCommit(commit: string, clone: string = root): Promis
 export async function sourcesOf(commit: string): Promise<string> {
   await ensureCommit(commit)
   const folder = mkdtempSync(join(tmpdir(), `synod-${commit}-`))
+  await extract(commit, folder)
+  return folder
+}
+
+async function extract(commit: string, folder: string): Promise<void> {
   const archive = join(folder, 'sources.tar')
   await run('git', ['archive', '--output', archive, commit], { cwd: root })
   await run('tar', ['-xf', archive, '-C', folder])
   rmSync(archive)
+}
+
+/**
+ * Returns the folder with the sources and dependencies of a commit, which all test runs share (CI13). It is outside the
+ * clone, because there a missing dependency would resolve to the current code.
+ */
+export async function installationOf(commit: string): Promise<string> {
+  await ensureCommit(commit)
+  const hash = (
+    await run('git', ['rev-parse', '--verify', `${commit}^{commit}`], { cwd: root })
+  ).stdout.trim()
+  const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'synod-test-releases')
+  const folder = join(cache, `${hash}-${process.platform}-${process.arch}`)
+  await cachedFolder(folder, async draft => {
+    await extract(hash, draft)
+    const install = ['install', '--prefer-offline', '--frozen-lockfile', '--prod', '--ignore-scripts']
+    await run(join(root, 'node_modules', '.bin', 'pnpm'), install, { cwd: draft })
+    // The examples import this development dependency.
+    if (existsSync(join(draft, 'cluster/src/app/package.json')))
+      symlinkSync('../src/app', join(draft, 'cluster/node_modules/synod'))
+  })
   return folder
 }
 
-/** The same with the packages that the sources need. */
+/**
+ * Returns a new folder with links to the contents of a commit's installation. The caller removes the folder. It may add
+ * entries, but must not write through the links.
+ */
 export async function checkOut(commit: string): Promise<string> {
-  const folder = await sourcesOf(commit)
-  const install = ['install', '--prefer-offline', '--frozen-lockfile', '--prod', '--ignore-scripts']
-  await run(join(root, 'node_modules', '.bin', 'pnpm'), install, { cwd: folder })
+  const installation = await installationOf(commit)
+  const folder = mkdtempSync(join(tmpdir(), 'synod-checkout-'))
+  for (const name of readdirSync(installation)) symlinkSync(join(installation, name), join(folder, name))
   return folder
 }
 

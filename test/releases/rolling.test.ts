@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { release } from '../../cluster/src/config/release.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { releasedNodeFlags } from '../build/programs.ts'
 import { cli, main, runProgram } from '../processes/cluster.fixture.ts'
 import { CountedLoad } from '../processes/counted-load.fixture.ts'
 import { localMembers, Nodes } from '../processes/nodes.fixture.ts'
@@ -26,7 +27,13 @@ test.each(['686c67cb', '6d6827d0'] as const)(
       members: localMembers(await freeBasePort()),
       // A checkout then spans a Paxos group and a VR group.
       config: { keyspaces: { stock: { replication: 'vr' } } },
-      command: () => [process.execPath, program, 'node', '--config'],
+      command: () => [
+        process.execPath,
+        ...(program === main ? [] : releasedNodeFlags),
+        program,
+        'node',
+        '--config',
+      ],
     })
     onTestFinished(({ task }) => (task.result?.state === 'fail' ? nodes.stopAll('SIGKILL') : nodes.destroy()))
     const start = (id: string): Promise<void> => {

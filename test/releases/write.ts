@@ -6,7 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pack } from './packed.ts'
-import { checkOut } from './released.ts'
+import { checkOut, installationOf } from './released.ts'
 import { removeBallast, removeLocalPaths } from './stored-files.ts'
 import { writeBackup } from './write-backup.ts'
 import { writeBucket } from './write-bucket.ts'
@@ -45,6 +45,7 @@ const { kinds, ...features } = earlier[commit] ?? current
 const unknown = selected.find(name => !kinds.some(kind => kind === name))
 if (unknown !== undefined)
   throw new Error(`${commit} has no fixture ${unknown}; choose from ${kinds.join(', ')}`)
+const installation = await installationOf(commit)
 const source = await checkOut(commit)
 // Failed steps store their stacks, which would put local paths into the fixtures.
 process.env.NODE_OPTIONS = '--stack-trace-limit=0'
@@ -69,7 +70,7 @@ async function write(kind: string, work: (data: string) => Promise<unknown>): Pr
   })
   writeFileSync(join(folder, 'confirmed.json'), JSON.stringify(confirmed))
   removeBallast(folder)
-  removeLocalPaths(folder, source)
+  removeLocalPaths(folder, installation)
   const file = join(import.meta.dirname, 'folders', `${commit}-${kind}.tar.br`)
   mkdirSync(join(import.meta.dirname, 'folders'), { recursive: true })
   await pack(folder, file)
