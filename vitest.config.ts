@@ -18,7 +18,8 @@ const exclude = [
 export const unitFiles: readonly string[] = globSync(include, { cwd: root, exclude }).sort()
 
 /** Mocks of modules and of their exports need Vite's module runner. They would leak into other files of a process. */
-const mocksModules = /vi\.(mock|doMock|resetModules)\(|^import \* as (\w+) .*spyOn\(\2,/ms
+const mocksModules =
+  /vi\.(mock|doMock|resetModules)\(|spyOn\(await import\(|^import \* as (\w+) .*spyOn\(\2,/ms
 
 function projectOf(file: string): keyof typeof projects {
   const source = readFileSync(join(root, file), 'utf8')
