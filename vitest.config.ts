@@ -30,7 +30,7 @@ function projectOf(file: string): keyof typeof projects {
   return source.includes("spyOn(console, 'warn'") ? 'isolated' : 'shared'
 }
 
-/** Vite's module runner turns each use of an import into a getter call, which slows simulations by a third. */
+/** Vite's module runner turns each use of an import into a getter call, which slows simulations. */
 const nativeLoader = { viteModuleRunner: false, nodeLoader: false }
 
 /** A process per file takes as long as the tests themselves, so most tests share processes and undo their changes. */

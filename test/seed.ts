@@ -1,5 +1,6 @@
 /** The seed behind the random choices of tests. `pnpm test` prints it and passes it on in `SYNOD_TEST_SEED`. */
-import { type Random, seededRandom } from '@synod/runtime/simulation'
+// Every test process loads this file, and the package's entry point would load the whole simulator.
+import { type Random, seededRandom } from '../runtime/src/simulation/random.ts'
 
 export const fixedSeed = 1
 

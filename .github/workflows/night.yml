@@ -27,6 +27,7 @@ jobs:
           - operators-3
           - releases-1
           - releases-2
+          - releases-3
           - packages
           - chaos
           - browser

@@ -2,7 +2,8 @@
  * Which test files each suite runs in which stage. The full suite finds its files by pattern, so a new file needs no
  * entry here. Browser tests join the CI suite with the tag `@ci`, and the quick suite with `@quick`.
  */
-import { globSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { unitFiles as unit } from '../../vitest.config.ts'
 import type { SeedRange } from './simulation.ts'
 import { root } from './stage.ts'
@@ -75,23 +76,42 @@ export const slowUnitFiles: readonly string[] = [
 export const ciUnitFiles: readonly string[] = [
   'actors/src/relay/cut-links.test.ts',
   'actors/src/replicated/slow-leader.test.ts',
+  'actors/src/replicated/store/sequence-ring.test.ts',
   'actors/src/wrong-clocks.test.ts',
+  'cluster/src/app/budget/application-budget.test.ts',
   'cluster/src/app/calls/overtaking.test.ts',
+  'cluster/src/app/calls/timer-backlog.test.ts',
+  'cluster/src/app/calls/validated-reads.test.ts',
+  'cluster/src/app/connect/connect.test.ts',
+  'cluster/src/app/erasure/erase.test.ts',
   'cluster/src/app/groups/groups.test.ts',
+  'cluster/src/app/join/join.test.ts',
   'cluster/src/app/join/reload.test.ts',
   'cluster/src/app/join/tls.test.ts',
   'cluster/src/app/queries/ordered.test.ts',
+  'cluster/src/app/queues/queues.test.ts',
   'cluster/src/app/sagas/orders-simulated.test.ts',
   'cluster/src/app/simulation/simulate.test.ts',
+  'cluster/src/app/transactions/transaction.test.ts',
+  'cluster/src/app/workflows/children.test.ts',
   'cluster/src/backup/salvage/salvage.test.ts',
+  'cluster/src/cli/app.test.ts',
+  'cluster/src/cli/saga-runs.test.ts',
+  'cluster/src/client/in-flight.test.ts',
   'cluster/src/client/resend.test.ts',
+  'cluster/src/node/gateway/admission.test.ts',
   'runtime/src/node/node.test.ts',
+  'runtime/src/simulation/nemesis/nemesis.test.ts',
+  'runtime/src/state-files/sqlite/state-files.test.ts',
   'runtime/src/storage/journal/journal.test.ts',
+  'runtime/src/storage/sqlite/crash.test.ts',
   'runtime/src/storage/sqlite/file.test.ts',
   'runtime/src/storage/sqlite/sqlite.test.ts',
   'runtime/src/storage/threaded.test.ts',
   'runtime/src/storage/wal/recovery.test.ts',
+  'test/conformance/saga-search.test.ts',
   'test/formats/coverage.test.ts',
+  'test/formats/inventory.test.ts',
   'test/runner/pipeline.test.ts',
 ]
 
@@ -136,7 +156,7 @@ export function filesOf(suite: SuiteName): Files {
 }
 
 /** The stages of the full suite that would take more than 40 minutes as a whole, and their number of parts. */
-const partCounts: Partial<Record<VitestStage, number>> = { processes: 3, operators: 3, releases: 2 }
+const partCounts: Partial<Record<VitestStage, number>> = { processes: 3, operators: 3, releases: 3 }
 
 export interface Part {
   readonly name: string
@@ -153,12 +173,14 @@ export function partsOf(suite: SuiteName, stage: VitestStage): readonly Part[] {
   }))
 }
 
-/** Playwright's arguments for each suite. */
-export const browserArguments: Readonly<Record<SuiteName, readonly string[]>> = {
-  quick: ['--grep=@quick', '--workers=1'],
-  rest: ['--grep=@ci', '--grep-invert=@quick', '--workers=1'],
-  ci: ['--grep=@quick|@ci', '--workers=1'],
-  all: [],
+const browserTags = { quick: /@quick\b/, rest: /@ci\b/, ci: /@(quick|ci)\b/ } as const
+
+/** Playwright's arguments. They name the tagged files, because compiling the others takes longer than the tests. */
+export function browserArguments(suite: SuiteName): readonly string[] {
+  if (suite === 'all') return []
+  const tag = browserTags[suite]
+  const files = find(['test/e2e/*.test.ts']).filter(file => tag.test(readFileSync(join(root, file), 'utf8')))
+  return [`--grep=${tag.source}`, '--workers=1', ...files]
 }
 
 function findAllFiles(): Files {

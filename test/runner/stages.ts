@@ -41,7 +41,7 @@ export function stagesOf(suite: SuiteName): readonly Stage[] {
     {
       name: 'browser',
       run: after([ensureChromium, buildPrograms, pages], context =>
-        playwright(context, 'test/e2e/playwright.config.ts', browserArguments[suite]),
+        playwright(context, 'test/e2e/playwright.config.ts', browserArguments(suite)),
       ),
     },
   ]
