@@ -9,6 +9,7 @@ import { createHash } from 'node:crypto'
 import { globSync, readFileSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import type { TestProject } from 'vitest/node'
 import { compile, root } from '../../cluster/packages/compile.ts'
 import { bundledMsgpackr } from '../../cluster/packages/private-modules.ts'
 import { applyPatches, type Patch } from '../contract/patches.ts'
@@ -46,9 +47,15 @@ const inputs: readonly string[] = [
   'pnpm-lock.yaml',
 ]
 
-/** Builds if necessary, and makes the build known to child processes. Vitest calls this as a global setup. */
-export async function setup(): Promise<void> {
-  if (process.env.SYNOD_TEST_BUILD !== undefined) return
+/** Vitest's global setup. In watch mode, the sources can change between runs. */
+export function setup(project: TestProject): Promise<void> {
+  project.onTestsRerun(buildPrograms)
+  return buildPrograms()
+}
+
+/** Builds if necessary, and makes the build known to child processes. An inherited build may be outdated. */
+export async function buildPrograms(): Promise<void> {
+  if (process.env.SYNOD_TEST_BUILD === '') return
   const files = globSync([...inputs], { cwd: root }).filter(file => !file.endsWith('.test.ts'))
   // The build contains absolute paths, so a moved clone needs a new one.
   const hash = createHash('sha256').update(root)

@@ -55,6 +55,8 @@ export function testPrograms(commit: ReleasedCommit, replaced: readonly string[]
     program = join(source, 'cluster/src/cli/main.ts')
     // Commands find it there if they run in this folder.
     cluster = new RealCluster(join(folder, '.synod'), await freeBasePort())
+    // The CLI of cdf0ece reaches the launcher only through the dashboard's port.
+    cluster.hasDashboard = true
     const config = join(folder, 'cluster.yaml')
     // An example replaces n2, which must not have a vote then.
     const presence = { replication: 'registers', ...(!isEarly && { weights: { n2: 0 } }) }

@@ -5,7 +5,7 @@ import { filesOf, partsOf, type VitestStage } from './selection.ts'
 
 type Rule = readonly [stages: readonly (VitestStage | 'simulation' | 'browser')[], ...patterns: string[]]
 
-/** A file selects the stages of every rule that matches it. Shared fixtures and the lockfile deliberately have no rule. */
+/** A file selects the stages of every rule that matches it. The runner and the lockfile deliberately have no rule. */
 const rules: readonly Rule[] = [
   [['unit', 'simulation', 'chaos'], '{actors,runtime}/src/**'],
   [['unit', 'processes'], 'cluster/src/**', 'dashboard/{server,shared}/**', '{bench,deploy}/**'],
@@ -32,7 +32,9 @@ const rules: readonly Rule[] = [
     'runtime/src/{storage,state-files,mesh}/**',
     '{runtime,actors,cluster}/src/**/{index,edge,protocol,*messages}.ts',
     '{runtime,actors,cluster}/src/**/compat/**',
-    'cluster/src/{backup,export,app/model,node/cluster-version}/**',
+    'cluster/src/{backup,export,node/cluster-version}/**',
+    'cluster/src/app/{model,calls,sagas,workflows,queues}/**',
+    '{runtime,actors,cluster}/package.json',
     'test/formats/**',
     'test/releases/{folders,exports}/**',
   ],
@@ -56,6 +58,12 @@ const contributorDocuments: readonly string[] = [
   'test/**/*.md',
 ]
 
+/** The tests of any stage may import these files, or run a build that they produce. */
+const sharedFiles: readonly string[] = [
+  'cluster/src/**/*.fixture.ts',
+  'cluster/packages/{compile,embedded-worker,private-modules}.ts',
+]
+
 const stageOfTestFile: ReadonlyMap<string, string> = new Map(
   (Object.keys(filesOf('all')) as VitestStage[]).flatMap(stage =>
     partsOf('all', stage).flatMap(({ name, files }) => files.map(file => [file, name] as const)),
@@ -68,6 +76,7 @@ export function stagesConcerning(file: string): readonly string[] | undefined {
   const ownStage = stageOfTestFile.get(file)
   if (ownStage !== undefined) return [ownStage]
   if (contributorDocuments.some(matches)) return ['unit']
+  if (sharedFiles.some(matches)) return undefined
   const stages = rules.flatMap(([stages, ...patterns]) => (patterns.some(matches) ? stages : []))
   return stages.length === 0 ? undefined : [...new Set(stages)]
 }

@@ -1,6 +1,6 @@
 /** The stages of each suite. Those that find mistakes fastest come first. */
 import { buildPages } from '../../dashboard/server/pages/build.ts'
-import { setup as buildPrograms } from '../build/build.ts'
+import { buildPrograms } from '../build/build.ts'
 import { ensureChromium } from '../e2e/chromium.ts'
 import { ensureTool, tools } from '../kubernetes/programs.ts'
 import { ensureNode, nodeVersions } from '../node-versions.ts'
