@@ -1,11 +1,11 @@
-/** Backups in S3 or a compatible object store (../SPEC.md, BU80 to BU86). */
+/** Backups in S3 or a compatible object store (../SPEC.md, BU80 to BU86, and BU130 to BU136). */
 import { dirname } from 'node:path/posix'
 import { codeOf } from '../../process/failure.ts'
+import { listFolder } from './s3-listing.ts'
 import { type RequestLimits, S3Requests } from './s3-requests.ts'
 import {
   type BackupStorage,
   BlockWriter,
-  type FileEntry,
   ignoring,
   type Listing,
   type NewFile,
@@ -31,34 +31,30 @@ export interface UploadRecord {
 
 export class Bucket implements BackupStorage {
   readonly #requests: S3Requests
+  /** Undefined until the probe or a rejected condition has shown it. */
+  #hasConditionalWrites: boolean | undefined
+  #probe: Promise<boolean> | undefined
 
   constructor(limits?: RequestLimits) {
     this.#requests = new S3Requests(limits)
+  }
+
+  /** Counts the successful requests. On a slow link, one upload can take minutes: see `isUploading`. */
+  get completedRequests(): number {
+    return this.#requests.completed
+  }
+
+  /** Whether a request that may be slow because of its size is running. It ends within its timeouts (BU132). */
+  get isUploading(): boolean {
+    return this.#requests.isUploading
   }
 
   async prepare(): Promise<number> {
     return Number.POSITIVE_INFINITY
   }
 
-  async list(folder: string, prefix = ''): Promise<Listing> {
-    const files: FileEntry[] = []
-    const folders: string[] = []
-    let token: string | undefined
-    do {
-      const page = await this.#requests.run('list', `${folder}/`, 0, async (s3, { Bucket, Key }, options) => {
-        const query = { Bucket, Prefix: Key + prefix, Delimiter: '/', ContinuationToken: token }
-        const result = await s3.listObjectsV2(query, options)
-        // The SDK reads any page with status 200 as an empty listing.
-        if (result.IsTruncated === undefined || (result.IsTruncated && !result.NextContinuationToken))
-          throw new Error('the response is not an S3 listing')
-        return { ...result, nameOffset: Key.length }
-      })
-      for (const { Key = '', Size = 0, LastModified } of page.Contents ?? [])
-        files.push({ name: Key.slice(page.nameOffset), size: Size, mtimeMs: LastModified?.getTime() ?? 0 })
-      for (const { Prefix = '' } of page.CommonPrefixes ?? []) folders.push(Prefix.slice(page.nameOffset, -1))
-      token = page.IsTruncated ? page.NextContinuationToken : undefined
-    } while (token !== undefined)
-    return { files, folders }
+  list(folder: string, prefix = '', after = ''): Promise<Listing> {
+    return listFolder(this.#requests, { folder, prefix, after })
   }
 
   /** Reads in ranges, so that a broken connection repeats little, and a slow consumer holds none open. */
@@ -68,9 +64,14 @@ export class Bucket implements BackupStorage {
       const length = Math.min(rangeBytes, size - at)
       const query = { Range: `bytes=${at}-${at + length - 1}`, IfMatch: version }
       const range = await this.#requests
-        .run('read', file, length, async (s3, object, options) => {
+        .run('read', file, 0, async (s3, object, options, onProgress) => {
           const response = await s3.getObject({ ...object, ...query }, options)
-          return { ...response, bytes: await readAll(response.Body as AsyncIterable<Uint8Array>) }
+          const pieces: Uint8Array[] = []
+          for await (const piece of response.Body as AsyncIterable<Uint8Array>) {
+            onProgress()
+            pieces.push(piece)
+          }
+          return { ...response, bytes: Buffer.concat(pieces) }
         })
         // An empty object has no valid range.
         .catch(ignoring('InvalidRange'))
@@ -116,14 +117,29 @@ export class Bucket implements BackupStorage {
   }
 
   async create(file: string, bytes: Uint8Array): Promise<boolean> {
-    try {
-      await this.#put(file, bytes, '*')
-      return true
-    } catch (error) {
-      if (codeOf(error) !== 'PreconditionFailed') throw error
-      // An attempt whose response was lost may have stored it.
-      return (await readAll(this.read(file))).equals(bytes)
+    const outcome =
+      this.#hasConditionalWrites === false ? 'unsupported' : await this.#putIfAbsent(file, bytes)
+    if (outcome === 'stored') return true
+    if (outcome === 'unsupported') {
+      this.#hasConditionalWrites = false
+      const existing = await readAll(this.read(file)).catch(ignoring('ENOENT'))
+      if (existing !== undefined) return existing.equals(bytes)
+      await this.#put(file, bytes)
     }
+    // An attempt whose response was lost may have stored it. Without the condition, another writer may have replaced it.
+    return (await readAll(this.read(file))).equals(bytes)
+  }
+
+  isCreateAtomic(probeFile: string): Promise<boolean> {
+    this.#probe ??= this.#probeConditionalWrites(probeFile).catch((error: unknown) => {
+      this.#probe = undefined
+      throw error
+    })
+    return this.#probe
+  }
+
+  replace(file: string, bytes: Uint8Array): Promise<void> {
+    return this.#put(file, bytes)
   }
 
   touch(file: string): Promise<void> {
@@ -137,6 +153,25 @@ export class Bucket implements BackupStorage {
 
   close(): void {
     this.#requests.close()
+  }
+
+  async #probeConditionalWrites(file: string): Promise<boolean> {
+    const bytes = Buffer.from('Synod writes this object to test conditional writes.\n')
+    await this.#put(file, bytes)
+    this.#hasConditionalWrites = (await this.#putIfAbsent(file, bytes)) === 'exists'
+    return this.#hasConditionalWrites
+  }
+
+  async #putIfAbsent(file: string, bytes: Uint8Array): Promise<'stored' | 'exists' | 'unsupported'> {
+    try {
+      await this.#put(file, bytes, '*')
+      return 'stored'
+    } catch (error) {
+      if (codeOf(error) === 'PreconditionFailed') return 'exists'
+      // [BU130] A server that has passed the probe must not lose its guarantee silently.
+      if (codeOf(error) === 'NotImplemented' && !this.#hasConditionalWrites) return 'unsupported'
+      throw error
+    }
   }
 
   async #startUpload(file: string): Promise<UploadRecord> {

@@ -4,9 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { codeOf } from '../../process/failure.ts'
 import type { S3 } from './s3-client.ts'
 import { BucketError } from './storage.ts'
+import { smallRequestBytes, Uplink } from './uplink.ts'
 
 export interface RequestLimits {
-  /** For one attempt, in addition to the time that its bytes take on a slow link. */
+  /** For one attempt, in addition to the time that its upload takes on a slow link. */
   readonly timeoutMs: number
   /** Before the first retry. It doubles with each. */
   readonly backoffMs: number
@@ -16,6 +17,8 @@ type Send<Result> = (
   client: S3,
   object: { readonly Bucket: string; readonly Key: string },
   options: { readonly abortSignal: AbortSignal },
+  /** Restarts the timeout. */
+  onProgress: () => void,
 ) => Promise<Result>
 
 interface SdkError extends Error {
@@ -24,11 +27,13 @@ interface SdkError extends Error {
 
 const maxAttempts = 8
 const maxTimeouts = 2
-const slowLinkBytesPerMs = 100
 
 export class S3Requests {
   readonly #limits: RequestLimits
   readonly #closed = new AbortController()
+  readonly #uplink = new Uplink()
+  #completed = 0
+  #uploads = 0
   #loading: Promise<S3> | undefined
   #client: S3 | undefined
 
@@ -37,15 +42,49 @@ export class S3Requests {
     setMaxListeners(0, this.#closed.signal)
   }
 
-  /** Throws `BucketError`, after which the request may or may not have taken effect. */
+  get completed(): number {
+    return this.#completed
+  }
+
+  get isUploading(): boolean {
+    return this.#uploads > 0
+  }
+
+  /** `bytes` is the size of the upload. Throws `BucketError`, after which the request may or may not have taken effect. */
   async run<Result>(action: string, url: string, bytes: number, send: Send<Result>): Promise<Result> {
-    const timeoutMs = this.#limits.timeoutMs + bytes / slowLinkBytesPerMs
+    const isUpload = bytes > smallRequestBytes
+    if (isUpload) this.#uploads++
+    try {
+      const result = await this.#retry(action, url, bytes, send)
+      this.#completed++
+      return result
+    } finally {
+      if (isUpload) this.#uploads--
+    }
+  }
+
+  close(): void {
+    this.#closed.abort()
+    this.#client?.destroy()
+  }
+
+  async #retry<Result>(action: string, url: string, bytes: number, send: Send<Result>): Promise<Result> {
     for (let attempt = 1, timeouts = 0; ; attempt++) {
       try {
-        return await this.#attempt(url, timeoutMs, send)
+        const startMs = performance.now()
+        const result = await this.#attempt(
+          url,
+          this.#limits.timeoutMs + this.#uplink.allowanceMs(bytes),
+          send,
+        )
+        this.#uplink.onSuccess(bytes, performance.now() - startMs)
+        return result
       } catch (cause) {
         const error = cause as SdkError
-        if (codeOf(error) === 'ETIMEDOUT') timeouts++
+        if (codeOf(error) === 'ETIMEDOUT') {
+          timeouts++
+          this.#uplink.onTimeout(bytes)
+        }
         if (attempt === maxAttempts || timeouts === maxTimeouts || !isRetryable(error)) {
           // The next client reads the credentials again, which may have been renewed.
           if (credentialErrors.test(error.name)) this.#loading = undefined
@@ -55,11 +94,6 @@ export class S3Requests {
       const delayMs = this.#limits.backoffMs * 2 ** (attempt - 1) * (0.5 + Math.random() / 2)
       await sleep(delayMs, undefined, { signal: this.#closed.signal })
     }
-  }
-
-  close(): void {
-    this.#closed.abort()
-    this.#client?.destroy()
   }
 
   async #load(): Promise<S3> {
@@ -92,7 +126,8 @@ export class S3Requests {
     const timer = setTimeout(abort, timeoutMs)
     signal.addEventListener('abort', abort)
     try {
-      const response = send(client, { Bucket: bucket, Key: key.join('/') }, { abortSignal: request.signal })
+      const object = { Bucket: bucket, Key: key.join('/') }
+      const response = send(client, object, { abortSignal: request.signal }, () => timer.refresh())
       return await Promise.race([aborted.promise, response])
     } finally {
       clearTimeout(timer)
@@ -133,6 +168,9 @@ const remedies: readonly (readonly [cause: RegExp, remedy: string])[] = [
 /** The errors that callers handle as they do for a file. */
 const fileCodes: Readonly<Record<string, string>> = { NoSuchKey: 'ENOENT', InvalidObjectState: 'EACCES' }
 
+/** Servers and gateways name these errors differently, or send no XML body. */
+const statusCodes: Readonly<Record<number, string>> = { 412: 'PreconditionFailed', 501: 'NotImplemented' }
+
 function explain(action: string, url: string, error: SdkError): BucketError {
   const cause = codeOf(error) || error.name
   const status = error.$metadata?.httpStatusCode
@@ -146,6 +184,6 @@ function explain(action: string, url: string, error: SdkError): BucketError {
   ]
   return new BucketError(
     `cannot ${action} ${url} (${details.filter(Boolean).join(': ')}); ${remedy}`,
-    fileCodes[error.name] ?? error.name,
+    fileCodes[error.name] ?? statusCodes[status ?? 0] ?? error.name,
   )
 }

@@ -19,7 +19,8 @@ export type Write = (bytes: Uint8Array) => Promise<void>
 
 /** A missing file or folder is an error with the code `ENOENT`. A missing prefix is empty. */
 export interface ReadableStorage {
-  list(folder: string, prefix?: string): Promise<Listing>
+  /** Only the names that start with `prefix` and are greater than `after`, in any order. */
+  list(folder: string, prefix?: string, after?: string): Promise<Listing>
   read(file: string): AsyncGenerator<Uint8Array>
   /** Does not wait for pending operations. */
   close(): void
@@ -43,6 +44,13 @@ export interface BackupStorage extends ReadableStorage {
   write(file: NewFile): Promise<string>
   /** Stores a small file atomically and durably. Returns false if it exists. */
   create(file: string, bytes: Uint8Array): Promise<boolean>
+  /**
+   * [BU130] Whether at most one of several concurrent calls of `create` succeeds. A bucket is probed once, by writing
+   * `probeFile`, which stays there. Call this before `create`. Throws `BucketError` if the bucket is not writable.
+   */
+  isCreateAtomic(probeFile: string): Promise<boolean>
+  /** Creates or overwrites a small file atomically and durably. Like `create`, it creates one missing folder level. */
+  replace(file: string, bytes: Uint8Array): Promise<void>
   /** Updates the modification time of a local draft or an empty file. */
   touch(file: string): Promise<void>
   /** Removes a file or an empty folder, if it exists. */

@@ -1,0 +1,83 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { IsolatedFs } from '../scheduled/isolated-fs.ts'
+import { Disk, readOnlyDisk } from './disk.ts'
+import { failure, openBucket, type S3Server, startS3Server } from './s3-server.fixture.ts'
+import { BucketError, readAll } from './storage.ts'
+
+const [one, two] = [Buffer.from('one'), Buffer.from('two')]
+const servers = {
+  honours: () => undefined,
+  rejects: ({ headers }) => (headers['if-none-match'] ? [501, 'Not Implemented'] : undefined),
+  ignores: ({ headers }) => void delete headers['if-none-match'],
+} satisfies Record<string, S3Server['intercept']>
+
+test.for(['honours', 'rejects', 'ignores'] as const)(
+  '[BU130] an object is created once on a server that %s the condition',
+  async kind => {
+    const server = await startS3Server()
+    server.intercept = servers[kind]
+    const bucket = openBucket()
+    for (const prober of [bucket, bucket, openBucket()])
+      expect(await prober.isCreateAtomic('s3://test/probe')).toBe(kind === 'honours')
+    expect(server.requests.map(({ method }) => method)).toEqual(['PUT', 'PUT', 'PUT', 'PUT'])
+    expect(await bucket.create('s3://test/a', one)).toBe(true)
+    expect(await bucket.create('s3://test/a', two)).toBe(false)
+    expect(server.objects.get('a')).toEqual(one)
+  },
+)
+
+test('[BU130] a rejected condition selects the fallback, which notices a later writer', async () => {
+  const server = await startS3Server()
+  server.intercept = request => {
+    if (server.objects.has('contested')) server.objects.set('contested', two)
+    return servers.rejects(request)
+  }
+  const bucket = openBucket()
+  expect(await bucket.create('s3://test/a', one)).toBe(true)
+  expect(await bucket.create('s3://test/contested', one)).toBe(false)
+})
+
+test('[BU130] a failed probe is repeated, and a passed one rules out the fallback', async () => {
+  const server = await startS3Server()
+  const bucket = openBucket()
+  server.intercept = () => failure(403, 'AccessDenied')
+  await expect(bucket.isCreateAtomic('s3://test/probe')).rejects.toThrow(BucketError)
+  expect(bucket.completedRequests).toBe(0)
+  server.intercept = servers.honours
+  expect(await bucket.isCreateAtomic('s3://test/probe')).toBe(true)
+  expect(bucket.completedRequests).toBe(1)
+  server.intercept = servers.rejects
+  await expect(bucket.create('s3://test/a', one)).rejects.toThrow('HTTP 501')
+})
+
+test('[BU131] folders and buckets replace files, and list the names after a given one', async () => {
+  await startS3Server()
+  const path = mkdtempSync(join(tmpdir(), 'synod-storage-'))
+  const [disk, bucket] = [new Disk(new IsolatedFs(60_000)), openBucket()]
+  onTestFinished(() => {
+    disk.close()
+    rmSync(path, { recursive: true })
+  })
+  for (const [writer, reader, folder] of [
+    [disk, disk, path],
+    [disk, readOnlyDisk, path],
+    [bucket, bucket, 's3://test/app'],
+  ] as const) {
+    for (const name of ['a1', 'a2/x', 'a3', 'a4/x', 'b']) await writer.replace(`${folder}/${name}`, one)
+    await writer.replace(`${folder}/a3`, two)
+    expect(await readAll(reader.read(`${folder}/a3`))).toEqual(two)
+    expect(await reader.list(folder, 'a', 'a2')).toMatchObject({ files: [{ name: 'a3' }], folders: ['a4'] })
+    expect(await reader.list(folder, '', 'b')).toEqual({ files: [], folders: [] })
+  }
+})
+
+test('[BU133] deleted backups are omitted in few requests, and segments without their base are not', async () => {
+  const { objects, deleted, requests } = await startS3Server()
+  for (let day = 100; day < 200; day++) deleted.add(`app/${day}.synod.log/0`)
+  for (const key of ['120.synod.log/1', '150.synod', '150.synod.log/1']) objects.set(`app/${key}`, one)
+  expect((await openBucket().list('s3://test/app')).folders).toEqual(['120.synod.log', '150.synod.log'])
+  expect(requests).toHaveLength(4)
+})
