@@ -23,6 +23,8 @@ export function deduplicated(warn: Warn): Warn {
 
 /** `process.emitWarning` is often silenced, and is lost if the process exits in the same tick. */
 export function printWarning(code: string, message: string): void {
+  // The console ignores only the first failed write to a closed pipe. The second would end the process.
+  if (process.stderr.listenerCount('error') === 0) process.stderr.once('error', () => undefined)
   console.warn(`synod: [${code}] ${printableLines(message)}`)
 }
 

@@ -15,6 +15,7 @@ import { TlsCredentials } from './http/tls-credentials.ts'
 import { serveTls } from './http/tls-server.ts'
 import { type Log, logTo } from './logging/log.ts'
 import { LogOutput } from './logging/log-output.ts'
+import { withStandardError } from './logging/standard-error.ts'
 
 /** How long a stop may take before the process ends anyway. */
 const stopWithinMs = 4000
@@ -40,7 +41,8 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
   if (!config.requireToken) checkListenAddress(config.listen.host, config.token)
   writableFolder(config.data)
   const output = new LogOutput(config.logFile)
-  const log = logTo(output, { node: config.node })
+  const needsCopy = parts.hasLauncher !== true && !output.reachesOperator()
+  const log = withStandardError(logTo(output, { node: config.node }), config.node, () => needsCopy)
   if (config.advice !== undefined) log('warn', config.advice, {})
   const admin = adminToken(config.secret)
   const members = [...config.members, ...(config.later ?? [])]

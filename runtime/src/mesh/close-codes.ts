@@ -50,3 +50,11 @@ export function reasonText(text: string): string {
   // A character that is cut in two becomes one of three bytes: the text still fits.
   return bytes.length <= 123 ? text : `${bytes.subarray(0, 117).toString()}...`
 }
+
+/** Why a link is down. `broken`: it ended without a close code. `unreachable` and `tls`: a dial failed. */
+export type CloseCause = CloseName | 'broken' | 'unreachable' | 'tls'
+
+/** Whether this also happens in a healthy start or restart. */
+export function isRoutine(cause: CloseCause): boolean {
+  return cause === 'stopping' || cause === 'askAgain' || cause === 'dialsBack' || cause === 'unreachable'
+}

@@ -57,6 +57,7 @@ export class Link {
   readonly closed: Promise<void>
   /** The reason why this side closed the link. */
   closedFor: string | undefined
+  closedAs: CloseName | undefined
   readonly #socket: WebSocket
   readonly #ports: MeshPorts
   readonly #limits: MeshLimits
@@ -144,6 +145,7 @@ export class Link {
 
   close(why: CloseName, reason: string): void {
     if (this.closedFor !== undefined) return
+    this.closedAs = why
     this.closedFor = `${why}: ${reason}`
     this.#socket.close(closeCodes[why], reasonText(reason))
     const giveUp = setTimeout(() => this.#socket.terminate(), closingMs)

@@ -7,7 +7,7 @@ import type { WebSocket } from 'ws'
 import type { NodeId } from '../address.ts'
 import type { Envelope } from '../kernel/ports.ts'
 import { FailureDetector } from '../membership/failure-detector.ts'
-import { closeCodes, closeName, Refusal } from './close-codes.ts'
+import { type CloseCause, closeCodes, closeName, isRoutine, Refusal } from './close-codes.ts'
 import { isTlsFailure } from './connect.ts'
 import { Dialling } from './dialling.ts'
 import type { MeshFrame } from './frame.ts'
@@ -173,7 +173,7 @@ export class Peer {
    * be the one to correct.
    */
   disagrees(reason: string): void {
-    this.#note(closeText(closeCodes.disagree, reason))
+    this.#note(closeText(closeCodes.disagree, reason), 'disagree')
   }
 
   /** No connection can be made if either direction is cut. */
@@ -302,7 +302,8 @@ export class Peer {
 
   #closed(link: Link, code: number, reason: string): void {
     const why = link.closedFor ?? closeText(code, reason)
-    this.#note(why)
+    const cause = link.closedAs ?? closeName(code) ?? 'broken'
+    this.#note(why, cause)
     if (this.#link !== link) return
     this.#link = undefined
     this.#ports.note?.('link down', { peer: link.peer, link: link.number, why })
@@ -322,20 +323,22 @@ export class Peer {
       handshake: () => new Handshake(this.#party, true, name => (name === id ? id : undefined)),
       met: (socket, met) => this.adopt(socket, met),
       failed: (code, reason) => {
+        const cause = closeName(code) ?? (isTlsFailure(reason) ? 'tls' : 'unreachable')
         // The failure of a fallback must not hide the reason why the link went down, unless it needs an operator.
         if (!this.dials && !isTlsFailure(reason) && code !== closeCodes.badSecret)
           this.#ports.log('debug', 'reverse dial failed', { peer: id, code, reason })
-        else if (reason !== '') this.#note(code === noClosing ? reason : closeText(code, reason))
+        else if (reason !== '') this.#note(code === noClosing ? reason : closeText(code, reason), cause)
       },
       random: () => this.#ports.random(),
     })
   }
 
   /** Logs the reason why the link is down, once for each new reason. */
-  #note(why: string): void {
+  #note(why: string, cause: CloseCause): void {
     if (why === this.#lastClose) return
     this.#lastClose = why
-    this.#ports.log(this.#stopped ? 'debug' : 'warn', 'link down', { peer: this.id, why })
+    const level = isRoutine(cause) ? 'info' : 'warn'
+    this.#ports.log(this.#stopped ? 'debug' : level, 'link down', { peer: this.id, why })
   }
 
   #judge(): void {

@@ -4,8 +4,7 @@ import { usageError } from '@synod/runtime/protocol'
 import { checkedOptions, checkedTls, checkUrls } from '../../client/options.ts'
 import { detached } from '../../client/tracing.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
-import type { Log } from '../../node/logging/log.ts'
-import { printableLines } from '../../text/printable.ts'
+import { flushStandardError, withStandardError } from '../../node/logging/standard-error.ts'
 import { type App, Application } from '../application/application.ts'
 import { startBackgroundWork } from '../application/build-phase.ts'
 import { checkLogger, type Logger, type PinoLogger, warningsTo, withLogger } from '../application/logger.ts'
@@ -81,7 +80,12 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
   const { deadlineMs } = checkedOptions(urls, { token, deadlineMs: options.deadlineMs ?? 10_000 })
   const tls = checkedTls(urls, options)
   const { environment, releaseTimers } = releasableTimers(system)
-  const log = withLogger(logger === undefined ? logToStandardError : () => undefined, 'client', () => logger)
+  const toLogger = withLogger(
+    () => undefined,
+    'client',
+    () => logger,
+  )
+  const log = withStandardError(toLogger, 'client', () => logger === undefined)
   const pool = new MemberPool({
     urls,
     environment,
@@ -91,11 +95,12 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
   const release = (): void => {
     pool.close()
     releaseTimers()
+    flushStandardError()
   }
   try {
     const info = await pool.ready(deadlineMs)
     if (worker === true && !info.canWrite) throw new AccessDenied(readOnly)
-    const warn = warningsTo(log, () => true)
+    const warn = warningsTo(toLogger, () => logger !== undefined)
     const app = new Application({
       ...clientPorts(pool, info, environment),
       actors,
@@ -160,8 +165,4 @@ function mountUrl(url: string): string {
   const { origin, pathname } = new URL(url)
   const base = origin + pathname.replace(/\/+$/, '')
   return base.endsWith(path) ? base : base + path
-}
-
-const logToStandardError: Log = (level, message) => {
-  if (level !== 'debug' && level !== 'info') console.warn(`synod: ${printableLines(message)}`)
 }

@@ -128,7 +128,7 @@ export interface JoinOptions extends WorkerOptions {
   readonly idempotency?: IdempotencyOptions | undefined
   /**
    * The application's logger, such as pino, winston or `console`. It receives the entries of `node.log`. Default: none,
-   * and warnings about definitions go to standard error.
+   * and warnings and errors also go to standard error.
    */
   readonly logger?: Logger | PinoLogger | undefined
   /**

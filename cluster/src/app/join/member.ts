@@ -18,6 +18,7 @@ import { adminToken } from '../../node/http/auth/access.ts'
 import { createNodeServer } from '../../node/http/server.ts'
 import { type Log, logTo } from '../../node/logging/log.ts'
 import { LogOutput } from '../../node/logging/log-output.ts'
+import { flushStandardError, withStandardError } from '../../node/logging/standard-error.ts'
 import { waitText } from '../../node/status/readiness.ts'
 import { leaveToken } from '../../process/port-token.ts'
 import { type App, Application } from '../application/application.ts'
@@ -129,8 +130,10 @@ export class Member {
     resources.add(this.#timers.releaseTimers)
     this.#output = new LogOutput(config.logFile)
     resources.add(() => this.#output.close())
-    this.#log = withLogger(logTo(this.#output, { node: config.node }), config.node, () => this.#logger)
-    this.#warn = warningsTo(this.#log, () => this.#logger !== undefined)
+    resources.add(flushStandardError)
+    const log = withLogger(logTo(this.#output, { node: config.node }), config.node, () => this.#logger)
+    this.#log = withStandardError(log, config.node, () => this.#logger === undefined)
+    this.#warn = warningsTo(log, () => this.#logger !== undefined)
     if ('clock' in setTimeout) this.#warn('SYNOD_FAKE_TIMERS', fakeTimers)
     const { server, ca } = options
     this.#tls = new MemberTls({ material, server, ca, host: config.listen.host, log: this.#log })

@@ -15,6 +15,7 @@ import {
   writeSync,
 } from 'node:fs'
 import { dirname } from 'node:path'
+import { isatty } from 'node:tty'
 import { withSpareDescriptors } from '@synod/runtime/descriptors'
 import { maxTailBytes, readLogTail, withoutFirstLine } from './recent-lines.ts'
 
@@ -42,11 +43,12 @@ export class LogOutput {
   /** The last lines of an output that cannot be read back. */
   #tail = ''
 
-  /** Uses standard output if no file is given or the file cannot be opened. `write` is for tests. */
-  constructor(file?: string, write = writeSync) {
+  /** `target` is a file or a standard stream. Standard output replaces a file that cannot be opened. `write` is for tests. */
+  constructor(target: string | 1 | 2 = 1, write = writeSync) {
+    const file = typeof target === 'string' ? target : undefined
     this.#write = write
     const opened = file === undefined ? undefined : this.#open(file)
-    this.#descriptor = opened ?? standardOutput()
+    this.#descriptor = opened ?? standardStream(target === 2 ? 2 : 1)
     const stats = opened === undefined ? undefined : fstatSync(opened)
     if (stats?.isFile() !== true) return
     this.#file = file
@@ -58,9 +60,16 @@ export class LogOutput {
     return this.#lost
   }
 
+  /** [ND70] Whether the lines already go to a terminal, a log collector, or the same file as standard error. */
+  reachesOperator(): boolean {
+    const [own, errors] = [fstatSync(this.#descriptor), fstatSync(2)]
+    if (own.dev === errors.dev && own.ino === errors.ino) return true
+    return own.isFIFO() || own.isSocket() || isatty(this.#descriptor)
+  }
+
   /** Releases the descriptor. Later lines are dropped, because its number may then belong to another file. */
   close(): void {
-    if (!this.#isClosed && this.#descriptor !== 1) closeSync(this.#descriptor)
+    if (!this.#isClosed && this.#descriptor > 2) closeSync(this.#descriptor)
     this.#isClosed = true
   }
 
@@ -133,14 +142,16 @@ export class LogOutput {
  * A reader that has stopped (Ctrl-S in a terminal, a log collector that hangs) would stop the whole node. Where Linux
  * allows it, the output is opened again so that a full pipe refuses a write, and only that line is lost.
  */
-function standardOutput(): number {
-  const stats = fstatSync(1)
-  if (!stats.isFIFO() && !stats.isCharacterDevice()) return 1
+function standardStream(descriptor: 1 | 2): number {
   const { O_WRONLY, O_NONBLOCK, O_NOCTTY } = constants
   try {
-    return openSync('/proc/self/fd/1', O_WRONLY | O_NONBLOCK | O_NOCTTY)
+    // A socket cannot be opened again, but Node.js makes it non-blocking when it creates the stream.
+    if (descriptor === 2) void process.stderr.fd
+    const stats = fstatSync(descriptor)
+    if (!stats.isFIFO() && !stats.isCharacterDevice()) return descriptor
+    return openSync(`/proc/self/fd/${descriptor}`, O_WRONLY | O_NONBLOCK | O_NOCTTY)
   } catch {
-    // Another system, or another user's terminal.
-    return 1
+    // Another system, another user's terminal, or a closed stream.
+    return descriptor
   }
 }

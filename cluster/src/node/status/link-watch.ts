@@ -1,23 +1,34 @@
-/** Logs why a link cannot be established, for example because of a wrong secret. */
+/** [ND73] Warns about a link that stays down for longer than a restart takes. */
 import type { LinkStatus } from '@synod/runtime/host'
 import type { Log } from '../logging/log.ts'
 
 const everyMs = 1000
+export const checksBeforeWarning = 30
+
+export interface Outage {
+  checks: number
+  loggedReason?: string
+}
 
 /** Returns a function that ends the watch. */
 export function watchLinks(links: () => readonly LinkStatus[], log: Log): () => void {
-  const told = new Map<string, string>()
-  const timer = setInterval(() => tellNews(links(), told, log), everyMs)
+  const outages = new Map<string, Outage>()
+  const timer = setInterval(() => tellNews(links(), outages, log), everyMs)
   return () => clearInterval(timer)
 }
 
 /** Logs each reason once, until the link has been up or the reason changes. */
-export function tellNews(links: readonly LinkStatus[], told: Map<string, string>, log: Log): void {
+export function tellNews(links: readonly LinkStatus[], outages: Map<string, Outage>, log: Log): void {
   for (const { peer, state, lastClose } of links) {
-    if (state === 'connected' || lastClose === undefined) told.delete(peer)
-    else if (told.get(peer) !== lastClose) {
-      told.set(peer, lastClose)
-      log('warn', 'no link to a member', { peer, why: lastClose })
+    if (state === 'connected') {
+      outages.delete(peer)
+      continue
     }
+    const outage = outages.get(peer) ?? { checks: 0 }
+    outages.set(peer, outage)
+    if (++outage.checks < checksBeforeWarning || lastClose === undefined || outage.loggedReason === lastClose)
+      continue
+    outage.loggedReason = lastClose
+    log('warn', 'no link to a member', { peer, why: lastClose })
   }
 }

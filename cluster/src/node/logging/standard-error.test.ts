@@ -1,0 +1,60 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { text } from 'node:stream/consumers'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { entryText } from './entry-text.ts'
+import { maxRememberedBytes, RepeatLimiter } from './repeat-limiter.ts'
+
+const program = `${import.meta.dirname}/standard-error.fixture.ts`
+
+test('[ND70, ND71] errors and the count of their repetitions survive process.exit', async () => {
+  const child = spawn(process.execPath, [program, '0'])
+  child.stdin.end()
+  expect((await text(child.stderr)).trimEnd().split('\n')).toEqual([
+    'synod: error on n1: failed (why: a, restarts: 1)',
+    'synod: error on n1: failed (why: b)',
+    'synod: error on n1: failed (why: a, restarts: 100) [99 repetitions suppressed]',
+  ])
+})
+
+test.each(['closed', 'stalled'])('[ND70] a %s standard error does not stop the process', async reader => {
+  const child = spawn(process.execPath, [program, '300'])
+  if (reader === 'closed') await once(child.stderr.destroy(), 'close')
+  child.stdin.end()
+  expect(await once(child, 'exit')).toEqual([7, null])
+})
+
+test('[ND71] each occurrence is printed or counted, and a new message is printed at once', () => {
+  fc.assert(
+    fc.property(fc.array(fc.constantFrom('a', 'b', 'c', 'interval'), { size: 'medium' }), steps => {
+      const lines: string[] = []
+      const limiter = new RepeatLimiter(line => lines.push(line))
+      for (const step of [...steps, 'interval']) {
+        if (step === 'interval') limiter.endInterval()
+        else limiter.add(step, step)
+        expect(step === 'interval' || lines.includes(step)).toBe(true)
+      }
+      const occurrences = (name: string): number => steps.filter(step => step === name).length
+      const counts = lines.filter(line => line[0] === 'a').map(line => Number(/\d+/.exec(line) ?? 1))
+      expect(counts.reduce((sum, count) => sum + count, 0)).toBe(occurrences('a'))
+      expect(counts.length).toBeLessThanOrEqual(occurrences('interval') + 2)
+    }),
+  )
+})
+
+test('[ND71] the memory limit evicts a message without losing its count', () => {
+  const lines: string[] = []
+  const limiter = new RepeatLimiter(line => lines.push(line))
+  for (const key of ['a', 'a', 'b'.repeat(maxRememberedBytes / 2), 'a']) limiter.add(key, key.charAt(0))
+  expect(lines).toEqual(['a', 'b', 'a [1 repetition suppressed]', 'a'])
+})
+
+test('[ND72] an entry shows causes, but no credentials or control characters', () => {
+  const cause = new Error('https://ann:p@ss@db.example/?X-Amz-Signature=abc&page=2 Bearer 0123456789abcdef')
+  const err = Object.assign(new Error('denied', { cause }), { headers: { authorization: 'hidden' } })
+  expect(entryText('n1', 'warn', 'a\u001b\nb', { err, absent: undefined })).toBe(
+    'synod: warning on n1: a\\u001b\n  b (err: denied; caused by: ' +
+      'https://[redacted]@db.example/?X-Amz-Signature=[redacted]&page=2 Bearer [redacted])',
+  )
+})
