@@ -38,6 +38,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/sagas/waits-simulated.test.ts',
   'cluster/src/app/timers/dates-simulated.test.ts',
   'cluster/src/app/simulation/step-faults.test.ts',
+  'cluster/src/app/join/fence.test.ts',
   'cluster/src/app/join/single-founder.test.ts',
   'cluster/src/app/join/timelines.test.ts',
   'cluster/src/app/transactions/serializable-simulated.test.ts',

@@ -7,6 +7,7 @@ import { urlOfMember } from '../config/endpoint.ts'
 import { groupStatuses } from './admin/admin.ts'
 import type { CapacityMonitor } from './capacity/monitor.ts'
 import { convertData } from './convert-data.ts'
+import type { Fence } from './fence.ts'
 import { meshPath, type NodeServer } from './http/server.ts'
 import { announce, type Membership } from './members/announce.ts'
 import { openData } from './open-data.ts'
@@ -22,6 +23,7 @@ import { TokenService } from './tokens/token-service.ts'
 export interface HostedNode
   extends Pick<Served, 'calls' | 'backups' | 'flushBackups' | 'part' | 'hasHeardLeader'> {
   readonly running: RunningNode
+  readonly fence: Fence
   /** The latest that this node knows. */
   readonly map: () => ShardMap
   readonly capacityError: CapacityMonitor['capacityError']
@@ -111,6 +113,7 @@ export async function startHost(
   return {
     running,
     map,
+    fence: actors.fence,
     calls,
     part,
     capacityError: capacity.capacityError,

@@ -87,7 +87,7 @@ export function serve(
   { log, output }: Logs,
   tokens: TokenService,
 ): Served {
-  const { running, records, map, present, registers, level, capacity, leaders } = actors
+  const { running, records, map, present, registers, level, capacity, leaders, fence } = actors
   const { metrics, events, eventLog } = records
   const { recordings } = records.recording
   const { cluster, statusPage, deadlineMs, limits } = config
@@ -138,7 +138,7 @@ export function serve(
     log,
   })
   const backups = startBackups(config, actors, () => tokens.table(), log)
-  const readiness = new Readiness(running, present)
+  const readiness = new Readiness(running, present, fence)
   const now = new StatusReporter(running, readiness, {
     cluster,
     nodes: members,
@@ -181,7 +181,7 @@ export function serve(
   const edge = new RequestRecorder(recordings.recorder, request => recordings.ended(request))
   const dashboard = new DashboardAddress(statusPage, () => performance.now())
   const quorums = registers && new Set(Object.keys(registers))
-  const options = { edge, capacityErrorFor: capacity.capacityErrorFor, quorums }
+  const options = { edge, capacityErrorFor: capacity.capacityErrorFor, quorums, fence }
   const node = {
     ...admitting(running, admission, options),
     anchors: anchorsOf(map),

@@ -30,6 +30,7 @@ import { Bootstrap } from './bootstrap.ts'
 import { oldLimitBytes } from './capacity/heap-limit.ts'
 import { CapacityMonitor } from './capacity/monitor.ts'
 import { ClusterVersion } from './cluster-version/cluster-version.ts'
+import { Fence } from './fence.ts'
 import { startGossip } from './gossip/gossip.ts'
 import { gossipResponder } from './gossip/responder.ts'
 import type { Log } from './logging/log.ts'
@@ -75,6 +76,7 @@ export interface StartedActors {
   readonly level: ClusterVersion
   readonly capacity: CapacityMonitor
   readonly leaders: LocalLeaders
+  readonly fence: Fence
   /** Undefined if the cluster was never restored. Known once the node takes part. */
   timeline(): Timeline | undefined
   stop(): Promise<void>
@@ -93,6 +95,7 @@ export async function startActors(
   const { data, events, metrics, recording } = records
   const { folder, isNew, map } = data
   const node = nodeId(config.node)
+  const fence = new Fence(log)
   const first = config.members.map(({ id }) => nodeId(id))
   const known = map.present ?? map
   const present = new MapCache(config, known, latest => storeFacts(folder, { present: latest }), log)
@@ -235,6 +238,7 @@ export async function startActors(
     level,
     capacity,
     leaders,
+    fence,
     stop,
   }
 }

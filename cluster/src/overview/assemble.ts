@@ -148,6 +148,7 @@ function stateOf({ atMs, nodes, launcher, before }: ClusterAnswers, told: NodeTo
     ...(sinceMs === undefined || state === 'ready' ? {} : { sinceMs }),
     ...(detail === undefined ? {} : { detail }),
     ...(now?.waits?.hasLostData ? { hasLostData: true as const } : {}),
+    ...(now?.waits?.isFenced && { isFenced: true, detail: now.waits.why }),
     requestsPerSecond: now === undefined ? 0 : perSecond(now, requestsOf(now)),
     ...(now && { clients: clientsOf(now) }),
     waitMs: now === undefined ? 0 : waitOf(now),

@@ -67,6 +67,8 @@ export interface NodeView {
   readonly detail?: string
   /** It has lost its data, and does not have it back from the others yet. */
   readonly hasLostData?: true
+  /** It has stopped serving requests, for the reason in `detail`. */
+  readonly isFenced?: true
   readonly requestsPerSecond: number
   /** Absent if it does not answer. */
   readonly clients?: ClientsView
@@ -207,6 +209,7 @@ export interface ChecksView {
 /** What is wrong, the worst first. */
 export const troubles = [
   'violated',
+  'fenced',
   'unavailable',
   'unheard',
   'leaderless',

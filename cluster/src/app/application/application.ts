@@ -120,7 +120,8 @@ export class Application {
     options?: StreamOptions,
   ): AsyncGenerator<Emitted<Value>, void, undefined> {
     refuseInBody(this.#wiring.cluster, `${workflow.type} stream`)
-    return this.#wiring.histories.stream({ type: workflow.type, key }, options) as AsyncGenerator<
+    const { fence, histories } = this.#wiring
+    return fence.subscription(histories.stream({ type: workflow.type, key }, options)) as AsyncGenerator<
       Emitted<Value>,
       void,
       undefined
@@ -225,7 +226,8 @@ export class Application {
     keys: string,
     options: WatchOptions = {},
   ): AsyncGenerator<Update<State>, void, undefined> {
-    return this.#wiring.watch(this.#wiring.registry.prefer(given), keys, options)
+    const { fence, registry } = this.#wiring
+    return fence.subscription(this.#wiring.watch(registry.prefer(given), keys, options))
   }
 }
 

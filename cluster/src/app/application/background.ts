@@ -6,6 +6,7 @@ import type { Log } from '../../node/logging/log.ts'
 import type { ApplicationBudget } from '../budget/application-budget.ts'
 import type { ActorCalls } from '../calls/actor-calls.ts'
 import type { CallRunner } from '../calls/call-runner.ts'
+import type { FenceGuard } from '../calls/fence-guard.ts'
 import { GarbageCollector } from '../collections/garbage.ts'
 import type { ErasurePorts } from '../erasure/erase.ts'
 import { ErasureResumer } from '../erasure/resumption.ts'
@@ -44,6 +45,7 @@ export interface BackgroundPorts {
   readonly remote: RemoteClient
   readonly registry: Registry
   readonly calls: CallRunner
+  readonly fence: FenceGuard
   readonly actorCalls: ActorCalls
   readonly engine: SagaEngine
   readonly retention: Retention
@@ -97,28 +99,44 @@ export class BackgroundWork {
       if (isMarkerKey(row)) return garbage.collect(row, () => mayLead && replica.leads)
       return isErasureKey(row) ? resumer.onTimer(row) : this.#fireOrOffer(group, row)
     }
-    const dispatch = this.#dispatch(group, () => mayLead && replica.leads)
+    const leads = (): boolean => mayLead && replica.leads && !this.#isFenced
+    const dispatch = this.#dispatch(group, leads)
     const scheduler = new TimerScheduler({
       feed,
       environment: store.environment,
       now: group.now,
-      leads: () => mayLead && replica.leads,
+      leads,
       log,
       fire,
       budget,
       skips: (row, due, overdueMs) => this.#skips(group, row, due, overdueMs),
       writeTime: async () => store.commit([noChange], { dueAt: await begin() }),
+      isPaused: () => this.#isFenced,
       look: () => {
+        this.#interruptIfFenced()
         budget.storage.refresh()
         group.offers.expire()
         group.records.sample()
-        dispatch()
+        if (!this.#isFenced) dispatch()
         if (groups.remoteClient !== undefined) feed.notice()
-        if (mayLead && replica.leads) void retention.trim(group)
+        if (leads()) void retention.trim(group)
       },
     })
     this.#hasStarted = true
     void detached(() => scheduler.run())
+  }
+
+  get #isFenced(): boolean {
+    return this.#ports.fence.reason !== undefined
+  }
+
+  /** [ND71] These callers have no deadline, and nothing that they wait for happens behind the fence. */
+  #interruptIfFenced(): void {
+    const { fence, engine } = this.#ports
+    const { reason } = fence
+    if (reason === undefined) return
+    fence.endSubscriptions(reason)
+    engine.outcomes.interrupt(reason)
   }
 
   /** [SG41, SG42, QU1] Finds workers and slots for the sagas that have no timer. Call the result about once a second. */
@@ -201,6 +219,7 @@ export class BackgroundWork {
         return types()
       },
       lanes: () => engine.lanes(),
+      isPaused: () => this.#isFenced,
       onFreeSlot: listener => engine.limiter.onFreeSlot(listener),
       onBacklog: lanes => engine.limiter.setBacklog(group.name, lanes),
       activeSagas: () => engine.activeCount,

@@ -11,6 +11,7 @@ import { ActorCalls } from '../calls/actor-calls.ts'
 import type { CallLog } from '../calls/call-log.ts'
 import { CallRunner } from '../calls/call-runner.ts'
 import { DropRecorder } from '../calls/dropped-runs.ts'
+import { FenceGuard } from '../calls/fence-guard.ts'
 import { checkInitialStates } from '../calls/initial-state.ts'
 import { LargeStateQueues } from '../calls/large-states.ts'
 import { type CounterCheck, checkLegacyCounters } from '../calls/legacy-counters.ts'
@@ -118,6 +119,7 @@ export class Wiring {
   readonly groups: Groups
   readonly store: Store
   readonly calls: CallRunner
+  readonly fence: FenceGuard
   readonly actorCalls: ActorCalls
   readonly drops: DropRecorder
   readonly retention: Retention
@@ -157,6 +159,7 @@ export class Wiring {
     const deadlineMs = milliseconds('deadlineMs', ports.deadlineMs ?? defaultDeadlineMs, { least: 1 })
     const node = sessionNodes[0] as SessionNode
     this.#ports = ports
+    this.fence = new FenceGuard(node.fence)
     this.#deadlineMs = deadlineMs
     this.cluster = ports.cluster ?? this
     this.registry = new Registry({ warn, replaced: () => ports.onReplaced?.() })
@@ -186,6 +189,7 @@ export class Wiring {
 
     this.actorCalls = new ActorCalls(store, groups, level, drops)
     this.calls = new CallRunner({
+      fence: this.fence,
       cluster: this.cluster,
       log: callLog,
       spanAttributes,
@@ -220,6 +224,7 @@ export class Wiring {
       transact: (body, caller) => this.transact(body)(caller),
     })
     this.engine = new SagaEngine(registry, {
+      isNodeFenced: () => this.fence.reason !== undefined,
       queues: this.queues,
       drainMs: ports.drainMs,
       leaseMs: ports.leaseMs,
@@ -266,6 +271,7 @@ export class Wiring {
     }
     const background = new BackgroundWork({
       ...shared,
+      fence: this.fence,
       budget,
       node,
       remote: this.remote,
@@ -457,6 +463,7 @@ export class Wiring {
 
   /** Waits until the cluster's time is known, and returns the deadline of a call that starts now. */
   async #begin(waitedMs = 0): Promise<number> {
+    this.fence.requireOpen()
     const access = this.#ports.access?.()
     const dueAt = this.store.environment.nowMs() + this.#deadlineMs - waitedMs
     const isReady = this.groups.remoteClient && (() => access?.aborted || this.#ports.waits?.() === undefined)

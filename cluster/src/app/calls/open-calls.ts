@@ -3,10 +3,12 @@ import { sizeOf } from '@synod/actors'
 import { isPlainJson, type Json } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
 import type { Environment } from '../model/environment.ts'
+import type { FenceGuard } from './fence-guard.ts'
 
 export interface OpenCallsPorts {
   readonly environment: Pick<Environment, 'nowMs' | 'schedule'>
   readonly deadlineMs: number
+  readonly fence?: FenceGuard
   /** The limit is that of the old generation. The usage includes garbage. */
   readonly heap: { readonly limitBytes: number; usedBytes(): number; oldUsedBytes(): number }
 }
@@ -127,7 +129,9 @@ export class OpenCalls {
 
   async #execute<Result>(lane: Lane, bytes: number, call: Call<Result>, waitedMs: number): Promise<Result> {
     try {
-      return await call(waitedMs)
+      const result = await call(waitedMs)
+      this.#ports.fence?.requireStillOpen()
+      return result
     } finally {
       lane.runningBytes -= bytes
       this.#onEnded()

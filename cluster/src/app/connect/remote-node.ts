@@ -68,6 +68,10 @@ class RemoteNode implements SessionEndpoint {
     return this.#pool.isClosed
   }
 
+  get problems(): string | undefined {
+    return this.#pool.forGroup(undefined) === undefined ? this.#pool.problems : undefined
+  }
+
   get access(): AbortSignal {
     return this.#pool.access
   }

@@ -1,6 +1,7 @@
 /** The member's side of `connect`: responds to handshakes, and forwards queries to replicas. */
 import type { NodeId } from '@synod/runtime/protocol'
 import { z } from 'zod'
+import { fencedRejection } from '../../node/gateway/fenced.ts'
 import { parse } from '../../node/gateway/parse.ts'
 import { hasPermission } from '../../node/gateway/permissions.ts'
 import { type Principal, scopeOf } from '../../node/gateway/principal.ts'
@@ -16,6 +17,7 @@ export interface ClientServicePorts {
   readonly replicas: readonly Replica[]
   readonly idempotency: IdempotencyLimits
   readonly ask: SessionNode['ask']
+  readonly fence?: SessionNode['fence']
   clusterId(): string | undefined
   level(): number
   reachablePeers(): readonly NodeId[]
@@ -73,12 +75,22 @@ export class ClientService {
         type: 'denied',
         detail: `token ${token.name} lacks ${access} permission on keyspace ${keyspace}`,
       }
+    const rejection = this.#rejectionIfFenced()
+    if (rejection !== undefined) return rejection
     if (request.type === 'app.hello')
       return memberInfo(this.#ports, token === undefined || hasPermission(token, 'write', keyspace))
     const limit = maxPendingQueries - (question?.type === 'changes' ? reservedQueries : 0)
     if (this.#pending >= limit)
       return { type: 'failed', status: 'overloaded', detail: `${limit} queries are pending` }
-    return await this.#forward(request.to as NodeId, request.message, request.deadlineMs)
+    const response = await this.#forward(request.to as NodeId, request.message, request.deadlineMs)
+    return this.#rejectionIfFenced() ?? response
+  }
+
+  /** A client whose handshake fails uses other members, and keeps trying this one. */
+  #rejectionIfFenced(): MemberResponse | undefined {
+    const reason = this.#ports.fence?.reason
+    if (reason === undefined) return undefined
+    return { type: 'failed', status: 'unavailable', detail: fencedRejection(reason) }
   }
 
   async #forward(to: NodeId, message: object, timeoutMs: number): Promise<MemberResponse> {

@@ -201,7 +201,7 @@ export class Member {
   }
 
   #createApplication(options: JoinOptions, hosted: HostedNode, started: Promise<void>): Application {
-    const { running, calls, capacityError, budget, part } = hosted
+    const { running, calls, capacityError, budget, part, fence } = hosted
     const { actors, sagas, worker, deadlineMs, drainMs, leaseMs } = options
     const idempotency = withResultBudget(options.idempotency, this.#config.data)
     const { node } = running
@@ -221,7 +221,7 @@ export class Member {
       capacityError,
       budget,
       started,
-      sessionNodes: [{ session: address(node, 'session', 'main'), ask }],
+      sessionNodes: [{ session: address(node, 'session', 'main'), ask, fence }],
       environment: this.#timers.environment,
       isPartial: options.replicas !== undefined,
       waits: () => {
@@ -243,6 +243,7 @@ export class Member {
       ...shared,
       node,
       ask,
+      fence,
       idempotency: idempotencyLimits(idempotency),
       reachablePeers: () => running.links().flatMap(({ peer, reachable }) => (reachable ? [peer] : [])),
     })

@@ -2,6 +2,7 @@
 import type { Answer } from '@synod/runtime/host'
 import type { Address } from '@synod/runtime/protocol'
 import type { CallSpan } from '../../client/tracing.ts'
+import type { Fence } from '../../node/fence.ts'
 import type { OpenRequest } from '../../node/gateway/request-recorder.ts'
 
 export interface Environment {
@@ -61,6 +62,8 @@ export function dueSecond({ dueAt }: Caller): number {
 /** A node that accepts requests, and the address of its session. */
 export interface SessionNode {
   readonly session: Address
+  /** Only for the node of this process. */
+  readonly fence?: Pick<Fence, 'reason'> | undefined
   ask(to: Address, message: unknown, timeoutMs: number, open?: OpenRequest, span?: CallSpan): Promise<Answer>
 }
 

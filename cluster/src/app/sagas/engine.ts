@@ -39,6 +39,7 @@ export interface SagaEnginePorts extends WorkerOptions {
   workflowPlanner(workflow: Saga, key: string, client: JournalClient): Planner
   readonly budget: Pick<ApplicationBudget, 'sagas' | 'storage'>
   readonly log: Log
+  isNodeFenced?(): boolean
   /** Whether this process runs steps. Otherwise it only starts sagas, and applies their deadlines. */
   readonly isWorker?: boolean | undefined
   /** Undefined if the application creates no spans. */
@@ -102,6 +103,10 @@ export class SagaEngine {
   /** The sagas that have a worker in this process. */
   get activeCount(): number {
     return this.#workers.size
+  }
+
+  get #isNodeFenced(): boolean {
+    return this.#ports.isNodeFenced?.() === true
   }
 
   hasWorker(row: string): boolean {
@@ -248,7 +253,9 @@ export class SagaEngine {
         onCommitted: committed => group.journals.publish(row, committed),
         leaseMs: this.#settings.leaseMs,
         storage: this.#ports.budget.storage,
-        hasStopped: () => this.#hasStopped,
+        isPaused: () => this.#isNodeFenced,
+        // A fenced node commits nothing, so a shutdown does not wait for that.
+        hasStopped: () => this.#hasStopped || (Number.isFinite(this.#shutdownMs) && this.#isNodeFenced),
         onError,
       },
       journal,

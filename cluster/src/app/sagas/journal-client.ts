@@ -31,6 +31,8 @@ export interface JournalPorts {
   onError(error: unknown): void
   /** Whether the process has left its cluster. */
   hasStopped(): boolean
+  /** [ND72] While the node is fenced, its leases do not permit new calls. */
+  isPaused?(): boolean
 }
 
 /** [SG35, SG36] A write that waits for the commit of the next change. */
@@ -113,6 +115,7 @@ export class JournalClient {
 
   /** [SG6] The claim may have been acknowledged late, for example after a pause. */
   get isLeaseFresh(): boolean {
+    if (this.#ports.isPaused?.()) return false
     return this.leaseEndsMs - this.#ports.environment.nowMs() >= this.renewIntervalMs
   }
 

@@ -63,7 +63,12 @@ export class Outcomes {
   /** [SG10] */
   close(): void {
     this.#isClosed = true
-    for (const { reject } of this.#waiters) reject(unknownOutcome(leaving))
+    this.interrupt(leaving)
+  }
+
+  /** Rejects the callers that are waiting now. */
+  interrupt(cause: string): void {
+    for (const { reject } of this.#waiters) reject(unknownOutcome(cause))
   }
 
   async #wait(

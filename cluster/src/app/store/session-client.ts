@@ -4,6 +4,7 @@ import type { Answer } from '@synod/runtime/host'
 import { exceedsEncodedSize } from '@synod/runtime/protocol'
 import type { CallResponse } from '../../client/responses.ts'
 import { type Denied, hasWrites, retryDecision, unknownOutcome } from '../../client/retry-decision.ts'
+import { fencedInFlight, fencedRejection } from '../../node/gateway/fenced.ts'
 import type { Caller, Environment, SessionNode } from '../model/environment.ts'
 import { AccessDenied } from './access-errors.ts'
 
@@ -20,6 +21,8 @@ export interface SessionEndpoint extends SessionNode {
   ask(...request: [...Parameters<SessionNode['ask']>, options?: AttemptOptions]): Promise<Answer>
   /** Its connections limit the bytes of a commit, to less than a log entry holds. */
   readonly isRemote?: boolean
+  /** Why the connections to members have failed. */
+  readonly problems?: string | undefined
   /** No further attempt can succeed. */
   readonly isClosed?: boolean
   /** [CN5] Aborted with `AccessDenied` while no member accepts the token. */
@@ -76,6 +79,12 @@ export class SessionClient {
     let last: CallResponse | Denied = notSent
     while (sentAt < endsAt) {
       const node = this.#node
+      const reason = node.fence?.reason
+      if (reason !== undefined) {
+        // Some callers retry at once, and would otherwise block the event loop.
+        await environment.sleep(backoffMs.first)
+        return fencedResult(reason, isInDoubt)
+      }
       let request = requestFor(Math.min(attemptMs, endsAt - sentAt))
       const transferMs = node.isRemote ? transferMsOf(request) : 0
       if (transferMs > 0)
@@ -84,6 +93,8 @@ export class SessionClient {
         isRetry: last !== notSent,
         maxWaitMs: endsAt - sentAt,
       })
+      const lateReason = node.fence?.reason
+      if (lateReason !== undefined) return fencedResult(lateReason, request.type === 'transact')
       last = responseOf(answer)
       if (last.type === 'denied' && request.type === 'transact') isInDoubt &&= hasWrites(request.operations)
       const decision = retryDecision(last, isInDoubt)
@@ -121,6 +132,12 @@ function transferMsOf(request: SessionRequest): number {
 function responseOf(answer: Answer): CallResponse | Denied {
   if (answer.outcome === 'answered') return answer.result as CallResponse | Denied
   return { type: 'noAnswer', sent: answer.outcome === 'timeout', trouble: answer.reason }
+}
+
+function fencedResult(reason: string, isInDoubt: boolean): CallResponse {
+  return isInDoubt
+    ? { type: 'failed', status: 'unknown', detail: fencedInFlight(reason) }
+    : { type: 'failed', status: 'unavailable', detail: fencedRejection(reason) }
 }
 
 function resultOf(last: CallResponse | Denied, isInDoubt: boolean): CallResponse {

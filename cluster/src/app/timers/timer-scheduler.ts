@@ -55,6 +55,8 @@ export interface TimerSchedulerPorts {
   readonly environment: Environment
   now(): ClusterTime
   leads(): boolean
+  /** While it returns true, due timers wait. */
+  isPaused?(): boolean
   /** Lets the timers of an actor fire that are due. */
   fire(row: string): Promise<TimerFailure | undefined>
   /** Whether `fire` would do nothing for these due timers. It does not load the row. */
@@ -184,6 +186,7 @@ export class TimerScheduler {
 
   #onDue(waiting: Waiting, nowMs: number): void {
     this.#heap.add(waiting, nowMs + againMs)
+    if (this.#ports.isPaused?.()) return
     // If this fails, the timer is tried again. If it fires, the change of the row removes it.
     if (!this.#ports.leads() && nowMs <= waiting.dueMs + lateMs) return
     const { row, bytes, timers, dueMs } = waiting

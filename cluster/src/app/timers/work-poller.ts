@@ -19,6 +19,7 @@ export interface WorkPollPorts {
   readonly log: Log
   types(): readonly string[]
   activeSagas(): number
+  isPaused?(): boolean
   lanes(): readonly LaneCapacity[]
   /** Calls the listener when a slot becomes free. Returns the function that stops it. */
   onFreeSlot(listener: () => void): () => void
@@ -46,6 +47,10 @@ export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<v
   }
   const worker = environment.unique()
   for (let announceAt = environment.nowMs(); !hasEnded; ) {
+    if (ports.isPaused?.()) {
+      await environment.sleep(pollPauseMs)
+      continue
+    }
     const types = ports.types()
     if (types.length === 0) break
     if (environment.nowMs() >= announceAt) {

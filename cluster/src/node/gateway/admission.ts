@@ -277,6 +277,7 @@ function sum(numbers: readonly number[]): number {
 }
 
 interface AdmittingOptions {
+  readonly fence?: GatewayNode['fence']
   readonly edge: RequestRecorder
   readonly quorums?: ReadonlySet<string> | undefined
   readonly capacityErrorFor?: NonNullable<GatewayNode['capacityErrorFor']>
@@ -292,6 +293,7 @@ export function admitting(
   {
     edge,
     quorums,
+    fence,
     capacityErrorFor = () => undefined,
     memory = new ClientMemory(),
     latencies,
@@ -302,6 +304,7 @@ export function admitting(
     edge,
     memory,
     quorums,
+    fence,
     ready: () => node.ready(),
     capacityErrorFor,
     ask(to, message, timeoutMs) {

@@ -6,6 +6,7 @@ import { type Address, address, type Json, type NodeId } from '@synod/runtime/pr
 import type { ClientMemory } from '../backpressure/memory.ts'
 import type { ClientRequest } from '../capacity/growth.ts'
 import type { DashboardAddress } from './dashboard-address.ts'
+import { fencedInFlight, fencedRejection } from './fenced.ts'
 import { missingPermission } from './permissions.ts'
 import { scopeOf } from './principal.ts'
 import { HttpProblem } from './problem.ts'
@@ -18,6 +19,8 @@ export interface GatewayNode {
   request(to: Address, message: unknown, timeoutMs: number, done: (response: Answer) => void): void
   /** Whether the node has passed its data loss check and runs its actors. */
   ready(): boolean
+  /** Has a reason while the node must not serve (../fence.ts). */
+  readonly fence?: { readonly reason: string | undefined } | undefined
   /** Why a request is rejected for lack of capacity (capacity/SPEC.md), or undefined if it is not. */
   capacityErrorFor?(request: ClientRequest): string | undefined
   /** The quorum keyspaces. A coordinator serves them, and a session serves all others. */
@@ -97,12 +100,12 @@ export function requestOfActor<Result>(
     done(rejection)
     return
   }
-  const onResponse = (response: Answer) =>
-    done(
-      response.outcome === 'answered'
-        ? { status: 'answered', result: response.result as Result }
-        : failedReply(node, request, response),
-    )
+  const onResponse = (response: Answer): void => {
+    const reason = node.fence?.reason
+    if (response.outcome !== 'answered') done(failedReply(node, request, response))
+    else if (reason !== undefined) done({ status: 'unknown', detail: fencedInFlight(reason) })
+    else done({ status: 'answered', result: response.result as Result })
+  }
   const to = address(node.node, type, 'main')
   node.edge.asking(open, () => node.request(to, request, request.deadlineMs + graceMs, onResponse))
 }
@@ -132,6 +135,8 @@ type FailedReply = Exclude<ServiceReply<never>, { status: 'answered' }>
 
 /** Decided before any work is done for the request. */
 function rejectionOf(node: GatewayNode, request: ClientRequest): FailedReply | undefined {
+  const reason = node.fence?.reason
+  if (reason !== undefined) return { status: 'unavailable', detail: fencedRejection(reason) }
   if (!node.ready()) {
     return { status: 'unavailable', detail: `node ${node.node} is still joining its cluster` }
   }

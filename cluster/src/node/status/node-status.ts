@@ -22,7 +22,7 @@ export interface NodeStatusReport {
   /** Whether it participates in all its groups. */
   readonly ready: boolean
   /** Why it is not ready, with the remedy. */
-  readonly waits?: { readonly why: string; readonly hasLostData: boolean }
+  readonly waits?: { readonly why: string; readonly hasLostData: boolean; readonly isFenced?: true }
   readonly faultsAllowed: boolean
   /** Absent without TLS. */
   readonly tls?: TlsStatus | undefined

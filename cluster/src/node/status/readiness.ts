@@ -21,6 +21,7 @@ export interface Waits {
   readonly why: string
   /** Whether it is because the node lost its data. */
   readonly hasLostData: boolean
+  readonly isFenced?: true
 }
 
 /** The latest map that the node knows, and whether the directory has confirmed it since this process started. */
@@ -32,13 +33,15 @@ interface Present {
 export class Readiness {
   readonly #node: RunningNode
   readonly #present: Present
+  readonly #fence: { readonly reason: string | undefined } | undefined
   /** The incarnation that was seen to vote in all groups. It keeps doing so. */
   #votes: string | undefined
   #hasHeardLeader = false
   #hasIndexes = false
   readonly #catchUp: CatchUp
 
-  constructor(node: RunningNode, present: Present) {
+  constructor(node: RunningNode, present: Present, fence?: { readonly reason: string | undefined }) {
+    this.#fence = fence
     this.#node = node
     this.#present = present
     this.#catchUp = new CatchUp(node.node)
@@ -46,6 +49,8 @@ export class Readiness {
 
   /** The reason why the node does not take part in all its groups, or undefined if it does. */
   waits(): Waits | undefined {
+    const why = this.#fence?.reason
+    if (why !== undefined) return { why, hasLostData: false, isFenced: true }
     const wait = this.#node.waitsFor()
     if (wait !== undefined) {
       return { why: waitText(this.#node.node, wait), hasLostData: wait.to === 'recover' }

@@ -264,6 +264,18 @@ const observed: Record<Exclude<AlertName, MonitoredAlert | keyof typeof measured
   GroupWithoutLeader: [nowMs, 0].map(sinceMs => overviewWith(3, leaderless('kv.0', sinceMs))),
 }
 
+const fenced: Changes = {
+  now: { ready: false, waits: { why: 'its lease has expired', hasLostData: false, isFenced: true } },
+}
+
+test('[ND73] the status names the reason of a fence', () => {
+  expect(withN1(fenced).verdict).toMatchObject({
+    level: 'bad',
+    headline: 'n1 has stopped serving requests.',
+    reason: 'Its lease has expired.',
+  })
+})
+
 test('[OV28] every alert leads to a problem in the status, and every kind of problem has an alert', () => {
   expect(Object.keys({ ...monitored, ...measured, ...observed }).sort()).toEqual(
     shipped.map(({ alert }) => alert).sort(),
@@ -272,6 +284,8 @@ test('[OV28] every alert leads to a problem in the status, and every kind of pro
     ...Object.values(observed).flat().map(healthStatusOf),
     ...measuredNames.map(name => withN1(measured[name](9)).verdict),
     monitoring('BackupFailing')(1, 600),
+    // `NodeNotReady` covers it.
+    withN1(fenced).verdict,
   ]
   expect(new Set(verdicts.map(({ trouble }) => trouble))).toEqual(
     new Set(troubles.filter(name => name !== 'none')),

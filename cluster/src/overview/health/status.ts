@@ -9,6 +9,7 @@ import type { GroupView, HealthInput, HealthStatus, NodeView } from '../overview
 import { canRead, canWrite, spareIn, sumOfVotes, votesFor } from '../replica-sets.ts'
 import { unlistedMembers } from '../unlisted.ts'
 import { alertStatuses, failingBackups, unreachableNodes } from './alerts.ts'
+import { fenced } from './fenced.ts'
 import { downNodes, missing, separationOf } from './missing.ts'
 import { remediesFor } from './remedies.ts'
 import { slowNode, slowNodes } from './slow.ts'
@@ -35,6 +36,7 @@ export function healthStatusOf(all: HealthInput): HealthStatus {
     // A violation can last for days, and must not hide an outage.
     if (rule === violated)
       independent.unshift(unavailable(overview) ?? leaderless(overview) ?? down(overview))
+    if (rule === fenced) independent.unshift(unavailable(overview))
     const also = independent
       .flatMap(other => other?.headline ?? [])
       .filter(text => text !== status.headline && !status.reason.includes(text))
@@ -385,6 +387,7 @@ function healthy(overview: HealthInput): HealthStatus {
 /** The most severe first. */
 const rules: readonly Rule[] = [
   violated,
+  fenced,
   unavailable,
   unheard,
   leaderless,

@@ -69,8 +69,10 @@ export class RemoteClient {
       if (result !== undefined) return result
       if (environment.nowMs() >= dueAt) {
         const members = group.replica.members.join(', ')
+        const { problems } = this.#sessionNodes[0] as SessionEndpoint
+        const cause = problems === undefined ? '' : ` (${problems})`
         throw new Unavailable(
-          `no member of ${group.name} (${members}) responded in time; no changes were applied`,
+          `no member of ${group.name} (${members}) responded in time${cause}; no changes were applied`,
         )
       }
       await environment.sleep(pauseMs)

@@ -1,0 +1,60 @@
+/** Applies the fence of a node to the calls and subscriptions of its application (../../node/SPEC.md, ND70 and ND71). */
+import { IndefiniteError, Unavailable } from '../../client/errors.ts'
+import type { Fence } from '../../node/fence.ts'
+import { fencedInFlight, fencedRejection } from '../../node/gateway/fenced.ts'
+
+type Subscription<Update> = AsyncGenerator<Update, void, undefined>
+
+export class FenceGuard {
+  readonly #fence: Pick<Fence, 'reason'> | undefined
+  /** Each rejects a subscriber that waits for its next update. */
+  readonly #waiting = new Set<(error: Unavailable) => void>()
+
+  /** A client has no fence. */
+  constructor(fence: Pick<Fence, 'reason'> | undefined) {
+    this.#fence = fence
+  }
+
+  get reason(): string | undefined {
+    return this.#fence?.reason
+  }
+
+  requireOpen(): void {
+    const { reason } = this
+    if (reason !== undefined) throw new Unavailable(fencedRejection(reason))
+  }
+
+  /** For a call that has its result, and may have committed. */
+  requireStillOpen(): void {
+    const { reason } = this
+    if (reason !== undefined) throw new IndefiniteError(`${fencedInFlight(reason)}; the outcome is unknown`)
+  }
+
+  /** The same subscription, which ends with `Unavailable` when the fence closes. */
+  subscription<Update>(updates: Subscription<Update>): Subscription<Update> {
+    if (this.#fence === undefined) return updates
+    const { next } = updates
+    const guarded = async (): Promise<IteratorResult<Update, void>> => {
+      const { promise, resolve, reject } = Promise.withResolvers<IteratorResult<Update, void>>()
+      this.#waiting.add(reject)
+      try {
+        this.requireOpen()
+        next.call(updates).then(resolve, reject)
+        const result = await promise
+        if (!result.done) this.requireOpen()
+        return result
+      } catch (error) {
+        void updates.return()
+        throw error
+      } finally {
+        this.#waiting.delete(reject)
+      }
+    }
+    return Object.assign(updates, { next: guarded })
+  }
+
+  /** An idle subscriber would otherwise take the silence for an absence of changes. */
+  endSubscriptions(reason: string): void {
+    for (const reject of this.#waiting) reject(new Unavailable(fencedRejection(reason)))
+  }
+}

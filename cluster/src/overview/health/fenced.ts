@@ -1,0 +1,18 @@
+/** [ND73] The health status while a node has stopped serving. Its own reason includes the remedy. */
+import { capitalized, have, listed } from '../../text/format.ts'
+import { inPlace } from '../majority.ts'
+import type { HealthInput, HealthStatus } from '../overview.ts'
+
+export function fenced({ nodes }: HealthInput): HealthStatus | undefined {
+  const affected = inPlace(nodes).filter(([, { isFenced }]) => isFenced)
+  if (affected.length === 0) return undefined
+  const names = listed(affected.map(([id]) => id))
+  return {
+    trouble: 'fenced',
+    level: 'bad',
+    headline: `${names} ${have(affected.length)} stopped serving requests.`,
+    reason: [...new Set(affected.map(([, { detail = '' }]) => `${capitalized(detail)}.`))].join(' '),
+    requests: `Requests to ${names} are rejected with 503 and have no effect.`,
+    wayOut: [],
+  }
+}
