@@ -23,8 +23,8 @@ import type { Operation, OperationResult, Outcome, TxId } from '../../actors/src
 import type { table } from '../../actors/src/transactions/rows.ts'
 import type { loggedValues } from '../../cluster/src/admin-client/logged-values.ts'
 import type { saveRecording } from '../../cluster/src/admin-client/save-recording.ts'
+import type { LegacyCountersRecord } from '../../cluster/src/app/calls/compat/legacy-counters.ts'
 import type { InitialStateRecord } from '../../cluster/src/app/calls/initial-state.ts'
-import type { LegacyCountersRecord } from '../../cluster/src/app/calls/legacy-counters.ts'
 import type { connect } from '../../cluster/src/app/connect/connect.ts'
 import type {
   ClientRequest,

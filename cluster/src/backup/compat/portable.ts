@@ -1,16 +1,16 @@
 /**
- * Converts a backup for a caller that predates the cluster version (SPEC.md, BU96 to BU99). Such a caller cannot replay the
+ * Converts a backup for a caller that predates the cluster version (../SPEC.md, BU96 to BU99). Such a caller cannot replay the
  * log, and may not know block streams. So the node replays the log in temporary files, and sends the resulting rows.
  */
 import { type GroupCopy, resolveTransactions, type ShardMap } from '@synod/actors'
 import { encode, nodeId } from '@synod/runtime/protocol'
-import { Failure } from '../process/failure.ts'
-import { maxIdleMs } from './collect.ts'
-import { type DataDisk, DiskShortage } from './disk-space.ts'
-import { type BackupFrame, type Begin, type Group, guardFrames } from './format.ts'
-import { openCopy } from './group-states.ts'
-import { redactResponses } from './redact.ts'
-import { Scratch } from './scratch.ts'
+import { Failure } from '../../process/failure.ts'
+import { maxIdleMs } from '../collect.ts'
+import { type DataDisk, DiskShortage } from '../disk-space.ts'
+import { type BackupFrame, type Begin, type Group, guardFrames } from '../format.ts'
+import { openCopy } from '../group-states.ts'
+import { redactResponses } from '../redact.ts'
+import { Scratch } from '../scratch.ts'
 
 /** The frames of a backup. A consumer that stops early must call `return`. */
 export type Frames = Required<Pick<AsyncIterator<BackupFrame, void, void>, 'next' | 'return'>>
