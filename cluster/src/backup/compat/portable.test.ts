@@ -126,6 +126,6 @@ test.each<[string, (conversion: Conversion) => Promise<unknown>]>([
 test('[BU99] missing blocks fail the conversion, which releases its disk space', async () => {
   const last = original.findLast(({ type }) => type === 'blocks')
   const conversion = await convert({ rest: original.slice(1).filter(frame => frame !== last) })
-  await expect(readAll(conversion)).rejects.toThrow()
+  await expect(readAll(conversion)).rejects.toThrow(/^the blocks are not the checkpoint of slot \d+$/)
   expect(conversion.budget.activities()).toEqual([])
 })
