@@ -1,18 +1,23 @@
 /** Runs the comparison of a process's definitions with the stored data (AP82, VD10). */
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Warn } from '../../config/warnings.ts'
+import type { Environment } from '../model/environment.ts'
 import { messageOf } from '../model/sagas/errors.ts'
-import { environment } from './releasable-timers.ts'
 
-const retryMs = 500
+const firstRetryMs = 500
+const maxRetryMs = 30_000
 
-/** Retries until the cluster is available. Any other failure becomes a warning. */
+/**
+ * Retries until the cluster is available. Any other failure becomes a warning. The host must release the timers of
+ * `environment` when it ends, so that a pending retry does not keep the process alive.
+ */
 export async function runStartupCheck(
   check: () => Promise<void>,
   warn: Warn,
   hasEnded: () => boolean,
+  environment: Pick<Environment, 'sleep' | 'random'>,
 ): Promise<void> {
-  while (!hasEnded()) {
+  for (let retryMs = firstRetryMs; !hasEnded(); retryMs = Math.min(2 * retryMs, maxRetryMs)) {
     try {
       return await check()
     } catch (error) {
@@ -20,7 +25,7 @@ export async function runStartupCheck(
       if (!(error instanceof Unavailable || error instanceof IndefiniteError)) {
         return warn('SYNOD_INITIAL_STATE_UNCHECKED', `cannot check the initial states: ${messageOf(error)}`)
       }
-      await environment.sleep(retryMs)
+      await environment.sleep(retryMs * (1 - environment.random() / 2))
     }
   }
 }

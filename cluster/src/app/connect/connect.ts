@@ -121,7 +121,7 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
     }
     // The check runs in the background, because a client can connect while the cluster has no quorum.
     const check = (): Promise<void> => app.wiring.checkLegacyCounters({ isMember: false, warn })
-    void runStartupCheck(check, warn, () => closing !== undefined)
+    void runStartupCheck(check, warn, () => closing !== undefined, environment)
     return Object.assign(app, { close })
   } catch (error) {
     release()

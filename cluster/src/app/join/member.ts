@@ -287,7 +287,9 @@ export class Member {
       )
       await app.wiring.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))
     }
-    const checked = app.ready.then(() => runStartupCheck(check, warn, () => this.#ending !== undefined))
+    const checked = app.ready.then(() =>
+      runStartupCheck(check, warn, () => this.#ending !== undefined, this.#timers.environment),
+    )
     // Members cannot wait for each other here: their servers may not listen yet. A server that does needs `app` now.
     if (this.#hasPeers || this.#server?.listening === true) return
     const timeout = Promise.withResolvers<void>()
