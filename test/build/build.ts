@@ -5,8 +5,7 @@
  * Unlike the package, this build behaves as the clone does. Each module keeps the `import.meta` of its source file, so
  * it prints the same hints and finds the same templates. Only the paths of other programs lead into the build.
  */
-import { createHash } from 'node:crypto'
-import { globSync, readFileSync, symlinkSync } from 'node:fs'
+import { symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { TestProject } from 'vitest/node'
@@ -14,6 +13,7 @@ import { compile, root } from '../../cluster/packages/compile.ts'
 import { bundledMsgpackr } from '../../cluster/packages/private-modules.ts'
 import { applyPatches, type Patch } from '../contract/patches.ts'
 import { cachedFolder } from './cached-folder.ts'
+import { buildInputs } from './inputs.ts'
 import {
   builtProgram,
   type EntryPoint,
@@ -40,13 +40,6 @@ const lateOptimization: Patch = {
 /** Native addons, and a large package that few tests load. */
 const external = /^(better-sqlite3|msgpackr|@aws-sdk)(\/|$)/
 
-const inputs: readonly string[] = [
-  '{runtime,actors,cluster}/src/**/*.{ts,json}',
-  '{cluster/packages,dashboard/server,dashboard/shared,test/build,test/simulation}/**/*.ts',
-  '*/package.json',
-  'pnpm-lock.yaml',
-]
-
 /** Vitest's global setup. In watch mode, the sources can change between runs. */
 export function setup(project: TestProject): Promise<void> {
   project.onTestsRerun(buildPrograms)
@@ -56,12 +49,8 @@ export function setup(project: TestProject): Promise<void> {
 /** Builds if necessary, and makes the build known to child processes. An inherited build may be outdated. */
 export async function buildPrograms(): Promise<void> {
   if (process.env.SYNOD_TEST_BUILD === '') return
-  const files = globSync([...inputs], { cwd: root }).filter(file => !file.endsWith('.test.ts'))
-  // The build contains absolute paths, so a moved clone needs a new one.
-  const hash = createHash('sha256').update(root)
-  for (const file of files.sort()) hash.update(file).update(readFileSync(join(root, file)))
-  const folder = join(root, 'dist', 'test', hash.digest('hex').slice(0, 16))
-  const hashed = new Set(files.map(file => join(root, file)))
+  const { name, hashed } = buildInputs(root)
+  const folder = join(root, 'dist', 'test', name)
   await cachedFolder(folder, async draft => {
     symlinkSync(join(root, 'cluster', 'node_modules'), join(draft, 'node_modules'))
     for (const names of bundles) await bundle(names, { draft, folder, hashed })
@@ -81,9 +70,7 @@ async function bundle(names: readonly EntryPoint[], { draft, folder, hashed }: T
   const transform = (code: string, file: string): { code: string; moduleSideEffects: boolean } => {
     const isSource = file.startsWith(root) && !file.slice(root.length).includes('/node_modules/')
     if (isSource && !hashed.has(file))
-      throw new Error(
-        `a change to ${file} would not renew the test build; add it to the inputs in ${import.meta.filename}`,
-      )
+      throw new Error(`a change to ${file} would not renew the test build; add it to test/build/inputs.ts`)
     return {
       code: isSource ? withSourcePaths(applyPatches([lateOptimization], file, code), file, folder) : code,
       moduleSideEffects: true,
