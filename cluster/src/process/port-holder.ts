@@ -27,7 +27,7 @@ export function commandOf(pid: number, proc = '/proc'): string {
 /** The data folder of a Synod cluster, from the command line of its launcher, of a node or of the dashboard. */
 export function clusterFolderIn(command: string): string | undefined {
   const [, launcher, folder] =
-    /\/launcher\/main\.ts (.+)$|\/main\.ts (.+)\/(?:n\d+\/node\.yaml|dashboard\/dashboard\.json)$/.exec(
+    /\/launcher\/main\.[jt]s (.+)$|\/main\.[jt]s (.+)\/(?:n\d+\/node\.yaml(?: --begin)?|dashboard\/dashboard\.json)$/.exec(
       command,
     ) ?? []
   return launcher ?? folder

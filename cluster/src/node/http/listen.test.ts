@@ -81,6 +81,8 @@ async function ended(server: ReturnType<typeof createServer>, clients: readonly 
 test.each([
   ['/p/node /p/cluster/src/launcher/main.ts /data/my shop', '/data/my shop'],
   ['/p/node --max-x /p/cluster/src/node/main.ts /data/shop/n2/node.yaml', '/data/shop'],
+  ['node /p/cluster/src/launcher/main.js /data/shop', '/data/shop'],
+  ['node /p/cluster/src/node/main.js /data/shop/n2/node.yaml --begin', '/data/shop'],
   ['python3 -m http.server 8000', undefined],
 ])('%j is the cluster on %s', (command, folder) => {
   expect(clusterFolderIn(command)).toBe(folder)
