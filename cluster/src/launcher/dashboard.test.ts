@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { type ClusterFlags, loadClusterConfig } from '../config/config.ts'
 import { Dashboard, dashboardProgram } from './dashboard.ts'
 import type { DashboardSettings } from './dashboard-settings.ts'
@@ -21,7 +21,7 @@ afterEach(async () => {
   rmSync(data, { recursive: true })
 })
 
-async function startWith(dashboard: string, flags: ClusterFlags = {}): Promise<Launcher> {
+async function startWith(dashboard: string | false, flags: ClusterFlags = {}): Promise<Launcher> {
   const usual = { nodes: 1, data: join(data, 'cluster'), port: await freeBasePort() }
   const config = loadClusterConfig(undefined, { ...usual, ...flags }, data)
   launcher = await Launcher.start(config, { fresh: false, dashboard })
@@ -75,6 +75,14 @@ test('a start is refused if another process took the base port in the meantime',
     const { listen } = JSON.parse((await import('node:fs')).readFileSync(process.argv[2], 'utf8'))
     process.send({ type: 'refused', message: 'port ' + listen.port + ' is taken by another process' })`
   await expect(startWith(program(lose))).rejects.toThrow(/^port \d+ is taken by another process$/)
+})
+
+test('without a dashboard, the base port need not be free', async () => {
+  const port = await freeBasePort()
+  const other = createServer()
+  onTestFinished(() => void other.close())
+  await new Promise<void>(resolve => other.listen(port, '127.0.0.1', resolve))
+  await expectToServe(await startWith(false, { port }), 'is disabled')
 })
 
 test('traces are also taken at --otlp-port, which must be free', async () => {

@@ -91,7 +91,7 @@ export class Launcher {
     try {
       await endLeftovers(config.data)
       // A refused start leaves the folder as it was: nothing is written or removed.
-      await refuseTakenPorts(config)
+      await refuseTakenPorts(config, options.dashboard !== false)
       refuseEnded(end)
       // Unusable files must not replace the settings of the last start.
       let hosts = await prepareTls(config)

@@ -14,8 +14,12 @@ export async function tryPort(host: string, port: number, option?: string): Prom
 }
 
 /** Throws `Failure` if a port is taken. If a process takes a port a moment later, the listener reports it. */
-export async function refuseTakenPorts({ host, port, nodes, otlpPort }: ClusterConfig): Promise<void> {
-  for (let index = 0; index <= nodes; index++) {
+export async function refuseTakenPorts(
+  { host, port, nodes, otlpPort }: ClusterConfig,
+  hasDashboard: boolean,
+): Promise<void> {
+  // Only the dashboard listens on the base port and on the port for traces.
+  for (let index = hasDashboard ? 0 : 1; index <= nodes; index++) {
     try {
       await tryPort(host, port + index)
     } catch (error) {
@@ -23,7 +27,7 @@ export async function refuseTakenPorts({ host, port, nodes, otlpPort }: ClusterC
       throw error
     }
   }
-  if (otlpPort === undefined) return
+  if (otlpPort === undefined || !hasDashboard) return
   if (otlpPort >= port && otlpPort <= port + nodes) {
     const whose =
       otlpPort === port ? 'the base port, which already accepts traces' : `the port of n${otlpPort - port}`
