@@ -41,8 +41,9 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
   if (!config.requireToken) checkListenAddress(config.listen.host, config.token)
   writableFolder(config.data)
   const output = new LogOutput(config.logFile)
+  const secrets = [config.secret, config.acceptedSecret, config.token]
   const needsCopy = parts.hasLauncher !== true && !output.reachesOperator()
-  const log = withStandardError(logTo(output, { node: config.node }), config.node, () => needsCopy)
+  const log = withStandardError(logTo(output, { node: config.node }), config.node, () => needsCopy, secrets)
   if (config.advice !== undefined) log('warn', config.advice, {})
   const admin = adminToken(config.secret)
   const members = [...config.members, ...(config.later ?? [])]

@@ -85,7 +85,7 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
     'client',
     () => logger,
   )
-  const log = withStandardError(toLogger, 'client', () => logger === undefined)
+  const log = withStandardError(toLogger, 'client', () => logger === undefined, [token])
   const pool = new MemberPool({
     urls,
     environment,

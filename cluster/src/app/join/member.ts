@@ -132,7 +132,8 @@ export class Member {
     resources.add(() => this.#output.close())
     resources.add(flushStandardError)
     const log = withLogger(logTo(this.#output, { node: config.node }), config.node, () => this.#logger)
-    this.#log = withStandardError(log, config.node, () => this.#logger === undefined)
+    const secrets = [config.secret, config.acceptedSecret]
+    this.#log = withStandardError(log, config.node, () => this.#logger === undefined, secrets)
     this.#warn = warningsTo(log, () => this.#logger !== undefined)
     if ('clock' in setTimeout) this.#warn('SYNOD_FAKE_TIMERS', fakeTimers)
     const { server, ca } = options

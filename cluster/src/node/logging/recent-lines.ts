@@ -71,13 +71,14 @@ const credentials = [
   /(:\/\/)[^\s/]+(?=@)/g,
   /\b((?:bearer|basic) )[\w.~+/=-]{8,}/gi,
   /\b(synod_)[0-9a-f]{32,}/g,
+  /(AGE-SECRET-KEY-)[\w-]{16,}/gi,
   // Header values contain spaces.
   /((?:authorization|cookie): )[^"'\n].*/gi,
   // A quoted value may contain escaped quotes, and may itself be escaped.
   /((?:secret|token|password|passwd|pwd|passphrase|authorization|cookie|signature|(?:api|access|secret|private)[_-]?key)\\?["']? ?[=:] ?)(?:"(?:\\.|[^"\\])*"|\\".*?(?<!\\)\\"|'[^']*'|[^\s&]+)/gi,
 ]
 
-function redact(text: string, secrets: readonly (string | undefined)[]): string {
+export function redact(text: string, secrets: readonly (string | undefined)[]): string {
   const forms = secrets.flatMap(secret => (secret ? [secret, JSON.stringify(secret).slice(1, -1)] : []))
   const withoutOwn = forms.reduce((rest, secret) => rest.replaceAll(secret, redacted), text)
   return credentials.reduce((rest, pattern) => rest.replace(pattern, `$1${redacted}`), withoutOwn)

@@ -52,9 +52,9 @@ test('[ND71] the memory limit evicts a message without losing its count', () => 
 
 test('[ND72] an entry shows causes, but no credentials or control characters', () => {
   const cause = new Error('https://ann:p@ss@db.example/?X-Amz-Signature=abc&page=2 Bearer 0123456789abcdef')
-  const err = Object.assign(new Error('denied', { cause }), { headers: { authorization: 'hidden' } })
-  expect(entryText('n1', 'warn', 'a\u001b\nb', { err, absent: undefined })).toBe(
-    'synod: warning on n1: a\\u001b\n  b (err: denied; caused by: ' +
+  const err = Object.assign(new Error('denied sesame', { cause }), { headers: { authorization: 'hidden' } })
+  expect(entryText('n1', 'warn', 'a\u001b\nb', { err, absent: undefined }, ['sesame'])).toBe(
+    'synod: warning on n1: a\\u001b\n  b (err: denied [redacted]; caused by: ' +
       'https://[redacted]@db.example/?X-Amz-Signature=[redacted]&page=2 Bearer [redacted])',
   )
 })

@@ -1,7 +1,7 @@
 /** [ND70] Copies warnings and errors to standard error. All members and clients of a process share one printer. */
 import { createHash } from 'node:crypto'
 import { clearInterval, setInterval } from 'node:timers'
-import { entryText } from './entry-text.ts'
+import { entryText, type Secrets } from './entry-text.ts'
 import type { Log } from './log.ts'
 import { LogOutput } from './log-output.ts'
 import { RepeatLimiter } from './repeat-limiter.ts'
@@ -50,14 +50,25 @@ class Printer {
 }
 
 /** Writes every entry to `log`, and prints warnings and errors while `isEnabled` returns true. */
-export function withStandardError(log: Log, node: string, isEnabled: () => boolean): Log {
+export function withStandardError(
+  log: Log,
+  node: string,
+  isEnabled: () => boolean,
+  secrets: Secrets = [],
+): Log {
   return (level, message, fields = {}) => {
     log(level, message, fields)
     if (level === 'debug' || level === 'info' || !isEnabled()) return
     // These counters change with each repetition.
-    const identity = entryText(node, level, message, { ...fields, count: undefined, restarts: undefined })
+    const identity = entryText(
+      node,
+      level,
+      message,
+      { ...fields, count: undefined, restarts: undefined },
+      secrets,
+    )
     printer ??= new Printer()
-    printer.print(identity, entryText(node, level, message, fields))
+    printer.print(identity, entryText(node, level, message, fields, secrets))
   }
 }
 
