@@ -53,11 +53,19 @@ export class Refused extends DefiniteError {
   readonly reason: Refusal
   /** The index of the rejected operation. */
   readonly operation: number
+  /** True if the library reports `tooLarge` because the cluster is full. The same call can succeed once there is space. */
+  declare readonly isStorageFull?: true
   constructor(reason: Refusal, operation: number, detail: string, trace?: string) {
     super(detail, trace)
     this.reason = reason
     this.operation = operation
   }
+}
+
+/** [AP16] Released programs expect this class, reason and message. */
+export function storageFull(detail: string, trace?: string): Refused {
+  const error = new Refused('tooLarge', 0, `insufficient storage: ${detail}`, trace)
+  return Object.assign(error, { isStorageFull: true } as const)
 }
 
 /** The outcome is unknown: the call may have taken effect, or may still do so. Retry it only if it is idempotent. */

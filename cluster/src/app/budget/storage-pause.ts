@@ -5,7 +5,7 @@ import { storageGrowth } from '../../node/capacity/growth.ts'
 import type { CapacityCheck } from '../model/environment.ts'
 
 export function isStorageFull(error: unknown): boolean {
-  return error instanceof Refused && error.message.startsWith('insufficient storage: ')
+  return error instanceof Refused && error.isStorageFull === true
 }
 
 export class StoragePause {

@@ -1,9 +1,9 @@
 /** [ER9, ER10] One eraser's access to the marker of its tenant. Each write is conditional on the version last read. */
 import type { Operation } from '@synod/actors'
 import { supports } from '@synod/runtime/protocol'
-import { Refused } from '../../client/errors.ts'
 import { type Attempt, type Found, untilCommitted } from '../../client/optimistic-retry.ts'
 import type { Log } from '../../node/logging/log.ts'
+import { isStorageFull } from '../budget/storage-pause.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
@@ -127,8 +127,7 @@ export class ErasureMarker {
       }
       return result
     } catch (error) {
-      const isFull = error instanceof Refused && error.message.includes('insufficient storage')
-      if (!isFull || write?.op !== 'put') throw error
+      if (!isStorageFull(error) || write?.op !== 'put') throw error
       // A full cluster accepts only deletions from a client, and erasing is a way to free space.
       this.#isStorageFull = true
       log('warn', 'the cluster is too full to record an erasure: if it is interrupted, erase again')

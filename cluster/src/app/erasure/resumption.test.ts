@@ -1,7 +1,7 @@
 /** Erasures whose client stops at some request. The members have no definitions. */
 import { type Application as Outside, Simulation } from '@synod/runtime/simulation'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { Refused } from '../../client/errors.ts'
+import { storageFull } from '../../client/errors.ts'
 import type { Application } from '../application/application.ts'
 import { ErasureBlocked, ErasureIncomplete } from '../model/erasure/errors.ts'
 import { type ErasurePhase, type ErasureRow, erasureKey } from '../model/erasure/marker-format.ts'
@@ -170,8 +170,7 @@ test('[ER9] a client erases without a marker while the cluster is full', () =>
       operations,
       ...rest
     ) {
-      if (operations.some(({ op }) => op === 'put'))
-        throw new Refused('tooLarge', 0, 'insufficient storage: n1 is full')
+      if (operations.some(({ op }) => op === 'put')) throw storageFull('n1 is full')
       return await commitAlone.call(this, operations, ...rest)
     })
     onTestFinished(() => full.mockRestore())

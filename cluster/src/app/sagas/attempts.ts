@@ -90,7 +90,7 @@ export class Attempts {
       const graceEndsMs = nowMs + sagaLimits.leaseMs
       const leaveAtMs = shutdownMs() - shutdownGraceMs
       if (nowMs >= timeoutAtMs) call.abort(`it timed out after ${timeoutMs} ms`, graceEndsMs, 'TimeoutError')
-      if (nowMs >= leaveAtMs) call.abort(shuttingDown, shutdownMs())
+      if (nowMs >= leaveAtMs) call.abortForShutdown(shuttingDown, shutdownMs())
       if (!client.holds(fence)) call.abort('another process took over the saga', graceEndsMs)
       if (nowMs >= client.leaseEndsMs) call.abort('its lease could not be renewed', never)
       if (nowMs >= call.abandonAtMs) break
@@ -106,8 +106,7 @@ export class Attempts {
   }
 
   /** For a call that was abandoned, or threw an error that does not reject its step. */
-  failureOf({ end, error, abortReason }: Invocation, attempt: Attempt): Failed {
-    const isShutdown = abortReason?.message === shuttingDown
+  failureOf({ end, error, abortReason, isShutdown }: Invocation, attempt: Attempt): Failed {
     if (end === undefined) {
       const failed = this.failed(
         attempt,

@@ -8,6 +8,8 @@ export class Invocation {
   readonly ended: Promise<void>
   /** When the supervisor stops waiting. */
   abandonAtMs = Number.POSITIVE_INFINITY
+  /** Whether the first reason for an abort was the shutdown of this process. */
+  isShutdown = false
   /** Created on demand, because only calls need a signal, and it is expensive. */
   #controller: AbortController | undefined
 
@@ -42,6 +44,11 @@ export class Invocation {
   /** Lets the returned value be garbage-collected. */
   dropValue(): void {
     if (this.hasSucceeded) this.end = { value: undefined }
+  }
+
+  abortForShutdown(message: string, abandonAtMs: number): void {
+    this.isShutdown ||= this.abortReason === undefined
+    this.abort(message, abandonAtMs)
   }
 
   /** The first reason counts, and the earliest time. */

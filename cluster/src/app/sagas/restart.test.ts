@@ -157,6 +157,7 @@ test.each([
       await cluster.settles('parked')
       await sagas.retry(flows, 'a')
       expect((await cluster.settles('parked')).waitingFor).toMatch(/^middle: .*confirm that with skip$/)
+      expect((await cluster.settles('parked')).needsConfirmation).toBe(true)
       await sagas[command](flows, 'a')
     }
     await cluster.settles('completed')

@@ -2,7 +2,7 @@
 
 import type { Operation, OperationResult, ScanAnswer, SessionRequest } from '@synod/actors'
 import { ClaimPolicy } from '../../client/claim-policy.ts'
-import { Refused, Unavailable } from '../../client/errors.ts'
+import { Refused, storageFull, Unavailable } from '../../client/errors.ts'
 import type { Committer, Found, OnKey, PrefetchedRows } from '../../client/optimistic-retry.ts'
 import type { AgeBound } from '../../client/read-options.ts'
 import { type CallResponse, readError, results } from '../../client/responses.ts'
@@ -112,7 +112,7 @@ export class Store {
     const reason = this.#capacityError(storageGrowth.rows)
     if (reason === undefined) return
     if ((this.#capacityError(storageGrowth.change) === undefined || isSmaller()) && !isLarger()) return
-    throw new Refused('tooLarge', 0, `insufficient storage: ${reason}`)
+    throw storageFull(reason)
   }
 
   /** A clock that advances only between ticks, so that it measures waiting and not the CPU time of other calls. */
@@ -293,7 +293,7 @@ function recordRetry({ spans = [] }: Caller, reason: RetryReason): void {
 /** A client's member rejects these before its session does. As on a member, they are `Refused`. */
 function commitResults(response: CallResponse): readonly OperationResult[] {
   if (response.type === 'failed' && response.status === 'insufficientStorage')
-    throw new Refused('tooLarge', 0, `insufficient storage: ${response.detail}`, response.trace)
+    throw storageFull(response.detail, response.trace)
   if (response.type === 'failed' && response.status === 'invalid')
     throw new Refused('invalid', 0, response.detail, response.trace)
   return results(response)

@@ -1,5 +1,6 @@
 /** The requests and responses of `/admin/sagas`, shared by nodes and their clients. */
 import type { Json } from '@synod/runtime/protocol'
+import { asksForConfirmation } from './compat/saga-status.ts'
 
 export const sagaCommands = ['cancel', 'retry', 'skip', 'restart'] as const
 export type SagaCommandName = (typeof sagaCommands)[number]
@@ -108,6 +109,7 @@ interface RunProgress extends SagaId {
 
 /** The library's `SagaStatus`. */
 export interface SagaDetails extends RunProgress {
+  readonly needsConfirmation?: boolean
   readonly at?: number
   readonly args?: Json
   readonly unusedSignals?: Readonly<Record<string, Json>>
@@ -191,6 +193,7 @@ export function applicableCommands({
   steps,
   parent,
   waitingFor,
+  needsConfirmation = asksForConfirmation(waitingFor),
 }: SagaDetails): SagaCommandName[] {
   if (state === 'completed') return []
   if (state === 'compensated') return parent === undefined && waitingFor === undefined ? ['restart'] : []
@@ -200,7 +203,6 @@ export function applicableCommands({
   if (failure === undefined) commands.push('cancel')
   else if (hasParkedStep) commands.push('skip')
   // [WF15]
-  if (failure === undefined && hasParkedStep && waitingFor?.endsWith('confirm that with skip'))
-    commands.push('skip')
+  if (failure === undefined && hasParkedStep && needsConfirmation) commands.push('skip')
   return commands
 }

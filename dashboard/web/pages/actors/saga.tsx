@@ -50,7 +50,7 @@ export function Saga({ saga }: Props): ReactNode {
       id: name,
       words: <StepName name={name} request={request} />,
       state: isParked ? 'unexpected' : marks[state],
-      seen: <StepOutcome step={step} />,
+      seen: <StepOutcome step={step} hasRunFailed={failure !== undefined} />,
       afterMs: endedMs && endedMs - (requests[0]?.atMs ?? 0),
     }
   })
@@ -81,11 +81,17 @@ export function Saga({ saga }: Props): ReactNode {
   )
 }
 
-function StepOutcome({ step }: { readonly step: SagaStep }): ReactNode {
+function StepOutcome({
+  step,
+  hasRunFailed,
+}: {
+  readonly step: SagaStep
+  readonly hasRunFailed: boolean
+}): ReactNode {
   const { error, result } = step
   return (
     <>
-      {stepStateText(step)}
+      {stepStateText(step, hasRunFailed)}
       {error !== undefined && <p className="font-normal">{error}</p>}
       {result !== undefined && <p className="line-clamp-4 font-code font-normal text-ink2">{result}</p>}
     </>

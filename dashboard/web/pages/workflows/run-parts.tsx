@@ -57,9 +57,9 @@ export function StateSign({ state }: Pick<SagaView, 'state'>): ReactNode {
 
 const labels: Readonly<Record<string, string>> = { inDoubt: 'in doubt', timedOut: 'timed out' }
 
-export function stepStateText({ state, isParked, failedAttempts, error }: SagaStep): string {
+export function stepStateText({ state, isParked, failedAttempts }: SagaStep, hasRunFailed: boolean): string {
   const parts = [labels[state] ?? state]
-  const isCompensation = state === 'done' && !error?.endsWith('confirm that with skip')
+  const isCompensation = state === 'done' && hasRunFailed
   if (isParked) parts.push(isCompensation ? 'compensation parked' : 'parked')
   if (failedAttempts > 0) parts.push(counted(failedAttempts, 'failed attempt'))
   return parts.join(', ')

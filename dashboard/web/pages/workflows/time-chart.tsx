@@ -71,7 +71,7 @@ export function TimeChart({ run }: { readonly run: RunView }): ReactNode {
       </div>
       <ol aria-label="Steps">
         {rows.map(row => (
-          <StepRow key={row.id} row={row} axis={axis} />
+          <StepRow key={row.id} row={row} axis={axis} hasRunFailed={run.failure !== undefined} />
         ))}
       </ol>
       <p className="flex flex-wrap gap-x-4 pt-2 text-ink2 text-label">
@@ -89,7 +89,15 @@ function barText({ kind, fromMs, toMs, isOpen }: Bar): string {
   return `${exactTime(fromMs)} ${kind}, ${durationText(toMs - fromMs)}${isOpen ? ', unfinished' : ''}`
 }
 
-function StepRow({ row, axis }: { readonly row: Row; readonly axis: Axis }): ReactNode {
+function StepRow({
+  row,
+  axis,
+  hasRunFailed,
+}: {
+  readonly row: Row
+  readonly axis: Axis
+  readonly hasRunFailed: boolean
+}): ReactNode {
   const { id, step, bars } = row
   const [isExpanded, setExpanded] = useState(false)
   const percent = (ms: number): string => `${(100 * ms) / axis.spanMs}%`
@@ -130,7 +138,7 @@ function StepRow({ row, axis }: { readonly row: Row; readonly axis: Axis }): Rea
         <span
           className={`max-[1100px]:col-span-full ${step.isParked || step.state === 'rejected' ? 'font-semibold' : 'text-ink2'}`}
         >
-          {stepStateText(step)}
+          {stepStateText(step, hasRunFailed)}
           {step.child !== undefined && (
             <>
               , <RunLink run={step.child}>open child</RunLink>

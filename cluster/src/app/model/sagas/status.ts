@@ -15,6 +15,7 @@ import {
   sagaState,
 } from './journal.ts'
 import type { StoredJournal } from './journal-format.ts'
+import { unconfirmedStep } from './restart.ts'
 
 /** The progress of one saga step. */
 export interface StepStatus {
@@ -58,6 +59,8 @@ export interface SagaStatus {
   readonly state: SagaState
   /** What the saga waits for, like `charge: connection refused`. Missing in a final state, unless `onFailure` is still due. */
   readonly waitingFor?: string
+  /** While a step is parked: whether a restart changed its input, which `skip` confirms. */
+  readonly needsConfirmation?: boolean
   /** The start date in Unix milliseconds, while the saga waits for it. */
   readonly at?: number
   /** The values of stored signals that no step has used, by signal name. */
@@ -121,6 +124,7 @@ export function statusOf(type: string, key: string, journal: StoredJournal): Sag
     key,
     state: sagaState(journal),
     waitingFor: waitingFor(journal),
+    needsConfirmation: steps.some(step => step.isParked) ? needsConfirmation(journal) : undefined,
     at: journal.startAtMs ?? undefined,
     unusedSignals:
       unused.length === 0 ? undefined : Object.fromEntries(unused.map(({ name, value }) => [name, value])),
@@ -138,6 +142,11 @@ export function statusOf(type: string, key: string, journal: StoredJournal): Sag
     },
     traceId: journal.traceId ?? journal.trace?.traceparent.split('-')[1],
   }) as SagaStatus
+}
+
+function needsConfirmation(journal: StoredJournal): boolean {
+  const hasConflict = journal.workflow?.conflict !== undefined && journal.steps[0]?.parked === 'replay'
+  return hasConflict || unconfirmedStep(journal) !== undefined
 }
 
 export function waitingFor(journal: StoredJournal): string | undefined {
