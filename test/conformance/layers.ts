@@ -397,7 +397,7 @@ export function linterRules(): string {
       const closed = [...forbiddenFor(name), '!**/*.fixture.ts']
       return rule(files, closed, `Of the other packages, ${name} may import ${names}. ${table}`)
     }),
-    compatRule('runtime', '**'),
+    compatRule('runtime', '**', ['!./compat/rejection.ts']),
     ...Object.entries(trees).flatMap(([tree, { closed: own, shared = [], layers }]) => {
       const closed = [...forbiddenFor(tree.split('/')[0] ?? ''), ...own]
       const folders = foldersOf(tree)
@@ -431,12 +431,12 @@ export function linterRules(): string {
 }
 
 /** Closes a package's `compat/` to these files. It replaces their earlier rule, and so repeats its patterns. */
-function compatRule(name: string, files: string) {
+function compatRule(name: string, files: string, allowed: readonly string[] = []) {
   const tree = `${name}/src`
   const exempt = [...compatEntryPoints.filter(file => dirname(file) === tree), `${tree}/compat/**`]
   return rule(
     [`${tree}/${files}`, ...exempt.map(path => `!${path}`), ...tests],
-    [...forbiddenFor(name), ...(trees[tree]?.closed ?? []), '**/compat/**'],
+    [...forbiddenFor(name), ...(trees[tree]?.closed ?? []), '**/compat/**', ...allowed],
     `${tree} may import only the packages below it, and only its entry point may import compat/. ${table}`,
   )
 }

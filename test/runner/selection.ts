@@ -51,6 +51,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/launcher/dashboard.test.ts',
   'cluster/src/launcher/launcher.test.ts',
   'cluster/src/launcher/port.test.ts',
+  'cluster/src/node/logging/standard-error.test.ts',
   'cluster/src/node/socket/large-answers.test.ts',
   'dashboard/server/traces/otlp/batch-decoder.test.ts',
   'dashboard/web/timeline/simulated.test.ts',

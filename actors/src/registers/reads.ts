@@ -152,7 +152,7 @@ function settle(
   if (ageMs !== undefined) ask.ageMs = Math.max(ask.ageMs ?? 0, ageMs)
   if (ask.room < 0) {
     const detail = `the ${ask.values.length} values are larger than ${mebibytes(limits.resultBytes)}: read fewer at once`
-    end({ state, out }, ask, { type: 'read', status: 'refused', detail })
+    end({ state, out }, ask, { type: 'read', status: 'refused', reason: 'tooLarge', detail })
   } else if (ask.missing === 0) {
     const values = ask.values.filter(one => one !== undefined)
     end({ state, out }, ask, {

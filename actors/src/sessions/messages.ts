@@ -133,6 +133,8 @@ export type ReadAnswer =
   | {
       readonly type: 'read'
       readonly status: 'unavailable' | 'overloaded' | 'refused'
+      /** Set if a read of fewer keys can succeed. Releases before 0.5.0 omit and ignore it. */
+      readonly reason?: 'tooLarge'
       readonly detail: string
       readonly tag?: number
     }

@@ -85,7 +85,7 @@ export function onKeysRead(
   if (ask.keys.length > 1) ask.room -= sizeOfValues(message.values)
   if (message.values.length < call.work.positions.length || ask.room < 0) {
     const detail = `the ${ask.keys.length} values are larger than ${mebibytes(limits.resultBytes)}: read fewer at once`
-    endRead(context, ask, 'refused', detail)
+    endRead(context, ask, 'refused', detail, 'tooLarge')
     return
   }
   for (const [at, position] of call.work.positions.entries()) {
@@ -152,12 +152,13 @@ function endRead(
   ask: ReadAsk,
   status: 'unavailable' | 'overloaded' | 'refused',
   detail: string,
+  reason?: 'tooLarge',
 ): void {
   context.state.asks.delete(ask.number)
   for (const call of context.state.calls.values()) {
     if (call.work.kind === 'read' && call.work.ask === ask.number) closeCall(context, call)
   }
-  say(context, ask.asker, { type: 'read', status, detail })
+  say(context, ask.asker, { type: 'read', status, detail, ...(reason && { reason }) })
 }
 
 function say(context: SessionContext, asker: Caller, result: ReadAnswer): void {

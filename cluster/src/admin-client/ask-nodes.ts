@@ -3,8 +3,10 @@ import type { ShardMap } from '@synod/actors'
 import type { ClusterView } from '../launcher/http.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { answerOf, type FoundCluster, getJson, type NodeAt, request, wasNotSent } from './find-cluster.ts'
+import { factsOf, RequestFailure } from './request-failure.ts'
 
-export type NodeAnswer<Answer> = NodeAt & ({ readonly answer: Answer } | { readonly problem: string })
+export type NodeAnswer<Answer> = NodeAt &
+  ({ readonly answer: Answer } | { readonly problem: string; readonly isUnauthorized?: boolean })
 
 /** @deprecated */
 export type Told<Answer> = NodeAnswer<Answer>
@@ -46,7 +48,8 @@ export async function askAll<Answer>(found: FoundCluster, path: string): Promise
       } catch (error) {
         if (!(error instanceof Failure)) throw error
         if (error.exitCode === exitCode.usage) refusals.push(error)
-        return { id, url, problem: error.message }
+        const { isUnauthorized } = factsOf(error)
+        return { id, url, problem: error.message, ...(isUnauthorized && { isUnauthorized }) }
       }
     }),
   )
@@ -105,7 +108,9 @@ export async function orderAny<Answer>(
     )
     if (response !== undefined) return (await answerOf(response, url, effect)) as Answer
   }
-  throw effect === undefined ? last : new Failure(`${last.message}; ${effect}`)
+  throw effect === undefined
+    ? last
+    : new RequestFailure(`${last.message}; ${effect}`, { isOutcomeUnknown: true })
 }
 
 export function nodeNamed(found: FoundCluster, id: string): NodeAt {

@@ -8,6 +8,7 @@ import { listed } from '../text/format.ts'
 import { askAny, orderAny } from './ask-nodes.ts'
 import type { FoundCluster } from './find-cluster.ts'
 import { followPlan } from './follow-plan.ts'
+import { factsOf } from './request-failure.ts'
 
 /** Nodes that could take over may be busy, or start. */
 const takersWithinMs = 20_000
@@ -50,7 +51,7 @@ async function requestDrain(found: FoundCluster, node: string): Promise<void> {
       await orderAny(found, '/nodes', order, 'POST', undefined, earlierEffect)
       return
     } catch (error) {
-      const isUnknown = error instanceof Failure && error.message.includes('may have taken effect')
+      const isUnknown = factsOf(error).isOutcomeUnknown
       if (!isUnknown || attempt === maxDrainRequests) throw error
     }
   }

@@ -11,13 +11,11 @@ export interface NodeRequest {
   readonly signal: AbortSignal
 }
 
-export const notSent = 'the request was not sent'
-
 export class NotSent extends Error {
   readonly reason: string
 
   constructor(reason: string, options?: ErrorOptions) {
-    super(`${reason} (${notSent})`, options)
+    super(`${reason} (the request was not sent)`, options)
     this.reason = reason
   }
 }

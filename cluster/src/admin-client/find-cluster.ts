@@ -4,16 +4,18 @@ import { join, resolve } from 'node:path'
 import type { Command } from 'commander'
 import { clusterLine } from '../config/command.ts'
 import { isLoopback } from '../config/endpoint.ts'
-import { advertisedNodes, handshakeFailed, handshakeProblem, trustCaFile } from '../config/tls-client.ts'
+import { advertisedNodes, handshakeProblem, trustCaFile } from '../config/tls-client.ts'
 import { readRunning } from '../launcher/running.ts'
 import { adminToken } from '../node/http/auth/access.ts'
 import { relayHeaders } from '../node/http/relay-headers.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { serverAt } from '../process/port-token.ts'
 import { isAlive } from '../process/process-id.ts'
-import { notSent, reasonOf } from './entry-point.ts'
+import { problemReasonIn } from './compat/responses.ts'
+import { reasonOf } from './entry-point.ts'
 import { addRoutes, type NodeAt, routedFetch, setEntryPoints } from './node-routes.ts'
 import { dataHelp, usualData } from './paths.ts'
+import { factsOf, networkFacts, RequestFailure } from './request-failure.ts'
 import { tlsServerNameOption } from './tls-server-name.ts'
 
 export interface WhereOptions {
@@ -199,27 +201,21 @@ export function sendRequest(url: string | URL, call: AdminCall): Promise<Respons
 export async function request(url: string, call: AdminCall): Promise<Response> {
   const { timeoutMs = defaultTimeoutMs } = call
   return sendRequest(url, call).catch((error: unknown) => {
-    const problem = handshakeProblem(error)
-    if (problem !== undefined) {
-      const remedy = problem.includes('host name')
-        ? "; behind a port forward, pass the certificate's name with --tls-server-name"
-        : ''
-      throw new Failure(`${new URL(url).origin}: ${problem}${remedy}`)
-    }
+    const nameRemedy = "; behind a port forward, pass the certificate's name with --tls-server-name"
+    const problem = handshakeProblem(error, '--ca-file', nameRemedy)
+    if (problem !== undefined)
+      throw new RequestFailure(`${new URL(url).origin}: ${problem}`, { wasNotSent: true })
     const isLate = error instanceof Error && error.name === 'TimeoutError'
-    throw new Failure(
+    throw new RequestFailure(
       `${url} does not respond${isLate ? ` within ${timeoutMs / 1000} s` : `: ${reasonOf(error)}`}`,
+      networkFacts(error),
     )
   })
 }
 
 /** Whether `request` failed before it sent anything. */
-export function wasNotSent({ message }: Failure): boolean {
-  return (
-    /ECONNREFUSED|ENOTFOUND|before secure TLS connection/.test(message) ||
-    message.includes(handshakeFailed) ||
-    message.includes(notSent)
-  )
+export function wasNotSent(failure: Failure): boolean {
+  return factsOf(failure).wasNotSent === true
 }
 
 /** The consequence of a request that got this answer. */
@@ -241,7 +237,7 @@ export async function answerOf(response: Response, url: string, earlierEffect?: 
   const isJson = /\bjson\b/.test(response.headers.get('content-type') ?? '')
   const body: unknown = isJson && text !== '' ? JSON.parse(text) : text
   if (response.ok) return body
-  const { detail, type, trace } = (isJson ? body : {}) as Readonly<Record<string, unknown>>
+  const { detail, type, trace, reason } = (isJson ? body : {}) as Readonly<Record<string, unknown>>
   const code = wrongUsage.includes(type) ? exitCode.usage : exitCode.failed
   if (typeof detail !== 'string') throw new Failure(`${url} returned HTTP ${response.status}`, code)
   const usual = remedies[String(type)] ?? ''
@@ -251,7 +247,12 @@ export async function answerOf(response: Response, url: string, earlierEffect?: 
     response.status >= 500 && typeof trace === 'string'
       ? `\nrequest trace: ${clusterLine('trace', trace)}`
       : ''
-  throw new Failure(`${detail}${remedy}${more}`, code)
+  const facts = {
+    isOutcomeUnknown: earlierEffect !== undefined || type === 'urn:synod:problem:outcome-unknown',
+    isUnauthorized: type === 'urn:synod:problem:unauthorized',
+    isStateCorrupt: (reason ?? problemReasonIn(detail)) === 'stateCorrupt',
+  }
+  throw new RequestFailure(`${detail}${remedy}${more}`, facts, code)
 }
 
 export async function getJson(url: string, token: string | undefined, timeoutMs?: number): Promise<unknown> {

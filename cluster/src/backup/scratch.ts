@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { setImmediate as nextRound } from 'node:timers/promises'
 import { getHeapStatistics } from 'node:v8'
 import type { CopyDisk, Walk } from '@synod/actors'
+import { isOutOfSpace } from '@synod/runtime/disk-space'
 import { openDeferredFile, openStateFile, type StandaloneStateFile, StorageError } from '@synod/runtime/host'
 import { codeOf, Failure, systemProblem } from '../process/failure.ts'
 import { BackgroundSync, syncFile } from './background-sync.ts'
@@ -142,9 +143,10 @@ export class Scratch {
   /** Turns an error of these files into a `Failure` with its remedy. Returns any other error unchanged. */
   explain(error: unknown): unknown {
     if (!(error instanceof Error)) return error
-    const isOwn = error.message.includes(this.#id) || ('path' in error && error.path === this.#folder)
+    const path = 'path' in error ? String(error.path) : ''
+    const isOwn = path.includes(this.#id) || path === this.#folder
     if (!isOwn) return error instanceof StorageError ? new Failure(error.message) : error
-    const isFull = codeOf(error) === 'ENOSPC' || error.message.includes('the disk is full')
+    const isFull = isOutOfSpace(error)
     const cause = isFull ? 'the disk is full' : (systemProblem(error) ?? error.message)
     return new Failure(this.#problem(cause))
   }

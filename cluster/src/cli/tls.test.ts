@@ -86,7 +86,7 @@ test.each([
   [403, 'keyspace permissions or the operator role'],
   [503, 'cannot verify the token'],
 ])('the client explains HTTP status %i in terms of the token', (status, cause) => {
-  expect(troubleWith('https://n1.test', new Error(`Unexpected server response: ${status}`))).toContain(cause)
+  expect(troubleWith('https://n1.test', Object.assign(new Error('rejected'), { status }))).toContain(cause)
 })
 
 test.for(['P-256', 'brainpoolP256r1'])(

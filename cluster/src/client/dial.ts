@@ -18,9 +18,14 @@ export function socketTo(
   handshakeMs: number,
   tls?: ClientTls,
 ): WebSocket {
+  let status: number | undefined
   const options = {
     ...tls,
     finishRequest(request: ClientRequest): void {
+      // `ws` reports the status only in the message of the error that its own listener raises.
+      request.prependOnceListener('response', response => {
+        status = response.statusCode
+      })
       request.once('socket', socket => socket instanceof TLSSocket && avoidLegacyCertificates(socket)).end()
     },
     perMessageDeflate: false,
@@ -34,12 +39,13 @@ export function socketTo(
       ...(token === undefined ? {} : { Authorization: `Bearer ${token}` }),
     },
   }
-  return new WebSocket(`${url.replace(/^http/i, 'ws').replace(/\/$/, '')}/client`, options)
+  const socket = new WebSocket(`${url.replace(/^http/i, 'ws').replace(/\/$/, '')}/client`, options)
+  return socket.on('error', error => status !== undefined && Object.assign(error, { status }))
 }
 
 /** The HTTP status with which a server rejected the upgrade. */
 export function statusIn(error: Error): string | undefined {
-  return /Unexpected server response: (\d+)/.exec(error.message)?.[1]
+  return 'status' in error ? String(error.status) : undefined
 }
 
 /** `http://127.0.0.1:8001: connect ECONNREFUSED 127.0.0.1:8001` */

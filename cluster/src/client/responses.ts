@@ -1,6 +1,7 @@
 /** Converts a node's response to results, or to an error that says whether the call took effect. */
 import type { OperationResult, ReadAnswer, ScanAnswer, TransactAnswer } from '@synod/actors'
 import type { SocketFailure } from '../node/socket/socket-frame.ts'
+import { lacksFollowerReads } from './compat/rejections.ts'
 import type { NoAnswer } from './connection.ts'
 import { DefiniteError, IndefiniteError, Refused, TokenRejected, Unavailable } from './errors.ts'
 import { type Traced, withTrace } from './trace-hint.ts'
@@ -60,8 +61,7 @@ export function readError(response: CallResponse): Error {
   }
   if (response.type === 'transacted' || response.status === 'ok')
     return new Error(`unexpected response to a read: ${response.type}`)
-  // The client has validated the value, so the node does not know the field.
-  if (response.status === 'invalid' && response.detail.includes('maxAgeMs'))
+  if (response.status === 'invalid' && lacksFollowerReads(response.detail))
     return new DefiniteError(
       'follower reads need release 0.3.0: upgrade this node, or omit maxAgeMs',
       response.trace,

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import tls from 'node:tls'
-import { describeTlsError } from '@synod/runtime/tls-errors'
+import { describeTlsError, isUntrustedCertificate } from '@synod/runtime/tls-errors'
 import { ConfigError } from './config-error.ts'
 import { parseCertificates } from './tls-files.ts'
 import { avoidLegacyCertificates, type Chain, trustAnchors, trustedPemHeader } from './x509.ts'
@@ -79,13 +79,16 @@ function isHttps(url: string): boolean {
   return url.startsWith('https:')
 }
 
-export const handshakeFailed = 'TLS handshake failed'
-
 /** Explains an error of a socket or of `fetch` if it is a failed handshake, in which case no request was sent. */
-export function handshakeProblem(error: unknown, caOption = '--ca-file'): string | undefined {
+export function handshakeProblem(
+  error: unknown,
+  caOption = '--ca-file',
+  nameRemedy = '',
+): string | undefined {
   if (!(error instanceof Error)) return undefined
   const cause = describeTlsError(error)
-  if (cause === undefined) return handshakeProblem(error.cause, caOption)
-  const remedy = cause.includes('trusted CA') ? `; pass the cluster's CA with ${caOption}` : ''
-  return `${handshakeFailed}: ${cause}${remedy}`
+  if (cause === undefined) return handshakeProblem(error.cause, caOption, nameRemedy)
+  const { code = '' } = error as NodeJS.ErrnoException
+  const remedy = isUntrustedCertificate(code) ? `; pass the cluster's CA with ${caOption}` : ''
+  return `TLS handshake failed: ${cause}${code === 'ERR_TLS_CERT_ALTNAME_INVALID' ? nameRemedy : remedy}`
 }

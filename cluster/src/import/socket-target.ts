@@ -6,6 +6,7 @@ import { type InitialStateRecord, initialStateKey } from '../app/calls/initial-s
 import type { MemberResponse } from '../app/groups/remote/client-protocol.ts'
 import { keyspace as actorKeyspace } from '../app/model/actors/keys.ts'
 import type { ClusterTime } from '../app/model/environment.ts'
+import { isReadTooLarge } from '../client/compat/rejections.ts'
 import type { Connection } from '../client/connection.ts'
 import type { Found, OnKey } from '../client/optimistic-retry.ts'
 import { type Request, requestOf, toBeFilledIn } from '../client/request.ts'
@@ -67,7 +68,7 @@ export class SocketTarget implements Target {
     while (values.length < names.length) {
       const keys = names.slice(values.length, values.length + maxReadKeys).map(key => ({ keyspace, key }))
       const response = await this.#send({ type: 'read', keys }, keys[0])
-      if (response.type === 'read' && response.status === 'refused' && /\bMiB\b/.test(response.detail))
+      if (response.type === 'read' && response.status === 'refused' && isReadTooLarge(response))
         throw new Retryable('tooLarge', response.detail)
       if (response.type !== 'read' || response.status !== 'ok') throw errorOf(response)
       values.push(...response.values)

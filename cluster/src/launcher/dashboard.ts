@@ -12,7 +12,6 @@ import { baseUrl } from './addresses.ts'
 import type { DashboardSettings } from './dashboard-settings.ts'
 import { dashboardFile, dashboardFolder } from './data/data-folder.ts'
 import { NodeProcess, type NodeSpec, type Note } from './node-process.ts'
-import { isForPort } from './port.ts'
 import { stillStarting, writeJson } from './running.ts'
 
 /** Started by its path: this package imports no code of the dashboard, and an installation may lack it. */
@@ -47,7 +46,7 @@ export class Dashboard {
     }
     if (program === false || !existsSync(program)) return
     const heard = (dashboard: NodeProcess) => {
-      if (isForPort(dashboard.detail, config.port)) this.#taken ??= dashboard.detail
+      if (dashboard.isPortTaken) this.#taken ??= dashboard.detail
       if (dashboard.state !== 'starting') {
         this.#isOverdue = false
         this.#settled.resolve()

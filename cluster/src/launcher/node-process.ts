@@ -12,9 +12,10 @@ import { type FaultRequest, withFirstFaults } from '../node/admin/faults.ts'
 import { nodeEnvironment } from '../process/node-flags.ts'
 import type { ToLauncher } from '../process/parent.ts'
 import { type ProcessId, processId } from '../process/process-id.ts'
+import { takenPortIn } from './compat/taken-port.ts'
 import { exitReason, memoryKills } from './exit-reason.ts'
 import { openOutput } from './output-file.ts'
-import { isForPort, takenNow, tryPort } from './port.ts'
+import { takenNow, tryPort } from './port.ts'
 
 export type NodeState = 'starting' | 'ready' | 'paused' | 'waiting' | 'killed' | 'refused' | 'stopped'
 
@@ -69,6 +70,7 @@ export class NodeProcess {
   /** The state before the pause: ready or starting. */
   #beforePause: NodeState = 'starting'
   #detail = ''
+  #takenPort: number | undefined
   #sinceMs = Date.now()
   /** The reason that the process reported before it ended. */
   #failure = ''
@@ -93,6 +95,10 @@ export class NodeProcess {
   get process(): ProcessId | undefined {
     return this.#id
   }
+  get isPortTaken(): boolean {
+    return this.#state === 'refused' && this.#takenPort === this.spec.listen.port
+  }
+
   get detail(): string {
     return this.#detail
   }
@@ -204,6 +210,7 @@ export class NodeProcess {
         this.#note('refused', { why: message.message })
         // It stays down, so there is nothing to try again.
         if (this.#state === 'killed' || this.#state === 'stopped') return
+        this.#takenPort = message.takenPort ?? takenPortIn(message.message)
         this.#set('refused', message.message)
         return
       case 'troubled':
@@ -258,8 +265,8 @@ export class NodeProcess {
 
   /** The reason may be solved while the other nodes serve: they need not stop for this one. */
   #afterRefusal(): void {
-    const { listen, restart } = this.spec
-    if (isForPort(this.#detail, listen.port)) this.#waitForPort()
+    const { restart } = this.spec
+    if (this.isPortTaken) this.#waitForPort()
     else if (restart) {
       this.#set('refused', `${this.#detail}; retrying in ${this.#backoffMs / 1000} s`)
       this.#startAfterDelay()

@@ -36,11 +36,6 @@ export async function refuseTakenPorts(
   await tryPort(host, otlpPort, '--otlp-port')
 }
 
-/** Whether a node was refused because of its port. The text is the one of `listen`. */
-export function isForPort(message: string, port: number): boolean {
-  return message.startsWith(`port ${port} is taken `)
-}
-
 /**
  * The message for a process of a running cluster. It cannot choose another port, because the others know it by this
  * one.

@@ -9,7 +9,7 @@ import { bytesToImport, importSegments, machineOf, replicaType } from '@synod/ac
 import { type DiskStorage, monotonicMs, openSqlite, StorageError } from '@synod/runtime/host'
 import { actorId, supports } from '@synod/runtime/protocol'
 import { markConversion, unmarkConversion } from '../process/conversion-marker.ts'
-import { Failure } from '../process/failure.ts'
+import { Failure, failureFrom } from '../process/failure.ts'
 import { inMb } from './capacity/messages.ts'
 import type { Log } from './logging/log.ts'
 import type { OpenData } from './open-data.ts'
@@ -46,7 +46,7 @@ export async function convertData(
       unmarkConversion(folder)
     }
   } catch (error) {
-    throw error instanceof StorageError ? new Failure(error.message) : error
+    throw error instanceof StorageError ? failureFrom(error) : error
   }
 }
 

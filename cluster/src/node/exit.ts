@@ -2,7 +2,7 @@
 
 import { errorMessage } from '@synod/runtime/errors'
 import { ConfigError } from '../config/config-error.ts'
-import { exitCode, Failure, systemProblem } from '../process/failure.ts'
+import { exitCode, Failure, PortTaken, systemProblem } from '../process/failure.ts'
 import { parent } from '../process/parent.ts'
 import { logToStderr } from '../text/printable.ts'
 
@@ -11,6 +11,7 @@ const maxReasonLength = 300
 
 /** Exits after a startup error. */
 export function exitAfterFailedStart(error: unknown): never {
+  if (error instanceof PortTaken) exitWithoutRestart(error.message, error.exitCode, error.port)
   const known = error instanceof Failure || error instanceof ConfigError
   if (known) exitWithoutRestart(error.message, error instanceof Failure ? error.exitCode : exitCode.usage)
   const stack = error instanceof Error ? (error.stack ?? error.message) : String(error)
@@ -19,9 +20,9 @@ export function exitAfterFailedStart(error: unknown): never {
 }
 
 /** Exits for a reason that a restart would not solve. */
-export function exitWithoutRestart(message: string, code: number): never {
+export function exitWithoutRestart(message: string, code: number, takenPort?: number): never {
   logToStderr(message)
-  parent.tell({ type: 'refused', message })
+  parent.tell({ type: 'refused', message, takenPort })
   process.exit(code)
 }
 

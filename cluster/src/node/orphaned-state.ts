@@ -17,7 +17,7 @@ import {
 import { actorId, salvageRemedy } from '@synod/runtime/protocol'
 import type { NodeConfig } from '../config/config.ts'
 import { readLayout } from '../config/stored-layout.ts'
-import { Failure } from '../process/failure.ts'
+import { Failure, failureFrom } from '../process/failure.ts'
 import type { Log } from './logging/log.ts'
 
 type EmptyStore = Parameters<NonNullable<NodeOptions['initialize']>>[0]
@@ -36,7 +36,7 @@ export function checkOrphanedState(config: Node, hasBackup: boolean, log: Log): 
     try {
       setAsideOrphanedState(data)
     } catch (error) {
-      throw error instanceof StorageError ? new Failure(error.message) : error
+      throw error instanceof StorageError ? failureFrom(error) : error
     }
   } else if (hasLostStore(data) && !hasBackup && !hasPeers(config)) {
     throw new Failure(

@@ -2,7 +2,7 @@
 import { DamagedRow } from '@synod/runtime/host'
 import { loadNodeConfig, type NodeConfig } from '../config/config.ts'
 import { loadNodeTls } from '../config/tls-material.ts'
-import { exitCode, Failure, writableFolder } from '../process/failure.ts'
+import { exitCode, Failure, PortTaken, writableFolder } from '../process/failure.ts'
 import { isIgnored } from '../process/hangup.ts'
 import { parent } from '../process/parent.ts'
 import { leaveToken } from '../process/port-token.ts'
@@ -84,6 +84,7 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
   log('info', 'listening', { host: config.listen.host, port: config.listen.port, pid: process.pid })
   parent.tell({ type: 'listening' })
   const onFatal = (error: unknown) => {
+    if (error instanceof PortTaken) exitWithoutRestart(error.message, error.exitCode, error.port)
     if (error instanceof Failure) exitWithoutRestart(error.message, error.exitCode)
     if (error instanceof DamagedRow) exitWithoutRestart(error.message, exitCode.failed)
     log('fatal', 'the store or an essential actor has failed, so this process is exiting', {

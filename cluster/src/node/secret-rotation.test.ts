@@ -13,7 +13,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(data, { recursive: true }))
 
-const rejected = { state: 'down', lastClose: 'the peer closed: badSecret: wrong cluster secret' }
+const rejected = { state: 'down', lastCloseCause: 'badSecret' }
 
 function run(secret: string, acceptedSecret?: string, link = { state: 'connected' }) {
   const links = [{ peer: 'n2', ...link } as LinkStatus]

@@ -75,7 +75,7 @@ export class SecretRotation {
     // A secret that no majority accepts is a mistake, and must not replace the record.
     if (this.#isUnsaved && links.length > 0 && down.length <= links.length / 2) this.#save()
     const problems = down
-      .filter(({ lastClose }) => lastClose?.includes('badSecret'))
+      .filter(({ lastCloseCause }) => lastCloseCause === 'badSecret')
       .map(({ peer }) => `${this.#settings.node} and ${peer} have no matching secret: ${this.#remedy(peer)}`)
     for (const problem of problems) if (!this.#problems.includes(problem)) this.#log('error', problem, {})
     this.#problems = problems

@@ -23,7 +23,7 @@ import { agreementOf, type NodeAgreement } from '../config/agreement.ts'
 import type { Member, NodeConfig } from '../config/config.ts'
 import { servedRegisters } from '../config/scenario-keyspace.ts'
 import { readLayout, storeFacts } from '../config/stored-layout.ts'
-import { exitCode, Failure } from '../process/failure.ts'
+import { exitCode, Failure, failureFrom } from '../process/failure.ts'
 import { parent } from '../process/parent.ts'
 import { firstFaults } from './admin/faults.ts'
 import { Bootstrap } from './bootstrap.ts'
@@ -199,7 +199,7 @@ export async function startActors(
   }).catch((error: unknown) => {
     capacity.stop()
     // The error itself says what to change, for example for a damaged store or one of another node.
-    throw error instanceof Error ? new Failure(error.message) : error
+    throw error instanceof Error ? failureFrom(error) : error
   })
   level.start(running)
   bootstrap.complete(running).catch(onFatal)

@@ -10,9 +10,23 @@ export const exitCode = { fine: 0, failed: 1, usage: 2, fatal: 70, stopped: 130 
 export class Failure extends Error {
   override readonly name = 'Failure'
   readonly exitCode: number
-  constructor(message: string, code: number = exitCode.failed) {
-    super(message)
+  constructor(message: string, code: number = exitCode.failed, options?: ErrorOptions) {
+    super(message, options)
     this.exitCode = code
+  }
+}
+
+/** Reports an error by its message alone. Callers can still recognize it by `cause`. */
+export function failureFrom(cause: Error): Failure {
+  return new Failure(cause.message, exitCode.failed, { cause })
+}
+
+/** Another process listens on this port. */
+export class PortTaken extends Failure {
+  readonly port: number
+  constructor(message: string, port: number) {
+    super(message)
+    this.port = port
   }
 }
 

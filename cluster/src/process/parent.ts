@@ -6,7 +6,7 @@ export type ToLauncher =
   | { readonly type: 'listening' }
   | { readonly type: 'ready' }
   /** This process cannot start, and a restart would not help. */
-  | { readonly type: 'refused'; readonly message: string }
+  | { readonly type: 'refused'; readonly message: string; readonly takenPort?: number | undefined }
   /** This process works, but not all of it. An empty message: the trouble is over. */
   | { readonly type: 'troubled'; readonly message: string }
   /** The fault with this id is about to kill this process. */

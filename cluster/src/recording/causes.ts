@@ -2,6 +2,7 @@
 import type { Noted } from '@synod/runtime/host'
 import { listed } from '../text/format.ts'
 import { roundingMs } from './clock-alignment.ts'
+import { wasClosedByPeer } from './event-log/compat/link-notes.ts'
 import { eventText } from './event-log/event-text.ts'
 import type { Message } from './messages.ts'
 import { groupOf, isRequester, nodeOf } from './names.ts'
@@ -30,7 +31,7 @@ export function timeOf(recording: Recording, note: Noted): number {
     .filter(one => one.attributes.peer === note.actor)
   const closed = links
     .slice(links.findLastIndex(({ name }) => name === 'link up') + 1)
-    .find(({ attributes }) => String(attributes.why).startsWith('the peer closed'))
+    .find(({ attributes }) => wasClosedByPeer(attributes))
   if (closed === undefined) return atMs
   const aliveMs = recording.lives
     .filter(({ node }) => node === note.actor)

@@ -38,9 +38,9 @@ function waited(tookMs: number, path: readonly Segment[]): string {
   }
   const longest = [...sums.values()].sort((one, other) => other.ms - one.ms)
   return longest
-    .filter(({ ms, wait }, index) => index === 0 || ms > tookMs / 10 || wait.why.startsWith('a leader'))
-    .map(({ wait: { why, because }, ms }) => {
-      const what = why.startsWith('a leader') ? `without ${why}` : `waiting for ${why}`
+    .filter(({ ms, wait }, index) => index === 0 || ms > tookMs / 10 || wait.isLeaderless)
+    .map(({ wait: { why, because, isLeaderless }, ms }) => {
+      const what = isLeaderless ? `without ${why}` : `waiting for ${why}`
       return `${preciseDuration(ms)} ${what}${because === undefined ? '' : ` (${because})`}`
     })
     .join(' and ')

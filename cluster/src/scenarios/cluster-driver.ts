@@ -7,10 +7,10 @@ import { answerOf, getJson, type NodeAt, request } from '../admin-client/find-cl
 import { joinNode } from '../admin-client/join-node.ts'
 import { moveShard, presentMap } from '../admin-client/move-shard.ts'
 import { addRoutes } from '../admin-client/node-routes.ts'
+import { factsOf } from '../admin-client/request-failure.ts'
 import type { FaultOrderInput } from '../launcher/faults/fault-requests.ts'
 import { ClusterObserver } from '../overview/observe.ts'
 import type { Overview } from '../overview/overview.ts'
-import { Failure } from '../process/failure.ts'
 import { listed } from '../text/format.ts'
 import { finalCheck } from './final-check.ts'
 import { LostDisk } from './lost-disk.ts'
@@ -191,7 +191,7 @@ export class ClusterDriver implements ScenarioDriver {
       await answerOf(await request(url, { method, token, ...(body && { body }) }), url)
     } catch (error) {
       // A running launcher accepts connections, however busy it is.
-      const isGone = error instanceof Failure && error.message.includes('ECONNREFUSED')
+      const isGone = factsOf(error).isConnectionRefused
       throw isGone ? new Ended('the cluster has stopped') : error
     }
   }

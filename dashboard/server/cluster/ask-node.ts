@@ -4,7 +4,11 @@ import { handshakeProblem, sendRequest } from '@synod/cluster/edge'
 /** The page is rebuilt every two seconds, so a slow node is asked again then. */
 const answerWithinMs = 1_000
 
-export type AnswerOrProblem<Answer> = { readonly answer: Answer } | { readonly problem: string }
+export type AnswerOrProblem<Answer> =
+  | { readonly answer: Answer }
+  | { readonly problem: string; readonly isNotFound?: true }
+
+class NotFound extends Error {}
 
 export async function askNode<Answer>(
   url: string,
@@ -14,7 +18,7 @@ export async function askNode<Answer>(
   try {
     return { answer: (await getJson(`${url}/admin${path}`, adminToken, answerWithinMs)) as Answer }
   } catch (error) {
-    return { problem: (error as Error).message }
+    return { problem: (error as Error).message, ...(error instanceof NotFound && { isNotFound: true }) }
   }
 }
 
@@ -30,5 +34,6 @@ export async function getJson(url: string, adminToken: string, timeoutMs: number
   if (response.status === 400 && url.startsWith('http:'))
     throw new Error('returned HTTP 400; if it requires TLS, use an https:// URL')
   if (response.status === 401) throw new Error('uses a different cluster secret than this dashboard')
+  if (response.status === 404) throw new NotFound('returned HTTP 404')
   throw new Error(`returned HTTP ${response.status}`)
 }

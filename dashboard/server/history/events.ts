@@ -7,6 +7,8 @@ export type Mark = 'leads' | 'gave up' | 'ended' | 'paused' | 'cut' | 'fault' | 
 export interface EventView {
   readonly atMs: number
   readonly mark: Mark
+  /** The node that became the leader. */
+  readonly leader?: string
   readonly groups?: readonly string[]
   readonly text: string
   readonly why?: string
@@ -161,6 +163,7 @@ function viewOf(event: ClusterEvent): EventView {
   return {
     atMs: Math.round(atMs),
     mark: markOf(event),
+    ...(event.name === 'leads' && { leader: event.of }),
     ...(typeof group === 'string' && { groups: group.split(', ') }),
     text,
     ...(why !== undefined && { why }),

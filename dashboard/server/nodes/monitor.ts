@@ -52,7 +52,7 @@ export class NodeMonitor {
         (error: Error) => ({ lines: [], warning: `Cannot read the log of ${id}: ${error.message}` }),
       )
     }
-    if (response.problem.endsWith('HTTP 404')) {
+    if (response.isNotFound) {
       return {
         lines: [],
         warning: `Releases before 0.3.0 do not serve their log. Read it on the host of ${id}.`,

@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import type { Agent } from 'node:https'
 import type { Duplex } from 'node:stream'
 import { type ClientOptions, WebSocket } from 'ws'
+import { rejectionReasonIn } from './compat/rejection.ts'
 import { describeTlsError } from './tls-errors.ts'
 
 export interface Target {
@@ -10,6 +11,8 @@ export interface Target {
   /** See `MeshPorts.tlsAgent`. */
   readonly tlsAgent?: Agent | undefined
 }
+
+export type OnFailure = (reason: string, isTlsFailure: boolean) => void
 
 const maxRejectionLength = 2_048
 
@@ -20,7 +23,7 @@ export const transports = new WeakMap<WebSocket, Duplex>()
 export function connect(
   { url, tlsAgent }: Target,
   options: ClientOptions,
-  onFailure: (reason: string) => void = () => undefined,
+  onFailure: OnFailure = () => undefined,
 ): WebSocket {
   const socket =
     tlsAgent === undefined
@@ -28,36 +31,44 @@ export function connect(
       : new WebSocket(url.replace(/^ws:/, 'wss:'), { ...options, agent: tlsAgent })
   socket.once('upgrade', response => transports.set(socket, response.socket))
   let hasFailed = false
-  const fail = (reason: string): void => {
-    if (!hasFailed) onFailure(reason)
+  const fail: OnFailure = (reason, isTlsFailure) => {
+    if (!hasFailed) onFailure(reason, isTlsFailure)
     hasFailed = true
   }
   socket.on('error', error => {
     const cause = describeTlsError(error)
-    fail(cause === undefined ? error.message : `TLS handshake with ${new URL(url).host} failed: ${cause}`)
+    if (cause === undefined) fail(error.message, false)
+    else fail(`TLS handshake with ${new URL(url).host} failed: ${cause}`, true)
   })
   socket.on('unexpected-response', (_request, response) =>
-    readRejection(response, reason => {
-      fail(reason)
+    readRejection(response, (reason, isTlsFailure) => {
+      fail(reason, isTlsFailure)
       socket.terminate()
     }),
   )
   return socket
 }
 
-export const isTlsFailure = (reason: string): boolean => reason.startsWith('TLS ')
-
 /** A node that rejects a connection because of TLS gives the cause in a problem document. */
-function readRejection(response: IncomingMessage, then: (reason: string) => void): void {
+function readRejection(response: IncomingMessage, then: OnFailure): void {
   let body = ''
   response.setEncoding('utf8').on('data', (text: string) => {
     body += text
     if (body.length > maxRejectionLength) response.destroy()
   })
-  response.once('close', () =>
-    then(
-      /"detail":"(TLS [ !#-~]{1,300})"/.exec(body)?.[1] ??
-        `Unexpected server response: ${response.statusCode}`,
-    ),
-  )
+  response.once('close', () => {
+    const detail = tlsDetailOf(body)
+    then(detail ?? `Unexpected server response: ${response.statusCode}`, detail !== undefined)
+  })
+}
+
+function tlsDetailOf(body: string): string | undefined {
+  try {
+    const { detail, reason = rejectionReasonIn(String(detail)) } = JSON.parse(body)
+    // The server is not authenticated, so its text is limited to printable ASCII.
+    return reason === 'tls' ? detail.replace(/[^ -~]/g, '?').slice(0, 300) : undefined
+  } catch {
+    // The response is not a problem document, so it comes from a proxy or another server.
+    return undefined
+  }
 }

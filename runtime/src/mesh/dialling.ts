@@ -3,7 +3,7 @@
  */
 import { WebSocket } from 'ws'
 import { Backoff } from './backoff.ts'
-import { connect, type Target } from './connect.ts'
+import { connect, type OnFailure, type Target } from './connect.ts'
 import type { Handshake, Met } from './handshake.ts'
 import { runHandshake } from './handshake-runner.ts'
 import type { MeshLimits } from './options.ts'
@@ -21,7 +21,7 @@ export interface DiallingPorts extends Pick<Target, 'tlsAgent'> {
   handshake(): Handshake
   met(socket: WebSocket, met: Met): void
   /** A dial ended without a link. The reason may be empty. */
-  failed(code: number, reason: string): void
+  failed(code: number, reason: string, isTlsFailure: boolean): void
   random(): number
 }
 
@@ -50,10 +50,14 @@ export class Dialling {
     }
     const { limits } = this.#ports
     let why = ''
-    const socket = this.#connect(reason => {
+    let isTlsFailure = false
+    const socket = this.#connect((reason, isTls) => {
       why = reason
+      isTlsFailure = isTls
     })
-    socket.on('close', (code, reason) => this.#ended(socket, code, reason.toString('utf8') || why))
+    socket.on('close', (code, reason) =>
+      this.#ended(socket, code, reason.toString('utf8') || why, isTlsFailure),
+    )
     const handshake = this.#ports.handshake()
     runHandshake(socket, handshake, limits.handshakeMs, met => {
       this.#socket = undefined
@@ -118,7 +122,7 @@ export class Dialling {
     await closed
   }
 
-  #connect(onFailure?: (reason: string) => void): WebSocket {
+  #connect(onFailure?: OnFailure): WebSocket {
     const { limits, tlsAgent } = this.#ports
     const options = {
       perMessageDeflate: false,
@@ -131,10 +135,10 @@ export class Dialling {
     return socket
   }
 
-  #ended(socket: WebSocket, code: number, why: string): void {
+  #ended(socket: WebSocket, code: number, why: string, isTlsFailure: boolean): void {
     if (this.#socket !== socket) return
     this.#socket = undefined
-    this.#ports.failed(code, why)
+    this.#ports.failed(code, why, isTlsFailure)
     this.later()
   }
 }

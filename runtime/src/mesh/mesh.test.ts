@@ -90,12 +90,16 @@ test('[MS21] both ends note the same link, and why it went down', async () => {
       peer: expect.any(String),
       link,
       why: expect.stringContaining('this node is stopping'),
+      cause: 'stopping',
+      byPeer: expect.any(Boolean),
     },
     {
       name: 'link down',
       peer: expect.any(String),
       link,
       why: expect.stringContaining('this node is stopping'),
+      cause: 'stopping',
+      byPeer: expect.any(Boolean),
     },
   ])
 })

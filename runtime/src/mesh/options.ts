@@ -7,6 +7,7 @@ import type { FaultPlane } from '../faults/plane.ts'
 import type { DeadLetterReason, Envelope } from '../kernel/ports.ts'
 import type { Testimony } from '../membership/witnesses.ts'
 import type { Recorder } from '../recorder/recorder.ts'
+import type { CloseCause } from './close-codes.ts'
 import type { ConfigCheck } from './config-check.ts'
 import type { ExchangeMessage } from './exchange.ts'
 import type { Claim } from './frame.ts'
@@ -142,4 +143,6 @@ export interface LinkStatus {
   readonly links: number
   /** The reason why the last link ended or did not come up. */
   readonly lastClose: string | undefined
+  /** The kind of `lastClose`. Releases before 0.5.0 omit it. */
+  readonly lastCloseCause?: CloseCause | undefined
 }

@@ -8,7 +8,6 @@ import type { NodeId } from '../address.ts'
 import type { Envelope } from '../kernel/ports.ts'
 import { FailureDetector } from '../membership/failure-detector.ts'
 import { type CloseCause, closeCodes, closeName, isRoutine, Refusal } from './close-codes.ts'
-import { isTlsFailure } from './connect.ts'
 import { Dialling } from './dialling.ts'
 import type { MeshFrame } from './frame.ts'
 import { Handshake, type Met, type Party } from './handshake.ts'
@@ -48,6 +47,7 @@ export class Peer {
   #phi: FailureDetector
   #reachable = false
   #lastClose: string | undefined
+  #lastCloseCause: CloseCause | undefined
   #stopped = false
   #knockedAt = Number.NEGATIVE_INFINITY
   /** Heartbeat intervals without a link, since the last link or reverse dial. */
@@ -225,6 +225,7 @@ export class Peer {
       queuedBytes: link?.queuedBytes ?? 0,
       links: this.#links,
       lastClose: this.#lastClose,
+      lastCloseCause: this.#lastCloseCause,
     }
   }
 
@@ -306,7 +307,8 @@ export class Peer {
     this.#note(why, cause)
     if (this.#link !== link) return
     this.#link = undefined
-    this.#ports.note?.('link down', { peer: link.peer, link: link.number, why })
+    const byPeer = link.closedFor === undefined
+    this.#ports.note?.('link down', { peer: link.peer, link: link.number, why, cause, byPeer })
     this.#judge()
     if (this.dials) this.#dialling.later()
   }
@@ -322,10 +324,10 @@ export class Peer {
       isMissed: () => this.dials && this.isMissed,
       handshake: () => new Handshake(this.#party, true, name => (name === id ? id : undefined)),
       met: (socket, met) => this.adopt(socket, met),
-      failed: (code, reason) => {
-        const cause = closeName(code) ?? (isTlsFailure(reason) ? 'tls' : 'unreachable')
+      failed: (code, reason, isTlsFailure) => {
+        const cause = closeName(code) ?? (isTlsFailure ? 'tls' : 'unreachable')
         // The failure of a fallback must not hide the reason why the link went down, unless it needs an operator.
-        if (!this.dials && !isTlsFailure(reason) && code !== closeCodes.badSecret)
+        if (!this.dials && !isTlsFailure && code !== closeCodes.badSecret)
           this.#ports.log('debug', 'reverse dial failed', { peer: id, code, reason })
         else if (reason !== '') this.#note(code === noClosing ? reason : closeText(code, reason), cause)
       },
@@ -337,6 +339,7 @@ export class Peer {
   #note(why: string, cause: CloseCause): void {
     if (why === this.#lastClose) return
     this.#lastClose = why
+    this.#lastCloseCause = cause
     const level = isRoutine(cause) ? 'info' : 'warn'
     this.#ports.log(this.#stopped ? 'debug' : level, 'link down', { peer: this.id, why })
   }

@@ -30,3 +30,7 @@ export function describeTlsError(error: {
   }
   return causes[code]
 }
+
+export function isUntrustedCertificate(code: string): boolean {
+  return causes[code] === untrusted
+}

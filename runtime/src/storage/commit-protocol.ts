@@ -3,7 +3,7 @@ import type { ActorId } from '../address.ts'
 import type { CommitWorker } from './commit-worker.ts'
 import { DamagedRow } from './corruption.ts'
 import { DiskFull } from './disk-space.ts'
-import { DescriptorsExhausted, StorageError } from './storage.ts'
+import { DescriptorsExhausted, StorageError, StoreDamaged, StoreInUse, StoreOutdated } from './storage.ts'
 
 export type Method = keyof CommitWorker
 export type CommitRequest = readonly [method: Method, ...parameters: unknown[]]
@@ -21,7 +21,15 @@ export interface SentError {
 }
 
 /** Subclasses first. */
-const classes = { DiskFull, DescriptorsExhausted, StorageError, Error }
+const classes = {
+  DiskFull,
+  DescriptorsExhausted,
+  StoreDamaged,
+  StoreInUse,
+  StoreOutdated,
+  StorageError,
+  Error,
+}
 
 export function sentError(thrown: unknown): SentError {
   const error = thrown instanceof Error ? thrown : new Error(String(thrown))

@@ -3,10 +3,10 @@
 import { dirname } from 'node:path'
 import type { ActorId } from '../address.ts'
 import { corruptionRemedy } from '../remedies.ts'
-import { StorageError } from './storage.ts'
+import { StoreDamaged } from './storage.ts'
 
 /** A row that fails its checksum. In the table, rewriting it repairs it. In the journal (`turn`), the file is rejected. */
-export class DamagedRow extends StorageError {
+export class DamagedRow extends StoreDamaged {
   override readonly name: string = 'DamagedRow'
   readonly file: string
   readonly actor: ActorId

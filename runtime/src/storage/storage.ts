@@ -84,7 +84,18 @@ export interface Storage {
 
 export class StorageError extends Error {
   override readonly name: string = 'StorageError'
+  /** The affected file, if it is known. */
+  declare readonly path?: string
 }
+
+/** The store is or may be corrupt, so a salvage of its intact rows is worth trying. */
+export class StoreDamaged extends StorageError {}
+
+/** Another process or connection has locked the store. */
+export class StoreInUse extends StorageError {}
+
+/** The format of the store can be read only after an upgrade, which needs write access. */
+export class StoreOutdated extends StorageError {}
 
 /** A file cannot be opened because the process or the system has too many open. No data is damaged: try again later. */
 export class DescriptorsExhausted extends StorageError {}

@@ -2,7 +2,7 @@
 
 import { statfsSync } from 'node:fs'
 import type { ShardMap } from '@synod/actors'
-import { tryLockFolder } from '@synod/runtime/host'
+import { StoreInUse, tryLockFolder } from '@synod/runtime/host'
 import { nodesOf, readLayout } from '../../config/stored-layout.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { isBuilding } from '../application/build-phase.ts'
@@ -15,9 +15,10 @@ export function lockFolder(data: string): () => void {
   return release
 }
 
-/** [AP115] Earlier releases and commands lock only the store. Its error arrives as text. */
+/** [AP115] Earlier releases and commands lock only the store. */
 export function explainBusyStore(error: unknown, data: string): unknown {
-  return error instanceof Error && error.message.includes('; SQLITE_BUSY') ? folderInUse(data) : error
+  const cause = error instanceof Failure ? error.cause : error
+  return cause instanceof StoreInUse ? folderInUse(data) : error
 }
 
 function folderInUse(data: string): Failure {

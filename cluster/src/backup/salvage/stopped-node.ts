@@ -7,7 +7,8 @@ import {
   openSqlite,
   openStateFile,
   orphanedStates,
-  StorageError,
+  StoreDamaged,
+  StoreOutdated,
   scanStateFile,
   stateFilePath,
 } from '@synod/runtime/host'
@@ -51,7 +52,7 @@ export class StoppedNode {
     try {
       return openSqlite(this.#folder, { readOnly: true })
     } catch (error) {
-      if (!(error instanceof StorageError && error.message.includes('start its node once'))) throw error
+      if (!(error instanceof StoreOutdated)) throw error
       // Without the lock, a node may start to use them.
       this.#sidecars.length = 0
       // Formats before 7 can be read only after an upgrade.
@@ -119,7 +120,7 @@ export class StoppedNode {
 
 /** Whether an error of the store advises this command. Others, such as a denied permission, must not cause a salvage. */
 export function isStoreDamage(error: unknown): boolean {
-  return error instanceof StorageError && error.message.includes('synod backup --from')
+  return error instanceof StoreDamaged
 }
 
 function openCopy<Store>(folder: string, open: (copy: string) => Store): Store {

@@ -1,6 +1,7 @@
 /** `cluster status`: the verdict on the cluster, and the state of its nodes. */
 import type { LinkStatus } from '@synod/runtime/host'
 import { answered, askAll, type NodeAnswer } from '../../admin-client/ask-nodes.ts'
+import { closeCauseOf } from '../../admin-client/compat/responses.ts'
 import { type FoundCluster, getJson, sameCluster } from '../../admin-client/find-cluster.ts'
 import { overviewOf } from '../../admin-client/observer.ts'
 import { clusterLine } from '../../config/command.ts'
@@ -131,9 +132,7 @@ export const status = queryCommand<QueryCommandOptions & { readonly check?: true
       secret: Object.fromEntries(
         answered(statuses).flatMap(({ id, answer }) => (answer.secret ? [[id, answer.secret]] : [])),
       ),
-      unauthorized: statuses.flatMap(one =>
-        'problem' in one && one.problem.includes('--secret-file') ? [one.id] : [],
-      ),
+      unauthorized: statuses.flatMap(one => ('problem' in one && one.isUnauthorized ? [one.id] : [])),
       tls: tlsLines(answered(statuses), answered(links)),
     }
   },
@@ -303,9 +302,9 @@ function troubleOf({ dashboard }: ClusterView): string | null {
 function disagreementsIn(told: readonly NodeAnswer<readonly LinkStatus[]>[]): string[] {
   const found = new Map<string, string>()
   for (const { id, answer: links } of answered(told)) {
-    for (const { peer, state, lastClose } of links) {
-      const why = state === 'connected' ? undefined : /\bdisagree: (.*)/.exec(lastClose ?? '')?.[1]
-      if (why !== undefined) found.set([id, peer].sort().join(' – '), why)
+    for (const link of links) {
+      if (link.state === 'connected' || closeCauseOf(link) !== 'disagree') continue
+      found.set([id, link.peer].sort().join(' – '), String(link.lastClose).replace(/^.*?disagree: /, ''))
     }
   }
   return [...found].map(([pair, why]) => `${pair}: ${why}`)

@@ -10,6 +10,7 @@ import {
   whereOptions,
 } from '../../admin-client/find-cluster.ts'
 import { atHelp, backupLocation, identityFile, identityHelp } from '../../admin-client/paths.ts'
+import { factsOf } from '../../admin-client/request-failure.ts'
 import { formatTimestamp } from '../../backup/time-format.ts'
 import type { NodeStatusReport } from '../../node/status/node-status.ts'
 import { codeOf, exitCode, Failure } from '../../process/failure.ts'
@@ -132,7 +133,7 @@ async function data(options: Options): Promise<Judged> {
   const get = (url: string, withinMs?: number): Promise<unknown> =>
     getJson(url, token, withinMs).catch((error: Error) => {
       const node = nodes.find(at => url.startsWith(`${at.url}/`))
-      if (node !== undefined && error.message.includes('state file is corrupt')) corrupt.add(node.id)
+      if (node !== undefined && factsOf(error).isStateCorrupt) corrupt.add(node.id)
       throw error
     })
   const result = await verifyCluster(

@@ -15,7 +15,7 @@ import {
   type ShardMap,
 } from '@synod/actors'
 import type { Answer, Kernel, LinkStatus, NodeFaults } from '@synod/runtime/host'
-import { type ActorId, actorId, type Json } from '@synod/runtime/protocol'
+import { type ActorId, actorId, type Json, StateCorrupt } from '@synod/runtime/protocol'
 import { type Context, Hono } from 'hono'
 import type { BackupSource } from '../../backup/source.ts'
 import { release } from '../../config/release.ts'
@@ -177,7 +177,10 @@ export function adminApp(options: AdminOptions): Hono {
   app.onError((error, c) => {
     if (error instanceof HttpProblem) return problem(c, error.status, error.type, error.message)
     options.onDefect(error, c.req.path)
-    return problem(c, 500, 'internal-error', `the request failed with an internal error: ${error.message}`)
+    const members = error instanceof StateCorrupt ? { reason: 'stateCorrupt' } : {}
+    return problem(c, 500, 'internal-error', `the request failed with an internal error: ${error.message}`, {
+      members,
+    })
   })
   app.notFound(c => problem(c, 404, 'no-such-route', `there is no ${c.req.method} ${c.req.path}`))
   return app

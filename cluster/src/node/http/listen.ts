@@ -3,7 +3,7 @@ import type { Server } from 'node:http'
 import { type AddressInfo, createServer, type ListenOptions, type Server as NetServer } from 'node:net'
 import { clusterLine } from '../../config/command.ts'
 import { joinEndpoint } from '../../config/endpoint.ts'
-import { codeOf, Failure } from '../../process/failure.ts'
+import { codeOf, Failure, PortTaken } from '../../process/failure.ts'
 import { clusterFolderIn, portHolder } from '../../process/port-holder.ts'
 
 /**
@@ -31,7 +31,7 @@ export async function listen(
   option: string = usualOption,
 ): Promise<void> {
   await listenOn(server, { host, port, backlog }).catch((error: Error) => {
-    throw new Failure(explainListen(error, host, port, option))
+    throw listenFailure(error, host, port, option)
   })
 }
 
@@ -56,7 +56,7 @@ export async function listenWide(server: Server, host: string, port: number): Pr
     createServer({ noDelay: true, allowHalfOpen: true }, socket => server.emit('connection', socket)),
   )
   await Promise.all(others.map(other => listenOn(other, shared))).catch((error: Error) => {
-    throw new Failure(explainListen(error, host, shared.port))
+    throw listenFailure(error, host, shared.port)
   })
   return () => {
     for (const other of others) other.close()
@@ -73,6 +73,11 @@ function listenOn(server: NetServer, options: ListenOptions): Promise<void> {
       resolve()
     })
   })
+}
+
+function listenFailure(error: Error, host: string, port: number, option?: string): Failure {
+  const message = explainListen(error, host, port, option)
+  return codeOf(error) === 'EADDRINUSE' ? new PortTaken(message, port) : new Failure(message)
 }
 
 export function explainListen(

@@ -45,13 +45,13 @@ export const tlsRequired =
   'TLS is required on this port, but the request was plaintext: use https://, or on a node, set tls.mode to prefer or require'
 
 export function rejectPlaintext(socket: Duplex): void {
-  endAfterResponses(socket, textOf({ ...notHttp, detail: tlsRequired }))
+  endAfterResponses(socket, textOf({ ...notHttp, detail: tlsRequired, reason: 'tls' }))
 }
 
 /** For a peer without a valid certificate. Its requests are discarded. */
 export function rejectPeer(socket: Duplex, detail: string): void {
   socket.on('error', () => socket.destroy()).resume()
-  endAfterResponses(socket, textOf({ status: 403, type: 'forbidden', detail }))
+  endAfterResponses(socket, textOf({ status: 403, type: 'forbidden', detail, reason: 'tls' }))
 }
 
 /** The request that the parser is reading, or read last. Uses an undocumented property of Node. */
@@ -81,10 +81,15 @@ function endAfterResponses(socket: Duplex, finalText: string): void {
 }
 
 function textOf(
-  { status, type, detail }: Omit<Broken, 'status'> & { readonly status: number },
+  {
+    status,
+    type,
+    detail,
+    reason,
+  }: Omit<Broken, 'status'> & { readonly status: number; readonly reason?: 'tls' },
   extraHeaders = '',
 ): string {
-  const body = problemText(status, type, detail)
+  const body = problemText(status, type, detail, { reason })
   return (
     `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nContent-Type: application/problem+json\r\n` +
     `Content-Length: ${Buffer.byteLength(body)}\r\n${extraHeaders}Connection: close\r\n\r\n${body}`

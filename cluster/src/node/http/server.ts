@@ -181,6 +181,8 @@ interface Refusal {
   readonly type?: ProblemType
   /** Whether the connection ends after this answer. */
   readonly last?: true
+  /** Whether the cause is the TLS configuration of the caller. */
+  readonly isTls?: true
 }
 
 /** Requests that were accepted and not answered yet. */
@@ -274,8 +276,8 @@ interface Answer {
   readonly body: string
 }
 
-function refusalOf({ status, detail, type, last }: Refusal): Answer {
-  const body = problemText(status, type ?? types[status] ?? 'bad-request', detail)
+function refusalOf({ status, detail, type, last, isTls }: Refusal): Answer {
+  const body = problemText(status, type ?? types[status] ?? 'bad-request', detail, isTls && { reason: 'tls' })
   const headers = {
     'Content-Type': 'application/problem+json',
     'Content-Length': String(Buffer.byteLength(body)),

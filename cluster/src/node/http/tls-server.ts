@@ -146,13 +146,17 @@ export function tlsRejection(
   credentials: TlsCredentials,
   socket: Socket,
   isMesh: boolean,
-): { readonly status: 400 | 403; readonly detail: string; readonly last: true } | undefined {
+):
+  | { readonly status: 400 | 403; readonly detail: string; readonly last: true; readonly isTls: true }
+  | undefined {
   if (!(socket instanceof TLSSocket)) {
-    return credentials.admitPlaintext(socket) ? undefined : { status: 400, detail: tlsRequired, last: true }
+    return credentials.admitPlaintext(socket)
+      ? undefined
+      : { status: 400, detail: tlsRequired, last: true, isTls: true }
   }
   if (!isMesh || (!ownConnections.has(socket) && credentials.settings.mode !== 'require')) return undefined
   const detail = peerCertificateProblem(socket)
-  return detail === undefined ? undefined : { status: 403, detail, last: true }
+  return detail === undefined ? undefined : { status: 403, detail, last: true, isTls: true }
 }
 
 function peerCertificateProblem(socket: TLSSocket): string | undefined {

@@ -1,9 +1,16 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
 import { text } from 'node:stream/consumers'
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { join } from '../../app/index.ts'
+import { path } from '../../app/join/join-options.ts'
 import { entryText } from './entry-text.ts'
+import { LogOutput } from './log-output.ts'
 import { maxRememberedBytes, RepeatLimiter } from './repeat-limiter.ts'
 
 const program = `${import.meta.dirname}/standard-error.fixture.ts`
@@ -56,5 +63,26 @@ test('[ND72] an entry shows causes, but no credentials or control characters', (
   expect(entryText('n1', 'warn', 'a\u001b\nb', { err, absent: undefined }, ['sesame'])).toBe(
     'synod: warning on n1: a\\u001b\n  b (err: denied [redacted]; caused by: ' +
       'https://[redacted]@db.example/?X-Amz-Signature=[redacted]&page=2 Bearer [redacted])',
+  )
+})
+
+test.each([
+  ['without', undefined, 1],
+  ['with', { info() {}, warn() {}, error() {} }, 0],
+])('[ND70] a member %s a logger prints only what no logger receives', async (_, logger, count) => {
+  const data = mkdtempSync(`${tmpdir()}/synod-stderr-`)
+  const write = vi.spyOn(LogOutput.prototype, 'write').mockReturnValue()
+  const server = createServer()
+  const app = await join({ actors: [], data, server, logger })
+  onTestFinished(async () => {
+    await app.leave()
+    server.close()
+    write.mockRestore()
+    rmSync(data, { recursive: true })
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}${path}/admin/status`)
+  expect(write.mock.calls.filter(([line]) => /^synod: warning .*request rejected/.test(line))).toHaveLength(
+    count,
   )
 })

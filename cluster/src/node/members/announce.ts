@@ -8,6 +8,7 @@ import { urlOfMember } from '../../config/endpoint.ts'
 import { adminToken } from '../http/auth/access.ts'
 import { requestPeer } from '../http/peer-request.ts'
 import type { Log } from '../logging/log.ts'
+import { lacksReadReplicas } from './compat/rejections.ts'
 
 const againMs = 500
 const answerWithinMs = 15_000
@@ -89,7 +90,7 @@ async function refusalIn(answer: Response, from: string): Promise<Refusal | unde
   if (answer.status === 401)
     return { why: `${from} has a different secret: use the same secret on all nodes`, isRefused: true }
   const { detail } = (await answer.json()) as { readonly detail: string }
-  if (answer.status === 400 && detail.includes('readReplica')) {
+  if (lacksReadReplicas(answer.status, detail)) {
     const why = `${from} runs a release without read replicas: upgrade all nodes, then run synod upgrade --confirm`
     return { why, isRefused: true }
   }

@@ -270,8 +270,7 @@ export class ClientSocket {
 
   #onRead(read: Read, answer: SessionAnswer): void {
     const bytes = bytesRead(answer)
-    const isTooLarge =
-      answer.type === 'read' && answer.status === 'refused' && answer.detail.endsWith('read fewer at once')
+    const isTooLarge = answer.type === 'read' && answer.status === 'refused' && answer.reason === 'tooLarge'
     if (!this.#reads.admits(read, bytes, isTooLarge ? transactionLimits.resultBytes : bytes)) return
     if (bytes <= smallBytes) this.#answer(read.number, answer, read.open, bytes)
     else {

@@ -1,5 +1,6 @@
 /** [EV1, EV2] The events of a cluster, without duplicates and without the effects of other events. */
 import type { Json } from '@synod/runtime/protocol'
+import { repeatsHandshake } from './compat/link-notes.ts'
 import { eventText } from './event-text.ts'
 import { withImplied } from './implied.ts'
 import { type EventLogNote, subjectNode } from './notes.ts'
@@ -125,7 +126,7 @@ class EventFilter {
     const pair = [node, String(attributes.peer)].sort()
     if (this.#links.has(key)) return undefined
     this.#links.add(key)
-    const isNewLink = String(attributes.why).includes('askAgain')
+    const isNewLink = repeatsHandshake(attributes)
     const isExplained =
       isNewLink || pair.some(one => this.#wasInterrupted(one, atMs)) || this.#isPartitioned(pair, atMs)
     if (name === 'link up') return this.#brokenLinks.delete(pair.join()) ? note : undefined

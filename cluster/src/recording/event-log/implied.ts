@@ -1,4 +1,6 @@
 /** Infers the events that no process could log: sudden exits, stalls, and the expiry of faults. */
+
+import { wasClosedByPeer } from './compat/link-notes.ts'
 import type { EventLogNote } from './notes.ts'
 
 const exitNotes: ReadonlySet<string> = new Set(['stops', 'fails'])
@@ -31,8 +33,7 @@ function exitTime({ actor, atMs }: EventLogNote, before: readonly EventLogNote[]
 }
 
 function noticedMs({ name, atMs, attributes }: EventLogNote, ended: string): readonly number[] {
-  const { peer, why } = attributes
-  return name === 'link down' && peer === ended && String(why).startsWith('the peer closed') ? [atMs] : []
+  return name === 'link down' && attributes.peer === ended && wasClosedByPeer(attributes) ? [atMs] : []
 }
 
 function unloggedExits(notes: readonly EventLogNote[]): EventLogNote[] {

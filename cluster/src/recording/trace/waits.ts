@@ -13,6 +13,8 @@ import type { RequestRecords } from './request-records.ts'
 export interface Wait {
   /** For example `a lock`, after "wait for". */
   readonly why: string
+  /** The group had no leader. */
+  readonly isLeaderless?: boolean
   /** The reason why it took so long, if it is known: `n1 did not respond for 2.6 s`. */
   readonly because?: string
   /** The actor at which the request waited. */
@@ -84,7 +86,13 @@ export function withCause(
   })
   const { sinceMs, because } = vacancyBefore(recording, election)
   const lostMs = Math.max(fromMs, sinceMs, lastActive?.sentMs ?? fromMs)
-  const forLeader = { actor, group, why: `a leader of ${group}`, ...(because !== undefined && { because }) }
+  const forLeader = {
+    actor,
+    group,
+    why: `a leader of ${group}`,
+    isLeaderless: true,
+    ...(because !== undefined && { because }),
+  }
   return [
     { ...segment, toMs: lostMs },
     { ...segment, fromMs: lostMs, toMs: electedMs, wait: forLeader },

@@ -24,9 +24,9 @@ const kinds: readonly Option<EventKind | 'all'>[] = [
 ]
 
 /** The takeover's entry already reports these leader changes. */
-function isPartOfTakeover({ mark, atMs, text }: EventView, { heirs, fromMs, toMs }: Death): boolean {
+function isPartOfTakeover({ mark, atMs, leader }: EventView, { heirs, fromMs, toMs }: Death): boolean {
   if (mark !== 'leads' || atMs < fromMs - toleranceMs || atMs > toMs + toleranceMs) return false
-  return heirs.some(heir => text.startsWith(`${heir} `))
+  return leader !== undefined && heirs.includes(leader)
 }
 
 /** The events of the last hour, or of the hour before the selected time, newest first. */

@@ -32,9 +32,7 @@ export function landmarksIn(
     const started = elections[type]
     if (started === undefined || sentMs < fromMs) return []
     const [node = ''] = from.split('/', 1)
-    const hasWon = noted.some(
-      ({ mark, text, atMs }) => mark === 'leads' && text.startsWith(`${node} `) && atMs > sentMs,
-    )
+    const hasWon = noted.some(({ leader, atMs }) => leader === node && atMs > sentMs)
     if (!hasWon || candidates.has(node)) return []
     candidates.add(node)
     return [{ atMs: sentMs, text: `${node} starts ${started}`, isBad: false }]

@@ -126,7 +126,7 @@ describe('take-overs', () => {
   })
 
   test('begin when the next leader asks for votes', () => {
-    const event = { atMs: 7_000, mark: 'leads', text: 'n3 leads orders.0', why: 'n1 had ended' }
+    const event = { atMs: 7_000, mark: 'leads', leader: 'n3', text: 'n3 leads orders.0', why: 'n1 had ended' }
     const past = { events: { e: event } } as unknown as PastView
     const votes = [6_900, 6_950].map(sentMs =>
       message('preVote', 'n3/proposer/orders.0', 'n2/acceptor/orders.0', sentMs, 7_000),

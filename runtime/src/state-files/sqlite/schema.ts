@@ -102,7 +102,10 @@ const corruptionCodes = /^SQLITE_(CORRUPT|NOTADB|CONSTRAINT|MISMATCH|ERROR$)/
 
 /** [DF24] Only invalid or missing data is corruption, because corruption makes a replica discard its file. */
 export function stateError(cause: unknown, path: string): StorageError {
-  if (cause instanceof StorageError) return cause
+  return cause instanceof StorageError ? cause : Object.assign(classified(cause, path), { path })
+}
+
+function classified(cause: unknown, path: string): StorageError {
   const { code = '', message } = cause as NodeJS.ErrnoException
   // SQLite also reports EIO as corruption. That is right for a bad sector, but not for a file system that has failed.
   const diskError = code === 'SQLITE_CORRUPT' ? errorOf(() => syncFolder(dirname(path))) : undefined

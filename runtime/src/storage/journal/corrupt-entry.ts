@@ -10,20 +10,20 @@ import { dirname } from 'node:path'
 import { corruptionRemedy } from '../../remedies.ts'
 import { type Flip, flippedBit, isOneBit } from '../checksum.ts'
 import { DamagedRow } from '../corruption.ts'
-import { StorageError } from '../storage.ts'
+import { StoreDamaged } from '../storage.ts'
 import { decodeEntry, partAt } from './entry.ts'
 
 /** Keeps the message on one line. */
 const maxNamedActors = 5
 
-export function missingEntry(file: string, turn: number): StorageError {
-  return new StorageError(
+export function missingEntry(file: string, turn: number): StoreDamaged {
+  return new StoreDamaged(
     `${file}: turn ${turn} is missing from the journal; ${corruptionRemedy(dirname(file))}`,
   )
 }
 
 /** `difference`: between the stored and the computed checksum. */
-export function corruptEntry(file: string, turn: number, entry: unknown, difference: number): StorageError {
+export function corruptEntry(file: string, turn: number, entry: unknown, difference: number): StoreDamaged {
   if (!(entry instanceof Uint8Array)) return corrupt(file, turn, 'it is not a binary value')
   if (isOneBit(difference)) return corrupt(file, turn, 'a bit of its checksum is flipped')
   const flip = flippedBit(entry.byteLength, difference)
@@ -33,8 +33,8 @@ export function corruptEntry(file: string, turn: number, entry: unknown, differe
   return corrupt(file, turn, `its checksum does not match${readableActors(entry)}`)
 }
 
-function corrupt(file: string, turn: number, what: string): StorageError {
-  return new StorageError(
+function corrupt(file: string, turn: number, what: string): StoreDamaged {
+  return new StoreDamaged(
     `${file}: turn ${turn} is corrupt in the journal (${what}); ${corruptionRemedy(dirname(file))}`,
   )
 }

@@ -13,7 +13,7 @@ import type { ActorId } from '../../address.ts'
 import { corruptionRemedy } from '../../remedies.ts'
 import { rowChecksum } from '../checksum.ts'
 import { DamagedRow } from '../corruption.ts'
-import { StorageError } from '../storage.ts'
+import { StoreDamaged } from '../storage.ts'
 import { storedValue } from './large-rows.ts'
 import { originalKey } from './stored-key.ts'
 import { TableDigest } from './table-digest.ts'
@@ -54,7 +54,7 @@ export class CorruptRows {
 export function checkStructure(database: Database.Database, file: string): void {
   const report = database.pragma('quick_check(1)', { simple: true })
   if (report !== 'ok') {
-    throw new StorageError(
+    throw new StoreDamaged(
       `${file}: corrupt (${String(report).replace(/\s+/g, ' ')}); ${corruptionRemedy(dirname(file))}`,
     )
   }
@@ -110,9 +110,9 @@ class RowOrder {
     this.#key = key
   }
 
-  #misplaced(actor: string, key: string): StorageError {
+  #misplaced(actor: string, key: string): StoreDamaged {
     const name = `${actor} ${JSON.stringify(originalKey(String(key)))}`
-    return new StorageError(
+    return new StoreDamaged(
       `${this.#file}: corrupt (the row ${name} cannot be found by its name); ${corruptionRemedy(dirname(this.#file))}`,
     )
   }
@@ -124,7 +124,7 @@ class RowOrder {
  */
 export function checkTableDigest({ stored, computed }: RowScan, digest: number, file: string): void {
   if (stored === digest || computed === digest) return
-  throw new StorageError(
+  throw new StoreDamaged(
     `${file}: corrupt (its rows are not all from the same time: some are missing, or older or newer than the node's turn); ${corruptionRemedy(dirname(file))}`,
   )
 }

@@ -20,7 +20,7 @@ import { rowChecksum } from '../checksum.ts'
 import { lockWait_ms, tryLockDirectory } from '../directory-lock.ts'
 import { setAsideOrphanedState } from '../orphaned-state.ts'
 import { restrictFolder, restrictToOwner } from '../private-files.ts'
-import { StorageError, type StoreSpace } from '../storage.ts'
+import { StorageError, StoreDamaged, StoreInUse, StoreOutdated, type StoreSpace } from '../storage.ts'
 import { syncFolders } from '../sync-folders.ts'
 import { inspectWal, recoverWal, sizeOf, type WalRecovery } from '../wal/recovery.ts'
 import { rewriteWal } from '../wal/rewrite.ts'
@@ -83,7 +83,7 @@ export function lockFolder(folder: string): () => void {
   if (!existsSync(folder)) prepareFolder(folder, file, {})
   try {
     const release = tryLockDirectory(folder)
-    if (release === undefined) throw new StorageError(`${file}: ${inUse} (while opening it; SQLITE_BUSY)`)
+    if (release === undefined) throw new StoreInUse(`${file}: ${inUse} (while opening it; SQLITE_BUSY)`)
     return release
   } catch (error) {
     throw explained(error, file, 'opening it')
@@ -274,7 +274,7 @@ function refuseForeign(database: Database.Database, file: string, { readOnly }: 
   const older = found >= 1 && found < firstFormat
   if (versionOfFileFormat(found) !== undefined || (older && readOnly !== true)) return
   const known = `${firstFormat} to ${fileFormatOfVersion(newestClusterVersion)}`
-  throw new StorageError(
+  throw new (older ? StoreOutdated : StoreDamaged)(
     `${file}: its format is version ${found}, this program reads version ${known}; ` +
       (older
         ? 'start its node once to upgrade it'
@@ -283,7 +283,7 @@ function refuseForeign(database: Database.Database, file: string, { readOnly }: 
 }
 
 function notOurs(file: string, cause?: unknown): StorageError {
-  return new StorageError(
+  return new StoreDamaged(
     `${file}: not a node's store; choose another data folder. If it was one and is corrupt: ${corruptionRemedy(dirname(file))}`,
     { cause },
   )
@@ -320,13 +320,20 @@ export function explained(error: unknown, file: string, doing: string): unknown 
   if (!isSqliteError(error)) return error
   const { code } = error
   if (code.startsWith('SQLITE_NOTADB')) return notOurs(file, error)
-  return new StorageError(`${file}: ${reason(code, error.message, file)} (while ${doing}; ${code})`, {
+  return new (errorClassOf(code))(`${file}: ${reason(code, error.message, file)} (while ${doing}; ${code})`, {
     cause: error,
   })
 }
 
+const busyCodes = /^SQLITE_(BUSY|LOCKED|PROTOCOL)/
+
+function errorClassOf(code: string): typeof StorageError {
+  if (busyCodes.test(code)) return StoreInUse
+  return /^SQLITE_(FULL|CANTOPEN|IOERR_LOCK$)/.test(code) ? StorageError : StoreDamaged
+}
+
 function reason(code: string, message: string, file: string): string {
-  if (/^SQLITE_(BUSY|LOCKED|PROTOCOL)/.test(code)) return inUse
+  if (busyCodes.test(code)) return inUse
   if (code.startsWith('SQLITE_FULL')) return 'the disk is full; free some space and start the node again'
   if (code.startsWith('SQLITE_READONLY'))
     return `it cannot be written; check its permissions. If it is corrupt: ${corruptionRemedy(dirname(file))}`

@@ -5,7 +5,7 @@ import type { NodeId } from '../../address.ts'
 import { corruptionRemedy } from '../../remedies.ts'
 import { rowChecksum } from '../checksum.ts'
 import { decodeProgress, encodeProgress, type PeerProgressFields } from '../peer-progress-format.ts'
-import { type Identity, type Sighting, StorageError } from '../storage.ts'
+import { type Identity, type Sighting, StoreDamaged } from '../storage.ts'
 import type { Statements } from './statements.ts'
 
 /** Facts about the table of rows, written with each change to it. */
@@ -78,8 +78,8 @@ export class Meta {
     this.#statements.putMeta.run(name, value, rowChecksum('meta', name, value))
   }
 
-  #damaged(name: string): StorageError {
-    return new StorageError(
+  #damaged(name: string): StoreDamaged {
+    return new StoreDamaged(
       `${this.#file}: the node's own ${name} is corrupt; ${corruptionRemedy(dirname(this.#file))}`,
     )
   }
