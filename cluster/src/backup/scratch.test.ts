@@ -78,7 +78,11 @@ test('[BU39] staged files are private, and are removed after an abort or a full 
     expect(existsSync(folder)).toBe(false)
   }
   await fails(`${folder} (the disk is full): each node needs`, scratch =>
-    Promise.reject(new StorageError(`${scratch.pathOf('kv.0')}: the disk is full`)),
+    Promise.reject(
+      Object.assign(new StorageError('a write failed', { cause: { code: 'SQLITE_FULL' } }), {
+        path: scratch.pathOf('kv.0'),
+      }),
+    ),
   )
   await fails('stopped', scratch => {
     controller.abort(new Error('stopped'))

@@ -173,7 +173,7 @@ export class Peer {
    * be the one to correct.
    */
   disagrees(reason: string): void {
-    this.#note(closeText(closeCodes.disagree, reason), 'disagree')
+    this.#recordClose(closeText(closeCodes.disagree, reason), 'disagree')
   }
 
   /** No connection can be made if either direction is cut. */
@@ -304,7 +304,7 @@ export class Peer {
   #closed(link: Link, code: number, reason: string): void {
     const why = link.closedFor ?? closeText(code, reason)
     const cause = link.closedAs ?? closeName(code) ?? 'broken'
-    this.#note(why, cause)
+    this.#recordClose(why, cause)
     if (this.#link !== link) return
     this.#link = undefined
     const byPeer = link.closedFor === undefined
@@ -329,14 +329,15 @@ export class Peer {
         // The failure of a fallback must not hide the reason why the link went down, unless it needs an operator.
         if (!this.dials && !isTlsFailure && code !== closeCodes.badSecret)
           this.#ports.log('debug', 'reverse dial failed', { peer: id, code, reason })
-        else if (reason !== '') this.#note(code === noClosing ? reason : closeText(code, reason), cause)
+        else if (reason !== '')
+          this.#recordClose(code === noClosing ? reason : closeText(code, reason), cause)
       },
       random: () => this.#ports.random(),
     })
   }
 
   /** Logs the reason why the link is down, once for each new reason. */
-  #note(why: string, cause: CloseCause): void {
+  #recordClose(why: string, cause: CloseCause): void {
     if (why === this.#lastClose) return
     this.#lastClose = why
     this.#lastCloseCause = cause

@@ -1,4 +1,4 @@
-/** [ND72] Formats a log entry for a terminal. */
+/** [ND92] Formats a log entry for a terminal. */
 import { inspect, types } from 'node:util'
 import { printableLines } from '../../text/printable.ts'
 import type { Level } from './log.ts'

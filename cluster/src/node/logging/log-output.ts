@@ -60,7 +60,7 @@ export class LogOutput {
     return this.#lost
   }
 
-  /** [ND70] Whether the lines already go to a terminal, a log collector, or the same file as standard error. */
+  /** [ND90] Whether the lines already go to a terminal, a log collector, or the same file as standard error. */
   reachesOperator(): boolean {
     const [own, errors] = [fstatSync(this.#descriptor), fstatSync(2)]
     if (own.dev === errors.dev && own.ino === errors.ino) return true

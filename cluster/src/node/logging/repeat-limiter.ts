@@ -1,4 +1,4 @@
-/** [ND71] Prints the first occurrence of each message, and counts its repetitions. */
+/** [ND91] Prints the first occurrence of each message, and counts its repetitions. */
 
 /** The limit of the remembered keys and texts together. */
 export const maxRememberedBytes = 2 * 1024 * 1024

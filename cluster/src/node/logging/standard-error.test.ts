@@ -15,7 +15,7 @@ import { maxRememberedBytes, RepeatLimiter } from './repeat-limiter.ts'
 
 const program = `${import.meta.dirname}/standard-error.fixture.ts`
 
-test('[ND70, ND71] errors and the count of their repetitions survive process.exit', async () => {
+test('[ND90, ND91] errors and the count of their repetitions survive process.exit', async () => {
   const child = spawn(process.execPath, [program, '0'])
   child.stdin.end()
   expect((await text(child.stderr)).trimEnd().split('\n')).toEqual([
@@ -25,14 +25,14 @@ test('[ND70, ND71] errors and the count of their repetitions survive process.exi
   ])
 })
 
-test.each(['closed', 'stalled'])('[ND70] a %s standard error does not stop the process', async reader => {
+test.each(['closed', 'stalled'])('[ND90] a %s standard error does not stop the process', async reader => {
   const child = spawn(process.execPath, [program, '300'])
   if (reader === 'closed') await once(child.stderr.destroy(), 'close')
   child.stdin.end()
   expect(await once(child, 'exit')).toEqual([7, null])
 })
 
-test('[ND71] each occurrence is printed or counted, and a new message is printed at once', () => {
+test('[ND91] each occurrence is printed or counted, and a new message is printed at once', () => {
   fc.assert(
     fc.property(fc.array(fc.constantFrom('a', 'b', 'c', 'interval'), { size: 'medium' }), steps => {
       const lines: string[] = []
@@ -50,14 +50,14 @@ test('[ND71] each occurrence is printed or counted, and a new message is printed
   )
 })
 
-test('[ND71] the memory limit evicts a message without losing its count', () => {
+test('[ND91] the memory limit evicts a message without losing its count', () => {
   const lines: string[] = []
   const limiter = new RepeatLimiter(line => lines.push(line))
   for (const key of ['a', 'a', 'b'.repeat(maxRememberedBytes / 2), 'a']) limiter.add(key, key.charAt(0))
   expect(lines).toEqual(['a', 'b', 'a [1 repetition suppressed]', 'a'])
 })
 
-test('[ND72] an entry shows causes, but no credentials or control characters', () => {
+test('[ND92] an entry shows causes, but no credentials or control characters', () => {
   const cause = new Error('https://ann:p@ss@db.example/?X-Amz-Signature=abc&page=2 Bearer 0123456789abcdef')
   const err = Object.assign(new Error('denied sesame', { cause }), { headers: { authorization: 'hidden' } })
   expect(entryText('n1', 'warn', 'a\u001b\nb', { err, absent: undefined }, ['sesame'])).toBe(
@@ -69,7 +69,7 @@ test('[ND72] an entry shows causes, but no credentials or control characters', (
 test.each([
   ['without', undefined, 1],
   ['with', { info() {}, warn() {}, error() {} }, 0],
-])('[ND70] a member %s a logger prints only what no logger receives', async (_, logger, count) => {
+])('[ND90] a member %s a logger prints only what no logger receives', async (_, logger, count) => {
   const data = mkdtempSync(`${tmpdir()}/synod-stderr-`)
   const write = vi.spyOn(LogOutput.prototype, 'write').mockReturnValue()
   const server = createServer()

@@ -1,4 +1,4 @@
-/** [ND70] Copies warnings and errors to standard error. All members and clients of a process share one printer. */
+/** [ND90] Copies warnings and errors to standard error. All members and clients of a process share one printer. */
 import { createHash } from 'node:crypto'
 import { clearInterval, setInterval } from 'node:timers'
 import { entryText, type Secrets } from './entry-text.ts'

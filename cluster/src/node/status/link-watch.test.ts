@@ -2,7 +2,7 @@ import type { LinkStatus } from '@synod/runtime/host'
 import { expect, test } from 'vitest'
 import { checksBeforeWarning, type Outage, tellNews } from './link-watch.ts'
 
-test('[ND73] the reason of a lasting outage is logged once, and again after the link was up or when the reason changes', () => {
+test('[ND93] the reason of a lasting outage is logged once, and again after the link was up or when the reason changes', () => {
   const told = new Map<string, Outage>()
   const said: unknown[] = []
   const see = (state: LinkStatus['state'], lastClose?: string, checks = checksBeforeWarning) => {

@@ -1,4 +1,4 @@
-/** [ND73] Warns about a link that stays down for longer than a restart takes. */
+/** [ND93] Warns about a link that stays down for longer than a restart takes. */
 import type { LinkStatus } from '@synod/runtime/host'
 import type { Log } from '../logging/log.ts'
 
