@@ -37,7 +37,7 @@ export function storageMessages(): string[] {
           messages.add(text.replaceAll('this.', ''))
         return
       }
-      const isError = /^(StorageError|Failure)$/.test(node.callee?.name ?? '')
+      const isError = /^(StorageError|Store(Damaged|InUse|Outdated)|Failure)$/.test(node.callee?.name ?? '')
       for (const child of Object.values(node)) if (child instanceof Object) visit(child, isInError || isError)
     }
     visit(parseAst(source, { lang: 'ts' }), false)

@@ -2,7 +2,11 @@ import { expect, onTestFinished, test } from 'vitest'
 import { fakeNode } from '../cli/program.fixture.ts'
 import { drainNode } from './drain-node.ts'
 
-const unconfirmed = { status: 504, detail: 'the directory lost its leader; the change may have taken effect' }
+const unconfirmed = {
+  status: 504,
+  type: 'urn:synod:problem:outcome-unknown',
+  detail: 'the directory lost its leader; the change may have taken effect',
+}
 
 /** The node gives these responses to successive drain requests, and then repeats the last one. */
 async function drainWith(...responses: readonly object[]) {
