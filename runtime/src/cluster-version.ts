@@ -56,6 +56,8 @@ export const featureVersions = {
   scaledRetention: 4,
   /** [TK8] Backups and restore points record the named tokens. An earlier release would not record a revocation. */
   tokenBackups: 4,
+  /** [HD17] A bucket prefix records its current timeline. An earlier release would not keep that record up to date. */
+  backupHead: 5,
   /** The fields `predicate`, `labels` and `yields` of operations. */
   validatedReads: 4,
   /** Workflows, queues, restarted sagas, and ready sagas without a timer. */

@@ -43,6 +43,7 @@ export const atHelp =
   'restore point for point-in-time recovery, such as 10:01 or "2026-12-24 10:01" (default: the latest)'
 
 /** For the help of `--timeline`. */
+export const drillHelp = 'with --restore: take no scheduled backups, so that production is not affected'
 export const timelineHelp = 'the timeline to restore, if the folder has several (see backup --list)'
 
 /** For the help of `--identity`. */
@@ -67,8 +68,11 @@ export function restored(
   atMs: number | undefined,
   timeline?: string,
   identity?: string,
+  { isDrill, atText }: { readonly isDrill?: boolean | undefined; readonly atText?: string | undefined } = {},
 ): Restore | undefined {
-  if (path !== undefined) return { path: backupLocation(path), atMs, timeline, identity }
+  if (path !== undefined)
+    return { path: backupLocation(path), atMs, timeline, identity, isDrill, spelling: [path, atText ?? atMs] }
+  if (isDrill) throw new Failure('--drill requires --restore', exitCode.usage)
   if (identity !== undefined)
     throw new Failure(
       '--identity requires --restore; to encrypt backups, set backup.encryption',

@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { findRestorePoint, type RestoreRange, rangesIn, rejectRepeatedRestore } from './catalog.ts'
+import { findRestorePoint, type RestoreRange, rangesIn } from './catalog.ts'
+import { LegacyPrefix } from './compat/legacy-prefix.ts'
 import { type Begin, backupFormat, encodeFrame } from './format.ts'
 
 const minuteMs = 60_000
@@ -140,41 +141,21 @@ test('[BU19] the stamp in a file name selects its base backup, unless an older f
   expect(await at(2)).toMatchObject({ file: older, warnings: [] })
 })
 
-const minuteFive = {
-  type: 'begin',
-  format: backupFormat,
-  id: 'a',
-  cluster: 'shop',
-  clusterId: 'a',
-  madeMs: nine + 5 * minuteMs,
-  map: {},
-} as const
 const writeTimeline = (id: string, parent: string, forked: number, last: number, origin = 'a') =>
   write(`${id}.synod`, last, [], { timeline: { id, parent, origin, forkedAtMs: nine + forked * minuteMs } })
 
 test.each([
-  ['a child of that point', 'a', 5, 9, true, 'without "timeline"'],
-  ['a child of another point', 'a', 4, 9, true, undefined],
-  ['a child that forked before the last point, without a time', 'a', 4, 9, false, 'set "timeline"'],
-  ['a child of a later backup than the named one', 'a', 7, 9, false, undefined],
-  ['a drill that ended earlier, without a time', 'a', 2, 3, false, undefined],
-  ['a later timeline whose parent was deleted', 'deleted', 7, 9, true, 'timeline b'],
-  ['an earlier timeline whose parent was deleted', 'deleted', 2, 3, true, undefined],
-])('[BU95] a restore of minute 5, given %s', async (_, parent, forked, last, hasTime, error) => {
-  write('a.synod', 0, [4, 5], { clusterId: 'a' })
+  ['a child of that point', 'a', 5, 9, true, true],
+  ['a child of another point', 'a', 4, 9, true, false],
+  ['a child that forked before the last point, without a time', 'a', 4, 9, false, true],
+  ['a child of a later backup than the named one', 'a', 7, 9, false, false],
+  ['a drill that ended earlier, without a time', 'a', 2, 3, false, false],
+  ['a later timeline whose parent was deleted', 'deleted', 7, 9, true, true],
+  ['an earlier timeline whose parent was deleted', 'deleted', 2, 3, true, false],
+])('[HD19] a request for minute 5, given %s', async (_, parent, forked, last, hasTime, isFulfilled) => {
+  const path = write('a.synod', 0, [4, 5], { clusterId: 'a' })
   writeTimeline('b', parent, forked, last)
-  const checked = rejectRepeatedRestore(folder, minuteFive, hasTime ? { atMs: minuteFive.madeMs } : {})
-  if (error) await expect(checked).rejects.toThrow(error)
-  else await expect(checked).resolves.toBeUndefined()
-})
-
-test('[BU95] the error lists all later timelines, and those of other clusters do not count', async () => {
-  write('a.synod', 0, [4, 5], { clusterId: 'a' })
   writeTimeline('foreign', 'deleted', 7, 9, 'bank')
-  await expect(rejectRepeatedRestore(folder, minuteFive, {})).resolves.toBeUndefined()
-  writeTimeline('child', 'a', 5, 6)
-  writeTimeline('drill', 'a', 5, 7)
-  writeTimeline('grandchild', 'child', 6, 9)
-  const { message } = await rejectRepeatedRestore(folder, minuteFive, {}).catch(error => error)
-  expect(message.match(/(?<=, timeline )\w+/g)).toEqual(['child', 'drill', 'grandchild'])
+  const prefix = await LegacyPrefix.read(folder, undefined)
+  expect(await prefix.hasFulfilled({ path, atMs: hasTime ? nine + 5 * minuteMs : undefined })).toBe(isFulfilled)
 })

@@ -4,12 +4,14 @@ import { basename } from 'node:path'
 import { isBucket } from '../config/backup.ts'
 import { quoted } from '../config/command.ts'
 import { codeOf, exitCode, Failure } from '../process/failure.ts'
+import { supersededTimelines } from './compat/superseded.ts'
 import { type BackupHeader, salvageWarnings, timelineName } from './format.ts'
+import { headsIn } from './head/head-log.ts'
+import type { Head } from './head/record.ts'
 import { type BackupReader, type Contents, type Extent, withReader } from './reader.ts'
-import { logSuffix } from './segments.ts'
+import { isDeltaName, isScheduledName, logSuffix } from './segments.ts'
 import { BucketError, namesObject, within } from './storage/storage.ts'
 import { formatTimestamp, parseTimestamp } from './time-format.ts'
-import { supersededTimelines } from './timeline.ts'
 
 /** The intact restore points of a file. Times are Unix milliseconds. */
 export interface RestoreRange {
@@ -32,6 +34,8 @@ export interface Catalog {
   readonly errors: readonly string[]
   /** A message for each truncated tail. */
   readonly warnings: readonly string[]
+  /** The IDs of the timelines that a head names. */
+  readonly current: readonly string[]
 }
 
 export interface RestorePoint {
@@ -41,7 +45,7 @@ export interface RestorePoint {
   readonly bytes: number
   /** Replaces `bytes` if the backup is not a plain local file. */
   readonly extent?: Extent
-  /** [BU94] When its writer planned the next one, if known. */
+  /** [HD19] When its writer planned the next one, if known. */
   readonly nextInMs?: number
   /** Problems that do not prevent the restore. Callers must show them. */
   readonly warnings: readonly string[]
@@ -56,22 +60,33 @@ interface FindOptions {
   readonly identity?: string | undefined
 }
 
-/** [BU87] Selects the timeline that has replaced all others. */
+/** Selects the current timeline. Without a head, that is the one that has replaced all others (HD18). */
 export const latestTimeline = 'latest'
 
-interface Entry extends Contents {
+export interface Entry extends Contents {
   readonly file: string
   readonly isSkipped?: true
+  /** For an archived object: it cannot hold a restore point after this time. */
+  readonly storedMs?: number | undefined
 }
 
 /** Checks every byte of a backup, or of those in a folder. Throws `Failure` if there is none. */
-export async function catalogOf(path: string, timeline?: string, identity?: string): Promise<Catalog> {
-  const entries = ofTimeline(
-    path,
-    await withReader(path, identity, reader => entriesIn(reader, path, false)),
-    timeline,
-  )
-  return { ranges: rangesOf(entries), errors: entries.flatMap(errorOf), warnings: entries.flatMap(warningOf) }
+export function catalogOf(path: string, timeline?: string, identity?: string): Promise<Catalog> {
+  return withReader(path, identity, async reader => {
+    const all = await entriesIn(reader, path, false)
+    const heads = await headsBeside(reader, path, all)
+    const entries = ofTimeline(
+      path,
+      timeline === latestTimeline ? withoutReplaced(path, all, heads, false) : all,
+      timeline,
+    )
+    return {
+      ranges: rangesOf(entries),
+      errors: entries.flatMap(errorOf),
+      warnings: entries.flatMap(warningOf),
+      current: [...heads.values()].flatMap(head => head.timeline ?? []),
+    }
+  })
 }
 
 /** Only the ranges, without a report of corruption. Throws `Failure` if there is no backup file. */
@@ -101,7 +116,10 @@ export async function findWith(
   timeline?: string,
   { checksFrames = false }: FindOptions = {},
 ): Promise<RestorePoint> {
-  let entries = ofTimeline(path, await entriesIn(reader, path, true), timeline)
+  let entries = await entriesIn(reader, path, true)
+  if (timeline === latestTimeline || (timeline === undefined && atMs === undefined))
+    entries = withoutReplaced(path, entries, await headsBeside(reader, path, entries), atMs === undefined)
+  entries = ofTimeline(path, entries, timeline)
   for (;;) {
     const best = select(path, entries, atMs, timeline)
     const { file, fromMs, toMs } = best
@@ -154,42 +172,6 @@ export async function findWith(
   }
 }
 
-/** [BU95] Throws `Failure` if `path` has a timeline that may stem from an earlier restore with the same options. */
-export async function rejectRepeatedRestore(
-  path: string,
-  begin: BackupHeader,
-  { atMs, identity }: { readonly atMs?: number | undefined; readonly identity?: string | undefined },
-): Promise<void> {
-  const entries = await withReader(path, identity, reader => entriesIn(reader, path, true))
-  const { timelineId } = historyOf(begin)
-  const present = new Set(rangesOf(entries).map(range => range.timelineId))
-  const rootOf = (header: BackupHeader): string | undefined =>
-    header.timeline?.origin ?? header.timeline?.parent ?? historyOf(header).timelineId
-  const later = entries.filter(entry => {
-    const other = entry.begin
-    if (other?.timeline === undefined || other.timeline.id === timelineId) return false
-    const isRelated = other.timeline.parent === timelineId || rootOf(other) === rootOf(begin)
-    return isRelated && Math.max(lastSeenMs(entry), other.timeline.forkedAtMs ?? 0) >= begin.madeMs
-  })
-  const mayContinue = (entry: Entry): boolean => {
-    const { parent, forkedAtMs = 0 } = entry.begin?.timeline ?? {}
-    // [BU89] Retention may have deleted the timelines in between.
-    if (parent !== timelineId) return !present.has(parent) && forkedAtMs >= begin.madeMs
-    return forkedAtMs === begin.madeMs || (atMs === undefined && forkedAtMs < begin.madeMs)
-  }
-  if (rangesOf(later.filter(mayContinue)).length === 0) return
-  const isLatestUnique = byHistory(rangesOf(ofTimeline(path, entries, latestTimeline))).length === 1
-  throw new Failure(
-    [
-      `the restore options may be left over from an earlier restore: they select ${formatTimestamp(begin.madeMs)}, ` +
-        'but other timelines have later data; nothing was changed.',
-      formatRanges(rangesOf(later)),
-      `To continue with the current data, restore from ${path} without "at", and ${isLatestUnique ? 'without "timeline"' : 'set "timeline" to the one that has it'}.`,
-      'To discard a timeline, such as a drill, move its backups and their .log folders to another prefix.',
-    ].join('\n'),
-  )
-}
-
 function select(path: string, entries: readonly Entry[], atMs?: number, timeline?: string): RestoreRange {
   const ranges = rangesOf(entries)
   const errors = entries.flatMap(errorOf)
@@ -227,12 +209,18 @@ function mayHideLaterPoint(entry: Entry, best: RestoreRange, timeline: string | 
   const { file, begin, damage } = entry
   if (damage === undefined) return false
   // An unidentified file may belong to the timeline from which the best one forked.
-  if (begin === undefined && best.forkedAtMs !== undefined && timeline === undefined) return true
-  const fromMs = begin?.madeMs ?? stampOf(file)
+  if (
+    begin === undefined &&
+    entry.storedMs === undefined &&
+    best.forkedAtMs !== undefined &&
+    timeline === undefined
+  )
+    return true
+  const fromMs = begin?.madeMs ?? stampOf(file) ?? entry.storedMs
   const bestFromMs = begin === undefined ? (stampOf(best.file) ?? best.fromMs) : best.fromMs
   if (fromMs === undefined || fromMs >= bestFromMs || lastSeenMs(entry) > best.toMs) return true
   // Appending moves on to the next scheduled backup, but continues past a manual one.
-  return damage.lastSeenMs === undefined && best.toMs === best.fromMs
+  return entry.storedMs === undefined && damage.lastSeenMs === undefined && best.toMs === best.fromMs
 }
 
 /** The time in the name of a scheduled backup, which may be shortly before its cut. */
@@ -245,11 +233,15 @@ function stampOf(file: string): number | undefined {
   )
 }
 
-function lastSeenMs({ begin, last, damage }: Entry): number {
+export function lastSeenMs({ begin, last, damage }: Entry): number {
   return Math.max(begin?.madeMs ?? 0, last?.atMs ?? 0, damage?.lastSeenMs ?? 0)
 }
 
-async function entriesIn(reader: BackupReader, path: string, isOutline: boolean): Promise<readonly Entry[]> {
+export async function entriesIn(
+  reader: BackupReader,
+  path: string,
+  isOutline: boolean,
+): Promise<readonly Entry[]> {
   const entries: Entry[] = []
   const files = await filesIn(reader, path)
   for (const file of files) {
@@ -262,7 +254,12 @@ async function entriesIn(reader: BackupReader, path: string, isOutline: boolean)
     } catch (error) {
       // [BU84] Retention may be deleting it, or it is archived. Any other error says nothing about this backup.
       if (error instanceof BucketError && file !== path && ['ENOENT', 'EACCES'].includes(error.code)) {
-        entries.push({ file, damage: { reason: `is unavailable: ${error.message}` } })
+        const {
+          files: [listed],
+        } = await reader.storage.list(path, basename(file))
+        // Segments can be later than their base backup.
+        const storedMs = isScheduledName(file) ? undefined : listed?.mtimeMs
+        entries.push({ file, storedMs, damage: { reason: `is unavailable: ${error.message}` } })
         continue
       }
       if (!(error instanceof Error && 'syscall' in error)) throw error
@@ -300,7 +297,9 @@ async function filesIn({ storage }: BackupReader, path: string): Promise<readonl
 function backupsAmong(folder: string, names: readonly string[]): readonly string[] {
   const all = new Set(names)
   const isBackup = (name: string): boolean => {
-    if (/Z-[\da-f]{8}\.synod(\.age)?\.log$/.test(name)) return !all.has(name.slice(0, -logSuffix.length))
+    if (/Z-[\da-f]{8}\.(synod|delta)(\.age)?\.log$/.test(name))
+      return !all.has(name.slice(0, -logSuffix.length))
+    if (isDeltaName(name)) return true
     const plain = name.replace(converted, '')
     return plain.endsWith('.synod') && (plain === name || !all.has(plain) || all.has(name + logSuffix))
   }
@@ -308,7 +307,7 @@ function backupsAmong(folder: string, names: readonly string[]): readonly string
   return names.filter(name => isBackup(name) && !name.startsWith('._')).map(name => within(folder, name))
 }
 
-function rangesOf(entries: readonly Entry[]): readonly RestoreRange[] {
+export function rangesOf(entries: readonly Entry[]): readonly RestoreRange[] {
   const ranges = entries.flatMap(({ file, begin, last, bytes }) => {
     if (begin === undefined || bytes === undefined) return []
     return [{ file, ...historyOf(begin), fromMs: begin.madeMs, toMs: last?.atMs ?? begin.madeMs, bytes }]
@@ -335,7 +334,7 @@ function warningOf(entry: Entry): string[] {
 
 type History = Pick<RestoreRange, 'cluster' | 'timeline' | 'timelineId' | 'forkedAtMs'>
 
-function historyOf({ cluster, clusterId, timeline, map }: BackupHeader): History {
+export function historyOf({ cluster, clusterId, timeline, map }: BackupHeader): History {
   const timelineId = timeline?.id ?? clusterId ?? map.id
   return { cluster, timeline: timelineName(timeline), timelineId, forkedAtMs: timeline?.forkedAtMs }
 }
@@ -353,15 +352,61 @@ export function byHistory<Item extends History>(items: readonly Item[]): readonl
   return [...groups.values()]
 }
 
+export function timelineIdOf({ begin }: Entry): string | undefined {
+  return begin && historyOf(begin).timelineId
+}
+
+export function supersededIn(entries: readonly Entry[]): ReadonlySet<string | undefined> {
+  return supersededTimelines(
+    entries.map(entry => ({
+      id: timelineIdOf(entry),
+      timeline: entry.begin?.timeline,
+      toMs: lastSeenMs(entry),
+    })),
+  )
+}
+
+/** Only a bucket prefix, or a copy of one, has heads. */
+async function headsBeside(
+  reader: BackupReader,
+  path: string,
+  entries: readonly Entry[],
+): Promise<ReadonlyMap<string, Head>> {
+  return entries.some(({ file }) => file !== path && isScheduledName(file))
+    ? headsIn(reader.storage, path)
+    : new Map()
+}
+
+/** Omits the timelines that a head has replaced. For the latest point, the head also selects among the scheduled backups. */
+function withoutReplaced(
+  path: string,
+  entries: readonly Entry[],
+  heads: ReadonlyMap<string, Head>,
+  isForLatestPoint: boolean,
+): readonly Entry[] {
+  let remaining = entries
+  for (const [cluster, { timeline, point }] of heads) {
+    if (timeline === undefined) continue
+    const current = isForLatestPoint && entries.find(({ file }) => basename(file) === point?.file)
+    remaining = remaining.filter(entry => {
+      const isScheduled =
+        isScheduledName(entry.file) && basename(entry.file).replace(/-\w+-[\w.]+$/, '') === cluster
+      if (current && isScheduled) return entry === current
+      return entry.begin?.cluster !== cluster || timelineIdOf(entry) === timeline
+    })
+  }
+  if (remaining.length > 0) return remaining
+  throw new Failure(
+    `${path} has no backup of its current timeline: select another with --timeline. It has:\n${formatRanges(rangesOf(entries))}`,
+  )
+}
+
 /** Keeps unidentified files, which may belong to any timeline. */
 function ofTimeline(path: string, entries: readonly Entry[], selector: string | undefined): readonly Entry[] {
   if (selector === undefined) return entries
   if (selector === latestTimeline && !entries.some(({ begin }) => begin?.cluster === selector)) {
-    const idOf = ({ begin }: Entry): string | undefined => begin && historyOf(begin).timelineId
-    const superseded = supersededTimelines(
-      entries.map(entry => ({ id: idOf(entry), timeline: entry.begin?.timeline, toMs: lastSeenMs(entry) })),
-    )
-    return entries.filter(entry => !superseded.has(idOf(entry)))
+    const superseded = supersededIn(entries)
+    return entries.filter(entry => !superseded.has(timelineIdOf(entry)))
   }
   const own = entries.filter(({ begin }) => begin === undefined || isOfTimeline(begin, selector))
   if (own.length > 0) return own
@@ -371,19 +416,25 @@ function ofTimeline(path: string, entries: readonly Entry[], selector: string | 
   )
 }
 
-function isOfTimeline(begin: BackupHeader, selector: string): boolean {
+export function isOfTimeline(begin: BackupHeader, selector: string): boolean {
   const { cluster, timeline, timelineId } = historyOf(begin)
   // A very short prefix could match by accident.
   const isPrefix = selector.length >= 4 && timelineId?.startsWith(selector) === true
-  return isPrefix || [timeline, timelineId, cluster, `${cluster}/${timeline}`].includes(selector)
+  return (
+    isPrefix ||
+    [timeline, timelineId, cluster, `${cluster}/${timeline}`, `${cluster}/${timelineId}`].includes(selector)
+  )
 }
 
 /** A heading for each timeline, and a line for each of its files. */
-export function formatRanges(ranges: readonly RestoreRange[]): string {
+export function formatRanges(ranges: readonly RestoreRange[], current: readonly unknown[] = []): string {
   const line = ({ fromMs, toMs, file }: RestoreRange) =>
     `  ${formatTimestamp(fromMs)} to ${formatTimestamp(toMs)}  ${file}`
   return byHistory(ranges)
-    .flatMap(group => [...group.slice(-1).map(heading), ...group.map(line)])
+    .flatMap(group => [
+      ...group.slice(-1).map(last => heading(last) + (current.includes(last.timelineId) ? ' (current)' : '')),
+      ...group.map(line),
+    ])
     .join('\n')
 }
 

@@ -193,6 +193,13 @@ function hasSameGroups(one: ShardMap, other: ShardMap): boolean {
 
 /** The slot of each group. Throws `Failure` if a leader changed meanwhile (RP10). */
 export async function cutThrough(asker: Asking, groups: readonly GroupConfig[]): Promise<readonly number[]> {
+  const [only] = groups
+  // Every prefix of a single log is a consistent cut, so the last member to stop needs no majority.
+  const last = only && groups.length === 1 ? (await asker.lastSlots?.())?.[only.group] : undefined
+  return last === undefined ? cutAtLeaders(asker, groups) : [last]
+}
+
+async function cutAtLeaders(asker: Asking, groups: readonly GroupConfig[]): Promise<readonly number[]> {
   const leaders = new Map(groups.map(({ group, preferred }) => [group, preferred]))
   const all = (cut: number) => Promise.all(groups.map(group => takePart(asker, group, cut, leaders)))
   const beganMs = asker.outside.nowMs()

@@ -68,7 +68,7 @@ async function openBackup(
     })
     async function* frames(): AsyncGenerator<BackupFrame> {
       try {
-        if (extent !== undefined) return yield* reader.frames(file, extent)
+        if (extent !== undefined) return yield* reader.frames(file, extent, options?.onFrame)
         // Temporary files keep no reference to the blocks.
         yield* framesOf(
           file,

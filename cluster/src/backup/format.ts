@@ -6,6 +6,7 @@ import { promisify } from 'node:util'
 import { brotliCompress, brotliDecompressSync, constants, crc32 } from 'node:zlib'
 import type { DisabledToken, ScanAnswer, ShardMap } from '@synod/actors'
 import { decode, encode, newestClusterVersion } from '@synod/runtime/protocol'
+import type { Takeover } from '../config/history.ts'
 import type { KeyspaceSettings } from '../config/keyspaces.ts'
 import { Failure } from '../process/failure.ts'
 import type { Salvage } from './salvage/report.ts'
@@ -50,6 +51,7 @@ export interface Timeline {
   readonly forkedAtMs?: number
   /** When the restore took place. */
   readonly startedMs?: number
+  readonly takeover?: Takeover
 }
 
 export function timelineName(timeline: Timeline | undefined): string {
@@ -107,9 +109,22 @@ export interface Begin {
   readonly recipients?: readonly string[]
   /** [BU89] The settings of a node that schedules backups in a bucket. */
   readonly retention?: Retention
+  /** Present in a delta (delta.ts). */
+  readonly base?: DeltaBase
+}
+
+export interface DeltaBase {
+  /** A backup in the same folder, and how many of its segments precede the delta. */
+  readonly name: string
+  readonly segments: number
+  /** The number of backups in the chain below the delta. */
+  readonly depth: number
+  /** The time of the full backup at the start of the chain, in Unix milliseconds. */
+  readonly fullBackupMs: number
 }
 
 type HeaderField =
+  | 'base'
   | 'clusterId'
   | 'timeline'
   | 'level'
@@ -155,13 +170,15 @@ export type BackupFrame =
   | LogPart
   | Moment
   | SegmentLabel
+  /** In a delta: a restore has used these slots to raise the versions of the groups (BU34). */
+  | { readonly type: 'fork'; readonly slots: Readonly<Record<string, number>>; readonly versionFloor: number }
 
 /** [BU81] The first frame of a segment. It tells the next writer where to continue; a replay ignores it. */
 export interface SegmentLabel {
   readonly type: 'segment'
   /** Whether the segment ends with a restore point. */
   readonly hasPoint: boolean
-  /** [BU94] The time until the next restore point, or 0 after a shutdown. Only a node without peers records it. */
+  /** [HD19] The time until the next restore point, or 0 after a shutdown. Only a node without peers records it. */
   readonly nextInMs?: number
   /** The time of the last restore point so far, in Unix milliseconds. */
   readonly atMs: number

@@ -42,6 +42,8 @@ export interface LoadOptions {
   readonly scratch?: Scratch
   /** Can reject the backup before any row is loaded. */
   readonly onBegin?: (begin: Begin) => void
+  /** Observes the frames of a backup with segments, without those of its base. */
+  readonly onFrame?: (frame: BackupFrame) => void
 }
 
 /** The state at the last restore point of the frames. Throws `Failure` if they are not a complete backup. */
@@ -90,6 +92,10 @@ export async function replay(
       unit: 'bytes',
     })
     if (frame.type === 'begin') {
+      if (frame.base)
+        throw new Failure(
+          `this backup continues ${frame.base.name}: read it under its own name, from the folder that has both`,
+        )
       begin = frame
       onBegin?.(frame)
     } else if (begin === undefined) throw new Failure('the backup does not start with a shard map')
@@ -110,7 +116,10 @@ export async function replay(
       for (const copy of groups.values()) copy.complete(later.get(copy.group) ?? [])
       later.clear()
     } else if (frame.type === 'log') logs.push(frame)
-    else if (frame.type === 'moment') {
+    else if (frame.type === 'fork') {
+      fork(groups, logs.splice(0), frame)
+      point = undefined
+    } else if (frame.type === 'moment') {
       point = frame
       begin = withTokensOf(begin, frame)
       for (const part of logs.splice(0)) {
@@ -147,7 +156,7 @@ function checked(group: string, load: () => void): void {
 }
 
 /** [BU9] Applies the log entries that the group lacks, up to the restore point. */
-function advance(groups: GroupStates['groups'], part: LogPart, point: Moment): void {
+function advance(groups: GroupStates['groups'], part: LogPart, point: Pick<Moment, 'cuts'>): void {
   const copy = groups.get(part.group)
   const [to = 0] = point.cuts[part.group] ?? []
   const { slot } = copy?.position ?? { slot: to }
@@ -157,7 +166,21 @@ function advance(groups: GroupStates['groups'], part: LogPart, point: Moment): v
   for (const value of own) copy?.next(value)
 }
 
-function checkReached(groups: GroupStates['groups'], { cuts }: Moment): void {
+/** Applies the rest of the parent's log, and then does what the restore did. */
+function fork(
+  groups: GroupStates['groups'],
+  logs: readonly LogPart[],
+  { slots, versionFloor }: Extract<BackupFrame, { type: 'fork' }>,
+): void {
+  const cuts = Object.fromEntries(
+    Object.entries(slots).map(([group, slot]) => [group, [slot - 1, 0] as const]),
+  )
+  for (const part of logs) advance(groups, part, { cuts })
+  checkReached(groups, { cuts })
+  for (const copy of groups.values()) copy.countFrom(versionFloor)
+}
+
+function checkReached(groups: GroupStates['groups'], { cuts }: Pick<Moment, 'cuts'>): void {
   for (const { group, position } of groups.values()) {
     if (position.slot !== cuts[group]?.[0]) throw missingLog(group)
   }

@@ -1,16 +1,19 @@
 /** Inspects backups wherever they are, and streams those without random access: objects, age files and segments. */
 import { stat } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import { isBucket } from '../config/backup.ts'
 import { Failure } from '../process/failure.ts'
 import { isEncrypted, Keyring, MissingKey, readHead } from './encryption.ts'
 import {
   type BackupFrame,
   type BackupHeader,
+  type DeltaBase,
   readEncodedFrames,
   readFrames,
   type SegmentLabel,
 } from './format.ts'
 import {
+  isDeltaName,
   listSegments,
   logSuffix,
   maxConcurrentRequests,
@@ -23,7 +26,7 @@ import {
 } from './segments.ts'
 import { Bucket } from './storage/bucket.ts'
 import { readOnlyDisk } from './storage/disk.ts'
-import { ignoring, isContentError, type ReadableStorage, readAll } from './storage/storage.ts'
+import { ignoring, isContentError, type ReadableStorage, readAll, within } from './storage/storage.ts'
 import { type Inspection, type InspectOptions, inspectBackup } from './tail.ts'
 
 /** The part of a streamed backup that leads to a restore point. */
@@ -89,6 +92,7 @@ export class BackupReader {
     try {
       const begin = await this.#header(file)
       found = { begin }
+      if (begin.base && !skipBase) await this.#baseOf(file, begin.base)
       for await (const point of this.#points(file, skipBase && !mayHaveAppendedPoints(file, begin))) {
         if (point.last !== undefined && point.last.atMs > untilMs) break
         found = { begin, ...point }
@@ -105,8 +109,48 @@ export class BackupReader {
     }
   }
 
-  /** Throws `Failure` if they are corrupt. */
-  async *frames(file: string, extent: Extent): AsyncGenerator<BackupFrame> {
+  /**
+   * For a delta, they include the frames of its base. `onFrame` receives only those of `file` and its segments. Throws
+   * `Failure` if they are corrupt.
+   */
+  async *frames(
+    file: string,
+    extent: Extent,
+    onFrame?: (frame: BackupFrame) => void,
+  ): AsyncGenerator<BackupFrame> {
+    let isDelta = false
+    for await (const frame of this.#ownFrames(file, extent)) {
+      onFrame?.(frame)
+      if (frame.type === 'begin' && frame.base !== undefined) {
+        const { base, ...begin } = frame
+        isDelta = true
+        yield begin
+        yield* this.#baseFrames(file, base)
+      } else if (!isDelta || frame.type !== 'end') yield frame
+    }
+  }
+
+  async *#baseFrames(delta: string, base: DeltaBase): AsyncGenerator<BackupFrame> {
+    const extent = { appendedPoints: 0, segments: base.segments }
+    for await (const frame of this.frames(await this.#baseOf(delta, base), extent)) {
+      // The header of the delta has the tokens at its fork.
+      if (frame.type === 'moment') yield { type: 'moment', atMs: frame.atMs, cuts: frame.cuts }
+      else if (frame.type !== 'begin') yield frame
+    }
+  }
+
+  /** Returns the path of the base. Throws `Failure` if a part of it is missing. */
+  async #baseOf(delta: string, { name, segments }: DeltaBase): Promise<string> {
+    const file = within(dirname(delta), name)
+    const { files } = await this.storage.list(dirname(delta), name)
+    const exists = files.some(entry => entry.name === name)
+    if (exists && (await listSegments(this.storage, file)).segments.length >= segments) return file
+    throw new Failure(
+      `${delta} continues ${file}, ${exists ? 'which lacks some of its segments' : 'which is missing'}`,
+    )
+  }
+
+  async *#ownFrames(file: string, extent: Extent): AsyncGenerator<BackupFrame> {
     let points = 0
     for await (const frame of readFrames(file, this.#plaintext(file), true)) {
       yield frame
@@ -120,7 +164,7 @@ export class BackupReader {
   }
 
   async #isStreamed(file: string): Promise<boolean> {
-    if (isBucket(file)) return true
+    if (isBucket(file) || isDeltaName(file)) return true
     if (!(await stat(file)).isFile()) return false
     if ((await stat(file + logSuffix).catch(ignoring('ENOENT', 'ENAMETOOLONG')))?.isDirectory()) return true
     const source = this.storage.read(file)
@@ -193,6 +237,6 @@ export class BackupReader {
 /** True for a copy of a scheduled backup from a plain folder. Before 0.3.0, those had no sequence number. */
 function mayHaveAppendedPoints(file: string, header: BackupHeader): boolean {
   // An operator may also have joined and renamed the parts of a segmented backup.
-  if (/\d{8}T\d{6}Z-[\da-f]{8}\.synod(\.age)?$/.test(file)) return false
+  if (/\d{8}T\d{6}Z-[\da-f]{8}\.(synod|delta)(\.age)?$/.test(file)) return false
   return header.sequence !== undefined || header.level === undefined
 }

@@ -8,6 +8,8 @@ export interface Asking extends Asker {
   readonly localNode?: NodeId | undefined
   /** Starts a periodic timer, and returns the function that stops it. Without it, all timeouts are fixed. */
   readonly every?: (intervalMs: number, run: () => void) => () => void
+  /** Set during a shutdown: the last slot of each group that a reachable replica has applied. */
+  readonly lastSlots?: (() => Promise<Readonly<Record<string, number>>>) | undefined
 }
 
 export const answerMs = 3_000

@@ -6,6 +6,7 @@ import { cutThrough } from './collect.ts'
 import { DiskShortage } from './disk-space.ts'
 import { chosenAfter, endOf, isHistory, positionsNow, RangeEnded } from './follow.ts'
 import { encodeFrame, type Moment, type Position, type Positions, pack } from './format.ts'
+import type { Point } from './head/record.ts'
 import type { Asking } from './requests.ts'
 import { maxClockSkewMs } from './scheduled/retention.ts'
 import { logLimits } from './scheduled/schedule.ts'
@@ -25,12 +26,6 @@ export interface RestorePointPorts {
   wallMs(): number
   /** Throws `Failure` if the cluster cannot take a cut. */
   cluster(): Promise<ClusterAccess>
-}
-
-export interface RestorePoint {
-  readonly file: string
-  /** Unix milliseconds. */
-  readonly atMs: number
 }
 
 /** The log that is being appended to. */
@@ -53,6 +48,8 @@ export interface Mark {
   readonly cursor: LogCursor
 }
 
+/** The slot that a restore uses is in no log. */
+const unknownChecksum = 0
 const maxBufferedBytes = 1 << 20
 /** Bounds the listing of a backup's segments, and the requests of a restore. */
 const rotateSegments = 50_000
@@ -60,7 +57,7 @@ const rotateSegments = 50_000
 export class RestorePointWriter {
   readonly #ports: RestorePointPorts
   #archive: Archive | undefined
-  #last: RestorePoint | undefined
+  #last: Point | undefined
   /** Monotonic. */
   #dueMs = 0
   /** The calls of `requestPoint`, and how many of them a restore point in a backup covers. */
@@ -73,7 +70,7 @@ export class RestorePointWriter {
   }
 
   /** The last restore point that this node wrote to a backup. */
-  get last(): RestorePoint | undefined {
+  get last(): Point | undefined {
     return this.#last
   }
 
@@ -148,6 +145,16 @@ export class RestorePointWriter {
     })
   }
 
+  /** Starts the log of a delta after these slots. `layout` is that of its header. */
+  continueAfter(file: string, slots: Point['slots'], layout: string): Promise<void> {
+    return this.#serially(async () => {
+      const cuts = Object.fromEntries(
+        Object.entries(slots).map(([group, slot]) => [group, [slot, unknownChecksum] as const]),
+      )
+      this.#archive = emptyArchive(await this.#ports.log.start(file), layout, cuts)
+    })
+  }
+
   #limits({ backupBytes }: LogCursor): ReturnType<typeof logLimits> {
     return logLimits(backupBytes, this.#ports.freeBytes())
   }
@@ -201,7 +208,7 @@ export class RestorePointWriter {
     archive.atMs = atMs
     if (hasNewTokens) archive.tokensVersion = tokens.version
     if (!isSpool(archive.end)) {
-      this.#last = { file: archive.end.file, atMs }
+      this.#last = pointOf(archive)
       this.#storedRequests = requests
     }
     this.#dueMs = asker.outside.nowMs() + everyMs
@@ -216,7 +223,7 @@ export class RestorePointWriter {
       return resumed
     }
     const spool = await log.createSpool()
-    return emptyArchive(spool, cluster, await positionsNow(cluster.asker, dataGroups(cluster.map)))
+    return emptyArchive(spool, layoutOf(cluster), await positionsNow(cluster.asker, dataGroups(cluster.map)))
   }
 
   /** [BU11] Undefined unless the file is intact, has the same history, and the logs still hold what follows. */
@@ -228,7 +235,7 @@ export class RestorePointWriter {
     if (cursor.logBytes > this.#limits(cursor).maxBytes || wallMs() < atMs - maxClockSkewMs) return undefined
     if (!(await isHistory(cluster.asker, dataGroups(cluster.map), cuts))) return undefined
     await end.trim?.()
-    return { ...emptyArchive(cursor, cluster, cuts), atMs }
+    return { ...emptyArchive(cursor, end.layout, cuts), atMs }
   }
 
   /** Buffers what a group has chosen, up to slot `to` if given. */
@@ -264,16 +271,26 @@ export class RestorePointWriter {
   }
 }
 
-function emptyArchive(end: LogCursor, cluster: ClusterAccess, cuts: Positions): Archive {
+function emptyArchive(end: LogCursor, layout: string, cuts: Positions): Archive {
   const positions = new Map(Object.entries(cuts))
   return {
     end,
     atMs: 0,
-    layout: layoutOf(cluster),
+    layout,
     positions,
     buffered: new Map(),
     bufferedBytes: 0,
   }
+}
+
+function pointOf({ end, atMs, positions }: Archive): Point {
+  const slots: Record<string, number> = {}
+  const checksums: Record<string, number> = {}
+  for (const [group, [slot, checksum]] of positions) {
+    slots[group] = slot
+    if (checksum !== unknownChecksum) checksums[group] = checksum
+  }
+  return { file: end.file, segments: end.segments, atMs, slots, checksums }
 }
 
 function isSpool({ backupBytes }: LogCursor): boolean {

@@ -48,8 +48,10 @@ export interface Restore {
   readonly identity?: string | undefined
   /** In Unix milliseconds. Without it, the last moment counts. */
   readonly atMs?: number | undefined
-  /** [BU95] Whether `atMs` was given as a time of day. */
-  readonly lacksDate?: boolean
+  /** The source and the time as the operator wrote them. They identify the request on another day or machine. */
+  readonly spelling?: readonly [source: string, at: string | number | undefined]
+  /** The restored cluster takes no scheduled backups. */
+  readonly isDrill?: boolean | undefined
   /** The id or name of a timeline, if the folder has several. */
   readonly timeline?: string | undefined
   /** For values that name a time by the clock of their group. */

@@ -53,8 +53,17 @@ export function fileStamp(ms: number): string {
 }
 
 /** [BU82] An upload needs its name at the start, when another cluster may be choosing one for the same second. */
-export function uniqueName(atMs: number, isEncrypted: boolean): string {
-  return `${fileStamp(atMs)}-${randomBytes(4).toString('hex')}.synod${isEncrypted ? '.age' : ''}`
+export function uniqueName(atMs: number, isEncrypted: boolean, kind: 'synod' | 'delta' = 'synod'): string {
+  return `${fileStamp(atMs)}-${randomBytes(4).toString('hex')}.${kind}${isEncrypted ? '.age' : ''}`
+}
+
+/** Whether a node wrote this object on its schedule. Manual backups have a dot before the time. */
+export function isScheduledName(file: string): boolean {
+  return /-\d{8}T\d{6}Z-[\da-f]{8}\.(synod|delta)(\.age)?$/.test(file)
+}
+
+export function isDeltaName(file: string): boolean {
+  return /Z-[\da-f]{8}\.delta(\.age)?$/.test(file)
 }
 
 /** [BU14, BU27] What must stay the same within one backup. Shards may move, and groups may change their members. */
@@ -68,7 +77,13 @@ export function layoutOf({ map, level }: Pick<Begin, 'map' | 'level'>): string {
 export function labelOf(begin: Begin): BackupLabel {
   const { cluster, clusterId, timeline, madeMs, level, sequence, isUpgraded, recipients, map } = begin
   const header = { cluster, clusterId, timeline, madeMs, level, sequence, isUpgraded, recipients }
-  return { ...header, retention: begin.retention, map: { id: map.id }, layout: layoutOf(begin) }
+  return {
+    ...header,
+    retention: begin.retention,
+    base: begin.base,
+    map: { id: map.id },
+    layout: layoutOf(begin),
+  }
 }
 
 export async function readBegin(file: string, plaintext: AsyncIterable<Uint8Array>): Promise<Begin> {

@@ -6,9 +6,10 @@ import { type BackupEncryption, recipientsOf } from '../config/backup.ts'
 import { Failure } from '../process/failure.ts'
 import { collect } from './collect.ts'
 import { type Frames, portableBackup } from './compat/portable.ts'
+import type { Delta } from './delta.ts'
 import type { DataDisk } from './disk-space.ts'
 import { isStream, writeOwnBackup } from './file.ts'
-import { type BackupFrame, type Begin, encodeFrame, guardFrames } from './format.ts'
+import { type BackupFrame, type Begin, encodeFrame, guardFrames, isGuardGroup } from './format.ts'
 import type { Asking } from './requests.ts'
 import { SnapshotLost } from './snapshot-reader.ts'
 import { nextSecond } from './time-format.ts'
@@ -45,11 +46,15 @@ export interface ClusterAccess {
 /** The bytes of a backup. A consumer that stops early must close the iterator. */
 export interface BackupStream extends AsyncIterable<Uint8Array> {
   readonly estimatedBytes?: number | undefined
+  /** The time of the cut, and the slot of each group. The slots are complete when the stream has been read. */
+  readonly cut?: { readonly atMs: number; readonly slots: Readonly<Record<string, number>> }
 }
 
 const maxAttempts = 3
 
 export class BackupSource {
+  /** Set it when the node shuts down: restore points then need no majority, if there is one data group. */
+  lastSlots: Asking['lastSlots']
   readonly #ports: SourcePorts
   #lastId = 0
 
@@ -72,7 +77,8 @@ export class BackupSource {
   #asker(): Asking {
     const { node, earlier } = this.#ports
     const old = earlier()
-    if (old.length === 0) return { ask: node.ask.bind(node), outside, every, localNode: node.node }
+    if (old.length === 0)
+      return { ask: node.ask.bind(node), outside, every, localNode: node.node, lastSlots: this.lastSlots }
     throw new Failure(`${old.join(' and ')} run an earlier release: restart them with this one first`)
   }
 
@@ -109,6 +115,34 @@ export class BackupSource {
       },
     )
     const first = (await frames.next()).value as Begin
+    // [BU9] Everything in it began before this time.
+    const begin = this.#header({ ...first, madeMs: nextSecond(Date.now()) }, sequence)
+    const { level } = begin
+    const slots: Record<string, number> = {}
+    const portable = readerVersion < level && (await portableBackup(begin, frames, dataDisk))
+    const pieces = portable
+      ? encoded([], portable, slots)
+      : encoded([begin, ...guardFrames(level)], frames, slots)
+    return {
+      estimatedBytes: begin.estimatedBytes,
+      cut: { atMs: begin.madeMs, slots },
+      [Symbol.asyncIterator]: () => pieces,
+    }
+  }
+
+  /** The first backup of a timeline that continues its parent's. */
+  delta({ begin, frames, slots }: Delta, sequence: number): BackupStream {
+    const header = this.#header(begin, sequence)
+    const all: BackupFrame[] = [header, ...guardFrames(header.level), ...frames, { type: 'end', groups: [] }]
+    return {
+      cut: { atMs: header.madeMs, slots },
+      async *[Symbol.asyncIterator]() {
+        yield* all.map(encodeFrame)
+      },
+    }
+  }
+
+  #header(first: Begin, sequence: number | undefined): Begin & { readonly level: number } {
     // Read after the cut: no node writes a level before all nodes have stored it (LV1).
     const level = this.#level(first.map)
     const timeline = this.#ports.timeline()
@@ -116,10 +150,8 @@ export class BackupSource {
     const tokens = this.#ports.tokens?.()
     const recipients = recipientsOf(this.#ports.encryption)
     const { retention } = this.#ports
-    const begin: Begin = {
+    return {
       ...first,
-      // [BU9] Everything in it began before this time.
-      madeMs: nextSecond(Date.now()),
       clusterId: this.#ports.clusterId(),
       level,
       ...(this.#ports.isUpgraded === true && { isUpgraded: true }),
@@ -130,19 +162,21 @@ export class BackupSource {
       ...(timeline && { timeline }),
       ...(sequence !== undefined && { sequence }),
     }
-    const portable = readerVersion < level && (await portableBackup({ ...begin, level }, frames, dataDisk))
-    const pieces = portable ? encoded([], portable) : encoded([begin, ...guardFrames(level)], frames)
-    return { estimatedBytes: begin.estimatedBytes, [Symbol.asyncIterator]: () => pieces }
   }
 }
 
 /** Unlike a generator, this closes `others` even if it was never read. */
-function encoded(first: BackupFrame[], others: Frames): AsyncIterator<Uint8Array> {
+function encoded(
+  first: BackupFrame[],
+  others: Frames,
+  slots: Record<string, number>,
+): AsyncIterator<Uint8Array> {
   return {
     async next() {
       const frame = first.shift() ?? (await others.next()).value
       if (frame === undefined) return { done: true, value: undefined }
       const value = encodeFrame(frame)
+      if (frame.type === 'group' && !isGuardGroup(frame.group)) slots[frame.group] = frame.cut
       if (frame.type === 'blocks') freeBuffer(frame.blocks)
       return { value }
     },

@@ -16,11 +16,6 @@ export function parseTimestamp(text: string, nowMs: number): number | undefined 
   return instants?.length === 1 ? instants[0] : undefined
 }
 
-/** Whether a valid time denotes another instant every day. */
-export function lacksDate(text: string): boolean {
-  return /^\s*\d\d?:/.test(text)
-}
-
 /** Describes the expected form of a text that `parseTimestamp` rejects. */
 export function expectedTime(text: string, nowMs: number): string {
   const instants = instantsOf(text, nowMs)

@@ -1,12 +1,11 @@
 /** The history that a restore starts, and the range of its versions (SPEC.md, BU30 and BU34). */
 import { createHash, randomUUID } from 'node:crypto'
 import type { NodeId } from '@synod/runtime/protocol'
-import type { RestoredTimeline } from '../config/history.ts'
+import type { RestoredTimeline, Takeover } from '../config/history.ts'
 import type { Begin, Timeline } from './format.ts'
 import type { GroupStates } from './group-states.ts'
-import { nextSecond } from './time-format.ts'
 
-export function newTimeline(begin: Begin, nowMs: number): RestoredTimeline {
+export function newTimeline(begin: Begin, nowMs: number, takeover?: Takeover): RestoredTimeline {
   const id = randomUUID()
   const stamp = new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, '')
   const parent = begin.timeline?.id ?? begin.clusterId ?? begin.map.id
@@ -19,45 +18,8 @@ export function newTimeline(begin: Begin, nowMs: number): RestoredTimeline {
     forkedAtMs: begin.madeMs,
     restorePoint: begin.id,
     startedMs: nowMs,
+    ...(takeover && { takeover }),
   }
-}
-
-export interface TimelineBackup {
-  /** Of its timeline or original cluster, if known. */
-  readonly id: string | undefined
-  readonly timeline: Timeline | undefined
-  /** Its last restore point. */
-  readonly toMs: number
-}
-
-/**
- * [BU87] The timelines that had ended when a restore of the same original cluster started. One that continued may be
- * production, and the restore a drill. The times of restore points are rounded up to a second.
- */
-export function supersededTimelines(backups: readonly TimelineBackup[]): ReadonlySet<string | undefined> {
-  const timelines = new Map(
-    backups.flatMap(({ timeline }) => (timeline ? [[timeline.id, timeline] as const] : [])),
-  )
-  const rootOf = (id: string): string => {
-    let root = id
-    for (let depth = 0; depth < timelines.size; depth++) {
-      const timeline = timelines.get(root)
-      root = timeline?.origin ?? timeline?.parent ?? root
-    }
-    return root
-  }
-  const endsMs = new Map<string, number>()
-  for (const { id, toMs } of backups)
-    if (id !== undefined) endsMs.set(id, Math.max(toMs, endsMs.get(id) ?? 0))
-  const superseded = new Set<string>()
-  for (const [id, endMs] of endsMs) {
-    const replaces = ({ id: other, parent, forkedAtMs = 0, startedMs = 0 }: Timeline): boolean =>
-      (parent === id && endMs <= forkedAtMs) ||
-      (other !== id && endMs <= nextSecond(startedMs) && rootOf(other) === rootOf(id))
-    if ([...timelines.values()].some(replaces)) superseded.add(id)
-  }
-  // Only wrong clocks let timelines replace each other.
-  return superseded.size < endsMs.size ? superseded : new Set()
 }
 
 export function highestVersion({ groups, keys }: GroupStates): number {

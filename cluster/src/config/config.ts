@@ -44,6 +44,13 @@ export interface BackupSettings {
   readonly momentsMs: number
   /** `false` allows unencrypted backups after encrypted ones. */
   readonly encryption?: BackupEncryption | false
+  /**
+   * For a single process with a bucket: it stops serving when it has not reached the bucket for this time, and a successor
+   * waits longer than that. Default: it keeps serving.
+   */
+  readonly leaseMs?: number
+  /** For a single process with a bucket: it passes its data to a replacement that starts while it runs. Default: false. */
+  readonly handover?: boolean
 }
 export interface ClusterConfig extends Settings {
   /** Undefined: created at the first start and kept in the data folder. */

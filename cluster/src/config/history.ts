@@ -1,6 +1,25 @@
 /** What nodes store and tell each other about the history of their data (../backup/SPEC.md, BU30 to BU32). */
 import { z } from 'zod'
 
+/** Identifies a point in the head of a backup prefix. A point contains those of its writer with lower serial numbers. */
+export const markSchema = z.object({ writer: z.string(), serial: z.number() })
+export type Mark = Readonly<z.output<typeof markSchema>>
+
+/** What new data may do in its backup prefix (../backup/head/SPEC.md). As part of the timeline, it reaches every member. */
+const takeoverSchema = z.object({
+  /** A hash of the URL. */
+  prefix: z.string(),
+  /** The point that the data continues or replaces. Absent for a side timeline and a drill. */
+  mark: markSchema.exactOptional(),
+  /** Hashes of the restore request. */
+  requests: z.array(z.string()),
+  /** The head record after which the previous writer was observed to be silent. */
+  silentSince: z.number().exactOptional(),
+  legacyTimelines: z.array(z.string()).exactOptional(),
+  isDrill: z.literal(true).exactOptional(),
+})
+export type Takeover = Readonly<z.output<typeof takeoverSchema>>
+
 /** Times are in Unix milliseconds. */
 export const timelineSchema = z.object({
   id: z.string(),
@@ -13,6 +32,7 @@ export const timelineSchema = z.object({
   forkedAtMs: z.number(),
   /** The time of the restore. */
   startedMs: z.number(),
+  takeover: takeoverSchema.exactOptional(),
 })
 export type RestoredTimeline = Readonly<z.output<typeof timelineSchema>>
 

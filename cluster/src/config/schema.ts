@@ -126,6 +126,8 @@ const shared = {
         error: ({ input }) => encryptionProblem(input),
       })
       .exactOptional(),
+    leaseMs: whole(1_000, 3_600_000).exactOptional(),
+    handover: flag().exactOptional(),
   }).optional(),
   access: settings({
     /** The bearer token that callers from other machines must send. */

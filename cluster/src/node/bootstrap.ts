@@ -144,10 +144,10 @@ export class Bootstrap implements History {
   }
 
   #restore(storage: Storage): void {
-    const { staged } = this.#pending ?? {}
+    const { staged, takeover } = this.#pending ?? {}
     if (staged === undefined) throw new Error('only a node that has offered a restore point restores it')
     const { cluster, data, node } = this.#config
-    const timeline = this.timeline() ?? newTimeline(staged.begin, Date.now())
+    const timeline = this.timeline() ?? newTimeline(staged.begin, Date.now(), takeover)
     this.#log('info', 'restoring from a backup', {
       of: formatTimestamp(staged.begin.madeMs),
       timeline: timeline.name,

@@ -7,9 +7,12 @@ import type { Log } from './logging/log.ts'
 /** Returns a reason while the node must not serve. It runs several times per request, so it must be cheap. */
 export type FenceCondition = () => string | undefined
 
+/** A closure that is part of normal operation, such as a shutdown, is logged as `info`. */
+type Level = 'info' | 'error'
+
 export class Fence {
   readonly #log: Log
-  readonly #conditions: FenceCondition[] = []
+  readonly #conditions: { readonly check: FenceCondition; readonly level: Level }[] = []
   #permanentReason: string | undefined
   #wasClosed = false
 
@@ -24,23 +27,26 @@ export class Fence {
     this.#logClosure(reason)
   }
 
-  addCondition(check: FenceCondition): void {
-    this.#conditions.push(check)
+  addCondition(check: FenceCondition, level: Level = 'error'): void {
+    this.#conditions.push({ check, level })
   }
 
   /** Why the node must not serve now, or undefined if it may. */
   get reason(): string | undefined {
     if (this.#permanentReason !== undefined) return this.#permanentReason
-    let reason: string | undefined
-    for (const check of this.#conditions) reason ??= check()
-    if (this.#wasClosed === (reason !== undefined)) return reason
-    this.#wasClosed = reason !== undefined
-    if (reason === undefined) this.#log('info', 'this node serves requests again', {})
-    else this.#logClosure(reason)
-    return reason
+    for (const { check, level } of this.#conditions) {
+      const reason = check()
+      if (reason === undefined) continue
+      if (!this.#wasClosed) this.#logClosure(reason, level)
+      this.#wasClosed = true
+      return reason
+    }
+    if (this.#wasClosed) this.#log('info', 'this node serves requests again', {})
+    this.#wasClosed = false
+    return undefined
   }
 
-  #logClosure(reason: string): void {
-    this.#log('error', `this node has stopped serving requests: ${reason}`, {})
+  #logClosure(reason: string, level: Level = 'error'): void {
+    this.#log(level, `this node has stopped serving requests: ${reason}`, {})
   }
 }

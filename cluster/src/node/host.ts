@@ -10,7 +10,7 @@ import { convertData } from './convert-data.ts'
 import type { Fence } from './fence.ts'
 import { meshPath, type NodeServer } from './http/server.ts'
 import { announce, type Membership } from './members/announce.ts'
-import { openData } from './open-data.ts'
+import { type OpenData, openData } from './open-data.ts'
 import { checkOrphanedState, openStore } from './orphaned-state.ts'
 import { type Logs, type Served, serve } from './serve.ts'
 import { clientPath } from './socket/client-socket.ts'
@@ -55,7 +55,6 @@ export async function startHost(
 ): Promise<HostedNode> {
   await createBackupFolder(config, logs.log)
   const { log } = logs
-  const { server } = door
   checkOrphanedState(config, restore !== undefined, log)
   const data = await openData(
     config,
@@ -63,6 +62,22 @@ export async function startHost(
     restore && { ...restore, changes: parts.changes },
     mayHaveUnlistedPeers,
   )
+  return startOnData(config, data, door, logs, onFatal, parts).catch(async (error: unknown) => {
+    await data.prefix?.abandon()
+    throw error
+  })
+}
+
+async function startOnData(
+  config: NodeConfig,
+  data: OpenData,
+  door: NodeServer,
+  logs: Logs,
+  onFatal: (error: unknown) => void,
+  parts: ActorParts,
+): Promise<HostedNode> {
+  const { log } = logs
+  const { server } = door
   if (parts.openStorage === undefined) await convertData(data, log, { open: () => openStore(config, log) })
   door.upgrades.add(meshPath).add(clientPath)
   const records = startRecording(config, data, server)

@@ -1,12 +1,13 @@
 /** The data folder of a node at its start: the map that it was created with, and the backup that it may restore. */
 import { rmSync } from 'node:fs'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { type ShardMap, withChangeListener } from '@synod/actors'
 import { monotonicMs, StorageError } from '@synod/runtime/host'
 import { Budget, errorMessage, nodeId } from '@synod/runtime/protocol'
-import { findRestorePoint, latestTimeline, NoBackups, rejectRepeatedRestore } from '../backup/catalog.ts'
-import { readBackup } from '../backup/file.ts'
-import { waitForPreviousWriter } from '../backup/previous-writer.ts'
+import { findRestorePoint } from '../backup/catalog.ts'
+import { DeltaBuilder, type DeltaFactory } from '../backup/delta.ts'
+import { type Backup, readBackup } from '../backup/file.ts'
+import type { BackupPrefix } from '../backup/head/prefix.ts'
+import { planRestore, planWithoutHead, type RestorePlan } from '../backup/head/restore-plan.ts'
 import {
   discardUnusedStore,
   hasStore,
@@ -19,12 +20,11 @@ import {
 } from '../backup/restore.ts'
 import { Scratch } from '../backup/scratch.ts'
 import { securityWarnings } from '../backup/security.ts'
-import { namesObject } from '../backup/storage/storage.ts'
 import { formatTimestamp } from '../backup/time-format.ts'
 import { newTimeline } from '../backup/timeline.ts'
-import { isBucket } from '../config/backup.ts'
+import { recipientsOf } from '../config/backup.ts'
 import type { NodeConfig } from '../config/config.ts'
-import type { RestoredTimeline } from '../config/history.ts'
+import type { RestoredTimeline, Takeover } from '../config/history.ts'
 import { mapOf } from '../config/shard-map.ts'
 import {
   deleteLayout,
@@ -36,12 +36,17 @@ import {
 import { codeOf, Failure } from '../process/failure.ts'
 import { ActivityLog } from './capacity/activity-log.ts'
 import type { Log } from './logging/log.ts'
+import { checkFolder, isDrill, openPrefix } from './open-prefix.ts'
 
 /** A backup that is restored unless the cluster exists, or the reason why it cannot be. */
 export interface PendingRestore {
   readonly staged?: StagedBackup
   readonly problem?: string
+  readonly takeover?: Takeover | undefined
+  readonly delta?: DeltaFactory | undefined
 }
+
+type StagedRestore = PendingRestore & { readonly staged: StagedBackup }
 
 export interface OpenData {
   readonly folder: string
@@ -51,6 +56,12 @@ export interface OpenData {
   readonly awaitsContact: boolean
   readonly map: ShardMap & StoredFacts
   readonly timeline: RestoredTimeline | undefined
+  /** The restore options, whether or not they were used. */
+  readonly restore: Restore | undefined
+  readonly isDrill: boolean
+  /** The node's claim on its backups in a bucket. The caller must close it. */
+  readonly prefix: BackupPrefix | undefined
+  readonly delta: DeltaFactory | undefined
   /** Returns it only once, so that its memory can be freed. */
   takeRestore(): PendingRestore | undefined
   /** Removes the staged files that were not installed. */
@@ -59,7 +70,7 @@ export interface OpenData {
 
 /**
  * Throws `Failure` if the folder has other keyspaces or members than the configuration, or if the only node of a cluster
- * cannot restore its backup.
+ * cannot restore its backup or has data that is not current.
  */
 export async function openData(
   config: NodeConfig,
@@ -67,16 +78,40 @@ export async function openData(
   restore: Restore | undefined,
   mayHaveUnlistedPeers = false,
 ): Promise<OpenData> {
+  if (readLayout(config.data)?.mayBeEmpty) resetIfUnused(config.data)
+  const stored = hasStore(config.data) ? readLayout(config.data)?.timeline : undefined
+  const drill = restore?.isDrill === true || isDrill(config, stored)
+  const prefix = drill ? undefined : openPrefix(config, log)
+  try {
+    return {
+      ...(await openFolder(config, log, restore, mayHaveUnlistedPeers, prefix)),
+      restore,
+      isDrill: drill,
+      prefix,
+    }
+  } catch (error) {
+    await prefix?.abandon()
+    throw error
+  }
+}
+
+async function openFolder(
+  config: NodeConfig,
+  log: Log,
+  restore: Restore | undefined,
+  mayHaveUnlistedPeers: boolean,
+  prefix: BackupPrefix | undefined,
+): Promise<Omit<OpenData, 'restore' | 'isDrill' | 'prefix'>> {
   const { data, node, members, later = [] } = config
   const awaitsContact = mayHaveUnlistedPeers && members.length + later.length === 1
-  if (readLayout(data)?.mayBeEmpty) resetIfUnused(data)
   const mayRestore = restore !== undefined && !hasStore(data) && members.some(({ id }) => id === node)
   // [BU39] What a killed restore has left.
   rmSync(stagingFolder(data), { recursive: true, force: true })
   const scratch = new Scratch({ folder: stagingFolder(data) })
   const pending: (PendingRestore | undefined)[] = []
   try {
-    if (mayRestore) pending.push(await prepareRestore(config, log, restore, awaitsContact, scratch))
+    if (mayRestore) pending.push(await prepareRestore(config, log, restore, awaitsContact, scratch, prefix))
+    else if (prefix !== undefined) await checkFolder(prefix, config, restore, awaitsContact)
   } catch (error) {
     throw scratch.explain(error)
   } finally {
@@ -100,7 +135,8 @@ export async function openData(
     awaitsContact,
     map,
     timeline: readLayout(data)?.timeline,
-    takeRestore: () => pending.pop(),
+    delta: pending[0]?.delta,
+    takeRestore: () => (isNew ? pending.pop() : undefined),
     discardRestore: scratch.close,
   }
 }
@@ -122,67 +158,31 @@ async function prepareRestore(
   restore: Restore,
   awaitsContact: boolean,
   scratch: Scratch,
+  prefix: BackupPrefix | undefined,
 ): Promise<PendingRestore | undefined> {
   const { cluster, data, node, members, later = [] } = config
-  const { path, atMs, carried } = restore
   const isAlone = members.length + later.length === 1
-  const prefix = namesObject(path) ? path.slice(0, path.lastIndexOf('/')) : path
-  const isOwnBucket = isBucket(prefix) && prefix === config.backup?.folder
-  // [BU87] This configuration stays the same through any number of lost machines.
-  const followsOwnBucket =
-    isOwnBucket &&
-    path === prefix &&
-    atMs === undefined &&
-    (restore.timeline ?? latestTimeline) === latestTimeline
   const map = mapOf(config)
-  const lines = new ActivityLog(log)
-  const work = new Budget({
-    nowMs: monotonicMs,
-    onProgress: activity => lines.observe(activity),
-    onEnd: (activity, failure) => lines.onEnd(activity, failure),
-  }).of(node)
-  let staged: StagedBackup
+  let prepared: StagedRestore
   try {
-    if (isOwnBucket && atMs !== undefined && restore.lacksDate) {
-      throw new Failure(
-        `"at" needs a date, or a later restore with this setting would select another day; use "${formatTimestamp(atMs)}"`,
-      )
-    }
-    if (followsOwnBucket && isAlone) {
-      await waitForPreviousWriter(path, {
-        latestPoint: () =>
-          findRestorePoint(path, undefined, latestTimeline, {
-            checksFrames: true,
-            identity: restore.identity,
-          }),
-        wallMs: Date.now,
-        sleep,
-        log,
-      })
-    }
-    log('info', 'reading the backup', { path })
-    const copies = await readBackup(path, atMs, followsOwnBucket ? latestTimeline : restore.timeline, {
-      identity: restore.identity,
+    // The first member of a cluster that has grown is configured like a single process.
+    if (awaitsContact) await prefix?.claim.read()
+    const hasPeers = !isAlone || (awaitsContact && prefix?.claim.head.isReplicated === true)
+    const plan = prefix
+      ? await planRestore(prefix, { restore, hasPeers })
+      : planWithoutHead(restore, config.backup?.folder)
+    if (plan.source === undefined) return undefined
+    prepared = await stage(
+      config,
+      log,
+      { ...restore, atMs: undefined, timeline: undefined, ...plan.source },
+      plan,
       scratch,
-      indexesOf(group, machine) {
-        if (!map.groups[group]?.members.includes(nodeId(node))) return undefined
-        const listener = restore.changes?.(group)
-        return (listener ? withChangeListener(machine, listener) : machine).indexes
-      },
-      onProgress: progress => work.progress('restore', progress),
-      onBegin: begin => requireKeyspaces(begin, map),
-    })
-    if (isOwnBucket && !followsOwnBucket) await rejectRepeatedRestore(prefix, copies.begin, restore)
-    for (const warning of copies.warnings) log('warn', warning, {})
-    staged = await stageBackup(copies, scratch, map, carried)
-    work.release('restore')
+      prefix,
+    )
+    if (prefix !== undefined && !hasPeers) await confirmClaim(prefix)
   } catch (cause) {
-    if (cause instanceof NoBackups && followsOwnBucket && isAlone && config.isApplication) {
-      log('warn', 'the bucket has no backup under this prefix, so the application starts empty', { path })
-      return undefined
-    }
     const error = scratch.explain(cause)
-    work.release('restore', errorMessage(error))
     if (isAlone || !(error instanceof Failure || codeOf(error) !== undefined)) throw error
     const problem = (error as Error).message
     log('warn', 'the backup cannot be restored, so this node can only get its data from other nodes', {
@@ -190,15 +190,82 @@ async function prepareRestore(
     })
     return { problem }
   }
+  const { staged, takeover, delta } = prepared
   // It describes a store that is gone.
   deleteLayout(data)
-  if (!isAlone || awaitsContact) return { staged }
-  const timeline = newTimeline(staged.begin, Date.now())
+  if (!isAlone || awaitsContact) return prepared
+  const timeline = newTimeline(staged.begin, Date.now(), takeover)
   log('info', 'restoring from a backup', {
     of: formatTimestamp(staged.begin.madeMs),
     timeline: timeline.name,
   })
   for (const warning of securityWarnings(staged.begin, config)) log('warn', warning, {})
   restoreNode(staged, { cluster, data, node: nodeId(node), map, timeline })
-  return undefined
+  return { delta }
+}
+
+async function stage(
+  config: NodeConfig,
+  log: Log,
+  restore: Restore,
+  { isCurrentPoint, takeover }: RestorePlan,
+  scratch: Scratch,
+  prefix: BackupPrefix | undefined,
+): Promise<StagedRestore> {
+  const { path, atMs, timeline, identity, carried } = restore
+  const map = mapOf(config)
+  const lines = new ActivityLog(log)
+  const work = new Budget({
+    nowMs: monotonicMs,
+    onProgress: activity => lines.observe(activity),
+    onEnd: (activity, failure) => lines.onEnd(activity, failure),
+  }).of(config.node)
+  let builder = new DeltaBuilder()
+  const read = (): Promise<Backup> =>
+    readBackup(path, atMs, timeline, {
+      identity,
+      scratch,
+      indexesOf(group, machine) {
+        if (!map.groups[group]?.members.includes(nodeId(config.node))) return undefined
+        const listener = restore.changes?.(group)
+        return (listener ? withChangeListener(machine, listener) : machine).indexes
+      },
+      onProgress: progress => work.progress('restore', progress),
+      onBegin: begin => requireKeyspaces(begin, map),
+      onFrame: builder.add,
+    })
+  try {
+    log('info', 'reading the backup', { path })
+    let copies = await read()
+    // A writer that this process has displaced may have stored its last writes during the download.
+    if (isCurrentPoint && prefix?.claim.predecessor?.isComplete === false) {
+      const { extent } = await findRestorePoint(path, undefined, undefined, { identity, checksFrames: true })
+      if ((extent?.segments ?? 0) > builder.segments) {
+        scratch.close()
+        builder = new DeltaBuilder()
+        copies = await read()
+      }
+    }
+    for (const warning of copies.warnings) log('warn', warning, {})
+    const staged = await stageBackup(copies, scratch, map, carried)
+    work.release('restore')
+    const recipients = recipientsOf(config.backup?.encryption)
+    return {
+      staged,
+      takeover,
+      delta: isCurrentPoint ? builder.finish(path, staged, map, recipients) : undefined,
+    }
+  } catch (error) {
+    work.release('restore', errorMessage(scratch.explain(error)))
+    throw error
+  }
+}
+
+/** The folder is still empty if this throws, so the next start restores the newer data. */
+async function confirmClaim(prefix: BackupPrefix): Promise<void> {
+  await prefix.step()
+  if (prefix.claim.state !== 'stale' && prefix.claim.state !== 'wait') return
+  throw new Failure(
+    `another process has claimed ${prefix.url} during the restore; nothing was changed: start again`,
+  )
 }

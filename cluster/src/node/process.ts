@@ -1,4 +1,5 @@
 /** The life of one node process: configuration, port, node, readiness, and the ways it ends. */
+import { errorMessage } from '@synod/runtime/errors'
 import { DamagedRow } from '@synod/runtime/host'
 import { loadNodeConfig, type NodeConfig } from '../config/config.ts'
 import { loadNodeTls } from '../config/tls-material.ts'
@@ -120,9 +121,20 @@ function stopOnce(log: Log, door: NodeServer, hosted: () => HostedNode | undefin
     if (stopping) return
     stopping = true
     log('info', 'stopping', { why })
-    setTimeout(() => process.exit(code), stopWithinMs).unref()
+    const exitLater = (): NodeJS.Timeout => setTimeout(() => process.exit(code), stopWithinMs).unref()
+    const timer = exitLater()
     door
       .drain(drainWithinMs)
+      .then(async () => {
+        // The last restore point has its own timeout, which follows the progress of the upload.
+        clearTimeout(timer)
+        await hosted()
+          ?.flushBackups()
+          .catch((error: unknown) =>
+            log('error', 'the shutdown has left writes behind', { why: errorMessage(error) }),
+          )
+        exitLater()
+      })
       .then(() => hosted()?.stop(why))
       .catch((error: unknown) => log('error', 'an error occurred during shutdown', { err: error }))
       .finally(() => {

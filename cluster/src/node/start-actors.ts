@@ -18,9 +18,9 @@ import {
   startNode,
 } from '@synod/runtime/host'
 import { address, errorMessage, nodeId, type Placement } from '@synod/runtime/protocol'
-import type { Timeline } from '../backup/format.ts'
 import { agreementOf, type NodeAgreement } from '../config/agreement.ts'
 import type { Member, NodeConfig } from '../config/config.ts'
+import type { RestoredTimeline } from '../config/history.ts'
 import { servedRegisters } from '../config/scenario-keyspace.ts'
 import { readLayout, storeFacts } from '../config/stored-layout.ts'
 import { exitCode, Failure, failureFrom } from '../process/failure.ts'
@@ -78,7 +78,7 @@ export interface StartedActors {
   readonly leaders: LocalLeaders
   readonly fence: Fence
   /** Undefined if the cluster was never restored. Known once the node takes part. */
-  timeline(): Timeline | undefined
+  timeline(): RestoredTimeline | undefined
   stop(): Promise<void>
 }
 
@@ -225,7 +225,7 @@ export async function startActors(
     // A node that has failed leaves its store open, which locks the folder.
     if (hasFailed) storage?.close()
   }
-  const timeline = (): Timeline | undefined => bootstrap.timeline()
+  const timeline = (): RestoredTimeline | undefined => bootstrap.timeline()
   return {
     running,
     timeline,

@@ -1,10 +1,21 @@
 /** Connects manual and scheduled backups to a started node. */
 import { createHash } from 'node:crypto'
 import { hostname } from 'node:os'
-import { directoryGroup, type ShardMap, type TokenTable } from '@synod/actors'
+import {
+  dataGroups,
+  directoryGroup,
+  type GroupStatus,
+  replicaAddress,
+  type ShardMap,
+  type TokenTable,
+} from '@synod/actors'
 import { monotonicMs, oldestClusterVersion } from '@synod/runtime/host'
 import { supports } from '@synod/runtime/protocol'
 import { checkRecipients } from '../backup/encryption.ts'
+import { containsPoint } from '../backup/follow.ts'
+import { ActiveWriter } from '../backup/head/active-writer.ts'
+import type { LocalData } from '../backup/head/claim.ts'
+import type { BackupPrefix } from '../backup/head/prefix.ts'
 import { IsolatedFs } from '../backup/scheduled/isolated-fs.ts'
 import type { Owner } from '../backup/scheduled/retention.ts'
 import { tickMs } from '../backup/scheduled/schedule.ts'
@@ -17,13 +28,14 @@ import { readLayout, storeFacts } from '../config/stored-layout.ts'
 import { Failure } from '../process/failure.ts'
 import type { Log } from './logging/log.ts'
 import { currentMap, leadsDirectory } from './members/directory.ts'
+import { intentReader, isDrill } from './open-prefix.ts'
 import type { StartedActors } from './start-actors.ts'
 
 export interface Backups {
   readonly source: BackupSource
   /** Undefined without scheduled backups. */
   last(): BackupStatus | undefined
-  /** [BU88] Stores a last restore point, if the bucket is the only other copy of the data. Never rejects. */
+  /** [BU88] With a bucket: stops serving, and stores a last restore point. It can report a loss by throwing `Failure` (HD4). */
   flush(): Promise<void>
   stop(): void
 }
@@ -32,7 +44,8 @@ export interface Backups {
 const clusterIdTimeoutMs = 15_000
 
 const createTimeoutMs = 2_000
-const flushTimeoutMs = 10_000
+const statusTimeoutMs = 1_000
+const localStatusTimeoutMs = 30_000
 
 /**
  * [BU24] A usable folder exists by the time the node is ready. The scheduler reports and retries any other.
@@ -66,7 +79,8 @@ export function startBackups(
   const clusterId = (): string | null => level.report().identity?.id ?? null
   const isUpgraded = recordOrigin(data, actors)
   const dataDisk = { folder: data, budget: actors.capacity.budget }
-  const source = new BackupSource({
+  const { prefix } = records.data
+  const source: BackupSource = new BackupSource({
     dataDisk,
     encryption: backup?.encryption,
     ...(backup && isBucket(backup.folder) && { retention: { keep: backup.keep, everyMs: backup.everyMs } }),
@@ -88,12 +102,16 @@ export function startBackups(
     timeline: () => actors.timeline(),
     level: levelReader(actors),
     async map() {
-      const { source, map } = await currentMap(running, present.now)
-      if (source !== 'directory') throw new Failure('the directory has no leader')
-      return map
+      // At a shutdown, the other members may be gone already.
+      if (source.lastSlots !== undefined && dataGroups(present.now).length === 1) return present.now
+      const current = await currentMap(running, present.now)
+      if (current.source !== 'directory') throw new Failure('the directory has no leader')
+      return current.map
     },
   })
-  if (backup === undefined)
+  if (records.data.isDrill)
+    log('warn', 'this is a drill: it takes no scheduled backups, and its writes are only on local disks', {})
+  if (backup === undefined || records.data.isDrill)
     return { source, last: () => undefined, flush: async () => undefined, stop: () => undefined }
 
   let readyMs = Number.POSITIVE_INFINITY
@@ -101,6 +119,8 @@ export function startBackups(
     readyMs = monotonicMs()
   })
   const owner = (): Owner | undefined => {
+    // A member that was started without the option learns from its peers that the cluster is a drill.
+    if (isDrill(config, actors.timeline())) return undefined
     const isRestored = clusterId() !== null && level.clusterId.generated() === undefined
     if (clusterId() === null && !isUpgraded && monotonicMs() - readyMs < clusterIdTimeoutMs) return undefined
     return {
@@ -114,7 +134,16 @@ export function startBackups(
   }
   // Pods of different namespaces have the same host name, folder and node name.
   const peers = isBucket(backup.folder) ? config.members.map(({ host }) => host) : []
-  const scheduler = new BackupScheduler(backup, {
+  const writer = prefix && attachWriter(prefix, config, actors, source, () => scheduler)
+  const scheduler: BackupScheduler = new BackupScheduler(backup, {
+    head: writer,
+    delta() {
+      const timeline = actors.timeline()
+      // Only while the restored point is current does the head protect the base from retention.
+      const isBaseCurrent = prefix?.claim.state === 'hold' && prefix.claim.head.timeline !== timeline?.id
+      const delta = timeline && isBaseCurrent ? records.data.delta?.(timeline) : undefined
+      return delta && { ...delta, stream: sequence => source.delta(delta, sequence) }
+    },
     source,
     dataDisk,
     cluster,
@@ -131,7 +160,7 @@ export function startBackups(
   records.metrics.backups = () => ({
     ...backup,
     ...scheduler.status(),
-    failures: scheduler.failures,
+    failures: scheduler.failures + (prefix?.failures ?? 0),
     isEncrypted: Boolean(backup.encryption),
   })
   const timer = setInterval(() => void scheduler.tick(), tickMs).unref()
@@ -139,16 +168,94 @@ export function startBackups(
     source,
     last: () => scheduler.status(),
     async flush() {
-      const hasPeers = present.nodes().some(({ id, hasLeft }) => id !== node && !hasLeft)
-      if (!isBucket(backup.folder) || hasPeers || (await scheduler.flush(flushTimeoutMs))) return
-      const why = scheduler.status().problem ?? `no restore point within ${flushTimeoutMs / 1_000} s`
-      log('error', 'the last writes are not in the bucket: keep the data folder', { why })
+      if (writer === undefined || !running.ready() || isDrill(config, actors.timeline())) return
+      // Workers and clients could otherwise write after the last restore point.
+      actors.fence.addCondition(() => 'this node is shutting down', 'info')
+      if (hasPeers(actors)) source.lastSlots = () => lastSlots(actors)
+      await writer.stop()
     },
     stop() {
       clearInterval(timer)
       scheduler.stop()
+      prefix?.close()
     },
   }
+}
+
+/** From here on, the claim follows the running node, and the node serves only as the claim allows. */
+function attachWriter(
+  prefix: BackupPrefix,
+  config: NodeConfig,
+  actors: StartedActors,
+  source: BackupSource,
+  scheduler: () => BackupScheduler,
+): ActiveWriter {
+  const { running, level, fence, records } = actors
+  const intentOf = intentReader(prefix, records.data.restore)
+  const atStart = prefix.data()
+  prefix.data = (): LocalData | undefined => {
+    const timeline = level.report().identity?.id
+    if (timeline === undefined) return atStart
+    return {
+      ...intentOf(actors.timeline()),
+      isEmpty: false,
+      timeline,
+      hasPeers: hasPeers(actors),
+      mayClaim:
+        atStart?.mayClaim === true || (running.ready() && supports(running.writtenLevel, 'backupHead')),
+      isLeader: !hasPeers(actors) || leadsDirectory(running),
+    }
+  }
+  prefix.contains = async point => {
+    try {
+      const { asker, map } = await source.cluster()
+      return await containsPoint(asker, dataGroups(map), point)
+    } catch (error) {
+      // The cluster has no majority yet, which its health status reports. The next step asks again.
+      if (error instanceof Failure) return undefined
+      throw error
+    }
+  }
+  const writer = new ActiveWriter(prefix, {
+    scheduler,
+    lastSlots: () => lastSlots(actors),
+    backUpTo: url => source.writeTo(url),
+  })
+  fence.addCondition(() => writer.handoverReason, 'info')
+  fence.addCondition(() => writer.fenceReason)
+  void running.whenReady.then(() => writer.start())
+  const { leaseMs, handover } = config.backup ?? {}
+  if ((leaseMs !== undefined || handover) && (hasPeers(actors) || atStart?.mayClaim === false)) {
+    const message =
+      'backup.leaseMs and backup.handover apply only to a single process whose upgrade is finalized'
+    prefix.options.log('warn', message, {})
+  }
+  return writer
+}
+
+function hasPeers({ present, running }: StartedActors): boolean {
+  return present.nodes().some(({ id, hasLeft }) => id !== running.node && !hasLeft)
+}
+
+/** By data group: the last slot that this node or a connected peer has applied. */
+async function lastSlots({ running, present }: StartedActors): Promise<Record<string, number>> {
+  const reachable = new Set([
+    running.node,
+    ...running.links().flatMap(link => (link.reachable ? [link.peer] : [])),
+  ])
+  const slots: Record<string, number> = {}
+  const requests = dataGroups(present.now).flatMap(({ group, members }) =>
+    members
+      .filter(member => reachable.has(member))
+      .map(async member => {
+        const timeoutMs = member === running.node ? localStatusTimeoutMs : statusTimeoutMs
+        const response = await running.ask(replicaAddress(member, group), { type: 'group.status' }, timeoutMs)
+        if (response.outcome === 'answered')
+          slots[group] = Math.max(slots[group] ?? 0, (response.result as GroupStatus).applied)
+      }),
+  )
+  await Promise.all(requests)
+  return slots
 }
 
 /** [BU20] Returns whether a release before 0.3.0 created the data folder. Only the first start can tell, so it is stored. */

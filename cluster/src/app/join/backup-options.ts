@@ -18,13 +18,21 @@ export interface BackupOptions {
   readonly encryption?: BackupEncryption | false
 }
 
-const settingNames = { folder: true, everyMs: true, keep: true, momentsMs: true, encryption: true } as const
+const settingNames = {
+  folder: true,
+  everyMs: true,
+  keep: true,
+  momentsMs: true,
+  encryption: true,
+  leaseMs: true,
+  handover: true,
+} as const
 const checkSettingNames = warnOnUnknownOptions<BackupSettings>('backup of join', settingNames)
 const checkOptionNames = warnOnUnknownOptions<BackupOptions>('backup', { encryption: true })
 
 export function backupSettingsOf(backup: Partial<BackupSettings> | undefined): BackupSettings | undefined {
   if (backup === undefined) return undefined
-  const { folder, everyMs = 86_400_000, keep = 7, momentsMs = 10_000 } = backup
+  const { folder, everyMs = 86_400_000, keep = 7, momentsMs = 10_000, leaseMs, handover } = backup
   const encryption = encryptionIn(backup, settingNames)
   const unknown = Object.keys(backup).find(name => !Object.hasOwn(settingNames, name))
   // With an ignored `endpoint`, for example, the data would go to another service.
@@ -40,7 +48,12 @@ export function backupSettingsOf(backup: Partial<BackupSettings> | undefined): B
     throw usageError('backup.everyMs must be at least 1000, and backup.keep at least 1')
   if (momentsMs !== 0 && !(momentsMs >= 1_000))
     throw usageError('backup.momentsMs must be 0, or at least 1000')
-  return { folder: locationOf('backup.folder', folder), everyMs, keep, momentsMs, ...encryption }
+  if (leaseMs !== undefined && !(Number.isInteger(leaseMs) && leaseMs >= 1_000 && leaseMs <= 3_600_000))
+    throw usageError('backup.leaseMs must be a whole number from 1000 to 3600000')
+  if (handover !== undefined && typeof handover !== 'boolean')
+    throw usageError('backup.handover must be true or false')
+  const claim = { ...(leaseMs !== undefined && { leaseMs }), ...(handover !== undefined && { handover }) }
+  return { folder: locationOf('backup.folder', folder), everyMs, keep, momentsMs, ...encryption, ...claim }
 }
 
 export function backupOptionsOf(options: unknown): BackupOptions {

@@ -7,7 +7,7 @@ import { Server as TlsServer } from 'node:tls'
 import { usageError } from '@synod/runtime/protocol'
 import { isIdentityText } from '../../backup/encryption.ts'
 import type { Restore } from '../../backup/restore.ts'
-import { expectedTime, lacksDate, parseTimestamp } from '../../backup/time-format.ts'
+import { expectedTime, parseTimestamp } from '../../backup/time-format.ts'
 import type { BackupSettings, Member, NodeConfig } from '../../config/config.ts'
 import { endpointForm, splitEndpoint } from '../../config/endpoint.ts'
 import { pathFrom } from '../../config/path.ts'
@@ -99,8 +99,8 @@ export interface JoinOptions extends WorkerOptions {
    * A backup file, folder or `s3://` URL from which to restore a new cluster, the same for all members. The membership may differ
    * from that of the backup. The restore waits for all members (see `begin`). Ignored if any member has data.
    *
-   * If it is the bucket URL of `backup.folder`, the latest timeline is restored, and a single process starts empty if the
-   * prefix has no backup yet.
+   * If it is the bucket URL of `backup.folder`, the current timeline is restored, and the cluster starts empty if the prefix
+   * has no backup yet. With backups in a bucket, any other source, `at` or `timeline` takes effect only once.
    */
   readonly restore?: string | undefined
   /**
@@ -112,11 +112,13 @@ export interface JoinOptions extends WorkerOptions {
   readonly timeline?: string | undefined
   /** With `restore`: the private key for encrypted backups, as the path or the text of an age identity file. */
   readonly identity?: string | undefined
+  /** With `restore`: tests the restore. The cluster takes no scheduled backups, so it never changes what production restores. */
+  readonly drill?: boolean | undefined
   /**
    * Scheduled backups. One member writes a full backup to `folder` every `everyMs` (default: 24 hours), and retains
    * the latest `keep` (default: 7). In between, it writes a restore point every `momentsMs` (default: 10,000; 0
    * disables them). `folder` may be `s3://bucket/prefix`. With `encryption: { recipients }`, all backups are encrypted for
-   * these age public keys.
+   * these age public keys. `leaseMs` and `handover` protect a single process on a disposable machine from overlapping starts.
    */
   readonly backup?: Partial<BackupSettings> & Pick<BackupSettings, 'folder'>
   /**
@@ -171,6 +173,7 @@ const optionNames: OptionNames<JoinOptions> = {
   at: true,
   timeline: true,
   identity: true,
+  drill: true,
   backup: true,
   deadlineMs: true,
   idempotency: true,
@@ -232,7 +235,9 @@ export function checkWorker(worker: unknown = true): void {
 }
 
 /** Throws a `TypeError` if `at` is no time. */
-export function restoreOf({ restore, at, timeline, identity }: JoinOptions): Restore | undefined {
+export function restoreOf({ restore, at, timeline, identity, drill }: JoinOptions): Restore | undefined {
+  if (drill !== undefined && typeof drill !== 'boolean') throw usageError('drill must be true or false')
+  if (drill && restore === undefined) throw usageError('drill requires restore')
   if (restore === undefined) return undefined
   const atMs = at instanceof Date ? at.getTime() : at && parseTimestamp(at, Date.now())
   if (at !== undefined && !Number.isFinite(atMs))
@@ -245,7 +250,8 @@ export function restoreOf({ restore, at, timeline, identity }: JoinOptions): Res
     path: locationOf('restore', restore),
     identity: key,
     atMs: atMs || undefined,
-    lacksDate: typeof at === 'string' && lacksDate(at),
+    spelling: [restore, at instanceof Date ? at.getTime() : at],
+    isDrill: drill,
     timeline,
     carried,
   }

@@ -60,6 +60,9 @@ export interface Joined extends App {
    *
    * With `forGood`, it also waits until its replicas have moved to other members. If too few members would remain, it
    * throws, and this member keeps running.
+   *
+   * With backups in a bucket, it stores a last restore point. It throws, after the shutdown, if another process has taken over
+   * the prefix without some acknowledged writes. With `backup.leaseMs` or `backup.handover`, it also throws if that point fails.
    */
   leave(options?: LeaveOptions): Promise<void>
   /**
@@ -194,7 +197,7 @@ export class Member {
       await app.leave()
       throw failed.error
     }
-    this.#resources.add(hosted.flushBackups)
+    this.#resources.add(() => hosted.flushBackups().catch(operationFailed))
     reportFatal = error => this.#onFatal(error)
     void failure.promise.then(({ error }) => reportFatal(error))
     startBackgroundWork(started.resolve)
@@ -254,7 +257,7 @@ export class Member {
 
   /** [AP91] Resolves to undefined, once the folder is free, if the member is leaving. */
   async rejoin(next: JoinOptions): Promise<Joined | undefined> {
-    if (this.#ending !== undefined) return this.#ending.then(() => undefined)
+    if (this.#ending !== undefined) return Promise.allSettled([this.#ending]).then(() => undefined)
     requireSameSettings(this.#settings, next)
     this.#logger = next.logger ?? this.#logger
     this.#app?.wiring.define(next.actors, next.sagas)

@@ -13,6 +13,7 @@ import {
   checksumFile,
   fileStamp,
   listSegments,
+  maxConcurrentRequests,
   readHeader,
   readSegmentLabel,
   removeBackup,
@@ -41,6 +42,7 @@ import {
   isOwnedBy,
   type LabeledFile,
   type Owner,
+  withoutBases,
 } from './retention.ts'
 
 export interface FolderPorts {
@@ -53,6 +55,13 @@ export interface FolderPorts {
   monotonicMs(): number
   readonly log: Log
   readonly dataDisk?: DataDisk
+  /** In a bucket. */
+  readonly head?:
+    | {
+        /** The backup with the current point. `isOwn` tells whether this cluster holds the claim. */
+        currentBackup(): { readonly file: string; readonly isOwn: boolean } | undefined
+      }
+    | undefined
 }
 
 /** What is known about a file while its size and modification time stay the same. */
@@ -62,7 +71,7 @@ interface CachedFile extends FileEntry {
   isIntact?: boolean
 }
 
-const backupName = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z(?:-[\da-f]{8})?\.synod(?:\.age)?$/
+const backupName = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z(?:-[\da-f]{8})?\.(?:synod|delta)(?:\.age)?$/
 const draftName = /^\d{8}T\d{6}Z\.synod(\.\w+)?\.partial$/
 const spoolName = /^\w+\.next$/
 const maxIdleMs = 600_000
@@ -77,6 +86,8 @@ export class BackupFolder {
   readonly #ports: FolderPorts
   #cache = new Map<string, CachedFile>()
   #backups: readonly LabeledFile[] = []
+  #all: readonly LabeledFile[] = []
+  #written: string | undefined
   #inherited: readonly InheritedFile[] = []
   #draft: string | undefined
   #scanning: Promise<unknown> = Promise.resolve()
@@ -102,6 +113,11 @@ export class BackupFolder {
     this.#storage.close()
   }
 
+  /** Whether a request is running that its size may make slow. */
+  get isUploading(): boolean {
+    return this.#storage instanceof Bucket && this.#storage.isUploading
+  }
+
   /** As of the last scan. */
   has(file: string): boolean {
     return this.#cache.has(file)
@@ -116,16 +132,19 @@ export class BackupFolder {
     return 1 + this.#backups.reduce((max, { sequence = 0 }) => Math.max(max, sequence), 0)
   }
 
-  /** Scans run one at a time, so an old listing never replaces a newer one. */
-  scan(): Promise<void> {
-    const scan = (): Promise<void> => this.#scan()
+  /**
+   * Scans run one at a time, so an old listing never replaces a newer one. The holder of a claim knows its newest backup, so
+   * it reads the headers of the others only with `readsAll`.
+   */
+  scan(readsAll = false): Promise<void> {
+    const scan = (): Promise<void> => this.#scan(readsAll)
     const scanning = this.#scanning.then(scan, scan)
     this.#scanning = scanning
     return scanning
   }
 
   /** [BU4, BU7] Returns the file, which was read back, and never replaces another. */
-  async write(pieces: BackupStream, atMs: number): Promise<string> {
+  async write(pieces: BackupStream, atMs: number, kind?: 'delta'): Promise<string> {
     const draft = this.#path(`${fileStamp(atMs)}.synod.${this.#ports.writerId}.partial`)
     this.#draft = draft
     const recipients = this.#recipients
@@ -137,7 +156,7 @@ export class BackupFolder {
         name: attempt =>
           this.#path(
             this.log.isImmutable
-              ? uniqueName(atMs, recipients !== undefined)
+              ? uniqueName(atMs, recipients !== undefined, kind)
               : `${fileStamp(atMs + attempt * 1_000)}.synod`,
           ),
         async fill(write) {
@@ -147,6 +166,7 @@ export class BackupFolder {
         check: stored => this.#verify(stored, sha256),
       })
       if (sha256 !== undefined) await this.#storage.create(checksumFile(file), Buffer.from(sha256))
+      this.#written = file
       return file
     } catch (error) {
       // After a timeout or in an outage, this would only delay the report. The next scan removes the draft.
@@ -162,6 +182,7 @@ export class BackupFolder {
 
   /** [BU20] Deletes expired backups, after verifying those that supersede them. */
   async prune(): Promise<void> {
+    if (this.#ports.head !== undefined) await this.scan(true)
     const backups = this.#backups
     const corrupt = new Set<string>()
     let old = expired(backups, this.#settings)
@@ -169,26 +190,28 @@ export class BackupFolder {
       const { file } = backups[at] as BackupFile
       if (!(await this.#isIntact(file))) old = expired(backups, this.#settings, corrupt.add(file))
     }
-    for (const { file } of old) await removeBackup(this.#storage, file)
-    await this.#pruneInherited(backups.slice(old.length))
+    const current = this.#ports.head?.currentBackup()
+    // The ancestors of a side timeline belong to the current one.
+    const inherited = current?.isOwn === false ? [] : await this.#expiredInherited(backups.slice(old.length))
+    const candidates = [...inherited, ...old].filter(({ file }) => file !== current?.file)
+    for (const { file } of withoutBases(candidates, this.#all)) await removeBackup(this.#storage, file)
   }
 
   /** [BU89] */
-  async #pruneInherited(own: readonly BackupFile[]): Promise<void> {
+  async #expiredInherited(own: readonly BackupFile[]): Promise<readonly BackupFile[]> {
     const inherited = this.#inherited
     const removable = new Set<InheritedFile>()
     for (const backup of expiredInherited(inherited, own, this.#settings))
       if (await this.#endsAtFork(backup)) removable.add(backup)
-    if (removable.size === 0) return
+    if (removable.size === 0) return []
     // A process that restores at each start has many backups, and must not download them all each time.
     const corrupt = new Set<string>()
     let intact = 0
-    for (const { file } of [...inherited, ...own].reverse()) {
+    for (const { file } of [...inherited, ...own].filter(({ base }) => base === undefined).reverse()) {
       if (!(await this.#isIntact(file))) corrupt.add(file)
       else if (++intact >= this.#settings.keep) break
     }
-    for (const backup of expiredInherited(inherited, own, this.#settings, corrupt))
-      if (removable.has(backup)) await removeBackup(this.#storage, backup.file)
+    return expiredInherited(inherited, own, this.#settings, corrupt).filter(backup => removable.has(backup))
   }
 
   /** False if its timeline may have writes that this cluster lacks. */
@@ -207,7 +230,7 @@ export class BackupFolder {
     return true
   }
 
-  async #scan(): Promise<void> {
+  async #scan(readsAll: boolean): Promise<void> {
     const { folder } = this.#settings
     const { cluster, monotonicMs, wallMs } = this.#ports
     this.freeBytes = await this.#storage.prepare(folder)
@@ -219,11 +242,15 @@ export class BackupFolder {
     const serverMs = isBucket(folder)
       ? entries.reduce((max, { mtimeMs }) => Math.max(max, mtimeMs), 0)
       : undefined
-    for (const entry of entries) {
+    const current = this.#ports.head?.currentBackup()
+    const isNeeded = (file: string): boolean =>
+      readsAll || !current?.isOwn || file === current.file || file === this.#written
+    const inspect = async (entry: FileEntry): Promise<void> => {
       const suffix = entry.name.slice(cluster.length + 1)
       const file = this.#path(suffix)
       const atMs = timeOf(suffix)
       let cached = this.#cache.get(file)
+      if (cached === undefined && !Number.isNaN(atMs) && !isNeeded(file)) return
       if (cached?.size !== entry.size || cached.mtimeMs !== entry.mtimeMs) {
         const begin = Number.isNaN(atMs) ? undefined : await this.#readBegin(file)
         const idleMs = serverMs === undefined ? 0 : serverMs - entry.mtimeMs
@@ -231,10 +258,15 @@ export class BackupFolder {
       }
       cache.set(file, cached)
       const { begin } = cached
-      if (begin) found.push({ file, atMs, bytes: entry.size, sequence: begin.sequence, begin })
+      if (begin)
+        found.push({ file, atMs, bytes: entry.size, sequence: begin.sequence, base: begin.base, begin })
       else if (this.#isAbandoned(suffix, cached)) await this.#removeTemporary(file)
     }
+    const batch = isBucket(folder) ? maxConcurrentRequests : 1
+    for (let at = 0; at < entries.length; at += batch)
+      await Promise.all(entries.slice(at, at + batch).map(inspect))
     this.#cache = cache
+    this.#all = found
     if (owner === undefined) return
     // A node that joined or lost its disk after the upgrade learns of it from the backups of its peers.
     const isUpgraded =

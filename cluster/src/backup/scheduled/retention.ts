@@ -1,5 +1,6 @@
 /** Which files of a backup folder belong to a cluster, their order, and which have expired. Pure. */
-import type { BackupHeader, Retention, Timeline } from '../format.ts'
+import { basename } from 'node:path'
+import type { BackupHeader, DeltaBase, Retention, Timeline } from '../format.ts'
 
 /** The tolerated difference between the wall clocks of nodes. */
 export const maxClockSkewMs = 60_000
@@ -23,6 +24,8 @@ export interface BackupFile {
   readonly atMs: number
   readonly bytes: number
   readonly sequence: number | undefined
+  /** Present for a delta. */
+  readonly base?: DeltaBase | undefined
 }
 
 /** [BU20] */
@@ -60,10 +63,25 @@ export function expired(
   for (const [at, file] of [...files.entries()].reverse()) {
     if (corrupt.has(file.file)) continue
     if (successor !== undefined) ageMs += Math.min(everyMs, Math.max(0, successor.atMs - file.atMs))
-    if (ageMs >= keep * everyMs) return files.slice(0, at + 1)
+    // A delta needs the backups before it.
+    if (ageMs >= keep * everyMs && successor?.base === undefined) return files.slice(0, at + 1)
     successor = file
   }
   return []
+}
+
+/** The candidates for deletion that no remaining delta needs, of whichever timeline. `all` includes the candidates. */
+export function withoutBases<File extends BackupFile>(
+  candidates: readonly File[],
+  all: readonly BackupFile[],
+): File[] {
+  const deleted = new Map(candidates.map(candidate => [basename(candidate.file), candidate]))
+  const kept = all.filter(({ file }) => !deleted.has(basename(file)))
+  for (const { base } of kept) {
+    const needed = base && deleted.get(base.name)
+    if (needed && deleted.delete(base.name)) kept.push(needed)
+  }
+  return [...deleted.values()]
 }
 
 export interface LabeledFile extends BackupFile {

@@ -13,6 +13,8 @@ export interface Observation {
   readonly backupAtMs: number | undefined
   /** Whether restore points need a new full backup. */
   readonly needsBackup: boolean
+  /** Whether the next backup is a delta. Restore points follow it directly, so they need no spool until then. */
+  readonly awaitsDelta?: boolean
   /** Changes with the keyspaces, the groups and the cluster level. */
   readonly layout: string | undefined
 }
@@ -81,7 +83,7 @@ export function onTick(state: Schedule, now: Observation): Task[] {
   if (!isCurrent && tasks.scan.failure === undefined) tasks.scan.notBeforeMs = 0
   const wanted: Task[] = ['scan']
   if (now.isLeader && isCurrent && tasks.scan.failure === undefined) {
-    if (settings.momentsMs > 0) wanted.push('poll')
+    if (settings.momentsMs > 0 && !now.awaitsDelta) wanted.push('poll')
     if (isDue(state, now) || (now.needsBackup && repairDelayMs(state, now) === 0)) wanted.push('backup')
     else if (tasks.backup.failure?.isTransient) tasks.backup.failure = undefined
   }

@@ -3,8 +3,11 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { errorMessage } from '@synod/runtime/errors'
 import type { BackupSettings } from '../../config/config.ts'
+import type { Delta } from '../delta.ts'
 import { DiskShortage } from '../disk-space.ts'
+import type { Point } from '../head/record.ts'
 import { RestorePointWriter } from '../restore-points.ts'
+import { layoutOf } from '../segments.ts'
 import type { BackupSource, BackupStream } from '../source.ts'
 import { isContentError } from '../storage/storage.ts'
 import { BackupFolder, type FolderPorts } from './folder.ts'
@@ -34,13 +37,39 @@ export interface BackupStatus {
   readonly everyMs: number
 }
 
+/** The claim on a bucket prefix (../head/active-writer.ts). */
+export interface HeadPorts extends NonNullable<FolderPorts['head']> {
+  mayWrite(): boolean
+  mayDelete(): boolean
+  /** Returns whether the point counts as stored. */
+  publish(point: Point): Promise<boolean>
+  problem(): string | undefined
+}
+
+export interface FlushOptions {
+  /** It is extended while an upload runs without errors. */
+  readonly timeoutMs: number
+  /** Whether a full backup replaces the restore point if `momentsMs` is 0. */
+  readonly mayTakeBackup: boolean
+  /** Ends the wait early. */
+  readonly isDone?: () => boolean
+  /** A follower calls it before each attempt, to learn what its peers have stored. */
+  readonly refresh?: () => Promise<void>
+}
+
+type PendingDelta = Delta & { stream(sequence: number): BackupStream }
+
 export interface SchedulerPorts extends FolderPorts {
   readonly source: Pick<BackupSource, 'begin' | 'cluster'>
+  readonly head?: HeadPorts | undefined
+  /** What can replace the first full backup after a restore, until the timeline has a point. */
+  delta?(): PendingDelta | undefined
   /** Whether this node leads the directory group. */
   isLeader(): boolean
 }
 
 const flushPollMs = 50
+const maxFollowerBackoffMs = 1_000
 
 export class BackupScheduler {
   readonly #ports: SchedulerPorts
@@ -48,6 +77,12 @@ export class BackupScheduler {
   readonly #folder: BackupFolder
   readonly #restorePoints: RestorePointWriter | undefined
   #retentionProblem: string | undefined
+  /** The last restore point that was passed to the head, and the last that counts as stored. */
+  #published: Point | undefined
+  #stored: Point | undefined
+  /** The full backups that `flush` has requested, and how many of these requests are fulfilled. */
+  #backupRequests = 0
+  #storedBackupRequests = 0
   #failures = 0
   #isStopped = false
 
@@ -82,15 +117,58 @@ export class BackupScheduler {
     await Promise.all(onTick(this.#schedule, now).map(task => this.#run(task)))
   }
 
-  /** [BU88] Waits for a restore point with all writes so far. Returns false if there is none in time. */
-  async flush(timeoutMs: number): Promise<boolean> {
-    const isStored = this.#restorePoints?.requestPoint() ?? (() => true)
-    const deadlineMs = this.#ports.monotonicMs() + timeoutMs
-    while (!isStored() && this.#ports.monotonicMs() < deadlineMs) {
-      void this.tick()
+  /** [BU88] Waits for a restore point with all writes so far. Returns false if this node has not written one in time. */
+  async flush({ timeoutMs, mayTakeBackup, isDone, refresh }: FlushOptions): Promise<boolean> {
+    if (this.#restorePoints === undefined && !mayTakeBackup) return false
+    const { monotonicMs, isLeader } = this.#ports
+    const isWritten = this.#requestPoint()
+    const { backup, poll, scan } = this.#schedule.tasks
+    let deadlineMs = monotonicMs() + timeoutMs
+    let attempt: Promise<void> | undefined
+    let backoffMs = flushPollMs
+    for (const task of [backup, poll, scan]) if (task.failure !== undefined) task.notBeforeMs = 0
+    const failures = this.#failures
+    while (!isWritten() && !isDone?.() && !this.#isStopped && monotonicMs() < deadlineMs) {
+      if (isLeader()) void this.tick()
+      else {
+        attempt ??= this.#pollAsFollower(isDone, refresh).then(async () => {
+          // Members that stop together must not collide again.
+          await sleep(backoffMs * (0.5 + Math.random()))
+          backoffMs = Math.min(maxFollowerBackoffMs, 2 * backoffMs)
+          attempt = undefined
+        })
+      }
       await sleep(flushPollMs)
+      // Each request has its own timeout, so an upload that has not failed is making progress.
+      const isUploading = backup.startedMs !== undefined || this.#folder.isUploading
+      if (isUploading && this.#failures === failures) deadlineMs = monotonicMs() + timeoutMs
     }
-    return isStored()
+    return isWritten()
+  }
+
+  #requestPoint(): () => boolean {
+    const points = this.#restorePoints
+    if (points === undefined) {
+      const request = ++this.#backupRequests
+      return () => this.#storedBackupRequests >= request
+    }
+    const isWritten = points.requestPoint()
+    return () => isWritten() && points.last === this.#published
+  }
+
+  /** The leader may have stopped already. Numbered segments make it safe for any member to continue the newest backup. */
+  async #pollAsFollower(isDone: FlushOptions['isDone'], refresh: FlushOptions['refresh']): Promise<void> {
+    try {
+      await refresh?.()
+      if (isDone?.() || this.#ports.head?.mayWrite() === false) return
+      await this.#folder.scan()
+      if (this.#folder.newest === undefined) return
+      this.#restorePoints?.detach()
+      await this.#poll()
+    } catch (error) {
+      // The caller reports an error if no member succeeds.
+      if (!this.#isStopped) this.#ports.log('info', failureMessages.poll, { why: errorMessage(error) })
+    }
   }
 
   /** Does not wait for I/O. The next scan removes an unfinished backup. */
@@ -102,22 +180,32 @@ export class BackupScheduler {
   /** Does no I/O. */
   status(): BackupStatus {
     const { newest } = this.#folder
-    const point = this.#restorePoints?.last
-    const problem = problemOf(this.#schedule, this.#observe()) ?? this.#retentionProblem
+    const point = this.#stored
+    const backupAtMs = this.#fullBackupMs ?? 0
+    const problem =
+      this.#ports.head?.problem() ?? problemOf(this.#schedule, this.#observe()) ?? this.#retentionProblem
     return {
-      ...(newest && { file: newest.file, atMs: newest.atMs, backupAtMs: newest.atMs, bytes: newest.bytes }),
-      ...(point?.file === newest?.file && point),
+      ...(newest && { file: newest.file, atMs: newest.atMs, backupAtMs, bytes: newest.bytes }),
+      ...(point && point.file === newest?.file && { atMs: point.atMs }),
       ...(problem !== undefined && { problem }),
       everyMs: this.#schedule.settings.everyMs,
     }
   }
 
+  get #fullBackupMs(): number | undefined {
+    const { newest } = this.#folder
+    return newest?.base?.fullBackupMs ?? newest?.atMs
+  }
+
   #observe(): Observation {
+    const awaitsDelta = this.#ports.delta?.() !== undefined
     return {
       monotonicMs: this.#ports.monotonicMs(),
       wallMs: this.#ports.wallMs(),
-      isLeader: this.#ports.isLeader(),
-      backupAtMs: this.#folder.newest?.atMs,
+      isLeader: this.#ports.isLeader() && this.#ports.head?.mayWrite() !== false,
+      backupAtMs:
+        this.#backupRequests > this.#storedBackupRequests || awaitsDelta ? undefined : this.#fullBackupMs,
+      awaitsDelta,
       needsBackup: this.#restorePoints?.needsBackup === true,
       layout: this.#restorePoints?.layout,
     }
@@ -127,14 +215,16 @@ export class BackupScheduler {
     let failure: TaskError | undefined
     try {
       if (task === 'scan') await this.#scan()
-      else if (task === 'poll') await this.#restorePoints?.poll()
+      else if (task === 'poll') await this.#poll()
       else await this.#backUp()
     } catch (error) {
       if (this.#isStopped) return
       failure = taskError(error)
       if (task !== 'poll' || !failure.isTransient) this.#failures++
       if (failure.message !== this.#schedule.tasks[task].failure?.message)
-        this.#ports.log('error', failureMessages[task], { why: failure.message })
+        this.#ports.log(error instanceof ConcurrentWrite ? 'info' : 'error', failureMessages[task], {
+          why: failure.message,
+        })
     }
     onDone(this.#schedule, task, this.#ports.monotonicMs(), failure)
   }
@@ -147,17 +237,50 @@ export class BackupScheduler {
       this.#restorePoints.detach()
   }
 
+  async #poll(): Promise<void> {
+    await this.#restorePoints?.poll()
+    await this.#publishLastPoint()
+  }
+
+  async #publishLastPoint(): Promise<void> {
+    const point = this.#restorePoints?.last
+    if (point === undefined || point === this.#published) return
+    if ((await this.#ports.head?.publish(point)) !== false) this.#stored = point
+    this.#published = point
+  }
+
+  async #publishBackup(file: string, { cut }: BackupStream): Promise<void> {
+    if (cut !== undefined) await this.#ports.head?.publish({ ...cut, file, segments: 0, checksums: {} })
+  }
+
+  async #writeDelta(delta: PendingDelta): Promise<void> {
+    const stream = delta.stream(this.#folder.nextSequence)
+    const file = await this.#folder.write(stream, this.#ports.wallMs(), 'delta')
+    await this.#folder.scan()
+    await this.#restorePoints?.continueAfter(file, delta.slots, layoutOf(delta.begin))
+    await this.#publishBackup(file, stream)
+  }
+
   async #backUp(): Promise<void> {
+    const delta = this.#ports.delta?.()
+    if (delta !== undefined) return this.#writeDelta(delta)
+    const requests = this.#backupRequests
     const { source, wallMs, log } = this.#ports
     const atMs = wallMs()
     const begin = (): Promise<BackupStream> => source.begin(this.#folder.nextSequence)
     const { mark, result } = (await this.#restorePoints?.markBefore(begin)) ?? { result: await begin() }
     const file = await this.#folder.write(result, atMs)
     await this.#folder.scan()
+    await this.#publishBackup(file, result)
+    this.#storedBackupRequests = requests
     // The backup is complete, so the errors below must not cause it to be repeated.
-    await this.#restorePoints?.continueIn(file, mark).catch((error: unknown) => {
-      log('warn', failureMessages.poll, { why: taskError(error).message })
-    })
+    await this.#restorePoints
+      ?.continueIn(file, mark)
+      .then(() => this.#publishLastPoint())
+      .catch((error: unknown) => {
+        log('warn', failureMessages.poll, { why: taskError(error).message })
+      })
+    if (this.#ports.head?.mayDelete() === false) return
     try {
       await this.#folder.prune()
       this.#retentionProblem = undefined

@@ -1,7 +1,7 @@
 /** Backups in S3 or a compatible object store (../SPEC.md, BU80 to BU86, and BU130 to BU136). */
 import { dirname } from 'node:path/posix'
 import { codeOf } from '../../process/failure.ts'
-import { listFolder } from './s3-listing.ts'
+import { firstObject, listFolder } from './s3-listing.ts'
 import { type RequestLimits, S3Requests } from './s3-requests.ts'
 import {
   type BackupStorage,
@@ -55,6 +55,10 @@ export class Bucket implements BackupStorage {
 
   list(folder: string, prefix = '', after = ''): Promise<Listing> {
     return listFolder(this.#requests, { folder, prefix, after })
+  }
+
+  firstFile(folder: string, prefix: string): Promise<string | undefined> {
+    return firstObject(this.#requests, { folder, prefix, after: '' }, 1)
   }
 
   /** Reads in ranges, so that a broken connection repeats little, and a slow consumer holds none open. */

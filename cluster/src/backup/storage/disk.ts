@@ -16,6 +16,10 @@ import {
   type Write,
 } from './storage.ts'
 
+function lowestName({ files }: Listing): string | undefined {
+  return files.map(({ name }) => name).sort()[0]
+}
+
 /** For commands and restores. Unlike a running node, they may block on a share, and need no write permission. */
 export const readOnlyDisk: ReadableStorage = {
   async list(folder, prefix = '', after = '') {
@@ -29,6 +33,7 @@ export const readOnlyDisk: ReadableStorage = {
     }
     return { files, folders }
   },
+  firstFile: async (folder, prefix) => lowestName(await readOnlyDisk.list(folder, prefix)),
   async *read(file) {
     yield* createReadStream(file)
   },
@@ -56,6 +61,10 @@ export class Disk implements BackupStorage {
 
   list(folder: string, prefix = '', after = ''): Promise<Listing> {
     return this.#fs.call('list', folder, prefix, after)
+  }
+
+  async firstFile(folder: string, prefix: string): Promise<string | undefined> {
+    return lowestName(await this.list(folder, prefix))
   }
 
   read(file: string): AsyncGenerator<Uint8Array> {

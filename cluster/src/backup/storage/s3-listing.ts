@@ -40,9 +40,13 @@ async function emptyFolders(
   return empty
 }
 
-async function firstObject(requests: S3Requests, query: Query): Promise<string | undefined> {
+export async function firstObject(
+  requests: S3Requests,
+  query: Query,
+  pageKeys = 100,
+): Promise<string | undefined> {
   // A page that covers only delete markers is empty, although more pages follow.
-  for await (const { files } of pages(requests, query, { MaxKeys: 100 })) {
+  for await (const { files } of pages(requests, query, { MaxKeys: pageKeys })) {
     if (files[0] !== undefined) return files[0].name
   }
   return undefined

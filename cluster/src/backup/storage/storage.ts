@@ -21,6 +21,8 @@ export type Write = (bytes: Uint8Array) => Promise<void>
 export interface ReadableStorage {
   /** Only the names that start with `prefix` and are greater than `after`, in any order. */
   list(folder: string, prefix?: string, after?: string): Promise<Listing>
+  /** The lowest name that starts with `prefix`, in a folder without subfolders. A bucket lists only that one. */
+  firstFile(folder: string, prefix: string): Promise<string | undefined>
   read(file: string): AsyncGenerator<Uint8Array>
   /** Does not wait for pending operations. */
   close(): void
@@ -83,7 +85,7 @@ export function within(folder: string, name: string): string {
 
 /** [BU80] Any other URL is a prefix. */
 export function namesObject(url: string): boolean {
-  return /^s3:\/\/.+\/.*\.(synod|age)$/.test(url)
+  return /^s3:\/\/.+\/.*(\.synod|\.age|Z-[\da-f]{8}\.delta)$/.test(url)
 }
 
 export async function readAll(pieces: AsyncIterable<Uint8Array>): Promise<Buffer> {

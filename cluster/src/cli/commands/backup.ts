@@ -6,7 +6,7 @@ import { backupLocation, identityFile, identityHelp } from '../../admin-client/p
 import type { EncryptionOptions, Written } from '../../backup/encode.ts'
 import { BucketError } from '../../backup/storage/storage.ts'
 import { formatTimestamp } from '../../backup/time-format.ts'
-import { encryptionProblem, recipientsOf } from '../../config/backup.ts'
+import { encryptionProblem, isBucket, recipientsOf } from '../../config/backup.ts'
 import { clusterLine } from '../../config/command.ts'
 import { exitCode, Failure, systemProblem } from '../../process/failure.ts'
 import { duration } from '../../text/format.ts'
@@ -16,6 +16,7 @@ import { print, printError, printJson } from '../output.ts'
 
 interface Options extends WhereOptions {
   readonly from?: string
+  readonly to?: string
   readonly list?: true
   readonly timeline?: string
   readonly identity?: string
@@ -31,13 +32,19 @@ export const backup: CommandDefinition = {
     'backup s3://backups/shop --recipients-file recipients.txt',
     'backup --list /backups',
     'backup --from .synod/n3 last.synod',
+    'backup promote 3fa9c01e --to s3://backups/shop',
   ],
   define(command) {
     command.argument(
       '<file>',
       'output file, s3:// URL, or - for standard output; an existing file is replaced once the backup is verified',
     )
+    command.argument(
+      '[timeline]',
+      'after the word promote: the timeline that becomes the current one of --to',
+    )
     whereOptions(command)
+      .option('--to <prefix>', 'for promote: the s3:// prefix of the scheduled backups')
       .option(
         '--from <folder>',
         'back up the data folder of one stopped node (disaster recovery after losing a majority)',
@@ -66,7 +73,7 @@ function repeated(value: string, earlier: readonly string[] = []): readonly stri
 }
 
 const configHint =
-  'Add --config with your configuration to keep its certificates, access token and backup schedule.'
+  'Add --config with your configuration to keep its certificates, access token and backup schedule. For a test, also add --drill.'
 
 interface Target {
   readonly file: string
@@ -77,7 +84,8 @@ interface Target {
   report(line: string): void
 }
 
-async function act(name: string, options: Options): Promise<void> {
+async function act(name: string, timeline: string | undefined, options: Options): Promise<void> {
+  if (timeline !== undefined || options.to !== undefined) return promoteTimeline(name, timeline, options)
   if (options.list === true) return list(backupLocation(name), options)
   if (options.timeline !== undefined) throw new Failure('--timeline requires --list', exitCode.usage)
   if (options.identity !== undefined)
@@ -168,9 +176,30 @@ async function targetOf(name: string, options: EncryptionOptions): Promise<Targe
   return { file, isStream: false, write, report: print }
 }
 
+async function promoteTimeline(
+  word: string,
+  selector: string | undefined,
+  { to, json }: Options,
+): Promise<void> {
+  if (word !== 'promote' || selector === undefined || to === undefined || !isBucket(to))
+    throw new Failure('give one file, or: backup promote TIMELINE --to s3://bucket/prefix', exitCode.usage)
+  const { promote } = await import('../../backup/head/promote.ts')
+  const prefix = backupLocation(to)
+  const promotion = await promote(prefix, selector, warning => printError(`warning: ${warning}`))
+  if (json === true) return printJson(promotion)
+  const { cluster, timeline, previous, hasBackups } = promotion
+  print(
+    `Timeline ${timeline} is now current in ${prefix}. Nodes of the timeline that it replaces stop serving.`,
+  )
+  if (!hasBackups)
+    printError('warning: this timeline has no backup yet, so restores fail until you start its data folder')
+  if (previous !== undefined && previous !== timeline)
+    print(`Undo it  ${clusterLine('backup', 'promote', `${cluster}/${previous}`, '--to', prefix)}`)
+}
+
 async function list(path: string, { json, timeline, identity }: Options): Promise<void> {
   const { byHistory, catalogOf, formatRanges } = await import('../../backup/catalog.ts')
-  const { ranges, errors, warnings } = await catalogOf(path, timeline, identity)
+  const { ranges, errors, warnings, current } = await catalogOf(path, timeline, identity)
   if (json === true) printJson(ranges)
   else if (ranges.length > 0) {
     const lastMs = Math.max(...ranges.map(({ toMs }) => toMs))
@@ -181,7 +210,7 @@ async function list(path: string, { json, timeline, identity }: Options): Promis
         ? ['--timeline', 'NAME_OR_ID']
         : [...selected, '--at', formatTimestamp(lastMs)]
     if (identity !== undefined) flags.push('--identity', identity)
-    print(`${formatRanges(ranges)}\n`)
+    print(`${formatRanges(ranges, current)}\n`)
     print(`Verify one   ${clusterLine('verify', path, ...flags)}`)
     print(`Restore one  ${clusterLine('start', '--restore', path, ...flags, '--data', 'restored')}`)
     print(configHint)

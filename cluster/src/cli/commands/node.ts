@@ -3,13 +3,13 @@
 import {
   atHelp,
   beginHelp,
+  drillHelp,
   identityFile,
   identityHelp,
   restored,
   restoreHelp,
   timelineHelp,
 } from '../../admin-client/paths.ts'
-import { lacksDate } from '../../backup/time-format.ts'
 import { runNode } from '../../node/process.ts'
 import { moment } from '../arguments.ts'
 import { outliveReader } from '../closed-pipe.ts'
@@ -19,7 +19,8 @@ interface Options {
   readonly config: string
   readonly begin?: true
   readonly restore?: string
-  readonly at?: { readonly ms: number; readonly lacksDate: boolean }
+  readonly at?: { readonly ms: number; readonly text: string }
+  readonly drill?: true
   readonly timeline?: string
   readonly identity?: string
 }
@@ -31,15 +32,16 @@ export const node: CommandDefinition = {
       .requiredOption('--config <file>', 'node configuration file (YAML)')
       .option('--begin', beginHelp)
       .option('--restore <path>', restoreHelp)
-      .option('--at <time>', atHelp, text => ({ ms: moment(text), lacksDate: lacksDate(text) }))
+      .option('--at <time>', atHelp, text => ({ ms: moment(text), text }))
       .option('--identity <file>', identityHelp, identityFile)
       .option('--timeline <name>', timelineHelp)
-      .action(async ({ config, begin, restore, at, timeline, identity }: Options) => {
+      .option('--drill', drillHelp)
+      .action(async ({ config, begin, restore, at, timeline, identity, drill }: Options) => {
         outliveReader()
-        const source = restored(restore, at?.ms, timeline, identity)
+        const source = restored(restore, at?.ms, timeline, identity, { isDrill: drill, atText: at?.text })
         await runNode(config, process.cwd(), {
           begin,
-          restore: source && { ...source, lacksDate: at?.lacksDate === true },
+          restore: source,
         })
         // Never resolves: a signal ends the process.
         await new Promise(() => undefined)

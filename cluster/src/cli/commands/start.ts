@@ -10,6 +10,7 @@ import {
   beginHelp,
   dataHelp,
   dataOption,
+  drillHelp,
   identityFile,
   identityHelp,
   restored,
@@ -59,6 +60,7 @@ interface Options extends TlsOptions {
   readonly fresh?: true
   readonly begin?: true
   readonly restore?: string
+  readonly drill?: true
   readonly at?: number
   readonly timeline?: string
   readonly identity?: string
@@ -91,6 +93,7 @@ export const start: CommandDefinition = {
       .option('--fresh', 'discard existing data; it is kept if the start fails')
       .option('--begin', beginHelp)
       .option('--restore <path>', restoreHelp)
+      .option('--drill', drillHelp)
       .option('--at <time>', atHelp, moment)
       .option('--identity <file>', identityHelp, identityFile)
       .option('--timeline <name>', timelineHelp)
@@ -119,11 +122,16 @@ async function act(options: Options, remedy: string): Promise<void> {
       'warning: the OTLP settings have no effect with --no-dashboard, because the dashboard handles traces',
     )
   const { json } = options
+  const restore = restored(options.restore, options.at, options.timeline, options.identity, {
+    isDrill: options.drill,
+  })
+  // The head of the cluster's own prefix may select another source.
+  const hasHead = config.cluster !== undefined && isBucket(config.backup?.folder ?? '') && !options.drill
   const how: StartOptions = {
     fresh: options.fresh === true,
     begin: options.begin === true,
     ...(!options.dashboard && { dashboard: false }),
-    restore: await chosen(restored(options.restore, options.at, options.timeline, options.identity)),
+    restore: hasHead ? restore : await chosen(restore),
     ...(options.config === undefined && { inherit: { tls: options.tls !== false, requireToken: true } }),
   }
   const report = (running: RunningCluster) => {
@@ -160,7 +168,7 @@ async function chosen(restore: Restore | undefined): Promise<Restore | undefined
   })
   for (const warning of warnings) printError(`warning: ${warning}`)
   printError(`restoring ${formatTimestamp(atMs)}, from ${file}`)
-  return { path: file, atMs, identity }
+  return { path: file, atMs, identity, isDrill: restore.isDrill }
 }
 
 /** Without a configuration file, a start uses the settings that the data was created with. */

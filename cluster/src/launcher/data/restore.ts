@@ -6,6 +6,9 @@ import { nodeId } from '@synod/runtime/protocol'
 import { readBackup } from '../../backup/file.ts'
 import type { Begin } from '../../backup/format.ts'
 import type { GroupStates } from '../../backup/group-states.ts'
+import { emptyRecord, saveFolderRecord } from '../../backup/head/folder-record.ts'
+import { BackupPrefix } from '../../backup/head/prefix.ts'
+import { planRestore, planWithoutHead, type RestorePlan } from '../../backup/head/restore-plan.ts'
 import {
   copyStaged,
   layoutOf,
@@ -18,8 +21,11 @@ import {
 import { salvageGaps } from '../../backup/salvage/report.ts'
 import { type Scratch, withScratch } from '../../backup/scratch.ts'
 import { securityWarnings } from '../../backup/security.ts'
+import { formatTimestamp } from '../../backup/time-format.ts'
 import { newTimeline } from '../../backup/timeline.ts'
+import { isBucket } from '../../config/backup.ts'
 import type { ClusterConfig, KeyspaceSettings } from '../../config/config.ts'
+import type { Takeover } from '../../config/history.ts'
 import { mapOf } from '../../config/shard-map.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { endedEarly } from '../signals.ts'
@@ -58,10 +64,15 @@ export async function prepareData(
   }
   const nodes = Array.from({ length: config.nodes }, (_, index) => `n${index + 1}`)
   let settled = config
+  const { source, takeover } = await planData(config, options)
   if (restore === undefined) {
     replacement.begin(nodes, [config.tokenFile])
     settleLayout(replacement.staged(), config)
+    if (takeover && config.backup)
+      for (const id of nodes)
+        saveFolderRecord(replacement.staged(id), config.backup.folder, { ...emptyRecord, takeover })
   } else {
+    const { path, atMs, timeline } = source ?? restore
     const identityFile = restore.identity
     const onBegin = (begin: Begin): void => {
       rejectIncomplete(begin, data)
@@ -69,13 +80,17 @@ export async function prepareData(
       replacement.begin(nodes, [restore.path, identityFile, config.tokenFile])
     }
     const load = async (scratch: Scratch): Promise<void> => {
-      const copies = await readBackup(restore.path, restore.atMs, restore.timeline, {
+      const copies = await readBackup(path, atMs, timeline, {
         scratch,
         onBegin,
         identity: identityFile,
         indexesOf: (_, machine) => machine.indexes,
       })
-      await stage(settled, copies, scratch, replacement)
+      if (takeover && !takeover.isDrill) {
+        for (const warning of copies.warnings) options.report?.(`warning: ${warning}`)
+        options.report?.(`restoring ${formatTimestamp(copies.begin.madeMs)}, from ${copies.file}`)
+      }
+      await stage(settled, copies, scratch, replacement, takeover)
     }
     await withScratch(load, { folder: stagingFolder(replacement.staged(firstNode)), signal }).catch(error => {
       throw signal?.aborted === true ? endedEarly() : error
@@ -83,6 +98,28 @@ export async function prepareData(
   }
   replacement.install()
   return settled
+}
+
+/** The launcher only reads the head. The nodes claim when they run, so a failed start leaves the prefix unchanged. */
+async function planData(
+  { cluster, backup }: ClusterConfig,
+  { fresh, restore, report }: DataOptions,
+): Promise<RestorePlan> {
+  // A cluster without a configured name gets a new one, and so a head of its own.
+  if (cluster === undefined || backup === undefined || !isBucket(backup.folder) || restore?.isDrill)
+    return restore ? planWithoutHead(restore, backup?.folder) : { source: undefined }
+  const prefix = new BackupPrefix({
+    cluster,
+    settings: backup,
+    record: emptyRecord,
+    save: () => undefined,
+    log: (level, message) => report?.(level === 'info' ? message : `warning: ${message}`),
+  })
+  try {
+    return await planRestore(prefix, { restore, hasPeers: true, isFresh: fresh })
+  } finally {
+    prefix.close()
+  }
 }
 
 /** [BU36] */
@@ -178,12 +215,13 @@ async function stage(
   copies: GroupStates,
   scratch: Scratch,
   replacement: Replacement,
+  takeover: Takeover | undefined,
 ): Promise<void> {
   const { cluster, nodes, keyspaces } = settleLayout(replacement.staged(), config)
   const map = mapOf({ members: nodes.map(id => ({ id })), keyspaces })
   requireKeyspaces(copies.begin, map)
   const staged = await stageBackup(copies, scratch, map)
-  const timeline = newTimeline(copies.begin, Date.now())
+  const timeline = newTimeline(copies.begin, Date.now(), takeover)
   for (const id of nodes.toReversed()) {
     await scratch.pause()
     const target = { cluster, data: replacement.staged(id), node: nodeId(id), map, timeline }

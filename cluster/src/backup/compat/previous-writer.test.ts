@@ -18,7 +18,7 @@ async function waitMs(endMs: number, end: 'shutdown' | 'crash', skewMs = 0): Pro
   return nowMs
 }
 
-test('[BU94] a restore waits only while the previous writer may be running', async () => {
+test('[HD19] a restore waits only while the previous writer may be running', async () => {
   expect(await waitMs(0, 'shutdown')).toBe(0)
   expect(await waitMs(-20_000, 'crash')).toBe(0)
   expect(await waitMs(0, 'crash')).toBe(14_000)

@@ -1,0 +1,251 @@
+/** What the claim means for a running node: when it serves, and what happens to its last writes when it stops. */
+import { basename } from 'node:path/posix'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { errorMessage } from '@synod/runtime/errors'
+import { Failure } from '../../process/failure.ts'
+import type { BackupScheduler, HeadPorts } from '../scheduled/scheduler.ts'
+import { within } from '../storage/storage.ts'
+import { formatTimestamp } from '../time-format.ts'
+import { isBehind } from './decision.ts'
+import type { BackupPrefix } from './prefix.ts'
+import type { Point } from './record.ts'
+
+export interface WriterPorts {
+  scheduler(): BackupScheduler
+  /** By group: the last slot that this node or a connected peer has applied. */
+  lastSlots(): Promise<Point['slots']>
+  /** Takes a full backup under a prefix. */
+  backUpTo(url: string): Promise<void>
+}
+
+const flushTimeoutMs = 10_000
+/** Platforms kill a process a few seconds after SIGTERM, so a slow shutdown must say early what is at risk. */
+const slowFlushMs = 3_000
+const releaseTimeoutMs = 5_000
+
+export class ActiveWriter implements HeadPorts {
+  readonly #prefix: BackupPrefix
+  readonly #ports: WriterPorts
+  /** The last point that this process stored, or its state at the start. */
+  #stored: Pick<Point, 'slots' | 'atMs'> = { slots: {}, atMs: Date.now() }
+  /** Set from the request of a successor until this process serves again. */
+  #handover: Promise<void> | undefined
+  #hasHandedOver = false
+  /** Set while another writer has displaced this one. Resolves to the report of a loss, if there was one. */
+  #displacement: Promise<string | undefined> | undefined
+  #isSavingTail = false
+  #hasReportedSide = false
+  #staleMessage = ''
+  #isStopping = false
+
+  constructor(prefix: BackupPrefix, ports: WriterPorts) {
+    this.#prefix = prefix
+    this.#ports = ports
+    prefix.onStep = () => this.#react()
+  }
+
+  /** Call it when the node is ready. */
+  async start(): Promise<void> {
+    const initial = this.#stored
+    const slots = await this.#ports.lastSlots()
+    if (this.#stored === initial) this.#stored = { ...initial, slots }
+    this.#react()
+  }
+
+  get handoverReason(): string | undefined {
+    return this.#handover && 'this process has handed its data over to its replacement'
+  }
+
+  /** Why the node must not serve, other than a handover. */
+  get fenceReason(): string | undefined {
+    const { claim, url, options } = this.#prefix
+    if (claim.state === 'stale') {
+      this.#staleMessage ||= this.#prefix.staleMessage()
+      return this.#staleMessage
+    }
+    if (this.#isDisplaced) return `another process has claimed ${url}`
+    const { leaseMs } = options.settings
+    if (leaseMs === undefined || claim.ageMs < leaseMs) return undefined
+    const data = this.#prefix.data()
+    if (!data?.mayClaim || data.hasPeers || claim.role === 'side') return undefined
+    return `the claim on ${url} was not confirmed within backup.leaseMs; check the connection to the bucket`
+  }
+
+  get #isDisplaced(): boolean {
+    const { claim } = this.#prefix
+    return claim.state === 'stale' || (claim.state === 'wait' && claim.role === 'current')
+  }
+
+  /** A side timeline and a cluster below version 5 take backups without a claim. */
+  get #needsNoClaim(): boolean {
+    const { state } = this.#prefix.claim
+    return state === 'side' || (state === 'claim' && this.#prefix.data()?.mayClaim === false)
+  }
+
+  mayWrite(): boolean {
+    return this.mayDelete() || this.#isSavingTail
+  }
+
+  mayDelete(): boolean {
+    return this.#prefix.claim.state === 'hold' || this.#needsNoClaim
+  }
+
+  currentBackup(): { readonly file: string; readonly isOwn: boolean } | undefined {
+    const { claim, url } = this.#prefix
+    return claim.head.point && { file: within(url, claim.head.point.file), isOwn: claim.state === 'hold' }
+  }
+
+  problem(): string | undefined {
+    const { claim, error } = this.#prefix
+    if (error !== undefined) return `cannot use the backup bucket: ${error}`
+    return claim.state === 'side' ? this.#prefix.sideMessage() : this.fenceReason
+  }
+
+  async publish(point: Point): Promise<boolean> {
+    const isStored =
+      this.#needsNoClaim || (await this.#prefix.claim.publish({ ...point, file: basename(point.file) }))
+    if (isStored && !isBehind(point.slots, this.#stored.slots)) this.#stored = point
+    this.#react()
+    return isStored
+  }
+
+  /**
+   * Stores the last writes, and releases the claim. The node must have stopped serving. Throws `Failure` if another writer
+   * has displaced some, or if the settings declare that the disk is disposable and some are only there.
+   */
+  async stop(): Promise<void> {
+    const { claim, options } = this.#prefix
+    const { log, settings } = options
+    this.#isStopping = true
+    await this.#handover
+    if (this.#hasHandedOver) return
+    const slow = setTimeout(() => {
+      log(
+        'warn',
+        'the shutdown waits for the bucket; until it ends, the last writes are only on local disks',
+        {},
+      )
+    }, slowFlushMs)
+    const isDisposable = settings.leaseMs !== undefined || settings.handover === true
+    const isStored = await this.#flush(isDisposable).finally(() => clearTimeout(slow))
+    this.#react()
+    const displaced = await this.#displacement
+    const why = this.#ports.scheduler().status().problem
+    const unstored = isStored || this.#displacement ? undefined : await this.#describeUnstored()
+    const isComplete = unstored === undefined && displaced === undefined
+    if (claim.state === 'side') log('error', this.#prefix.sideMessage(), {})
+    const report =
+      unstored && `the last writes are not in the bucket: keep the data folder. The bucket lacks ${unstored}`
+    if (report !== undefined) {
+      const reason =
+        settings.momentsMs === 0 ? 'backup.momentsMs is 0' : 'no restore point was stored in time'
+      log('error', report, { why: why ?? reason })
+    }
+    await Promise.race([this.#prefix.release(isComplete), sleep(releaseTimeoutMs, undefined, { ref: false })])
+    const failure = displaced ?? (isDisposable ? report : undefined)
+    if (failure !== undefined) throw new Failure(failure)
+  }
+
+  /** Returns whether every write so far is stored. */
+  async #flush(mayTakeBackup: boolean): Promise<boolean> {
+    const prefix = this.#prefix
+    const target = await this.#ports.lastSlots()
+    const isStored = (): boolean =>
+      !isBehind(this.#storedPoint.slots, target) && this.#storedPoint.file !== undefined
+    const hasPeers = prefix.data()?.hasPeers !== false
+    await this.#ports.scheduler().flush({
+      timeoutMs: flushTimeoutMs,
+      mayTakeBackup,
+      // A single process always adds a point, because changes of its tokens are in no data log.
+      isDone: () => this.#isDisplaced || (hasPeers && isStored()),
+      refresh: () => prefix.step(),
+    })
+    return isStored()
+  }
+
+  /** In a cluster, any member may have stored it. */
+  get #storedPoint(): Pick<Point, 'slots' | 'atMs'> & Partial<Point> {
+    const { head, state } = this.#prefix.claim
+    return (state === 'hold' && head.timeline === this.#prefix.data()?.timeline && head.point) || this.#stored
+  }
+
+  async #describeUnstored(): Promise<string | undefined> {
+    const { slots, atMs } = this.#storedPoint
+    const count = Object.entries(await this.#ports.lastSlots()).reduce(
+      (sum, [group, slot]) => sum + Math.max(0, slot - (slots[group] ?? 0)),
+      0,
+    )
+    if (count === 0) return undefined
+    return `the writes since ${formatTimestamp(atMs)} (up to ${count} ${count === 1 ? 'commit' : 'commits'})`
+  }
+
+  #react(): void {
+    const { claim, options } = this.#prefix
+    const data = this.#prefix.data()
+    if (data?.timeline === undefined) return
+    this.#stored = this.#storedPoint
+    if (claim.state === 'side' && !this.#hasReportedSide) options.log('error', this.#prefix.sideMessage(), {})
+    this.#hasReportedSide = claim.state === 'side'
+    if (this.#isDisplaced && !this.#hasHandedOver) this.#displacement ??= this.#reportDisplacement()
+    if (claim.state !== 'hold' || this.#isStopping) return
+    this.#displacement = undefined
+    this.#staleMessage = ''
+    if (this.#hasHandedOver) this.#handover = undefined
+    this.#hasHandedOver = false
+    if (claim.head.successor !== undefined && !data.hasPeers) this.#handover ??= this.#handOver()
+  }
+
+  async #handOver(): Promise<void> {
+    const { claim, options } = this.#prefix
+    try {
+      // The fence closes when the caller has stored this promise.
+      await sleep(0)
+      if (await this.#flush(true)) {
+        await claim.release(true, () => {
+          this.#hasHandedOver = true
+        })
+        return
+      }
+      options.log('error', 'the handover was rejected, because the last writes could not be stored', {})
+      await claim.rejectHandover()
+    } catch (error) {
+      options.log('error', 'the handover has failed', { why: errorMessage(error) })
+    } finally {
+      if (!this.#hasHandedOver) this.#handover = undefined
+    }
+  }
+
+  async #reportDisplacement(): Promise<string | undefined> {
+    const { url, options } = this.#prefix
+    const unstored = await this.#describeUnstored()
+    if (unstored === undefined) return undefined
+    const report = `another writer has taken over ${url}, and its timeline may lack ${unstored}. Keep this data folder`
+    options.log('error', report, {})
+    if (this.#prefix.data()?.isLeader !== true) return report
+    try {
+      const saved = `the displaced writes are stored in ${await this.#saveTail()}`
+      options.log('error', saved, {})
+      return `${report}; ${saved}`
+    } catch (error) {
+      options.log('error', 'the displaced writes are only in the data folder', { why: errorMessage(error) })
+      return report
+    }
+  }
+
+  /** Returns where the writes are. */
+  async #saveTail(): Promise<string> {
+    const { claim, url } = this.#prefix
+    const { timeline } = this.#prefix.data() ?? {}
+    const successorTimeline = claim.state === 'stale' ? claim.head.timeline : claim.head.writer?.timeline
+    // A copy of the same folder continues this timeline, so a point of this process would enter its backups.
+    if (successorTimeline !== timeline) {
+      this.#isSavingTail = true
+      const isSaved = await this.#ports.scheduler().flush({ timeoutMs: flushTimeoutMs, mayTakeBackup: true })
+      this.#isSavingTail = false
+      if (isSaved) return `timeline ${timeline} of ${url}`
+    }
+    const target = within(url, 'displaced')
+    await this.#ports.backUpTo(target)
+    return `the newest backup in ${target}`
+  }
+}

@@ -1,0 +1,284 @@
+/**
+ * One process's view of a head: it carries out the decisions of `decision.ts`. It has no timers of its own, and all its I/O
+ * goes through ports, so a test can drive several of them in virtual time.
+ */
+import { isDeepStrictEqual } from 'node:util'
+import type { BackupSettings } from '../../config/config.ts'
+import type { Takeover } from '../../config/history.ts'
+import {
+  type Action,
+  type Activity,
+  type Candidate,
+  decide,
+  isBehind,
+  type Standing,
+  withClaim,
+  withPoint,
+  withRelease,
+  withSuccessor,
+} from './decision.ts'
+import type { FolderRecord } from './folder-record.ts'
+import type { HeadLog } from './head-log.ts'
+import { type Head, initialMark, type Point, type Writer } from './record.ts'
+
+/** The data of the process, as far as it is known. */
+export interface LocalData {
+  readonly isEmpty: boolean
+  readonly timeline: string | undefined
+  readonly hasPeers: boolean
+  /** False below cluster version 5, and for a member that does not know its cluster yet. */
+  readonly mayClaim: boolean
+  /** Whether this process renews the claim of its cluster. */
+  readonly isLeader: boolean
+  readonly requests: readonly string[]
+  readonly takeover: Takeover | undefined
+}
+
+export interface ClaimPorts {
+  readonly id: string
+  readonly log: HeadLog
+  readonly settings: Pick<BackupSettings, 'momentsMs' | 'leaseMs' | 'handover'>
+  readonly record: FolderRecord
+  /** Durable when it returns. */
+  save(record: FolderRecord): void
+  data(): LocalData
+  /** Undefined if the node cannot tell yet. */
+  verify(head: Head): Promise<Standing | undefined>
+  monotonicMs(): number
+  wallMs(): number
+}
+
+/** `claim` remains only if the data may claim but this process cannot. `unknown` lasts until the first decision. */
+export type ClaimState = Exclude<Action, 'verify'> | 'unknown'
+
+export const waitPollMs = 500
+/** A read that took longer may have spanned an outage, in which the writer could not show progress either. */
+const maxSilencePerReadMs = 3 * waitPollMs
+const maxIntervalMs = 30_000
+/** A restore point follows its interval by up to a tick and an upload. Until then, it replaces the renewal. */
+const renewalMarginMs = 1_500
+const timeoutMarginMs = 6_000
+const electionMarginMs = 4_000
+const leaseMarginMs = 2_000
+
+export class Claim {
+  state: ClaimState = 'unknown'
+  /** The record that preceded this process's claim. */
+  predecessor: Head | undefined
+  readonly #ports: ClaimPorts
+  #record: FolderRecord
+  #verified: Candidate['verified']
+  #serial = 0
+  #observed:
+    | { readonly renewed: number; readonly isActive: boolean; silentMs: number; atMs: number }
+    | undefined
+  /** When the last confirmed record was sent. */
+  #renewedAt: { readonly monotonicMs: number; readonly wallMs: number } | undefined
+  #hasAskedForHandover = false
+  #queue: Promise<unknown> = Promise.resolve()
+
+  constructor(ports: ClaimPorts) {
+    this.#ports = ports
+    this.#record = ports.record
+  }
+
+  get head(): Head {
+    return this.#ports.log.head
+  }
+
+  get role(): Candidate['role'] {
+    return this.#candidate().role
+  }
+
+  get activity(): Activity {
+    const { writer, renewed } = this.head
+    if (this.#ports.data().takeover?.silentSince === renewed) return 'silent'
+    if (writer === undefined || this.#observed?.renewed !== renewed) return 'unknown'
+    if (this.#observed.silentMs >= writer.timeoutMs) return 'silent'
+    return this.#observed.isActive ? 'active' : 'unknown'
+  }
+
+  get renewalMs(): number {
+    const { leaseMs = Number.POSITIVE_INFINITY } = this.#ports.settings
+    return Math.min(this.#intervalMs + renewalMarginMs, leaseMs / 3)
+  }
+
+  /** The monotonic clock stops while a machine is suspended, and the wall clock can go back, so the larger age counts. */
+  get ageMs(): number {
+    const { monotonicMs, wallMs } = this.#ports
+    const at = this.#renewedAt
+    return at ? Math.max(monotonicMs() - at.monotonicMs, wallMs() - at.wallMs) : Number.POSITIVE_INFINITY
+  }
+
+  get awaitsHandover(): boolean {
+    return this.head.successor?.id === this.#ports.id
+  }
+
+  /** Reads the head without a decision. */
+  read(): Promise<void> {
+    return this.#serially(() => this.#read())
+  }
+
+  /** Reads or renews the head, and claims it if that is allowed. */
+  step(): Promise<void> {
+    return this.#serially(async () => {
+      const { log, data } = this.#ports
+      // A renewal finds any newer record by itself.
+      if (this.state !== 'hold' || !data().isLeader) await this.#read()
+      for (let next = await this.#nextRecord(); next !== undefined; next = await this.#nextRecord()) {
+        const before = log.head
+        if (!(await this.#append(next))) continue
+        if (next.writer?.id === this.#ports.id) this.predecessor ??= before
+        else this.#hasAskedForHandover = true
+        await this.#decide()
+        return
+      }
+    })
+  }
+
+  /** Makes a stored point the current one. Returns false if this process does not hold the claim. */
+  publish(point: Point): Promise<boolean> {
+    return this.#serially(async () => {
+      const mark = { writer: this.#ports.id, serial: ++this.#serial }
+      while ((await this.#decide()) === 'hold') {
+        const { head } = this
+        const writer = this.#writer()
+        if (head.timeline === writer.timeline && head.point && isBehind(point.slots, head.point.slots))
+          return true
+        // The outcome of the append may stay unknown, so the folder must cover both marks.
+        const marks = [head.mark, mark].filter(({ writer: id }) => id !== initialMark.writer)
+        if (writer.hasPeers) this.#record = { ...this.#record, marks }
+        else this.#save({ marks })
+        const { legacyTimelines } = this.#ports.data().takeover ?? {}
+        if (await this.#append(withPoint(head, writer, mark, point, legacyTimelines))) return true
+      }
+      // A successor may have claimed just after the append.
+      return isDeepStrictEqual(this.head.mark, mark)
+    })
+  }
+
+  /**
+   * Call it only after the process has stopped serving. Members keep their claim, because their peers may continue. `onStart`
+   * runs when `state` no longer shows the old claim.
+   */
+  release(isComplete: boolean, onStart?: () => void): Promise<void> {
+    return this.#serially(async () => {
+      const { id, log, data } = this.#ports
+      if (data().hasPeers) return
+      this.#renewedAt = undefined
+      // If the outcome stays unknown, the process must not serve until it has read the head again.
+      if (this.state === 'hold') this.state = 'wait'
+      onStart?.()
+      while (log.head.writer?.id === id) await log.append(withRelease(log.head, isComplete))
+    })
+  }
+
+  rejectHandover(): Promise<void> {
+    return this.#serially(async () => {
+      const { id, log } = this.#ports
+      while (log.head.writer?.id === id && log.head.successor)
+        await log.append(withSuccessor(log.head, undefined))
+    })
+  }
+
+  async #nextRecord(): Promise<Head | undefined> {
+    const action = await this.#decide()
+    const { id, data, settings } = this.#ports
+    const { mayClaim, isLeader, isEmpty } = data()
+    const { head } = this
+    if (action === 'hold') return isLeader ? withClaim(head, this.#writer()) : undefined
+    if (!mayClaim) return undefined
+    const mayAsk = isEmpty && settings.handover && !this.#hasAskedForHandover && head.successor === undefined
+    const asks =
+      action === 'wait' && mayAsk && head.writer?.allowsHandover && head.writer.timeline !== undefined
+    if (action !== 'claim' && !asks) return undefined
+    const formerWriters = this.#record.formerWriters.filter(former => former === head.writer?.id)
+    this.#save({ formerWriters: [...formerWriters, id] })
+    return asks ? withSuccessor(head, this.#writer()) : withClaim(head, this.#writer())
+  }
+
+  async #decide(): Promise<Action> {
+    const { head } = this
+    let action = decide(head, this.#candidate(), this.activity)
+    if (action === 'verify') {
+      const standing = await this.#ports.verify(head)
+      this.#verified = standing && { writer: head.mark.writer, standing }
+      action = decide(head, this.#candidate(), this.activity)
+    }
+    if (action === 'verify') return action
+    this.state = action
+    if (action !== 'hold') this.#renewedAt = undefined
+    // The role describes data, which an empty member may yet receive from its peers.
+    const { isEmpty, hasPeers, timeline } = this.#ports.data()
+    if (isEmpty || (hasPeers && timeline === undefined)) return action
+    if (action === 'hold') this.#save({ role: 'current' })
+    if (action === 'side') this.#save({ role: 'side' })
+    return action
+  }
+
+  async #read(): Promise<void> {
+    const { log, monotonicMs } = this.#ports
+    const before = this.#observed
+    this.#observed = undefined
+    const { renewed } = await log.read()
+    const atMs = monotonicMs()
+    this.#observed =
+      before?.renewed === renewed
+        ? { ...before, atMs, silentMs: before.silentMs + Math.min(maxSilencePerReadMs, atMs - before.atMs) }
+        : { renewed, atMs, silentMs: 0, isActive: before !== undefined }
+  }
+
+  async #append(next: Head): Promise<boolean> {
+    const { log, id, monotonicMs, wallMs } = this.#ports
+    const sentAt = { monotonicMs: monotonicMs(), wallMs: wallMs() }
+    const isAppended = await log.append(next)
+    if (isAppended && next.writer?.id === id) this.#renewedAt = sentAt
+    return isAppended
+  }
+
+  #candidate(): Candidate {
+    const { isEmpty, takeover } = this.#ports.data()
+    const { marks, formerWriters, role } = this.#record
+    return {
+      writer: this.#writer(),
+      isEmpty,
+      marks: takeover?.mark ? [...marks, takeover.mark] : marks,
+      formerWriters,
+      role: role ?? (takeover && (takeover.mark ? 'current' : 'side')),
+      verified: this.#verified,
+    }
+  }
+
+  #writer(): Writer {
+    const { id, data, settings } = this.#ports
+    const { timeline, hasPeers, requests } = data()
+    const timeoutMs = Math.max(
+      this.#intervalMs + timeoutMarginMs + (hasPeers ? electionMarginMs : 0),
+      (settings.leaseMs ?? 0) + leaseMarginMs,
+    )
+    return {
+      id,
+      timeline,
+      hasPeers,
+      timeoutMs,
+      allowsHandover: settings.handover === true && !hasPeers,
+      requests,
+    }
+  }
+
+  get #intervalMs(): number {
+    return Math.min(this.#ports.settings.momentsMs || maxIntervalMs, maxIntervalMs)
+  }
+
+  #save(changes: Partial<FolderRecord>): void {
+    const record = { ...this.#record, ...changes }
+    if (!isDeepStrictEqual(record, this.#record)) this.#ports.save(record)
+    this.#record = record
+  }
+
+  #serially<Result>(operation: () => Promise<Result>): Promise<Result> {
+    const result = this.#queue.then(operation, operation)
+    this.#queue = result
+    return result
+  }
+}

@@ -1,0 +1,61 @@
+/** `backup-head.json`: what a data folder has recorded about the heads of the prefixes that it has written to (HD9). */
+import { createHash } from 'node:crypto'
+import { existsSync, readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { errorMessage } from '@synod/runtime/errors'
+import type { Takeover } from '../../config/history.ts'
+import { writeDurably } from '../../process/durable-file.ts'
+import { Failure } from '../../process/failure.ts'
+import type { Candidate } from './decision.ts'
+
+export interface FolderRecord extends Pick<Candidate, 'marks' | 'formerWriters' | 'role'> {
+  /** From `--fresh` without a backup. A restore records its takeover in its timeline. */
+  readonly takeover?: Takeover | undefined
+}
+
+export const emptyRecord: FolderRecord = { marks: [], formerWriters: [], role: undefined }
+
+const fileName = 'backup-head.json'
+/** A folder can return to a prefix that it used earlier, as when a deployment is rolled back. */
+const maxPrefixes = 8
+
+/** Identifies a prefix or a restore request in records that are not encrypted. */
+export function hashOf(value: unknown): string {
+  return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16)
+}
+
+function readAllRecords(data: string): readonly (FolderRecord & { readonly prefix: string })[] {
+  const path = join(data, fileName)
+  try {
+    return existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : []
+  } catch (error) {
+    throw new Failure(
+      `cannot read ${path} (${errorMessage(error)}): if it is corrupt, delete it, and start again`,
+    )
+  }
+}
+
+/** Marks and writers are unique, so they stay valid when the objects of a prefix are copied to another. The role does not. */
+export function readFolderRecord(data: string, prefix: string): FolderRecord {
+  const all = readAllRecords(data)
+  const { role, takeover } = all.find(record => record.prefix === prefix) ?? emptyRecord
+  const marks = new Map(all.flatMap(record => record.marks).map(mark => [JSON.stringify(mark), mark]))
+  const formerWriters = new Set(all.flatMap(record => record.formerWriters))
+  return { marks: [...marks.values()], formerWriters: [...formerWriters], role, takeover }
+}
+
+export function saveFolderRecord(data: string, prefix: string, record: FolderRecord): void {
+  const others = readAllRecords(data).filter(other => other.prefix !== prefix)
+  writeDurably(
+    join(data, fileName),
+    `${JSON.stringify([...others, { prefix, ...record }].slice(-maxPrefixes))}\n`,
+  )
+}
+
+/** For a folder without a store. A process that was killed during its restore need not wait for its own claim. */
+export function resetFolderRecord(data: string, prefix: string): void {
+  if (!existsSync(join(data, fileName))) return
+  const { formerWriters, takeover } = readFolderRecord(data, prefix)
+  rmSync(join(data, fileName))
+  saveFolderRecord(data, prefix, { ...emptyRecord, formerWriters, takeover })
+}

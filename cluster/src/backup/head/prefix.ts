@@ -1,0 +1,191 @@
+/** Keeps a node's claim on its backup prefix in real time, from before it opens its data until it stops. */
+import { randomBytes } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { errorMessage } from '@synod/runtime/errors'
+import { type Log, monotonicMs } from '@synod/runtime/host'
+import { clusterLine } from '../../config/command.ts'
+import type { BackupSettings } from '../../config/config.ts'
+import { Failure } from '../../process/failure.ts'
+import { legacyStanding } from '../compat/legacy-prefix.ts'
+import { Bucket } from '../storage/bucket.ts'
+import { formatTimestamp } from '../time-format.ts'
+import { Claim, type LocalData, waitPollMs } from './claim.ts'
+import type { Standing } from './decision.ts'
+import type { FolderRecord } from './folder-record.ts'
+import { HeadLog } from './head-log.ts'
+import type { Head, Point } from './record.ts'
+
+export interface PrefixOptions {
+  readonly settings: BackupSettings
+  readonly cluster: string
+  readonly record: FolderRecord
+  save(record: FolderRecord): void
+  readonly log: Log
+}
+
+const tickMs = 100
+const maxBackoffMs = 4_000
+/** How long a start waits for a writer that keeps running. */
+const maxWaitMs = 45_000
+
+export class BackupPrefix {
+  readonly claim: Claim
+  readonly storage: Bucket = new Bucket()
+  readonly options: PrefixOptions
+  /** Each phase of the start replaces it. The head is not consulted while it returns undefined. */
+  data: () => LocalData | undefined = () => undefined
+  /** Whether the logs of the running cluster contain a point. Undefined while that is unknown. */
+  contains: (point: Point) => Promise<boolean | undefined> = async () => undefined
+  onStep: () => void = () => undefined
+  /** Why the last step failed. */
+  error: string | undefined
+  /** Since the process started. */
+  failures = 0
+  readonly #timer: NodeJS.Timeout
+  #stepping: Promise<void> | undefined
+  #steppedMs = Number.NEGATIVE_INFINITY
+  #backoffMs = 0
+  #isClosed = false
+
+  constructor(options: PrefixOptions) {
+    const { settings, cluster, log } = options
+    this.options = options
+    this.claim = new Claim({
+      ...options,
+      id: randomBytes(8).toString('hex'),
+      log: new HeadLog(this.storage, settings.folder, cluster, message => log('warn', message, {})),
+      data: () => this.data() as LocalData,
+      verify: head => this.#verify(head),
+      monotonicMs,
+      wallMs: () => Date.now(),
+    })
+    this.#timer = setInterval(() => this.#isDue() && this.step(), tickMs).unref()
+  }
+
+  get url(): string {
+    return this.options.settings.folder
+  }
+
+  /** Never rejects: a failure is logged, and sets `error`. */
+  step(): Promise<void> {
+    if (this.data() === undefined) return Promise.resolve()
+    this.#stepping ??= this.#step().finally(() => {
+      this.#stepping = undefined
+    })
+    return this.#stepping
+  }
+
+  /** Steps while another writer holds the claim and `shouldWait` is true. Throws `Failure` if that writer keeps running. */
+  async waitForWriter(shouldWait: () => boolean): Promise<void> {
+    const { claim } = this
+    const startedMs = monotonicMs()
+    for (let polls = 0; claim.state === 'wait' && shouldWait(); polls++) {
+      if (polls === 0)
+        this.options.log('info', 'waiting until the previous writer of the backups has stopped', {
+          path: this.url,
+        })
+      const { renewed } = claim.head
+      await sleep(waitPollMs)
+      await this.step()
+      if (monotonicMs() - startedMs < maxWaitMs) continue
+      if (this.error !== undefined) throw new Failure(this.error)
+      if (claim.state !== 'wait' || claim.head.renewed === renewed || claim.awaitsHandover) continue
+      throw new Failure(
+        `another process still writes backups to ${this.url}, and a restore would lose its later writes: ` +
+          'stop it first, set backup.handover in both processes, or give this process another backup.folder',
+      )
+    }
+  }
+
+  /** The command that makes a timeline current. */
+  promoteCommand(timeline: string | undefined): string {
+    return clusterLine(
+      'backup',
+      'promote',
+      `${this.options.cluster}/${timeline ?? 'TIMELINE'}`,
+      '--to',
+      this.url,
+    )
+  }
+
+  staleMessage(): string {
+    const { point } = this.claim.head
+    const until = point === undefined ? '' : `, up to ${formatTimestamp(point.atMs)}`
+    return (
+      `this data is not current: ${this.url} has a history that it lacks${until}. ` +
+      `To continue with that history, move every data folder aside, and restore from ${this.url}. ` +
+      `To continue with this data instead, run: ${this.promoteCommand(this.data()?.timeline)}`
+    )
+  }
+
+  sideMessage(): string {
+    return (
+      `${this.url} has another current timeline, so an automatic restore will not return the writes of this cluster. ` +
+      `To continue with the data in the bucket, move every data folder aside, and restore from ${this.url}. ` +
+      `To keep both, use another backup.folder. To replace it, run: ${this.promoteCommand(this.data()?.timeline)}`
+    )
+  }
+
+  /** Releases the claim, so that the next start need not wait for its timeout. Never rejects. */
+  async release(isComplete: boolean): Promise<void> {
+    clearInterval(this.#timer)
+    if (this.data() === undefined || this.error !== undefined) return
+    await this.claim.release(isComplete).catch((error: unknown) => {
+      this.options.log('warn', 'cannot release the backup prefix, so the next restore will wait', {
+        why: errorMessage(error),
+      })
+    })
+  }
+
+  /** After a failed start, which has acknowledged no write. Never rejects. */
+  async abandon(): Promise<void> {
+    const { predecessor } = this.claim
+    if (predecessor !== undefined) await this.release(predecessor.isComplete)
+    this.close()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    clearInterval(this.#timer)
+    this.storage.close()
+  }
+
+  #isDue(): boolean {
+    const { state, ageMs, renewalMs } = this.claim
+    const data = this.data()
+    const sinceMs = monotonicMs() - this.#steppedMs
+    if (data === undefined || sinceMs < this.#backoffMs) return false
+    if (this.error !== undefined) return true
+    if (state === 'hold' && data.isLeader)
+      return ageMs >= renewalMs && sinceMs >= Math.min(waitPollMs, renewalMs / 2)
+    const isUndecided = state === 'wait' || state === 'unknown' || (state === 'claim' && data.mayClaim)
+    return sinceMs >= (isUndecided ? waitPollMs : renewalMs)
+  }
+
+  async #step(): Promise<void> {
+    try {
+      await this.claim.step()
+      this.error = undefined
+      this.#backoffMs = 0
+    } catch (error) {
+      const why = errorMessage(error)
+      if (why !== this.error && !this.#isClosed)
+        this.options.log('error', 'cannot use the backup bucket, so new writes are only on local disks', {
+          why,
+        })
+      this.error = why
+      this.failures++
+      this.#backoffMs = Math.min(maxBackoffMs, 2 * this.#backoffMs || waitPollMs)
+    }
+    this.#steppedMs = monotonicMs()
+    if (!this.#isClosed) this.onStep()
+  }
+
+  async #verify({ point }: Head): Promise<Standing | undefined> {
+    if (point === undefined)
+      return legacyStanding(this.storage, this.url, this.options.cluster, this.data()?.timeline)
+    const isContained = await this.contains(point)
+    if (isContained === undefined) return undefined
+    return isContained ? 'current' : 'stale'
+  }
+}

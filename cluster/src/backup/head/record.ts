@@ -1,0 +1,71 @@
+/** The stored form of a head. It is not encrypted, so it has nothing that the label of a backup lacks, except opaque IDs. */
+import { z } from 'zod'
+import { type Mark, markSchema } from '../../config/history.ts'
+
+const pointSchema = z.object({
+  /** The name of a backup within the prefix. */
+  file: z.string(),
+  /** How many of its segments lead to the point. */
+  segments: z.number(),
+  /** In Unix milliseconds. It appears only in messages. */
+  atMs: z.number(),
+  /** By group: the last log slot, and the checksum of its entry where that is known. */
+  slots: z.record(z.string(), z.number()),
+  checksums: z.record(z.string(), z.number()),
+})
+
+const writerSchema = z.object({
+  /** Random for each start of a process. */
+  id: z.string(),
+  /** Absent while the writer has no data yet. */
+  timeline: z.string().optional(),
+  hasPeers: z.boolean(),
+  /** How long a successor must observe no progress. */
+  timeoutMs: z.number(),
+  allowsHandover: z.boolean(),
+  /** The restore requests that its first point will fulfil. */
+  requests: z.array(z.string()).readonly(),
+})
+
+export const headSchema = z.object({
+  format: z.literal(1),
+  number: z.number(),
+  /** Changes with each point and each promotion. */
+  mark: markSchema,
+  /** The ID of the current timeline. Absent until the first point. */
+  timeline: z.string().optional(),
+  /** Absent after a promotion, which selects the last point that the timeline has. */
+  point: pointSchema.optional(),
+  /** Whether a member of a larger cluster stored the point. No folder records such a point. */
+  isReplicated: z.boolean(),
+  /** Whether the point has every acknowledged write, because its writer had stopped serving. */
+  isComplete: z.boolean(),
+  /** Absent after a release. */
+  writer: writerSchema.optional(),
+  /** The number of the last record that showed progress of the writer. */
+  renewed: z.number(),
+  /** The process that has asked for a handover. */
+  successor: writerSchema.optional(),
+  /** Hashes of the fulfilled restore requests, oldest first. */
+  requests: z.array(z.string()).readonly(),
+  /** The timelines that were current before the prefix had a head. Their folders do not record that. */
+  legacyTimelines: z.array(z.string()).readonly(),
+})
+
+export type Point = Readonly<z.output<typeof pointSchema>>
+export type Writer = Readonly<z.output<typeof writerSchema>>
+export type Head = Readonly<z.output<typeof headSchema>>
+
+export const initialMark: Mark = { writer: 'initial', serial: 0 }
+
+/** The head of a prefix without records. */
+export const emptyHead: Head = {
+  format: 1,
+  number: 0,
+  mark: initialMark,
+  isReplicated: false,
+  isComplete: false,
+  renewed: 0,
+  requests: [],
+  legacyTimelines: [],
+}
