@@ -14,7 +14,7 @@ import { ensureCondaServer } from '../server-package.ts'
 import { until } from './cluster.fixture.ts'
 
 /** With `lose-response` and `cut-response`, the server has performed the request. */
-export type Fault = 'throttle' | 'hang' | 'reset' | 'web-page' | 'lose-response' | 'cut-response'
+export type Fault = 'throttle' | 'slow' | 'hang' | 'reset' | 'web-page' | 'lose-response' | 'cut-response'
 
 export interface Minio {
   /** Also set in this process until `stop`, so that child processes inherit them. */
@@ -118,6 +118,7 @@ function forward(
   const respond = (status: number, body: string) =>
     incoming.resume().on('end', () => response.writeHead(status).end(body))
   if (fault === 'hang') incoming.resume()
+  else if (fault === 'slow') setTimeout(forward, 1_000, port, incoming, response, undefined)
   else if (fault === 'reset') response.destroy()
   else if (fault === 'web-page') respond(200, '<html><body>Welcome</body></html>')
   else if (fault === 'throttle')

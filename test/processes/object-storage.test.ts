@@ -97,7 +97,7 @@ async function unfinishedUploads(file: string): Promise<number> {
   return (await minio.client.listMultipartUploads({ Bucket, Prefix: Key })).Uploads?.length ?? 0
 }
 
-test('[BU87, BU88] a single process returns on an empty machine, repeatedly, with one configuration', async () => {
+test('[HD2, BU88] a single process returns on an empty machine, repeatedly, with one configuration', async () => {
   const options = { restore: `${folder}/`, identity, backup: { folder, encryption, momentsMs: 1_000 } }
   const program = join(import.meta.dirname, 'bucket-app.fixture.ts')
   const child = spawn(
@@ -126,60 +126,43 @@ test('[BU87, BU88] a single process returns on an empty machine, repeatedly, wit
     expect(await add(next)).toBe(++count)
     await next.leave()
   }
-  await expect(start({ restore: folder, identity })).rejects.toThrow('several timelines')
+  expect(await add(await start({ restore: folder, identity }))).toBe(count + 1)
   await expect(start({ ...options, identity: undefined })).rejects.toThrow(
     'is encrypted: give its private key',
   )
 })
 
-test('[BU94] a replacement that starts too early has the last writes of the old process', async () => {
+test('[HD11] a replacement that starts too early has the last writes of the old process', async () => {
   const options = { restore: folder, identity, backup: { folder, encryption } }
   const old = await start(options)
   await until('it has a restore point', async () =>
     (await minio.objects(folder)).some(url => /age\.log\/0/.test(url)),
   )
-  // Only a restore lists the whole prefix.
-  let listings = 0
-  minio.fault = ({ url = '' }) => {
-    if (/prefix=[^&]*%2B1%2F(&|$)/.test(url)) listings++
-    return undefined
-  }
-  const replacement = start({ ...options, timeline: 'latest' })
-  await until('the replacement waits', () => listings >= 3)
+  const { promise: waits, resolve } = Promise.withResolvers<void>()
+  const info = (message: string): void => void (message.includes('waiting until') && resolve())
+  const replacement = start({ ...options, timeline: 'latest', logger: { ...console, info } })
+  await waits
   await add(old)
   await old.leave()
   expect(await add(await replacement)).toBe(2)
 })
 
-test('[BU95] a point in time that was left in the configuration is not restored twice', async () => {
+test('[HD5] a point in time that was left in the configuration is not restored twice', async () => {
   const options = { restore: folder, identity, backup: { folder, encryption, momentsMs: 1_000 } }
   const original = await start(options)
   await add(original)
   const at = new Date(await nextRestorePoint())
-  const { file } = await findRestorePoint(folder, at.getTime(), undefined, { identity })
   await original.leave()
   const restored = await start({ ...options, at })
   expect(await add(restored)).toBe(2)
   await nextRestorePoint()
   await restored.leave()
 
-  for (const restore of [folder, file]) {
-    await expect(start({ ...options, at, restore })).rejects.toThrow(
-      `restore from ${folder} without "at", and without "timeline"`,
-    )
+  for (const [index, leftover] of [at, at.toISOString(), undefined].entries()) {
+    const next = await start({ ...options, at: leftover })
+    expect(await add(next)).toBe(3 + index)
+    await next.leave()
   }
-  await expect(start({ ...options, at: `${at.toISOString().slice(11, 19)}Z` })).rejects.toThrow(
-    'needs a date',
-  )
-  const latest = await start(options)
-  expect(await add(latest)).toBe(3)
-  await latest.leave()
-
-  const { message } = await start({ ...options, at }).catch(error => error)
-  const listed: string[] = message.match(/s3:.*\.age$/gm)
-  for (const url of await minio.objects(folder))
-    if (listed.some(backup => url.startsWith(backup))) await bucket.remove(url)
-  expect(await add(await start({ ...options, at }))).toBe(2)
 })
 
 test('[BU88] the restore point of a shutdown is preferred to a full backup of the same second', async () => {
@@ -371,9 +354,6 @@ test('[BU82] two clusters with one name and prefix retain and restore their own 
     return [...seen].some(backup => !objects.some(url => url.startsWith(backup)))
   })
   await Promise.all([daily.leave(), frequent.leave()])
-  await expect(start({ restore: folder, backup: { folder } })).rejects.toThrow(
-    'several timelines or clusters',
-  )
   const ranges = await rangesIn(folder)
   const timelineOf = (suffix: string) => ranges.find(({ file }) => file.endsWith(suffix))?.timelineId
   expect(await add(await start({ restore: folder, timeline: timelineOf('.synod') }))).toBe(2)
@@ -390,7 +370,7 @@ test('[BU90] age decrypts every object into a plain backup, and Synod reads what
   await app.leave()
   const parts: Buffer[] = []
   for (const url of await minio.objects(folder)) {
-    if (!url.endsWith('/sha256')) parts.push(age(await readAll(bucket.read(url)), '-d', '-i', identity))
+    if (url.endsWith('.age')) parts.push(age(await readAll(bucket.read(url)), '-d', '-i', identity))
   }
   const [plain, encrypted, uploaded] = [newPath(), newPath(), `${folder}/copy/app.synod`]
   writeFileSync(plain, Buffer.concat(parts))

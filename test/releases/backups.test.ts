@@ -73,7 +73,7 @@ test.each(namedInCi('club'))(
 )
 
 test.each(named('bucket'))(
-  '[BU87] an empty machine resumes the latest timeline of %s automatically',
+  '[HD18] an empty machine resumes the latest timeline of %s automatically',
   async name => {
     const { data, confirmed, source } = await openBucket(name)
     const studio = await startStudio(join(data, 'restored'), 1, { ...source, backup: confirmed.backup })

@@ -1,7 +1,6 @@
 /** The timelines in the bucket of a release, and their continuation by the current code. */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import * as library from '@synod/cluster/app'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { cli } from '../processes/cluster.fixture.ts'
 import { commitOf, named } from './archives.fixture.ts'
@@ -29,14 +28,15 @@ describe.each(named('bucket'))('%s', name => {
       await outputOf(cli('verify', ...where, '--timeline', timeline))
   })
 
-  test('[BU95] the options of the last restore of the release are rejected as left over', async () => {
+  test('[HD19] the options of the last restore of the release do not take effect again', async () => {
     const { data, confirmed, source } = await openBucket(name)
     const { backup, forkAt: at, abandonedTimeline: timeline } = confirmed
-    const options = { actors: [], data: join(data, 'empty'), ...source, backup, at, timeline }
-    await expect(library.join(options).then(app => app.leave())).rejects.toThrow('left over')
+    const options = { ...source, backup, at, timeline }
+    await markAndLeave(await startStudio(join(data, 'a'), 1, options), 'a')
+    expect(await markersOf(await startStudio(join(data, 'b'), 1, options))).toEqual([...latestMarkers, 'a'])
   })
 
-  test('[BU87, BU89] further restores lose no write, and keep the abandoned timeline', async () => {
+  test('[HD18, BU89] further restores lose no write, and keep the abandoned timeline', async () => {
     const { data, confirmed, source } = await openBucket(name)
     const expected = [...latestMarkers]
     for (const machine of ['a', 'b', 'c']) {
@@ -55,7 +55,7 @@ describe.each(named('bucket'))('%s', name => {
     expect(await markersOf(drill)).toEqual(['first', 'second', 'third', 'abandoned'])
   })
 
-  test('[LV5, BU87] the prefix stays restorable through an upgrade, a rollback and finalization', async () => {
+  test('[LV5, HD17] the prefix stays restorable through an upgrade, a rollback and finalization', async () => {
     const checkout = await checkOut(commitOf(name))
     onTestFinished(() => rmSync(checkout, { recursive: true }))
     const { data, confirmed, source } = await openBucket(name)

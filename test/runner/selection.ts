@@ -43,6 +43,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/join/timelines.test.ts',
   'cluster/src/app/transactions/serializable-simulated.test.ts',
   'cluster/src/app/calls/validated-simulated.test.ts',
+  'cluster/src/backup/head/model.test.ts',
   'cluster/src/backup/restore-points.test.ts',
   'cluster/src/lab/commit.test.ts',
   'cluster/src/lab/deepening.test.ts',

@@ -157,5 +157,7 @@ test.each([
   writeTimeline('b', parent, forked, last)
   writeTimeline('foreign', 'deleted', 7, 9, 'bank')
   const prefix = await LegacyPrefix.read(folder, undefined)
-  expect(await prefix.hasFulfilled({ path, atMs: hasTime ? nine + 5 * minuteMs : undefined })).toBe(isFulfilled)
+  expect(await prefix.hasFulfilled({ path, atMs: hasTime ? nine + 5 * minuteMs : undefined })).toBe(
+    isFulfilled,
+  )
 })

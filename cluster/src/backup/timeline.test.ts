@@ -13,4 +13,3 @@ test('[BU30, BU34] two restores with a clock that is behind get different timeli
   expect(Math.min(...floors)).toBeGreaterThan(version)
   expect(new Set(floors).size).toBe(2)
 })
-

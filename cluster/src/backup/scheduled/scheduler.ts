@@ -124,18 +124,19 @@ export class BackupScheduler {
     const isWritten = this.#requestPoint()
     const { backup, poll, scan } = this.#schedule.tasks
     let deadlineMs = monotonicMs() + timeoutMs
-    let attempt: Promise<void> | undefined
+    let isPolling = false
     let backoffMs = flushPollMs
     for (const task of [backup, poll, scan]) if (task.failure !== undefined) task.notBeforeMs = 0
     const failures = this.#failures
     while (!isWritten() && !isDone?.() && !this.#isStopped && monotonicMs() < deadlineMs) {
       if (isLeader()) void this.tick()
-      else {
-        attempt ??= this.#pollAsFollower(isDone, refresh).then(async () => {
+      else if (!isPolling) {
+        isPolling = true
+        void this.#pollAsFollower(isDone, refresh).then(async () => {
           // Members that stop together must not collide again.
           await sleep(backoffMs * (0.5 + Math.random()))
           backoffMs = Math.min(maxFollowerBackoffMs, 2 * backoffMs)
-          attempt = undefined
+          isPolling = false
         })
       }
       await sleep(flushPollMs)

@@ -1,0 +1,230 @@
+import { seededRandom } from '@synod/runtime/simulation'
+import { beforeEach, expect, test } from 'vitest'
+import { Claim, type ClaimPorts, type LocalData } from './claim.ts'
+import { type Standing, withPromotion } from './decision.ts'
+import { emptyRecord } from './folder-record.ts'
+import { HeadLog, type HeadStorage } from './head-log.ts'
+
+let objects: Map<string, Uint8Array>
+let nowMs: number
+let requests: number
+let starts: number
+/** Runs before and after each request, and may throw or wait. */
+let intercept: () => Promise<void> | void
+beforeEach(() => {
+  objects = new Map()
+  nowMs = 0
+  requests = 0
+  starts = 0
+  intercept = () => {}
+})
+
+async function request<Result>(perform: () => Result): Promise<Result> {
+  requests++
+  await intercept()
+  const result = perform()
+  await intercept()
+  return result
+}
+
+const storage: HeadStorage = {
+  list: () => Promise.reject(new Error('a head needs no complete listing')),
+  firstFile: () => request(() => [...objects.keys()].sort()[0]?.slice(-10)),
+  async *read(file) {
+    const bytes = await request(() => objects.get(file))
+    if (bytes === undefined) throw Object.assign(new Error('missing'), { code: 'ENOENT' })
+    yield bytes
+  },
+  create: (file, bytes) => request(() => !objects.has(file) && Boolean(objects.set(file, bytes))),
+  remove: file => request(() => void objects.delete(file)),
+  isCreateAtomic: async () => true,
+  close() {},
+}
+const openLog = () => new HeadLog(storage, 's3://backups/app', 'app', () => {})
+
+function start(
+  local: Partial<LocalData> = {},
+  record = emptyRecord,
+  settings: Partial<ClaimPorts['settings']> = {},
+) {
+  const id = `p${++starts}`
+  const data = {
+    isEmpty: local.timeline === undefined,
+    timeline: undefined,
+    hasPeers: false,
+    mayClaim: true,
+    isLeader: true,
+    requests: [],
+    takeover: undefined,
+    ...local,
+  }
+  const folder = { record, standing: 'current' as Standing | undefined }
+  const claim = new Claim({
+    id,
+    log: openLog(),
+    settings: { momentsMs: 1_000, ...settings },
+    record,
+    save: saved => void Object.assign(folder, { record: saved }),
+    data: () => data,
+    verify: async () => folder.standing,
+    monotonicMs: () => nowMs,
+    wallMs: () => nowMs,
+  })
+  return {
+    claim,
+    folder,
+    data,
+    step: () => claim.step().then(() => claim.state),
+    restore: () =>
+      Object.assign(data, {
+        isEmpty: false,
+        timeline: id,
+        takeover: { prefix: '', requests: [], mark: claim.head.mark },
+      }),
+    publish: (slot: number, file = id) =>
+      claim.publish({ file, segments: slot, atMs: 0, slots: { kv: slot }, checksums: {} }),
+  }
+}
+
+async function running(local: Partial<LocalData> = {}, settings = {}) {
+  const process = start({ timeline: 'first', ...local }, emptyRecord, settings)
+  expect([await process.step(), await process.publish(1)]).toEqual(['hold', true])
+  return process
+}
+
+async function msUntilClaim({ step }: ReturnType<typeof start>): Promise<number> {
+  const startMs = nowMs
+  while ((await step()) === 'wait') nowMs += 500
+  return nowMs - startMs
+}
+
+test('[HD7, HD8] a paused writer gains nothing by a deleted number, and old records cost no requests', async () => {
+  const paused = await running()
+  const successor = start()
+  await msUntilClaim(successor)
+  successor.restore()
+  for (let slot = 2; slot < 50; slot++) await successor.publish(slot)
+  expect(objects.size).toBe(8)
+  expect([await paused.publish(2), paused.claim.state]).toEqual([false, 'stale'])
+  requests = 0
+  expect([(await openLog().read()).point?.segments, requests]).toEqual([49, 2])
+  objects.set([...objects.keys()].sort()[0] as string, Buffer.from('<html>'))
+  await expect(start().step()).rejects.toThrow('is corrupt')
+})
+
+test('[HD9, HD16] an older copy of the folder fences nobody until its timeline is promoted', async () => {
+  const original = await running()
+  const copy = start({ timeline: 'first' }, original.folder.record)
+  await original.publish(2)
+  expect([await copy.step(), await original.step()]).toEqual(['stale', 'hold'])
+  const log = openLog()
+  await log.append(withPromotion(await log.read(), 'first', 'nonce'))
+  expect([await copy.step(), await copy.publish(1), await original.step()]).toEqual(['hold', true, 'stale'])
+})
+
+test('[HD10] members share a claim, judge by the logs, and never move the point backwards', async () => {
+  const leader = await running({ hasPeers: true })
+  const member = start({ timeline: 'first', hasPeers: true, isLeader: false })
+  member.folder.standing = undefined
+  expect(await member.step()).toBe('unknown')
+  member.folder.standing = 'current'
+  expect([await member.step(), await member.publish(9), await leader.publish(5)]).toEqual([
+    'hold',
+    true,
+    true,
+  ])
+  expect((await openLog().read()).point?.slots).toEqual({ kv: 9 })
+  const clone = start({ timeline: 'first', hasPeers: true })
+  clone.folder.standing = 'stale'
+  expect(await clone.step()).toBe('stale')
+})
+
+test('[HD11] only observed silence ends the wait, but a release or the same folder needs none', async () => {
+  const crashed = await running()
+  const restarted = start({ timeline: 'first' }, crashed.folder.record)
+  expect(await msUntilClaim(restarted)).toBe(0)
+  const successor = start()
+  await successor.step()
+  nowMs += 3_600_000
+  expect(await successor.step()).toBe('wait')
+  await restarted.step()
+  expect(await msUntilClaim(successor)).toBe(7_000)
+  await successor.claim.release(true)
+  expect(await msUntilClaim(start())).toBe(0)
+})
+
+test('[HD12] a new request beside an active writer is a side timeline, unless that writer has the same request', async () => {
+  const writer = await running({ requests: ['old'] })
+  const [novel, leftover] = [start({ requests: ['new'] }), start({ requests: ['old'] })]
+  for (const process of [novel, leftover, writer]) await process.step()
+  expect([await novel.step(), await leftover.step()]).toEqual(['side', 'wait'])
+  await writer.claim.release(true)
+  expect(await start({ timeline: 'started empty' }).step()).toBe('side')
+})
+
+test('[HD15] a handover transfers the claim, which returns if the successor stores nothing', async () => {
+  const writer = await running({}, { handover: true })
+  const successor = start({}, emptyRecord, { handover: true })
+  expect([await successor.step(), await writer.publish(2)]).toEqual(['wait', true])
+  await writer.claim.release(true)
+  expect([await start().step(), await successor.step(), await writer.step()]).toEqual([
+    'wait',
+    'hold',
+    'wait',
+  ])
+  expect(successor.claim.predecessor).toMatchObject({ isComplete: true, point: { segments: 2 } })
+  expect([await msUntilClaim(writer), writer.claim.state]).toEqual([7_000, 'hold'])
+})
+
+test('[HD17] a node that can still be rolled back writes no record', async () => {
+  expect([await start({ timeline: 'first', mayClaim: false }).step(), objects.size]).toEqual(['claim', 0])
+})
+
+test('[HD2, HD14] under pauses and lost responses, leases never overlap and stored points are kept', async () => {
+  const leaseMs = 9_000
+  const outage = new Error('outage')
+  let takeovers = 0
+  for (let seed = 1; seed <= 6; seed++) {
+    const random = seededRandom(seed)
+    const pending: { atMs: number; resume(): void }[] = []
+    objects.clear()
+    intercept = async () => {
+      const atMs = nowMs + (random.chance(0.02) ? 40_000 : random.integer(0, 700))
+      await new Promise<void>(resume => pending.push({ atMs, resume }))
+      if (random.chance(0.005)) throw outage
+    }
+    const processes = Array.from({ length: 4 }, () => start({}, emptyRecord, { leaseMs }))
+    const stored: string[] = []
+    const lives = processes.map(async (process, at) => {
+      let data = ''
+      const turn = async () => {
+        if ((await process.step()) !== 'hold') return
+        if (process.data.isEmpty) {
+          data = process.claim.head.point?.file ?? ''
+          takeovers += Math.sign(data.length)
+          process.restore()
+        }
+        data += at
+        if (await process.publish(data.length, data)) stored.push(data)
+      }
+      for (let turns = 0; turns < 60; turns++) await turn().catch(error => expect(error).toBe(outage))
+    })
+    let maxServing = 0
+    do {
+      const next = pending.sort((a, b) => b.atMs - a.atMs).pop()
+      nowMs = next?.atMs ?? nowMs
+      next?.resume()
+      await new Promise(setImmediate)
+      maxServing = Math.max(maxServing, processes.filter(({ claim }) => claim.ageMs < leaseMs).length)
+    } while (pending.length > 0)
+    await Promise.all(lives)
+    intercept = () => {}
+    const current = (await openLog().read()).point?.file ?? ''
+    expect({ seed, maxServing, lost: stored.filter(data => !current.startsWith(data)) }).toEqual({
+      seed,
+      maxServing: 1,
+      lost: [],
+    })
+  }
+  expect(takeovers).toBeGreaterThan(3)
+})

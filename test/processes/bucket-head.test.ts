@@ -1,0 +1,140 @@
+/** The head of a prefix on MinIO: deltas, leases, promotion, missing objects, and clusters of several members. */
+import { cpSync, writeFileSync } from 'node:fs'
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { asOwner } from '../as-owner.fixture.ts'
+import { cli, RealCluster } from './cluster.fixture.ts'
+import { type Machine, Platform } from './disposable.fixture.ts'
+import { type Minio, objectAt, startMinio } from './minio.fixture.ts'
+
+let minio: Minio
+beforeAll(async () => {
+  minio = await startMinio()
+})
+afterEach(() => {
+  minio.fault = undefined
+})
+afterAll(() => minio.stop())
+
+const newPlatform = async () => new Platform(`${await minio.createBucket()}/app`)
+const fullBackups = async ({ url }: Platform) =>
+  (await minio.objects(url)).filter(name => name.endsWith('.synod'))
+
+async function live(platform: Platform, options = {}): Promise<Machine> {
+  const machine = await platform.write(platform.launch(options))
+  expect(await machine.stop(), machine.stderr).toBe(0)
+  return machine
+}
+
+async function runPrintedPromotion(text: unknown): Promise<void> {
+  const [command = ''] = /backup promote \S+ --to [\w:/-]+/.exec(String(text)) ?? []
+  expect(await cli(...command.split(' '))).toMatchObject({ code: 0, stderr: '' })
+}
+
+test('[BU100, BU101, BU102] starts copy no data, and read only the newest delta and its base', async () => {
+  const platform = await newPlatform()
+  await live(platform)
+  const backups = await fullBackups(platform)
+  for (let starts = 0; starts < 4; starts++) expect((await live(platform)).stderr).not.toContain('error')
+  const read = new Set<string | undefined>()
+  minio.fault = ({ method, url = '' }) =>
+    void (method === 'GET' && read.add(/\w{8}\.(synod|delta)/.exec(url)?.[0]))
+  await live(platform)
+  read.delete(undefined)
+  // The third is the delta that this process wrote.
+  expect([read.size, await fullBackups(platform)]).toEqual([3, backups])
+  expect(await cli('verify', platform.url)).toMatchObject({ code: 0 })
+  for (const backup of backups) await minio.client.deleteObject(objectAt(backup))
+  expect(await platform.launch().send()).toContain('which is missing')
+})
+
+test('[HD2] a restore fails if the last stored segment is missing', async () => {
+  const platform = await newPlatform()
+  await live(platform)
+  const last = (await minio.objects(platform.url)).findLast(name => name.includes('.synod.log/'))
+  await minio.client.deleteObject(objectAt(last ?? ''))
+  expect(await platform.launch().send()).toContain('lacks segment')
+})
+
+test('[HD2] without restore points, a manual backup saves the last writes', async () => {
+  const platform = await newPlatform()
+  const machine = platform.launch({ backup: { momentsMs: 0 } })
+  await expect.poll(async () => (await platform.head()).point).toBeDefined()
+  await (await platform.write(machine)).send(`backup ${platform.url}`)
+  await machine.stop()
+  await live(platform)
+})
+
+test('[HD4, HD14] a lease ends the service during an outage, and leave then reports the unstored writes', async () => {
+  const platform = await newPlatform()
+  const machine = await platform.write(platform.launch({ backup: { leaseMs: 6_000 } }))
+  minio.fault = () => 'reset'
+  await expect.poll(() => machine.send()).toContain('backup.leaseMs')
+  minio.fault = undefined
+  await expect.poll(() => machine.send()).toEqual(platform.expected)
+  minio.fault = ({ url }) => (url?.includes('app-head') ? undefined : 'reset')
+  await platform.write(machine)
+  expect([await machine.stop(), machine.stderr]).toEqual([1, expect.stringContaining('not in the bucket')])
+})
+
+test('[HD16] the command that a stale folder prints makes it current', async () => {
+  const platform = await newPlatform()
+  const { data } = await live(platform)
+  await live(platform)
+  await runPrintedPromotion(await platform.launch({ data }).send())
+  platform.expected.pop()
+  await live(platform, { data })
+  await live(platform)
+})
+
+test('[BU88, HD3, HD10] three members keep every write through lost disks, and reject older snapshots', async () => {
+  const platform = await newPlatform()
+  const port = await freeBasePort()
+  const members = Object.fromEntries([0, 1, 2].map(at => [`m${at}`, `127.0.0.1:${port + at}`]))
+  platform.options = { ...platform.options, members, secret: 's'.repeat(40), deadlineMs: 30_000 }
+  const launchAll = (folders: readonly (string | undefined)[] = []) =>
+    [0, 1, 2].map(at =>
+      platform.launch({ name: `m${at}`, data: folders[at] ?? platform.newPath() }, port + at),
+    )
+  const run = async (folders?: readonly (string | undefined)[], isOneByOne = false): Promise<string[]> => {
+    const machines = launchAll(folders)
+    for (const machine of machines) await platform.write(machine)
+    await platform.whenStored()
+    if (isOneByOne) await machines[0]?.stop()
+    await platform.write(machines[2] as Machine)
+    if (isOneByOne) await machines[1]?.stop()
+    await Promise.all(machines.map(machine => machine.stop()))
+    for (const { stderr } of machines) expect(stderr).not.toMatch(/not in the bucket|stopped serving/)
+    return machines.map(({ data }) => data)
+  }
+  await run()
+  const folders = await run([], true)
+  const snapshots = folders.map(folder => `${folder}-snapshot`)
+  for (const folder of folders) cpSync(folder, `${folder}-snapshot`, { recursive: true })
+  await run([undefined, ...folders.slice(1)])
+  const stale = launchAll(snapshots)
+  for (const machine of stale) await machine.whenPrinted('is not current')
+  await Promise.all(stale.map(machine => machine.stop()))
+  await run()
+})
+
+test('[HD13, HD16] start --fresh replaces the current timeline, and --drill does not', async () => {
+  const platform = await newPlatform()
+  const config = platform.newPath()
+  const settings = { cluster: 'app', nodes: 1, shop: false, keyspaces: { kv: { shards: 2, groups: 2 } } }
+  writeFileSync(config, JSON.stringify({ ...settings, backup: platform.options.backup }))
+  const exchange = async (value: number, ...flags: string[]): Promise<unknown> => {
+    const cluster = await RealCluster.start('--config', config, ...flags)
+    onTestFinished(() => cluster.destroy())
+    const url = `${cluster.url(0)}/kv/kv/key`
+    const before = (await (await asOwner(url)).json()) as { value?: number }
+    expect((await asOwner(url, { method: 'PUT', body: String(value) })).ok).toBe(true)
+    await cluster.cli('stop')
+    return before.value
+  }
+  await exchange(1)
+  expect(await exchange(2, '--restore', platform.url, '--drill')).toBe(1)
+  expect(await exchange(3, '--restore', platform.url)).toBe(1)
+  expect(await exchange(4, '--fresh')).toBeUndefined()
+  expect(await exchange(5, '--restore', platform.url)).toBe(4)
+})
