@@ -139,6 +139,7 @@ export { shardMachine } from './transactions/machine.ts'
 export type * from './transactions/messages.ts'
 export { addTallies, regroup, regroupInSteps, type ShardPlaces } from './transactions/migration/regroup.ts'
 export type * from './transactions/operations.ts'
+export { isRead } from './transactions/operations.ts'
 export {
   resolveInDoubt,
   resolveInDoubt as settle,

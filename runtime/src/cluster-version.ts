@@ -62,6 +62,8 @@ export const featureVersions = {
   validatedReads: 4,
   /** Workflows, queues, restarted sagas, and ready sagas without a timer. */
   workflows: 4,
+  /** [TX50] Leaders run read-only transactions without log entries. */
+  unloggedReads: 5,
 } as const
 
 export type Feature = keyof typeof featureVersions

@@ -43,7 +43,11 @@ function submit(context: SessionContext, call: SessionCall, work: SubmitWork): S
   const left = call.deadlineAt - context.nowMs
   const patienceMs = Math.max(1, Math.floor(left - marginOf(context, call.group, left)))
   const send = context.state.firstTag + call.send
-  return retained({ type: 'submit', id, shares, epoch, firstIncomplete, patienceMs, send, after }, work)
+  const message = retained(
+    { type: 'submit', id, shares, epoch, firstIncomplete, patienceMs, send, after },
+    work,
+  )
+  return work.isReadOnly ? { ...message, isReadOnly: true } : message
 }
 
 function marginOf({ state }: SessionContext, group: string, left: number): number {

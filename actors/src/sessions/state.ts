@@ -134,6 +134,8 @@ export type SubmitWork = {
   readonly firstIncomplete: number
   readonly fingerprint: string | undefined
   readonly retainMs: number | undefined
+  /** [TX50] The transaction needs no record. */
+  readonly isReadOnly: boolean
   /** The requests that wait for the outcome. */
   readonly asks: number[]
   /** The log has closed the attempts up to this one. */

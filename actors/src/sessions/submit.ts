@@ -17,6 +17,7 @@ export function submit(
   operations: readonly Operation[],
   shares: readonly Share[],
   request: Pick<Transact, 'id' | 'firstIncomplete' | 'fingerprint' | 'retainMs' | 'deadlineMs'>,
+  isReadOnly = false,
 ): SubmitWork {
   const { state } = context
   const coordinator = shares[0]
@@ -35,6 +36,7 @@ export function submit(
     epoch: state.map.epoch,
     fingerprint: request.fingerprint,
     retainMs: request.retainMs,
+    isReadOnly,
     asks,
     after: 0,
     unsettled: [],
@@ -46,6 +48,6 @@ export function submit(
 
 /** The outcome of a transaction at its deadline: definite if no send can have an effect any longer. */
 export function outcomeAtDeadline(call: SessionCall, work: SubmitWork): Outcome {
-  if (work.unsettled.length === 0) return troubleOf(call)
+  if (work.isReadOnly || work.unsettled.length === 0) return troubleOf(call)
   return { status: 'unknown', detail: `the response from ${call.group} did not arrive in time` }
 }

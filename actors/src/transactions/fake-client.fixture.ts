@@ -30,6 +30,7 @@ interface Options {
   readonly fingerprint?: string
   readonly retainMs?: number
   readonly patienceMs?: number
+  readonly isReadOnly?: boolean
   /** Do not send the request again. */
   readonly once?: true
 }
@@ -87,6 +88,7 @@ export function openFake(random: () => number, measures: Measures = {}) {
       shares,
       epoch: 1,
       firstIncomplete: options.firstIncomplete ?? 0,
+      ...(options.isReadOnly && { isReadOnly: true }),
       patienceMs: options.patienceMs ?? 10_000,
       ...(options.fingerprint === undefined ? {} : { fingerprint: options.fingerprint }),
       ...(options.retainMs === undefined ? {} : { retainMs: options.retainMs }),

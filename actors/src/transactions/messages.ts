@@ -6,9 +6,10 @@
  * has the termination rules.
  */
 import type { Json, NodeId } from '@synod/runtime/protocol'
+import type { Age } from '../concurrency/waiting.ts'
 import type { NotLeader } from '../replicated/not-leader.ts'
 import type { Assign } from '../sharding/messages.ts'
-import type { PrepareShare } from './commands.ts'
+import type { NumberedResult, PrepareShare, RefusedOperation } from './commands.ts'
 import type { Portion, RowPlace } from './migration/moved-rows.ts'
 import type { Operation, OperationResult, Outcome, Refusal, TxId } from './operations.ts'
 
@@ -43,6 +44,8 @@ export interface Submit {
   readonly firstIncomplete: number
   readonly fingerprint?: string
   readonly retainMs?: number
+  /** [TX50] No operation writes, and the caller needs no record. */
+  readonly isReadOnly?: true
   /** Set by the leader that made the operations of a plan: the version of the row. */
   readonly row?: number
   /** How much longer the caller will wait. */
@@ -205,6 +208,39 @@ export interface Wound extends Attempt {
   readonly by: TxKey
 }
 
+/** [TX52] One attempt of a read-only transaction. `reader` is unique across attempts and leaders. */
+export interface ReadAttempt {
+  readonly tx: TxKey
+  readonly reader: string
+}
+/** Asks a leader to lock a share in memory, and to evaluate it. */
+export interface ReadShare extends ReadAttempt {
+  readonly type: 'readShare'
+  readonly age: Age
+  readonly epoch: number
+  readonly operations: readonly Numbered[]
+  /** For how long the share may wait for its locks, and for how long it may then hold them. */
+  readonly leaseMs: number
+}
+/** Releases the locks. With `stamp`, the leader first confirms that this evaluation is still current. */
+export interface ReleaseShare extends ReadAttempt {
+  readonly type: 'releaseShare'
+  readonly stamp?: string
+}
+export interface EvaluatedShare {
+  readonly status: 'evaluated'
+  /** Identifies the evaluation. A duplicate of `readShare` can cause another one. */
+  readonly stamp: string
+  readonly results: readonly NumberedResult[]
+  readonly refused?: RefusedOperation
+}
+/** The response to both messages. After `lost`, the transaction needs another attempt. */
+export interface ShareRead extends ReadAttempt {
+  readonly type: 'shareRead'
+  readonly group: string
+  readonly result: EvaluatedShare | { readonly status: 'validated' | 'lost' }
+}
+
 // ---------------------------------------------------------------- new leader of a shard ⇄ old one
 /** [SH11] The rows up to `last` are replicated in the new group, and those up to `after` were before. */
 export interface TakeRows {
@@ -280,6 +316,9 @@ export type TransactionMessage =
   | Finished
   | Inquire
   | Wound
+  | ReadShare
+  | ReleaseShare
+  | ShareRead
   | NotLeader
   | ListTransactions
   | Assign

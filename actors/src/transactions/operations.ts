@@ -117,6 +117,12 @@ export type Outcome =
 
 export type RefusedOutcome = Extract<Outcome, { status: 'refused' }>
 
+/** Whether the operation leaves the state unchanged. A `get` of a predicate starts tracking it (TX43). */
+export function isRead(operation: Operation): boolean {
+  const { op } = operation
+  return op === 'get' ? operation.predicate === undefined : op === 'scan' || op === 'check'
+}
+
 const shownKeys = 5
 
 /** For observers: `orders/7`, `payment/3`. The first different ones. */

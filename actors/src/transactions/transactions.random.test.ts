@@ -17,7 +17,7 @@ const lists = 6
 
 interface Issued {
   readonly name: string
-  readonly kind: 'append' | 'transfer' | 'hot' | 'swap'
+  readonly kind: 'append' | 'transfer' | 'hot' | 'swap' | 'read'
   readonly operations: readonly Operation[]
   readonly calledAt: number
   returnedAt: number
@@ -40,6 +40,8 @@ function operationsOf(random: Random, kind: Issued['kind'], name: string): Opera
         const read: Operation[] = random.chance(0.6) ? [{ op: 'get', ...key }] : []
         return random.chance(0.8) ? [...read, { op: 'append', ...key, value: name }] : [{ op: 'get', ...key }]
       })
+    case 'read':
+      return someOf(random, lists, lists).map(list => ({ op: 'get', ...kv, key: `list${list}` }))
     case 'transfer': {
       const [from = 0, to = 1] = random.shuffle(Array.from({ length: accounts }, (_, at) => at))
       const amount = random.integer(1, 30)
@@ -101,7 +103,7 @@ function issueAll(fake: FakeCluster, random: Random, untilMs: number): Issued[] 
   const next = () => {
     if (fake.groups.nowMs >= untilMs) return
     const name = `t${issued.length}`
-    const kind = random.pick(['append', 'append', 'transfer', 'hot', 'swap'] as const)
+    const kind = random.pick(['append', 'append', 'transfer', 'hot', 'swap', 'read', 'read'] as const)
     const operations = operationsOf(random, kind, name)
     const calledAt = fake.groups.nowMs
     const id = { session: `client${issued.length % 5}`, sequence: Math.floor(issued.length / 5) + 1 }
@@ -113,12 +115,16 @@ function issueAll(fake: FakeCluster, random: Random, untilMs: number): Issued[] 
       returnedAt: Number.POSITIVE_INFINITY,
       pending: undefined as never,
     }
-    one.pending = fake.transact(operations, { id, patienceMs: random.pick([300, 2_000, 10_000]) })
+    one.pending = fake.transact(operations, {
+      id,
+      isReadOnly: kind === 'read',
+      patienceMs: random.pick([300, 2_000, 10_000]),
+    })
     one.pending.onAnswer = () => {
       one.returnedAt = Math.min(one.returnedAt, fake.groups.nowMs)
     }
     issued.push(one)
-    fake.groups.after(random.between(0, 60), next)
+    fake.groups.after(random.between(0, 50), next)
   }
   next()
   return issued
@@ -204,7 +210,9 @@ function checkNothingLeft(fake: FakeCluster): void {
 }
 
 function checkAnswers(issued: readonly Issued[]): void {
-  for (const { pending, name } of issued) {
+  for (const { pending, name, kind } of issued) {
+    // After a change of leader, a duplicate of a read-only transaction reads again.
+    if (kind === 'read') continue
     for (const answer of pending.answers) expect(answer, name).toEqual(pending.outcome)
   }
 }
@@ -212,7 +220,8 @@ function checkAnswers(issued: readonly Issued[]): void {
 function checkOrder(fake: FakeCluster, issued: readonly Issued[]): void {
   const history: ListTransaction[] = []
   for (const one of issued) {
-    if (one.kind !== 'append' || !committed(one) || one.pending.outcome?.status !== 'committed') continue
+    if ((one.kind !== 'append' && one.kind !== 'read') || one.pending.outcome?.status !== 'committed')
+      continue
     const reads = new Map<string, readonly string[]>()
     const { results } = one.pending.outcome
     one.operations.forEach((operation, at) => {
@@ -227,7 +236,7 @@ function checkOrder(fake: FakeCluster, issued: readonly Issued[]): void {
 }
 
 for (let seed = first; seed < first + seeds; seed++) {
-  test(`[TX4, TX5, TX7, TX9, TX16, EO1, CC3] seed ${seed}: atomic, exactly once, serializable, nothing left behind`, () => {
+  test(`[TX4, TX5, TX7, TX9, TX16, TX51, TX52, EO1, CC3] seed ${seed}: atomic, exactly once, serializable, nothing left behind`, () => {
     const { fake, issued } = run(seed)
     checkAnswers(issued)
     checkAppends(fake, issued)

@@ -52,7 +52,7 @@ export function unusableIdOutcome(status: 'expired' | 'conflictingRequest'): Out
 }
 
 /** A retry replaces the caller's entry, so that each caller gets one response. Each lookup gets its own. */
-export function attach(running: Running, { to, send, tag }: Caller): void {
+export function attach(running: Pick<Running, 'askers'>, { to, send, tag }: Caller): void {
   const key = callerKey(to, tag)
   const at = running.askers.findIndex(caller => caller.who === key)
   const before = running.askers[at]?.send
@@ -65,14 +65,19 @@ export function callerKey(to: Address | Request, tag: number | undefined): strin
   return tag === undefined ? who : `lookup ${tag} ${who}`
 }
 
-export function respondToAll(turn: Turn, running: Running, outcome: Outcome, closed?: number): void {
+export function respondToAll(
+  turn: Turn,
+  running: Pick<Running, 'askers' | 'submit'>,
+  outcome: Outcome,
+  closed?: number,
+): void {
   const { id, row } = running.submit
   const reported = outcome.status === 'refused' && row !== undefined ? { ...outcome, row } : outcome
   for (const caller of running.askers) sendOutcome(turn, caller, id, reported, closed)
 }
 
 /** Sends a definite rejection that is not an outcome. The session then plans again, or waits. */
-export function rejectAll(turn: Turn, running: Running, message: object): void {
+export function rejectAll(turn: Turn, running: Pick<Running, 'askers' | 'tx'>, message: object): void {
   for (const caller of running.askers) {
     respond(turn, caller.to, { ...message, group: turn.seat.group, tx: running.tx, ...echo(caller) })
   }

@@ -45,7 +45,16 @@ import {
   shareEntrant,
 } from './participant.ts'
 import { avoidAway, onNotLeader, onPeer } from './peers.ts'
+import { onShareRead } from './read-only/coordinator.ts'
+import {
+  onReaderConfirmed,
+  onReaderGranted,
+  onReadShare,
+  onReleaseShare,
+  updateReaders,
+} from './read-only/participant.ts'
 import { onConfirmed, onLookup, onRead } from './reads.ts'
+import { heardFrom } from './routes.ts'
 import { armTick, emptyState, type LeaderOptions, type LeaderState, type Turn } from './state.ts'
 import { describe, figures, idempotencyFigures, statusOf } from './status.ts'
 import { onSubmit } from './submit.ts'
@@ -86,11 +95,13 @@ const side: Omit<Side, 'start'> = {
   applied(state, seat, command, applied, out) {
     const turn: Turn = { state, seat, out }
     onApplied(turn, command, applied)
+    if (state.readOnly.readers.size > 0) updateReaders(turn, command)
     serve(turn)
   },
   confirmed(state, seat, token, out) {
     const turn: Turn = { state, seat, out }
     onConfirmed(turn, token)
+    onReaderConfirmed(turn, token)
     serve(turn)
   },
   stop(state, seat, out) {
@@ -107,6 +118,15 @@ const side: Omit<Side, 'start'> = {
 }
 
 function serve(turn: Turn): void {
+  const { localResponses } = turn.state.readOnly
+  serveWaiters(turn)
+  while (localResponses.length > 0) {
+    for (const response of localResponses.splice(0)) onShareRead(turn, response)
+    serveWaiters(turn)
+  }
+}
+
+function serveWaiters(turn: Turn): void {
   const { state } = turn
   if (state.claims.freed.length > 0) {
     serveClaims(turn, ({ asker, message }) => onRead(turn, asker, message))
@@ -118,13 +138,14 @@ function serve(turn: Turn): void {
       const running = state.running.get(tx)
       if (running?.phase.at === 'waiting') return entrantOf(running)
       const share = state.shares.get(tx)
-      return share?.phase === 'waiting' ? shareEntrant(share) : undefined
+      return share?.phase === 'waiting' ? shareEntrant(share) : state.readOnly.readers.get(tx)?.entrant
     },
     tx => {
       const running = state.running.get(tx)
       const share = state.shares.get(tx)
       if (running?.phase.at === 'waiting') onLocksGranted(turn, running)
       else if (share !== undefined) goShare(turn, share)
+      else onReaderGranted(turn, tx)
     },
   )
 }
@@ -178,6 +199,9 @@ type FromLeaders = Extract<
       | 'finished'
       | 'inquire'
       | 'wound'
+      | 'readShare'
+      | 'releaseShare'
+      | 'shareRead'
       | 'notLeader'
       | 'takeRows'
       | 'movedRows'
@@ -198,6 +222,13 @@ function onLeadersMessage(turn: Turn, from: Address, message: FromLeaders) {
       return onInquire(turn, message)
     case 'wound':
       return onWound(turn, from, message)
+    case 'readShare':
+      return onReadShare(turn, from, message)
+    case 'releaseShare':
+      return onReleaseShare(turn, from, message)
+    case 'shareRead':
+      heardFrom(turn, from, message.group)
+      return onShareRead(turn, message)
     case 'notLeader':
       return onNotLeader(turn, from, message)
     case 'takeRows':

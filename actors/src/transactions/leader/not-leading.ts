@@ -5,7 +5,7 @@ import type { LeaderOutbox, Seat } from '../../replicated/state-machine.ts'
 import type { Command } from '../commands.ts'
 import type { TransactionMessage } from '../messages.ts'
 import { txKey } from '../rows.ts'
-import { echo, respond } from './callers.ts'
+import { echo, rejectAll, respond } from './callers.ts'
 import type { Turn } from './state.ts'
 
 export function refuseMessage(
@@ -35,6 +35,8 @@ function subject(message: TransactionMessage): Pick<NotLeader, 'tx' | 'tag' | 's
     case 'prepare':
       return { tx: message.share.tx }
     case 'wound':
+    case 'readShare':
+    case 'releaseShare':
       return { tx: message.tx }
     case 'finish':
     case 'inquire':
@@ -45,6 +47,7 @@ function subject(message: TransactionMessage): Pick<NotLeader, 'tx' | 'tag' | 's
     case 'transactions':
       return {}
     case 'vote':
+    case 'shareRead':
     case 'finished':
     case 'movedRows':
     case 'notLeader':
@@ -67,6 +70,7 @@ export function tellAll(turn: Turn): void {
       respond(turn, to, { ...refusal, tx: running.tx, ...echo(open ? { tag } : { send, tag }) })
     }
   }
+  for (const transaction of state.readOnly.transactions.values()) rejectAll(turn, transaction, refusal)
   for (const { prepare, asker, phase } of state.shares.values()) {
     if (asker !== undefined && phase !== 'prepared') turn.out.send(asker.to, { ...refusal, tx: prepare.tx })
   }

@@ -9,6 +9,7 @@ import { sendPrepares } from './coordinator.ts'
 import { sendOwedTo } from './decisions.ts'
 import { endClaimsOf } from './locking/claims.ts'
 import { askForRows, comingShard } from './moves.ts'
+import { resendReadOnly } from './read-only/coordinator.ts'
 import { leaderOf, redirected, turnTo } from './routes.ts'
 import { type Turn, tuning } from './state.ts'
 import { inquireAgain, inquireSoon } from './termination.ts'
@@ -66,6 +67,7 @@ export function onPeer(turn: Turn, node: NodeId, reachable: boolean): void {
 
 function sendWaiting(turn: Turn, group: string): void {
   for (const running of turn.state.running.values()) sendPrepares(turn, running, group)
+  resendReadOnly(turn, group)
   sendOwedTo(turn, group)
   if (comingShard(turn)?.source.group === group) askForRows(turn)
 }

@@ -12,6 +12,7 @@ import { scanValues } from '../scan-values.ts'
 import { attach, callerOf, respond, sendOutcome, unusableIdOutcome } from './callers.ts'
 import { type ClaimingRead, claimKeys, endClaim } from './locking/claims.ts'
 import { epochTold, isMoving, owns } from './ownership.ts'
+import { recentOutcome } from './read-only/recent-outcomes.ts'
 import { admitResponse, resultsOf } from './response-throttle.ts'
 import { armTick, type Caller, type PendingRead, type Running, type Turn, tuning } from './state.ts'
 
@@ -198,7 +199,8 @@ function waitFor(turn: Turn, running: Running, asker: Caller, { fingerprint }: L
 }
 
 function answerKnown(turn: Turn, asker: Caller, tx: TxKey, { id, fingerprint }: Lookup): boolean {
-  const before = known(turn.seat.store, id, tx, recordOf(turn.seat.store, id), fingerprint)
+  const record = recordOf(turn.seat.store, id) ?? recentOutcome(turn.state.readOnly, tx)
+  const before = known(turn.seat.store, id, tx, record, fingerprint)
   if (before === undefined) return false
   const outcome = before.status === 'decided' ? before.outcome : unusableIdOutcome(before.status)
   sendOutcome(turn, asker, id, outcome)

@@ -15,6 +15,7 @@ import type { Attempt, Commitment, Lookup, ReadKeys, ScanKeys, Submit, TakeRows,
 import type { PortionLimits } from '../migration/moved-rows.ts'
 import type { Claims } from './locking/claims.ts'
 import type { Planner } from './planned.ts'
+import { emptyReadOnlyState, type ReadOnlyState } from './read-only/state.ts'
 import { noWriteSamples, type WriteSamples } from './write-samples.ts'
 
 /**
@@ -131,6 +132,7 @@ export interface LeaderState {
   readonly paid: (Attempt & { readonly group: string })[]
   readonly reads: Map<number, PendingRead>
   readonly claims: Claims
+  readonly readOnly: ReadOnlyState
   /** Lookups that wait for a read point. */
   readonly lookups: Map<number, { readonly lookup: Lookup; readonly tx: TxKey; readonly asker: Caller }>
   /** Prepared transaction → reads that wait for it. */
@@ -203,6 +205,7 @@ export function emptyState(random: number, { planner, portion }: LeaderOptions =
     paid: [],
     reads: new ChurnMap(),
     claims: { table: emptyLockTable(), queue: emptyQueue(), all: new Map(), freed: [] },
+    readOnly: emptyReadOnlyState(),
     lookups: new Map(),
     readers: new Map(),
     nextToken: 1,

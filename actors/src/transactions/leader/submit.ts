@@ -15,6 +15,9 @@ import { attach, callerOf, echo, respond, sendOutcome, unusableIdOutcome } from 
 import { begin } from './coordinator.ts'
 import { epochTold, ownsAll } from './ownership.ts'
 import { planned } from './planned.ts'
+import { beginReadOnly } from './read-only/coordinator.ts'
+import { recentOutcome } from './read-only/recent-outcomes.ts'
+import type { ReadOnlyTransaction } from './read-only/state.ts'
 import type { Running, Turn } from './state.ts'
 
 export function onSubmit(turn: Turn, from: Address | Request, message: Submit): void {
@@ -22,8 +25,8 @@ export function onSubmit(turn: Turn, from: Address | Request, message: Submit): 
   const { id } = message
   const tx = txKey(id)
   const record = recordOf(seat.store, id)
-  const before = known(seat.store, id, tx, record, message.fingerprint)
-  const running = state.running.get(tx)
+  const before = known(seat.store, id, tx, record ?? recentOutcome(state.readOnly, tx), message.fingerprint)
+  const running = state.running.get(tx) ?? state.readOnly.transactions.get(tx)
   if (before?.status === 'decided') sendOutcome(turn, callerOf(from, message), id, before.outcome)
   else if (before !== undefined)
     sendOutcome(turn, callerOf(from, message), id, unusableIdOutcome(before.status))
@@ -32,7 +35,12 @@ export function onSubmit(turn: Turn, from: Address | Request, message: Submit): 
 }
 
 /** [EO1] The transaction is already running: this caller waits for the same answer. */
-function join(turn: Turn, running: Running, from: Address | Request, message: Submit): void {
+function join(
+  turn: Turn,
+  running: Running | ReadOnlyTransaction,
+  from: Address | Request,
+  message: Submit,
+): void {
   const { fingerprint } = running.submit
   if (fingerprint !== undefined && message.fingerprint !== undefined && fingerprint !== message.fingerprint) {
     sendOutcome(turn, callerOf(from, message), message.id, unusableIdOutcome('conflictingRequest'))
@@ -77,8 +85,13 @@ function start(
   }
   // A share of this transaction is here, so another group coordinated it with a different shard map.
   const elsewhere = state.shares.has(tx)
-  if (elsewhere || state.running.size >= limits.running || state.queue.waiters.size >= limits.waiting) {
+  const runningCount = state.running.size + state.readOnly.transactions.size
+  if (elsewhere || runningCount >= limits.running || state.queue.waiters.size >= limits.waiting) {
     respond(turn, from, { type: 'overloaded', group, tx, ...echo(message) })
+    return
+  }
+  if (message.isReadOnly) {
+    beginReadOnly(turn, callerOf(from, message), tx, message)
     return
   }
   if (message.retainMs !== undefined && isFull(seat.store, rulesFor(turn.out))) {

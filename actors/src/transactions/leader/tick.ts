@@ -11,6 +11,8 @@ import { leave, retryPuzzled } from './locking/lock-queue.ts'
 import { woundAll } from './locking/wound-wait.ts'
 import { moveOn } from './moves.ts'
 import { dropShare } from './participant.ts'
+import { tickReadOnly } from './read-only/coordinator.ts'
+import { expireReaders } from './read-only/participant.ts'
 import { dropOldReads } from './reads.ts'
 import { isSilentSince, isTried, transitTimeoutMs, turnTo } from './routes.ts'
 import { armTick, type Running, type Turn, tuning } from './state.ts'
@@ -26,6 +28,8 @@ export function onTick(turn: Turn): void {
   state.armed.tick = false
   for (const running of [...state.running.values()]) advance(turn, running)
   dropAbandoned(turn)
+  expireReaders(turn)
+  tickReadOnly(turn)
   retryPuzzled(turn)
   woundAll(turn)
   inquireAll(turn)
@@ -34,9 +38,9 @@ export function onTick(turn: Turn): void {
   dropOldReads(turn)
   endOldClaims(turn)
   moveOn(turn)
-  const { running, shares, owed, paid, reads, claims } = state
+  const { running, shares, owed, paid, reads, claims, readOnly } = state
   const busy = running.size + shares.size + owed.size + paid.length + reads.size + claims.all.size
-  if (busy > 0) armTick(turn)
+  if (busy + readOnly.transactions.size + readOnly.readers.size > 0) armTick(turn)
 }
 
 function advance(turn: Turn, running: Running): void {

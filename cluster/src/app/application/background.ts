@@ -88,7 +88,8 @@ export class BackgroundWork {
   schedule(group: Group, mayLead: boolean): void {
     const { store, groups, calls, retention, erasure, log, begin, budget } = this.#ports
     const { feed, replica } = group
-    const noChange = { op: 'check', ...nowhereIn(group, groups), version: 0 } as const
+    // A check would not reach the log (TX50), and so would not record the time.
+    const noChange = { op: 'delete', ...nowhereIn(group, groups), version: 0 } as const
     const garbage = new GarbageCollector(
       store,
       batch => calls.admit('collect garbage', '', batch),

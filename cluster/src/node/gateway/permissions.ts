@@ -1,6 +1,7 @@
 /** The keyspace permissions that a request requires (../tokens/SPEC.md). */
 import {
   anchorKey,
+  isRead,
   type Operation,
   type SessionRequest,
   shopKeyspaces,
@@ -56,10 +57,8 @@ function startsWithAnchor(request: Extract<SessionRequest, { type: 'transact' }>
 }
 
 export function permissionFor(operation: Operation): Permission {
-  const { op, keyspace } = operation
   // [TX45] Tracking a predicate can evict those of other callers.
-  const isRead = op === 'get' ? operation.predicate === undefined : op === 'scan' || op === 'check'
-  return [isRead ? 'read' : 'write', keyspace]
+  return [isRead(operation) ? 'read' : 'write', operation.keyspace]
 }
 
 /** What a shop request accesses outside the keyspace of its service. */

@@ -1,5 +1,5 @@
 /** One-shot transactions (`POST /tx`), and their outcomes (`GET /tx/{id}`). */
-import type { OperationResult, Outcome } from '@synod/actors'
+import { isRead, type OperationResult, type Outcome } from '@synod/actors'
 import type { Context } from 'hono'
 import { smallBytes } from '../backpressure/byte-budget.ts'
 import { bytesOfResults } from '../backpressure/value-bytes.ts'
@@ -59,7 +59,7 @@ async function run(c: Context, node: TransactingNode, deadlineMs: number): Promi
   const asked = await guardedTransact(c, node, deadlineMs, operations)
   if (asked.status !== 'answered') return failure(c, asked.status, asked.detail)
   const { outcome, id, warnings } = asked.result
-  return outcomeResponse(c, node, outcome, id, warnings)
+  return outcomeResponse(c, node, outcome, id, warnings, operations.every(isRead))
 }
 
 async function lookup(c: Context, node: TransactingNode, deadlineMs: number): Promise<Response> {
@@ -89,10 +89,11 @@ function outcomeResponse(
   outcome: Outcome,
   id: string,
   warnings?: Guarded['warnings'],
+  isReadOnly = false,
 ): Promise<Response> | Response {
   switch (outcome.status) {
     case 'committed':
-      return committed(c, node, outcome.results, id, warnings)
+      return committed(c, node, outcome.results, id, warnings, isReadOnly)
     case 'refused': {
       const { reason, operation, detail } = outcome
       const status = reason === 'invalid' || reason === 'tooLarge' ? 400 : 409
@@ -110,10 +111,17 @@ function committed(
   results: readonly OperationResult[],
   id: string,
   warnings: Guarded['warnings'],
+  isReadOnly: boolean,
 ): Promise<Response> | Response {
   const answer = () => c.json<object>({ id, status: 'committed', results, warnings })
   const bytes = bytesOfResults(results) + (warnings === undefined ? 0 : JSON.stringify(warnings).length)
   if (bytes <= smallBytes) return answer()
+  if (isReadOnly) {
+    // [TX50] The results are not stored, so the client must repeat the request.
+    const reject = (): Response =>
+      failure(c, 'overloaded', 'too many large responses are queued on this node; retry later')
+    return withBufferSpace(c, node.memory.replies, bytes, answer, reject)
+  }
   const detail =
     'the transaction committed, but too many large responses are queued on this node; fetch its results later with GET /tx/{id}'
   return withBufferSpace(c, node.memory.replies, bytes, answer, () => failure(c, 'unknown', detail, id))

@@ -6,6 +6,7 @@ import { conflicting } from '../../../concurrency/lock-table.ts'
 import { type Age, isHeadOfLine, isOlder, type Waiter } from '../../../concurrency/waiting.ts'
 import type { TxKey } from '../../messages.ts'
 import { close } from '../coordinator.ts'
+import { abortReader } from '../read-only/participant.ts'
 import { toLeader } from '../routes.ts'
 import { type Turn, tuning } from '../state.ts'
 
@@ -41,11 +42,20 @@ function victimsOf(turn: Turn, waiter: Waiter): TxKey[] {
 }
 
 function ageOf({ state }: Turn, tx: TxKey): Age | undefined {
-  return state.running.get(tx)?.age ?? state.shares.get(tx)?.prepare.age
+  return (
+    state.running.get(tx)?.age ??
+    state.shares.get(tx)?.prepare.age ??
+    state.readOnly.readers.get(tx)?.request.age
+  )
 }
 
 function wound(turn: Turn, tx: TxKey, by: TxKey): void {
   const { state } = turn
+  const reader = state.readOnly.readers.get(tx)
+  if (reader !== undefined) {
+    abortReader(turn, reader)
+    return
+  }
   const running = state.running.get(tx)
   if (running !== undefined) {
     if (running.phase.at === 'preparing') close(turn, running, 'retry')
