@@ -33,6 +33,7 @@ export {
   replicaData,
   replicaLeadership,
   replicaNow,
+  replicaPurgeRequest,
   sessionMap,
   trackedVoters,
 } from './inspection.ts'

@@ -25,6 +25,7 @@ import type { Walk } from './replicated/store/walk.ts'
 import { replications } from './replications.ts'
 import type { SessionState } from './sessions/state.ts'
 import type { ShardMap } from './sharding/shard-map.ts'
+import { purgeRequestIn } from './transactions/dedup/redaction.ts'
 
 export interface ReplicaData {
   readonly store: ReadonlyStore
@@ -139,4 +140,13 @@ export function replicaAudit(state: unknown, map: ShardMap): Walk<GroupAudit> | 
 /** The audit of the state that `group.audit` has captured at `slot`. Undefined while the replica has no state. */
 export function replicaAuditAt(state: unknown, slot: number): SlotAudit | undefined {
   return state === undefined ? undefined : auditAt(state as ReplicaState, slot)
+}
+
+/** [PG2] The number of the group's latest purge request, or 0 if there is none. Undefined if the replica has left. */
+export function replicaPurgeRequest(
+  state: unknown,
+): { readonly request: number; readonly applied: number } | undefined {
+  const { host, place, upstream } = state as ReplicaState
+  if (!place.isMember && upstream === undefined && host.applied === 0) return undefined
+  return { request: purgeRequestIn(new StoreReader(host.store)), applied: host.applied }
 }

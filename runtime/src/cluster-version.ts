@@ -64,6 +64,8 @@ export const featureVersions = {
   workflows: 4,
   /** [TX50] Leaders run read-only transactions without log entries. */
   unloggedReads: 5,
+  /** [PG1] The field `erases` of deletions, the command `redact`, and the sources of stored responses. */
+  purges: 5,
 } as const
 
 export type Feature = keyof typeof featureVersions

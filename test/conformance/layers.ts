@@ -174,6 +174,10 @@ export const trees: Readonly<Record<string, SourceTree>> = {
         holds: 'the cluster version and the cluster ID',
         imports: ['process', 'config', 'node/status', 'node/gossip'],
       },
+      'node/purge': {
+        holds: 'removes erased data from the data folder',
+        imports: ['config', 'node/logging', 'node/gossip'],
+      },
       'node/capacity': {
         holds: 'memory and disk capacity',
         imports: ['process', 'node/metrics', 'node/logging', 'node/gossip'],

@@ -75,6 +75,12 @@ function updateReaders(state: ReplicaState, out: Outbox): void {
 }
 
 function retentionOf(state: ReplicaState, out: Outbox): Retention | undefined {
+  const { purgeTo = 0, base } = state
+  const usual = usualRetention(state, out)
+  return purgeTo > base ? { ...usual, ...neededSlots(state, out), purgeTo } : usual
+}
+
+function usualRetention(state: ReplicaState, out: Outbox): Retention | undefined {
   const { place, host, files } = state
   if (!place.isMember) return undefined
   const dataBytes = supports(rulesFor(out), 'scaledRetention') ? (host.store.file?.usedBytes ?? 0) : 0

@@ -9,6 +9,7 @@ import { onAudit } from './audit.ts'
 import { mirrorFigures } from './compat/index.ts'
 import { onCutAsked } from './consistent-cut.ts'
 import type { Of } from './messages.ts'
+import { purgeLog } from './purge.ts'
 import { lagMs } from './read-replica.ts'
 import { onBackupRead } from './snapshots/serving.ts'
 import { type ReplicaState, toLead, toLog } from './state.ts'
@@ -32,6 +33,9 @@ export function onQuery(
       if (state.upstream !== undefined)
         out.reply(request, { base: state.host.applied, chosen: state.chosen, slots: [] } satisfies GroupLog)
       else toLog(state, { type: 'readLog', from: query.from, to: query.to, request }, out)
+      return
+    case 'group.purge':
+      out.reply(request, purgeLog(state, machine, query.slot, out))
       return
     case 'group.handOver':
       toLead(state, { type: 'handOver', to: query.to }, out)

@@ -98,6 +98,8 @@ export interface ReplicaState {
   /** Set while read replicas subscribe to this voter. */
   feed?: ReadReplicaFeed | undefined
   peerProgress?: PeerProgress
+  /** [PG4] The log should not retain the slots up to this one. */
+  purgeTo?: number
 }
 
 /** Where a read replica gets its values. Times are by the monotonic clock. */

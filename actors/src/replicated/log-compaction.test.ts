@@ -43,3 +43,9 @@ test('[PX53] retention, leases and the tail give way as the disk fills', () => {
   expect(kept(400, mb, { ...behind, leasedFrom: 1, freeBytes: 201 * mb })).toBe(300)
   expect(kept(20, mb, { ...behind, leasedFrom: 1, freeBytes: 16 * mb })).toBe(2)
 })
+
+test('[PG4] a purge truncates the tail and what an absent replica lacks, but not a lease', () => {
+  expect(kept(100, 10, { purgeTo: 90 })).toBe(10)
+  expect(kept(100, mb, { purgeTo: 50, dataBytes: 1_000 * mb, missingFrom: 31 })).toBe(50)
+  expect(kept(100, 10, { purgeTo: 90, leasedFrom: 31 })).toBe(70)
+})

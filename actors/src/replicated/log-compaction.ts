@@ -36,6 +36,7 @@ export function compactionPoint(
   const {
     missingFrom = Infinity,
     leasedFrom = Infinity,
+    purgeTo = 0,
     dataBytes = 0,
     freeBytes = Infinity,
     availableBytes = Infinity,
@@ -57,9 +58,9 @@ export function compactionPoint(
       : maxRetainedSlots
   const fits = (slots: number, valueBytes: number): boolean =>
     log.chosen - base <= slots && bytes <= valueBytes && diskBytes() <= maxDiskBytes
-  while (base < log.limit && !fits(tuning.tailSlots, tuning.tailBytes)) {
+  while (base < log.limit && (base < purgeTo || !fits(tuning.tailSlots, tuning.tailBytes))) {
     const isLeased = base + 1 >= Math.min(log.firstLeased, leasedFrom)
-    const isMissed = base + 1 >= missingFrom && diskBytes() <= maxMissedBytes
+    const isMissed = base >= purgeTo && base + 1 >= missingFrom && diskBytes() <= maxMissedBytes
     if ((isLeased || isMissed) && fits(maxSlots, maxBytes)) return { base, stoppedBy: 'lease' }
     if (log.bytes - bytes >= tuning.trimBytes || Math.min(base, log.evicted) - log.base >= maxTrimReads)
       return { base, stoppedBy: 'trimBytes' }

@@ -38,6 +38,8 @@ export interface Retention {
   readonly missingFrom?: number
   /** The first slot that a running read replica needs. */
   readonly leasedFrom?: number
+  /** [PG4] The slots up to this one may contain erased data. Only a lease retains them. */
+  readonly purgeTo?: number
   /** The size of the group's state. */
   readonly dataBytes?: number
   /** The free disk space, and the part of it above the disk reserve. Missing: unlimited. */

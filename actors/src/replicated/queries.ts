@@ -13,6 +13,11 @@ export type GroupQuery =
    */
   | { readonly type: 'group.audit'; readonly captureAt?: number; readonly release?: number }
   | { readonly type: 'group.log'; readonly from: number; readonly to: number }
+  /**
+   * [PG4] Checkpoints the replica, and truncates its log up to `slot`. Only the replica's own node sends this, and repeats
+   * it until the response is true.
+   */
+  | { readonly type: 'group.purge'; readonly slot: number }
   /** Somebody wants `to` to lead. Only the leader can do it. Answered by the present status. */
   | { readonly type: 'group.handOver'; readonly to: NodeId }
   /**

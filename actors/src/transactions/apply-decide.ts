@@ -9,6 +9,7 @@ import { applyWrites, type Measures } from './changes.ts'
 import type { Abort, AbortResult, Decide, Decision, Execute, NumberedResult, Refuse } from './commands.ts'
 import { addRetainedBytes, hasCapacity, recordBytes } from './dedup/capacity.ts'
 import { isExpired, record, recorded } from './dedup/exactly-once.ts'
+import { readSources, refusalSources } from './dedup/redaction.ts'
 import { evaluate } from './evaluate.ts'
 import { roomFor } from './limits.ts'
 import type { Attempt } from './messages.ts'
@@ -42,7 +43,16 @@ export function applyDecide(
   if (own.verdict === 'wait') return { status: 'locked' }
   if (own.verdict === 'refused') {
     const { reason, operation, detail } = own
-    return record(store, command, before, at, { status: 'refused', reason, operation, detail }, context)
+    const sources = refusalSources(command.operations, operation)
+    return record(
+      store,
+      command,
+      before,
+      at,
+      { status: 'refused', reason, operation, detail },
+      context,
+      sources,
+    )
   }
   if (command.type === 'decide' && command.probe === true) return { status: 'possible' }
   const outcome = { status: 'committed', results: inOrder(own.results, votes) } as const
@@ -59,7 +69,8 @@ export function applyDecide(
     const owing = Object.fromEntries(votes.map(vote => [vote.group, vote.prepared]))
     table.unfinished(store).put(tx, { attempt, owing })
   }
-  return record(store, command, before, at, outcome, context)
+  const sources = readSources(command.operations, command.type === 'decide' ? command.sources : undefined)
+  return record(store, command, before, at, outcome, context, sources)
 }
 
 /** The results in the order of the operations. A single result, the usual case, needs no sorting. */
@@ -77,7 +88,15 @@ export function applyRefuse(store: Store, command: Refuse, context: ApplyContext
   // [TX37] Earlier rules recorded a refusal in any epoch.
   if (supports(context.rules, 'reconfiguration') && assignmentOf(store)?.epoch !== command.epoch)
     return { status: 'wrongEpoch' }
-  return record(store, command, before, command.at, { status: 'refused', ...command.refused }, context)
+  return record(
+    store,
+    command,
+    before,
+    command.at,
+    { status: 'refused', ...command.refused },
+    context,
+    command.sources,
+  )
 }
 
 /** [TX4, TX9] Closes each attempt that has no decision yet. */

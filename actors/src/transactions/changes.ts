@@ -5,6 +5,7 @@
 import { assert, type Json } from '@synod/runtime/protocol'
 import { plus } from '../big-integer.ts'
 import type { ApplyContext, Store } from '../replicated/state-machine.ts'
+import { recordErasure } from './dedup/redaction.ts'
 import { sizeOf } from './limits.ts'
 import type { Operation } from './operations.ts'
 import { table } from './rows.ts'
@@ -56,6 +57,8 @@ export function applyWrites(
     else values.put(item, lock.row)
     if (isTracking && value !== undefined) invalidate(store, item, lock.labels)
     context.changed?.(tx, item, was, told(value))
+    if (operation.op === 'delete' && operation.erases !== undefined)
+      recordErasure(store, operation.erases, context)
     if (operation.external === true) count(store, operation, before?.value, value, measures)
   }
 }

@@ -57,6 +57,8 @@ export interface Decide extends Attempt, Retention {
   readonly operations: readonly Numbered[]
   readonly votes: readonly YesVote[]
   readonly probe?: true
+  /** [PG2] The placements of the keys that the participants get. */
+  readonly sources?: readonly number[]
 }
 /** Records the no of a participant as the final answer. */
 export interface Refuse extends Attempt, Retention {
@@ -64,6 +66,8 @@ export interface Refuse extends Attempt, Retention {
   /** Counts from level 2 on. */
   readonly epoch?: number
   readonly refused: RefusedOperation
+  /** [PG2] The placement of the rejected operation's key. */
+  readonly sources?: readonly number[]
   readonly at?: number
 }
 /** Closes undecided attempts: neither they nor earlier attempts can commit any longer. */
@@ -94,6 +98,14 @@ export interface Forget {
   /** [EO11] Where the next leader resumes the sweep of the records. From level 3 on. */
   readonly cursor?: string
 }
+/** [PG2] Removes the keys and values of erased tenants from stored responses. */
+export interface Redact {
+  readonly type: 'redact'
+  /** Candidates. */
+  readonly records: readonly TxKey[]
+  /** No other record concerns the erasures up to this position. */
+  readonly completes?: number
+}
 export interface AssignShards {
   readonly type: 'assign'
   readonly assignment: Assignment
@@ -123,6 +135,7 @@ export type Command =
   | Abort
   | FinishShares
   | Forget
+  | Redact
   | AssignShards
   | ReleaseRows
   | AdoptRows

@@ -12,6 +12,7 @@ import { applyFinish, applyPrepare } from './apply-prepare.ts'
 import { auditOf } from './audit.ts'
 import type { Measures } from './changes.ts'
 import type { Command, Result } from './commands.ts'
+import { applyRedact } from './dedup/redaction.ts'
 import { followerSide } from './follower-side.ts'
 import { leaderSide } from './leader/leader-side.ts'
 import type { LeaderOptions, LeaderState } from './leader/state.ts'
@@ -80,6 +81,8 @@ function apply(store: Store, command: Command, context: ApplyContext, measures: 
       return applyFinish(store, command, context, measures)
     case 'forget':
       return applyForget(store, command, context)
+    case 'redact':
+      return applyRedact(store, command, context)
     case 'assign':
       return applyAssign(store, command)
     case 'release':

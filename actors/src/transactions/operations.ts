@@ -34,7 +34,11 @@ export type Operation =
       /** [TX44] The index values of the new row. @internal */
       readonly labels?: Labels
     } & Replacement)
-  | ({ readonly op: 'delete' } & Replacement)
+  | ({
+      readonly op: 'delete'
+      /** [PG1] The placement of a tenant whose erasure ends with this transaction. @internal */
+      readonly erases?: number
+    } & Replacement)
   /**
    * Adds to an integer, within bounds. Concurrent adds do not lock each other out (escrow). A missing key counts as
    * `initial`; without `initial` the add fails.

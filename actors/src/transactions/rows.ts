@@ -49,6 +49,8 @@ export interface RecordRow {
   readonly timeMs: number
   /** [EO8] The `placement` of the key by which this group coordinated. Missing if an earlier level wrote the record. */
   readonly at?: number
+  /** [PG2] The placements of the keys whose names or values are in the outcome. */
+  readonly sources?: readonly number[]
   /** How much of the room for kept answers it uses. */
   readonly bytes?: number
 }
@@ -130,6 +132,10 @@ export const rowKey = {
   sweep: 'sweep',
   /** [TX43] The tracked indexes. The rows `predicates.<bucket>` hold their tracked values. */
   predicates: 'predicates',
+  /** [PG1] The erasures whose stored responses are not yet redacted. */
+  erasures: 'erasures',
+  /** [PG2] The position of the last command that completed a redaction. */
+  purge: 'purge',
 } as const
 
 export function assignmentOf(store: ReadonlyStore): Assignment | undefined {

@@ -22,6 +22,7 @@ export function steps(command: Command, applied: Applied<Result>, tell: TellStep
       for (const attempt of command.abort) tell(attempt, 'aborted')
       return
     case 'forget':
+    case 'redact':
     case 'assign':
     case 'release':
     case 'adopt':

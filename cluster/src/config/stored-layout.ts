@@ -140,6 +140,8 @@ export interface StoredFacts {
   readonly proposedId?: string
   /** The unresolved mismatch between replicas (VF13). Only `readLayout` returns it. */
   readonly mismatch?: { readonly id: string; readonly detail: string; readonly sinceMs: number }
+  /** By group, the last request that a completed purge has covered (PG3). Only `readLayout` returns it. */
+  readonly purged?: Readonly<Record<string, number>>
   readonly held?: number
   readonly written?: number
   /** The cluster version of the data before its last upgrade or its restore (VD10). Only `readLayout` returns it. */

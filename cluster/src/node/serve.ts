@@ -28,6 +28,7 @@ import { clusterInfo, type Metric } from './metrics/metric.ts'
 import { recorderMetrics } from './metrics/recorder-metrics.ts'
 import { residentBytes } from './metrics/resident-memory.ts'
 import { tlsMetrics } from './metrics/tls-metrics.ts'
+import { watchArchive } from './purge/archive-watch.ts'
 import type { ActorRoutePorts, ActorService } from './routes/actors.ts'
 import { createGateway } from './routes/app.ts'
 import { shopRoutes } from './routes/shop.ts'
@@ -139,6 +140,8 @@ export function serve(
   })
   const backups = startBackups(config, actors, () => tokens.table(), log)
   const readiness = new Readiness(running, present, fence)
+  actors.purge.watchArchive = () =>
+    watchArchive(config.backup?.momentsMs ?? 0, () => leadsDirectory(running), backups.last)
   const now = new StatusReporter(running, readiness, {
     cluster,
     nodes: members,

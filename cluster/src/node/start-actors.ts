@@ -39,6 +39,7 @@ import { MapCache } from './members/map-cache.ts'
 import { recordAddress } from './members/nodes.ts'
 import { awaitedReadReplicas, firstWitnesses } from './members/witnesses.ts'
 import { awaitedPeerWithData, openStore } from './orphaned-state.ts'
+import { PurgeService } from './purge/purge-service.ts'
 import { LocalLeaders, readLeaders } from './socket/leaders.ts'
 import type { Records } from './start-recording.ts'
 import { watchLinks } from './status/link-watch.ts'
@@ -77,6 +78,7 @@ export interface StartedActors {
   readonly capacity: CapacityMonitor
   readonly leaders: LocalLeaders
   readonly fence: Fence
+  readonly purge: PurgeService
   /** Undefined if the cluster was never restored. Known once the node takes part. */
   timeline(): RestoredTimeline | undefined
   stop(): Promise<void>
@@ -133,7 +135,15 @@ export async function startActors(
     log,
     events,
   })
-  const report = () => ({ ...capacity.report(), level: level.report() })
+  const purge = new PurgeService({
+    folder,
+    recordings: recording.recordings,
+    log,
+    groups: () => Object.keys(present.now.groups),
+    hosts: group => present.isReadReplica || present.now.groups[group]?.members.includes(node) === true,
+    storage: () => storage,
+  })
+  const report = () => ({ ...capacity.report(), level: level.report(), ...purge.report() })
   const gossip = { type: gossipResponder, name: 'main', config: report }
   const bootstrap = new Bootstrap(config, data, level, log)
   const agreement = agreementOf(node, first, map, bootstrap, level, () =>
@@ -211,7 +221,7 @@ export async function startActors(
   const endWatch = watchLinks(() => running.links(), log)
   let stopGossip: (() => void) | undefined
   void running.whenReady.then(() => {
-    stopGossip = startGossip(running, members, [capacity, level])
+    stopGossip = startGossip(running, members, [capacity, level, purge])
   })
   const stop = async () => {
     endWatch()
@@ -239,6 +249,7 @@ export async function startActors(
     capacity,
     leaders,
     fence,
+    purge,
     stop,
   }
 }

@@ -49,6 +49,12 @@ export class Changes {
     this.#after[index] = after
   }
 
+  clear(): void {
+    for (const list of [this.#at, this.#actors, this.#transactions, this.#keys, this.#before, this.#after])
+      list.length = 0
+    this.#next = 0
+  }
+
   /** Writes a note `changed` for each change that these transactions have made since `fromMs`. */
   copy(transactions: Numbers, fromMs: number, target: BlockWriter): void {
     const left = new Map<string, number>()

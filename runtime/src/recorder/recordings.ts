@@ -53,6 +53,7 @@ export class Recordings {
   readonly retention = new Retention(wallMs() - monotonicMs())
   readonly files: Readonly<Record<keyof typeof sizes, RingFile>>
   readonly tape: EventLog
+  readonly #detail: BlockWriter
   readonly #requests: BlockWriter
   readonly #kept: BlockWriter
   readonly #values: BlockWriter
@@ -83,7 +84,8 @@ export class Recordings {
     this.files = { detail, requests, kept, values }
     this.tape = new EventLog(join(folder, eventLogFile), 'node', about)
     const hasDied = archiveCrashTail(detail, kept)
-    this.recorder = new Recorder(begin(detail), subjects, monotonicMs, write => queueMicrotask(write))
+    this.#detail = begin(detail)
+    this.recorder = new Recorder(this.#detail, subjects, monotonicMs, write => queueMicrotask(write))
     this.#requests = begin(requests)
     this.#subject = new SubjectWriter(this.#requests)
     this.#kept = begin(kept, kept.next + (hasDied ? 1 : 0))
@@ -123,6 +125,17 @@ export class Recordings {
     this.recorder.flush()
     if (name === 'tape') return this.tape.read(fromMs, toMs, after)
     return excerpt(this.files[name], fromMs, toMs, after)
+  }
+
+  /** [PG7] Durably deletes the recordings that can contain keys or values. Call it between turns. */
+  async purge(): Promise<void> {
+    this.recorder.flush()
+    this.recorder.changes?.clear()
+    this.keeper.dropCachedBlocks()
+    for (const block of [this.#detail, this.#requests, this.#kept, this.#values]) block.discard()
+    const files = Object.values(this.files)
+    for (const file of files) file.clear()
+    await Promise.all(files.map(file => file.sync()))
   }
 
   stop(): void {

@@ -2,8 +2,9 @@
  * A recording on disk: one file of a fixed size, whose blocks are written round and round (RC1). Nothing is synced: the
  * page cache survives the end of the process, and a loss of power may cost the last half minute.
  */
-import { closeSync, fstatSync, openSync, readSync, writeSync } from 'node:fs'
+import { closeSync, fstatSync, fsync, ftruncateSync, openSync, readSync, writeSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { promisify } from 'node:util'
 import { freeBytesAt, lowDiskBytes } from '../storage/disk-space.ts'
 import type { BlockSink } from './format/block-writer.ts'
 import { header, magic, version } from './format/layout.ts'
@@ -106,6 +107,15 @@ export class RingFile implements BlockSink {
     const length = readSync(this.#file, block, 0, block.length, (sequence % this.#blocks) * this.blockBytes)
     const isIt = length > header.words * 4 && block.readDoubleLE(header.sequence * 4) === sequence
     return isIt ? block.subarray(0, length) : undefined
+  }
+
+  /** Deletes all blocks. The writer must start a new one. */
+  clear(): void {
+    ftruncateSync(this.#file)
+  }
+
+  sync(): Promise<void> {
+    return promisify(fsync)(this.#file)
   }
 
   /** Later reads and writes fail, instead of reaching another file that reuses the descriptor. */

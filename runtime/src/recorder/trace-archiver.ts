@@ -143,6 +143,11 @@ export class TraceArchiver {
     }
   }
 
+  /** Keeps a running pass from archiving records that were deleted from the detail ring. */
+  dropCachedBlocks(): void {
+    this.#blocks.clear()
+  }
+
   /** The selection that a trace joins, or undefined if the backlog is full. */
   #enqueue(kind: RetentionReason, spans: readonly TimeSpan[]): Selection | undefined {
     if (this.#waiting >= maxWaiting || this.#closed.length >= maxBatches[kind]) {

@@ -5,6 +5,7 @@ import {
   type Change,
   covers,
   decodeBlock,
+  EntryCursor,
   encodeBlock,
   InvalidData,
   keyBytes,
@@ -116,6 +117,34 @@ export class BlockWriter {
     expectOneRow(this.#updateHead.run(encodeHead(this.head)))
     this.#database.exec('COMMIT')
     this.#committedImport = this.#importing
+  }
+
+  /**
+   * [PG6] Replaces the fences that are keys of deleted entries, in about `maxBytes` of blocks. Call it in a transaction.
+   * Returns the key at which to continue, or `maxKey` at the end.
+   */
+  renewFences(from: Buffer, maxBytes: number): Buffer {
+    let block = this.#blockOf(from)
+    for (let bytes = 0; !block.high.equals(maxKey); ) {
+      if (bytes >= maxBytes) return block.low
+      const next = this.#blockOf(block.high)
+      bytes += next.data.length
+      block = isLiveFence(block, next) ? next : this.#raiseFence(block, next)
+    }
+    // The position of the scrub is a fence too.
+    this.head.scrubKey = noBytes
+    this.head.scrubDigest = 0
+    return maxKey
+  }
+
+  /** Moves the fence to the first key of `next`, or removes `next` if it is empty. Returns the last changed block. */
+  #raiseFence(block: BlockRow, next: BlockRow): BlockRow {
+    const first = new EntryCursor(next.entries)
+    const fence = first.next() ? first.key() : undefined
+    this.#remove(next)
+    this.#replace(block, [{ ...block, high: fence ?? next.high }])
+    if (fence !== undefined) this.#store(fence, encodeBlock({ ...next, low: fence }))
+    return this.#blockOf(fence ?? block.low)
   }
 
   rollBack(): void {
@@ -257,6 +286,19 @@ function readRow(lookup: BlockLookup, key: Buffer): BlockRow {
   if (row === undefined) throw missingBlock()
   const { low, high, entries, checksum, data } = decodeBlock(row[0], row[1])
   return { low, high, entries, checksum, data, id: row[2] }
+}
+
+/** Whether the fence between two blocks reveals nothing beyond their entries. `splitBlock` creates these three kinds. */
+function isLiveFence(before: Block, { low, entries }: Block): boolean {
+  const startsWith = (data: Buffer, key: Buffer): boolean => {
+    const first = new EntryCursor(data)
+    return first.next() && first.compare(key) === 0
+  }
+  return (
+    low.length === 1 ||
+    startsWith(entries, low) ||
+    (low.at(-1) === 0 && startsWith(before.entries, low.subarray(0, -1)))
+  )
 }
 
 function concatenate(first: Block, second: Block): Block {

@@ -15,6 +15,8 @@ export type WriterRequest =
   | { readonly type: 'retry' }
   /** One step of a compaction: in place (DF61), or into a copy (DF62). */
   | { readonly type: 'truncate' | 'copy'; readonly maxBytes: number }
+  /** [PG6] One step of replacing the fence keys of deleted entries. */
+  | { readonly type: 'renewFences'; readonly maxBytes: number; readonly isFirst: boolean }
   /** For `installCopy`, no other connection may be open. */
   | { readonly type: 'installCopy' | 'discardCopy' }
   | { readonly type: 'barrier' }
@@ -50,6 +52,8 @@ export interface WriterResponse {
   readonly isWaiting?: boolean
   /** After a commit that has freed pages without zeroing them. */
   readonly hasUnzeroedPages?: boolean
+  /** After `installCopy`. */
+  readonly isInstalled?: boolean
   /** After a step of a compaction, unless the disk is full. */
   readonly compacted?: { readonly doneBytes: number; readonly isComplete: boolean }
 }

@@ -85,6 +85,7 @@ const methods = {
     store.maintainSpace(stateBytes)
     return store.space()
   },
+  purge: (): boolean => store.purgeSync(),
   limitBytes: (bytes: number): void => store.limitBytes(bytes),
   close(): void {
     walks.clear()

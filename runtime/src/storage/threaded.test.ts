@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs'
+import { cpSync, readFileSync, rmSync } from 'node:fs'
 import { afterEach, expect, test, vi } from 'vitest'
 import { actorId } from '../address.ts'
 import { tryLockFolder } from './folder-lock.ts'
@@ -125,4 +125,19 @@ test('[ST71] every request fails when the thread exits', async () => {
   thread?.send(null, [], response => ends.push(response))
   await expect.poll(() => ends).toEqual([expect.any(ThreadEnded), expect.any(ThreadEnded)])
   expect(thread?.call(['actors'])).toBeInstanceOf(ThreadEnded)
+})
+
+test('[PG5] a purge leaves no deleted row in the files, and a crash after it loses nothing', async () => {
+  const [folder, crashed] = [newFolder(), newFolder()]
+  const store = opened(folder)
+  const hasMarker = () => ['', '-wal'].some(suffix => readFileSync(store.file + suffix).includes('globex'))
+  store.commit(1, [{ actor, key: 'k', value: 'globex'.repeat(5_000) }])
+  await store.purge()
+  store.commit(2, [{ actor, key: 'k', value: 'kept' }])
+  expect(hasMarker()).toBe(true)
+  expect(await store.purge()).toBe(true)
+  expect(hasMarker()).toBe(false)
+  cpSync(folder, crashed, { recursive: true })
+  const copy = opened(crashed)
+  expect([copy.rows(actor).get('k'), copy.hole(), copy.warning]).toEqual(['kept', undefined, undefined])
 })

@@ -43,7 +43,16 @@ type ThreadedOptions = Omit<SqliteOptions, 'readOnly'>
 export type DiskStorage = Storage &
   Pick<
     SqliteStorage,
-    'file' | 'repairs' | 'warning' | 'files' | 'hole' | 'isOlderThanState' | 'stateSpace' | 'limitBytes'
+    | 'file'
+    | 'repairs'
+    | 'warning'
+    | 'files'
+    | 'hole'
+    | 'isOlderThanState'
+    | 'stateSpace'
+    | 'limitBytes'
+    | 'purge'
+    | 'purgeState'
   >
 
 /** Threads of closed stores. They end after a few seconds. */
@@ -218,6 +227,24 @@ class ThreadedStorage implements DiskStorage {
         this.#backgroundError = error
       }
     })
+  }
+
+  async purge(): Promise<boolean> {
+    this.#requireOpen()
+    return await new Promise((resolve, reject) => {
+      // Responses set the durable turn, so they must be read in order, before any promise settles.
+      this.#thread.send(['purge'], [], response => {
+        try {
+          resolve(this.#resultOf(response) as boolean)
+        } catch (error) {
+          reject(error)
+        }
+      })
+    })
+  }
+
+  purgeState(actor: ActorId): () => boolean {
+    return this.#state.purge(actor)
   }
 
   /** As of the last maintenance. */

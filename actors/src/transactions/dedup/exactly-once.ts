@@ -121,9 +121,11 @@ export function record(
   at: number | undefined,
   outcome: Outcome,
   { timeMs, rules }: ApplyContext,
+  sources?: readonly number[],
 ): Decision {
-  const row: RecordRow =
+  const plain: RecordRow =
     at === undefined ? { outcome, closed: attempt, timeMs } : { outcome, closed: attempt, timeMs, at }
+  const row = sources !== undefined && supports(rules, 'purges') ? { ...plain, sources } : plain
   const bytes = supports(rules, 'storageLimits') ? chargedBytes(outcome, retainMs !== undefined) : 0
   addRetainedBytes(store, bytes - usedBytes)
   setNumbered(

@@ -9,6 +9,7 @@ import { recordResponse } from '../../retransmission-timer.ts'
 import type { Decide, Decision, Execute, RefusedOperation, Retention, YesVote } from '../commands.ts'
 import { capacityMessage } from '../dedup/capacity.ts'
 import { retained } from '../dedup/exactly-once.ts'
+import { readSources, refusalSources } from '../dedup/redaction.ts'
 import { evaluate } from '../evaluate.ts'
 import { limits, resultsTooLarge, roomFor } from '../limits.ts'
 import type { Attempt, Numbered, Prepare, Share, Submit, TxKey, Vote } from '../messages.ts'
@@ -83,7 +84,15 @@ function propose(turn: Turn, running: Running, as: 'decision' | 'probe'): void {
   running.phase = { at: 'proposed' }
   const probe = as === 'probe' ? { probe: true as const } : {}
   const operations = ownOperations(running)
-  turn.out.propose({ type: 'decide', ...common(running), operations, votes, ...probe })
+  const sources = readSources(participantShares(running).flatMap(share => share.operations))
+  turn.out.propose({
+    type: 'decide',
+    ...common(running),
+    operations,
+    votes,
+    ...probe,
+    ...sourcesFor(turn, sources),
+  })
 }
 
 function prepareAll(turn: Turn, running: Running): void {
@@ -151,7 +160,14 @@ function onAllVotes(turn: Turn, running: Running, votes: ReadonlyMap<string, Yes
 
 function refuse(turn: Turn, running: Running, refused: RefusedOperation): void {
   running.phase = { at: 'proposed' }
-  turn.out.propose({ type: 'refuse', ...common(running), ...placeFor(turn, running), refused })
+  const operations = running.submit.shares.flatMap(share => share.operations)
+  const sources = sourcesFor(turn, refusalSources(operations, refused.operation))
+  turn.out.propose({ type: 'refuse', ...common(running), ...placeFor(turn, running), refused, ...sources })
+}
+
+/** [PG2] A command does not have the operations of other groups. */
+function sourcesFor({ out }: Turn, sources: readonly number[] | undefined): Pick<Decide, 'sources'> {
+  return sources !== undefined && supports(rulesFor(out), 'purges') ? { sources } : {}
 }
 
 /** [TX13, TX14] The next step begins only after the log has closed this attempt. */

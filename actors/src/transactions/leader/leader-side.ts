@@ -54,6 +54,7 @@ import {
   updateReaders,
 } from './read-only/participant.ts'
 import { onConfirmed, onLookup, onRead } from './reads.ts'
+import { onRedacted, scanNextPage, startRedaction } from './redaction-scan.ts'
 import { heardFrom } from './routes.ts'
 import { armTick, emptyState, type LeaderOptions, type LeaderState, type Turn } from './state.ts'
 import { describe, figures, idempotencyFigures, statusOf } from './status.ts'
@@ -153,7 +154,10 @@ function serveWaiters(turn: Turn): void {
 function onTimer(turn: Turn, name: string): void {
   if (name === 'tick') onTick(turn)
   else if (name === 'flush') onFlush(turn)
-  else if (name === 'sweep') onSweep(turn)
+  else if (name === 'sweep') {
+    onSweep(turn)
+    startRedaction(turn)
+  } else if (name === 'redact') scanNextPage(turn)
   else if (name === 'moveCheck' && turn.state.moveCheck && verifyForMove(turn)) moveOn(turn)
 }
 
@@ -278,6 +282,8 @@ function onApplied(turn: Turn, command: Command, applied: Applied<Result>) {
     case 'adopt':
       if (applied.result !== null) onAssigned(turn)
       return
+    case 'redact':
+      return onRedacted(turn, command.completes)
     case 'forget':
       onForgotten(turn, applied.result as ForgetResult)
       return

@@ -168,6 +168,8 @@ export interface LeaderState {
   readonly heat: WriteSamples
   armed: { tick: boolean; flush: boolean }
   forgetAt: number
+  /** [PG2] The running scan of the stored responses. */
+  redaction?: { readonly completes: number; cursor: string } | undefined
   readonly sweep: { records: string; tombstones: string; sessions: string; pages: number }
   /** For metrics. `keys`: as of the last complete sweep of the records; `keysSeen`: in the current one. */
   readonly idempotency: {

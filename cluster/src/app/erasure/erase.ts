@@ -156,7 +156,7 @@ export class Erasure {
     const marker = this.#marker
     if (!this.#cancelsSagas || !marker.isPending) return
     await this.#ports.call(caller =>
-      marker.update(caller, () => (marker.state?.phase === 'cancelling' ? marker.delete() : [])),
+      marker.update(caller, () => (marker.state?.phase === 'cancelling' ? marker.withdraw() : [])),
     )
   }
 

@@ -1,9 +1,10 @@
 /** [ER9, ER10] One eraser's access to the marker of its tenant. Each write is conditional on the version last read. */
-import type { Operation } from '@synod/actors'
+import { type Operation, placement } from '@synod/actors'
 import { supports } from '@synod/runtime/protocol'
-import { type Attempt, type Found, untilCommitted } from '../../client/optimistic-retry.ts'
+import { type Attempt, type Committer, type Found, untilCommitted } from '../../client/optimistic-retry.ts'
 import type { Log } from '../../node/logging/log.ts'
 import { isStorageFull } from '../budget/storage-pause.ts'
+import { nowhereIn } from '../groups/catch-up.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
@@ -101,10 +102,25 @@ export class ErasureMarker {
     return [{ op: 'put', ...target, value }]
   }
 
-  delete(): Operation[] {
+  /** For an erasure that has deleted no row. */
+  withdraw(): Operation[] {
     return this.state === undefined
       ? []
       : [{ op: 'delete', keyspace, key: this.#key, version: this.#version }]
+  }
+
+  /** [PG1] Ends the erasure, and requests a purge. Transactions across groups leave a tenant's data in any group. */
+  delete(): Operation[] {
+    const { groups, level } = this.#ports
+    if (!supports(level(), 'purges')) return this.withdraw()
+    const erases = placement(this.#key)
+    // Each tenant has its own key, so that concurrent erasures do not wait for each other's locks.
+    const unusedKey = (group: Group): string => `${nowhereIn(group, groups).key}/${erases}/~`
+    const others = groups.all.filter(group => group !== this.#group)
+    return [
+      { op: 'delete', keyspace, key: this.#key, version: this.#version, erases },
+      ...others.map((group): Operation => ({ op: 'delete', keyspace, key: unusedKey(group), erases })),
+    ]
   }
 
   /** Repeats `attempt` until its operations commit. It must read the marker before it uses `put` or `delete`. */
@@ -118,7 +134,7 @@ export class ErasureMarker {
     }
     await this.#group.timeFor(undefined, caller)
     try {
-      const result = await untilCommitted(run, store.committer(caller))
+      const result = await untilCommitted(run, this.#committer(caller))
       if (write?.op === 'delete') this.#row = undefined
       if (write?.op === 'put') {
         this.#row = write.value as ErasureRow
@@ -132,6 +148,19 @@ export class ErasureMarker {
       this.#isStorageFull = true
       log('warn', 'the cluster is too full to record an erasure: if it is interrupted, erase again')
       return await this.commit(caller, attempt)
+    }
+  }
+
+  /** A commit across groups cannot share a transaction with other calls. */
+  #committer(caller: Caller): Committer {
+    const { store } = this.#ports
+    const shared = store.committer(caller)
+    return {
+      ...shared,
+      commit: (operations, hasClaims) =>
+        store.spansGroups(operations)
+          ? store.commitAlone(operations, caller, hasClaims)
+          : shared.commit(operations, hasClaims),
     }
   }
 

@@ -108,6 +108,7 @@ const rowFields: Partial<Record<Operation['op'], z.ZodRawShape>> = {
       .max(2 * transactionLimits.labels)
       .optional(),
   },
+  delete: { erases: hash.optional() },
   add: { yields: z.literal(true).optional() },
 }
 const rowOperationKinds = operationKinds.map(kind =>

@@ -4,7 +4,11 @@ import type { StoreSpace } from '@synod/runtime/host'
 export const gossipPoll = { type: 'fullness' } as const
 
 /** The first releases send no `level`. */
-export type GossipReport = CapacityReport & { readonly level?: VersionReport }
+export type GossipReport = CapacityReport & {
+  readonly level?: VersionReport
+  /** [PG3] The latest purge request of each local replica that has one. */
+  readonly purges?: Readonly<Record<string, number>>
+}
 
 export interface CapacityReport {
   readonly heap: HeapUse

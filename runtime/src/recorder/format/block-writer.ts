@@ -125,6 +125,12 @@ export class BlockWriter {
     if (this.#options.clock.monotonicMs() - this.beganMs > longestMs) this.#next()
   }
 
+  /** Starts a new block without writing this one. The padding of later records must not reveal its bytes. */
+  discard(): void {
+    this.words.fill(0)
+    this.#begin()
+  }
+
   #next(): void {
     if (this.at !== this.#written) {
       this.words[this.at] = kinds.end

@@ -14,6 +14,10 @@ export interface CompactedFile {
   replace(): boolean
 }
 
+interface Purge {
+  phase: 'requested' | 'fences' | 'copy'
+}
+
 const mb = 2 ** 20
 const activity = 'compaction'
 const maxStepBytes = 4 * mb
@@ -28,7 +32,9 @@ export class Compaction {
   readonly #activities: Activities
   readonly #minBytes: number
   #isInPlace: boolean
-  #run: { doneBytes: number; priority: WorkPriority } | undefined
+  #run: { doneBytes: number; priority: WorkPriority; isCopy: boolean } | undefined
+  /** [PG6] SQLite leaves old cells in the unused parts of its pages, so a purge ends with a copy of the file. */
+  #purge: Purge | undefined
   #isStepping = false
   #waitTicks = 0
 
@@ -41,6 +47,15 @@ export class Compaction {
     this.isUrgent = isInPlace && file.space().spareBytes >= minStepBytes
   }
 
+  get isPurging(): boolean {
+    return this.#purge !== undefined
+  }
+
+  /** The purge starts with the next tick. */
+  purge(): void {
+    this.#purge = { phase: 'requested' }
+  }
+
   tick(): void {
     if (this.#waitTicks > 0) this.#waitTicks--
     this.advance()
@@ -48,16 +63,25 @@ export class Compaction {
 
   advance(): void {
     if (this.#isStepping || this.#waitTicks > 0 || !this.#file.isIdle()) return
+    const isTruncationDue = this.#isInPlace && this.#isDue()
+    if (this.#purge !== undefined && this.#purge.phase !== 'copy' && !isTruncationDue) {
+      this.#renewFences(this.#purge)
+      return
+    }
     if (this.#run === undefined || this.#run.doneBytes === 0) {
-      if (!this.#isDue()) {
+      if (!this.#isDue() && !this.isPurging) {
         this.end()
         return
       }
-      // A copy may use the reserve only if new data is rejected anyway.
-      this.#run = { doneBytes: 0, priority: this.#activities.availableDiskBytes() > 0 ? 'normal' : 'reclaim' }
+      // A copy may use the reserve only if it frees space, and new data is rejected anyway.
+      this.#run = {
+        doneBytes: 0,
+        priority: this.#activities.availableDiskBytes() > 0 || !this.#isDue() ? 'normal' : 'reclaim',
+        isCopy: !isTruncationDue,
+      }
     }
-    if (this.#isInPlace) this.#truncate(this.#run)
-    else this.#copy(this.#run)
+    if (this.#run.isCopy) this.#copy(this.#run)
+    else this.#truncate(this.#run)
   }
 
   end(failure?: string): void {
@@ -73,6 +97,15 @@ export class Compaction {
     // SQLite searches its list of free pages for each page that it truncates, so that list must stay short.
     if (spareBytes >= Math.max(this.#minBytes, Math.min(usedBytes / 8, 64 * mb))) return true
     return spareBytes >= mb && this.#activities.availableDiskBytes() < lowDiskBytes
+  }
+
+  #renewFences(purge: Purge): void {
+    this.end()
+    const isFirst = purge.phase === 'requested'
+    this.#step({ type: 'renewFences', maxBytes: maxStepBytes, isFirst }, ({ isComplete }) => {
+      purge.phase = isComplete ? 'copy' : 'fences'
+      this.advance()
+    })
   }
 
   /** A snapshot would keep both the old pages and the moved ones. */
@@ -106,12 +139,18 @@ export class Compaction {
     this.#step({ type: 'copy', maxBytes: maxStepBytes }, ({ doneBytes, isComplete }) => {
       run.doneBytes = doneBytes
       if (!isComplete) this.advance()
-      else if (this.#file.isIdle() && !this.#file.hasSnapshots()) {
-        this.#isInPlace = this.#file.replace()
-        if (this.#isInPlace) this.#succeed()
-        else this.end('the disk is full, or another program has the file open')
-      }
+      else if (this.#file.isIdle() && !this.#file.hasSnapshots()) this.#install()
     })
+  }
+
+  #install(): void {
+    if (!this.#file.replace()) {
+      this.end('the disk is full, or another program has the file open')
+      return
+    }
+    this.#isInPlace = true
+    if (this.#purge?.phase === 'copy') this.#purge = undefined
+    this.#succeed()
   }
 
   #step(request: WriterRequest, next: (result: NonNullable<WriterResponse['compacted']>) => void): void {

@@ -77,10 +77,10 @@ export class FileRewrite {
     this.#copy.close()
   }
 
-  /** All connections must be closed. Does nothing if the write-ahead log remains, as when another program reads it. */
-  install(): void {
+  /** All connections must be closed. Returns false if the write-ahead log remains, as when another program reads it. */
+  install(): boolean {
     const path = this.#path
-    if (existsSync(`${path}-wal`)) return
+    if (existsSync(`${path}-wal`)) return false
     // The old write-ahead log must not reappear beside the new file.
     syncFolder(dirname(path))
     // [DF28] Closing the last descriptor frees the space. It is read-only, so it has no data to lose.
@@ -88,6 +88,7 @@ export class FileRewrite {
     try {
       renameSync(`${path}-new`, path)
       syncFolder(dirname(path))
+      return true
     } finally {
       if (descriptor !== undefined) close(descriptor, () => {})
     }

@@ -228,6 +228,15 @@ export class SqliteStateFile implements StateFile {
     this.#compaction.advance()
   }
 
+  /** [PG6] Starts to remove every trace of the entries that committed transactions have deleted or replaced. */
+  purge(): void {
+    this.#compaction.purge()
+  }
+
+  get isPurging(): boolean {
+    return this.#compaction.isPurging
+  }
+
   /** About once a second. */
   tick(): void {
     const wait = this.#wait
@@ -353,13 +362,14 @@ export class SqliteStateFile implements StateFile {
   /** [DF62] */
   #replaceByCopy(): boolean {
     this.#reader.database.close()
-    this.#record(this.#writer.call({ type: 'installCopy' }))
+    const response = this.#writer.call({ type: 'installCopy' })
+    this.#record(response)
     try {
       if (this.failure) throw this.failure
       this.#reader = openingFiles(this.path, () => openReader(this.path))
       this.#pageCacheBytes = 0
       this.space = fileSpace(this.#reader.database)
-      return shrinksInPlace(this.#reader.database)
+      return response.isInstalled === true
     } catch (cause) {
       this.failure = stateError(cause, this.path)
       this.#report(this.failure)

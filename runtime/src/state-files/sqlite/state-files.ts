@@ -43,6 +43,21 @@ export class StateDirectory implements FileSettings {
     return files
   }
 
+  /** [PG6] The returned function reports whether the purge is complete. It also covers files that are opened meanwhile. */
+  purge(actor: ActorId): () => boolean {
+    const started = new WeakSet<SqliteStateFile>()
+    const isComplete = (): boolean => {
+      const files = this.#actors.get(actor)?.openFiles() ?? []
+      for (const file of files) {
+        if (!started.has(file)) file.purge()
+        started.add(file)
+      }
+      return !this.isClosed && files.every(file => !file.isPurging)
+    }
+    isComplete()
+    return isComplete
+  }
+
   /** Of the open files. */
   space(): StoreSpace {
     const files = [...this.#actors.values()].flatMap(actor => actor.openFiles())

@@ -11,7 +11,7 @@ import { releaseBallast, withBallast } from '../../storage/ballast.ts'
 import { lacksDescriptors } from '../../storage/descriptors.ts'
 import { freeBytesAt, isOutOfSpace, lowDiskBytes } from '../../storage/disk-space.ts'
 import { StorageError, type StoreSpace } from '../../storage/storage.ts'
-import { StaleBlocks } from '../block.ts'
+import { maxKey, noBytes, StaleBlocks } from '../block.ts'
 import { BlockReader } from '../block-reader.ts'
 import type { BlockSource } from '../block-stream.ts'
 import { BlockWriter } from '../block-writer.ts'
@@ -72,6 +72,8 @@ export class FileWriter {
   /** [DF33] */
   #usesJournal = false
   #rewrite: FileRewrite | undefined
+  /** Where the renewal of fences continues. */
+  #nextFence: Buffer = noBytes
   /** Answers all later requests. Otherwise a queued batch could commit half of a transaction. */
   #failure: WriterResponse | undefined
 
@@ -127,6 +129,8 @@ export class FileWriter {
         return this.#compacting(() => this.#truncate(request.maxBytes))
       case 'copy':
         return this.#compacting(() => this.#copy(request.maxBytes))
+      case 'renewFences':
+        return this.#compacting(() => this.#renewFences(request.maxBytes, request.isFirst))
       case 'installCopy':
         return this.#compacting(() => this.#installCopy())
       case 'discardCopy':
@@ -334,6 +338,18 @@ export class FileWriter {
     return { space, compacted: { doneBytes: maxBytes, isComplete: space.spareBytes === 0 } }
   }
 
+  #renewFences(maxBytes: number, isFirst: boolean): WriterResponse {
+    // An earlier copy may contain the deleted entries.
+    this.#discardCopy()
+    const { database, writer } = this.#connect()
+    writer.write({ keys: [], values: [], commit: false })
+    const next = writer.renewFences(isFirst ? noBytes : this.#nextFence, maxBytes)
+    writer.write({ keys: [], values: [], commit: true })
+    this.#nextFence = next
+    this.#requireFiles()
+    return { space: fileSpace(database), compacted: { doneBytes: maxBytes, isComplete: next.equals(maxKey) } }
+  }
+
   #copy(maxBytes: number): WriterResponse {
     this.#rewrite ??= new FileRewrite(this.#sqlite, this.#connect().database, this.#options.path)
     const isComplete = this.#rewrite.step(maxBytes)
@@ -346,8 +362,8 @@ export class FileWriter {
     this.#checkpoint(0, false)
     this.#connection?.database.close()
     this.#connection = undefined
-    this.#rewrite.install()
-    return this.#discardCopy()
+    const isInstalled = this.#rewrite.install()
+    return { ...this.#discardCopy(), isInstalled }
   }
 
   #discardCopy(): WriterResponse {

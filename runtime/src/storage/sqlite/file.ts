@@ -25,7 +25,7 @@ import { syncFolders } from '../sync-folders.ts'
 import { inspectWal, recoverWal, sizeOf, type WalRecovery } from '../wal/recovery.ts'
 import { rewriteWal } from '../wal/rewrite.ts'
 import { reserveWal } from '../wal/space.ts'
-import { compactIfSparse } from './compaction.ts'
+import { compactIfSparse, vacuum } from './compaction.ts'
 import { findCorruptRows } from './corruption-check.ts'
 import { isSqliteError } from './error.ts'
 import { largeSchema, setApart } from './large-rows.ts'
@@ -196,6 +196,13 @@ export function compact(database: Database.Database, file: string): void {
   if (!supports(levelOf(database), 'stateFiles')) return
   compactIfSparse(database, spaceOf(database), file)
   reserveWal(file, walBytes)
+}
+
+/** [PG5] Leaves no deleted row in the file or its write-ahead log. Returns false for lack of space. */
+export function rewrite(database: Database.Database, file: string): boolean {
+  const isRewritten = vacuum(database, spaceOf(database), file)
+  reserveWal(file, walBytes)
+  return isRewritten
 }
 
 /** The level whose format an opened store has. */

@@ -39,6 +39,7 @@ import {
   limitPages,
   type OpenOptions,
   openFile,
+  rewrite,
   setLevel,
   spaceOf,
 } from './file.ts'
@@ -321,6 +322,28 @@ export class SqliteStorage implements Storage {
 
   maintainSpace(stateBytes: number = this.stateSpace().usedBytes): void {
     if (!this.#guard.hasFailed) unlessDiskFull(() => this.#spaceManager.tick(stateBytes))
+  }
+
+  /** [PG5] Removes the bytes of deleted rows from `node.db`. Resolves to false for lack of space. */
+  async purge(): Promise<boolean> {
+    return this.purgeSync()
+  }
+
+  purgeSync(): boolean {
+    let isPurged = false
+    unlessDiskFull(() => {
+      this.#moveAll()
+      const work = (): void => {
+        isPurged = rewrite(this.#database, join(this.#state.dataFolder, fileName))
+      }
+      this.#durably('purging deleted rows', work, this.#turn)
+    })
+    return isPurged
+  }
+
+  /** [PG6] Starts to purge the state files of an actor. The returned function reports whether that is complete. */
+  purgeState(actor: ActorId): () => boolean {
+    return this.#state.purge(actor)
   }
 
   /** Of `node.db`. */

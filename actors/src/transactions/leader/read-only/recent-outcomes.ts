@@ -35,3 +35,8 @@ export function rememberOutcome(
     ...(fingerprint !== undefined && { fingerprint }),
   })
 }
+
+export function forgetOutcomes(state: ReadOnlyState): void {
+  state.recent.clear()
+  state.recentBytes = 0
+}
