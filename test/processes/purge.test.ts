@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { Account, definitions, populate } from '../../cluster/src/app/erasure/tenant.fixture.ts'
 import { connect } from '../../cluster/src/app/index.ts'
+import { rowKey } from '../../cluster/src/app/model/actors/keys.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import { applicationFlags } from '../build/programs.ts'
@@ -78,7 +79,7 @@ async function startCluster(names: readonly string[], options: (folder: string) 
   const keyedWrite = (tenant: string): Promise<Response> =>
     post(tenant, [
       { op: 'delete', key: 'other/raw' },
-      { op: 'get', key: `${tenant}/a/accounts` },
+      { op: 'get', key: rowKey(Account.type, `${tenant}/a`) },
     ])
   for (const tenant of ['initech', 'globex']) {
     await populate(app, tenant)
