@@ -87,3 +87,14 @@ it('[EX7] chunks that certainly never happen are closed, and the session stays',
   expect(next.message.id).toEqual({ session: sent[0]?.message.id.session, sequence: 3 })
   expect(next.message.firstIncomplete).toBe(3)
 })
+
+it('[TX50] a read-only transaction asks for no record, and its timeout is definite', () => {
+  const get = { op: 'get', keyspace: 'kv', key: k0 } as const
+  const sent = (request: SessionMessage) => only(submits(actor.request(request))).message
+  expect(sent(transact([get], { deadlineMs: 400 })).isReadOnly).toBe(true)
+  expect(sent(transact([get, put(k0)])).isReadOnly).toBeUndefined()
+  expect(
+    sent(transact([{ ...get, predicate: { type: 't', index: 1, value: 1 } }])).isReadOnly,
+  ).toBeUndefined()
+  expect(answers(tickUntil(anyReply))).toMatchObject([{ outcome: { status: 'unavailable' } }])
+})

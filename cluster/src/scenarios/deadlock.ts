@@ -1,5 +1,5 @@
 /** [FS9] Two transactions lock an order and its stock in opposite order. Message delays ensure that they deadlock. */
-import { locate, type ShardMap, type TransactionsStatus } from '@synod/actors'
+import { locate, type ShardMap, shopKeyspaces, type TransactionsStatus } from '@synod/actors'
 import type { Overview } from '../overview/overview.ts'
 import { type Scenario, type ScenarioContext, Unexpected } from './scenario.ts'
 import { isPaid, must, orderOf, stocked } from './shop-requests.ts'
@@ -43,12 +43,18 @@ async function startConflict(context: ScenarioContext): Promise<string> {
     // Messages within a node cannot be delayed.
     return leaderOf('orders', made.order) === leaderOf('stock', made.goods) ? undefined : made
   })
+  const { keyspaces } = await context.ask<ShardMap>(node, '/map')
+  const keyspace = Object.keys(keyspaces).find(name => !shopKeyspaces.includes(name))
+  if (keyspace === undefined)
+    throw new Unexpected('this scenario needs a keyspace outside the shop, such as kv')
   // Replication is delayed too, so that the wait lasts long enough to observe.
   for (const messageType of ['prepare', 'accept'])
     await context.fault({ kind: 'delay', messageType, delayMs: slowMs })
   const operations = [
     { op: 'get', keyspace: 'stock', key: goods },
     { op: 'get', keyspace: 'orders', key: order },
+    // A read-only transaction would not use two-phase commit (TX50). This write changes nothing.
+    { op: 'delete', keyspace, key: `report-${order}`, version: 0 },
   ]
   const report = must<Report>(context.call(node, 'POST', '/tx', { operations }))
   const ended = Promise.all([isPaid(context, node, order), report])

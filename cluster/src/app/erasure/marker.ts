@@ -115,7 +115,7 @@ export class ErasureMarker {
     if (!supports(level(), 'purges')) return this.withdraw()
     const erases = placement(this.#key)
     // Each tenant has its own key, so that concurrent erasures do not wait for each other's locks.
-    const unusedKey = (group: Group): string => `${nowhereIn(group, groups).key}/${erases}/~`
+    const unusedKey = (group: Group): string => `${nowhereIn(group, groups).key}/${erases}`
     const others = groups.all.filter(group => group !== this.#group)
     return [
       { op: 'delete', keyspace, key: this.#key, version: this.#version, erases },

@@ -79,7 +79,7 @@ test('[DF62] a copy includes the changes between its steps, and a crash leaves t
     ['z', value],
   ])
   const crashed = newFolder(folder)
-  expect(writer.execute({ type: 'installCopy' })).toEqual({})
+  expect(writer.execute({ type: 'installCopy' })).toEqual({ isInstalled: true })
   expect(statSync(path).size).toBeLessThan(600_000)
   const expected = [['a', value], ...numbered(10, 'changed'), ...numbered(99, value).slice(70), ['z', value]]
   for (const one of [folder, crashed]) expect(verifiedRows(one)).toEqual(expected)
