@@ -99,7 +99,7 @@ export class AnyProcess implements App {
   }
 
   erase(...args: Parameters<App['erase']>): ReturnType<App['erase']> {
-    return this.#program.watching(this.#one().application.erase(...args))
+    return this.#program.calling(this.#one().application.erase(...args))
   }
 
   #one(): Pick<Process, 'application' | 'isUp'> {
