@@ -58,6 +58,7 @@ export const slowUnitFiles: readonly string[] = [
   'dashboard/web/timeline/simulated.test.ts',
   'runtime/src/node/escalation.test.ts',
   'runtime/src/state-files/sqlite/process.test.ts',
+  'runtime/src/state-files/sqlite/purge.test.ts',
   'runtime/src/storage/sqlite/compaction.test.ts',
   'runtime/src/storage/journal/corrupt-entry.test.ts',
   'runtime/src/storage/wal/rewrite.test.ts',
