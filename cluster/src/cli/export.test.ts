@@ -5,7 +5,8 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
-import { actor, counter, join as joinApplication, saga } from '../app/index.ts'
+import { z } from 'zod'
+import { actor, counter, join as joinApplication, saga, workflow } from '../app/index.ts'
 import { encodeFrame } from '../backup/format.ts'
 import { backupOf, parseExport } from '../export/export.fixture.ts'
 import { cluster } from './program.fixture.ts'
@@ -84,7 +85,7 @@ test('[XP5] another node replaces one that fails while it sends', async () => {
   expect(exported()).toHaveLength(2)
 })
 
-test("[XP2] an application's export names its actors and counters, and omits the library's records", async () => {
+test("[XP2, XP7] an application's export names its actors and counters, and omits the library's records", async () => {
   const Show = actor({
     type: 'shows',
     state: () => ({ buyer: '', left: counter(10) }),
@@ -102,11 +103,37 @@ test("[XP2] an application's export names its actors and counters, and omits the
     await app.once('request', tx => tx.get(Show, 'abba/monday').sell('ann'))
     await app.run(Mail, 'ann', {})
     const url = `${await listen(server)}/_synod`
-    expect(await cluster('export', '--url', url, '-o', output)).toMatchObject({ code: 0, err: '' })
+    expect(await cluster('export', '--url', url, '-o', output)).toMatchObject({
+      code: 0,
+      err: '',
+      out: expect.stringContaining('1 completed run, 1 idempotency record'),
+    })
     expect(exported()).toMatchObject([
       { actor: { type: 'shows', key: 'abba/monday', counter: 'left' }, value: 9 },
       { actor: { type: 'shows', key: 'abba/monday' }, value: { state: { buyer: 'ann' } } },
     ])
+  } finally {
+    await app.leave()
+  }
+})
+
+test('[XP7] an export warns of unfinished runs, and so does its import', async () => {
+  const Review = workflow({
+    type: 'reviews',
+    signals: { score: z.number() },
+    run: ctx => ctx.receive('score'),
+  })
+  const server = createServer()
+  const app = await joinApplication({ actors: [], sagas: [Review], data: join(folder, 'data'), server })
+  try {
+    await app.transaction(tx => tx.run(Review, 'a', {}))
+    const url = `${await listen(server)}/_synod`
+    const warned = {
+      code: 0,
+      err: expect.stringMatching(/^warning: .*omits 1 unfinished workflow \(reviews\)/),
+    }
+    expect(await cluster('export', '--url', url, '-o', output)).toMatchObject(warned)
+    expect(await cluster('import', output, '--url', url)).toMatchObject(warned)
   } finally {
     await app.leave()
   }

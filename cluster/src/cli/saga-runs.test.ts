@@ -116,10 +116,14 @@ describe.each([
     expect(metrics).toMatch(/synod_app_queue_oldest_age_seconds\{.*\} \d/)
   })
 
-  test('[XP2] an export has the collections of actors, but no queues, histories or streams', async () => {
+  test('[XP2, XP7] an export has the collections of actors, but no queues, histories or streams', async () => {
     await app.get(Account, 'ann').open()
     const file = join(member.folder, 'export.ndjson')
-    expect((await cluster('export', '-o', file, ...where())).code).toBe(0)
+    expect(await cluster('export', '-o', file, ...where())).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(/failed run.*1 queue/),
+      err: expect.stringMatching(/unfinished saga.*mails/),
+    })
     const rows = readFileSync(file, 'utf8').trim().split('\n').slice(1, -1)
     expect(rows.map(row => JSON.parse(row).actor.type)).toEqual(['accounts', 'accounts'])
   })

@@ -74,3 +74,22 @@ test('[XP3, XP4] rows are read only after the previous ones were written, and an
   await expect(writeLines(exportLines(source), writeSlowly)).rejects.toThrow('unreadable')
   expect(written.match(/(?<="type":")\w+/g)).toEqual(['header', 'row'])
 })
+
+test('[XP7] buffered signals and erasures are counted, without the names of tenants', async () => {
+  const app = {
+    'a/orders': { state: { $signals: [{ name: 'paid' }, { name: 'sent' }] } },
+    'acme/#erasure': { state: { phase: 'deleting' } },
+  }
+  const frames = Array.from(backupOf({ app }), frame =>
+    frame.type === 'begin' ? { ...frame, cluster: 'app' } : frame,
+  )
+  const [header] = await toArray(exportLines(await loadGroupStates(streamOf(frames))))
+  expect(header).toMatchObject({
+    omitted: { bufferedSignals: 2, unfinishedErasures: 1 },
+    warnings: [
+      expect.stringContaining('2 buffered signals'),
+      expect.stringContaining('1 unfinished erasure'),
+    ],
+  })
+  expect(JSON.stringify(header)).not.toContain('acme')
+})

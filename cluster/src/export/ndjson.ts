@@ -7,12 +7,13 @@ import { isErasureKey } from '../app/model/erasure/marker-format.ts'
 import { onceType } from '../app/model/idempotency/once.ts'
 import { queueType } from '../app/model/queues/queue-actor.ts'
 import { isJournalState } from '../app/model/sagas/journal-format.ts'
-import { type Begin, salvageWarnings, timelineName } from '../backup/format.ts'
+import { salvageWarnings, timelineName } from '../backup/format.ts'
 import type { GroupStates } from '../backup/group-states.ts'
 import { keyspacesOf } from '../config/stored-layout.ts'
 import { isCheckpointKey } from '../import/checkpoint.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { printable } from '../text/printable.ts'
+import { findOmissions, type Omitted } from './omissions.ts'
 import { type Row, rowsIn, valueIn } from './rows.ts'
 
 export interface Header {
@@ -24,6 +25,8 @@ export interface Header {
   readonly at: string
   readonly keyspaces: readonly string[]
   readonly warnings: readonly string[]
+  /** [XP7] Missing if nothing was counted. */
+  readonly omitted?: Omitted
 }
 
 interface ActorName {
@@ -57,11 +60,10 @@ export async function* exportLines(
   copies: GroupStates,
   options: ExportOptions = {},
 ): AsyncGenerator<ExportLine> {
-  const { begin } = copies
-  const header = headerOf(begin, options)
-  yield header
   // `join` always uses this cluster name.
-  const isApplication = begin.cluster === 'app'
+  const isApplication = copies.begin.cluster === 'app'
+  const header = headerOf(copies, isApplication, options)
+  yield header
   const isWorkflowEntry = workflowEntryFilter(copies)
   let rows = 0
   for (const { keyspace, key, value, version, clockMs } of rowsIn(copies, header.keyspaces)) {
@@ -100,20 +102,31 @@ export async function writeLines(
   throw new Error('the export has no header or no end marker')
 }
 
-function headerOf(begin: Begin, { keyspaces, warnings = [] }: ExportOptions): Header {
+function headerOf(
+  copies: GroupStates,
+  isApplication: boolean,
+  { keyspaces, warnings = [] }: ExportOptions,
+): Header {
+  const { begin } = copies
   const existing = keyspacesOf(begin.map).toSorted()
   const unknown = keyspaces?.find(name => !existing.includes(name))
   if (unknown !== undefined) {
     throw new Failure(`there is no keyspace "${unknown}": use ${existing.join(', ')}`, exitCode.usage)
   }
+  const selected = existing.filter(name => keyspaces?.includes(name) ?? true)
+  const { omitted, warnings: unfinished } = findOmissions(
+    copies,
+    isApplication && selected.includes(actorKeyspace),
+  )
   return {
     type: 'header',
     format: 1,
     cluster: begin.cluster,
     timeline: timelineName(begin.timeline),
     at: new Date(begin.madeMs).toISOString(),
-    keyspaces: existing.filter(name => keyspaces?.includes(name) ?? true),
-    warnings: [...new Set([...warnings, ...salvageWarnings(begin)])],
+    keyspaces: selected,
+    warnings: [...new Set([...warnings, ...salvageWarnings(begin), ...unfinished])],
+    ...(Object.keys(omitted).length > 0 && { omitted }),
   }
 }
 

@@ -50,6 +50,11 @@ async function act(backup: string | undefined, options: Options): Promise<void> 
   const { output = '-' } = options
   const { header, rows } = await write(output, read(backup, options))
   for (const warning of header.warnings) printError(`warning: ${warning}`)
+  if (header.omitted !== undefined) {
+    const { describeOmitted } = await import('../../export/omissions.ts')
+    const report = isStdout(output) ? printError : print
+    report(`omitted, and kept only by a backup: ${describeOmitted(header.omitted)}`)
+  }
   if (isStdout(output)) return
   const count = `${rows} ${rows === 1 ? 'row' : 'rows'}`
   print(`exported ${count} to ${resolve(output)}, as of ${formatTimestamp(Date.parse(header.at))}`)

@@ -1,0 +1,81 @@
+/** [XP7] Counts what an export leaves out, and warns of the work that an import of it would not continue. */
+import { actorIn, keyspace as actorKeyspace } from '../app/model/actors/keys.ts'
+import { isRow } from '../app/model/actors/row.ts'
+import { isErasureKey } from '../app/model/erasure/marker-format.ts'
+import { onceType } from '../app/model/idempotency/once.ts'
+import { queueType } from '../app/model/queues/queue-actor.ts'
+import { isDeletable } from '../app/model/sagas/journal.ts'
+import { bufferedSignals, decodeJournal } from '../app/model/sagas/journal-format.ts'
+import type { GroupStates } from '../backup/group-states.ts'
+import { counted } from '../text/format.ts'
+import { rowsIn } from './rows.ts'
+
+const nouns = {
+  unfinishedWorkflows: 'unfinished workflow',
+  unfinishedSagas: 'unfinished saga',
+  bufferedSignals: 'buffered signal',
+  unfinishedErasures: 'unfinished erasure',
+  failedRuns: 'failed run',
+  completedRuns: 'completed run',
+  idempotencyRecords: 'idempotency record',
+  queues: 'queue',
+  tokens: 'token',
+} as const
+
+type Kind = keyof typeof nouns
+/** Has no zeros. */
+export type Omitted = Partial<Record<Kind, number>>
+
+const maxNamedTypes = 10
+
+export function findOmissions(
+  copies: GroupStates,
+  hasActors: boolean,
+): { omitted: Omitted; warnings: string[] } {
+  const omitted: Omitted = {}
+  const types = new Set<string>()
+  const add = (kind: Kind, count = 1): void => {
+    if (count > 0) omitted[kind] = (omitted[kind] ?? 0) + count
+  }
+  for (const { key, value } of rowsIn(copies, hasActors ? [actorKeyspace] : [])) {
+    const type = actorIn(key)?.type
+    if (type === undefined || !isRow(value)) continue
+    const kind = kindOf(key, type, value.state as object)
+    if (kind === undefined) add('bufferedSignals', bufferedSignals(value.state as object)?.length ?? 0)
+    else add(kind)
+    if ((kind === 'unfinishedWorkflows' || kind === 'unfinishedSagas') && types.size <= maxNamedTypes)
+      types.add(type)
+  }
+  add('tokens', copies.begin.tokens?.tokens.length ?? 0)
+  return { omitted, warnings: warningsOf(omitted, [...types].sort().fill('…', maxNamedTypes)) }
+}
+
+function kindOf(key: string, type: string, state: object): Kind | undefined {
+  if (isErasureKey(key)) return 'unfinishedErasures'
+  if (type === onceType) return 'idempotencyRecords'
+  if (type === queueType) return 'queues'
+  const journal = decodeJournal(state)
+  if (journal === undefined) return undefined
+  // A row that was written as a plain key can have any shape (AP37).
+  if (!Array.isArray(journal?.steps)) return 'unfinishedSagas'
+  if (isDeletable(journal)) return journal.failure === null ? 'completedRuns' : 'failedRuns'
+  return journal.workflow === undefined ? 'unfinishedSagas' : 'unfinishedWorkflows'
+}
+
+function warningsOf(omitted: Omitted, types: readonly string[]): string[] {
+  const runs = describeOmitted(omitted, ['unfinishedWorkflows', 'unfinishedSagas'])
+  const signals = describeOmitted(omitted, ['bufferedSignals'])
+  const erasures = describeOmitted(omitted, ['unfinishedErasures'])
+  return [
+    runs &&
+      `the export omits ${runs} (${types.join(', ')}). After an import, running, waiting and queued runs neither continue nor compensate: let them finish first, or restore a backup instead`,
+    signals && `the export omits ${signals} for runs that have not started: send each again after an import`,
+    erasures &&
+      `the export omits ${erasures}, but has the rows that are not erased yet: import it with --exclude-tenants`,
+  ].filter(warning => warning !== '')
+}
+
+/** Empty if nothing of these kinds is omitted. */
+export function describeOmitted(omitted: Omitted, kinds = Object.keys(nouns) as Kind[]): string {
+  return kinds.flatMap(kind => (omitted[kind] ? counted(omitted[kind], nouns[kind]) : [])).join(', ')
+}
