@@ -98,8 +98,12 @@ describe('a cluster with TLS', () => {
     ])
   })
 
-  test('[IM1] 120 MB are checked with a heap of 80 MB', async () => {
-    const input = ndjson(numbers(600).map(key => ({ key, value: 'x'.repeat(200_000) })))
+  test.for<[string, (rows: { key: number; value: string }[]) => string]>([
+    ['NDJSON', ndjson],
+    ['a JSON array', JSON.stringify],
+    ['CSV', rows => `key,value\n${rows.map(({ key, value }) => `${key},${value}\n`).join('')}`],
+  ])('[IM1, IM16] 120 MB of %s are checked with a heap of 80 MB', async ([, write]) => {
+    const input = write(numbers(600).map(key => ({ key, value: 'x'.repeat(200_000) })))
     expect(JSON.parse(await succeed([...scoped, '--dry-run'], input))).toMatchObject({ created: 600 })
   })
 })

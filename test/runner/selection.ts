@@ -45,6 +45,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/calls/validated-simulated.test.ts',
   'cluster/src/backup/head/model.test.ts',
   'cluster/src/backup/restore-points.test.ts',
+  'cluster/src/import/round-trip.test.ts',
   'cluster/src/lab/commit.test.ts',
   'cluster/src/lab/deepening.test.ts',
   'cluster/src/lab/replication.test.ts',

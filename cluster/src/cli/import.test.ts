@@ -95,3 +95,12 @@ test('[IM7] a tenant with a pending erasure is rejected', async () => {
   )
   expect([code, err]).toEqual([1, expect.stringContaining('line 2: tenant "gone" is being erased')])
 })
+
+test('[IM15] the type of each column is printed, also in a dry run', async () => {
+  const options = ['--type', 'wallets', '--header', 'id,balance', '--null', 'none', '--json']
+  for (const extra of [['--dry-run'], []]) {
+    const { out, err } = await importInto(source, 'typed\t12.50\n', ...options, ...extra)
+    expect(err).toContain('none is null\ncolumn "id": string (key)\ncolumn "balance": number (definition)\n')
+    expect(JSON.parse(out)).toMatchObject({ created: 1, columns: [{ name: 'id' }, { type: 'number' }] })
+  }
+})

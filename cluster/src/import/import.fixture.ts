@@ -70,6 +70,7 @@ export async function staged(
   const reporter: Reporter = {
     problem: (line, message) => messages.push(`line ${line}: ${message}`),
     warning: message => messages.push(message),
+    note: () => undefined,
     progress: () => undefined,
   }
   const bytes = Readable.from(typeof input === 'string' ? [Buffer.from(input)] : input)

@@ -11,6 +11,8 @@ export type Fields = Readonly<Record<string, unknown>>
 /** A row of the input. `fields` throws `InvalidRow`. */
 export interface InputRow {
   readonly line: number
+  /** The position in a JSON array, from 1. The whole array may be on one line. */
+  readonly element?: number
   fields(): Fields
 }
 
@@ -30,8 +32,15 @@ const binaryFormats: Readonly<Record<string, string>> = {
   '28b52ffd': 'compressed: pipe it through unzstd, and import standard input (-)',
 }
 
-/** Line endings become line feeds. If the first one already is, the text is unchanged, because a cell may contain CR. */
-export async function* decodeInput(bytes: AsyncIterable<Buffer>, encoding?: string): AsyncGenerator<string> {
+/**
+ * Line endings become line feeds. If the first one already is, the text is unchanged, because a cell may contain CR.
+ * The same holds with `keepsReturns`, for a table whose first line is data.
+ */
+export async function* decodeInput(
+  bytes: AsyncIterable<Buffer>,
+  encoding?: string,
+  keepsReturns = false,
+): AsyncGenerator<string> {
   const remedy = 'name its encoding, as in --encoding windows-1252, or save it as UTF-8'
   const decoder = new ChunkDecoder('the input', { encoding, remedy })
   let isFirst = true
@@ -39,7 +48,7 @@ export async function* decodeInput(bytes: AsyncIterable<Buffer>, encoding?: stri
   let firstEnding: string | undefined
   const normalize = (text: string): string => {
     firstEnding ??= /[\r\n]/.exec(text)?.[0]
-    if (firstEnding !== '\r') return text
+    if (keepsReturns || firstEnding !== '\r') return text
     const rest = endedWithReturn && text.startsWith('\n') ? text.slice(1) : text
     if (text !== '') endedWithReturn = text.endsWith('\r')
     return rest.replace(/\r\n?/g, '\n')
@@ -69,11 +78,26 @@ export async function readStart(text: AsyncIterator<string>, length: number): Pr
   return start
 }
 
+/** Yields the lines of each chunk together. `remedy` ends the message about a line that is too long. */
+export async function* readLines(text: AsyncIterable<string>, remedy: string): AsyncGenerator<string[]> {
+  let count = 0
+  let rest = ''
+  for await (const chunk of text) {
+    const lines = chunk.split('\n')
+    lines[0] = rest + lines[0]
+    rest = lines.pop() as string
+    count += lines.length
+    yield lines
+    if (rest.length > maxRowLength)
+      throw invalidInput(`line ${count + 1} exceeds ${maxRowLength >> 20} MiB: ${remedy}`)
+  }
+  if (rest !== '') yield [rest]
+}
+
 /** Yields the rows of each chunk together. Blank lines are ignored. */
 export async function* readNdjson(text: AsyncIterable<string>): AsyncGenerator<InputRow[]> {
   let line = 0
-  let rest = ''
-  const rowsOf = (lines: readonly string[]): InputRow[] => {
+  for await (const lines of readLines(text, 'write one JSON object per line')) {
     const rows: InputRow[] = []
     for (const one of lines) {
       line += 1
@@ -81,20 +105,12 @@ export async function* readNdjson(text: AsyncIterable<string>): AsyncGenerator<I
       const json = one.trim()
       if (json !== '') rows.push({ line, fields: () => parseObject(json) })
     }
-    return rows
+    yield rows
   }
-  for await (const chunk of text) {
-    const lines = chunk.split('\n')
-    lines[0] = rest + lines[0]
-    rest = lines.pop() as string
-    yield rowsOf(lines)
-    if (rest.length > maxRowLength)
-      throw invalidInput(`line ${line + 1} exceeds ${maxRowLength >> 20} MiB: write one JSON object per line`)
-  }
-  yield rowsOf([rest])
 }
 
-function parseObject(text: string): Fields {
+/** Throws `InvalidRow`. */
+export function parseObject(text: string): Fields {
   const value = parseJson(text)
   if (!isFields(value)) throw new InvalidRow(`expected a JSON object, but found ${excerpt(value)}`)
   return value
@@ -108,7 +124,7 @@ export function parseJson(text: string): unknown {
     value = JSON.parse(text)
     rounded = changedInteger(text)
   } catch (error) {
-    throw new InvalidRow(`invalid JSON: ${errorMessage(error).replace(/ \(line 1 column \d+\)/, '')}`)
+    throw new InvalidRow(`invalid JSON: ${errorMessage(error).replace(/ \(line \d+ column \d+\)/, '')}`)
   }
   if (rounded === undefined) return value
   throw new InvalidRow(`${rounded.slice(0, 40)} would be rounded to ${Number(rounded)}: write it as a string`)

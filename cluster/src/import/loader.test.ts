@@ -14,7 +14,12 @@ let real: SocketTarget
 
 beforeAll(async () => {
   member = await startOrders(1, { actors: [Wallet] })
-  const reporter = { problem: () => undefined, warning: () => undefined, progress: () => undefined }
+  const reporter = {
+    problem: () => undefined,
+    warning: () => undefined,
+    note: () => undefined,
+    progress: () => undefined,
+  }
   real = new SocketTarget([member.url], member.token, { timeoutMs: 60_000, reporter })
   await real.open()
 })

@@ -1,4 +1,4 @@
-/** [IM6] Converts rows of plain NDJSON or CSV to keys or actors. */
+/** [IM6] Converts rows of JSON or of a table to keys or actors. */
 import { errorMessage } from '@synod/runtime/errors'
 import type { Json } from '@synod/runtime/protocol'
 import { nanoid } from 'nanoid'
@@ -13,11 +13,11 @@ import { generationLength, type Head } from '../app/model/collections/format.ts'
 import { valueIn } from '../app/model/indexes/index-values.ts'
 import { socketLimits } from '../node/socket/socket-codes.ts'
 import { codeOf } from '../process/failure.ts'
-import type { RowShape } from './csv.ts'
-import type { ColumnType } from './csv-values.ts'
 import { type Fields, findKeyField, invalidInput, missingKeyField } from './input.ts'
 import { checkStoreKey, checkValue, excerpt, type ImportRecord, InvalidRow, type Reporter } from './record.ts'
 import type { Staging } from './staging.ts'
+import type { RowShape } from './table/types.ts'
+import type { ColumnType } from './table/values.ts'
 
 export interface PlainRows extends RowShape {
   /** Throws `InvalidRow`. */

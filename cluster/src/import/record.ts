@@ -44,6 +44,8 @@ export interface Reporter {
   /** A row that cannot be imported. */
   problem(line: number, message: string): void
   warning(message: string): void
+  /** How the input is read. */
+  note(message: string): void
   progress(message: string): void
 }
 

@@ -93,7 +93,6 @@ test.for<[RegExp, string | Buffer[]]>([
   [/^line 2: .*other fields/, '{"key":1,"value":1}\n{"key":2,"value":1,"unit":"kg"}'],
   [/^line 3: the last row looks like totals/, 'id,n\na,1\nTotal,1\n,\n'],
   [/^line 1: invalid JSON/, '# customers\n{"id":1}'],
-  [/JSON array/, '[{"id":1}]'],
   [/truncated: it stops at line 2/, exported.replace(/.*\n$/, '')],
   [/lacks its header/, exported.replace(/.*\n/, '')],
   [/should have 1 rows, but has 0/, exported.replace(/\n.*/, '')],
@@ -179,7 +178,7 @@ test('[IM2] a pending saga request is kept, with a warning', async () => {
 })
 
 test('[IM8] dates that a spreadsheet has reformatted cause a warning', async () => {
-  const { messages } = await staged('id,paidAt,salary,born\na,46023,46023,24.12.1990\n')
+  const { messages } = await staged('id,paidAt,salary,born\na,46023,96023,24.12.1990\n')
   expect(messages).toEqual([
     expect.stringMatching(/paidAt.*day numbers/),
     expect.stringMatching(/born.*regional format/),

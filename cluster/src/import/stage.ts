@@ -4,17 +4,21 @@ import { shopKeyspaces } from '@synod/actors'
 import type { Actor } from '../app/model/actors/definition.ts'
 import { prepend } from '../process/async.ts'
 import { counted } from '../text/format.ts'
-import { type CsvOptions, readCsv } from './csv.ts'
 import { ExportRows, type ExportSelection, isExportLine } from './export-rows.ts'
 import { decodeInput, type Fields, type InputRow, invalidInput, readNdjson, readStart } from './input.ts'
+import { readJsonArray } from './json-array.ts'
 import { ActorRows, keyspaceRows, type PlainRows, recordedActor } from './plain-rows.ts'
 import { describeRecord, InvalidRow, type Reporter, tenantOf } from './record.ts'
+import { Spool } from './spool.ts'
 import type { Staging } from './staging.ts'
+import { readTable, type TableSummary } from './table/read.ts'
+import { type TableOptions, tableFormats } from './table/types.ts'
 import { type Cluster, requireKeyspace } from './target.ts'
 
-export type InputFormat = 'export' | 'ndjson' | 'csv'
+export const inputFormats = ['export', 'ndjson', 'json', ...tableFormats] as const
+export type InputFormat = (typeof inputFormats)[number]
 
-export interface StageOptions extends ExportSelection, CsvOptions {
+export interface StageOptions extends ExportSelection, TableOptions {
   readonly format?: InputFormat | undefined
   readonly encoding?: string | undefined
   readonly value?: string | undefined
@@ -41,6 +45,7 @@ export interface OmittedRows {
 export interface Staged extends OmittedRows {
   /** [IM4] The same for the same text and the same interpretation of it. */
   readonly id: string
+  readonly table?: TableSummary | undefined
 }
 
 /** A check stops after this many, because the cause is probably common to all rows. */
@@ -53,19 +58,34 @@ export async function stage(
   options: StageOptions,
   context: StageContext,
 ): Promise<Staged> {
-  const { keyspaces, type, key, value, delimiter, decimal, columns = [], onDuplicate } = options
+  const {
+    keyspaces,
+    type,
+    key,
+    value,
+    delimiter,
+    decimal,
+    columns = [],
+    onDuplicate,
+    header,
+    nullText,
+  } = options
   const settings = [keyspaces, type, key, value, delimiter, decimal, [...columns], onDuplicate === 'last']
   const digest = createHash('sha256').update(JSON.stringify(settings))
-  const text = digested(decodeInput(bytes, options.encoding), digest)
+  const text = digested(decodeInput(bytes, options.encoding, header !== undefined), digest)
   try {
     const start = await readStart(text, startLength)
     if (start.length < startLength && start.trim() === '') throw invalidInput('the input is empty')
-    const format = options.format ?? detectFormat(start)
-    const omitted =
+    const format = options.format ?? (header ? undefined : detectFormat(start))
+    const result: Omit<Staged, 'id'> =
       format === 'export'
         ? await stageExport(readNdjson(prepend(start, text)), options, context)
         : await stagePlain({ format, start, text }, options, context)
-    return { id: digest.digest('hex').slice(0, 24), ...omitted }
+    const tableFormat = result.table?.format ?? 'csv'
+    // The defaults leave the ID unchanged, so that an import that 0.4.0 started can be resumed.
+    if (tableFormat !== 'csv' || header !== undefined || nullText !== undefined)
+      digest.update(JSON.stringify([tableFormat, header, nullText]))
+    return { id: digest.digest('hex').slice(0, 24), ...result }
   } finally {
     await text.return(undefined)
   }
@@ -78,15 +98,16 @@ async function* digested(text: AsyncIterable<string>, digest: Hash): AsyncGenera
   }
 }
 
-function detectFormat(start: string): InputFormat {
+/** Returns undefined for a table, whose format depends on all its lines. */
+function detectFormat(start: string): InputFormat | undefined {
   const text = start.trimStart()
-  if (/^\[\s*[{\]]/.test(text))
-    throw invalidInput("the input is a JSON array: convert it to one object per line with jq -c '.[]'")
+  // A table may start with a name in brackets.
+  if (/^((#|\/\/|\/\*|```).*\n)*\[(\n|\s*([{\]]|\[?"))/.test(text)) return 'json'
   if (/^\{ *\n/.test(text))
     throw invalidInput('the input is indented JSON: convert it to one object per line with jq -c .')
   // The reader reports the comment.
   if (/^((#|\/\/|```).*\n)+\{/.test(text)) return 'ndjson'
-  if (!text.startsWith('{')) return 'csv'
+  if (!text.startsWith('{')) return undefined
   try {
     return isExportLine(JSON.parse(text.split('\n', 1)[0] as string)) ? 'export' : 'ndjson'
   } catch {
@@ -105,13 +126,13 @@ async function forEachRow(
   let invalid = 0
   let lastLine = 0
   for await (const rows of chunks) {
-    for (const { line, fields } of rows) {
+    for (const { line, element, fields } of rows) {
       lastLine = line
       try {
         add(fields(), line)
       } catch (error) {
         if (!(error instanceof InvalidRow)) throw error
-        reporter.problem(line, error.message)
+        reporter.problem(line, element ? `element ${element}: ${error.message}` : error.message)
         if (++invalid === limit) throw invalidInput(`stopped at line ${line}, after ${invalid} invalid rows`)
       }
     }
@@ -126,20 +147,28 @@ function rejectOptions(options: Readonly<Record<string, unknown>>, input: string
   if (given !== undefined) throw invalidInput(`--${given} does not apply to ${input}`)
 }
 
+function tableFlags({
+  columns,
+  delimiter,
+  decimal,
+  header,
+  nullText,
+}: TableOptions): Record<string, unknown> {
+  return { column: columns, delimiter, decimal, header, null: nullText }
+}
+
 async function stageExport(
   rows: AsyncIterable<InputRow[]>,
   options: StageOptions,
   context: StageContext,
 ): Promise<OmittedRows> {
   const { staging, cluster, reporter } = context
-  const { key, value, columns: column, delimiter, decimal, actor: module, skipInvalid, onDuplicate } = options
+  const { key, value, actor: module, skipInvalid, onDuplicate } = options
   rejectOptions(
     {
       key,
       value,
-      column,
-      delimiter,
-      decimal,
+      ...tableFlags(options),
       module,
       'skip-invalid': skipInvalid,
       'on-duplicate': onDuplicate,
@@ -166,20 +195,33 @@ function newerStates(type: string, version: number, deployed: number): string {
   return `${type} has states of version ${version}, but the application defines version ${deployed}: their calls fail until it is updated`
 }
 
+interface PlainInput {
+  readonly format: Exclude<InputFormat, 'export'> | undefined
+  readonly start: string
+  readonly text: AsyncIterator<string>
+}
+
+async function readPlain(
+  { format, start, text }: PlainInput,
+  options: TableOptions,
+  { staging, reporter }: StageContext,
+): Promise<{ rows: AsyncIterable<InputRow[]>; summary?: TableSummary }> {
+  if (format !== 'ndjson' && format !== 'json')
+    return readTable({ format, start, rest: new Spool(text, staging, reporter) }, options, reporter)
+  rejectOptions(tableFlags(options), format.toUpperCase())
+  return { rows: (format === 'json' ? readJsonArray : readNdjson)(prepend(start, text)) }
+}
+
 async function stagePlain(
-  { format, start, text }: { format: InputFormat; start: string; text: AsyncIterator<string> },
+  input: PlainInput,
   options: StageOptions,
   context: StageContext,
-): Promise<OmittedRows> {
-  const { staging, reporter } = context
-  const { columns: column, delimiter, decimal, onDuplicate = 'fail', skipInvalid, excludedTenants } = options
+): Promise<Omit<Staged, 'id'>> {
+  const { staging } = context
+  const { onDuplicate = 'fail', skipInvalid, excludedTenants } = options
   rejectOptions({ 'source-uptime': options.sourceUptimeMs }, 'plain rows')
-  if (format === 'ndjson') rejectOptions({ column, delimiter, decimal }, 'NDJSON')
   const plain = await plainRowsFor(options, context)
-  const rows =
-    format === 'csv'
-      ? readCsv(start, text, { ...options, shape: plain }, reporter)
-      : readNdjson(prepend(start, text))
+  const { rows, summary } = await readPlain(input, { ...options, shape: plain }, context)
   const omitted = { duplicates: 0, excluded: 0 }
   const limit = skipInvalid ? Number.POSITIVE_INFINITY : maxProblems
   const { invalid } = await forEachRow(rows, context, limit, (fields, line) => {
@@ -202,7 +244,7 @@ async function stagePlain(
     throw invalidInput(
       `the input has ${counted(invalid, 'invalid row')}: correct the input, or add --skip-invalid`,
     )
-  return { invalid, ...omitted }
+  return { invalid, ...omitted, table: summary }
 }
 
 async function plainRowsFor(

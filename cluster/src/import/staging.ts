@@ -15,6 +15,7 @@ const setup = `
   PRAGMA locking_mode = EXCLUSIVE;
   PRAGMA cache_size = -49152;
   BEGIN;
+  CREATE TABLE input (chunk INTEGER PRIMARY KEY, body TEXT);
   CREATE TABLE records (lane INT, key TEXT, hasEntries INT, body TEXT, UNIQUE (lane, key));
   CREATE TABLE entries (owner TEXT, field TEXT, generation TEXT, start INT, body TEXT, UNIQUE (owner, field, generation, start));`
 
@@ -29,6 +30,9 @@ const queries = {
   first: `${selectRecords} ORDER BY rowid LIMIT ?`,
   addEntry: 'INSERT OR IGNORE INTO entries VALUES (?, ?, ?, ?, ?)',
   entry: 'SELECT body FROM entries WHERE owner = ? AND field = ? AND generation = ? AND start = ?',
+  addText: 'INSERT INTO input VALUES (?, ?)',
+  text: 'SELECT body FROM input WHERE chunk = ?',
+  deleteText: 'DELETE FROM input WHERE chunk = ?',
 } as const
 
 /** Of a row and its index entry, besides the key and the body. */
@@ -94,6 +98,24 @@ export class Staging {
   entry(owner: string, { field, generation, index }: EntryPlace): Json | undefined {
     const found = this.#statements.entry.get(owner, field, generation, index) as string | undefined
     return found && JSON.parse(found)
+  }
+
+  /** Keeps a chunk of the input for another pass. */
+  addText(index: number, text: string): void {
+    this.#unreservedBytes += Buffer.byteLength(text)
+    this.#statements.addText.run(index, text)
+  }
+
+  text(index: number): string {
+    return this.#statements.text.get(index) as string
+  }
+
+  /** Returns a chunk, and frees its space for records. */
+  takeText(index: number): string {
+    const text = this.text(index)
+    this.#statements.deleteText.run(index)
+    this.#unreservedBytes -= Buffer.byteLength(text)
+    return text
   }
 
   /** [BU47] Call it regularly while adding. Throws `DiskShortage`. */

@@ -1,15 +1,15 @@
-/** `synod import`: loads an export, NDJSON or CSV into a running cluster or application. */
+/** `synod import`: loads an export, JSON or a table into a running cluster or application. */
 import { createReadStream, readFileSync, statSync } from 'node:fs'
 import { InvalidArgumentError, Option } from 'commander'
 import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
 import { clientNodes } from '../../admin-client/node-routes.ts'
 import { type Counts, totalOf } from '../../import/checkpoint.ts'
-import type { ColumnType } from '../../import/csv-values.ts'
 import { type ConflictPolicy, Loader } from '../../import/loader.ts'
 import { actorRowOf, describeRecord, type ImportRecord, type Reporter } from '../../import/record.ts'
 import { SocketTarget } from '../../import/socket-target.ts'
-import { type OmittedRows, type StageOptions, stage } from '../../import/stage.ts'
+import { inputFormats, type Staged, type StageOptions, stage } from '../../import/stage.ts'
 import { Staging } from '../../import/staging.ts'
+import type { ColumnType } from '../../import/table/values.ts'
 import { codeOf, exitCode, Failure, systemProblem } from '../../process/failure.ts'
 import { decodeText } from '../../process/text-input.ts'
 import { counted } from '../../text/format.ts'
@@ -22,9 +22,18 @@ interface Options
   extends WhereOptions,
     Pick<
       StageOptions,
-      'type' | 'key' | 'value' | 'format' | 'encoding' | 'delimiter' | 'onDuplicate' | 'skipInvalid'
+      | 'type'
+      | 'key'
+      | 'value'
+      | 'format'
+      | 'encoding'
+      | 'delimiter'
+      | 'header'
+      | 'onDuplicate'
+      | 'skipInvalid'
     > {
   readonly keyspace?: readonly string[]
+  readonly null?: string
   readonly module?: string
   readonly column?: ReadonlyMap<string, ColumnType>
   readonly decimal?: 'point' | 'comma'
@@ -44,7 +53,7 @@ export const importData: CommandDefinition = {
     'import accounts.csv --url 3001/_synod --type accounts --module ./actors.ts',
   ],
   define(command) {
-    command.argument('<file>', 'an export, NDJSON or CSV, or - for standard input')
+    command.argument('<file>', 'an export, JSON, CSV or the output of psql or mysql, or - for standard input')
     whereOptions(command)
       .option(
         '--keyspace <names>',
@@ -75,20 +84,34 @@ export const importData: CommandDefinition = {
       )
       .option('--skip-invalid', 'report invalid plain rows, and import the others')
       .option('--exclude-tenants <file>', 'omit the tenants that this file lists, one per line')
-      .addOption(new Option('--format <format>', 'detected by default').choices(['export', 'ndjson', 'csv']))
+      .addOption(new Option('--format <format>', 'detected by default').choices(inputFormats))
       .option(
         '--encoding <name>',
         'for input that is not UTF-8 or UTF-16, such as windows-1252',
         encodingName,
       )
-      .option('--delimiter <character>', 'CSV: one character, or tab (default: detected)', delimiterCharacter)
+      .option(
+        '--delimiter <character>',
+        'tables: one character, or tab (default: detected)',
+        delimiterCharacter,
+      )
       .addOption(
-        new Option('--decimal <mark>', 'CSV: the decimal mark; detected by default').choices([
+        new Option('--decimal <mark>', 'tables: the decimal mark; detected by default').choices([
           'point',
           'comma',
         ]),
       )
-      .option('--column <name=type>', 'CSV: string, number, boolean, json or skip (repeatable)', columnType)
+      .option(
+        '--header <names>',
+        'tables: the comma-separated column names of a file without a header',
+        names => names.split(','),
+      )
+      .option('--null <text>', 'tables: the unquoted cell that means null, such as NULL')
+      .option(
+        '--column <name=type>',
+        'tables: string, number, boolean, json or skip (repeatable)',
+        columnType,
+      )
       .option(
         '--source-uptime <duration>',
         'for timers in an export of release 0.3.0: how long its cluster had run, such as 90d',
@@ -140,6 +163,7 @@ function notify(message: string): void {
 const reporter: Reporter = {
   problem: (line, message) => notify(`line ${line}: ${message}`),
   warning: message => notify(`warning: ${message}`),
+  note: notify,
   progress,
 }
 
@@ -157,7 +181,7 @@ async function act(file: string, options: Options): Promise<void> {
     await target.open()
     staging = new Staging()
     const input = file === '-' ? process.stdin : createReadStream(file)
-    const { id, ...omitted } = await stage(input, settings, { staging, cluster: target, reporter })
+    const { id, ...staged } = await stage(input, settings, { staging, cluster: target, reporter })
     const loader = new Loader(staging, target, { ...retry, id, onConflict: options.onConflict })
     const records = counted(staging.size, 'record')
     if (!options.restart) await loader.resume()
@@ -170,13 +194,13 @@ async function act(file: string, options: Options): Promise<void> {
     endProgress()
     if (options.dryRun) {
       if (!options.json) for (const record of staging.first(previewRecords)) print(preview(record))
-      return printResult(expected, omitted, resumed, options)
+      return printResult(expected, staged, resumed, options)
     }
     effect = () =>
       `at least ${totalOf(loader.counts)} of ${records} done; run the command again${options.restart ? ', without --restart,' : ''} to resume`
     if (options.restart) await loader.deleteCheckpoints()
     // [IM4] A process that is killed before it has reported the result must be able to resume.
-    printResult(await loader.write(), omitted, resumed, options)
+    printResult(await loader.write(), staged, resumed, options)
     effect = () => 'the import is complete, but its checkpoint keys (*~import/#import/*) may remain'
     await loader.deleteCheckpoints()
   } catch (error) {
@@ -196,6 +220,7 @@ async function stageOptions(options: Options): Promise<StageOptions> {
     ...options,
     keyspaces: options.keyspace,
     columns: options.column,
+    nullText: options.null,
     sourceUptimeMs: options.sourceUptime,
     decimal: decimal && (decimal === 'comma' ? ',' : '.'),
     actor: module && type ? (await loadActorModule(module, type)).actor : undefined,
@@ -239,11 +264,16 @@ function preview(record: ImportRecord): string {
   )
 }
 
-function printResult(counts: Counts, omitted: OmittedRows, resumed: number, { json, dryRun }: Options): void {
+function printResult(
+  counts: Counts,
+  { table, ...omitted }: Omit<Staged, 'id'>,
+  resumed: number,
+  { json, dryRun }: Options,
+): void {
   endProgress()
   const records = totalOf(counts)
   if (json) {
-    printJson({ dryRun: dryRun === true, records, ...counts, ...omitted, resumed })
+    printJson({ dryRun: dryRun === true, records, ...counts, ...omitted, resumed, ...table })
     return
   }
   const list = (numbers: object): string =>

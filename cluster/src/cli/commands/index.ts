@@ -260,7 +260,7 @@ export const commands: readonly ListedCommand[] = [
   {
     name: 'import',
     chapter: 'Applications and data',
-    summary: 'load an export, NDJSON or CSV into keyspaces or actors',
+    summary: 'load an export, JSON, CSV or SQL output into keyspaces or actors',
     load: async () => (await import('./import.ts')).importData,
   },
   {

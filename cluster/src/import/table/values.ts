@@ -1,7 +1,7 @@
 /** [IM8] Infers the types of CSV columns, and converts their cells. */
 import { isIPv4 } from 'node:net'
-import { parseJson } from './input.ts'
-import { excerpt, InvalidRow } from './record.ts'
+import { parseJson } from '../input.ts'
+import { excerpt, InvalidRow } from '../record.ts'
 
 export type ColumnType = 'string' | 'number' | 'boolean' | 'json' | 'skip'
 export type DecimalMark = '.' | ','
@@ -24,8 +24,8 @@ const decoration = /[\p{Sc}%()]|^'|-$/gu
 const abbreviated = /^-?\d([.,]\d{1,5})?E\+(1[1-9]|2\d)$/
 const formulaError = /^#(N\/A|REF!|VALUE!|DIV\/0!|NAME\?|NUM!|NULL!|#{4,})$/
 const booleans: ReadonlyMap<string, boolean> = new Map([
-  ...['true', 'yes', '1', 'wahr', 'vrai', 'verdadero'].map(word => [word, true] as const),
-  ...['false', 'no', '0', 'falsch', 'faux', 'falso'].map(word => [word, false] as const),
+  ...['true', 't', 'yes', '1', 'wahr', 'vrai', 'verdadero'].map(word => [word, true] as const),
+  ...['false', 'f', 'no', '0', 'falsch', 'faux', 'falso'].map(word => [word, false] as const),
 ])
 /** `yes` and `1` are read as booleans only in a column that is known to hold them. */
 const booleanWord = /^(true|false|wahr|falsch|vrai|faux|verdadero|falso)$/i
@@ -36,8 +36,8 @@ export function inferType(cells: readonly string[]): ColumnType {
   const mostly = (test: (cell: string) => boolean): boolean => 2 * values.filter(test).length >= values.length
   if (values.length === 0 || values.some(cell => identifier.test(cell))) return 'string'
   if (mostly(isIPv4)) return 'string'
-  if (mostly(cell => booleanWord.test(cell))) return 'boolean'
-  return mostly(cell => marksOf(cell.replace(decoration, '').trim()).length > 0) ? 'number' : 'string'
+  if (mostly(isBooleanWord)) return 'boolean'
+  return mostly(cell => isNumeric(cell.replace(decoration, '').trim())) ? 'number' : 'string'
 }
 
 /** The decimal marks with which the cell is a number. */
@@ -50,28 +50,25 @@ export function inferDecimalMark(cells: readonly string[]): DecimalMark | undefi
   return cells.map(marksOf).find(marks => marks.length === 1)?.[0]
 }
 
-export function isRegionalDate(cell: string): boolean {
-  return /^(\d\d?([./-])\d\d?\2(\d\d){1,2}|\d\d?[ -][a-z]{3}[ -]\d{2,4}|\d{4}\/\d\d?\/\d\d?)(\s|$)/i.test(
-    cell,
-  )
+export function isNumeric(cell: string): boolean {
+  return numberForms['.'].test(cell) || numberForms[','].test(cell)
 }
 
-/** A spreadsheet saves an unformatted date as the days since 1900. Only the column's name distinguishes it from an amount. */
-export function hasSerialDates(name: string, cells: readonly string[]): boolean {
-  const words = name.replace(/([a-z])([A-Z])/g, '$1 $2').replaceAll('_', ' ')
-  const values = cells.filter(cell => cell !== '')
-  return (
-    /\b(date|day|birthday|born|created|updated|joined|opened|expires|since|timestamp)\b| (at|on)$/i.test(
-      words,
-    ) &&
-    values.length > 0 &&
-    values.every(cell => /^[1-6]\d{4}([.,]\d+)?$/.test(cell))
-  )
+/** Whether the cell is a number as programs write it, and a double holds all its digits. */
+export function isExactNumber(cell: string): boolean {
+  if (!/^-?((0|[1-9]\d{0,14})(\.\d+)?|\d(\.\d+)?e[-+]?\d\d?)$/.test(cell)) return false
+  return cell.length <= 15 || !isRounded(Number(cell), significantDigits(cell))
+}
+
+export function isBooleanWord(cell: string): boolean {
+  return booleanWord.test(cell)
 }
 
 export interface CellFormat {
   readonly type: ColumnType
-  readonly source: 'option' | 'definition' | 'inferred'
+  readonly source: 'option' | 'key' | 'definition' | 'quoted' | 'inferred'
+  /** No spreadsheet has changed the cells. */
+  readonly isFromDatabase: boolean
   readonly decimal: DecimalMark | undefined
   /** Only other columns suggest `decimal`, and the delimiter suggests the other mark. */
   readonly isDecimalUncertain: boolean
@@ -81,6 +78,7 @@ export interface CellFormat {
 /** Returns undefined for an empty cell that is not text. Throws `InvalidRow`. */
 export function convertCell(cell: string, format: CellFormat): unknown {
   const { type, source } = format
+  if (type === 'string' && format.isFromDatabase) return cell
   if (source !== 'option') rejectLostValue(cell)
   // Programs write ="007" to keep a spreadsheet from dropping the zeros.
   if (type === 'string') return /^="([^"]*)"$/.exec(cell)?.[1] ?? cell
