@@ -199,6 +199,12 @@ export class Claim {
 
   async #decide(): Promise<Action> {
     const { head } = this
+    const { isEmpty, hasPeers, timeline } = this.#ports.data()
+    // Such a member may yet discard its backup, and receive the data of its peers.
+    if (!isEmpty && hasPeers && timeline === undefined) {
+      this.state = 'unknown'
+      return 'verify'
+    }
     let action = decide(head, this.#candidate(), this.activity)
     if (action === 'verify') {
       const standing = await this.#ports.verify(head)
@@ -208,9 +214,7 @@ export class Claim {
     if (action === 'verify') return action
     this.state = action
     if (action !== 'hold') this.#renewedAt = undefined
-    // The role describes data, which an empty member may yet receive from its peers.
-    const { isEmpty, hasPeers, timeline } = this.#ports.data()
-    if (isEmpty || (hasPeers && timeline === undefined)) return action
+    if (isEmpty) return action
     if (action === 'hold') this.#save({ role: 'current' })
     if (action === 'side') this.#save({ role: 'side' })
     return action
