@@ -8,11 +8,18 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
-import { actor, type Joined, type JoinOptions, join as joinCluster } from '../../cluster/src/app/index.ts'
+import {
+  actor,
+  type Joined,
+  type JoinOptions,
+  join as joinCluster,
+  workflow,
+} from '../../cluster/src/app/index.ts'
 import { SegmentedLog } from '../../cluster/src/backup/archive-log.ts'
 import { catalogOf, findRestorePoint, rangesIn } from '../../cluster/src/backup/catalog.ts'
 import { readBackup, writeBackup } from '../../cluster/src/backup/file.ts'
 import { type Begin, encodeFrame } from '../../cluster/src/backup/format.ts'
+import { HeadLog } from '../../cluster/src/backup/head/head-log.ts'
 import { BackupFolder } from '../../cluster/src/backup/scheduled/folder.ts'
 import { IsolatedFs } from '../../cluster/src/backup/scheduled/isolated-fs.ts'
 import { removeBackup, uniqueName } from '../../cluster/src/backup/segments.ts'
@@ -145,6 +152,38 @@ test('[HD11] a replacement that starts too early has the last writes of the old 
   await add(old)
   await old.leave()
   expect(await add(await replacement)).toBe(2)
+})
+
+test('[HD15] a handover repeats no running step, and the old process resumes if its replacement fails', async () => {
+  const calls: string[] = []
+  const isAsked = async () =>
+    (await new HeadLog(bucket, folder, 'app', console.warn).read()).successor !== undefined
+  const Mail = workflow({
+    type: 'mails',
+    async run(ctx, { to }: { to: string }) {
+      await ctx.step(
+        'send',
+        async () => {
+          calls.push(to)
+          await until('a replacement has asked', isAsked)
+          await nextRestorePoint()
+          return to
+        },
+        { timeoutMs: 120_000 },
+      )
+    },
+  })
+  const backup = { folder, encryption, momentsMs: 1_000, handover: true }
+  const options = { restore: folder, identity, backup, sagas: [Mail], drainMs: 120_000 }
+  const old = await start(options)
+  await nextRestorePoint()
+  await expect(start({ ...options, identity: undefined })).rejects.toThrow('is encrypted')
+  await until('the old process serves again', async () => (await add(old)) > 0)
+  const first = Promise.allSettled([old.run(Mail, 'welcome', { to: 'customer' })])
+  await until('the step runs', () => calls.length > 0)
+  await (await start(options)).run(Mail, 'welcome', { to: 'customer' })
+  await first
+  expect(calls).toEqual(['customer'])
 })
 
 test('[HD5] a point in time that was left in the configuration is not restored twice', async () => {

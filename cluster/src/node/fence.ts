@@ -11,6 +11,8 @@ export type FenceCondition = () => string | undefined
 type Level = 'info' | 'error'
 
 export class Fence {
+  /** Precedes a planned closure. An application replaces it, to finish its running steps. Returns a function that resumes. */
+  drain: () => Promise<() => void> = async () => () => undefined
   readonly #log: Log
   readonly #conditions: { readonly check: FenceCondition; readonly level: Level }[] = []
   #permanentReason: string | undefined

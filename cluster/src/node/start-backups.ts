@@ -219,6 +219,7 @@ function attachWriter(
   const writer = new ActiveWriter(prefix, {
     scheduler,
     lastSlots: () => lastSlots(actors),
+    drain: () => fence.drain(),
     backUpTo: url => source.writeTo(url),
   })
   fence.addCondition(() => writer.handoverReason, 'info')

@@ -243,6 +243,7 @@ export class Member {
       onReplaced: () => void this.#checkInitialStates(),
     })
     attachAdmin(calls, app)
+    fence.drain = () => app.wiring.engine.suspend()
     const clients = new ClientService({
       ...shared,
       node,

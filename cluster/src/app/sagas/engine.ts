@@ -89,6 +89,7 @@ export class SagaEngine {
     { readonly client: JournalClient; readonly ended: Promise<void>; next?: Assignment }
   >()
   #shutdownMs = Number.POSITIVE_INFINITY
+  #isLeaving = false
   #hasStopped = false
 
   constructor(registry: Registry, ports: SagaEnginePorts) {
@@ -299,8 +300,23 @@ export class SagaEngine {
     this.#workers.set(row, { client, ended })
   }
 
+  /** Lets running calls end as at a shutdown, so that a handover does not repeat them. Returns a function that resumes. */
+  async suspend(): Promise<() => void> {
+    const { drainMs } = this.#settings
+    this.#shutdownMs = Math.min(this.#shutdownMs, this.#ports.environment.nowMs() + drainMs)
+    for (const { client } of this.#workers.values()) client.wake()
+    await this.#waitAtMost(
+      drainMs + shutdown.commitMs,
+      Array.from(this.#workers.values(), ({ ended }) => ended),
+    )
+    return () => {
+      if (!this.#isLeaving) this.#shutdownMs = Number.POSITIVE_INFINITY
+    }
+  }
+
   /** [SG10] The part of `drainMs` during which the rest of the application keeps running. Undefined if there is none. */
   drain(): Promise<void> | undefined {
+    this.#isLeaving = true
     const { drainMs } = this.#settings
     if (drainMs <= defaultDrainMs) return undefined
     this.#shutdownMs = this.#ports.environment.nowMs() + drainMs

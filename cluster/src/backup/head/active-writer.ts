@@ -14,6 +14,8 @@ export interface WriterPorts {
   scheduler(): BackupScheduler
   /** By group: the last slot that this node or a connected peer has applied. */
   lastSlots(): Promise<Point['slots']>
+  /** Finishes the running steps of an application, and starts no more until the result is called. */
+  drain(): Promise<() => void>
   /** Takes a full backup under a prefix. */
   backUpTo(url: string): Promise<void>
 }
@@ -30,6 +32,8 @@ export class ActiveWriter implements HeadPorts {
   #stored: Pick<Point, 'slots' | 'atMs'> = { slots: {}, atMs: Date.now() }
   /** Set from the request of a successor until this process serves again. */
   #handover: Promise<void> | undefined
+  /** Set when a handover has drained the application. */
+  #resume: (() => void) | undefined
   #hasHandedOver = false
   /** Set while another writer has displaced this one. Resolves to the report of a loss, if there was one. */
   #displacement: Promise<string | undefined> | undefined
@@ -53,7 +57,7 @@ export class ActiveWriter implements HeadPorts {
   }
 
   get handoverReason(): string | undefined {
-    return this.#handover && 'this process has handed its data over to its replacement'
+    return this.#resume && 'this process has handed its data over to its replacement'
   }
 
   /** Why the node must not serve, other than a handover. */
@@ -190,16 +194,14 @@ export class ActiveWriter implements HeadPorts {
     if (claim.state !== 'hold' || this.#isStopping) return
     this.#displacement = undefined
     this.#staleMessage = ''
-    if (this.#hasHandedOver) this.#handover = undefined
-    this.#hasHandedOver = false
+    if (this.#hasHandedOver) this.#endHandover()
     if (claim.head.successor !== undefined && !data.hasPeers) this.#handover ??= this.#handOver()
   }
 
   async #handOver(): Promise<void> {
     const { claim, options } = this.#prefix
     try {
-      // The fence closes when the caller has stored this promise.
-      await sleep(0)
+      this.#resume = await this.#ports.drain()
       if (await this.#flush(true)) {
         await claim.release(true, () => {
           this.#hasHandedOver = true
@@ -211,8 +213,15 @@ export class ActiveWriter implements HeadPorts {
     } catch (error) {
       options.log('error', 'the handover has failed', { why: errorMessage(error) })
     } finally {
-      if (!this.#hasHandedOver) this.#handover = undefined
+      if (!this.#hasHandedOver) this.#endHandover()
     }
+  }
+
+  #endHandover(): void {
+    this.#resume?.()
+    this.#resume = undefined
+    this.#handover = undefined
+    this.#hasHandedOver = false
   }
 
   async #reportDisplacement(): Promise<string | undefined> {
