@@ -121,13 +121,13 @@ async function runSequence(seed: string, patches: readonly Patch[] = []): Promis
   platform.options = { ...platform.options, backup: { ...platform.options.backup, handover: true } }
   let machine = await platform.write(platform.launch())
   for (const [name, operation] of random.shuffle(Object.entries(operations))) {
-    const fault = random.pick([undefined, 'slow', 'lose-response'] as const)
+    const fault = random.pick(['normal', 'slow', 'lose-response'] as const)
     // Signatures tolerate 15 minutes.
     platform.clockOffsetMs = random.pick([0, -600_000, 600_000])
-    console.log(`${name}; network: ${fault ?? 'normal'}; clock: ${platform.clockOffsetMs} ms`)
+    console.log(`${name}; network: ${fault}; clock: ${platform.clockOffsetMs} ms`)
     minio.fault = ({ method, headers }) => {
       if (cutOff && headers['user-agent']?.includes(cutOff.name)) return 'reset'
-      return method === 'PUT' && network.chance(0.2) ? fault : undefined
+      return fault !== 'normal' && method === 'PUT' && network.chance(0.2) ? fault : undefined
     }
     machine = await platform.write(await operation(platform, machine, random))
   }
