@@ -1,5 +1,6 @@
 /** [BU50] Syncs a large file while it is written, so that the final sync has little left to wait for. */
 import { open } from 'node:fs/promises'
+import { syncHandle } from '@synod/runtime/fsync'
 
 const defaultStepBytes = 32 << 20
 
@@ -43,7 +44,7 @@ export class BackgroundSync {
 export async function syncFile(path: string): Promise<void> {
   const handle = await open(path, 'r+')
   try {
-    await handle.sync()
+    await syncHandle(handle)
   } catch (error) {
     // Node.js names no path for a descriptor, so a restore would seem to blame the backup.
     if (error instanceof Error) error.message += ` '${path}'`

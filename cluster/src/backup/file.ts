@@ -5,6 +5,7 @@ import { type FileHandle, open, readdir, readlink, realpath, rename, rm, stat } 
 import { hostname } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
 import { crc32 } from 'node:zlib'
+import { syncHandle } from '@synod/runtime/fsync'
 import { freeBuffer } from '@synod/runtime/protocol'
 import { isBucket } from '../config/backup.ts'
 import { abortable } from '../process/async.ts'
@@ -226,7 +227,8 @@ export async function writeOutput<Piece, Result>(
   const next = () => abortable(() => source.next(), signal)
   const fill = async (handle: FileHandle, space?: DiskReservation) => {
     const kind = await handle.stat()
-    const sync = kind.isFile() || kind.isBlockDevice() ? new BackgroundSync(() => handle.sync()) : undefined
+    const sync =
+      kind.isFile() || kind.isBlockDevice() ? new BackgroundSync(() => syncHandle(handle)) : undefined
     const written = await send({ [Symbol.asyncIterator]: () => ({ next }) }, async bytes => {
       await space?.take(bytes.length)
       // `writeFile` would split it into calls of 512 KiB.
@@ -267,7 +269,7 @@ async function replace<Result>(
     await abortable(async () => check?.(draft), signal)
     await rename(draft, file)
     // Windows cannot sync a directory.
-    if (process.platform !== 'win32') await withHandle(folder, 'r', handle => handle.sync())
+    if (process.platform !== 'win32') await withHandle(folder, 'r', syncHandle)
     return written
   } catch (error) {
     await rm(draft, { force: true })

@@ -1,7 +1,7 @@
 /** Writes the stores from which the nodes of a new cluster start (SPEC.md, BU5 and BU40). */
 
 import { randomUUID } from 'node:crypto'
-import { closeSync, constants, existsSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync } from 'node:fs'
+import { closeSync, constants, existsSync, mkdirSync, openSync, renameSync, rmSync } from 'node:fs'
 import { copyFile, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import {
@@ -16,6 +16,7 @@ import {
   restoredRow,
   type ShardMap,
 } from '@synod/actors'
+import { syncDescriptor } from '@synod/runtime/fsync'
 import {
   newestClusterVersion,
   openSqlite,
@@ -220,7 +221,7 @@ function installGroup(
   }
   const descriptor = openSync(path, 'r+')
   try {
-    fsyncSync(descriptor)
+    syncDescriptor(descriptor)
   } finally {
     closeSync(descriptor)
   }

@@ -15,11 +15,16 @@ const projectBin = /[\\/]node_modules[\\/]\.bin$/
 
 export function pnpmIn(
   { npm_execpath = '', PATH = '' }: Environment,
-  exists: (path: string) => boolean = existsSync,
+  exists: (path: string) => boolean = isVisible,
 ): string {
   // Programs that npx downloaded, and the project's own pnpm, are on the PATH only while npx runs.
   const folders = PATH.split(delimiter).filter(folder => !npxCache.test(folder) && !projectBin.test(folder))
   return npxCache.test(npm_execpath) || !isIn(folders, 'pnpm', exists) ? 'npx -y pnpm' : 'pnpm'
+}
+
+/** Under `node --permission`, `existsSync` throws for a path that the process may not read. */
+function isVisible(path: string): boolean {
+  return process.permission?.has('fs.read', path) !== false && existsSync(path)
 }
 
 function isIn(folders: readonly string[], program: string, exists: (path: string) => boolean): boolean {
@@ -28,7 +33,7 @@ function isIn(folders: readonly string[], program: string, exists: (path: string
 }
 
 /** `synod`, or the way to it in a project that has the package `synod-cli`. Never from the registry. */
-export function synodIn({ PATH = '' }: Environment, exists: (path: string) => boolean = existsSync): string {
+export function synodIn({ PATH = '' }: Environment, exists: (path: string) => boolean = isVisible): string {
   const folders = PATH.split(delimiter).filter(folder => !projectBin.test(folder))
   return isIn(folders, 'synod', exists) ? 'synod' : 'npx --no-install synod'
 }

@@ -2,11 +2,12 @@
  * Small files that a start depends on. After a power failure they have the old content or the new one, never none.
  */
 
-import { linkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { linkSync, renameSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { withBallast } from '@synod/runtime/ballast'
 import { withSpareDescriptors } from '@synod/runtime/descriptors'
 import { isOutOfSpace } from '@synod/runtime/disk-space'
+import { writeAndSync } from '@synod/runtime/fsync'
 import { syncFolder } from '@synod/runtime/sync-folders'
 
 /** Writes a file that only this user can read. It is durable when this returns. */
@@ -30,9 +31,7 @@ export function createDurably(path: string, text: string): void {
 function draft(path: string, text: string): string {
   const written = `${path}.${process.pid}`
   try {
-    withBallast(dirname(path), () =>
-      withSpareDescriptors(() => writeFileSync(written, text, { mode: 0o600, flush: true })),
-    )
+    withBallast(dirname(path), () => withSpareDescriptors(() => writeAndSync(written, text)))
   } catch (error) {
     if (isOutOfSpace(error)) rmSync(written, { force: true })
     throw error

@@ -95,6 +95,7 @@ interface PsEntry {
 
 /** Undefined if the process is gone, or `ps` is unavailable. */
 function askPs(pid: number): PsEntry | undefined {
+  if (process.permission?.has('child') === false) return undefined
   const { stdout } = spawnSync(
     'ps',
     ['-ww', '-o', 'stat=', '-o', 'ppid=', '-o', 'lstart=', '-o', 'args=', '-p', String(pid)],

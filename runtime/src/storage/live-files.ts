@@ -7,7 +7,6 @@ import {
   constants,
   existsSync,
   fstatSync,
-  fsyncSync,
   ftruncateSync,
   openSync,
   readSync,
@@ -19,6 +18,7 @@ import {
 import { dirname, resolve } from 'node:path'
 import Database from 'better-sqlite3'
 import { withSpareDescriptors } from './descriptors.ts'
+import { syncDescriptor } from './fsync.ts'
 import { isSqliteError } from './sqlite/error.ts'
 import { type Identity, StorageError } from './storage.ts'
 import { syncFolder } from './sync-folders.ts'
@@ -197,7 +197,7 @@ function saveCopy(source: number, path: string): void {
       read = readSync(source, chunk, 0, chunk.length, at)
       writeFileSync(target, chunk.subarray(0, read))
     }
-    fsyncSync(target)
+    syncDescriptor(target)
     renameSync(partial, path)
   } finally {
     closeSync(target)

@@ -1,19 +1,11 @@
 /** [ST27] The state files inside a backup of `node.db`, and their extraction at its first open. */
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
+import { closeSync, existsSync, openSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import type { Database } from 'better-sqlite3'
 import { parseBlocks, streamStart } from '../state-files/block-stream.ts'
 import { stateFolder } from '../state-files/sqlite/lifecycle.ts'
 import { openStateFile } from '../state-files/sqlite/standalone.ts'
+import { syncDescriptor, writeAndSync } from './fsync.ts'
 import { setAsideStateFiles, stateFilePaths } from './orphaned-state.ts'
 import { StorageError } from './storage.ts'
 import { syncFolder } from './sync-folders.ts'
@@ -82,7 +74,7 @@ function extractAll(database: Database, staging: string, id: string): void {
   rmSync(staging, { recursive: true, force: true })
   for (const name of database.prepare<[], string>('SELECT DISTINCT file FROM packed_chunks').pluck().all())
     extract(database, name, join(staging, basename(name)))
-  writeFileSync(join(staging, stampName), id, { mode: 0o600, flush: true })
+  writeAndSync(join(staging, stampName), id)
   syncFolder(staging)
 }
 
@@ -100,7 +92,7 @@ function extract(database: Database, name: string, path: string): void {
   }
   const descriptor = openSync(path, 'r+')
   try {
-    fsyncSync(descriptor)
+    syncDescriptor(descriptor)
   } finally {
     closeSync(descriptor)
   }

@@ -1,7 +1,8 @@
 /** Makes the names of files and folders durable. */
-import { closeSync, fsyncSync, openSync } from 'node:fs'
+import { closeSync, openSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { withSpareDescriptors } from './descriptors.ts'
+import { syncDescriptor } from './fsync.ts'
 
 /** From the innermost folder up to `last`. */
 export function syncFolders(innermost: string, last: string): void {
@@ -16,7 +17,7 @@ export function syncFolder(folder: string): void {
   if (process.platform === 'win32') return
   const descriptor = withSpareDescriptors(() => openSync(folder, 'r'))
   try {
-    fsyncSync(descriptor)
+    syncDescriptor(descriptor)
   } finally {
     closeSync(descriptor)
   }

@@ -42,8 +42,21 @@ async function withFile(path, flags, use) {
   const handle = await fs.open(path, flags)
   try { return await use(handle) } finally { await handle.close() }
 }
+// [ST90] This process inherits the permission model, under which only a thread may be able to flush.
+const threadProgram = "process.getBuiltinModule('worker_threads').parentPort.on('message', ({ fd, port }) =>" +
+  "process.getBuiltinModule('fs').fsync(fd, error => port.postMessage(error && { message: error.message, code: error.code })))"
+let thread
+const flush = (handle, method) => handle[method]().catch(async error => {
+  if (error.code !== 'ERR_ACCESS_DENIED') throw error
+  thread ??= new (process.getBuiltinModule('worker_threads').Worker)(threadProgram, { eval: true, execArgv: [], env: {} })
+  const { port1, port2 } = new MessageChannel()
+  thread.postMessage({ fd: handle.fd, port: port2 }, [port2])
+  const failure = await new Promise(resolve => port1.once('message', resolve))
+  port1.close()
+  if (failure) throw failure
+})
 const syncParent = path =>
-  withFile(dirname(path), 'r', handle => handle.sync()).catch(ignore('EINVAL', 'ENOTSUP', 'EPERM'))
+  withFile(dirname(path), 'r', handle => flush(handle, 'sync')).catch(ignore('EINVAL', 'ENOTSUP', 'EPERM'))
 const operations = {
   async mkdir(folder) {
     if (await fs.stat(folder).catch(ignore('ENOENT'))) return
@@ -81,7 +94,7 @@ const operations = {
   append: (file, expectedSize, bytes) => withFile(file, O_WRONLY | O_APPEND, async handle => {
     if ((await handle.stat()).size !== expectedSize) return false
     await handle.appendFile(bytes)
-    await handle.datasync()
+    await flush(handle, 'datasync')
     return true
   }),
   truncate: fs.truncate,

@@ -12,12 +12,12 @@ import {
   renameSync,
   rmSync,
   statSync,
-  writeFileSync,
 } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import Sqlite from 'better-sqlite3'
 import type { ActorId } from '../../address.ts'
 import { hasFreeDescriptors, withSpareDescriptors } from '../../storage/descriptors.ts'
+import { writeAndSync } from '../../storage/fsync.ts'
 import { restrictToOwner } from '../../storage/private-files.ts'
 import { syncFolder, syncFolders } from '../../storage/sync-folders.ts'
 import { holeOf, rewriteWal } from '../../storage/wal/rewrite.ts'
@@ -79,7 +79,7 @@ export function createFile(path: string): void {
   // A previous write-ahead log must not reappear beside the new file.
   syncFolders(folder, dirname(firstCreated ?? folder))
   const image = emptyImage().fill(walVersion, versionOffset, versionOffset + 2)
-  writeFileSync(`${path}-new`, image, { mode: 0o600, flush: true })
+  writeAndSync(`${path}-new`, image)
   renameSync(`${path}-new`, path)
   syncFolder(folder)
 }

@@ -8,6 +8,7 @@ import { parseBlocks, streamStart } from '../../state-files/block-stream.ts'
 import { ownerOfStateFile, stateFolder } from '../../state-files/sqlite/lifecycle.ts'
 import type { StateDirectory } from '../../state-files/sqlite/state-files.ts'
 import type { BlockStream } from '../../state-files/state-files.ts'
+import { syncHandle } from '../fsync.ts'
 import { stateFilePaths } from '../orphaned-state.ts'
 import { createPackedState, packedChunks } from '../packed-state.ts'
 import { StorageError } from '../storage.ts'
@@ -45,7 +46,7 @@ export async function writeBackup(source: BackupSource, path: string): Promise<v
       await setTimeout(firstPauseMs * 2 ** attempt)
     }
     const handle = await open(partial, 'r+')
-    await handle.sync().finally(() => handle.close())
+    await syncHandle(handle).finally(() => handle.close())
     renameSync(partial, path)
     syncFolder(dirname(path))
   } catch (error) {

@@ -2,18 +2,10 @@
  * [ST51] `node.commit` records the last durable turn outside the write-ahead log, because SQLite takes a damaged log for
  * a shorter one. It is written after the commit, so it is a lower bound whenever it reaches the disk.
  */
-import {
-  closeSync,
-  constants,
-  fdatasync,
-  fstatSync,
-  openSync,
-  readFileSync,
-  statSync,
-  writeSync,
-} from 'node:fs'
+import { closeSync, constants, fstatSync, openSync, readFileSync, statSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
+import { syncData } from '../fsync.ts'
 import type { Identity } from '../storage.ts'
 
 /** `contended`: another program took the log away during commits, and may not have seen the last ones. */
@@ -91,7 +83,7 @@ export class CommitMarker {
     if (!this.#isDirty || this.#isSyncing) return
     this.#isDirty = false
     this.#isSyncing = true
-    fdatasync(this.descriptor, error => {
+    syncData(this.descriptor, error => {
       this.#isSyncing = false
       if (error) this.#isDirty = true
       if (this.#isClosed) closeSync(this.descriptor)

@@ -7,17 +7,16 @@ import {
   closeSync,
   existsSync,
   fstatSync,
-  fsyncSync,
   ftruncateSync,
   openSync,
   readSync,
   renameSync,
   rmSync,
   statfsSync,
-  writeFileSync,
   writeSync,
 } from 'node:fs'
 import { dirname } from 'node:path'
+import { syncDescriptor, writeAndSync } from '../fsync.ts'
 import { syncFolders } from '../sync-folders.ts'
 import { Frames, frameHeaderBytes, headerBytes, readHeader } from './format.ts'
 
@@ -28,7 +27,7 @@ export const holeOf = (file: string): string => `${file}.hole`
 
 export function recordHole(file: string): void {
   // It is empty, so that a full disk can store it.
-  writeFileSync(holeOf(file), '', { mode: 0o600, flush: true })
+  writeAndSync(holeOf(file), '')
   syncFolders(dirname(file), dirname(file))
 }
 
@@ -84,7 +83,7 @@ function copyPrefix(from: number, to: number, bytes: number): void {
     at += writeSync(to, chunk, 0, read, at)
   }
   ftruncateSync(to, bytes)
-  fsyncSync(to)
+  syncDescriptor(to)
 }
 
 /** Whether the log has corruption that neither a crash nor a copy of a running node explains. */

@@ -4,9 +4,10 @@
  * start after each checkpoint. So only the first megabytes matter: those of a node that has just started, when it has
  * most to catch up with.
  */
-import { closeSync, fstatSync, fsyncSync, openSync, writeSync } from 'node:fs'
+import { closeSync, fstatSync, openSync, writeSync } from 'node:fs'
 import { withSpareDescriptors } from '../descriptors.ts'
 import { freeBytesAt, lowDiskBytes } from '../disk-space.ts'
+import { syncDescriptor } from '../fsync.ts'
 
 /** Linux caches a file in units as large as its first writes, and each commit then goes through a whole unit. */
 const chunk = Buffer.alloc(16 << 10)
@@ -23,7 +24,7 @@ export function reserveWal(file: string, bytes: number): void {
     let size = fstatSync(descriptor).size
     if (size >= bytes) return
     while (size < bytes) size += writeSync(descriptor, chunk, 0, Math.min(chunk.length, bytes - size), size)
-    fsyncSync(descriptor)
+    syncDescriptor(descriptor)
   } catch (error) {
     // The store works without the reserved space. If the disk is full, the first commit that needs more space will
     // report it.
