@@ -53,6 +53,7 @@ export async function startMinio(): Promise<Minio> {
       HOME: folder,
       MINIO_ROOT_USER: env.AWS_ACCESS_KEY_ID,
       MINIO_ROOT_PASSWORD: env.AWS_SECRET_ACCESS_KEY,
+      MINIO_KMS_SECRET_KEY: `backups:${randomBytes(32).toString('base64')}`,
       MINIO_UPDATE: 'off',
       MINIO_CALLHOME_ENABLE: 'off',
       MINIO_BROWSER: 'off',

@@ -36,6 +36,7 @@ export async function sendBackup(
 
 interface EncodedBackup {
   readonly isEncrypted: boolean
+  readonly estimatedBytes: number | undefined
   send(write: Write): Promise<void>
   /** Call it once, after `send`. */
   written(): Written
@@ -73,6 +74,7 @@ export async function encodeBackup(
   }
   return {
     isEncrypted: recipients !== undefined,
+    estimatedBytes: begin.estimatedBytes,
     async send(write) {
       try {
         for await (const part of recipients ? encrypt(plaintext(), recipients, label) : plaintext()) {

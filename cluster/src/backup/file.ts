@@ -175,7 +175,7 @@ async function writeObject(
   const next = () => abortable(() => source.next(), signal)
   try {
     const backup = await encodeBackup({ [Symbol.asyncIterator]: () => ({ next }) }, options, target)
-    const url = await uploadBackup(target, backup.isEncrypted, backup.send, signal)
+    const url = await uploadBackup(target, backup.isEncrypted, backup.send, signal, backup.estimatedBytes)
     return { ...backup.written(), url }
   } finally {
     const closed = Promise.allSettled([source.return?.()])

@@ -15,6 +15,7 @@ export async function uploadBackup(
   isEncrypted: boolean,
   fill: (write: Write) => Promise<void>,
   signal: AbortSignal | undefined,
+  estimatedBytes?: number,
 ): Promise<string> {
   const file = namesObject(url) ? url : within(url, `manual.${uniqueName(Date.now(), isEncrypted)}`)
   const folder = dirname(file)
@@ -35,6 +36,7 @@ export async function uploadBackup(
       .write({
         name: () => file,
         draft,
+        estimatedBytes,
         fill: write =>
           fill(bytes => {
             hash.update(bytes)

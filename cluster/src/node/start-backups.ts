@@ -22,6 +22,7 @@ import { tickMs } from '../backup/scheduled/schedule.ts'
 import { BackupScheduler, type BackupStatus } from '../backup/scheduled/scheduler.ts'
 import { savedTokens, securityOf } from '../backup/security.ts'
 import { BackupSource } from '../backup/source.ts'
+import { serverEncryption } from '../backup/storage/server-encryption.ts'
 import { isBucket, recipientsOf } from '../config/backup.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { readLayout, storeFacts } from '../config/stored-layout.ts'
@@ -54,7 +55,11 @@ const localStatusTimeoutMs = 30_000
 export async function createBackupFolder({ backup }: NodeConfig, log: Log): Promise<void> {
   if (backup === undefined) return
   await checkRecipients(recipientsOf(backup.encryption))
-  if (isBucket(backup.folder)) return
+  if (isBucket(backup.folder)) {
+    // [BU136] An invalid setting stops the node before it has opened its data.
+    serverEncryption()
+    return
+  }
   const fs = new IsolatedFs(createTimeoutMs)
   // Nothing else may be keeping the event loop alive yet.
   const keepAlive = setInterval(() => undefined, createTimeoutMs)

@@ -1,8 +1,10 @@
-/** Backups in S3 or a compatible object store (../SPEC.md, BU80 to BU86, and BU130 to BU136). */
+/** Backups in S3 or a compatible object store (../SPEC.md, BU80 to BU86, and BU130 to BU137). */
 import { dirname } from 'node:path/posix'
 import { codeOf } from '../../process/failure.ts'
+import { partBytes } from './part-size.ts'
 import { firstObject, listFolder } from './s3-listing.ts'
 import { type RequestLimits, S3Requests } from './s3-requests.ts'
+import { serverEncryption, warnIfUnconfirmed } from './server-encryption.ts'
 import {
   type BackupStorage,
   BlockWriter,
@@ -17,9 +19,7 @@ import {
 /** Small, for readers of a header. */
 const firstRangeBytes = 256 << 10
 const rangeBytes = 8 << 20
-const firstPartBytes = 8 << 20
-/** An upload has at most 10,000 parts, so their size doubles after this many. That allows 484 GiB. */
-const partsPerSize = 2_000
+const draftRefreshMs = 60_000
 /** A server may take minutes to assemble an object. Each part extends the timeout as this many bytes would. */
 const assemblyBytesPerPart = 50_000
 
@@ -31,6 +31,7 @@ export interface UploadRecord {
 
 export class Bucket implements BackupStorage {
   readonly #requests: S3Requests
+  readonly #encryption = serverEncryption()
   /** Undefined until the probe or a rejected condition has shown it. */
   #hasConditionalWrites: boolean | undefined
   #probe: Promise<boolean> | undefined
@@ -87,21 +88,21 @@ export class Bucket implements BackupStorage {
     }
   }
 
-  async write({ name, draft, fill, check }: NewFile): Promise<string> {
+  async write({ name, draft, estimatedBytes, fill, check }: NewFile): Promise<string> {
     const file = name(0)
     const parts: { PartNumber: number; ETag: string | undefined }[] = []
     let upload: UploadRecord | undefined
     const sendPart: Write = async bytes => {
       upload ??= await this.#startUpload(file)
-      // [BU25] Other nodes remove a draft that has stopped changing.
-      await this.#put(draft, Buffer.from(JSON.stringify(upload)))
       const part = { UploadId: upload.uploadId, PartNumber: parts.length + 1, Body: bytes }
-      const { ETag } = await this.#requests.run('write', file, bytes.length, (s3, object, options) =>
-        s3.uploadPart({ ...object, ...part }, options),
+      const { ETag } = await this.#withFreshDraft(draft, upload, () =>
+        this.#requests.run('write', file, bytes.length, (s3, object, options) =>
+          s3.uploadPart({ ...object, ...part }, options),
+        ),
       )
       parts.push({ PartNumber: part.PartNumber, ETag })
     }
-    const blocks = new BlockWriter(() => firstPartBytes << Math.floor(parts.length / partsPerSize), sendPart)
+    const blocks = new BlockWriter(() => partBytes(parts.length, estimatedBytes), sendPart)
     await fill(blocks.write)
     if (upload === undefined) await this.#put(file, blocks.rest)
     else {
@@ -125,10 +126,11 @@ export class Bucket implements BackupStorage {
       this.#hasConditionalWrites === false ? 'unsupported' : await this.#putIfAbsent(file, bytes)
     if (outcome === 'stored') return true
     if (outcome === 'unsupported') {
-      this.#hasConditionalWrites = false
       const existing = await readAll(this.read(file)).catch(ignoring('ENOENT'))
       if (existing !== undefined) return existing.equals(bytes)
       await this.#put(file, bytes)
+      // Only now is it certain that the server rejected the condition, and not another header.
+      this.#hasConditionalWrites ??= false
     }
     // An attempt whose response was lost may have stored it. Without the condition, another writer may have replaced it.
     return (await readAll(this.read(file))).equals(bytes)
@@ -180,9 +182,28 @@ export class Bucket implements BackupStorage {
 
   async #startUpload(file: string): Promise<UploadRecord> {
     const { UploadId = '' } = await this.#requests.run('write', file, 0, (s3, object, options) =>
-      s3.createMultipartUpload(object, options),
+      s3.createMultipartUpload({ ...object, ...this.#encryption }, options),
     )
     return { name: file.slice(dirname(file).length + 1), uploadId: UploadId }
+  }
+
+  /** [BU25] Other nodes remove a draft that has stopped changing, and one part can take many minutes. */
+  async #withFreshDraft<Result>(
+    draft: string,
+    upload: UploadRecord,
+    send: () => Promise<Result>,
+  ): Promise<Result> {
+    const refresh = (): Promise<void> => this.#put(draft, Buffer.from(JSON.stringify(upload)))
+    await refresh()
+    let refreshed: Promise<unknown> | undefined
+    // A refresh may time out behind the part. If the draft is removed as a result, the part fails.
+    const timer = setInterval(() => (refreshed = Promise.allSettled([refreshed, refresh()])), draftRefreshMs)
+    try {
+      return await send()
+    } finally {
+      clearInterval(timer)
+      await refreshed
+    }
   }
 
   async #abortUpload(draft: string): Promise<void> {
@@ -197,8 +218,10 @@ export class Bucket implements BackupStorage {
 
   async #put(file: string, bytes: Uint8Array, ifNoneMatch?: '*'): Promise<void> {
     await this.#requests.run('write', file, bytes.length, async (s3, object, options) => {
-      const { ETag } = await s3.putObject({ ...object, Body: bytes, IfNoneMatch: ifNoneMatch }, options)
+      const input = { ...object, ...this.#encryption, Body: bytes, IfNoneMatch: ifNoneMatch }
+      const { ETag, ServerSideEncryption } = await s3.putObject(input, options)
       if (ETag === undefined) throw new Error('the response does not confirm the object')
+      warnIfUnconfirmed(this.#encryption, ServerSideEncryption)
     })
   }
 

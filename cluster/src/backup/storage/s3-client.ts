@@ -3,6 +3,7 @@ import { createHash, subtle } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { setImmediate as nextRound } from 'node:timers/promises'
 import { S3 } from '@aws-sdk/client-s3'
+import { ProxyRouter } from './proxy-router.ts'
 
 export type { S3 }
 
@@ -13,6 +14,7 @@ export async function createClient(): Promise<S3> {
   const { env } = process
   const region = env.AWS_REGION || env.AWS_DEFAULT_REGION || (env.AWS_PROFILE ? undefined : 'us-east-1')
   const hasEndpoint = Boolean(env.AWS_ENDPOINT_URL_S3 || env.AWS_ENDPOINT_URL)
+  const ca = env.AWS_CA_BUNDLE ? await readFile(env.AWS_CA_BUNDLE) : undefined
   const client = new S3({
     ...(region && { region }),
     followRegionRedirects: true,
@@ -25,8 +27,10 @@ export async function createClient(): Promise<S3> {
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
     expectContinueHeader: false,
-    ...(env.AWS_CA_BUNDLE && { requestHandler: { httpsAgent: { ca: await readFile(env.AWS_CA_BUNDLE) } } }),
+    ...(ca && { requestHandler: { httpsAgent: { ca } } }),
   })
+  if (env.https_proxy || env.HTTPS_PROXY || env.http_proxy || env.HTTP_PROXY)
+    Object.assign(client.config, { requestHandler: new ProxyRouter(client.config.requestHandler, ca) })
   client.middlewareStack.add(
     next => async args => {
       const { body, headers } = args.request as { body: unknown; headers: Record<string, string> }

@@ -83,7 +83,8 @@ export class S3Requests {
         const error = cause as SdkError
         if (codeOf(error) === 'ETIMEDOUT') {
           timeouts++
-          this.#uplink.onTimeout(bytes)
+          // A small request can time out merely because an upload fills the link.
+          if (bytes > smallRequestBytes || !this.isUploading) this.#uplink.onTimeout(bytes)
         }
         if (attempt === maxAttempts || timeouts === maxTimeouts || !isRetryable(error)) {
           // The next client reads the credentials again, which may have been renewed.
@@ -159,7 +160,11 @@ const remedies: readonly (readonly [cause: RegExp, remedy: string])[] = [
   [/^InvalidObjectState/, 'retrieve it from its archive storage class first'],
   [/^(PermanentRedirect|AuthorizationHeaderMalformed)/, 'set AWS_REGION to the region of the bucket'],
   [/^(SlowDown|TooManyRequests)/, 'the server is throttling requests, so try again later'],
-  [/^NotImplemented/, 'the server must support conditional writes (If-None-Match)'],
+  [
+    /^NotImplemented/,
+    'the server lacks a feature of this request; if SYNOD_S3_SSE is set, check its support for that',
+  ],
+  [/^kms/i, 'check SYNOD_S3_SSE_KMS_KEY_ID and the permissions for that key'],
   [/^RequestTimeTooSkewed/, 'correct the clock of this machine'],
   [/Quota|StorageFull/, 'free some space in the bucket'],
   [/CERT|LEAF_SIGNATURE/, 'for a private CA, set AWS_CA_BUNDLE'],

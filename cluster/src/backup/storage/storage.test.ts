@@ -1,9 +1,10 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { IsolatedFs } from '../scheduled/isolated-fs.ts'
 import { Disk, readOnlyDisk } from './disk.ts'
+import { partBytes } from './part-size.ts'
 import { failure, openBucket, type S3Server, startS3Server } from './s3-server.fixture.ts'
 import { BucketError, readAll } from './storage.ts'
 
@@ -81,3 +82,37 @@ test('[BU133] deleted backups are omitted in few requests, and segments without 
   expect((await openBucket().list('s3://test/app')).folders).toEqual(['120.synod.log', '150.synod.log'])
   expect(requests).toHaveLength(4)
 })
+
+test.for([
+  ['aes', ''],
+  ['', 'key'],
+  ['AES256', 'key'],
+  ['aws:kms', 'two words'],
+])('[BU136] SYNOD_S3_SSE=%s with the key "%s" is rejected', async ([algorithm, key]) => {
+  await startS3Server()
+  vi.stubEnv('SYNOD_S3_SSE', algorithm).stubEnv('SYNOD_S3_SSE_KMS_KEY_ID', key)
+  expect(openBucket).toThrow(/^SYNOD_S3_SSE/)
+})
+
+test('[BU136] a server that ignores the encryption causes one warning', async () => {
+  await startS3Server()
+  vi.stubEnv('SYNOD_S3_SSE', 'AES256')
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  onTestFinished(() => warn.mockRestore())
+  for (const name of ['a', 'b']) await openBucket().create(`s3://test/${name}`, one)
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('did not confirm SYNOD_S3_SSE=AES256')]])
+})
+
+test.for([0, 1, 36, 100, 484, 2_000])(
+  '[BU137] the parts for an estimate of %i GiB are equal, and suffice',
+  gibibytes => {
+    const sizes = Array.from(
+      { length: 10_000 },
+      (_, index) => partBytes(index, gibibytes * 2 ** 30) / 2 ** 30,
+    )
+    const needed = Math.ceil(Math.max(70, 2 * gibibytes) / Math.min(...sizes))
+    expect(needed).toBeLessThanOrEqual(sizes.length)
+    expect(new Set(sizes.slice(0, needed)).size).toBe(1)
+    expect(sizes.reduce((sum, size) => sum + size)).toBeGreaterThan(485)
+  },
+)
