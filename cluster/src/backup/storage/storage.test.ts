@@ -116,3 +116,23 @@ test.for([0, 1, 36, 100, 484, 2_000])(
     expect(sizes.reduce((sum, size) => sum + size)).toBeGreaterThan(485)
   },
 )
+
+test('[BU25] the draft keeps changing during a slow part', async () => {
+  const server = await startS3Server()
+  const bucket = openBucket()
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
+  onTestFinished(() => void vi.useRealTimers())
+  server.intercept = ({ query }) => {
+    if (query.get('partNumber') === '1' && bucket.isUploading) vi.advanceTimersByTime(180_000)
+    return undefined
+  }
+  await bucket.write({
+    name: () => 's3://test/a',
+    draft: 's3://test/a.partial',
+    fill: write => write(Buffer.alloc(partBytes(0) + 1)),
+    check: async () => undefined,
+  })
+  const methods = server.requests.filter(({ key }) => key === 'a.partial').map(({ method }) => method)
+  expect(methods).toEqual(['PUT', 'PUT', 'PUT', 'PUT', 'PUT', 'DELETE'])
+  expect(bucket.isUploading).toBe(false)
+})
