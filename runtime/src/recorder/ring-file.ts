@@ -2,10 +2,11 @@
  * A recording on disk: one file of a fixed size, whose blocks are written round and round (RC1). Nothing is synced: the
  * page cache survives the end of the process, and a loss of power may cost the last half minute.
  */
-import { closeSync, fstatSync, fsync, ftruncateSync, openSync, readSync, writeSync } from 'node:fs'
+import { closeSync, fstatSync, ftruncateSync, openSync, readSync, writeSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { freeBytesAt, lowDiskBytes } from '../storage/disk-space.ts'
+import { syncData } from '../storage/fsync.ts'
 import type { BlockSink } from './format/block-writer.ts'
 import { header, magic, version } from './format/layout.ts'
 
@@ -115,7 +116,7 @@ export class RingFile implements BlockSink {
   }
 
   sync(): Promise<void> {
-    return promisify(fsync)(this.#file)
+    return promisify(syncData)(this.#file)
   }
 
   /** Later reads and writes fail, instead of reaching another file that reuses the descriptor. */
