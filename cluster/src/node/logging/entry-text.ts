@@ -16,13 +16,14 @@ export function entryText(
   fields: Fields,
   secrets: Secrets,
 ): string {
+  // Each part is redacted separately, because some patterns remove the rest of their line.
   const details = Object.entries(fields)
     .filter(([name, value]) => value !== undefined && name !== 'stack')
-    .map(([name, value]) => `${name}: ${valueText(value, level === 'fatal')}`)
-  const head = `synod: ${level === 'warn' ? 'warning' : level} on ${node}: ${message}`
+    .map(([name, value]) => redact(`${name}: ${valueText(value, level === 'fatal')}`, secrets))
+  const head = `synod: ${level === 'warn' ? 'warning' : level} on ${node}: ${redact(message, secrets)}`
   const text = details.length === 0 ? head : `${head} (${details.join(', ')})`
   // With the indentation, stored text cannot imitate the start of another entry.
-  return printableLines(redact(text, secrets)).replaceAll('\n', '\n  ')
+  return printableLines(text).replaceAll('\n', '\n  ')
 }
 
 /** The other properties of an error are omitted, because those of an HTTP client can hold a signed request. */

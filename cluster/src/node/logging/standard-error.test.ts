@@ -86,3 +86,7 @@ test.each([
     count,
   )
 })
+
+test('[ND92] a redacted header does not hide the fields after it', () => {
+  expect(entryText('n1', 'error', 'Cookie: a=b', { key: 'k' }, [])).toContain('Cookie: [redacted] (key: k)')
+})
