@@ -7,3 +7,4 @@ service: { name: shop }
 serviceAccount: { name: default }
 tls: { enabled: false }
 separateMachines: false
+rolloutPolicy: true

@@ -27,6 +27,7 @@ export async function render(values: object = {}, ...files: readonly string[]): 
     'synod',
     chart,
     '--namespace=default',
+    '--kube-version=1.34.0',
     ...[...files, '-'].map(file => `--values=${file}`),
   ]
   const options = { input: JSON.stringify(values), env: { KUBECONFIG: devNull } }
@@ -41,6 +42,15 @@ export async function releasedManifest(): Promise<string> {
     cwd: root,
     encoding: 'utf8',
   })
+}
+
+/** Extracts the chart of 0.4.0 into a folder, and returns its path. */
+export async function releasedChart(folder: string): Promise<string> {
+  const commit = '6d6827d0'
+  await ensureCommit(commit)
+  const input = execFileSync('git', ['archive', commit, 'deploy/helm/synod'], { cwd: root })
+  execFileSync('tar', ['-xf', '-', '-C', folder], { input })
+  return join(folder, 'deploy/helm/synod')
 }
 
 export function resourcesOf(manifest: string): readonly Resource[] {

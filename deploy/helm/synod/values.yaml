@@ -97,6 +97,9 @@ nodeSelector: {}
 tolerations: []
 priorityClassName: ""
 
+# Makes every rollout wait while a pod is down. Needs Kubernetes 1.30 and cluster-wide permissions. Without it, only
+# `helm upgrade` checks the pods, before it starts.
+rolloutPolicy: false
 # The pause between two pods of a rollout. It must outlast DNS caches (30 s in CoreDNS).
 minReadySeconds: 35
 # How long a process may take to open its port. An application restores its backup in this time.
