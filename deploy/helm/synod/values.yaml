@@ -51,10 +51,12 @@ backup:
 
 # Applies only if the volumes of all pods are empty.
 restore:
-  url: ""
+  auto: false # restores from the bucket in backup.url; if that has no backups, the cluster starts empty
+  url: "" # another source
+  drill: false # restores a copy that never writes to the bucket
   at: "" # such as 2026-12-24T10:01:00Z; default: the latest restore point
   timeline: ""
-  identitySecret: "" # a Secret whose key `identity` holds the age private key; delete it after the restore
+  identitySecret: "" # a Secret whose key `identity` holds the age private key; only a restore needs it
 
 # Resources for the Prometheus Operator.
 monitoring:

@@ -86,6 +86,27 @@ test.for(modes)('[DP4] scaling keeps the founders, and lists the other pods: %s'
   expect(JSON.stringify(findResource(resources, 'StatefulSet'))).toMatch(/later.*synod-3.*synod-4/)
 })
 
+test.for<[object, readonly string[], object]>([
+  [{}, ['--restore=s3://own/prefix'], { restore: 's3://own/prefix' }],
+  [{ url: 's3://other' }, ['--restore=s3://other'], { restore: 's3://other' }],
+  [{ drill: true }, ['--restore=s3://own/prefix', '--drill'], { restore: 's3://own/prefix', drill: true }],
+])(
+  '[DP13, DP14] the production values pass their source with restore: %j',
+  async ([restore, flags, options]) => {
+    const values = { backup: { url: 's3://own/prefix' }, restore }
+    const { spec } = findResource(resourcesOf(await render(values, productionValues)), 'StatefulSet')
+    expect(spec.template.spec.containers[0].args).toEqual(['--identity=/restore/identity', ...flags])
+    const application = resourcesOf(await render({ ...values, mode: 'application' }, productionValues))
+    expect(settingsOf(application)).toMatchObject({ ...options, identity: '/restore/identity' })
+  },
+)
+
+test.for(['', '/backups'])('[DP13] without a bucket, nothing is restored automatically: %j', async url => {
+  const extraVolumeMounts = [{ name: 'backups', mountPath: '/backups' }]
+  const manifest = await render({ backup: { url }, extraVolumeMounts }, productionValues)
+  expect(manifest).not.toMatch(/--restore|\/restore\/identity/)
+})
+
 test.for<[object, string]>([
   [{ backups: {} }, 'backups'],
   [{ founders: 2 }, 'founders'],
@@ -94,6 +115,8 @@ test.for<[object, string]>([
   [{ backup: { url: 's3://bucket' } }, 'would not be encrypted'],
   [{ backup: { url: '/data/backups', allowPlaintext: true } }, 'shared volume'],
   [{ restore: { at: '10:00' } }, 'require restore.url'],
+  [{ restore: { auto: true, drill: true } }, 'require restore.url'],
+  [{ restore: { identitySecret: 'key' } }, 'requires restore.url'],
   [{ tls: { enabled: false, secretName: 'own' } }, 'tls.enabled is false'],
   [{ mode: 'application' }, 'its own image'],
   [{ config: { access: { requireToken: false } } }, 'remove config.access'],

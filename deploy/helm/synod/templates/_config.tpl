@@ -58,13 +58,19 @@ access:
 {{ include "synod.settings" . }}
 {{- end }}
 
+{{/* Where empty volumes get their data. A backup folder is never automatic, because an empty one fails the first start. */}}
+{{- define "synod.restoreSource" }}
+{{- with .Values }}{{ .restore.url | default (and .restore.auto (hasPrefix "s3://" .backup.url) .backup.url) | default "" }}{{ end }}
+{{- end }}
+
 {{/* The flags of `synod node` and the options of join have the same names. */}}
 {{- define "synod.restore" }}
-{{- with .Values.restore }}
+{{- $source := include "synod.restoreSource" . }}
+{{- with and $source .Values.restore }}
 {{- $identity := and .identitySecret "/restore/identity" }}
-{{- range $option, $value := dict "restore" .url "at" .at "timeline" .timeline "identity" $identity }}
+{{- range $option, $value := dict "restore" $source "at" .at "timeline" .timeline "identity" $identity "drill" .drill }}
 {{- if $value }}
-{{ $option }}: {{ quote $value }}
+{{ $option }}: {{ toJson $value }}
 {{- end }}
 {{- end }}
 {{- end }}
@@ -94,8 +100,11 @@ later: { {{ include "synod.later" . }} }
 {{- if and .backup.url (not .backup.recipients) (not .backup.allowPlaintext) }}
 {{- fail "backups would not be encrypted: set backup.recipients, or backup.allowPlaintext" }}
 {{- end }}
-{{- if and (or .restore.at .restore.timeline .restore.identitySecret) (not .restore.url) }}
-{{- fail "restore.at, restore.timeline and restore.identitySecret require restore.url" }}
+{{- if and (or .restore.at .restore.timeline .restore.drill) (not (include "synod.restoreSource" $)) }}
+{{- fail "restore.at, restore.timeline and restore.drill require restore.url, or restore.auto and a bucket in backup.url" }}
+{{- end }}
+{{- if and .restore.identitySecret (not .restore.url) (not .restore.auto) }}
+{{- fail "restore.identitySecret requires restore.url or restore.auto" }}
 {{- end }}
 {{- if and (hasPrefix "/" .backup.url) (not .extraVolumeMounts) }}
 {{- fail "backup.url is a path: mount a shared volume there with extraVolumes and extraVolumeMounts" }}
@@ -120,7 +129,7 @@ later: { {{ include "synod.later" . }} }
 {{- fail "config.begin would apply to every restart, which can cause split brain" }}
 {{- end }}
 {{- $managed := list "cluster" "node" "name" "listen" "address" "members" "later" "data" "access" "tls" "backup" }}
-{{- range concat $managed (list "restore" "at" "timeline" "identity" "secret" "secretFile" "acceptedSecret" "acceptedSecretFile") }}
+{{- range concat $managed (list "restore" "at" "timeline" "identity" "drill" "secret" "secretFile" "acceptedSecret" "acceptedSecretFile") }}
 {{- if hasKey $.Values.config . }}
 {{- fail (printf "remove config.%s: the chart derives it from its other values" .) }}
 {{- end }}

@@ -45,10 +45,13 @@ spec:
           { cat /config/node.yaml; echo; echo "node: $HOSTNAME"; echo "later: { $later }"; } > /tmp/node.yaml
           exec synod node --config /tmp/node.yaml "$@"
         - synod
-      {{- if .Values.restore.url }}
+      {{- if include "synod.restoreSource" . }}
       args:
-        {{- range $option, $value := include "synod.restore" . | fromYaml }}
+        {{- range $option, $value := omit (include "synod.restore" . | fromYaml) "drill" }}
         - {{ printf "--%s=%s" $option $value | quote }}
+        {{- end }}
+        {{- if .Values.restore.drill }}
+        - --drill
         {{- end }}
       {{- end }}
       {{- else if .Values.command }}
