@@ -199,7 +199,11 @@ export class RealCluster {
       (await this.nodes()).every(({ state }) => state === 'ready'),
     )
     for (const { url } of await this.nodes()) {
-      await until(`${url} is ready`, async () => (await fetch(`${url}/readyz`)).status === 200)
+      await until(`${url} is ready`, async () => {
+        const response = await fetch(`${url}/readyz`)
+        // A fault can keep a node down for the whole of its drain (ME23).
+        return response.ok || (await response.text()).includes('drained while it was down')
+      })
     }
   }
 

@@ -191,7 +191,7 @@ describe('nodes without a launcher', () => {
     await until('all agree', async () => (await seen()).disagreements.length === 0)
   })
 
-  test('[ME1, ME8] one on the folder of another is not taken in; one with a wrong clock replaces a dead one, which returns and says why it does nothing', async () => {
+  test('[ME1, ME23, ME24] one on the folder of another is not taken in; one with a wrong clock replaces a dead one, whose disk is then rejected', async () => {
     await nodes.startAll()
     const later = { n4: `127.0.0.1:${base + 4}` }
     nodes.configure('n4', { later, data: nodes.data('n2') })
@@ -219,12 +219,24 @@ describe('nodes without a launcher', () => {
       stdout: expect.stringMatching(/^n4 has joined\n.*n4 has replaced n3, .* erase its disk\n$/s),
     })
     await until('its clock is named', async () => (await status()).includes('n4 is 5.0 h ahead'))
-    const returned = nodes.start('n3')
-    await nodes.ready('n3')
-    expect(returned.said()).toMatch(
-      /"toTakePartAgain":"[^"]* drain n3 --back",[^\n]*"msg":"this node has left/,
-    )
+    // The second start finds the rejection in the folder.
+    for (let start = 0; start < 2; start++) {
+      await nodes.stop('n3', 'SIGKILL')
+      const returned = nodes.start('n3')
+      await until('n3 is rejected', async () =>
+        /stopped serving requests: n3 was replaced/.test(returned.said()),
+      )
+      for (const path of ['/readyz', '/kv/kv/a']) {
+        const response = await fetch(url('n3') + path)
+        expect([response.status, await response.text()]).toEqual([
+          503,
+          expect.stringContaining('drain n3 --back'),
+        ])
+      }
+      expect(returned.said()).not.toContain('resumes from its durable state')
+    }
     expect((await drain('n3', '--back')).stdout).toMatch(/n3 is back in service\n$/)
+    await nodes.ready('n3')
     await nodes.stop('n4')
   })
 

@@ -32,3 +32,12 @@ test('[ME8] a rolling restart and its confirmation skip the nodes that have left
   expect(stdout).toContain('All nodes run')
   expect(code).toBe(0)
 })
+
+test('[ME23] a launcher starts although the disk of a replaced node is rejected', async () => {
+  await cluster.fault({ kind: 'kill', node: 'n5' })
+  expect(await cluster.cli('replace', 'n5')).toMatchObject({ code: 0 })
+  await cluster.stop()
+  await cluster.start('--faults')
+  expect(await (await fetch(`${cluster.url(4)}/readyz`)).text()).toContain('n5 was replaced')
+  await cluster.verified()
+})

@@ -36,7 +36,8 @@ export async function joinNode(
   const map = await askAny<ShardMap>(found, '/map')
   const hasRole = (id: string): boolean => (map.nodes?.[id as NodeId]?.readReplica === true) === isReadReplica
   const back = Object.entries(nodes).find(
-    ([id, { change, state }]) => change === 'left' && state === 'ready' && !guests.has(id) && hasRole(id),
+    ([id, { change, state, isFenced }]) =>
+      change === 'left' && (state === 'ready' || isFenced) && !guests.has(id) && hasRole(id),
   )
   if (back !== undefined) {
     const [id, { url }] = back

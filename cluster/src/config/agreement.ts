@@ -199,6 +199,11 @@ function said(name: string, settings: Partial<KeyspaceSettings>): string {
   return written({ [name]: settings }).replace(/^keyspaces: \{ (.*) \}$/, '$1')
 }
 
+/** Undefined if the terms had no space for the founding members. */
+export function foundersIn(terms: string): readonly string[] | undefined {
+  return termsIn(terms).members
+}
+
 /** Unreadable terms agree with nothing. */
 function termsIn(text: string): Terms {
   try {

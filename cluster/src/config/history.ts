@@ -59,3 +59,14 @@ export interface History {
   /** Called for each peer whose terms are accepted. */
   met(peer: string, terms: HistoryTerms, knowsTimelines: boolean): void
 }
+
+/**
+ * [ME20] Whether a cluster with one founding member was meant to be new. `assumed`: nothing showed an earlier one.
+ * `declared`: the operator has said so with `begin`. `accidental`: `peer` has shown an earlier one.
+ */
+export const originSchema = z.discriminatedUnion('type', [
+  z.object({ type: z.literal('assumed') }),
+  z.object({ type: z.literal('declared') }),
+  z.object({ type: z.literal('accidental'), peer: z.string(), address: z.string() }),
+])
+export type Origin = z.output<typeof originSchema>

@@ -10,7 +10,7 @@ import { withSpareDescriptors } from '@synod/runtime/descriptors'
 import { writeDurably } from '../process/durable-file.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { clusterLine } from './command.ts'
-import type { RestoredTimeline } from './history.ts'
+import type { Origin, RestoredTimeline } from './history.ts'
 import { changedSettings, type KeyspaceSettings, written } from './keyspaces.ts'
 
 /** Stores the map in a new folder, or adds the stored facts to it. Throws `Failure` if the stored map differs. */
@@ -142,6 +142,10 @@ export interface StoredFacts {
   readonly mismatch?: { readonly id: string; readonly detail: string; readonly sinceMs: number }
   /** By group, the last request that a completed purge has covered (PG3). Only `readLayout` returns it. */
   readonly purged?: Readonly<Record<string, number>>
+  /** Only `readLayout` returns it. */
+  readonly origin?: Origin
+  /** The node was removed while it was unreachable (ME23). Only `readLayout` returns it. */
+  readonly isReplaced?: boolean
   readonly held?: number
   readonly written?: number
   /** The cluster version of the data before its last upgrade or its restore (VD10). Only `readLayout` returns it. */

@@ -30,6 +30,8 @@ export interface HostedNode
   readonly budget: CapacityMonitor['budget']
   /** Resolves when the node takes part. */
   readonly whenReady: Promise<void>
+  /** [ME23] Resolves if the cluster rejects the node's data folder. */
+  readonly whenRejected: Promise<void>
   /**
    * Resolves when every group of this node has a leader, or when the time is up because a majority of some group is
    * away.
@@ -136,6 +138,7 @@ async function startOnData(
     backups,
     flushBackups,
     whenReady: running.whenReady,
+    whenRejected: actors.membership.replacedDisk.whenRejected,
     hasHeardLeader,
     whenLed: withinMs => whenLed(running, map, isReady, withinMs),
     async stop(why) {

@@ -100,6 +100,8 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
     hopeless,
     port: { open, close: door.close },
   })
+  // A launcher also starts the nodes that have left, and must not wait for a rejected one.
+  void hosted.whenRejected.then(() => parent.tell({ type: 'ready' }))
   await hosted.whenReady
   await hosted.whenLed(ledWithinMs)
   const late = setTimeout(() => hopeless('no group has a leader; see: synod status'), leaderWithinMs)

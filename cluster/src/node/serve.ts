@@ -113,9 +113,13 @@ export function serve(
     isEverywhere: config.isEverywhere === true,
     isApplication: config.isApplication === true,
     room: (id: NodeId) => capacity.freeBytesOn(id),
+    whyNoJoins: () => actors.membership.secondCluster.reason,
     surveyor: new Surveyor(running),
   }
-  const part = new AppMember(running.node, ports)
+  const part = new AppMember(running.node, ports, latest => {
+    present.adopt(latest)
+    return actors.membership.replacedDisk.reason !== undefined
+  })
   const planner = new Planner({
     leads: () => leadsDirectory(running),
     map: ports.map,

@@ -38,6 +38,7 @@ import { Discovery, discoveryIntervalMs } from './members/discovery.ts'
 import { MapCache } from './members/map-cache.ts'
 import { recordAddress } from './members/nodes.ts'
 import { awaitedReadReplicas, firstWitnesses } from './members/witnesses.ts'
+import { MembershipFences } from './membership-fences.ts'
 import { awaitedPeerWithData, openStore } from './orphaned-state.ts'
 import { PurgeService } from './purge/purge-service.ts'
 import { LocalLeaders, readLeaders } from './socket/leaders.ts'
@@ -79,6 +80,7 @@ export interface StartedActors {
   readonly leaders: LocalLeaders
   readonly fence: Fence
   readonly purge: PurgeService
+  readonly membership: MembershipFences
   /** Undefined if the cluster was never restored. Known once the node takes part. */
   timeline(): RestoredTimeline | undefined
   stop(): Promise<void>
@@ -149,7 +151,17 @@ export async function startActors(
   const agreement = agreementOf(node, first, map, bootstrap, level, () =>
     discovery.clusterId?.isNamed ? discovery.clusterId.id : undefined,
   )
+  const membership = new MembershipFences(config, {
+    isNew,
+    begin: parts.begin === true,
+    hasLauncher: hasLauncher === true,
+    present,
+    identity: level.clusterId,
+    fence,
+    log,
+  })
   const discovery: Discovery = new Discovery({
+    secondCluster: membership.secondCluster,
     self,
     later: hasLauncher ? undefined : (config.later ?? []).map(({ id }) => id),
     present,
@@ -185,6 +197,7 @@ export async function startActors(
       storage = openStore(config, log, { state: { heapBytes: oldLimitBytes(), budget: capacity.budget } })
       return storage
     },
+    whyNotStart: lists => membership.replacedDisk.whyNotStart(lists),
     asked: () => present.witnessLists,
     // [ME12] A node with an empty disk learns the current map only after it has started.
     get groups() {
@@ -217,7 +230,10 @@ export async function startActors(
   recording.begin(running)
   followLeaders(running, leaders)
   void discovery.begin(running)
-  const discoveryTimer = setInterval(() => void discovery.tick(), discoveryIntervalMs).unref()
+  const discoveryTimer = setInterval(() => {
+    membership.tick()
+    void discovery.tick()
+  }, discoveryIntervalMs).unref()
   const endWatch = watchLinks(() => running.links(), log)
   let stopGossip: (() => void) | undefined
   void running.whenReady.then(() => {
@@ -250,6 +266,7 @@ export async function startActors(
     leaders,
     fence,
     purge,
+    membership,
     stop,
   }
 }

@@ -125,6 +125,16 @@ describe('the amnesia rule on a node', () => {
     expect(check.settle()).toMatchObject({ how: 'lost' })
   })
 
+  test('[AM24] the host sees the lists of a witness before the node settles', () => {
+    const check = new DataLossCheck(
+      { ...options, whyNotStart: ({ lists }) => (lists.flat().includes(n1) ? undefined : 'removed') },
+      asking().storage,
+    )
+    for (const peer of [n2, n3])
+      check.witnessed(met(peer, undefined, { asked: { epoch: 3, lists: [[n2, n3]] } }), 0)
+    expect(check.settle()).toMatchObject({ settled: false, wait: { reason: 'removed' } })
+  })
+
   test('[AM22] a store that has lost turns makes the node take a new identity', () => {
     const { storage, check } = asking()
     Object.assign(storage, { hole: () => 'node.db.hole' })

@@ -93,6 +93,7 @@ export class DataLossCheck {
     const { cluster, node, groups, begin } = this.#options
     const lists = this.#latestLists().lists.map(list => [...new Set([...list, node])])
     const result =
+      this.#holdBack() ??
       this.#initialize() ??
       detectDataLoss({
         cluster,
@@ -118,6 +119,14 @@ export class DataLossCheck {
     this.#identity = result.identity
     this.#settled = true
     return result
+  }
+
+  /** [AM24] */
+  #holdBack(): DataLossResult | undefined {
+    if (this.#settled || this.#identity === undefined) return undefined
+    const reason = this.#options.whyNotStart?.(this.#latestLists())
+    if (reason === undefined) return undefined
+    return { settled: false, wait: { to: 'answers', missing: 0, absent: [], forgetful: [], reason } }
   }
 
   /** Lets the host fill an empty store, which then counts as found on the disk. Returns a result if the node must wait. */

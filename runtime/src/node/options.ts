@@ -59,6 +59,8 @@ export interface NodeOptions {
    * Undefined as long as these are the members.
    */
   readonly asked?: (() => WitnessLists | undefined) | undefined
+  /** [AM24] Why a node with data must not start its actors, given the latest lists. It is asked again every second. */
+  readonly whyNotStart?: ((lists: WitnessLists) => string | undefined) | undefined
   /** The members of each group that shares data, read at each attempt to settle. Default: one group of all members. */
   readonly groups?: readonly (readonly NodeId[])[] | undefined
   /** Whether a new cluster may begin without the members that are missing, if a majority is there. */

@@ -467,7 +467,7 @@ export class Wiring {
     const access = this.#ports.access?.()
     const dueAt = this.store.environment.nowMs() + this.#deadlineMs - waitedMs
     const isReady = this.groups.remoteClient && (() => access?.aborted || this.#ports.waits?.() === undefined)
-    await this.groups.all[0].clock.known(dueAt, isReady)
+    await this.groups.all[0].clock.known(dueAt, isReady, this.fence)
     if (access?.aborted) throw new AccessDenied(access.reason.message)
     return dueAt
   }

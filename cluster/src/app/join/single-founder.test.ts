@@ -7,13 +7,16 @@ import { join as inFolder } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { readLayout } from '../../config/stored-layout.ts'
 import { freeBasePort } from '../../launcher/ports.fixture.ts'
+import { adminToken } from '../../node/http/auth/access.ts'
 import { actor } from '../model/actors/definition.ts'
 import { join } from './join.ts'
 import type { JoinOptions } from './join-options.ts'
 
 const Counter = actor({ type: 'counters', state: () => ({ count: 0 }), on: { add: state => ++state.count } })
 
-test('[ME12, ME15, BU32] the only founding member recovers from an empty disk', async () => {
+const secret = 'a secret of the test'
+
+async function grow() {
   const folder = mkdtempSync(inFolder(tmpdir(), 'synod-founder-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const base = await freeBasePort()
@@ -21,9 +24,9 @@ test('[ME12, ME15, BU32] the only founding member recovers from an empty disk', 
   const later = { b: `127.0.0.1:${base + 1}`, c: `127.0.0.1:${base + 2}` }
   const start = async (name: string, options: Partial<JoinOptions> = {}) => {
     const server = createServer()
-    const own = { name, members, server, secret: 'a secret of the test', deadlineMs: 60_000 }
+    const own = { name, members, server, secret, deadlineMs: 60_000 }
     const app = await join({ actors: [Counter], data: inFolder(folder, name), ...own, ...options })
-    await once(server.listen(base + 'abc'.indexOf(name), '127.0.0.1'), 'listening')
+    await once(server.listen(base + 'abcd'.indexOf(name), '127.0.0.1'), 'listening')
     const stop = async () => {
       if (!server.listening) return
       await app.leave()
@@ -37,12 +40,16 @@ test('[ME12, ME15, BU32] the only founding member recovers from an empty disk', 
   await a.add()
   await a.app.backup(restore)
   const b = await start('b', { address: later.b })
-  await start('c', { address: later.c })
+  const c = await start('c', { address: later.c })
   const replicas = () =>
     Object.values(readLayout(inFolder(folder, 'b'))?.present?.groups ?? {}).map(group => group.members.length)
   await expect.poll(() => Math.min(...replicas()), { timeout: 60_000 }).toBe(3)
   expect(await b.add()).toBe(2)
+  return { folder, base, later, restore, start, a, b, c }
+}
 
+test('[ME12, ME15, BU32] the only founding member recovers from an empty disk', async () => {
+  const { folder, later, restore, start, a, b } = await grow()
   await a.stop()
   let count = 2
   for (const options of [{ later, restore }, { restore }, {}]) {
@@ -53,3 +60,31 @@ test('[ME12, ME15, BU32] the only founding member recovers from an empty disk', 
     await emptied.stop()
   }
 })
+
+test('[ME21, ME23, ME24] neither a second cluster nor a replaced process accepts calls', async () => {
+  const { folder, base, later, start, a, ...others } = await grow()
+  const waiting = { timeout: 60_000 }
+  const witnesses = () => readLayout(inFolder(folder, 'b'))?.present?.witnesses?.flat().sort().join('')
+  await expect.poll(witnesses, waiting).toBe('abc')
+  await Promise.all([a.stop(), others.b.stop(), others.c.stop()])
+  const second = await start('a', { data: inFolder(folder, 'empty') })
+  expect(await second.add()).toBe(1)
+  const b = await start('b', { later })
+  await start('c', { later })
+  await expect.poll(() => second.add().catch(String), waiting).toMatch(/^Unavailable.*second cluster/)
+  expect(await b.add()).toBe(3)
+  await second.stop()
+
+  const drainA = async (leaves: boolean): Promise<number> => {
+    const headers = { Authorization: `Bearer ${adminToken(secret)}`, 'Content-Type': 'application/json' }
+    const body = JSON.stringify({ node: 'a', leaves })
+    return (await fetch(`http://${later.b}/_synod/admin/nodes`, { method: 'POST', headers, body })).status
+  }
+  await start('d', { later: { ...later, d: `127.0.0.1:${base + 3}` } })
+  await expect.poll(() => drainA(true), waiting).toBe(200)
+  await expect.poll(witnesses, waiting).toBe('bcd')
+  const returned = await start('a')
+  await expect(returned.add()).rejects.toThrow('a was replaced')
+  await expect.poll(() => drainA(false), waiting).toBe(200)
+  await expect.poll(() => returned.add().catch(String), waiting).toBe(4)
+}, 240_000)

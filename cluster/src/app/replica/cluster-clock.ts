@@ -69,8 +69,9 @@ export class ClusterClock {
    * Resolves when the time is known, or when `isEnough` says so. Throws `Unavailable` at `dueAt`, by the clock of this
    * process.
    */
-  async known(dueAt: number, isEnough = this.#isKnown): Promise<void> {
+  async known(dueAt: number, isEnough = this.#isKnown, fence?: { requireOpen(): void }): Promise<void> {
     while (!isEnough()) {
+      fence?.requireOpen()
       if (this.#environment.nowMs() > dueAt) {
         throw new Unavailable(
           `${this.#waits() ?? 'no other member of the cluster could be reached in time'}; no changes were applied. ` +

@@ -1,6 +1,6 @@
 /** The cluster membership of an application's process, from its start until it is decommissioned. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { directoryGroup } from '@synod/actors'
+import { directoryGroup, type ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import { HttpProblem } from '../gateway/problem.ts'
 import { currentMap } from './directory.ts'
@@ -14,11 +14,14 @@ const retryMs = 200
 export class AppMember {
   readonly #id: NodeId
   readonly #ports: NodesPorts
+  readonly #isRejected: (map: ShardMap) => boolean
   /** Resolves when this process is a member, even if it was decommissioned before. */
   #rejoined: Promise<void> = Promise.resolve()
   #isStopped = false
 
-  constructor(id: NodeId, ports: NodesPorts) {
+  /** `isRejected`: whether a map shows that only an operator may readmit this process (ME24). */
+  constructor(id: NodeId, ports: NodesPorts, isRejected: (map: ShardMap) => boolean = () => false) {
+    this.#isRejected = isRejected
     this.#id = id
     this.#ports = ports
   }
@@ -37,7 +40,7 @@ export class AppMember {
     while (!this.#isStopped) {
       const { source, map } = await currentMap(node, known())
       if (source === 'directory') {
-        if (map.nodes?.[this.#id]?.leaves !== true) return
+        if (map.nodes?.[this.#id]?.leaves !== true || this.#isRejected(map)) return
         if (await this.#setLeaving(false)) return
       }
       await pause(retryMs)

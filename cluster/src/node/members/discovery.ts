@@ -3,15 +3,18 @@
  * them to start its actors, but with an empty disk it knows only its configuration, and after a move its peers know only
  * its previous address.
  */
-import type { NodeAddress, ShardMap } from '@synod/actors'
+import { directoryGroup, type NodeAddress, type ShardMap } from '@synod/actors'
 import type { ConfigCheck, ExchangeMessage, RunningNode } from '@synod/runtime/host'
 import { z } from 'zod'
+import { foundersIn } from '../../config/agreement.ts'
 import type { Member } from '../../config/config.ts'
-import { urlOfMember } from '../../config/endpoint.ts'
+import { joinEndpoint, urlOfMember } from '../../config/endpoint.ts'
+import { originSchema } from '../../config/history.ts'
 import type { ClusterId } from '../gossip/messages.ts'
 import type { Log } from '../logging/log.ts'
 import type { MapCache } from './map-cache.ts'
 import { addressSchema } from './nodes.ts'
+import type { SecondCluster } from './second-cluster.ts'
 
 /** Both request and response. */
 const viewSchema = z.object({
@@ -23,6 +26,9 @@ const viewSchema = z.object({
   receiverAt: addressSchema.optional(),
   /** See `DiscoveryPorts`. */
   later: z.array(z.string()).readonly().optional(),
+  origin: originSchema.optional(),
+  /** Whether the sender has links to a majority of its directory. Absent before 0.5.0. */
+  hasQuorum: z.boolean().optional(),
   epoch: z.int(),
   /** Only for a receiver that has reported a lower epoch. */
   map: z.custom<ShardMap>().optional(),
@@ -38,6 +44,7 @@ export interface DiscoveryPorts {
   readonly later?: readonly string[] | undefined
   readonly present: Pick<MapCache, 'now' | 'nodes' | 'configured' | 'adopt'>
   readonly agreement: ConfigCheck
+  readonly secondCluster?: SecondCluster
   clusterId(): ClusterId | undefined
   /** Writes a verified address to the shard map. Resolves to false if that is not possible yet. */
   recordAddress(member: Member): Promise<boolean>
@@ -55,17 +62,19 @@ interface AddressClaim {
 
 export const discoveryIntervalMs = 1_000
 const maxClaimAttempts = 60
+const ticksPerFounderProbe = 5
 
 export class Discovery {
   readonly #ports: DiscoveryPorts
   #node: DiscoveryNode | undefined
   /** Keys of the tasks in progress, so that a slow peer delays no other and gets one request at a time. */
   readonly #running = new Set<string>()
-  /** Peers that have received the address of this process. */
-  readonly #informed = new Set<string>()
+  /** Peers that have received the address of this process, and whether its cluster was accidental then. */
+  readonly #informed = new Map<string, boolean>()
   readonly #claims = new Map<string, AddressClaim>()
   readonly #laterByPeer = new Map<string, View['later']>()
   #hasAskedConfigured = false
+  #ticks = 0
   #hasReportedForeign = false
   #discovered: ClusterId | undefined
   /** Where peers expect this node, if that is not its configured address. */
@@ -95,7 +104,7 @@ export class Discovery {
     this.#node = undefined
   }
 
-  /** Call every `discoveryIntervalMs`. Sends nothing while all members have links. */
+  /** Call every `discoveryIntervalMs`. Sends nothing to members that have links. */
   async tick(): Promise<void> {
     const node = this.#node
     if (node === undefined) return
@@ -105,11 +114,13 @@ export class Discovery {
       for (const id of peers.keys()) if (!known.some(member => member.id === id)) peers.delete(id)
     const isLinked = (id: string): boolean =>
       node.links().some(link => link.peer === id && link.state === 'connected')
+    // [ME21] A sole founder that has left would create a second cluster once its disk is erased.
+    const probed = this.#ticks++ % ticksPerFounderProbe === 0 ? this.#ports.secondCluster?.founder : undefined
     const targets = [...known, ...present.configured()].filter(
       ({ id }) =>
         id !== self.id &&
-        !known.some(member => member.id === id && member.hasLeft) &&
-        !(node.ready() && this.#informed.has(id) && isLinked(id)),
+        (id === probed || !known.some(member => member.id === id && member.hasLeft)) &&
+        !(node.ready() && this.#informed.get(id) === this.#isAccidental && isLinked(id)),
     )
     const claims = [...this.#claims.values()].filter(({ attemptsLeft }) => attemptsLeft > 0)
     await Promise.all([
@@ -143,9 +154,10 @@ export class Discovery {
 
   /** [ME12] Afterwards, both nodes have the later of their maps. */
   async #sync(member: Member): Promise<void> {
+    const isAccidental = this.#isAccidental
     const reply = await this.#ask(member)
     if (reply === undefined) return
-    this.#informed.add(member.id)
+    this.#informed.set(member.id, isAccidental)
     if (reply.epoch < this.#ports.present.now.epoch) await this.#ask(member, reply.epoch)
   }
 
@@ -165,20 +177,38 @@ export class Discovery {
       at: addressOf(self),
       receiverAt: receiver && addressOf(receiver),
       later: this.#ports.later,
+      origin: this.#ports.secondCluster?.origin,
+      hasQuorum: this.#hasQuorum(map),
       epoch: map.epoch,
       map: peerEpoch < map.epoch ? map : undefined,
     } satisfies View)
+  }
+
+  get #isAccidental(): boolean {
+    return this.#ports.secondCluster?.origin?.type === 'accidental'
+  }
+
+  #hasQuorum({ groups }: ShardMap): boolean {
+    if (this.#node?.ready() !== true) return false
+    const reached = this.#node.links().flatMap(({ peer, reachable }) => (reachable ? [peer] : []))
+    const members = groups[directoryGroup]?.members ?? []
+    return (
+      2 * members.filter(id => id === this.#ports.self.id || reached.includes(id)).length > members.length
+    )
   }
 
   #receive({ peer, process, text }: ExchangeMessage): View | undefined {
     const { agreement, present, self } = this.#ports
     const [node, view, own] = [this.#node, parseView(text), this.clusterId]
     if (node === undefined || view === undefined) return undefined
-    const { cluster, map, at, receiverAt } = view
+    const { cluster, map, at, receiverAt, origin } = view
+    // [ME22] An accidental cluster must neither stop the original one nor recruit an empty node.
+    if (own !== undefined && own.id === cluster?.id) this.#ports.secondCluster?.onPeer(origin)
+    else if (origin?.type === 'accidental') return undefined
     // A running node without an id may belong to a cluster that has just been created at the same address.
     const isForeign = own === undefined ? node.ready() && !this.#member(peer) : own.id !== cluster?.id
     if (cluster !== undefined && isForeign) {
-      if (own !== undefined && receiverAt !== undefined) this.#reportForeign(peer, at)
+      if (own !== undefined && receiverAt !== undefined) this.#onForeign(peer, view)
       return undefined
     }
     if (agreement.differs(peer, view.terms) !== undefined) return undefined
@@ -196,8 +226,10 @@ export class Discovery {
     return view
   }
 
-  #reportForeign(peer: string, at: NodeAddress): void {
-    if (this.#hasReportedForeign) return
+  #onForeign(peer: string, { at, terms, hasQuorum = false }: View): void {
+    const address = joinEndpoint(at.host, at.port)
+    this.#ports.secondCluster?.onRival({ peer, address, founders: foundersIn(terms), hasQuorum })
+    if (this.#hasReportedForeign || this.#isAccidental) return
     this.#hasReportedForeign = true
     this.#ports.log('error', 'another cluster with this name and secret lists this node as a member', {
       peer,

@@ -45,6 +45,8 @@ export function hasMembershipChanged({ nodes }: Pick<ShardMap, 'nodes'>): boolea
 }
 
 export class MapCache {
+  /** Called with each newer map, before it is stored. `wasConfirmed`: `isConfirmed` of the previous one. */
+  onAdvance: (map: ShardMap, wasConfirmed: boolean) => void = () => undefined
   readonly #config: Pick<NodeConfig, 'node' | 'members' | 'later' | 'readReplica'>
   readonly #save: (map: ShardMap) => void
   readonly #log: Log
@@ -180,6 +182,7 @@ export class MapCache {
   #advance(map: ShardMap): void {
     if (map.epoch <= this.#map.epoch) return
     const before = this.nodes()
+    this.onAdvance(map, this.#map.epoch >= this.#confirmedEpoch)
     this.#map = map
     const nodes = this.nodes()
     const forgotten = before.filter(({ id }) => !nodes.some(node => node.id === id))

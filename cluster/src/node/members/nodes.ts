@@ -42,13 +42,15 @@ const mostLeft = 32
 export interface NodesPorts extends MembersPorts {
   /** Those that take part. */
   readonly ids: () => readonly NodeId[]
+  /** [ME22] */
+  readonly whyNoJoins?: () => string | undefined
 }
 
 type Receiver = NodesPorts & { readonly cluster: string }
 
 export async function changeNode(c: Context, options: Receiver): Promise<Response> {
   const order = parse(schema, await jsonBody(c))
-  const refusal = whyStranger(order, options)
+  const refusal = whyStranger(order, options) ?? (order.at && options.whyNoJoins?.())
   if (refusal !== undefined) throw new HttpProblem(refusal, 409, 'refused')
   return c.json({ node: order.node, ...(await orderNode(order, options)) })
 }

@@ -272,7 +272,7 @@ test('[ND73] the status names the reason of a fence', () => {
   expect(withN1(fenced).verdict).toMatchObject({
     level: 'bad',
     headline: 'n1 has stopped serving requests.',
-    reason: 'Its lease has expired.',
+    reason: 'Cause: its lease has expired.',
   })
 })
 

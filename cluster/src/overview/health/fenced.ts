@@ -1,5 +1,5 @@
 /** [ND73] The health status while a node has stopped serving. Its own reason includes the remedy. */
-import { capitalized, have, listed } from '../../text/format.ts'
+import { have, listed } from '../../text/format.ts'
 import { inPlace } from '../majority.ts'
 import type { HealthInput, HealthStatus } from '../overview.ts'
 
@@ -11,7 +11,7 @@ export function fenced({ nodes }: HealthInput): HealthStatus | undefined {
     trouble: 'fenced',
     level: 'bad',
     headline: `${names} ${have(affected.length)} stopped serving requests.`,
-    reason: [...new Set(affected.map(([, { detail = '' }]) => `${capitalized(detail)}.`))].join(' '),
+    reason: [...new Set(affected.map(([, { detail = '' }]) => `Cause: ${detail}.`))].join(' '),
     requests: `Requests to ${names} are rejected with 503 and have no effect.`,
     wayOut: [],
   }

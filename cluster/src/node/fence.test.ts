@@ -1,0 +1,30 @@
+import { expect, test, vi } from 'vitest'
+import { Fence } from './fence.ts'
+import { askActor } from './gateway/node.ts'
+import { nodeWhere } from './gateway.fixture.ts'
+
+test('[ND73] each change of the fence is logged once, and a closure is permanent', () => {
+  const log = vi.fn()
+  const fence = new Fence(log)
+  const reasons = [undefined, 'no lease', 'no lease', undefined]
+  const remaining = [...reasons]
+  fence.addCondition(() => remaining.shift())
+  expect(reasons.map(() => fence.reason)).toEqual(reasons)
+  fence.close('superseded')
+  fence.close('later')
+  expect(fence.reason).toBe('superseded')
+  expect(log.mock.calls.map(([level]) => level)).toEqual(['error', 'info', 'error'])
+})
+
+test('[ND70, ND71] the gateway withholds a response in flight, and sends no further request', async () => {
+  const fence = new Fence()
+  const ask = vi.fn(async () => ({ outcome: 'answered', result: 'committed' }) as const)
+  const request = () => askActor({ ...nodeWhere(ask), fence }, 'session', { deadlineMs: 1_000 }, undefined)
+  const inFlight = request()
+  fence.close('superseded')
+  expect(await Promise.all([inFlight, request()])).toMatchObject([
+    { status: 'unknown' },
+    { status: 'unavailable' },
+  ])
+  expect(ask).toHaveBeenCalledOnce()
+})
