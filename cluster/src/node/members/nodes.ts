@@ -50,19 +50,21 @@ type Receiver = NodesPorts & { readonly cluster: string }
 
 export async function changeNode(c: Context, options: Receiver): Promise<Response> {
   const order = parse(schema, await jsonBody(c))
-  const refusal = whyStranger(order, options) ?? (order.at && options.whyNoJoins?.())
+  const refusal = (order.at && options.whyNoJoins?.()) ?? whyStranger(order, options)
   if (refusal !== undefined) throw new HttpProblem(refusal, 409, 'refused')
   return c.json({ node: order.node, ...(await orderNode(order, options)) })
 }
 
 /** [ME9] */
-function whyStranger({ node, of }: NodeOrder, { cluster, level }: Receiver): string | undefined {
+function whyStranger({ node, of }: NodeOrder, { cluster, level, first }: Receiver): string | undefined {
   if (of === undefined) return undefined
   if (of.cluster !== cluster)
     return `${node} is set up for the cluster ${of.cluster}, and this is ${cluster}: correct the name, or the addresses`
   const { identity } = level.report()
   if (of.id === undefined || identity?.isNamed !== true || of.id === identity.id) return undefined
-  return `${node} has the data of another cluster with this name and secret: correct the addresses, or start it with an empty folder`
+  // [ME21] The stranger may hold the original data, and this request can precede member discovery.
+  const caveat = first.length === 1 ? `. If ${first[0]} has lost its disk, keep the folder of ${node}` : ''
+  return `${node} has the data of another cluster with this name and secret: correct the addresses, or start it with an empty folder${caveat}`
 }
 
 /** Throws `HttpProblem` if it is refused, or has to wait. */
