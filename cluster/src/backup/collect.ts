@@ -26,6 +26,8 @@ export interface About extends Pick<Begin, 'cluster' | 'keyspaces' | 'madeMs'> {
 export interface CollectOptions {
   /** [BU42] Whether the cluster version allows block streams. */
   readonly blocks?: boolean
+  /** [BU132] The consumer has its own timeouts, and closes the stream. One part of an upload can outlast `maxIdleMs`. */
+  readonly hasTimeouts?: boolean
   /** Of this backup alone. */
   readonly work?: Activities | undefined
 }
@@ -47,7 +49,7 @@ const mostCutMs = 5_000
 export async function* collect(
   asker: Asking,
   about: About,
-  { blocks = false, work }: CollectOptions = {},
+  { blocks = false, hasTimeouts = false, work }: CollectOptions = {},
 ): AsyncGenerator<BackupFrame> {
   let stopTimer: (() => void) | undefined
   let failure: string | undefined = 'its output was closed'
@@ -61,7 +63,7 @@ export async function* collect(
     // [BU46] The snapshots stay while the backup advances, however slowly.
     stopTimer = asker.every?.(keepAliveMs, () => {
       for (const snapshot of snapshots) void snapshot.keepAlive()
-      if (asker.outside.nowMs() - lastFrameMs < maxIdleMs) return
+      if (hasTimeouts || asker.outside.nowMs() - lastFrameMs < maxIdleMs) return
       stopTimer?.()
       work?.release(activity, 'its output is stalled')
     })

@@ -136,6 +136,15 @@ test('[BU46] a backup waits for heap, outlasts a slow consumer, and releases its
     expect(budget.activities()).toEqual([])
   }))
 
+test('[BU132] a backup keeps its snapshots while one part crosses a slow link', () =>
+  play(async (bank, app) => {
+    await put(app, 'a', 'x'.repeat(100_000))
+    const frames = backup(bank, app, { blocks: true, hasTimeouts: true })
+    await frames.next()
+    await app.sleep(420_000)
+    expect((await Readable.from(frames).toArray()).at(-1)?.type).toBe('end')
+  }))
+
 test('[BU49] deferred blocks are all checked at once, and are copied from the file on demand', async () => {
   const notes = Array.from(
     { length: 50 },

@@ -2,7 +2,7 @@
 import type { ShardMap } from '@synod/actors'
 import { newestClusterVersion, type RunningNode } from '@synod/runtime/host'
 import { freeBuffer, supports } from '@synod/runtime/protocol'
-import { type BackupEncryption, recipientsOf } from '../config/backup.ts'
+import { type BackupEncryption, isBucket, recipientsOf } from '../config/backup.ts'
 import { Failure } from '../process/failure.ts'
 import { collect } from './collect.ts'
 import { type Frames, portableBackup } from './compat/portable.ts'
@@ -85,7 +85,7 @@ export class BackupSource {
   /** [BU44] Starts again if a snapshot is lost, unless the target cannot be rewound. */
   async writeTo(file: string, encryption: SourcePorts['encryption'] = this.#ports.encryption): Promise<void> {
     for (let attempt = 1; ; attempt++) {
-      const stream = await this.begin()
+      const stream = await this.begin(undefined, undefined, isBucket(file))
       try {
         await writeOwnBackup(file, stream, {
           encryption,
@@ -102,15 +102,20 @@ export class BackupSource {
 
   /**
    * Resolves when the cut is made. Throws `Failure` with what keeps the cluster from it. `readerVersion` is the highest
-   * cluster version that the consumer can read.
+   * cluster version that the consumer can read. For `hasTimeouts`, which all scheduled backups have, see `CollectOptions`.
    */
-  async begin(sequence?: number, readerVersion: number = newestClusterVersion): Promise<BackupStream> {
+  async begin(
+    sequence?: number,
+    readerVersion: number = newestClusterVersion,
+    hasTimeouts: boolean = sequence !== undefined,
+  ): Promise<BackupStream> {
     const { cluster, keyspaces, map, dataDisk, storedLevel } = this.#ports
     const frames = collect(
       this.#asker(),
       { cluster, keyspaces, map, madeMs: 0 },
       {
         blocks: supports(storedLevel?.() ?? 0, 'blockSnapshots'),
+        hasTimeouts,
         work: dataDisk?.budget.of(`#${++this.#lastId}`),
       },
     )
