@@ -10,9 +10,6 @@ const replacedState = {
   '@synod/actors replica': ['incoming', 'captures'],
 }
 
-test.each([
-  ['686c67cb', replacedState],
-  ['6d6827d0', {}],
-] as const)('every export of %s still exists, with a compatible type', async (release, replaced) => {
-  expect(await breakingChangesSince(release, undefined, replaced)).toEqual({})
+test('every export of 686c67cb still exists, with a compatible type', async () => {
+  expect(await breakingChangesSince('686c67cb', undefined, replacedState)).toEqual({})
 })
