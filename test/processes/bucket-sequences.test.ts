@@ -51,7 +51,7 @@ const operations: Record<string, (platform: Platform, old: Machine, random: Rand
   },
   async 'overlap with a handover'(platform, old) {
     const next = await platform.write(platform.launch())
-    expect(await old.send('late')).toContain('handed its data over')
+    expect(await old.send('late'), old.stderr + next.stderr).toContain('handed its data over')
     expect(await old.stop()).toBe(0)
     return next
   },

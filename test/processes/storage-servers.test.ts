@@ -54,17 +54,14 @@ async function* backupOf(mebibytes: number, estimatedBytes = 0): AsyncGenerator<
   yield encodeFrame({ type: 'end', groups: [] })
 }
 
-test('[BU130, BU131] MinIO passes the probe, and lists after a name', async () => {
+test('[BU130, BU131] MinIO passes the probe, and lists the first name', async () => {
   const bucket = openBucket()
   expect(await bucket.isCreateAtomic(`${folder}/probe`)).toBe(true)
   for (const name of ['b1', 'b2', 'b3']) await bucket.create(`${folder}/${name}`, bytes)
-  for (const [after, count] of [
-    ['a', 3],
-    ['b1', 2],
-    ['b3', 0],
-    ['c', 0],
-  ] as const)
-    expect((await bucket.list(folder, 'b', after)).files).toHaveLength(count)
+  expect([await bucket.firstFile(folder, 'b'), await bucket.firstFile(folder, 'z')]).toEqual([
+    'b1',
+    undefined,
+  ])
 })
 
 test('[BU133] in a versioned bucket, only segments that exist are reported without their base', async () => {
@@ -84,9 +81,11 @@ test('[BU133] in a versioned bucket, only segments that exist are reported witho
   await bucket.create(segmentFile(orphan, 1), bytes)
   await writeBackup(backups[8] as string, backupOf(0))
   expect((await catalogOf(folder)).errors).toEqual([expect.stringContaining(orphan)])
-  const before = bucket.completedRequests
+  let requests = 0
+  minio.fault = () => void requests++
   await bucket.list(folder)
-  expect(bucket.completedRequests - before).toBeLessThanOrEqual(4)
+  minio.fault = undefined
+  expect(requests).toBeLessThanOrEqual(4)
 })
 
 test.for([

@@ -15,6 +15,8 @@ const takeoverSchema = z.object({
   requests: z.array(z.string()),
   /** The head record after which the previous writer was observed to be silent. */
   silentSince: z.number().exactOptional(),
+  /** The parent timeline was released with all its writes in the restored point, so retention may delete it. */
+  hasWholeParent: z.literal(true).exactOptional(),
   legacyTimelines: z.array(z.string()).exactOptional(),
   isDrill: z.literal(true).exactOptional(),
 })

@@ -33,7 +33,7 @@ import {
   type StoredFacts,
   storeFacts,
 } from '../config/stored-layout.ts'
-import { codeOf, Failure } from '../process/failure.ts'
+import { codeOf, Failure, failureFrom } from '../process/failure.ts'
 import { ActivityLog } from './capacity/activity-log.ts'
 import type { Log } from './logging/log.ts'
 import { checkFolder, isDrill, openPrefix } from './open-prefix.ts'
@@ -146,7 +146,7 @@ function resetIfUnused(data: string): void {
   try {
     discardUnusedStore(data)
   } catch (error) {
-    throw error instanceof StorageError ? new Failure(error.message) : error
+    throw error instanceof StorageError ? failureFrom(error) : error
   }
   if (hasStore(data)) storeFacts(data, {}, ['mayBeEmpty'])
 }

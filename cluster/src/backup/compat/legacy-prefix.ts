@@ -144,6 +144,10 @@ export class LegacyPrefix {
   }
 
   async #refresh(): Promise<void> {
-    this.#entries = await withReader(this.#url, this.#identity, reader => entriesOrNone(reader, this.#url))
+    const read = (identity?: string): Promise<readonly Entry[]> =>
+      withReader(this.#url, identity, reader => entriesOrNone(reader, this.#url))
+    // A first start has no backup to decrypt, and so needs no key.
+    const entries = await read()
+    this.#entries = entries.some(({ lacksKey }) => lacksKey) ? await read(this.#identity) : entries
   }
 }

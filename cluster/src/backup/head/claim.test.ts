@@ -173,7 +173,7 @@ test('[HD15] a handover transfers the claim, which returns if the successor stor
     'wait',
   ])
   expect(successor.claim.predecessor).toMatchObject({ isComplete: true, point: { segments: 2 } })
-  expect([await msUntilClaim(writer), writer.claim.state]).toEqual([7_000, 'hold'])
+  expect([await msUntilClaim(writer), writer.claim.state]).toEqual([28_000, 'hold'])
 })
 
 test('[HD17] a node that can still be rolled back writes no record', async () => {

@@ -60,6 +60,8 @@ const renewalMarginMs = 1_500
 const timeoutMarginMs = 6_000
 const electionMarginMs = 4_000
 const leaseMarginMs = 2_000
+/** A restore can block its process for seconds, so a former writer waits longer before it takes the claim back. */
+const reclaimFactor = 4
 
 export class Claim {
   state: ClaimState = 'unknown'
@@ -94,7 +96,8 @@ export class Claim {
     const { writer, renewed } = this.head
     if (this.#ports.data().takeover?.silentSince === renewed) return 'silent'
     if (writer === undefined || this.#observed?.renewed !== renewed) return 'unknown'
-    if (this.#observed.silentMs >= writer.timeoutMs) return 'silent'
+    const factor = this.predecessor === undefined ? 1 : reclaimFactor
+    if (this.#observed.silentMs >= factor * writer.timeoutMs) return 'silent'
     return this.#observed.isActive ? 'active' : 'unknown'
   }
 

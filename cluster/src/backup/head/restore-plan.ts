@@ -84,6 +84,7 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
     requests,
     ...(!isSide && { mark: head.mark }),
     ...(claim.activity === 'silent' && { silentSince: head.renewed }),
+    ...(!isNew && head.point && (claim.predecessor ?? head).isComplete && { hasWholeParent: true }),
     ...(legacy && { legacyTimelines: legacy.formerTimelines() }),
   }
   // From here on, the process may claim only while the current point is the one that it has planned for.

@@ -216,6 +216,7 @@ export class BackupFolder {
 
   /** False if its timeline may have writes that this cluster lacks. */
   async #endsAtFork({ timelineFiles, forkedAtMs }: InheritedFile): Promise<boolean> {
+    if (forkedAtMs === Number.POSITIVE_INFINITY) return true
     if (timelineFiles.some(({ begin }) => begin.madeMs > forkedAtMs)) return false
     // The previous backup receives the restore points until the newest one is complete.
     for (const { file } of timelineFiles.slice(-2)) {

@@ -11,8 +11,8 @@ interface Operations {
   mkdir(folder: string): void
   /** Unlike `mkdir`, it is durable, and fails if the parent is missing. */
   subfolder(folder: string): void
-  /** The regular files and folders whose names start with `prefix` and follow `after`. Fails if the folder is not writable. */
-  list(folder: string, prefix: string, after?: string): Listing
+  /** The regular files and folders whose names start with `prefix`. Fails if the folder is not writable. */
+  list(folder: string, prefix: string): Listing
   size(file: string): number
   volume(folder: string): Volume
   /** May return fewer bytes only at the end of the file. */
@@ -26,8 +26,6 @@ interface Operations {
   touch(file: string): void
   /** Renames durably. Returns false if `target` exists. */
   publish(file: string, target: string): boolean
-  /** Renames durably, and replaces any `target`. */
-  rename(file: string, target: string): void
   /** Also removes an empty folder. */
   remove(file: string): void
 }
@@ -64,8 +62,8 @@ const operations = {
     await fs.mkdir(folder, { mode: 0o700 }).catch(ignore('EEXIST'))
   },
   subfolder: folder => fs.mkdir(folder, { mode: 0o700 }).then(() => syncParent(folder), ignore('EEXIST')),
-  async list(folder, prefix, after = '') {
-    const names = (await fs.readdir(folder)).filter(name => name.startsWith(prefix) && name > after)
+  async list(folder, prefix) {
+    const names = (await fs.readdir(folder)).filter(name => name.startsWith(prefix))
     await fs.access(folder, W_OK)
     const folders = []
     const entries = await Promise.all(names.map(async name => {
@@ -111,7 +109,6 @@ const operations = {
     await syncParent(target)
     return true
   },
-  rename: (file, target) => fs.rename(file, target).then(() => syncParent(target)),
   remove: file => fs.lstat(file).then(stat => stat.isDirectory() ? fs.rmdir(file) : fs.unlink(file)).catch(ignore('ENOENT')),
 }
 // A normal exit would wait for a hanging call.

@@ -90,7 +90,7 @@ export interface LabeledFile extends BackupFile {
 
 /** A backup of a timeline from which the cluster descends. */
 export interface InheritedFile extends LabeledFile {
-  /** The restore point at which the cluster's history left that timeline. */
+  /** The restore point at which the cluster's history left that timeline. Infinite if it left nothing behind. */
   readonly forkedAtMs: number
   /** All backups of that timeline. */
   readonly timelineFiles: readonly LabeledFile[]
@@ -101,7 +101,8 @@ export function inheritedBy(timeline: Timeline | undefined, files: readonly Labe
   const byTimeline = Map.groupBy(files, ({ begin }) => begin.timeline?.id ?? begin.clusterId)
   const inherited: InheritedFile[] = []
   for (let child = timeline; child?.parent !== undefined; ) {
-    const { parent, forkedAtMs = 0 } = child
+    const { parent, takeover } = child
+    const forkedAtMs = takeover?.hasWholeParent ? Number.POSITIVE_INFINITY : (child.forkedAtMs ?? 0)
     const timelineFiles = inOrder(byTimeline.get(parent) ?? [], Number.POSITIVE_INFINITY)
     byTimeline.delete(parent)
     const earlier = timelineFiles.filter(({ begin }) => begin.retention && begin.madeMs <= forkedAtMs)

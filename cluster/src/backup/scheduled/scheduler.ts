@@ -279,13 +279,14 @@ export class BackupScheduler {
       ?.continueIn(file, mark)
       .then(() => this.#publishLastPoint())
       .catch((error: unknown) => {
-        log('warn', failureMessages.poll, { why: taskError(error).message })
+        if (!this.#isStopped) log('warn', failureMessages.poll, { why: taskError(error).message })
       })
-    if (this.#ports.head?.mayDelete() === false) return
+    if (this.#isStopped || this.#ports.head?.mayDelete() === false) return
     try {
       await this.#folder.prune()
       this.#retentionProblem = undefined
     } catch (error) {
+      if (this.#isStopped) return
       this.#retentionProblem = `cannot delete expired backups: ${taskError(error).message}`
       log('error', 'backup retention failed', { why: this.#retentionProblem })
     }

@@ -40,11 +40,6 @@ export class Bucket implements BackupStorage {
     this.#requests = new S3Requests(limits)
   }
 
-  /** Counts the successful requests. On a slow link, one upload can take minutes: see `isUploading`. */
-  get completedRequests(): number {
-    return this.#requests.completed
-  }
-
   /** Whether a request that may be slow because of its size is running. It ends within its timeouts (BU132). */
   get isUploading(): boolean {
     return this.#requests.isUploading
@@ -54,8 +49,8 @@ export class Bucket implements BackupStorage {
     return Number.POSITIVE_INFINITY
   }
 
-  list(folder: string, prefix = '', after = ''): Promise<Listing> {
-    return listFolder(this.#requests, { folder, prefix, after })
+  list(folder: string, prefix = ''): Promise<Listing> {
+    return listFolder(this.#requests, { folder, prefix, after: '' })
   }
 
   firstFile(folder: string, prefix: string): Promise<string | undefined> {
@@ -142,10 +137,6 @@ export class Bucket implements BackupStorage {
       throw error
     })
     return this.#probe
-  }
-
-  replace(file: string, bytes: Uint8Array): Promise<void> {
-    return this.#put(file, bytes)
   }
 
   touch(file: string): Promise<void> {

@@ -22,11 +22,11 @@ function lowestName({ files }: Listing): string | undefined {
 
 /** For commands and restores. Unlike a running node, they may block on a share, and need no write permission. */
 export const readOnlyDisk: ReadableStorage = {
-  async list(folder, prefix = '', after = '') {
+  async list(folder, prefix = '') {
     const files: FileEntry[] = []
     const folders: string[] = []
     for (const name of await readdir(folder)) {
-      if (!name.startsWith(prefix) || name <= after) continue
+      if (!name.startsWith(prefix)) continue
       const found = await stat(join(folder, name)).catch(ignoring('ENOENT'))
       if (found?.isDirectory()) folders.push(name)
       else if (found?.isFile()) files.push({ name, size: found.size, mtimeMs: found.mtimeMs })
@@ -59,8 +59,8 @@ export class Disk implements BackupStorage {
     return totalBytes > 0 ? freeBytes : Number.POSITIVE_INFINITY
   }
 
-  list(folder: string, prefix = '', after = ''): Promise<Listing> {
-    return this.#fs.call('list', folder, prefix, after)
+  list(folder: string, prefix = ''): Promise<Listing> {
+    return this.#fs.call('list', folder, prefix)
   }
 
   async firstFile(folder: string, prefix: string): Promise<string | undefined> {
@@ -93,16 +93,20 @@ export class Disk implements BackupStorage {
     }
   }
 
-  create(file: string, bytes: Uint8Array): Promise<boolean> {
-    return this.#withDraft(file, bytes, draft => this.#fs.call('publish', draft, file))
+  async create(file: string, bytes: Uint8Array): Promise<boolean> {
+    const draft = `${file}.${randomBytes(4).toString('hex')}.partial`
+    await this.#fs.call('subfolder', dirname(file))
+    await this.#fs.call('create', draft)
+    try {
+      await this.append(draft, 0, bytes)
+      return await this.#fs.call('publish', draft, file)
+    } finally {
+      await this.remove(draft)
+    }
   }
 
   async isCreateAtomic(): Promise<boolean> {
     return true
-  }
-
-  replace(file: string, bytes: Uint8Array): Promise<void> {
-    return this.#withDraft(file, bytes, draft => this.#fs.call('rename', draft, file))
   }
 
   /** Returns the new size. Throws `ConcurrentWrite` unless the file has `size`. */
@@ -126,22 +130,6 @@ export class Disk implements BackupStorage {
 
   close(): void {
     this.#fs.close()
-  }
-
-  async #withDraft<Result>(
-    file: string,
-    bytes: Uint8Array,
-    publish: (draft: string) => Promise<Result>,
-  ): Promise<Result> {
-    const draft = `${file}.${randomBytes(4).toString('hex')}.partial`
-    await this.#fs.call('subfolder', dirname(file))
-    await this.#fs.call('create', draft)
-    try {
-      await this.append(draft, 0, bytes)
-      return await publish(draft)
-    } finally {
-      await this.remove(draft)
-    }
   }
 
   #reservation(name: string, file: string, estimatedBytes?: number): DiskReservation {

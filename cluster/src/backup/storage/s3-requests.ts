@@ -32,7 +32,6 @@ export class S3Requests {
   readonly #limits: RequestLimits
   readonly #closed = new AbortController()
   readonly #uplink = new Uplink()
-  #completed = 0
   #uploads = 0
   #loading: Promise<S3> | undefined
   #client: S3 | undefined
@@ -40,10 +39,6 @@ export class S3Requests {
   constructor(limits: RequestLimits = { timeoutMs: 10_000, backoffMs: 75 }) {
     this.#limits = limits
     setMaxListeners(0, this.#closed.signal)
-  }
-
-  get completed(): number {
-    return this.#completed
   }
 
   get isUploading(): boolean {
@@ -56,7 +51,6 @@ export class S3Requests {
     if (isUpload) this.#uploads++
     try {
       const result = await this.#retry(action, url, bytes, send)
-      this.#completed++
       return result
     } finally {
       if (isUpload) this.#uploads--

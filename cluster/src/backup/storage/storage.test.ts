@@ -46,15 +46,13 @@ test('[BU130] a failed probe is repeated, and a passed one rules out the fallbac
   const bucket = openBucket()
   server.intercept = () => failure(403, 'AccessDenied')
   await expect(bucket.isCreateAtomic('s3://test/probe')).rejects.toThrow(BucketError)
-  expect(bucket.completedRequests).toBe(0)
   server.intercept = servers.honours
   expect(await bucket.isCreateAtomic('s3://test/probe')).toBe(true)
-  expect(bucket.completedRequests).toBe(1)
   server.intercept = servers.rejects
   await expect(bucket.create('s3://test/a', one)).rejects.toThrow('HTTP 501')
 })
 
-test('[BU131] folders and buckets replace files, and list the names after a given one', async () => {
+test('[BU131] folders and buckets find the first name with a prefix', async () => {
   await startS3Server()
   const path = mkdtempSync(join(tmpdir(), 'synod-storage-'))
   const [disk, bucket] = [new Disk(new IsolatedFs(60_000)), openBucket()]
@@ -67,11 +65,11 @@ test('[BU131] folders and buckets replace files, and list the names after a give
     [disk, readOnlyDisk, path],
     [bucket, bucket, 's3://test/app'],
   ] as const) {
-    for (const name of ['a1', 'a2/x', 'a3', 'a4/x', 'b']) await writer.replace(`${folder}/${name}`, one)
-    await writer.replace(`${folder}/a3`, two)
-    expect(await readAll(reader.read(`${folder}/a3`))).toEqual(two)
-    expect(await reader.list(folder, 'a', 'a2')).toMatchObject({ files: [{ name: 'a3' }], folders: ['a4'] })
-    expect(await reader.list(folder, '', 'b')).toEqual({ files: [], folders: [] })
+    for (const name of ['b2', 'a', 'b1']) await writer.create(`${folder}/${name}`, one)
+    expect([await reader.firstFile(folder, 'b'), await reader.firstFile(folder, 'c')]).toEqual([
+      'b1',
+      undefined,
+    ])
   }
 })
 

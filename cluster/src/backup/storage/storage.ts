@@ -19,8 +19,8 @@ export type Write = (bytes: Uint8Array) => Promise<void>
 
 /** A missing file or folder is an error with the code `ENOENT`. A missing prefix is empty. */
 export interface ReadableStorage {
-  /** Only the names that start with `prefix` and are greater than `after`, in any order. */
-  list(folder: string, prefix?: string, after?: string): Promise<Listing>
+  /** Only the names that start with `prefix`, in any order. */
+  list(folder: string, prefix?: string): Promise<Listing>
   /** The lowest name that starts with `prefix`, in a folder without subfolders. A bucket lists only that one. */
   firstFile(folder: string, prefix: string): Promise<string | undefined>
   read(file: string): AsyncGenerator<Uint8Array>
@@ -51,8 +51,6 @@ export interface BackupStorage extends ReadableStorage {
    * `probeFile`, which stays there. Call this before `create`. Throws `BucketError` if the bucket is not writable.
    */
   isCreateAtomic(probeFile: string): Promise<boolean>
-  /** Creates or overwrites a small file atomically and durably. Like `create`, it creates one missing folder level. */
-  replace(file: string, bytes: Uint8Array): Promise<void>
   /** Updates the modification time of a local draft or an empty file. */
   touch(file: string): Promise<void>
   /** Removes a file or an empty folder, if it exists. */
