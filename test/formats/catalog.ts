@@ -50,6 +50,8 @@ import type { recordIndex } from '../../cluster/src/app/replica/record-index.ts'
 import type { runIndex } from '../../cluster/src/app/replica/run-index.ts'
 import type { timerIndexes } from '../../cluster/src/app/replica/timer-index.ts'
 import type { BackupFrame } from '../../cluster/src/backup/format.ts'
+import type { FolderRecord } from '../../cluster/src/backup/head/folder-record.ts'
+import type { Head } from '../../cluster/src/backup/head/record.ts'
 import type { salvaged } from '../../cluster/src/backup/salvage/salvage.ts'
 import type { BackupLabel } from '../../cluster/src/backup/segments.ts'
 import type { UploadRecord } from '../../cluster/src/backup/storage/bucket.ts'
@@ -112,6 +114,7 @@ type ShardRow<Name extends keyof typeof table> = RowIn<ReturnType<(typeof table)
 /** Formats that are sent or stored as `unknown`, as JSON or as bytes, so that the search cannot see their types. */
 export interface DeclaredTypes {
   'backup frame': BackupFrame
+  'backup head': Head
   'backup label': BackupLabel
   'backup upload': UploadRecord
   'client request': ClientRequest | SessionRequest
@@ -122,6 +125,7 @@ export interface DeclaredTypes {
     | LeaderReport
   'file cluster.json': RunningCluster
   'file layout.json': FolderLayout
+  'file backup-head.json': FolderRecord
   'file map.json': ShardMap | StoredFacts
   'file node.yaml': z.input<typeof nodeSchema>
   'file settings.json': z.input<typeof clusterSchema>

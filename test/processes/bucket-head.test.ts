@@ -138,3 +138,24 @@ test('[HD13, HD16] start --fresh replaces the current timeline, and --drill does
   expect(await exchange(4, '--fresh')).toBeUndefined()
   expect(await exchange(5, '--restore', platform.url)).toBe(4)
 })
+
+test('[BU88, HD4] a stop stores a quorum keyspace, and reports what an outage leaves out', async () => {
+  const platform = await newPlatform()
+  const config = platform.newPath()
+  const keyspaces = { kv: { shards: 1, groups: 1 }, presence: { replication: 'quorum' } }
+  writeFileSync(
+    config,
+    JSON.stringify({ cluster: 'app', nodes: 1, shop: false, keyspaces, backup: platform.options.backup }),
+  )
+  const original = await RealCluster.start('--config', config)
+  onTestFinished(() => original.destroy())
+  await platform.whenStored()
+  await asOwner(`${original.url(0)}/kv/presence/key`, { method: 'PUT', body: '7' })
+  expect(await original.cli('stop')).toMatchObject({ stderr: '' })
+  const restored = await RealCluster.start('--config', config, '--restore', platform.url)
+  onTestFinished(() => restored.destroy())
+  expect(await (await asOwner(`${restored.url(0)}/kv/presence/key`)).json()).toMatchObject({ value: 7 })
+  minio.fault = () => 'reset'
+  await asOwner(`${restored.url(0)}/kv/kv/key`, { method: 'PUT', body: '8' })
+  expect((await restored.cli('stop')).stderr).toContain('the last writes are not in the bucket')
+})

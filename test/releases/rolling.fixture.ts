@@ -72,3 +72,8 @@ export async function expectUpgradeAndRollback(commit: keyof typeof releases): P
   // A backup from the rollback window must remain usable after the rollback.
   expect(await runProgram(released.program, 'verify', backup)).toMatchObject({ code: 0 })
 }
+
+async function expectOnAll(nodes: Nodes, path: string, expected: object): Promise<void> {
+  for (const id of nodes.ids)
+    await expect.poll(() => nodes.admin(new URL(path, nodes.url(id)))).toMatchObject(expected)
+}

@@ -5,7 +5,6 @@ import { encode, type NodeId } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import { cutThrough } from './collect.ts'
 import type { Position, Positions } from './format.ts'
-import type { Point } from './head/record.ts'
 import { type Asking, askForData, mostTries, pauseMs } from './requests.ts'
 
 /** Few enough that no request has to wait while a member reads them. */
@@ -95,38 +94,7 @@ export async function isHistory(
   }
 }
 
-/**
- * Whether the groups have passed a point (HD10). A false result stops the cluster, so it needs evidence: another entry in
- * the slot, or a leader that is behind it. Throws `Failure` while there is none.
- */
-export async function containsPoint(
-  asker: Asking,
-  groups: readonly GroupConfig[],
-  point: Point,
-): Promise<boolean> {
-  for (const config of groups) {
-    const [slot = 0, checksum] = [point.slots[config.group], point.checksums[config.group]]
-    const isInLog = (): Promise<boolean | undefined> =>
-      positionAt(asker, config, slot).then(
-        ([, sum]) => sum === (checksum ?? sum),
-        (error: unknown) => {
-          if (!(error instanceof Failure)) throw error
-          // A log that no longer retains the slot has passed it.
-          return error instanceof RangeEnded ? true : undefined
-        },
-      )
-    let isContained = await isInLog()
-    if (isContained === undefined) {
-      const [last = 0] = await cutThrough({ ...asker, lastSlots: undefined }, [config])
-      if (last >= slot) throw new Failure(`${config.group}: no member returned log slot ${slot}`)
-      isContained = await isInLog()
-    }
-    if (isContained !== true) return false
-  }
-  return true
-}
-
-async function positionAt(asker: Asking, group: GroupConfig, slot: number): Promise<Position> {
+export async function positionAt(asker: Asking, group: GroupConfig, slot: number): Promise<Position> {
   if (slot === 0) return [0, 0]
   let position: Position = [slot, 0]
   for await (const chosen of chosenAfter(asker, group, slot - 1, slot)) position = endOf(chosen)

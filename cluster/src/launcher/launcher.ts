@@ -30,6 +30,7 @@ import { Faults } from './faults/faults.ts'
 import { rulePort } from './faults/rule-port.ts'
 import { LauncherEvents } from './feed.ts'
 import { type ClusterView, launcherApp } from './http.ts'
+import { shutdownWarnings, uploadAllowanceMs } from './last-writes.ts'
 import { endLeftovers } from './leftovers.ts'
 import {
   certificateHosts,
@@ -278,7 +279,12 @@ export class Launcher {
 
   async #stopAll(): Promise<void> {
     this.#stopRenewal?.()
-    await Promise.all([...this.nodes, this.dashboard.child].map(one => one?.end(stopWithinMs)))
+    const nodeTimeoutMs = stopWithinMs + uploadAllowanceMs(this.config.data)
+    await Promise.all([
+      ...this.nodes.map(node => node.end(nodeTimeoutMs)),
+      this.dashboard.child?.end(stopWithinMs),
+    ])
+    for (const warning of shutdownWarnings(this.config.data)) console.error(warning)
     this.feed.close()
     forgetRunning(this.config.data)
     this.#server.closeAllConnections()

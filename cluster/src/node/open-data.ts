@@ -163,11 +163,11 @@ async function prepareRestore(
   const { cluster, data, node, members, later = [] } = config
   const isAlone = members.length + later.length === 1
   const map = mapOf(config)
+  // The first member of a cluster that has grown is configured like a single process. The plan reports a failed read.
+  if (awaitsContact) await Promise.allSettled([prefix?.claim.read()])
+  const hasPeers = !isAlone || (awaitsContact && prefix?.claim.head.isReplicated === true)
   let prepared: StagedRestore
   try {
-    // The first member of a cluster that has grown is configured like a single process.
-    if (awaitsContact) await prefix?.claim.read()
-    const hasPeers = !isAlone || (awaitsContact && prefix?.claim.head.isReplicated === true)
     const plan = prefix
       ? await planRestore(prefix, { restore, hasPeers })
       : planWithoutHead(restore, config.backup?.folder)
@@ -183,7 +183,7 @@ async function prepareRestore(
     if (prefix !== undefined && !hasPeers) await confirmClaim(prefix)
   } catch (cause) {
     const error = scratch.explain(cause)
-    if (isAlone || !(error instanceof Failure || codeOf(error) !== undefined)) throw error
+    if (!hasPeers || !(error instanceof Failure || codeOf(error) !== undefined)) throw error
     const problem = (error as Error).message
     log('warn', 'the backup cannot be restored, so this node can only get its data from other nodes', {
       problem,

@@ -12,9 +12,9 @@ import {
 import { monotonicMs, oldestClusterVersion } from '@synod/runtime/host'
 import { supports } from '@synod/runtime/protocol'
 import { checkRecipients } from '../backup/encryption.ts'
-import { containsPoint } from '../backup/follow.ts'
 import { ActiveWriter } from '../backup/head/active-writer.ts'
 import type { LocalData } from '../backup/head/claim.ts'
+import { LogCheck } from '../backup/head/log-check.ts'
 import type { BackupPrefix } from '../backup/head/prefix.ts'
 import { IsolatedFs } from '../backup/scheduled/isolated-fs.ts'
 import type { Owner } from '../backup/scheduled/retention.ts'
@@ -211,25 +211,21 @@ function attachWriter(
       isLeader: !hasPeers(actors) || leadsDirectory(running),
     }
   }
-  prefix.contains = async point => {
-    try {
-      const { asker, map } = await source.cluster()
-      return await containsPoint(asker, dataGroups(map), point)
-    } catch (error) {
-      // The cluster has no majority yet, which its health status reports. The next step asks again.
-      if (error instanceof Failure) return undefined
-      throw error
-    }
-  }
+  prefix.logCheck = new LogCheck(prefix.claim, () => source.cluster())
   const writer = new ActiveWriter(prefix, {
     scheduler,
     lastSlots: () => lastSlots(actors),
+    hasQuorumKeyspaces: () => Object.keys(actors.present.now.registers ?? {}).length > 0,
     drain: () => fence.drain(),
     backUpTo: url => source.writeTo(url),
   })
   fence.addCondition(() => writer.handoverReason, 'info')
   fence.addCondition(() => writer.fenceReason)
-  void running.whenReady.then(() => writer.start())
+  running.whenReady
+    .then(() => writer.start())
+    .catch((error: unknown) => {
+      prefix.options.log('error', 'cannot record where this start began', { why: String(error) })
+    })
   const { leaseMs, handover } = config.backup ?? {}
   if ((leaseMs !== undefined || handover) && (hasPeers(actors) || atStart?.mayClaim === false)) {
     const message =

@@ -6,7 +6,9 @@ import { Failure } from '../../process/failure.ts'
 import type { BackupScheduler, HeadPorts } from '../scheduled/scheduler.ts'
 import { within } from '../storage/storage.ts'
 import { formatTimestamp } from '../time-format.ts'
+import { waitPollMs } from './claim.ts'
 import { isBehind } from './decision.ts'
+import type { FolderRecord } from './folder-record.ts'
 import type { BackupPrefix } from './prefix.ts'
 import type { Point } from './record.ts'
 
@@ -16,6 +18,7 @@ export interface WriterPorts {
   lastSlots(): Promise<Point['slots']>
   /** Finishes the running steps of an application, and starts no more until the result is called. */
   drain(): Promise<() => void>
+  hasQuorumKeyspaces(): boolean
   /** Takes a full backup under a prefix. */
   backUpTo(url: string): Promise<void>
 }
@@ -38,7 +41,7 @@ export class ActiveWriter implements HeadPorts {
   /** Set while another writer has displaced this one. Resolves to the report of a loss, if there was one. */
   #displacement: Promise<string | undefined> | undefined
   #isSavingTail = false
-  #hasReportedSide = false
+  #reportedProblem: string | undefined
   #staleMessage = ''
   #isStopping = false
 
@@ -50,10 +53,25 @@ export class ActiveWriter implements HeadPorts {
 
   /** Call it when the node is ready. */
   async start(): Promise<void> {
+    const { claim, logCheck } = this.#prefix
     const initial = this.#stored
-    const slots = await this.#ports.lastSlots()
-    if (this.#stored === initial) this.#stored = { ...initial, slots }
+    const { slots, atMs } = claim.record.stored ?? { ...initial, slots: await this.#ports.lastSlots() }
+    if (this.#stored === initial) this.#stored = { slots, atMs }
+    this.#record({ stored: { slots, atMs }, shutdownReport: undefined })
     this.#react()
+    const needsBaseline = (): boolean =>
+      claim.state === 'unknown' && claim.record.unverifiedFrom === undefined && !this.#prefix.isClosed
+    for (; needsBaseline(); await sleep(waitPollMs, undefined, { ref: false }))
+      if (!claim.hasRead || this.#prefix.error !== undefined) await logCheck?.recordStart()
+  }
+
+  /** These facts only improve reports, so a full disk must not stop a start or a shutdown. */
+  #record(facts: Pick<FolderRecord, 'stored' | 'shutdownReport'>): void {
+    try {
+      if (!this.#prefix.isClosed) this.#prefix.claim.save(facts)
+    } catch (error) {
+      this.#prefix.options.log('warn', 'cannot record the state of the backups', { why: errorMessage(error) })
+    }
   }
 
   get handoverReason(): string | undefined {
@@ -102,6 +120,12 @@ export class ActiveWriter implements HeadPorts {
   problem(): string | undefined {
     const { claim, error } = this.#prefix
     if (error !== undefined) return `cannot use the backup bucket: ${error}`
+    if (claim.state === 'unknown' && this.#prefix.logCheck?.isInconclusive) {
+      return (
+        'backups have stopped, because the cluster started behind the last restore point in its bucket, and may lack writes ' +
+        `that are there. If its disks did not come from an older snapshot, run: ${this.#prefix.promoteCommand(this.#prefix.data()?.timeline)}`
+      )
+    }
     return claim.state === 'side' ? this.#prefix.sideMessage() : this.fenceReason
   }
 
@@ -123,6 +147,7 @@ export class ActiveWriter implements HeadPorts {
     this.#isStopping = true
     await this.#handover
     if (this.#hasHandedOver) return
+    this.#record({ shutdownReport: 'the node was killed before it had stored its last writes in the bucket' })
     const slow = setTimeout(() => {
       log(
         'warn',
@@ -135,7 +160,10 @@ export class ActiveWriter implements HeadPorts {
     this.#react()
     const displaced = await this.#displacement
     const why = this.#ports.scheduler().status().problem
-    const unstored = isStored || this.#displacement ? undefined : await this.#describeUnstored()
+    const unstored =
+      isStored || this.#displacement ? undefined : ((await this.#describeUnstored()) ?? this.#quorumGap)
+    if (this.#quorumGap && this.#prefix.data()?.hasPeers)
+      log('warn', `the bucket lacks ${this.#quorumGap}`, {})
     const isComplete = unstored === undefined && displaced === undefined
     if (claim.state === 'side') log('error', this.#prefix.sideMessage(), {})
     const report =
@@ -145,6 +173,7 @@ export class ActiveWriter implements HeadPorts {
         settings.momentsMs === 0 ? 'backup.momentsMs is 0' : 'no restore point was stored in time'
       log('error', report, { why: why ?? reason })
     }
+    this.#record({ stored: this.#storedPoint, shutdownReport: displaced ?? report })
     await Promise.race([this.#prefix.release(isComplete), sleep(releaseTimeoutMs, undefined, { ref: false })])
     const failure = displaced ?? (isDisposable ? report : undefined)
     if (failure !== undefined) throw new Failure(failure)
@@ -157,14 +186,23 @@ export class ActiveWriter implements HeadPorts {
     const isStored = (): boolean =>
       !isBehind(this.#storedPoint.slots, target) && this.#storedPoint.file !== undefined
     const hasPeers = prefix.data()?.hasPeers !== false
-    await this.#ports.scheduler().flush({
+    const needsBackup = !hasPeers && this.#ports.hasQuorumKeyspaces()
+    const isWritten = await this.#ports.scheduler().flush({
       timeoutMs: flushTimeoutMs,
+      needsBackup,
       mayTakeBackup,
       // A single process always adds a point, because changes of its tokens are in no data log.
       isDone: () => this.#isDisplaced || (hasPeers && isStored()),
       refresh: () => prefix.step(),
     })
-    return isStored()
+    return isStored() && (isWritten || !needsBackup)
+  }
+
+  /** Quorum keyspaces have no log, so no restore point has their writes. */
+  get #quorumGap(): string | undefined {
+    return this.#ports.hasQuorumKeyspaces()
+      ? 'any writes to quorum keyspaces since the last full backup'
+      : undefined
   }
 
   /** In a cluster, any member may have stored it. */
@@ -188,8 +226,11 @@ export class ActiveWriter implements HeadPorts {
     const data = this.#prefix.data()
     if (data?.timeline === undefined) return
     this.#stored = this.#storedPoint
-    if (claim.state === 'side' && !this.#hasReportedSide) options.log('error', this.#prefix.sideMessage(), {})
-    this.#hasReportedSide = claim.state === 'side'
+    // The fence and the step report their own problems.
+    const problem =
+      this.#prefix.error === undefined && this.fenceReason === undefined ? this.problem() : undefined
+    if (problem !== undefined && problem !== this.#reportedProblem) options.log('error', problem, {})
+    this.#reportedProblem = problem
     if (this.#isDisplaced && !this.#hasHandedOver) this.#displacement ??= this.#reportDisplacement()
     if (claim.state !== 'hold' || this.#isStopping) return
     this.#displacement = undefined

@@ -154,10 +154,14 @@ test('[HD11] only observed silence ends the wait, but a release or the same fold
 })
 
 test('[HD12] a new request beside an active writer is a side timeline, unless that writer has the same request', async () => {
-  const writer = await running({ requests: ['old'] })
-  const [novel, leftover] = [start({ requests: ['new'] }), start({ requests: ['old'] })]
+  const writer = await running({ requests: ['old'] }, { handover: true })
+  const [novel, leftover] = [
+    start({ requests: ['new'] }, emptyRecord, { handover: true }),
+    start({ requests: ['old'] }),
+  ]
   for (const process of [novel, leftover, writer]) await process.step()
   expect([await novel.step(), await leftover.step()]).toEqual(['side', 'wait'])
+  expect(writer.claim.head.successor).toBeUndefined()
   await writer.claim.release(true)
   expect(await start({ timeline: 'started empty' }).step()).toBe('side')
 })

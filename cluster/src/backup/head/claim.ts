@@ -11,6 +11,7 @@ import {
   type Candidate,
   decide,
   isBehind,
+  isNewRequest,
   type Standing,
   withClaim,
   withPoint,
@@ -71,6 +72,7 @@ export class Claim {
   #record: FolderRecord
   #verified: Candidate['verified']
   #serial = 0
+  #hasRead = false
   #observed:
     | { readonly renewed: number; readonly isActive: boolean; silentMs: number; atMs: number }
     | undefined
@@ -86,6 +88,15 @@ export class Claim {
 
   get head(): Head {
     return this.#ports.log.head
+  }
+
+  get record(): FolderRecord {
+    return this.#record
+  }
+
+  /** Whether any read of the head has succeeded. */
+  get hasRead(): boolean {
+    return this.#hasRead
   }
 
   get role(): Candidate['role'] {
@@ -151,7 +162,8 @@ export class Claim {
         // The outcome of the append may stay unknown, so the folder must cover both marks.
         const marks = [head.mark, mark].filter(({ writer: id }) => id !== initialMark.writer)
         if (writer.hasPeers) this.#record = { ...this.#record, marks }
-        else this.#save({ marks })
+        else
+          this.save({ marks, ...(head.timeline === writer.timeline && head.point && { stored: head.point }) })
         const { legacyTimelines } = this.#ports.data().takeover ?? {}
         if (await this.#append(withPoint(head, writer, mark, point, legacyTimelines))) return true
       }
@@ -191,12 +203,14 @@ export class Claim {
     const { head } = this
     if (action === 'hold') return isLeader ? withClaim(head, this.#writer()) : undefined
     if (!mayClaim) return undefined
-    const mayAsk = isEmpty && settings.handover && !this.#hasAskedForHandover && head.successor === undefined
+    const isNew = isNewRequest(data().requests, [...head.requests, ...(head.writer?.requests ?? [])])
+    const mayAsk =
+      isEmpty && !isNew && settings.handover && !this.#hasAskedForHandover && head.successor === undefined
     const asks =
       action === 'wait' && mayAsk && head.writer?.allowsHandover && head.writer.timeline !== undefined
     if (action !== 'claim' && !asks) return undefined
     const formerWriters = this.#record.formerWriters.filter(former => former === head.writer?.id)
-    this.#save({ formerWriters: [...formerWriters, id] })
+    this.save({ formerWriters: [...formerWriters, id] })
     return asks ? withSuccessor(head, this.#writer()) : withClaim(head, this.#writer())
   }
 
@@ -218,8 +232,8 @@ export class Claim {
     this.state = action
     if (action !== 'hold') this.#renewedAt = undefined
     if (isEmpty) return action
-    if (action === 'hold') this.#save({ role: 'current' })
-    if (action === 'side') this.#save({ role: 'side' })
+    if (action === 'hold') this.save({ role: 'current', unverifiedFrom: undefined })
+    if (action === 'side') this.save({ role: 'side' })
     return action
   }
 
@@ -228,6 +242,7 @@ export class Claim {
     const before = this.#observed
     this.#observed = undefined
     const { renewed } = await log.read()
+    this.#hasRead = true
     const atMs = monotonicMs()
     this.#observed =
       before?.renewed === renewed
@@ -277,7 +292,8 @@ export class Claim {
     return Math.min(this.#ports.settings.momentsMs || maxIntervalMs, maxIntervalMs)
   }
 
-  #save(changes: Partial<FolderRecord>): void {
+  /** Durably changes the record in the data folder. */
+  save(changes: Partial<FolderRecord>): void {
     const record = { ...this.#record, ...changes }
     if (!isDeepStrictEqual(record, this.#record)) this.#ports.save(record)
     this.#record = record

@@ -7,10 +7,17 @@ import type { Takeover } from '../../config/history.ts'
 import { writeDurably } from '../../process/durable-file.ts'
 import { Failure } from '../../process/failure.ts'
 import type { Candidate } from './decision.ts'
+import type { Point } from './record.ts'
 
 export interface FolderRecord extends Pick<Candidate, 'marks' | 'formerWriters' | 'role'> {
   /** From `--fresh` without a backup. A restore records its takeover in its timeline. */
   readonly takeover?: Takeover | undefined
+  /** The bucket has at least the writes up to here. A later start counts the unstored ones from it. */
+  readonly stored?: Pick<Point, 'slots' | 'atMs'> | undefined
+  /** The slots from which a cluster has served without knowing that it is current. */
+  readonly unverifiedFrom?: Point['slots'] | undefined
+  /** What the last shutdown has left out of the bucket, for the launcher to print. */
+  readonly shutdownReport?: string | undefined
 }
 
 export const emptyRecord: FolderRecord = { marks: [], formerWriters: [], role: undefined }
@@ -38,10 +45,14 @@ function readAllRecords(data: string): readonly (FolderRecord & { readonly prefi
 /** Marks and writers are unique, so they stay valid when the objects of a prefix are copied to another. The role does not. */
 export function readFolderRecord(data: string, prefix: string): FolderRecord {
   const all = readAllRecords(data)
-  const { role, takeover } = all.find(record => record.prefix === prefix) ?? emptyRecord
+  const own = all.find(record => record.prefix === prefix) ?? emptyRecord
   const marks = new Map(all.flatMap(record => record.marks).map(mark => [JSON.stringify(mark), mark]))
   const formerWriters = new Set(all.flatMap(record => record.formerWriters))
-  return { marks: [...marks.values()], formerWriters: [...formerWriters], role, takeover }
+  return { ...own, marks: [...marks.values()], formerWriters: [...formerWriters] }
+}
+
+export function latestFolderRecord(data: string): FolderRecord | undefined {
+  return readAllRecords(data).at(-1)
 }
 
 export function saveFolderRecord(data: string, prefix: string, record: FolderRecord): void {

@@ -13,7 +13,8 @@ import { Claim, type LocalData, waitPollMs } from './claim.ts'
 import type { Standing } from './decision.ts'
 import type { FolderRecord } from './folder-record.ts'
 import { HeadLog } from './head-log.ts'
-import type { Head, Point } from './record.ts'
+import type { LogCheck } from './log-check.ts'
+import type { Head } from './record.ts'
 
 export interface PrefixOptions {
   readonly settings: BackupSettings
@@ -34,8 +35,8 @@ export class BackupPrefix {
   readonly options: PrefixOptions
   /** Each phase of the start replaces it. The head is not consulted while it returns undefined. */
   data: () => LocalData | undefined = () => undefined
-  /** Whether the logs of the running cluster contain a point. Undefined while that is unknown. */
-  contains: (point: Point) => Promise<boolean | undefined> = async () => undefined
+  /** Set when the node runs. */
+  logCheck: LogCheck | undefined
   onStep: () => void = () => undefined
   /** Why the last step failed. */
   error: string | undefined
@@ -45,7 +46,7 @@ export class BackupPrefix {
   #stepping: Promise<void> | undefined
   #steppedMs = Number.NEGATIVE_INFINITY
   #backoffMs = 0
-  #isClosed = false
+  isClosed = false
 
   constructor(options: PrefixOptions) {
     const { settings, cluster, log } = options
@@ -90,11 +91,15 @@ export class BackupPrefix {
       if (monotonicMs() - startedMs < maxWaitMs) continue
       if (this.error !== undefined) throw new Failure(this.error)
       if (claim.state !== 'wait' || claim.head.renewed === renewed || claim.awaitsHandover) continue
-      throw new Failure(
-        `another process still writes backups to ${this.url}, and a restore would lose its later writes: ` +
-          'stop it first, set backup.handover in both processes, or give this process another backup.folder',
-      )
+      throw this.activeWriterError()
     }
+  }
+
+  activeWriterError(): Failure {
+    return new Failure(
+      `another process still writes backups to ${this.url}, and a restore would lose its later writes: ` +
+        'stop it first, or give this process another backup.folder. A single process can also use backup.handover',
+    )
   }
 
   /** The command that makes a timeline current. */
@@ -145,7 +150,7 @@ export class BackupPrefix {
   }
 
   close(): void {
-    this.#isClosed = true
+    this.isClosed = true
     clearInterval(this.#timer)
     this.storage.close()
   }
@@ -169,7 +174,7 @@ export class BackupPrefix {
       this.#backoffMs = 0
     } catch (error) {
       const why = errorMessage(error)
-      if (why !== this.error && !this.#isClosed)
+      if (why !== this.error && !this.isClosed)
         this.options.log('error', 'cannot use the backup bucket, so new writes are only on local disks', {
           why,
         })
@@ -178,13 +183,13 @@ export class BackupPrefix {
       this.#backoffMs = Math.min(maxBackoffMs, 2 * this.#backoffMs || waitPollMs)
     }
     this.#steppedMs = monotonicMs()
-    if (!this.#isClosed) this.onStep()
+    if (!this.isClosed) this.onStep()
   }
 
   async #verify({ point }: Head): Promise<Standing | undefined> {
     if (point === undefined)
       return legacyStanding(this.storage, this.url, this.options.cluster, this.data()?.timeline)
-    const isContained = await this.contains(point)
+    const isContained = await this.logCheck?.contains(point)
     if (isContained === undefined) return undefined
     return isContained ? 'current' : 'stale'
   }

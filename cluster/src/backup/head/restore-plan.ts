@@ -78,6 +78,7 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
     restore === undefined ||
     (isNewRequest(requests, head.requests) && !(await legacy?.hasFulfilled(restore)))
   const isLegacyActive = legacy !== undefined && (await hasActiveWriter(prefix, legacy, hasPeers || isNew))
+  if (!isNew && (isLegacyActive || claim.state === 'wait')) throw prefix.activeWriterError()
   const isSide = isLegacyActive || (isNew && (claim.state === 'side' || claim.state === 'wait'))
   const takeover: Takeover = {
     prefix: hashOf(url),
@@ -158,7 +159,8 @@ async function currentBackup(
   identity: string | undefined,
 ): Promise<string> {
   const file = within(prefix.url, point.file)
-  if (point.segments === 0) return (await newerManualBackup(prefix, head, point, identity)) ?? file
+  if (point.segments === 0 && !prefix.claim.predecessor?.isComplete)
+    return (await newerManualBackup(prefix, head, point, identity)) ?? file
   const { segments } = await listSegments(prefix.storage, file)
   if (segments.length >= point.segments) return file
   throw new Failure(

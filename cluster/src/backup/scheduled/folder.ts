@@ -1,5 +1,6 @@
 /** One cluster's scheduled backups in a folder or bucket that other clusters may share. */
 
+import { basename } from 'node:path'
 import type { Log } from '@synod/runtime/host'
 import { isBucket, recipientsOf } from '../../config/backup.ts'
 import type { BackupSettings } from '../../config/config.ts'
@@ -193,8 +194,21 @@ export class BackupFolder {
     const current = this.#ports.head?.currentBackup()
     // The ancestors of a side timeline belong to the current one.
     const inherited = current?.isOwn === false ? [] : await this.#expiredInherited(backups.slice(old.length))
-    const candidates = [...inherited, ...old].filter(({ file }) => file !== current?.file)
+    const unused = current?.isOwn ? await this.#unusedDeltas([...inherited, ...old]) : []
+    const candidates = [...unused, ...inherited, ...old].filter(({ file }) => file !== current?.file)
     for (const { file } of withoutBases(candidates, this.#all)) await removeBackup(this.#storage, file)
+  }
+
+  /** A process that crashed before its first point leaves a delta without any write, which would keep its base forever. */
+  async #unusedDeltas(bases: readonly BackupFile[]): Promise<readonly BackupFile[]> {
+    const names = new Set(bases.map(({ file }) => basename(file)))
+    const history = new Set([...this.#inherited, ...this.#backups].map(({ file }) => file))
+    const unused: BackupFile[] = []
+    for (const backup of this.#all) {
+      if (!names.has(backup.base?.name ?? '') || history.has(backup.file)) continue
+      if ((await listSegments(this.#storage, backup.file)).segments.length === 0) unused.push(backup)
+    }
+    return unused
   }
 
   /** [BU89] */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { expiredInherited, inheritedBy, type LabeledFile } from './retention.ts'
+import { expiredInherited, inheritedBy, type LabeledFile, withoutBases } from './retention.ts'
 
 const short = { keep: 1, everyMs: 10 }
 
@@ -31,4 +31,16 @@ test('[BU89] only ancestors expire, and never sooner than their writers intended
   expect(expiredWith(first, short, ['c'])).toEqual(['a'])
   expect(expiredWith(backup('a', 'deleted', 10, { ...short, keep: 7 }))).toEqual([])
   expect(expiredWith({ ...first, begin: { ...first.begin, retention: undefined } })).toEqual(['b'])
+})
+
+test('[BU102] a remaining delta keeps its whole chain', () => {
+  const backup = (name: string, base?: string) => ({
+    file: `s3://backups/${name}`,
+    atMs: 0,
+    bytes: 1,
+    sequence: 1,
+    base: base === undefined ? undefined : { name: base, segments: 1, depth: 1, fullBackupMs: 0 },
+  })
+  const candidates = [backup('a'), backup('b', 'a'), backup('c', 'a')]
+  expect(withoutBases(candidates, [...candidates, backup('d', 'b')])).toEqual([backup('c', 'a')])
 })

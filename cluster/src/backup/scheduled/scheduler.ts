@@ -51,6 +51,8 @@ export interface FlushOptions {
   readonly timeoutMs: number
   /** Whether a full backup replaces the restore point if `momentsMs` is 0. */
   readonly mayTakeBackup: boolean
+  /** Requests a full backup instead of a restore point. */
+  readonly needsBackup?: boolean
   /** Ends the wait early. */
   readonly isDone?: () => boolean
   /** A follower calls it before each attempt, to learn what its peers have stored. */
@@ -118,16 +120,22 @@ export class BackupScheduler {
   }
 
   /** [BU88] Waits for a restore point with all writes so far. Returns false if this node has not written one in time. */
-  async flush({ timeoutMs, mayTakeBackup, isDone, refresh }: FlushOptions): Promise<boolean> {
+  async flush({
+    timeoutMs,
+    mayTakeBackup,
+    needsBackup = false,
+    isDone,
+    refresh,
+  }: FlushOptions): Promise<boolean> {
     if (this.#restorePoints === undefined && !mayTakeBackup) return false
     const { monotonicMs, isLeader } = this.#ports
-    const isWritten = this.#requestPoint()
+    const isWritten = this.#requestPoint(needsBackup)
     const { backup, poll, scan } = this.#schedule.tasks
     let deadlineMs = monotonicMs() + timeoutMs
     let isPolling = false
     let backoffMs = flushPollMs
     for (const task of [backup, poll, scan]) if (task.failure !== undefined) task.notBeforeMs = 0
-    const failures = this.#failures
+    const maxFailures = this.#failures + 1
     while (!isWritten() && !isDone?.() && !this.#isStopped && monotonicMs() < deadlineMs) {
       if (isLeader()) void this.tick()
       else if (!isPolling) {
@@ -140,16 +148,19 @@ export class BackupScheduler {
         })
       }
       await sleep(flushPollMs)
-      // Each request has its own timeout, so an upload that has not failed is making progress.
+      // Each request has its own timeout, so a running upload is making progress. It gets one more attempt after a failure.
       const isUploading = backup.startedMs !== undefined || this.#folder.isUploading
-      if (isUploading && this.#failures === failures) deadlineMs = monotonicMs() + timeoutMs
+      if (isUploading && this.#failures <= maxFailures) deadlineMs = monotonicMs() + timeoutMs
     }
-    return isWritten()
+    const isStored = isWritten()
+    // A process that resumes after a failed handover returns to its schedule.
+    this.#storedBackupRequests = this.#backupRequests
+    return isStored
   }
 
-  #requestPoint(): () => boolean {
+  #requestPoint(needsBackup: boolean): () => boolean {
     const points = this.#restorePoints
-    if (points === undefined) {
+    if (points === undefined || needsBackup) {
       const request = ++this.#backupRequests
       return () => this.#storedBackupRequests >= request
     }
@@ -273,7 +284,6 @@ export class BackupScheduler {
     const file = await this.#folder.write(result, atMs)
     await this.#folder.scan()
     await this.#publishBackup(file, result)
-    this.#storedBackupRequests = requests
     // The backup is complete, so the errors below must not cause it to be repeated.
     await this.#restorePoints
       ?.continueIn(file, mark)
@@ -281,6 +291,8 @@ export class BackupScheduler {
       .catch((error: unknown) => {
         if (!this.#isStopped) log('warn', failureMessages.poll, { why: taskError(error).message })
       })
+    if (this.#restorePoints === undefined || this.#published?.file === file)
+      this.#storedBackupRequests = Math.max(requests, this.#storedBackupRequests)
     if (this.#isStopped || this.#ports.head?.mayDelete() === false) return
     try {
       await this.#folder.prune()

@@ -69,7 +69,7 @@ test.for([
 describe.for(['http', 'https'])('an %s server', scheme => {
   test.for(['http', 'https'])('[BU134] is reached through an %s proxy', async proxyScheme => {
     const { proxy, bucket } = await setUp(scheme, { proxyScheme })
-    await bucket.replace(file, Buffer.from('one'))
+    await bucket.create(file, Buffer.from('one'))
     expect(String(await readAll(bucket.read(file)))).toBe('one')
     expect(proxy.requests.map(({ method }) => method)).toEqual(
       scheme === 'https' ? ['CONNECT'] : ['PUT', 'GET'],

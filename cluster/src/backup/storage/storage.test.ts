@@ -6,7 +6,7 @@ import { IsolatedFs } from '../scheduled/isolated-fs.ts'
 import { Disk, readOnlyDisk } from './disk.ts'
 import { partBytes } from './part-size.ts'
 import { failure, openBucket, type S3Server, startS3Server } from './s3-server.fixture.ts'
-import { BucketError, readAll } from './storage.ts'
+import { BucketError } from './storage.ts'
 
 const [one, two] = [Buffer.from('one'), Buffer.from('two')]
 const servers = {

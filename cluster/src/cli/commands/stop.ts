@@ -2,12 +2,13 @@
 
 import { dataFolder } from '../../admin-client/find-cluster.ts'
 import { dataHelp } from '../../admin-client/paths.ts'
+import { shutdownWarnings, uploadAllowanceMs } from '../../launcher/last-writes.ts'
 import { endLeftovers } from '../../launcher/leftovers.ts'
 import { forgetRunning, lockHolder, processesOf, readRunning } from '../../launcher/running.ts'
 import { Failure } from '../../process/failure.ts'
 import { allGone, isAlive, type ProcessId, signal } from '../../process/process-id.ts'
 import type { CommandDefinition } from '../command.ts'
-import { print, printJson } from '../output.ts'
+import { print, printError, printJson } from '../output.ts'
 
 interface Options {
   readonly data?: string
@@ -31,18 +32,19 @@ async function act(options: Options): Promise<void> {
   const running = readRunning(data)
   const launcher = lockHolder(data)
   const ran = launcher !== undefined || processesOf(running).some(isAlive)
-  if (launcher !== undefined) await end(launcher)
+  if (launcher !== undefined) await end(launcher, stopWithinMs + uploadAllowanceMs(data))
   await endLeftovers(data)
   forgetRunning(data)
+  if (ran) for (const warning of shutdownWarnings(data)) printError(warning)
   if (options.json === true) printJson({ stopped: ran ? (running?.cluster ?? null) : null, data })
   else if (!ran) print(`no cluster is running in ${data}${options.data === undefined ? elsewhere : ''}`)
   else print(`stopped ${running?.cluster ?? 'the cluster'} in ${data}`)
 }
 
-async function end(launcher: ProcessId): Promise<void> {
+async function end(launcher: ProcessId, timeoutMs: number): Promise<void> {
   for (const how of ['SIGTERM', 'SIGKILL'] as const) {
     signal(launcher, how)
-    if (await allGone([launcher], stopWithinMs)) return
+    if (await allGone([launcher], timeoutMs)) return
   }
   throw new Failure(`process ${launcher.pid} did not exit`)
 }
