@@ -138,7 +138,8 @@ const credentialErrors =
 function isRetryable(error: SdkError): boolean {
   const { httpStatusCode = 0, clockSkewCorrected = false } = error.$metadata ?? {}
   return (
-    clockSkewCorrected ||
+    // With a wrong clock, the SDK marks every error. Retries of a 412 would stall a writer until it loses its claim.
+    (clockSkewCorrected && [400, 401, 403].includes(httpStatusCode)) ||
     [408, 409, 429, 500, 502, 503, 504].includes(httpStatusCode) ||
     ['RequestTimeout', 'InternalError', 'SlowDown', 'BadDigest', 'IncompleteBody'].includes(error.name) ||
     networkErrors.test(codeOf(error))

@@ -134,3 +134,13 @@ test('[BU25] the draft keeps changing during a slow part', async () => {
   expect(methods).toEqual(['PUT', 'PUT', 'PUT', 'PUT', 'PUT', 'DELETE'])
   expect(bucket.isUploading).toBe(false)
 })
+
+test('[BU84] a wrong clock does not cause retries of a failed condition', async () => {
+  const { requests } = await startS3Server()
+  const bucket = openBucket()
+  let nowMs = Date.now() + 600_000
+  const clock = vi.spyOn(Date, 'now').mockImplementation(() => nowMs++)
+  onTestFinished(() => clock.mockRestore())
+  await bucket.create('s3://test/a', one)
+  expect([await bucket.create('s3://test/a', two), requests.length]).toEqual([false, 3])
+})
