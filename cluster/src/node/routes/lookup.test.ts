@@ -17,7 +17,7 @@ const endings: readonly [what: string, answer: Answer, status: number, detail: s
     'that is unknown',
     said({ status: 'unavailable', detail: 'there is no record of this transaction' }),
     404,
-    'has not run yet; if its request may still be in flight, repeat this lookup',
+    'has not run yet; if its request may still be in flight, repeat this lookup. A read-only transaction may have run',
   ],
   [
     'whose answer is no longer kept',

@@ -44,7 +44,7 @@ export function txRoutes(node: TransactingNode, deadlineMs: number): readonly Ro
       result: responses.transaction,
       answers: {
         200: 'The transaction committed.',
-        404: 'The transaction has not run yet. It still can if its request is in flight.',
+        404: 'The transaction has not run yet. It still can if its request is in flight. The outcome of a read-only transaction is not stored.',
         409: 'The transaction was rejected. No changes were applied.',
         410: 'The result is no longer stored.',
         504: 'The request timed out, and the outcome is unknown.',
@@ -79,7 +79,9 @@ async function lookup(c: Context, node: TransactingNode, deadlineMs: number): Pr
 }
 
 function notKnown(c: Context, transaction: string): Response {
-  const detail = 'the transaction has not run yet; if its request may still be in flight, repeat this lookup'
+  const detail =
+    'the transaction has not run yet; if its request may still be in flight, repeat this lookup. ' +
+    'A read-only transaction may have run, because its outcome is not stored: send it again'
   return problem(c, 404, 'not-found', detail, { members: { transaction } })
 }
 
