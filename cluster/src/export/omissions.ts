@@ -1,7 +1,7 @@
 /** [XP7] Counts what an export leaves out, and warns of the work that an import of it would not continue. */
 import { actorIn, keyspace as actorKeyspace } from '../app/model/actors/keys.ts'
 import { isRow } from '../app/model/actors/row.ts'
-import { isErasureKey } from '../app/model/erasure/marker-format.ts'
+import { isErasureKey, isPurgeNotice } from '../app/model/erasure/marker-format.ts'
 import { onceType } from '../app/model/idempotency/once.ts'
 import { queueType } from '../app/model/queues/queue-actor.ts'
 import { isDeletable } from '../app/model/sagas/journal.ts'
@@ -51,7 +51,7 @@ export function findOmissions(
 }
 
 function kindOf(key: string, type: string, state: object): Kind | undefined {
-  if (isErasureKey(key)) return 'unfinishedErasures'
+  if (isErasureKey(key)) return isPurgeNotice(key) ? undefined : 'unfinishedErasures'
   if (type === onceType) return 'idempotencyRecords'
   if (type === queueType) return 'queues'
   const journal = decodeJournal(state)

@@ -1,6 +1,7 @@
 /** [ER9, ER10] One eraser's access to the marker of its tenant. Each write is conditional on the version last read. */
 import { type Operation, placement } from '@synod/actors'
 import { supports } from '@synod/runtime/protocol'
+import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { type Attempt, type Committer, type Found, untilCommitted } from '../../client/optimistic-retry.ts'
 import type { Log } from '../../node/logging/log.ts'
 import { isStorageFull } from '../budget/storage-pause.ts'
@@ -8,7 +9,7 @@ import { nowhereIn } from '../groups/catch-up.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
-import { type ErasureRow, erasureKey } from '../model/erasure/marker-format.ts'
+import { type ErasureRow, erasureKey, isPurgeNotice, purgeNoticeKey } from '../model/erasure/marker-format.ts'
 import type { Store } from '../store/store.ts'
 
 export interface MarkerPorts {
@@ -22,11 +23,16 @@ export interface MarkerPorts {
 /** Another process has ended the erasure that this one was working on. */
 export class Superseded extends Error {}
 
+/** A commit across groups has timed out. It may still take effect, but it is conditional on the marker. */
+class Stalled extends Error {}
+
 type MarkerState = ErasureRow['state']
 
 /** The lease doubles with each resumption, so that a blocked erasure backs off. */
 const leaseMs = { first: 10_000, max: 60_000 } as const
 const renewIntervalMs = 3_000
+/** How long the end of an erasure waits for the other groups. It doubles like the lease. */
+const firstStallMs = 2_000
 
 export class ErasureMarker {
   readonly #ports: MarkerPorts
@@ -38,6 +44,7 @@ export class ErasureMarker {
   #version = 0
   #writtenMs: number | undefined
   #isStorageFull = false
+  #hasStalled = false
 
   constructor(ports: MarkerPorts, prefix: string) {
     this.#ports = ports
@@ -80,10 +87,15 @@ export class ErasureMarker {
 
   /** Creates or updates the marker, and renews its lease. */
   put(changes: Partial<MarkerState>): Operation[] {
-    const { store, level, clusterId } = this.#ports
+    const { level } = this.#ports
     const target = { keyspace, key: this.#key, version: this.#version }
     if (this.state === undefined && !supports(level(), 'resumableErasure')) return []
     if (this.#isStorageFull) return [{ op: 'check', ...target }]
+    return [{ op: 'put', ...target, value: this.#rowWith(changes) }]
+  }
+
+  #rowWith(changes: Partial<MarkerState>): ErasureRow {
+    const { store, clusterId } = this.#ports
     const state: MarkerState = {
       ...(this.state ?? {
         id: store.environment.unique(),
@@ -95,11 +107,7 @@ export class ErasureMarker {
       clusterId: clusterId() ?? '',
     }
     const durationMs = Math.min(leaseMs.first * 2 ** state.resumptions, leaseMs.max)
-    const value: ErasureRow = {
-      state,
-      timers: { resume: Math.ceil(this.#group.now().latestMs) + durationMs },
-    }
-    return [{ op: 'put', ...target, value }]
+    return { state, timers: { resume: Math.ceil(this.#group.now().latestMs) + durationMs } }
   }
 
   /** For an erasure that has deleted no row. */
@@ -114,13 +122,23 @@ export class ErasureMarker {
     const { groups, level } = this.#ports
     if (!supports(level(), 'purges')) return this.withdraw()
     const erases = placement(this.#key)
+    const deletion: Operation = { op: 'delete', keyspace, key: this.#key, version: this.#version, erases }
+    if (this.#hasStalled) return this.#postpone(deletion)
     // Each tenant has its own key, so that concurrent erasures do not wait for each other's locks.
     const unusedKey = (group: Group): string => `${nowhereIn(group, groups).key}/${erases}`
     const others = groups.all.filter(group => group !== this.#group)
     return [
-      { op: 'delete', keyspace, key: this.#key, version: this.#version, erases },
+      deletion,
       ...others.map((group): Operation => ({ op: 'delete', keyspace, key: unusedKey(group), erases })),
     ]
+  }
+
+  /** [PG8] Leaves a notice, whose timer makes a member try the other groups again. */
+  #postpone(deletion: Operation): Operation[] {
+    if (isPurgeNotice(this.#key)) return this.put({ resumptions: (this.state?.resumptions ?? 0) + 1 })
+    const value = this.#rowWith({ phase: 'emptied', resumptions: 0 })
+    const key = purgeNoticeKey(placement(this.#key), value.state.id)
+    return [deletion, { op: 'put', keyspace, key, value }]
   }
 
   /** Repeats `attempt` until its operations commit. It must read the marker before it uses `put` or `delete`. */
@@ -143,6 +161,13 @@ export class ErasureMarker {
       }
       return result
     } catch (error) {
+      if (error instanceof Stalled) {
+        this.#hasStalled = true
+        log('warn', 'a group is unavailable, so the purge of erased data from other groups will be retried', {
+          why: error.message,
+        })
+        return await this.commit(caller, attempt)
+      }
       if (!isStorageFull(error) || write?.op !== 'put') throw error
       // A full cluster accepts only deletions from a client, and erasing is a way to free space.
       this.#isStorageFull = true
@@ -157,10 +182,17 @@ export class ErasureMarker {
     const shared = store.committer(caller)
     return {
       ...shared,
-      commit: (operations, hasClaims) =>
-        store.spansGroups(operations)
-          ? store.commitAlone(operations, caller, hasClaims)
-          : shared.commit(operations, hasClaims),
+      commit: async (operations, hasClaims) => {
+        if (!store.spansGroups(operations)) return await shared.commit(operations, hasClaims)
+        const waitMs = Math.min(firstStallMs * 2 ** (this.state?.resumptions ?? 0), shared.leftMs() / 2)
+        const dueAt = store.environment.nowMs() + waitMs
+        try {
+          return await store.commitAlone(operations, { ...caller, dueAt }, hasClaims)
+        } catch (error) {
+          const isTimeout = error instanceof Unavailable || error instanceof IndefiniteError
+          throw isTimeout && !this.#hasStalled ? new Stalled(error.message) : error
+        }
+      },
     }
   }
 

@@ -1,4 +1,6 @@
 /** Erasures whose client stops at some request. The members have no definitions. */
+import { replicaPurgeRequest, replicaType } from '@synod/actors'
+import { address } from '@synod/runtime/protocol'
 import { type Application as Outside, Simulation } from '@synod/runtime/simulation'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { storageFull } from '../../client/errors.ts'
@@ -35,6 +37,8 @@ function clusterOf(sim: Simulation, environment: Outside, options: Partial<Proce
       .map(({ feed }) => feed.kept(erasureKey(prefix))?.row as ErasureRow | undefined)
       .find(row => row !== undefined)?.state.phase
   return {
+    sim,
+    members,
     app,
     logs,
     connect,
@@ -240,4 +244,35 @@ test('[ER3] an erasure that waits for the report of a failure asks for a worker'
     const client = connect({ sagas: [Invoice], worker: false })
     await client.transaction(tx => tx.run(Invoice, 'acme/1'))
     await expect(client.erase('acme/', cancel)).rejects.toThrow('start a worker')
+  }))
+
+test('[PG8] an erasure ends while another group is down, and that group purges when it returns', () =>
+  play({ replicas: 3 }, async ({ sim, members, connect, fill, count, phase, logs, sleep }) => {
+    const { groups, store } = connect().wiring
+    const groupsOn = ({ replicas, node }: Process) => replicas.filter(one => one.members.includes(node))
+    const requests = (): boolean[] =>
+      members.flatMap(groupsOn).map(({ node, group }) => {
+        const state = sim.state(address(node, replicaType, group))
+        return state !== undefined && replicaPurgeRequest(state)?.request !== 0
+      })
+    const { replicas } = members[0] as Process
+    const voters = replicas.find(({ group }) => group === groups.of('acme/').name)?.members ?? []
+    const down = [...sim.nodes.filter(node => !voters.includes(node)), ...voters.slice(-1)]
+    await fill(2)
+    for (const node of down) sim.crash(node)
+    const client = connect({ deadlineMs: 10_000 })
+    expect(await client.erase('acme/')).toEqual({ rows: 2 })
+    expect(await client.erase('acme/')).toEqual({ rows: 0 })
+    expect(phase()).toBeUndefined()
+    await fill(1)
+    // Both calls and both notices have then failed to reach the group.
+    while (logs.filter(line => line.includes('a group is unavailable')).length < 4) await sleep(500)
+    expect(requests()).toContain(true)
+
+    sim.heal()
+    while (requests().includes(false)) await sleep(500)
+    while ((await store.scan('', undefined, { dueAt: store.environment.nowMs() + 5_000 })).entries.length > 1)
+      await sleep(500)
+    expect(await count()).toBe(1)
+    expect(logs.join()).not.toContain('resuming')
   }))

@@ -49,7 +49,7 @@ export class ErasureResumer {
         `the erasure of ${prefix} is not resumed, because it had deleted nothing in the restored backup`,
       )
     }
-    if (!marker.isHeld) return
+    if (!marker.isHeld || !marker.isPending) return
     log('warn', `resuming the interrupted erasure of ${prefix}`)
     await new Erasure(this.#ports, prefix, marker, marker.state?.cancelSagas === true).resume()
   }

@@ -24,6 +24,17 @@ export function erasureKey(prefix: string): string {
   return prefix + erasureType
 }
 
+const noticePattern = /^[0-9a-f]{8}~#purge\./
+
+/** [PG8] A purge notice is an `emptied` marker that has the placement of its tenant, but not its name. */
+export function purgeNoticeKey(placement: number, id: string): string {
+  return erasureKey(`${placement.toString(16).padStart(8, '0')}~#purge.${id}/`)
+}
+
+export function isPurgeNotice(markerKey: string): boolean {
+  return noticePattern.test(markerKey)
+}
+
 export function isErasureKey(row: string): boolean {
   return row.endsWith(erasureType) && actorIn(row)?.type === erasureType
 }
