@@ -1,4 +1,5 @@
 /** The head of a prefix on MinIO: deltas, leases, promotion, missing objects, and clusters of several members. */
+import { randomBytes } from 'node:crypto'
 import { cpSync, writeFileSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
@@ -46,6 +47,20 @@ test('[BU100, BU101, BU102] starts copy no data, and read only the newest delta 
   expect(await cli('verify', platform.url)).toMatchObject({ code: 0 })
   for (const backup of backups) await minio.client.deleteObject(objectAt(backup))
   expect(await platform.launch().send()).toContain('which is missing')
+})
+
+test('[BU101] a process replaces a delta whose chain has lost its full backup', async () => {
+  const platform = await newPlatform()
+  await live(platform)
+  // The next delta cannot copy this much log, so the chain gets longer.
+  const second = platform.launch()
+  platform.expected = (await second.send(randomBytes(80_000).toString('base64'))) as string[]
+  await second.stop()
+  const third = await platform.write(platform.launch())
+  await platform.whenStored()
+  for (const backup of await fullBackups(platform)) await minio.client.deleteObject(objectAt(backup))
+  expect([await third.stop(), third.stderr]).toEqual([0, expect.stringContaining('was deleted')])
+  await live(platform)
 })
 
 test('[HD2] a restore fails if the last stored segment is missing', async () => {

@@ -121,7 +121,7 @@ export class BackupFolder {
 
   /** As of the last scan. */
   has(file: string): boolean {
-    return this.#cache.has(file)
+    return this.#cache.has(file) && this.#cache.get(file)?.isIntact !== false
   }
 
   /** As of the last scan. */
@@ -258,8 +258,8 @@ export class BackupFolder {
       ? entries.reduce((max, { mtimeMs }) => Math.max(max, mtimeMs), 0)
       : undefined
     const current = this.#ports.head?.currentBackup()
-    const isNeeded = (file: string): boolean =>
-      readsAll || !current?.isOwn || file === current.file || file === this.#written
+    const needed = new Set([current?.file, this.#written])
+    const isNeeded = (file: string): boolean => readsAll || !current?.isOwn || needed.has(file)
     const inspect = async (entry: FileEntry): Promise<void> => {
       const suffix = entry.name.slice(cluster.length + 1)
       const file = this.#path(suffix)
@@ -280,6 +280,25 @@ export class BackupFolder {
     const batch = isBucket(folder) ? maxConcurrentRequests : 1
     for (let at = 0; at < entries.length; at += batch)
       await Promise.all(entries.slice(at, at + batch).map(inspect))
+    // A delta restores nothing without its whole chain, so a full backup must then replace it.
+    const delta = current?.isOwn ? cache.get(current.file) : undefined
+    for (
+      let base = delta?.begin?.base;
+      base !== undefined && delta !== undefined && delta.isIntact !== false;
+    ) {
+      const file = within(folder, base.name)
+      const entry = entries.find(({ name }) => name === basename(file))
+      needed.add(file)
+      if (entry === undefined) {
+        delta.isIntact = false
+        this.#ports.log(
+          'error',
+          'a backup that the current data needs was deleted, so a full backup follows',
+          { file },
+        )
+      } else if (base.depth > 1 && !cache.has(file)) await inspect(entry)
+      base = cache.get(file)?.begin?.base
+    }
     this.#cache = cache
     this.#all = found
     if (owner === undefined) return

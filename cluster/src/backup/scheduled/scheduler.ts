@@ -135,6 +135,8 @@ export class BackupScheduler {
     let isPolling = false
     let backoffMs = flushPollMs
     for (const task of [backup, poll, scan]) if (task.failure !== undefined) task.notBeforeMs = 0
+    // Forces a scan first, because the last point must not go to a backup that has been deleted.
+    this.#schedule.scannedMs = -1
     const maxFailures = this.#failures + 1
     while (!isWritten() && !isDone?.() && !this.#isStopped && monotonicMs() < deadlineMs) {
       if (isLeader()) void this.tick()
