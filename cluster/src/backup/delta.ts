@@ -80,11 +80,11 @@ export class DeltaBuilder {
     if (base.depth > maxDepth) return undefined
     // `countFrom` uses one slot.
     const slots = Object.fromEntries(groups.map(({ config, position }) => [config.group, position.slot + 1]))
-    const { highestVersion, begin } = staged
+    const { highestVersion, begin, enabledTokens } = staged
     return timeline => {
       if (timeline.restorePoint !== begin.id) return undefined
       // The token table of a new timeline counts its versions from 1 again.
-      const tokens = begin.tokens && { tokens: { ...begin.tokens, version: 0 } }
+      const tokens = begin.tokens && { tokens: { ...begin.tokens, version: 0, enabled: enabledTokens } }
       return {
         begin: { ...begin, ...tokens, id: randomUUID(), madeMs: nextSecond(timeline.startedMs), base },
         frames: [

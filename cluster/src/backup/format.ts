@@ -71,6 +71,8 @@ export interface SecuritySettings {
 export interface SavedTokens {
   readonly version: number
   readonly tokens: readonly DisabledToken[]
+  /** The names of those that stay enabled after a clean release (TK16). Only a writer with a lease records them. */
+  readonly enabled?: readonly string[]
 }
 
 export interface Retention {

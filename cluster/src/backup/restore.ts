@@ -73,6 +73,7 @@ export interface RestoreTarget {
 /** A backup in the layout of the new cluster. Installing its groups takes the same time at any size. */
 export interface StagedBackup extends Pick<GroupStates, 'begin' | 'keys' | 'indexesOf'> {
   readonly highestVersion: number
+  readonly enabledTokens: readonly string[]
   readonly groups: readonly StagedGroup[]
 }
 
@@ -111,17 +112,22 @@ export function stagingFolder(data: string): string {
   return join(data, 'restoring')
 }
 
-/** `scratch` holds the copies, in a staging folder. They cannot be read afterwards. */
+/**
+ * `scratch` holds the copies, in a staging folder. They cannot be read afterwards. Only a single node may set `keepsTokens`,
+ * because each call generates other signing keys.
+ */
 export async function stageBackup(
   copies: GroupStates,
   scratch: Scratch,
   map: ShardMap,
   carried?: RebaseValue,
+  keepsTokens = false,
 ): Promise<StagedBackup> {
   const { begin, keys, indexesOf } = copies
   const highest = highestVersion(copies)
   const data = await scratch.run(regrouped(copies, map, carried, scratch))
-  const directory = restoredDirectory(begin, () =>
+  const enabledTokens = keepsTokens ? (begin.tokens?.enabled ?? []) : []
+  const directory = restoredDirectory(begin, enabledTokens, () =>
     openCopy(
       map,
       directoryGroup,
@@ -136,7 +142,7 @@ export async function stageBackup(
   })
   scratch.closeFiles()
   for (const { config } of groups) await scratch.sync(config.group)
-  return { begin, keys, indexesOf, highestVersion: highest, groups }
+  return { begin, keys, indexesOf, highestVersion: highest, enabledTokens, groups }
 }
 
 /** For another node on this machine: copies the files of its groups to its own staging folder. */

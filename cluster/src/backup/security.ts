@@ -1,4 +1,5 @@
 /** [BU37, TK8] The security settings and named tokens that a backup records, and what a restore makes of them. */
+import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type DisabledToken, type GroupCopy, type TokenTable, tokensKey } from '@synod/actors'
@@ -24,13 +25,19 @@ export function securityOf({ tls, requireToken, token, tokenFile }: Configured):
 }
 
 /** Includes disabled tokens, and omits the signing keys, which are secret. */
-export function savedTokens({ version, tokens, disabled = [] }: TokenTable): SavedTokens {
-  return { version, tokens: [...tokens.map(({ signingKey: _, ...token }) => token), ...disabled] }
+export function savedTokens({ version, tokens, disabled = [] }: TokenTable, hasLease = false): SavedTokens {
+  return {
+    version,
+    tokens: [...tokens.map(({ signingKey: _, ...token }) => token), ...disabled],
+    ...(hasLease && { enabled: tokens.map(({ name }) => name) }),
+  }
 }
 
 /** The header with the tokens of a restore point. A new leader may briefly record an outdated copy. */
 export function withTokensOf(begin: Begin, { tokens }: Moment): Begin {
-  return tokens !== undefined && tokens.version > (begin.tokens?.version ?? -1) ? { ...begin, tokens } : begin
+  return tokens !== undefined && tokens.version >= (begin.tokens?.version ?? -1)
+    ? { ...begin, tokens }
+    : begin
 }
 
 /** Drops other fields, such as the signing key. */
@@ -63,11 +70,19 @@ export function salvagedTokens(folder: string, timeline: Timeline | undefined): 
 }
 
 /** The initial state of the directory group, if there are tokens to restore. `create` returns an empty state. */
-export function restoredDirectory(begin: Begin, create: () => GroupCopy): readonly GroupCopy[] {
-  const disabled = begin.tokens?.tokens ?? []
-  if (disabled.length === 0) return []
+export function restoredDirectory(
+  begin: Begin,
+  enabled: readonly string[],
+  create: () => GroupCopy,
+): readonly GroupCopy[] {
+  const saved = begin.tokens?.tokens ?? []
+  if (saved.length === 0) return []
+  const disabled = saved.filter(({ name }) => !enabled.includes(name))
+  const tokens = saved
+    .filter(({ name }) => enabled.includes(name))
+    .map(token => ({ ...token, signingKey: randomBytes(16).toString('hex') }))
   const copy = create()
-  copy.edit(store => store.put(tokensKey, { version: 1, tokens: [], disabled } satisfies TokenTable))
+  copy.edit(store => store.put(tokensKey, { version: 1, tokens, disabled } satisfies TokenTable))
   return [copy]
 }
 
@@ -80,6 +95,7 @@ function disabledWarning(tokens: readonly DisabledToken[]): string {
 export function securityWarnings(
   { security, salvage, sequence, tokens }: Begin,
   config: Configured,
+  enabled: readonly string[] = [],
 ): string[] {
   // Releases before 0.3.0 had no TLS, `requireToken` or named tokens.
   if (security === undefined && salvage === undefined) return []
@@ -105,7 +121,8 @@ export function securityWarnings(
   }
   const names = security?.tokenNames
   if (tokens !== undefined) {
-    if (tokens.tokens.length > 0) warnings.push(disabledWarning(tokens.tokens))
+    const disabled = tokens.tokens.filter(({ name }) => !enabled.includes(name))
+    if (disabled.length > 0) warnings.push(disabledWarning(disabled))
   } else if (names !== undefined && names.length > 0) {
     const create = clusterLine('token', 'create', 'NAME', '--from-file', 'FILE')
     warnings.push(

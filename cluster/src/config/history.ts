@@ -17,6 +17,8 @@ const takeoverSchema = z.object({
   silentSince: z.number().exactOptional(),
   /** The parent timeline was released with all its writes in the restored point, so retention may delete it. */
   hasWholeParent: z.literal(true).exactOptional(),
+  /** A single process with a lease continues a whole parent, so its tokens and clients stay valid (TK16, CN34). */
+  isSeamless: z.literal(true).exactOptional(),
   legacyTimelines: z.array(z.string()).exactOptional(),
   isDrill: z.literal(true).exactOptional(),
 })

@@ -152,7 +152,8 @@ export class Bootstrap implements History {
       of: formatTimestamp(staged.begin.madeMs),
       timeline: timeline.name,
     })
-    for (const warning of securityWarnings(staged.begin, this.#config)) this.#log('warn', warning, {})
+    for (const warning of securityWarnings(staged.begin, this.#config, staged.enabledTokens))
+      this.#log('warn', warning, {})
     restoreInto(storage, staged, {
       cluster,
       data,

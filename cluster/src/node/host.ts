@@ -24,6 +24,8 @@ export interface HostedNode
   extends Pick<Served, 'calls' | 'backups' | 'flushBackups' | 'part' | 'hasHeardLeader'> {
   readonly running: RunningNode
   readonly fence: Fence
+  /** The ID of the cluster whose clients may continue with this one (CN34). */
+  readonly predecessorId: () => string | undefined
   /** The latest that this node knows. */
   readonly map: () => ShardMap
   readonly capacityError: CapacityMonitor['capacityError']
@@ -131,6 +133,10 @@ async function startOnData(
     running,
     map,
     fence: actors.fence,
+    predecessorId() {
+      const timeline = actors.timeline()
+      return timeline?.takeover?.isSeamless && timeline.parent
+    },
     calls,
     part,
     capacityError: capacity.capacityError,

@@ -199,7 +199,7 @@ async function prepareRestore(
     of: formatTimestamp(staged.begin.madeMs),
     timeline: timeline.name,
   })
-  for (const warning of securityWarnings(staged.begin, config)) log('warn', warning, {})
+  for (const warning of securityWarnings(staged.begin, config, staged.enabledTokens)) log('warn', warning, {})
   restoreNode(staged, { cluster, data, node: nodeId(node), map, timeline })
   return { delta }
 }
@@ -247,7 +247,7 @@ async function stage(
       }
     }
     for (const warning of copies.warnings) log('warn', warning, {})
-    const staged = await stageBackup(copies, scratch, map, carried)
+    const staged = await stageBackup(copies, scratch, map, carried, takeover?.isSeamless)
     work.release('restore')
     const recipients = recipientsOf(config.backup?.encryption)
     return {

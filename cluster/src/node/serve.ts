@@ -265,6 +265,7 @@ export function serve(
     secret: () => rotation.status(),
     ...ports,
     tokens,
+    tokenFence: config.backup?.leaseMs === undefined ? undefined : fence,
     anchors: node.anchors,
     cluster,
     now: () => ({

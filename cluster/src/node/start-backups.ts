@@ -102,7 +102,9 @@ export function startBackups(
     },
     tokens() {
       const table = readTokens()
-      return table && supports(running.storedLevel(), 'tokenBackups') ? savedTokens(table) : undefined
+      return table && supports(running.storedLevel(), 'tokenBackups')
+        ? savedTokens(table, backup?.leaseMs !== undefined)
+        : undefined
     },
     timeline: () => actors.timeline(),
     level: levelReader(actors),

@@ -225,6 +225,11 @@ export class MemberPool {
     // Under load, a refresh can wait behind other requests. The link detects a silent member itself.
     if (response.type === 'noAnswer' && endpoint.member?.link.isClosed === false) return
     const previous = endpoint.member
+    if (response.type === 'member' && this.#first !== undefined && isSuccessor(response, this.#first)) {
+      this.#first = response
+      // The predecessor resumes if its successor fails early, and must then receive no repeated commit.
+      for (const other of this.#endpoints) if (other !== endpoint) other.link?.close()
+    }
     endpoint.problem = problemWith(endpoint.url, response, this.#first)
     if (response.type === 'member' && endpoint.problem === undefined) {
       if (endpoint.member?.link === link) endpoint.member.info = response
@@ -246,10 +251,12 @@ export class MemberPool {
       this.#onReport(endpoint)
     }
     const problems = this.#endpoints.map(({ problem }) => problem)
+    // A signal keeps its first reason, but the remedy changes, as when a token has been enabled.
+    if (this.access.aborted) this.#access = new AbortController()
     if (!problems.includes(undefined) && problems.some(problem => problem?.isDenied)) {
       this.#access.abort(new AccessDenied(`${this.problems}; no changes were applied`))
       this.#ready.resolve()
-    } else if (this.access.aborted) this.#access = new AbortController()
+    }
     this.#logState()
   }
 
@@ -329,6 +336,17 @@ function problemWith(
     ),
     isDenied: true,
   }
+}
+
+/** The client keeps its layout, so that must be unchanged (CN34). */
+function isSuccessor(next: MemberInfo, current: MemberInfo): boolean {
+  const layoutOf = ({ groups }: MemberInfo): string =>
+    JSON.stringify(groups.map(({ name, shards }) => [name, shards.map(({ from, to }) => [from, to])]))
+  return (
+    next.clusterId !== undefined &&
+    next.predecessorId === current.clusterId &&
+    layoutOf(next) === layoutOf(current)
+  )
 }
 
 function identityOf({ clusterId, groups }: MemberInfo): string {

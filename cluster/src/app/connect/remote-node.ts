@@ -48,7 +48,7 @@ export function clientPorts(pool: MemberPool, info: MemberInfo, environment: Env
     isPartial: true,
     memberLimits: () => (pool.latest ?? info).idempotency,
     level: () => Math.max(info.level, pool.level),
-    clusterId: () => info.clusterId,
+    clusterId: () => (pool.latest ?? info).clusterId,
     access: () => pool.access,
   }
 }

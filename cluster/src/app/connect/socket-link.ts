@@ -12,7 +12,7 @@ import type { Link } from './member-pool.ts'
 
 const remedy = 'create one with synod token create NAME --write app'
 const denials: Readonly<Record<string, string>> = {
-  401: `the token is invalid, disabled, revoked or expired: ${remedy}; after a restore, run synod token enable --all`,
+  401: `the token is invalid, disabled, revoked or expired: ${remedy}; after a restore, run synod token enable --all, and restart this client`,
   403: `the token has no keyspace permissions: ${remedy}`,
 }
 

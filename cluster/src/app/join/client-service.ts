@@ -19,6 +19,7 @@ export interface ClientServicePorts {
   readonly ask: SessionNode['ask']
   readonly fence?: SessionNode['fence']
   clusterId(): string | undefined
+  predecessorId?(): string | undefined
   level(): number
   reachablePeers(): readonly NodeId[]
 }
@@ -119,10 +120,12 @@ export function memberInfo(ports: Omit<ClientServicePorts, 'ask'>, canWrite: boo
   }))
   const all = new Set(groups.flatMap(({ members }) => members))
   const isIsolated = 2 * [node, ...ports.reachablePeers()].filter(one => all.has(one)).length <= all.size
+  const predecessorId = ports.predecessorId?.()
   return {
     type: 'member',
     node,
     clusterId: clusterId(),
+    ...(predecessorId !== undefined && { predecessorId }),
     level: level(),
     groups,
     idempotency,

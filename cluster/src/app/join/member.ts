@@ -249,6 +249,7 @@ export class Member {
       node,
       ask,
       fence,
+      predecessorId: hosted.predecessorId,
       idempotency: idempotencyLimits(idempotency),
       reachablePeers: () => running.links().flatMap(({ peer, reachable }) => (reachable ? [peer] : [])),
     })

@@ -164,7 +164,7 @@ export class ActiveWriter implements HeadPorts {
       isStored || this.#displacement ? undefined : ((await this.#describeUnstored()) ?? this.#quorumGap)
     if (this.#quorumGap && this.#prefix.data()?.hasPeers)
       log('warn', `the bucket lacks ${this.#quorumGap}`, {})
-    const isComplete = unstored === undefined && displaced === undefined
+    const isComplete = isStored && displaced === undefined
     if (claim.state === 'side') log('error', this.#prefix.sideMessage(), {})
     const report =
       unstored && `the last writes are not in the bucket: keep the data folder. The bucket lacks ${unstored}`
@@ -195,7 +195,7 @@ export class ActiveWriter implements HeadPorts {
       isDone: () => this.#isDisplaced || (hasPeers && isStored()),
       refresh: () => prefix.step(),
     })
-    return isStored() && (isWritten || !needsBackup)
+    return isStored() && (isWritten || hasPeers)
   }
 
   /** Quorum keyspaces have no log, so no restore point has their writes. */

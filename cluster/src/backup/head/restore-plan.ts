@@ -80,12 +80,15 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
   const isLegacyActive = legacy !== undefined && (await hasActiveWriter(prefix, legacy, hasPeers || isNew))
   if (!isNew && (isLegacyActive || claim.state === 'wait')) throw prefix.activeWriterError()
   const isSide = isLegacyActive || (isNew && (claim.state === 'side' || claim.state === 'wait'))
+  const hasWholeParent = !isNew && head.point !== undefined && (claim.predecessor ?? head).isComplete
   const takeover: Takeover = {
     prefix: hashOf(url),
     requests,
     ...(!isSide && { mark: head.mark }),
     ...(claim.activity === 'silent' && { silentSince: head.renewed }),
-    ...(!isNew && head.point && (claim.predecessor ?? head).isComplete && { hasWholeParent: true }),
+    ...(hasWholeParent && { hasWholeParent }),
+    // Without a lease, the released folder may have served again during an outage, which the head does not show.
+    ...(hasWholeParent && !hasPeers && settings.leaseMs !== undefined && { isSeamless: true }),
     ...(legacy && { legacyTimelines: legacy.formerTimelines() }),
   }
   // From here on, the process may claim only while the current point is the one that it has planned for.

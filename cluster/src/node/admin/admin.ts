@@ -78,7 +78,7 @@ export interface StuckSaga {
 
 export interface AdminOptions
   extends SagaRoutePorts,
-    Pick<TokenPorts, 'tokens'>,
+    Pick<TokenPorts, 'tokens' | 'tokenFence'>,
     Pick<MembersPorts, 'first' | 'isEverywhere'>,
     Pick<ShardsPorts, 'room' | 'surveyor' | 'isApplication'> {
   readonly node: AdminNode

@@ -31,6 +31,8 @@ export interface TokenPorts {
   readonly map: () => ShardMap
   readonly level: VersionView
   readonly tokens: Pick<TokenService, 'local' | 'publish'>
+  /** Set if a successor may keep the tokens of this node's last restore point enabled (TK16). */
+  readonly tokenFence?: { readonly reason: string | undefined } | undefined
 }
 
 export const maxTokens = 256
@@ -239,7 +241,7 @@ async function changeTokens(
     if (stored !== undefined) {
       const current = newest(stored.tokens, ports)
       const changed = change({ disabled: [], ...current }, stored.map)
-      if (changed === undefined) return { pendingNodes: await ports.tokens.publish(current) }
+      if (changed === undefined) return acknowledge(current, ports)
       const { tokens, disabled } = changed
       // The clock keeps versions increasing even if a forced bootstrap has discarded the directory's latest entries.
       const table = {
@@ -252,7 +254,7 @@ async function changeTokens(
         epoch: stored.map.epoch,
         tokens: { expected: stored.tokens?.version ?? 0, table },
       })
-      if (result?.isDone) return { pendingNodes: await ports.tokens.publish(table) }
+      if (result?.isDone) return acknowledge(table, ports)
       // Even a rejection may be that of a retransmission whose original was committed.
       isInDoubt = true
     }
@@ -269,6 +271,18 @@ async function changeTokens(
         503,
         'unavailable',
       )
+}
+
+/** The last restore point follows the closure of the fence, so it has every table that was published before. */
+async function acknowledge(table: TokenTable, { tokens, tokenFence }: TokenPorts): Promise<Propagation> {
+  const pendingNodes = await tokens.publish(table)
+  const reason = tokenFence?.reason
+  if (reason === undefined) return { pendingNodes }
+  throw new HttpProblem(
+    `the change applies on this node, but a replacement may lack it (${reason}); repeat it on the node that serves next`,
+    504,
+    'outcome-unknown',
+  )
 }
 
 function readDirectory(node: Asking, ports: TokenPorts): Promise<MapAnswer | undefined> {

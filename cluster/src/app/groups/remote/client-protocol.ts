@@ -26,6 +26,8 @@ export interface MemberInfo {
   readonly node: NodeId
   /** Undefined until the cluster has chosen it. */
   readonly clusterId: string | undefined
+  /** This cluster has every commit that the cluster with this ID has acknowledged, and its recorded outcome (CN34). */
+  readonly predecessorId?: string
   /** The cluster version. */
   readonly level: number
   readonly groups: readonly GroupInfo[]

@@ -1,0 +1,83 @@
+/** Named tokens and `connect` clients while a single process with a lease is replaced. */
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { AccessDenied, actor, connect } from '../../cluster/src/app/index.ts'
+import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
+import { type Machine, Platform } from './disposable.fixture.ts'
+import { type Minio, startMinio } from './minio.fixture.ts'
+
+const secret = 's'.repeat(40)
+const Counter = actor({ type: 'counters', state: () => ({ count: 0 }), on: { add: state => ++state.count } })
+
+let minio: Minio
+beforeAll(async () => {
+  minio = await startMinio()
+})
+afterAll(() => minio.stop())
+
+async function deployment() {
+  const platform = new Platform(`${await minio.createBucket()}/app`)
+  const port = await freeBasePort()
+  const urls = [0, 1].map(at => `http://127.0.0.1:${port + at}`)
+  const start = (at: number): Promise<Machine> =>
+    platform.write(platform.launch({ secret, backup: { leaseMs: 10_000, handover: true } }, port + at))
+  const tokens = async (at: number, method = 'GET', path = '') => {
+    const response = await fetch(`${urls[at]}/_synod/admin/tokens${path}`, {
+      method,
+      headers: { Authorization: `Bearer ${adminToken(secret)}` },
+      body: JSON.stringify({ PUT: { write: ['app'] }, POST: { all: true } }[method]),
+    })
+    return { ...((await response.json()) as { token: string }), status: response.status }
+  }
+  return { platform, urls, start, tokens }
+}
+
+test('[CN34, TK16] a client continues through clean replacements, but not through a crash', async () => {
+  const { platform, urls, start, tokens } = await deployment()
+  const first = await start(0)
+  const { token } = await tokens(0, 'PUT', '/web')
+  const client = await connect({ urls, token, actors: [Counter], deadlineMs: 60_000 })
+  onTestFinished(() => client.close())
+  let isWriting = true
+  const writers = ['a', 'b', 'c', 'd'].map(async key => {
+    for (let count = 1; isWriting; count++) expect(await client.get(Counter, key).add()).toBe(count)
+  })
+  const watched = client.get(Counter, 'watched')
+  const watching = (async () => {
+    for await (const update of client.watch(Counter, 'watched'))
+      if (JSON.stringify(update).includes('"count":2')) return
+  })()
+  const second = await start(1)
+  expect(await watched.add()).toBe(1)
+  expect(await tokens(0, 'PUT', '/late')).toMatchObject({ status: 504 })
+  await Promise.all([first.stop(), second.stop()])
+  const third = await start(0)
+  expect([await watched.add(), third.stderr]).toEqual([2, expect.not.stringContaining('disabled')])
+  isWriting = false
+  await Promise.all([...writers, watching])
+
+  await platform.whenStored()
+  await third.stop('SIGKILL')
+  await start(1)
+  expect(await tokens(1, 'POST', '/enable')).toMatchObject({ enabled: [{ name: 'web' }] })
+  await expect(watched.add()).rejects.toThrow(AccessDenied)
+  await expect.poll(() => watched.add().catch(String)).toContain('another cluster')
+})
+
+test('[TK16] a revoked or disabled token is never enabled by a replacement', async () => {
+  const { platform, start, tokens } = await deployment()
+  const first = await start(0)
+  await tokens(0, 'PUT', '/leaked')
+  await platform.whenStored()
+  minio.fault = ({ url }) => (url?.includes('app-head') ? undefined : 'reset')
+  expect(await tokens(0, 'DELETE', '/leaked')).toMatchObject({ status: 200 })
+  await first.stop()
+  minio.fault = undefined
+  const second = await start(1)
+  for (const name of ['/web', '/old']) await tokens(1, 'PUT', name)
+  await platform.whenStored()
+  await tokens(1, 'DELETE', '/old')
+  await second.stop()
+  await start(0)
+  expect(await tokens(0)).toMatchObject({ tokens: [{ name: 'web' }], disabled: [{ name: 'leaked' }] })
+})
