@@ -10,11 +10,17 @@ export type FenceCondition = () => string | undefined
 /** A closure that is part of normal operation, such as a shutdown, is logged as `info`. */
 type Level = 'info' | 'error'
 
+interface Condition {
+  readonly check: FenceCondition
+  readonly level: Level
+  readonly isTemporary: () => boolean
+}
+
 export class Fence {
   /** Precedes a planned closure. An application replaces it, to finish its running steps. Returns a function that resumes. */
   drain: () => Promise<() => void> = async () => () => undefined
   readonly #log: Log
-  readonly #conditions: { readonly check: FenceCondition; readonly level: Level }[] = []
+  readonly #conditions: Condition[] = []
   #permanentReason: string | undefined
   #wasClosed = false
 
@@ -29,8 +35,20 @@ export class Fence {
     this.#logClosure(reason)
   }
 
-  addCondition(check: FenceCondition, level: Level = 'error'): void {
-    this.#conditions.push({ check, level })
+  /** `isTemporary`: whether the closure ends without an operator, because the node resumes or shuts down. */
+  addCondition(
+    check: FenceCondition,
+    level: Level = 'error',
+    isTemporary = (): boolean => level === 'info',
+  ): void {
+    this.#conditions.push({ check, level, isTemporary })
+  }
+
+  /** Like `reason`, but ignores temporary closures. */
+  get lastingReason(): string | undefined {
+    let reason = this.#permanentReason
+    for (const { check, isTemporary } of this.#conditions) if (!isTemporary()) reason ??= check()
+    return reason
   }
 
   /** Why the node must not serve now, or undefined if it may. */

@@ -222,7 +222,11 @@ function attachWriter(
     backUpTo: url => source.writeTo(url),
   })
   fence.addCondition(() => writer.handoverReason, 'info')
-  fence.addCondition(() => writer.fenceReason)
+  fence.addCondition(
+    () => writer.fenceReason,
+    'error',
+    () => prefix.claim.state !== 'stale',
+  )
   running.whenReady
     .then(() => writer.start())
     .catch((error: unknown) => {

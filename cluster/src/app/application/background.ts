@@ -136,7 +136,7 @@ export class BackgroundWork {
     const { fence, engine } = this.#ports
     const { reason } = fence
     if (reason === undefined) return
-    fence.endSubscriptions(reason)
+    fence.endSubscriptions()
     engine.outcomes.interrupt(reason)
   }
 

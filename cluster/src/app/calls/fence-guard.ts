@@ -6,12 +6,12 @@ import { fencedInFlight, fencedRejection } from '../../node/gateway/fenced.ts'
 type Subscription<Update> = AsyncGenerator<Update, void, undefined>
 
 export class FenceGuard {
-  readonly #fence: Pick<Fence, 'reason'> | undefined
+  readonly #fence: Pick<Fence, 'reason' | 'lastingReason'> | undefined
   /** Each rejects a subscriber that waits for its next update. */
   readonly #waiting = new Set<(error: Unavailable) => void>()
 
   /** A client has no fence. */
-  constructor(fence: Pick<Fence, 'reason'> | undefined) {
+  constructor(fence: Pick<Fence, 'reason' | 'lastingReason'> | undefined) {
     this.#fence = fence
   }
 
@@ -30,18 +30,24 @@ export class FenceGuard {
     if (reason !== undefined) throw new IndefiniteError(`${fencedInFlight(reason)}; the outcome is unknown`)
   }
 
-  /** The same subscription, which ends with `Unavailable` when the fence closes. */
+  /** The same subscription, which ends with `Unavailable` when the fence closes, unless that is temporary. */
   subscription<Update>(updates: Subscription<Update>): Subscription<Update> {
     if (this.#fence === undefined) return updates
     const { next } = updates
+    let hasStarted = false
+    const check = (): void => {
+      const reason = hasStarted ? this.#fence?.lastingReason : this.reason
+      if (reason !== undefined) throw new Unavailable(fencedRejection(reason))
+      hasStarted = true
+    }
     const guarded = async (): Promise<IteratorResult<Update, void>> => {
       const { promise, resolve, reject } = Promise.withResolvers<IteratorResult<Update, void>>()
       this.#waiting.add(reject)
       try {
-        this.requireOpen()
+        check()
         next.call(updates).then(resolve, reject)
         const result = await promise
-        if (!result.done) this.requireOpen()
+        if (!result.done) check()
         return result
       } catch (error) {
         void updates.return()
@@ -54,7 +60,9 @@ export class FenceGuard {
   }
 
   /** An idle subscriber would otherwise take the silence for an absence of changes. */
-  endSubscriptions(reason: string): void {
+  endSubscriptions(): void {
+    const reason = this.#fence?.lastingReason
+    if (reason === undefined) return
     for (const reject of this.#waiting) reject(new Unavailable(fencedRejection(reason)))
   }
 }

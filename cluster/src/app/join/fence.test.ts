@@ -100,3 +100,19 @@ test('[ND72, ND73] timers and steps wait for the fence to open, and a shutdown d
   await expect(app.run(Order, 'b', {})).rejects.toMatchObject(inDoubt)
   await app.leave()
 })
+
+test('[ND71] an open subscription outlasts a temporary closure, and ends normally in a shutdown', async () => {
+  const { app, hosted, Counter } = await start()
+  const updates = app.watch(Counter, 'x')
+  await updates.next()
+  let isClosed = true
+  hosted.fence.addCondition(() => (isClosed ? reason : undefined), 'info')
+  const update = updates.next()
+  await expect(app.watch(Counter, 'x').next()).rejects.toMatchObject(rejected)
+  isClosed = false
+  await app.get(Counter, 'x').add()
+  expect(await update).toMatchObject({ done: false })
+  isClosed = true
+  const [last] = await Promise.all([updates.next(), app.leave()])
+  expect(last.done).toBe(true)
+})

@@ -63,7 +63,7 @@ export function dueSecond({ dueAt }: Caller): number {
 export interface SessionNode {
   readonly session: Address
   /** Only for the node of this process. */
-  readonly fence?: Pick<Fence, 'reason'> | undefined
+  readonly fence?: Pick<Fence, 'reason' | 'lastingReason'> | undefined
   ask(to: Address, message: unknown, timeoutMs: number, open?: OpenRequest, span?: CallSpan): Promise<Answer>
 }
 
