@@ -58,6 +58,8 @@ export const featureVersions = {
   tokenBackups: 4,
   /** [HD17] A bucket prefix records its current timeline. An earlier release would not keep that record up to date. */
   backupHead: 5,
+  /** The shard map distinguishes a replaced node from a drained one. */
+  replacedNodes: 5,
   /** The fields `predicate`, `labels` and `yields` of operations. */
   validatedReads: 4,
   /** Workflows, queues, restarted sagas, and ready sagas without a timer. */

@@ -201,8 +201,8 @@ export class RealCluster {
     for (const { url } of await this.nodes()) {
       await until(`${url} is ready`, async () => {
         const response = await fetch(`${url}/readyz`)
-        // A fault can keep a node down for the whole of its drain (ME23).
-        return response.ok || (await response.text()).includes('drained while it was down')
+        // A fault can keep a node down for the whole of its replacement (ME23).
+        return response.ok || (await response.text()).includes('replaced while it was down')
       })
     }
   }

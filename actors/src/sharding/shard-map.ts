@@ -89,6 +89,8 @@ export interface MapNode {
   readonly isFounder?: true
   /** It gives its groups away. */
   readonly leaves?: boolean
+  /** It leaves because an operator has replaced it. */
+  readonly isReplaced?: true
   /** It replicates every group, and votes in none. */
   readonly readReplica?: true
 }

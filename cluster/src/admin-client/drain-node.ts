@@ -19,9 +19,10 @@ export async function drainNode(
   cluster: FoundCluster,
   node: string,
   tell: (step: Step) => void,
+  { isReplaced = false } = {},
 ): Promise<ShardMap> {
   const found = askingLast(cluster, node)
-  await requestDrain(found, node)
+  await requestDrain(found, node, isReplaced ? '/nodes?replaced=true' : '/nodes')
   let deadline: number | undefined
   for (;;) {
     await followPlan(found, tell)
@@ -42,13 +43,13 @@ export async function drainNode(
  * Retries the idempotent request while its outcome is unknown (ME11). During `replace`, the directory may be moving to the
  * new node, which causes an election.
  */
-async function requestDrain(found: FoundCluster, node: string): Promise<void> {
+async function requestDrain(found: FoundCluster, node: string, path: string): Promise<void> {
   const order: NodeOrder = { node, leaves: true }
   for (let attempt = 1; ; attempt++) {
     const earlierEffect =
       attempt === 1 ? undefined : `an earlier request to drain ${node} may have taken effect`
     try {
-      await orderAny(found, '/nodes', order, 'POST', undefined, earlierEffect)
+      await orderAny(found, path, order, 'POST', undefined, earlierEffect)
       return
     } catch (error) {
       const isUnknown = factsOf(error).isOutcomeUnknown

@@ -144,7 +144,7 @@ export interface StoredFacts {
   readonly purged?: Readonly<Record<string, number>>
   /** Only `readLayout` returns it. */
   readonly origin?: Origin
-  /** The node was removed while it was unreachable (ME23). Only `readLayout` returns it. */
+  /** The node was replaced while it was unreachable (ME23). Only `readLayout` returns it. */
   readonly isReplaced?: boolean
   readonly held?: number
   readonly written?: number

@@ -61,7 +61,7 @@ async function act(old: string, named: string | undefined, options: Options): Pr
     }
   }
   // At once: else the plan first takes groups from the living nodes, to even them out.
-  await drainNode(found, old, tellingSteps(say))
+  await drainNode(found, old, tellingSteps(say), { isReplaced: true })
   say(`${id} has replaced ${old}, which is drained. ${await oldDisk(found, old)}`)
   if (options.json === true) printJson({ old, new: id })
 }

@@ -52,7 +52,10 @@ export async function changeNode(c: Context, options: Receiver): Promise<Respons
   const order = parse(schema, await jsonBody(c))
   const refusal = (order.at && options.whyNoJoins?.()) ?? whyStranger(order, options)
   if (refusal !== undefined) throw new HttpProblem(refusal, 409, 'refused')
-  return c.json({ node: order.node, ...(await orderNode(order, options)) })
+  // Earlier releases reject an unknown field in the body, but ignore a query parameter.
+  const replaces =
+    c.req.query('replaced') === 'true' && supports(options.level.report().written, 'replacedNodes')
+  return c.json({ node: order.node, ...(await orderNode(order, options, replaces)) })
 }
 
 /** [ME9] */
@@ -71,6 +74,7 @@ function whyStranger({ node, of }: NodeOrder, { cluster, level, first }: Receive
 export async function orderNode(
   { node: id, of, readReplica, promote, ...order }: NodeOrder,
   { node: unbounded, map: kept, first, level, isEverywhere, isApplication = false }: MembersPorts,
+  replaces = false,
 ): Promise<MapNode | undefined> {
   const deadlineMs = requestDeadline()
   const node = withDeadline(unbounded, deadlineMs)
@@ -98,7 +102,8 @@ export async function orderNode(
       const refusal = order.at && whyNotIn(id, order.at, present, first, level)
       if (refusal !== undefined) throw new HttpProblem(refusal, 409, 'refused')
       const role = withRole(map, id as NodeId, { readReplica, promote }, { level, isApplication })
-      const next: MapNode = { ...role, ...order }
+      const { isReplaced, ...entry }: MapNode = { ...role, ...order }
+      const next: MapNode = (isReplaced || replaces) && entry.leaves ? { ...entry, isReplaced: true } : entry
       if (isDeepStrictEqual({ ...present }, next)) return undefined
       const stays = { groups: map.groups, nodes: { ...map.nodes, [id]: next } }
       const problem =

@@ -12,7 +12,8 @@ const keyspaces = { kv: { shards: 1, replicas: 3 } }
 const first = initialMap({ nodes: founders, keyspaces })
 const draining: ShardMap = { ...first, epoch: 10, nodes: { [node]: { leaves: true } } }
 const { groups } = initialMap({ nodes: successors, keyspaces })
-const left: ShardMap = { ...draining, epoch: 11, groups, witnesses: [successors] }
+const removed: ShardMap = { ...draining, epoch: 11, groups, witnesses: [successors] }
+const left: ShardMap = { ...removed, nodes: { [node]: { leaves: true, isReplaced: true } } }
 const back: ShardMap = { ...left, epoch: 12, nodes: { [node]: { leaves: false } } }
 
 function start(disk: StoredFacts = {}, isNew = false): ReplacedDisk {
@@ -68,4 +69,13 @@ test('[ME23] a process that was paused during its replacement is rejected', () =
   const guard = start({}, true)
   guard.onMap(left, true)
   expect(guard.reason).toContain('n3 was replaced')
+})
+
+test('[ME23] a node that was only drained while it was down starts once it has stored the current map', () => {
+  const disk: StoredFacts = {}
+  const guard = start(disk)
+  expect(guard.whyNotStart(listsOf(removed))).toBeDefined()
+  guard.onMap(removed, false)
+  expect(disk.present).toBe(removed)
+  for (const current of [guard, start(disk)]) expect(current.whyNotStart(listsOf(removed))).toBeUndefined()
 })

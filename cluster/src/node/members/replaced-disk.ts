@@ -1,4 +1,4 @@
-/** Rejects the disk of a voter that was removed from its cluster while it was unreachable (SPEC.md, ME23 and ME24). */
+/** Rejects the disk of a voter that was replaced while it was unreachable (SPEC.md, ME23 and ME24). */
 import { hasLeft, type ShardMap } from '@synod/actors'
 import type { WitnessLists } from '@synod/runtime/host'
 import type { NodeId } from '@synod/runtime/protocol'
@@ -38,7 +38,7 @@ export class ReplacedDisk {
     if (!this.#isReplaced) return undefined
     const { node } = this.#ports
     return (
-      `${node} was replaced or drained while it was down, so the cluster rejects its outdated data folder. ` +
+      `${node} was replaced while it was down, so the cluster rejects its outdated data folder. ` +
       `Stop ${node} and erase the folder. To make it a member again, run this against a current member: ${clusterLine('drain', node, '--back')}`
     )
   }
@@ -54,12 +54,12 @@ export class ReplacedDisk {
   onMap(map: ShardMap, wasConfirmed: boolean): void {
     const { node, isNew, save } = this.#ports
     // The first map of an empty node comes from its configuration, and not from a disk.
-    const wasVoter = this.#isVoter && (wasConfirmed || !isNew)
+    const hasMissedRemoval = this.#isVoter && (wasConfirmed || !isNew) && hasLeft(map, node)
     this.#map = map
     const isReplaced = this.#isReplaced
       ? map.nodes?.[node] === undefined || map.nodes[node].leaves === true
-      : wasVoter && hasLeft(map, node)
-    if (isReplaced === this.#isReplaced) return
+      : hasMissedRemoval && map.nodes?.[node]?.isReplaced === true
+    if (isReplaced === this.#isReplaced && !hasMissedRemoval) return
     this.#isReplaced = isReplaced
     // With the new map, this disk can never again be part of a majority of the old members.
     save({ isReplaced, present: map })
