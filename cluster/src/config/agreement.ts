@@ -204,6 +204,11 @@ export function foundersIn(terms: string): readonly string[] | undefined {
   return termsIn(terms).members
 }
 
+/** Undefined if the cluster was never restored. */
+export function restorePointIn(terms: string): string | undefined {
+  return termsIn(terms).timeline?.restorePoint
+}
+
 /** Unreadable terms agree with nothing. */
 function termsIn(text: string): Terms {
   try {

@@ -54,6 +54,14 @@ export class Bootstrap implements History {
     return this.#history?.timeline
   }
 
+  /** For `SecondClusterPorts`. A node that received the timeline from its peers has another incarnation. */
+  restoredPoint(storage: Storage | undefined): string | undefined {
+    const timeline = this.timeline()
+    if (timeline === undefined || timeline.takeover?.mark !== undefined) return undefined
+    const first = firstIncarnation(timeline, nodeId(this.#config.node))
+    return storage?.identity()?.incarnation === first ? timeline.restorePoint : undefined
+  }
+
   get #isEmpty(): boolean {
     return this.#data.isNew && this.#storage?.identity() === undefined
   }

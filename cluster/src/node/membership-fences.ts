@@ -17,6 +17,7 @@ export interface MembershipFencePorts {
   readonly hasLauncher: boolean
   readonly present: MapCache
   readonly identity: ClusterIdentity
+  restoredPoint(): string | undefined
   readonly fence: Fence
   readonly log: Log
 }
@@ -45,6 +46,7 @@ export class MembershipFences {
       mayBootstrap: isNew && !hasLauncher && stored?.id === undefined,
       hasCreatedCluster: () =>
         identity.proposedId !== undefined && identity.proposedId === identity.generated(),
+      restoredPoint: ports.restoredPoint,
       map: this.#map,
       save: origin => this.#save({ origin }),
     })

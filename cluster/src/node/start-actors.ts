@@ -157,6 +157,7 @@ export async function startActors(
     hasLauncher: hasLauncher === true,
     present,
     identity: level.clusterId,
+    restoredPoint: () => bootstrap.restoredPoint(storage),
     fence,
     log,
   })

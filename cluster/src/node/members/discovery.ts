@@ -6,7 +6,7 @@
 import { directoryGroup, type NodeAddress, type ShardMap } from '@synod/actors'
 import type { ConfigCheck, ExchangeMessage, RunningNode } from '@synod/runtime/host'
 import { z } from 'zod'
-import { foundersIn } from '../../config/agreement.ts'
+import { foundersIn, restorePointIn } from '../../config/agreement.ts'
 import type { Member } from '../../config/config.ts'
 import { joinEndpoint, urlOfMember } from '../../config/endpoint.ts'
 import { originSchema } from '../../config/history.ts'
@@ -228,7 +228,13 @@ export class Discovery {
 
   #onForeign(peer: string, { at, terms, hasQuorum = false }: View): void {
     const address = joinEndpoint(at.host, at.port)
-    this.#ports.secondCluster?.onRival({ peer, address, founders: foundersIn(terms), hasQuorum })
+    this.#ports.secondCluster?.onRival({
+      peer,
+      address,
+      founders: foundersIn(terms),
+      restorePoint: restorePointIn(terms),
+      hasQuorum,
+    })
     if (this.#hasReportedForeign || this.#isAccidental) return
     this.#hasReportedForeign = true
     this.#ports.log('error', 'another cluster with this name and secret lists this node as a member', {

@@ -18,6 +18,7 @@ interface Disk {
   readonly cluster: string | undefined
   readonly map: ShardMap
   readonly isCreator?: boolean
+  readonly restorePoint?: string
   origin?: Origin
 }
 
@@ -32,7 +33,8 @@ class World {
   readonly running = new Map<string, { disk: Disk; discovery: Discovery; guard: SecondCluster }>()
 
   async start(disk: Disk, { begin = false, mayBootstrap = false } = {}) {
-    const { node, cluster, map } = disk
+    const { node, cluster, map, restorePoint } = disk
+    const timeline = restorePoint && { id: cluster, name: '', restorePoint, forkedAtMs: 0, startedMs: 0 }
     const self = { id: node, ...at(node) }
     const present = new MapCache(
       { node, members: [{ id: 'n1', ...at('n1') }], later: [self] },
@@ -47,6 +49,7 @@ class World {
       mayBootstrap,
       begin,
       hasCreatedCluster: () => disk.isCreator === true,
+      restoredPoint: () => restorePoint,
       map: () => map,
       save: origin => Object.assign(disk, { origin }),
     })
@@ -54,7 +57,7 @@ class World {
       self,
       present,
       secondCluster: guard,
-      agreement: { terms: '', differs: () => undefined },
+      agreement: { terms: JSON.stringify({ digest: '', timeline }), differs: () => undefined },
       clusterId: () => (cluster === undefined ? undefined : { id: cluster }),
       recordAddress: async () => true,
       onDuplicate: noop,
@@ -163,4 +166,17 @@ test('[ME22] a member of an accidental cluster neither recruits nor stops the ne
   await world.start({ ...second('n1', []), cluster: 'third' }, { mayBootstrap: true })
   await world.tickAll()
   expect(world.fenced()).toEqual(['n4'])
+})
+
+test.each([
+  ['stops if a quorum serves the same restore', 'a', ['n2', 'n3'], false, ['n1']],
+  ['ignores a minority', 'a', ['n2'], false, []],
+  ['ignores the restore of another point', 'b', ['n2', 'n3'], false, []],
+  ['can be repeated with begin', 'a', ['n2', 'n3'], true, []],
+])('[ME20] a restore %s', async (_, restorePoint, leftovers, begin, fenced) => {
+  const world = new World()
+  await world.start({ ...second('n1', []), isCreator: false, restorePoint }, { mayBootstrap: true, begin })
+  for (const id of leftovers) await world.start({ ...original(id), restorePoint: 'a' })
+  await world.tickAll()
+  expect(world.fenced()).toEqual(fenced)
 })

@@ -14,6 +14,8 @@ export interface SecondClusterPorts {
   readonly begin: boolean
   /** False if this folder joined or restored its cluster. */
   hasCreatedCluster(): boolean
+  /** The point that this folder itself restored. Undefined if the head of a bucket decides which cluster is current. */
+  restoredPoint(): string | undefined
   map(): ShardMap
   save(origin: Origin): void
 }
@@ -23,6 +25,7 @@ export interface Rival {
   readonly peer: string
   readonly address: string
   readonly founders: readonly string[] | undefined
+  readonly restorePoint: string | undefined
   readonly hasQuorum: boolean
 }
 
@@ -55,14 +58,16 @@ export class SecondCluster {
       `${founder} started with an empty data folder and created a second cluster, but ${peer} at ${address} belongs to the original one. ` +
       `To rejoin it, stop the nodes of the second cluster, move their data folders aside, list the other members under "later" on ${founder}, and start them again. ` +
       'The writes of the second cluster remain only in those folders. ' +
-      `To keep the second cluster instead, stop the original members, and start ${founder} once with --begin, or join({ begin: true })`
+      `To keep this data instead, for example if you have put an earlier folder of ${founder} back, stop the members of the other cluster, and start ${founder} once with --begin, or join({ begin: true })`
     )
   }
 
   /** [ME21] */
-  onRival({ peer, address, founders, hasQuorum }: Rival): void {
-    const { node, hasCreatedCluster, map } = this.#ports
-    if (this.#origin?.type !== 'assumed' || !hasCreatedCluster()) return
+  onRival({ peer, address, founders, restorePoint, hasQuorum }: Rival): void {
+    const { node, hasCreatedCluster, restoredPoint, map } = this.#ports
+    // The restore option has already taken effect once, and its result is still serving.
+    const hasRepeatedRestore = hasQuorum && restorePoint !== undefined && restorePoint === restoredPoint()
+    if (this.#origin?.type !== 'assumed' || !(hasCreatedCluster() || hasRepeatedRestore)) return
     if (peer === node || (founders !== undefined && founders.join(' ') !== node)) return
     const { nodes, groups } = map()
     // Another disk has joined this cluster under the peer's name, so the peer is the leftover.
