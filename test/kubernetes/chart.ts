@@ -11,6 +11,7 @@ import { ensureTool } from './programs.ts'
 export const chart = join(root, 'deploy/helm/synod')
 export const productionValues = join(chart, 'values-production.yaml')
 export const manifestFile = join(root, 'deploy/kubernetes/synod.yaml')
+export const policyFile = join(root, 'deploy/kubernetes/rollout-policy.yaml')
 
 export interface Resource {
   readonly kind: string

@@ -11,6 +11,7 @@ import {
   chart,
   findResource,
   manifestFile,
+  policyFile,
   productionValues,
   type Resource,
   render,
@@ -32,7 +33,9 @@ test('[DP1] the generated files are current', async () => {
   const header = '# Generated from ../helm/synod with values.yaml. See README.md.\n'
   // Helm versions differ in their blank lines.
   const manifest = (await render({}, join(root, 'deploy/kubernetes/values.yaml'))).replace(/\n+/g, '\n')
-  await expect(header + manifest).toMatchFileSnapshot(manifestFile)
+  const policiesAt = manifest.indexOf('---\n# Source: synod/templates/rollout-policy.yaml')
+  await expect(header + manifest.slice(0, policiesAt)).toMatchFileSnapshot(manifestFile)
+  await expect(header + manifest.slice(policiesAt)).toMatchFileSnapshot(policyFile)
   await expect(alerts).toMatchFileSnapshot(join(chart, 'files/alerts.yml'))
   expect(parse(readFileSync(join(chart, 'Chart.yaml'), 'utf8')).appVersion).toBe(release)
 })

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freeBasePort } from '../../../cluster/src/launcher/ports.fixture.ts'
-import { chart, manifestFile, productionValues, releasedChart } from '../../kubernetes/chart.ts'
+import { chart, manifestFile, policyFile, productionValues, releasedChart } from '../../kubernetes/chart.ts'
 import { ControlPlane } from '../../kubernetes/control-plane.ts'
 import { ScriptedPods } from '../../kubernetes/scripted-pods.fixture.ts'
 
@@ -71,7 +71,7 @@ test.for(['cluster', 'application'])(
 )
 
 test('[DP9] a restart of the manifest waits for a pod that fails before or during it', async () => {
-  const pods = await install('kubectl apply -f', manifestFile)
+  const pods = await install('kubectl apply -f', manifestFile, '-f', policyFile)
   await failFirstPod(pods)
   await pods.run(restart)
   expect(await pods.terminating()).toEqual([])
@@ -87,7 +87,7 @@ test('[DP9] a restart of the manifest waits for a pod that fails before or durin
 })
 
 test('[DP9] a second rollout waits for the pod that the first is stopping', async () => {
-  const pods = await install('kubectl apply -f', manifestFile)
+  const pods = await install('kubectl apply -f', manifestFile, '-f', policyFile)
   await pods.run(restart)
   await pods.replace(2)
   await expect.poll(() => pods.terminating()).toEqual([1])
