@@ -16,7 +16,7 @@ const Counter = actor({ type: 'counters', state: () => ({ count: 0 }), on: { add
 
 const secret = 'a secret of the test'
 
-async function grow() {
+async function grow(founderOptions: Partial<JoinOptions> = {}) {
   const folder = mkdtempSync(inFolder(tmpdir(), 'synod-founder-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const base = await freeBasePort()
@@ -35,7 +35,7 @@ async function grow() {
     onTestFinished(stop)
     return { app, stop, add: () => app.get(Counter, 'x').add() }
   }
-  const a = await start('a')
+  const a = await start('a', founderOptions)
   const restore = inFolder(folder, 'old.synod')
   await a.add()
   await a.app.backup(restore)
@@ -78,7 +78,9 @@ test('[ME21, ME23, ME24] neither a second cluster nor a replaced process accepts
   const drainA = async (leaves: boolean): Promise<number> => {
     const headers = { Authorization: `Bearer ${adminToken(secret)}`, 'Content-Type': 'application/json' }
     const body = JSON.stringify({ node: 'a', leaves })
-    return (await fetch(`http://${later.b}/_synod/admin/nodes`, { method: 'POST', headers, body })).status
+    return (
+      await fetch(`http://${later.b}/_synod/admin/nodes?replaced=true`, { method: 'POST', headers, body })
+    ).status
   }
   await start('d', { later: { ...later, d: `127.0.0.1:${base + 3}` } })
   await expect.poll(() => drainA(true), waiting).toBe(200)
@@ -87,4 +89,35 @@ test('[ME21, ME23, ME24] neither a second cluster nor a replaced process accepts
   await expect(returned.add()).rejects.toThrow('a was replaced')
   await expect.poll(() => drainA(false), waiting).toBe(200)
   await expect.poll(() => returned.add().catch(String), waiting).toBe(4)
+}, 240_000)
+
+test('[ME7, ME20] a leftover restore option stops the second cluster, and a drained process rejoins', async () => {
+  const source = mkdtempSync(inFolder(tmpdir(), 'synod-source-'))
+  onTestFinished(() => rmSync(source, { recursive: true }))
+  const restore = inFolder(source, 'first.synod')
+  const first = await join({ actors: [Counter], data: inFolder(source, 'data') })
+  await first.get(Counter, 'other').add()
+  await first.backup(restore)
+  await first.leave()
+
+  const { folder, base, later, start, a, b, c } = await grow({ restore })
+  const waiting = { timeout: 60_000 }
+  const witnesses = () => readLayout(inFolder(folder, 'b'))?.present?.witnesses?.flat().sort().join('')
+  await expect.poll(witnesses, waiting).toBe('abc')
+  await Promise.all([a.stop(), b.stop(), c.stop()])
+  const second = await start('a', { data: inFolder(folder, 'empty'), restore })
+  expect(await second.add()).toBe(1)
+  for (const name of ['b', 'c']) await start(name, { later })
+  await expect.poll(() => second.add().catch(String), waiting).toMatch(/^Unavailable.*second cluster/)
+  await second.stop()
+
+  await start('d', { later: { ...later, d: `127.0.0.1:${base + 3}` } })
+  const headers = { Authorization: `Bearer ${adminToken(secret)}`, 'Content-Type': 'application/json' }
+  const drain = { method: 'POST', headers, body: JSON.stringify({ node: 'a', leaves: true }) }
+  await expect
+    .poll(async () => (await fetch(`http://${later.b}/_synod/admin/nodes`, drain)).ok, waiting)
+    .toBe(true)
+  await expect.poll(witnesses, waiting).toBe('bcd')
+  expect(await (await start('a')).add()).toBe(3)
+  await expect.poll(witnesses, waiting).toBe('abcd')
 }, 240_000)
