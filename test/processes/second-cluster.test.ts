@@ -97,4 +97,5 @@ test('[ME20] leftover members do not stop a restore', async () => {
   for (const id of others) nodes.start(id)
   await logs('lists this node as a member')
   await has('n1', 'second')
+  expect(readLayout(join(nodes.folder, 'restored'))?.present?.nodes).toBeUndefined()
 })

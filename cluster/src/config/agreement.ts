@@ -161,7 +161,7 @@ function levelsDiffer({ terms: { level, levels } }: Side, other: Side): string |
 /** [LV8] */
 function clustersDiffer({ terms: { named: ours } }: Side, { node, terms: { named: theirs } }: Side) {
   if (ours === undefined || theirs === undefined || ours === theirs) return undefined
-  return `${node} belongs to another cluster with this name and secret: fix the address, or rename one`
+  return `${node} belongs to another cluster with this name and secret; fix the address, or rename one`
 }
 
 /** [BU30] */

@@ -104,7 +104,7 @@ async function startOnData(
   const joins = config.later?.find(({ id }) => id === config.node)
   // Also one that they know: they may have forgotten it while it was away, or look for it at an earlier address.
   if (joins !== undefined) {
-    const self = { ...joins, clusterId: actors.level.clusterId.generated() }
+    const self = { ...joins, clusterId: actors.level.clusterId.current?.id }
     void announce(
       { ...config, tlsAgent },
       self,

@@ -64,10 +64,10 @@ function whyStranger({ node, of }: NodeOrder, { cluster, level, first }: Receive
   if (of.cluster !== cluster)
     return `${node} is set up for the cluster ${of.cluster}, and this is ${cluster}: correct the name, or the addresses`
   const { identity } = level.report()
-  if (of.id === undefined || identity?.isNamed !== true || of.id === identity.id) return undefined
+  if (of.id === undefined || identity === undefined || of.id === identity.id) return undefined
   // [ME21] The stranger may hold the original data, and this request can precede member discovery.
   const caveat = first.length === 1 ? `. If ${first[0]} has lost its disk, keep the folder of ${node}` : ''
-  return `${node} has the data of another cluster with this name and secret: correct the addresses, or start it with an empty folder${caveat}`
+  return `${node} has the data of another cluster with this name and secret; correct the addresses, or start it with an empty folder${caveat}`
 }
 
 /** Throws `HttpProblem` if it is refused, or has to wait. */
