@@ -92,6 +92,23 @@ test('[HD4, HD14] a lease ends the service during an outage, and leave then repo
   expect([await machine.stop(), machine.stderr]).toEqual([1, expect.stringContaining('not in the bucket')])
 })
 
+test('[HD3] a process that loses its claim during the restore fails, and its next start has the newer data', async () => {
+  const platform = await newPlatform()
+  await live(platform)
+  const paused = platform.launch()
+  await new Promise<void>(resolve => {
+    minio.fault = ({ url }) => {
+      if (!url?.includes('.synod?')) return undefined
+      minio.fault = undefined
+      resolve(paused.signal('SIGSTOP'))
+    }
+  })
+  await live(platform)
+  paused.signal('SIGCONT')
+  expect(await paused.send()).toContain('during the restore')
+  await live(platform, { data: paused.data })
+})
+
 test('[HD16] the command that a stale folder prints makes it current', async () => {
   const platform = await newPlatform()
   const { data } = await live(platform)

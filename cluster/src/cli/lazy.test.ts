@@ -24,7 +24,7 @@ test.each([['--version'], ['--help'], ['strat']])('%s loads no command', argumen
 
 /** The reader of recordings, the TLS error texts and the file system helpers load nothing else. */
 const heavy =
-  /\/(actors|runtime)\/src\/(?!errors\.ts|recording\.ts|mesh\/tls-errors\.ts|storage\/(sync-folders|descriptors|storage|ballast|disk-space)\.ts|recorder\/format\/(reader|layout)\.ts)|\/zod\//
+  /\/(actors|runtime)\/src\/(?!errors\.ts|recording\.ts|mesh\/tls-errors\.ts|storage\/(fsync|sync-folders|descriptors|storage|ballast|disk-space)\.ts|recorder\/format\/(reader|layout)\.ts)|\/zod\//
 
 test.each([
   ['status'],

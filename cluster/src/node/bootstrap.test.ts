@@ -27,7 +27,7 @@ test('[BU32] an emptied founder does not restore its timeline again before a joi
     madeMs: 1,
     map: data.map,
   } as const
-  const staged = { begin, groups: [], keys: new Map(), highestVersion: 0 }
+  const staged = { begin, groups: [], keys: new Map(), highestVersion: 0, enabledTokens: [] }
   const level = { clusterId: { adoptRestored: vi.fn() }, restored: vi.fn() } as unknown as ClusterVersion
   const bootstrap = new Bootstrap(config, { ...data, takeRestore: () => ({ staged }) }, level, vi.fn())
   const storage = openSqlite(folder)

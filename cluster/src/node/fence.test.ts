@@ -10,8 +10,8 @@ test('[ND73] each change of the fence is logged once, and a closure is permanent
   const remaining = [...reasons]
   fence.addCondition(() => remaining.shift())
   expect(reasons.map(() => fence.reason)).toEqual(reasons)
-  fence.close('superseded')
-  fence.close('later')
+  fence.addCondition(() => 'superseded')
+  fence.addCondition(() => 'later')
   expect(fence.reason).toBe('superseded')
   expect(log.mock.calls.map(([level]) => level)).toEqual(['error', 'info', 'error'])
 })
@@ -21,7 +21,7 @@ test('[ND70, ND71] the gateway withholds a response in flight, and sends no furt
   const ask = vi.fn(async () => ({ outcome: 'answered', result: 'committed' }) as const)
   const request = () => askActor({ ...nodeWhere(ask), fence }, 'session', { deadlineMs: 1_000 }, undefined)
   const inFlight = request()
-  fence.close('superseded')
+  fence.addCondition(() => 'superseded')
   expect(await Promise.all([inFlight, request()])).toMatchObject([
     { status: 'unknown' },
     { status: 'unavailable' },

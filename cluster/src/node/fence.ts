@@ -21,18 +21,10 @@ export class Fence {
   drain: () => Promise<() => void> = async () => () => undefined
   readonly #log: Log
   readonly #conditions: Condition[] = []
-  #permanentReason: string | undefined
   #wasClosed = false
 
   constructor(log: Log = () => undefined) {
     this.#log = log
-  }
-
-  /** Closes the fence until the process ends. The first reason is kept. */
-  close(reason: string): void {
-    if (this.#permanentReason !== undefined) return
-    this.#permanentReason = reason
-    this.#logClosure(reason)
   }
 
   /** `isTemporary`: whether the closure ends without an operator, because the node resumes or shuts down. */
@@ -46,14 +38,13 @@ export class Fence {
 
   /** Like `reason`, but ignores temporary closures. */
   get lastingReason(): string | undefined {
-    let reason = this.#permanentReason
+    let reason: string | undefined
     for (const { check, isTemporary } of this.#conditions) if (!isTemporary()) reason ??= check()
     return reason
   }
 
   /** Why the node must not serve now, or undefined if it may. */
   get reason(): string | undefined {
-    if (this.#permanentReason !== undefined) return this.#permanentReason
     for (const { check, level } of this.#conditions) {
       const reason = check()
       if (reason === undefined) continue
@@ -66,7 +57,7 @@ export class Fence {
     return undefined
   }
 
-  #logClosure(reason: string, level: Level = 'error'): void {
+  #logClosure(reason: string, level: Level): void {
     this.#log(level, `this node has stopped serving requests: ${reason}`, {})
   }
 }

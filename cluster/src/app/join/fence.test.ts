@@ -61,7 +61,7 @@ test('[ND70, ND73] a fenced member rejects data requests, and still serves its o
   const { app, hosted, Counter, folder, url, token, get } = await start()
   const client = await connect({ actors: [Counter], urls: [url], token, deadlineMs: 3_000 })
   onTestFinished(() => client.close())
-  hosted.fence.close(reason)
+  hosted.fence.addCondition(() => reason)
   const calls = [app, client].flatMap(caller => [
     caller.get(Counter, 'x').add(),
     caller.read(Counter, 'x', { maxAgeMs: 60_000 }),

@@ -58,7 +58,7 @@ function start(
     takeover: undefined,
     ...local,
   }
-  const folder = { record, standing: 'current' as Standing | undefined }
+  const folder = { record, reclaims: 0, standing: 'current' as Standing | undefined }
   const claim = new Claim({
     id,
     log: openLog(),
@@ -66,6 +66,7 @@ function start(
     record,
     save: saved => void Object.assign(folder, { record: saved }),
     data: () => data,
+    onReclaim: () => void folder.reclaims++,
     verify: async () => folder.standing,
     monotonicMs: () => nowMs,
     wallMs: () => nowMs,
@@ -178,6 +179,7 @@ test('[HD15] a handover transfers the claim, which returns if the successor stor
   ])
   expect(successor.claim.predecessor).toMatchObject({ isComplete: true, point: { segments: 2 } })
   expect([await msUntilClaim(writer), writer.claim.state]).toEqual([28_000, 'hold'])
+  expect([writer.folder.reclaims, successor.folder.reclaims]).toEqual([1, 0])
 })
 
 test('[HD17] a node that can still be rolled back writes no record', async () => {

@@ -45,6 +45,8 @@ export interface ClaimPorts {
   data(): LocalData
   /** Undefined if the node cannot tell yet. */
   verify(head: Head): Promise<Standing | undefined>
+  /** Existing data has taken the claim from a writer that went silent before its first point. */
+  onReclaim(): void
   monotonicMs(): number
   wallMs(): number
 }
@@ -141,7 +143,10 @@ export class Claim {
       if (this.state !== 'hold' || !data().isLeader) await this.#read()
       for (let next = await this.#nextRecord(); next !== undefined; next = await this.#nextRecord()) {
         const before = log.head
+        const isReclaim =
+          this.activity === 'silent' && this.state === 'claim' && this.#record.role === 'current'
         if (!(await this.#append(next))) continue
+        if (isReclaim) this.#ports.onReclaim()
         if (next.writer?.id === this.#ports.id) this.predecessor ??= before
         else this.#hasAskedForHandover = true
         await this.#decide()

@@ -56,6 +56,11 @@ export class BackupPrefix {
       id: randomBytes(8).toString('hex'),
       log: new HeadLog(this.storage, settings.folder, cluster, message => log('warn', message, {})),
       data: () => this.data() as LocalData,
+      onReclaim() {
+        const message =
+          'another process had claimed the backups, but stored no restore point; this data continues without any writes that it acknowledged'
+        log('warn', message, { path: settings.folder })
+      },
       verify: head => this.#verify(head),
       monotonicMs,
       wallMs: () => Date.now(),
