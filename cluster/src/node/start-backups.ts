@@ -199,7 +199,10 @@ function attachWriter(
 ): ActiveWriter {
   const { running, level, fence, records } = actors
   const intentOf = intentReader(prefix, records.data.restore)
-  const atStart = prefix.data()
+  const planned = prefix.data()
+  // A running node restores nothing more, and what an empty member has decided says nothing about its cluster.
+  const atStart = planned && { ...planned, isEmpty: false }
+  if (atStart?.hasPeers && atStart.timeline === undefined) prefix.claim.state = 'unknown'
   prefix.data = (): LocalData | undefined => {
     const timeline = level.report().identity?.id
     if (timeline === undefined) return atStart

@@ -93,8 +93,7 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
   }
   // From here on, the process may claim only while the current point is the one that it has planned for.
   prefix.data = (): LocalData => ({ ...empty, isEmpty: false, takeover })
-  if (isSide) await claim.release(false)
-  if (isSide || hasPeers) await prefix.step()
+  if (isSide) await claim.release(false).then(() => prefix.step())
   if (isNew) {
     if (!isSide) reportReplacement(prefix, head.timeline ?? legacy?.currentTimeline(), head.point)
     return { source: restore, takeover }
