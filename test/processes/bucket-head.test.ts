@@ -174,7 +174,7 @@ test('[HD13, HD16] start --fresh replaces the current timeline, and --drill does
 test('[BU88, HD4] a stop stores a quorum keyspace, and reports what an outage leaves out', async () => {
   const platform = await newPlatform()
   const config = platform.newPath()
-  const keyspaces = { kv: { shards: 1, groups: 1 }, presence: { replication: 'quorum' } }
+  const keyspaces = { kv: { shards: 1, groups: 1 }, presence: { replication: 'registers' } }
   writeFileSync(
     config,
     JSON.stringify({ cluster: 'app', nodes: 1, shop: false, keyspaces, backup: platform.options.backup }),

@@ -60,7 +60,7 @@ test('[XP1, XP2] money is conserved in exports taken under transfers and a shard
   }
   const check = async () => {
     const { stdout, ...result } = await cluster.cli('export')
-    expect(result).toMatchObject({ code: 0, stderr: '' })
+    expect(result).toMatchObject({ code: 0, stderr: 'omitted, and kept only by a backup: 1 token\n' })
     const rows = parseExport(stdout)
     expect(rows.map(({ key }) => key).sort()).toEqual([...accounts, 'ann'].sort())
     expect(rows.reduce((sum, { value }) => sum + Number(value), 0)).toBe(20_000_000)

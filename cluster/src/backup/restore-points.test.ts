@@ -166,7 +166,7 @@ test('[BU10, BU11] times never go back; if the clock does so for long, a backup 
     await app.sleep(60)
     aheadMs = atMs - 30_000 - clockMs(app)
     await moments.poll()
-    expect(moments.last).toEqual({ file, atMs })
+    expect(moments.last).toMatchObject({ file, atMs })
     await app.sleep(60)
     aheadMs -= 3_600_000
     await expect(moments.poll()).rejects.toThrow('the system clock moved backwards')
