@@ -81,3 +81,16 @@ test('[TK16] a revoked or disabled token is never enabled by a replacement', asy
   await start(0)
   expect(await tokens(0)).toMatchObject({ tokens: [{ name: 'web' }], disabled: [{ name: 'leaked' }] })
 })
+
+test('[TK16] a successor acknowledges a revocation only when its predecessor can no longer resume', async () => {
+  const { platform, start, tokens } = await deployment()
+  await start(0)
+  for (const name of ['/early', '/late']) await tokens(0, 'PUT', name)
+  await platform.whenStored()
+  minio.fault = ({ url }) => (url?.includes('.delta') ? 'reset' : undefined)
+  await start(1)
+  expect(await tokens(1, 'DELETE', '/early')).toMatchObject({ status: 504 })
+  minio.fault = undefined
+  await platform.whenStored()
+  expect(await tokens(1, 'DELETE', '/late')).toMatchObject({ status: 200 })
+})

@@ -31,7 +31,7 @@ import { oldLimitBytes } from './capacity/heap-limit.ts'
 import { CapacityMonitor } from './capacity/monitor.ts'
 import { ClusterVersion } from './cluster-version/cluster-version.ts'
 import { Fence } from './fence.ts'
-import { startGossip } from './gossip/gossip.ts'
+import { type GossipSubscriber, startGossip } from './gossip/gossip.ts'
 import { gossipResponder } from './gossip/responder.ts'
 import type { Log } from './logging/log.ts'
 import { Discovery, discoveryIntervalMs } from './members/discovery.ts'
@@ -145,7 +145,16 @@ export async function startActors(
     hosts: group => present.isReadReplica || present.now.groups[group]?.members.includes(node) === true,
     storage: () => storage,
   })
-  const report = () => ({ ...capacity.report(), level: level.report(), ...purge.report() })
+  const report = () => ({
+    ...capacity.report(),
+    level: level.report(),
+    ...purge.report(),
+    ...(data.prefix?.logCheck && { backupCheck: data.prefix.logCheck.report() }),
+  })
+  const backupChecks: GossipSubscriber = {
+    tick: () => undefined,
+    onReport: (peer, { backupCheck }) => void data.prefix?.logCheck?.peers.set(peer, backupCheck),
+  }
   const gossip = { type: gossipResponder, name: 'main', config: report }
   const bootstrap = new Bootstrap(config, data, level, log)
   const agreement = agreementOf(node, first, map, bootstrap, level, () =>
@@ -238,7 +247,7 @@ export async function startActors(
   const endWatch = watchLinks(() => running.links(), log)
   let stopGossip: (() => void) | undefined
   void running.whenReady.then(() => {
-    stopGossip = startGossip(running, members, [capacity, level, purge])
+    stopGossip = startGossip(running, members, [capacity, level, purge, backupChecks])
   })
   const stop = async () => {
     endWatch()

@@ -244,6 +244,18 @@ function attachWriter(
   return writer
 }
 
+/** Until a restored timeline is current, the previous process can resume, and it would not know of a revocation. */
+export function tokenFenceOf(actors: StartedActors): { readonly reason: string | undefined } {
+  return {
+    get reason() {
+      const timeline = actors.timeline()
+      const isPending =
+        timeline?.takeover?.isSeamless && actors.records.data.prefix?.claim.head.timeline === timeline.parent
+      return actors.fence.reason ?? (isPending ? 'it has not stored its first restore point' : undefined)
+    },
+  }
+}
+
 function hasPeers({ present, running }: StartedActors): boolean {
   return present.nodes().some(({ id, hasLeft }) => id !== running.node && !hasLeft)
 }

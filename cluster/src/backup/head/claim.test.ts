@@ -182,6 +182,17 @@ test('[HD15] a handover transfers the claim, which returns if the successor stor
   expect([writer.folder.reclaims, successor.folder.reclaims]).toEqual([1, 0])
 })
 
+test('[HD2] a full backup replaces a restore point only if it is ahead of it', async () => {
+  const { claim } = await running({}, { leaseMs: 9_000 })
+  for (const [kv, file] of [
+    [1, 'p1'],
+    [2, 'full'],
+  ] as const) {
+    await claim.publish({ file: 'full', segments: 0, atMs: 0, slots: { kv }, checksums: {} })
+    expect(claim.head).toMatchObject({ point: { file }, isLeased: true })
+  }
+})
+
 test('[HD17] a node that can still be rolled back writes no record', async () => {
   expect([await start({ timeline: 'first', mayClaim: false }).step(), objects.size]).toEqual(['claim', 0])
 })

@@ -10,8 +10,8 @@ import {
   type Activity,
   type Candidate,
   decide,
-  isBehind,
   isNewRequest,
+  isOutdated,
   type Standing,
   withClaim,
   withPoint,
@@ -162,8 +162,7 @@ export class Claim {
       while ((await this.#decide()) === 'hold') {
         const { head } = this
         const writer = this.#writer()
-        if (head.timeline === writer.timeline && head.point && isBehind(point.slots, head.point.slots))
-          return true
+        if (head.timeline === writer.timeline && head.point && isOutdated(point, head.point)) return true
         // The outcome of the append may stay unknown, so the folder must cover both marks.
         const marks = [head.mark, mark].filter(({ writer: id }) => id !== initialMark.writer)
         if (writer.hasPeers) this.#record = { ...this.#record, marks }
@@ -288,6 +287,7 @@ export class Claim {
       timeline,
       hasPeers,
       timeoutMs,
+      hasLease: settings.leaseMs !== undefined,
       allowsHandover: settings.handover === true && !hasPeers,
       requests,
     }

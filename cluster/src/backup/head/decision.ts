@@ -98,12 +98,21 @@ export function withPoint(
     point,
     timeline: writer.timeline,
     isReplicated: writer.hasPeers,
+    isLeased: writer.hasLease,
     requests: [...new Set([...head.requests, ...writer.requests])].slice(-maxRequestHashes),
     legacyTimelines: [...new Set([...head.legacyTimelines, ...legacyTimelines])],
   }
 }
 
-/** A full backup is older than the restore points that were taken during its upload, and so is a former leader's point. */
+/**
+ * A full backup is older than the restore points that were taken during its upload, and so is a former leader's point. At equal
+ * slots, a restore point may still have a later revocation of a token.
+ */
+export function isOutdated(point: Point, current: Point): boolean {
+  if (isBehind(point.slots, current.slots)) return true
+  return point.segments === 0 && current.segments > 0 && !isBehind(current.slots, point.slots)
+}
+
 export function isBehind(slots: Point['slots'], current: Point['slots']): boolean {
   return Object.entries(slots).some(([group, slot]) => slot < (current[group] ?? 0))
 }

@@ -11,9 +11,17 @@ import type { Point } from './record.ts'
 /** With `passed`, the group has the slot, but its entry cannot be compared. */
 type Evidence = 'same' | 'different' | 'passed'
 
+/** What a member tells its peers by gossip. */
+export interface CheckReport {
+  readonly holdsClaim: boolean
+  readonly unverifiedFrom?: Point['slots'] | undefined
+}
+
 export class LogCheck {
   /** Set while nothing shows whether the cluster has the point. It then serves, but does not write to the prefix. */
   isInconclusive = false
+  /** The last report of each peer. It is undefined if the peer has no bucket. */
+  readonly peers = new Map<string, CheckReport | undefined>()
   readonly #claim: Pick<Claim, 'state' | 'record' | 'save'>
   readonly #cluster: () => Promise<ClusterAccess>
 
@@ -30,6 +38,11 @@ export class LogCheck {
     await this.#startSlots().catch(ignoreUnavailable)
   }
 
+  report(): CheckReport {
+    const { unverifiedFrom } = this.#claim.record
+    return { holdsClaim: this.#claim.state === 'hold', ...(unverifiedFrom && { unverifiedFrom }) }
+  }
+
   /** Undefined while that is unknown. */
   contains(point: Point): Promise<boolean | undefined> {
     return this.#contains(point).catch(ignoreUnavailable)
@@ -42,8 +55,13 @@ export class LogCheck {
       const slot = point.slots[config.group] ?? 0
       const evidence = await findSlot(asker, config, slot, point.checksums[config.group])
       if (evidence === 'different') return false
-      if (evidence === 'passed' && this.#claim.state !== 'hold')
-        isInconclusive ||= ((await this.#startSlots())[config.group] ?? 0) < slot
+      const reports = [this.report(), ...this.peers.values()]
+      if (evidence === 'same' || reports.some(report => report?.holdsClaim)) continue
+      const starts = [await this.#startSlots(), ...reports.map(report => report?.unverifiedFrom)]
+      // This member may have started late. Every majority includes one that has served from the start.
+      const heard = config.members.filter(member => member === asker.localNode || this.peers.has(member))
+      if (2 * heard.length <= config.members.length) return undefined
+      isInconclusive ||= starts.some(start => start !== undefined && (start[config.group] ?? 0) < slot)
     }
     this.isInconclusive = isInconclusive
     return isInconclusive ? undefined : true

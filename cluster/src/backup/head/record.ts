@@ -23,6 +23,7 @@ const writerSchema = z.object({
   /** How long a successor must observe no progress. */
   timeoutMs: z.number(),
   allowsHandover: z.boolean(),
+  hasLease: z.boolean().optional(),
   /** The restore requests that its first point will fulfil. */
   requests: z.array(z.string()).readonly(),
 })
@@ -40,6 +41,8 @@ export const headSchema = z.object({
   isReplicated: z.boolean(),
   /** Whether the point has every acknowledged write, because its writer had stopped serving. */
   isComplete: z.boolean(),
+  /** Whether the writer of the point has a lease, so that its folder cannot serve again without a new claim. */
+  isLeased: z.boolean().optional(),
   /** Absent after a release. */
   writer: writerSchema.optional(),
   /** The number of the last record that showed progress of the writer. */

@@ -88,7 +88,10 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
     ...(claim.activity === 'silent' && { silentSince: head.renewed }),
     ...(hasWholeParent && { hasWholeParent }),
     // Without a lease, the released folder may have served again during an outage, which the head does not show.
-    ...(hasWholeParent && !hasPeers && settings.leaseMs !== undefined && { isSeamless: true }),
+    ...(hasWholeParent &&
+      head.isLeased &&
+      !hasPeers &&
+      settings.leaseMs !== undefined && { isSeamless: true }),
     ...(legacy && { legacyTimelines: legacy.formerTimelines() }),
   }
   // From here on, the process may claim only while the current point is the one that it has planned for.

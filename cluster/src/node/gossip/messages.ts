@@ -8,6 +8,11 @@ export type GossipReport = CapacityReport & {
   readonly level?: VersionReport
   /** [PG3] The latest purge request of each local replica that has one. */
   readonly purges?: Readonly<Record<string, number>>
+  /** Whether the node has found the current point of its bucket in the logs, or from which slots it has served without that. */
+  readonly backupCheck?: {
+    readonly holdsClaim: boolean
+    readonly unverifiedFrom?: Readonly<Record<string, number>> | undefined
+  }
 }
 
 export interface CapacityReport {
