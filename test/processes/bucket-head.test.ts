@@ -109,6 +109,21 @@ test('[HD3] a process that loses its claim during the restore fails, and its nex
   await live(platform, { data: paused.data })
 })
 
+test('[HD4] writes after a clean stop are stored outside the timeline that retention considers complete', async () => {
+  const platform = await newPlatform()
+  const { data } = await live(platform)
+  await live(platform)
+  minio.fault = () => 'reset'
+  const old = platform.launch({ data })
+  const displaced = await old.send('displaced')
+  expect(displaced).toEqual([platform.expected[0], 'displaced'])
+  minio.fault = undefined
+  await old.whenPrinted('the displaced writes are stored in')
+  expect([await old.stop(), old.stderr]).toEqual([1, expect.stringContaining(`${platform.url}/displaced`)])
+  const drill = platform.launch({ restore: `${platform.url}/displaced`, drill: true })
+  expect(await drill.send()).toEqual(displaced)
+})
+
 test('[HD16] the command that a stale folder prints makes it current', async () => {
   const platform = await newPlatform()
   const { data } = await live(platform)

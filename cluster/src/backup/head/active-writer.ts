@@ -40,6 +40,7 @@ export class ActiveWriter implements HeadPorts {
   #hasHandedOver = false
   /** Set while another writer has displaced this one. Resolves to the report of a loss, if there was one. */
   #displacement: Promise<string | undefined> | undefined
+  #hasHeldClaim = false
   #isSavingTail = false
   #reportedProblem: string | undefined
   #staleMessage = ''
@@ -59,10 +60,10 @@ export class ActiveWriter implements HeadPorts {
     if (this.#stored === initial) this.#stored = { slots, atMs }
     this.#record({ stored: { slots, atMs }, shutdownReport: undefined })
     this.#react()
-    const needsBaseline = (): boolean =>
-      claim.state === 'unknown' && claim.record.unverifiedFrom === undefined && !this.#prefix.isClosed
-    for (; needsBaseline(); await sleep(waitPollMs, undefined, { ref: false }))
+    while (claim.state === 'unknown' && !this.#prefix.isClosed) {
       if (!claim.hasRead || this.#prefix.error !== undefined) await logCheck?.recordStart()
+      await sleep(waitPollMs, undefined, { ref: false })
+    }
   }
 
   /** These facts only improve reports, so a full disk must not stop a start or a shutdown. */
@@ -233,6 +234,7 @@ export class ActiveWriter implements HeadPorts {
     this.#reportedProblem = problem
     if (this.#isDisplaced && !this.#hasHandedOver) this.#displacement ??= this.#reportDisplacement()
     if (claim.state !== 'hold' || this.#isStopping) return
+    this.#hasHeldClaim = true
     this.#displacement = undefined
     this.#staleMessage = ''
     if (this.#hasHandedOver) this.#endHandover()
@@ -288,7 +290,8 @@ export class ActiveWriter implements HeadPorts {
     const { timeline } = this.#prefix.data() ?? {}
     const successorTimeline = claim.state === 'stale' ? claim.head.timeline : claim.head.writer?.timeline
     // A copy of the same folder continues this timeline, so a point of this process would enter its backups.
-    if (successorTimeline !== timeline) {
+    // If this process never had the claim, an earlier one may have released the timeline as complete, so retention deletes it.
+    if (successorTimeline !== timeline && this.#hasHeldClaim) {
       this.#isSavingTail = true
       const isSaved = await this.#ports.scheduler().flush({ timeoutMs: flushTimeoutMs, mayTakeBackup: true })
       this.#isSavingTail = false

@@ -31,11 +31,13 @@ export class LogCheck {
   }
 
   /**
-   * Call it when the cluster starts without its bucket. Disks from an older snapshot could otherwise pass the current point
+   * Call it while the cluster runs without its bucket. Disks from an older snapshot could otherwise pass the current point
    * with other writes, and discard the entry that shows it.
    */
   async recordStart(): Promise<void> {
-    await this.#startSlots().catch(ignoreUnavailable)
+    // The current point will move past the recorded slots, which would make every later check inconclusive.
+    if (this.#isVerified) this.#claim.save({ unverifiedFrom: undefined })
+    else await this.#startSlots().catch(ignoreUnavailable)
   }
 
   report(): CheckReport {
@@ -55,16 +57,28 @@ export class LogCheck {
       const slot = point.slots[config.group] ?? 0
       const evidence = await findSlot(asker, config, slot, point.checksums[config.group])
       if (evidence === 'different') return false
-      const reports = [this.report(), ...this.peers.values()]
-      if (evidence === 'same' || reports.some(report => report?.holdsClaim)) continue
-      const starts = [await this.#startSlots(), ...reports.map(report => report?.unverifiedFrom)]
+      if (evidence === 'same' || this.#isVerified) continue
+      const ownStart = await this.#startSlots()
+      const starts = [ownStart, ...[...this.peers.values()].map(report => report?.unverifiedFrom)]
       // This member may have started late. Every majority includes one that has served from the start.
-      const heard = config.members.filter(member => member === asker.localNode || this.peers.has(member))
+      const heard = config.members.filter(
+        member => member === asker.localNode || this.#hasReportedStart(member),
+      )
       if (2 * heard.length <= config.members.length) return undefined
       isInconclusive ||= starts.some(start => start !== undefined && (start[config.group] ?? 0) < slot)
     }
     this.isInconclusive = isInconclusive
     return isInconclusive ? undefined : true
+  }
+
+  get #isVerified(): boolean {
+    return [this.report(), ...this.peers.values()].some(report => report?.holdsClaim)
+  }
+
+  /** A peer without a bucket has no start to report. */
+  #hasReportedStart(peer: string): boolean {
+    const report = this.peers.get(peer)
+    return report === undefined ? this.peers.has(peer) : report.unverifiedFrom !== undefined
   }
 
   async #startSlots(): Promise<Point['slots']> {
