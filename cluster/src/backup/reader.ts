@@ -146,7 +146,7 @@ export class BackupReader {
     const exists = files.some(entry => entry.name === name)
     if (exists && (await listSegments(this.storage, file)).segments.length >= segments) return file
     throw new Failure(
-      `${delta} continues ${file}, ${exists ? 'which lacks some of its segments' : 'which is missing'}`,
+      `${delta} continues ${file}, ${exists ? 'which lacks some of its segments' : 'which is missing'}: recover the deleted files, or restore another backup (synod backup --list shows them)`,
     )
   }
 

@@ -121,7 +121,7 @@ export class DataLossCheck {
     return result
   }
 
-  /** [AM24] */
+  /** [AM24] Lets the host delay the start, so that a removed node learns of its removal before it votes. */
   #holdBack(): DataLossResult | undefined {
     if (this.#settled || this.#identity === undefined) return undefined
     const reason = this.#options.whyNotStart?.(this.#latestLists())

@@ -7,7 +7,7 @@ const pointSchema = z.object({
   file: z.string(),
   /** How many of its segments lead to the point. */
   segments: z.number(),
-  /** In Unix milliseconds. It appears only in messages. */
+  /** In Unix milliseconds. It never decides which timeline is current. */
   atMs: z.number(),
   /** By group: the last log slot, and the checksum of its entry where that is known. */
   slots: z.record(z.string(), z.number()),

@@ -42,7 +42,7 @@ const mostLeft = 32
 export interface NodesPorts extends MembersPorts {
   /** Those that take part. */
   readonly ids: () => readonly NodeId[]
-  /** [ME22] */
+  /** [ME22] A cluster that was created by accident must not admit new nodes. */
   readonly whyNoJoins?: () => string | undefined
 }
 

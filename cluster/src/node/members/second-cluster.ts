@@ -62,7 +62,7 @@ export class SecondCluster {
     )
   }
 
-  /** [ME21] */
+  /** [ME21] Another cluster with this founder shows that the founder has lost its disk and created a second cluster. */
   onRival({ peer, address, founders, restorePoint, hasQuorum }: Rival): void {
     const { node, hasCreatedCluster, restoredPoint, map } = this.#ports
     // The restore option has already taken effect once, and its result is still serving.

@@ -26,7 +26,7 @@ export function readAlone(turn: Turn, request: ReadShare): void {
   requestReadPoint(turn, addReader(turn, undefined, request, false))
 }
 
-/** [TX52] */
+/** [TX52] The locks stay in memory, so a read across groups writes nothing to the log. */
 export function onReadShare(turn: Turn, from: Address | undefined, request: ReadShare): void {
   const { readOnly, queue } = turn.state
   const known = readOnly.readers.get(request.reader)
@@ -143,7 +143,7 @@ export function updateReaders(turn: Turn, command: Command): void {
   }
 }
 
-/** [TX53] */
+/** [TX53] A coordinator that has failed never releases its locks, which would block writers. */
 export function expireReaders(turn: Turn): void {
   const { readOnly, nowMs } = turn.state
   for (const reader of readOnly.readers.values()) if (reader.expiresAt <= nowMs) abortReader(turn, reader)
