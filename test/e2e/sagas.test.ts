@@ -48,6 +48,7 @@ test('[DB15] a viewer sees parked sagas, and an operator skips, retries and canc
   const skipped = await select('eu/7 & ?#')
   await expect(skipped).toContainText('parked at compensation of charge: the account is frozen')
   await expect(skipped).toContainText('Failed at ship: unknown address')
+  await expect(skipped).toContainText('done, compensation parked')
   for (const colorScheme of ['light', 'dark'] as const) {
     await page.emulateMedia({ colorScheme })
     const { violations } = await new AxeBuilder({ page })
