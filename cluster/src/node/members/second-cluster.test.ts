@@ -180,3 +180,22 @@ test.each([
   await world.tickAll()
   expect(world.fenced()).toEqual(fenced)
 })
+
+test.each([
+  ['the restore was deliberate', { isCreator: false, restorePoint: 'a' }],
+  ['you have put an earlier folder of n1 back', {}],
+])('[ME20] if %s, the error says so, and one start with begin keeps the data', async (intent, facts) => {
+  const world = new World()
+  const founder: Disk = { ...second('n1', ['n4', 'n5']), ...facts, origin: { type: 'assumed' } }
+  const { guard } = await world.start(founder)
+  for (const id of ['n4', 'n5']) await world.start(second(id, ['n4', 'n5']))
+  for (const id of ['n2', 'n3']) await world.start({ ...original(id), ...facts })
+  await world.tickAll()
+  expect(world.fenced()).toEqual(['n1', 'n4', 'n5'])
+  expect(guard.reason).toContain(intent)
+  for (const begin of [true, false]) {
+    await world.start(founder, { begin })
+    await world.tickAll()
+    expect(world.fenced()).toEqual([])
+  }
+})

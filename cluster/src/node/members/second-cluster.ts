@@ -54,11 +54,16 @@ export class SecondCluster {
     if (this.#origin?.type !== 'accidental') return undefined
     const { peer, address } = this.#origin
     const { founder } = this
+    const isRestored = this.#ports.restoredPoint() !== undefined
+    const cause = isRestored ? 'restored the same backup again' : 'started with an empty data folder'
+    const intent = isRestored
+      ? 'the restore was deliberate'
+      : `you have put an earlier folder of ${founder} back`
     return (
-      `${founder} started with an empty data folder and created a second cluster, but ${peer} at ${address} belongs to the original one. ` +
+      `${founder} ${cause} and created a second cluster, but ${peer} at ${address} belongs to the original one. ` +
       `To rejoin it, stop the nodes of the second cluster, move their data folders aside, list the other members under "later" on ${founder}, and start them again. ` +
       'The writes of the second cluster remain only in those folders. ' +
-      `To keep this data instead, for example if you have put an earlier folder of ${founder} back, stop the members of the other cluster, and start ${founder} once with --begin, or join({ begin: true })`
+      `To keep this data instead, for example if ${intent}, stop the members of the other cluster, and start ${founder} once with --begin, or join({ begin: true })`
     )
   }
 
