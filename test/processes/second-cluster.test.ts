@@ -63,7 +63,9 @@ test('[ME21] the second cluster stops when the original one returns, and stays s
   await nodes.stopAll()
   nodes.start('n1')
   await expectFenced()
-  expect((await cli('status', '--url', nodes.url('n1'))).stdout).toContain('n1 has stopped serving requests')
+  const { stdout } = await cli('status', '--url', nodes.url('n1'))
+  expect(stdout).toContain('n1 has stopped serving requests')
+  expect(stdout).toMatch(/^n1 .* fenced$/m)
   expect(await cli('backup', join(nodes.folder, 'second.synod'), '--url', nodes.url('n1'))).toMatchObject({
     code: 0,
   })

@@ -134,7 +134,7 @@ export function timeOfDay(wallMs: number): string {
 /** A state, in a colour that shows how good it is. */
 export function state(name: string): string {
   if (name === 'ready' || name === 'leader' || name === 'up') return colour.green(name)
-  if (name === 'killed' || name === 'refused' || name === 'down') return colour.red(name)
+  if (['killed', 'refused', 'down', 'fenced'].includes(name)) return colour.red(name)
   return colour.yellow(name)
 }
 

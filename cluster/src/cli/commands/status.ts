@@ -116,6 +116,8 @@ export const status = queryCommand<QueryCommandOptions & { readonly check?: true
       health: healthOf({ ...overview, verdict }, answered(statuses).length),
       progress,
       ...top,
+      // The launcher and `/status` report only whether the process has started its actors.
+      nodes: top.nodes.map(node => (overview.nodes[node.id]?.isFenced ? { ...node, state: 'fenced' } : node)),
       readReplicas: readReplicaLags(overview),
       groups: { total: Object.keys(groups).length, led },
       ...(replicaSets && { replicaSets: replicaSetLines(overview) }),
