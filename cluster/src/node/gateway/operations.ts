@@ -136,7 +136,8 @@ export function parseTransaction(input: unknown): readonly Operation[] {
   }
   // Zod omits absent optional members, which exactOptionalPropertyTypes cannot see.
   const operations = parse(transactionSchema, input).operations as readonly Operation[]
-  rejectShopWrites(operations)
+  // Deleting a key that must not exist changes nothing. It makes a read use the log (TX50).
+  rejectShopWrites(operations.filter(operation => operation.op !== 'delete' || operation.version !== 0))
   return operations
 }
 

@@ -337,3 +337,18 @@ test('a node that cannot serve is not ready, and says why', async () => {
   expect(response.status).toBe(503)
   expect((await problemOf(response)).detail).toContain('n2 is away')
 })
+
+test.each([
+  [{ op: 'delete', version: 0 }, true],
+  [{ op: 'delete', version: 1 }, false],
+  [{ op: 'put', version: 0, value: 1 }, false],
+])('a keyspace of the shop accepts only a write that changes nothing: %j', async (write, isAccepted) => {
+  const { app, asked } = gateway(undefined, { outcome: 'timeout' })
+  const body = JSON.stringify({ operations: [{ keyspace: 'orders', key: 'a', ...write }] })
+  const { status } = await app.request('/tx', {
+    method: 'POST',
+    body,
+    headers: { 'Content-Type': 'application/json' },
+  })
+  expect([status, asked.length]).toEqual(isAccepted ? [504, 1] : [403, 0])
+})
