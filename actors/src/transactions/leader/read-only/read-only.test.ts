@@ -81,3 +81,15 @@ test('[TX54] a retry gets the first outcome until newer outcomes displace it', (
   expect(leader('orders').state?.readOnly.recentBytes).toBeLessThanOrEqual(limits.resultBytes)
   expect(run(readOne, keyed)).toMatchObject({ results: [{ value: 'new' }] })
 })
+
+test.each([{}, { fingerprint: 'f', retainMs: 60_000 }])(
+  '[TX54] a retry gets a result from a new leader: %j',
+  key => {
+    const { run, depose } = start()
+    const request = { ...readOnly, ...key, id: { session: 'client', sequence: 1 } }
+    run(readBoth, request)
+    depose('orders')
+    run([{ op: 'put', ...order, value: 'new' }])
+    expect(run(readBoth, request)).toMatchObject({ results: [{ value: 'new' }, { value: 'old' }] })
+  },
+)
