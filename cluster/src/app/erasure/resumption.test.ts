@@ -4,6 +4,7 @@ import { address } from '@synod/runtime/protocol'
 import { type Application as Outside, Simulation } from '@synod/runtime/simulation'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { storageFull } from '../../client/errors.ts'
+import { isDeletion } from '../../node/capacity/growth.ts'
 import type { Application } from '../application/application.ts'
 import { ErasureBlocked, ErasureIncomplete } from '../model/erasure/errors.ts'
 import { type ErasurePhase, type ErasureRow, erasureKey } from '../model/erasure/marker-format.ts'
@@ -94,6 +95,21 @@ function play(
   return sim.play(environment => program(clusterOf(sim, environment, options)), { maxMs: 120_000 })
 }
 
+/** Rejects the commits of a client as a full node does. */
+function fillStorage({ wiring: { store } }: Application): void {
+  const { commitAlone } = Store.prototype
+  const full = vi.spyOn(Store.prototype, 'commitAlone').mockImplementation(async function (
+    this: Store,
+    operations,
+    ...rest
+  ) {
+    if (this === store && !isDeletion({ type: 'transact', operations, deadlineMs: 1 }))
+      throw storageFull('n1 is full')
+    return await commitAlone.call(this, operations, ...rest)
+  })
+  onTestFinished(() => full.mockRestore())
+}
+
 const cancel = { cancelSagas: true }
 
 test.each([undefined, 3])(
@@ -168,16 +184,7 @@ test('[ER9] below cluster version 4, an erasure writes no marker', () =>
 test('[ER9] a client erases without a marker while the cluster is full', () =>
   play({}, async ({ app, fill, logs }) => {
     await fill(2)
-    const { commitAlone } = Store.prototype
-    const full = vi.spyOn(Store.prototype, 'commitAlone').mockImplementation(async function (
-      this: Store,
-      operations,
-      ...rest
-    ) {
-      if (operations.some(({ op }) => op === 'put')) throw storageFull('n1 is full')
-      return await commitAlone.call(this, operations, ...rest)
-    })
-    onTestFinished(() => full.mockRestore())
+    fillStorage(app)
     expect(await app.erase('acme/')).toEqual({ rows: 2 })
     expect(logs.join()).toContain('too full to record an erasure')
   }))
@@ -246,7 +253,7 @@ test('[ER3] an erasure that waits for the report of a failure asks for a worker'
     await expect(client.erase('acme/', cancel)).rejects.toThrow('start a worker')
   }))
 
-test('[PG8] an erasure ends while another group is down, and that group purges when it returns', () =>
+test.each([false, true])('[PG8] a group that is down purges after the erasure (full: %s)', isFull =>
   play({ replicas: 3 }, async ({ sim, members, connect, fill, count, phase, logs, sleep }) => {
     const { groups, store } = connect().wiring
     const groupsOn = ({ replicas, node }: Process) => replicas.filter(one => one.members.includes(node))
@@ -261,6 +268,7 @@ test('[PG8] an erasure ends while another group is down, and that group purges w
     await fill(2)
     for (const node of down) sim.crash(node)
     const client = connect({ deadlineMs: 10_000 })
+    if (isFull) fillStorage(client)
     expect(await client.erase('acme/')).toEqual({ rows: 2 })
     expect(await client.erase('acme/')).toEqual({ rows: 0 })
     expect(phase()).toBeUndefined()
@@ -275,4 +283,5 @@ test('[PG8] an erasure ends while another group is down, and that group purges w
       await sleep(500)
     expect(await count()).toBe(1)
     expect(logs.join()).not.toContain('resuming')
-  }))
+  }),
+)

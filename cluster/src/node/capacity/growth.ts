@@ -64,9 +64,9 @@ export function rowsOfBatch(request: ClientRequest): number {
   return 'items' in request ? request.items : request.users
 }
 
-/** The parts of the library's rows that identify a tombstone (ER5) and the marker of a cleared collection (CO4). */
+/** The parts of the library's rows that identify a tombstone (ER5), a purge notice (PG8) and the marker of a cleared collection (CO4). */
 interface Bookkeeping {
-  readonly state?: { readonly isExpired?: unknown } | null
+  readonly state?: { readonly isExpired?: unknown; readonly phase?: unknown } | null
   readonly timers?: { readonly collect?: unknown } | null
 }
 
@@ -84,8 +84,11 @@ export function isDeletion(request: ClientRequest): boolean {
   const markers = smallRows.filter(row => row?.timers?.collect !== undefined).length
   const tombstones = smallRows.filter(row => row?.state?.isExpired === true).length
   const deletions = operations.filter(({ op }) => op === 'delete').length
+  const hasNotice =
+    smallRows.some(row => row?.state?.phase === 'emptied') &&
+    operations.some(operation => operation.op === 'delete' && operation.erases !== undefined)
   // Clearing a collection also rewrites the row of its actor.
-  return puts.length <= 2 * markers + Math.min(tombstones, deletions)
+  return puts.length <= 2 * markers + Math.min(tombstones + Number(hasNotice), deletions)
 }
 
 /** [FU33] Admits deletions with an idempotency key below the disk reserve. Each stores a result, so their number is limited. */

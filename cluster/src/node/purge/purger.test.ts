@@ -118,3 +118,14 @@ test('[PG4] the writer of restore points waits for one that started after the re
   atMs = 3
   expect(isArchived()).toBe(true)
 })
+
+test('[PG5] while node.db cannot be rewritten, the other files are purged once', async () => {
+  const { node, clean, logs, run } = model()
+  Object.assign(node, { erasures: 1, hasSpace: false })
+  await run(30)
+  expect([clean, logs, node.saved]).toEqual([{ log: 1, store: 0, state: 1, recordings: 1 }, ['error'], {}])
+  Object.assign(clean, { state: 0, recordings: 0 })
+  node.hasSpace = true
+  await run(60)
+  expect([clean, node.saved]).toEqual([{ log: 1, store: 1, state: 0, recordings: 0 }, { g: 1 }])
+})

@@ -41,6 +41,8 @@ export const purgeTimes = {
 export class Purger {
   readonly #ports: PurgePorts
   #purged: PurgeRequests
+  /** [PG5] The requests for which only `node.db` may be left. */
+  #purgedExceptStore: PurgeRequests = {}
   #isRunning = false
   #notBeforeMs = Number.NEGATIVE_INFINITY
   #failures = 0
@@ -54,7 +56,7 @@ export class Purger {
   async tick(): Promise<void> {
     const { requests, nowMs, log } = this.#ports
     if (this.#isRunning || nowMs() < this.#notBeforeMs) return
-    if (Object.entries(requests()).every(([group, request]) => request === this.#purged[group])) return
+    if (covers(this.#purged, requests())) return
     this.#isRunning = true
     const { minPauseMs, maxPauseMs, pauseFactor } = purgeTimes
     let pauseMs: number
@@ -83,19 +85,21 @@ export class Purger {
     })
     const isArchived = ports.watchArchive()
     await this.#sleep(purgeTimes.graceMs)
-    await ports.purgeRecordings()
+    const isOnlyStoreLeft = covers(this.#purgedExceptStore, requests)
+    if (!isOnlyStoreLeft) await ports.purgeRecordings()
     await this.#awaitArchive(isArchived)
     await this.#until('a replica that is catching up', async () => {
       const results = await Promise.all(replicas.map(({ group, slot }) => ports.truncateLog(group, slot)))
       return results.every(Boolean)
     })
     const startedMs = ports.nowMs()
-    if (!(await ports.purgeStore()))
-      throw new Error('node.db is too large to rewrite, or the disk lacks the space')
-    const states = replicas.map(({ group }) => ports.purgeState(group))
+    const isStorePurged = await ports.purgeStore()
+    const states = isOnlyStoreLeft ? [] : replicas.map(({ group }) => ports.purgeState(group))
     await this.#until('the rewrite of a state file, which needs disk space and no open snapshot', () =>
       states.every(isPurged => isPurged()),
     )
+    this.#purgedExceptStore = requests
+    if (!isStorePurged) throw new Error('node.db is too large to rewrite, or the disk lacks the space')
     const purged = { ...this.#purged, ...requests }
     ports.save(purged)
     this.#purged = purged
@@ -128,4 +132,8 @@ export class Purger {
       log('warn', 'erased data is still in the data folder; the purge is waiting', { waitsFor })
     }
   }
+}
+
+function covers(purged: PurgeRequests, requests: PurgeRequests): boolean {
+  return Object.entries(requests).every(([group, request]) => request === purged[group])
 }
