@@ -18,11 +18,12 @@ const chunk = Buffer.alloc(16 << 10)
  * none.
  */
 export function reserveWal(file: string, bytes: number): void {
-  if (freeBytesAt(file) < lowDiskBytes) return
   const descriptor = withSpareDescriptors(() => openSync(`${file}-wal`, 'r+'))
   try {
     let size = fstatSync(descriptor).size
-    if (size >= bytes) return
+    // SQLite does not flush a truncation. After a power failure, the old frames must not reappear among the zeros.
+    if (size === 0) syncDescriptor(descriptor)
+    if (size >= bytes || freeBytesAt(file) < lowDiskBytes) return
     while (size < bytes) size += writeSync(descriptor, chunk, 0, Math.min(chunk.length, bytes - size), size)
     syncDescriptor(descriptor)
   } catch (error) {
