@@ -15,15 +15,11 @@ const decisions: readonly RegExp[] = [
 
 /** The number of permitted lines in a file, and the reason. */
 const exceptions: Readonly<Record<string, readonly [lines: number, reason: string]>> = {
-  'cluster/src/app/inspection/call.ts': [1, 'avoids repeating words in a message'],
   'cluster/src/backup/encryption.ts': [1, 'the errors of age have no code'],
   'cluster/src/backup/reader.ts': [1, 'avoids repeating words in a message'],
   'cluster/src/backup/storage/s3-requests.ts': [2, 'avoids repeating words, and matches an error code'],
-  'cluster/src/cli/commands/tx.ts': [1, 'avoids repeating words in a message'],
-  'cluster/src/cli/program.ts': [1, 'Commander passes only text to its output hook'],
-  'cluster/src/lab/own-protocol.ts': [2, 'the errors of V8 have no code'],
+  'cluster/src/lab/own-protocol.ts': [1, 'the errors of V8 have no code'],
   'cluster/src/launcher/exit-reason.ts': [1, 'V8 reports a full heap only as text'],
-  'cluster/src/overview/health/status.ts': [1, 'avoids repeating words in a message'],
   'runtime/src/mesh/tls-errors.ts': [1, 'a failed write reports every OpenSSL error as EPROTO'],
   'runtime/src/state-files/worker-client.ts': [
     1,

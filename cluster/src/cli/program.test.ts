@@ -88,9 +88,9 @@ describe('wrong usage ends with 2, and explains the right usage', () => {
     [['kv', 'put', 'a', ''], `an empty argument is not JSON; quote it for the shell: '{"a":1}', or '"text"'`],
     [
       ['tx', '[{"op":"get"'],
-      "the operations are not JSON: Expected ',' or '}' after property value in JSON at position 12 (line 1 column 13)",
+      "the operations are not JSON: Expected ',' or '}' after property value in JSON at position 12 (line 1 column 13); the input has 12 characters",
     ],
-    [['tx', '[1,'], 'the operations are not JSON: Unexpected end of JSON input (of 3 characters)'],
+    [['tx', '[1,'], 'the operations are not JSON: Unexpected end of JSON input; the input has 3 characters'],
     [
       ['tx', '{"operation":[]}'],
       'operations must be a JSON list, for example \'[{"op":"get","keyspace":"kv","key":"a"}]\'',

@@ -109,11 +109,11 @@ function typedPath(path: string): string {
 
 /** After a missing argument, prints the usage with all arguments. */
 function sayUsage(command: Command): void {
-  command.configureOutput({
-    outputError(text, write) {
-      write(printableLines(text))
-      if (text.startsWith('error: missing required argument')) write(`usage: ${commandUsage(command)}\n`)
-    },
+  command.configureOutput({ outputError: (text, write) => write(printableLines(text)) })
+  command.exitOverride(error => {
+    if (error.code === 'commander.missingArgument')
+      command.configureOutput().writeErr?.(`usage: ${commandUsage(command)}\n`)
+    throw error
   })
 }
 

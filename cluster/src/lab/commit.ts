@@ -109,10 +109,9 @@ export const commit: Lesson = {
       const isRight =
         step === wanted || (!isWilling && step !== 'paid' && step !== 'ready' && step !== 'sure')
       const when = isWilling ? 'without faults' : 'when the bank votes no'
-      assert(
-        isRight,
-        `${when}, the ${machines[at]} ends with the step ${JSON.stringify(step)}, not "${wanted}"`,
-      )
+      const problem = `${when}, the ${machines[at]} ends with the step ${JSON.stringify(step)}, not "${wanted}"`
+      if (!isRight && step === undefined) throw Object.assign(new Error(problem), { code: 'missingStep' })
+      assert(isRight, problem)
     }
   },
 }

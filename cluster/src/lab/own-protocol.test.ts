@@ -56,6 +56,7 @@ test('[LB4] an actor that throws, one with a function in its state, and endless 
     for (const other of state.others) out.send(other, { type: 'hello' })
   }
   expect(problem({ receive })).toContain('To fix it: respond to each message at most once')
+  expect(problem({ describe: () => ({}) })).toContain('To fix it: `describe` must return')
 })
 
 test('[LB4] a file without a protocol, and a file that cannot be loaded', async () => {

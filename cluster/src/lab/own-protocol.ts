@@ -2,7 +2,7 @@
 import { basename, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { type AnyActorType, errorMessage } from '@synod/runtime/protocol'
-import { Failure } from '../process/failure.ts'
+import { codeOf, Failure } from '../process/failure.ts'
 import type { Protocol } from './lesson.ts'
 import { sentenceOf } from './step-text.ts'
 import type { Unfit } from './verdict.ts'
@@ -36,18 +36,18 @@ function isActorType(value: unknown): value is AnyActorType {
   return typeof type === 'string' && type !== '' && parts.every(part => typeof part === 'function')
 }
 
-const remedies: readonly (readonly [RegExp, string])[] = [
-  [/holds a function/, 'keep only data in the state: objects, lists, Maps, Sets, strings and numbers'],
-  [/never stops sending/, 'respond to each message at most once'],
-  [/the step undefined/, '`describe` must return { step }'],
-]
+const remedies: Readonly<Record<string, string>> = {
+  unsearchableState: 'keep only data in the state: objects, lists, Maps, Sets, strings and numbers',
+  endlessMessages: 'respond to each message at most once',
+  missingStep: '`describe` must return { step }',
+}
 const lastSteps = 5
 
 /** What is wrong with it, where, and what to change. */
 export function whyUnfit(file: string, { message, way, cause }: Unfit): string {
   const name = basename(file)
   const line = cause instanceof Error ? /^\d+/.exec(cause.stack?.split(`${name}:`)[1] ?? '')?.[0] : undefined
-  const remedy = remedies.find(([pattern]) => pattern.test(message))?.[1]
+  const remedy = remedies[codeOf(cause)]
   const steps = way.map((move, at) => `${String(at + 1).padStart(4)}  ${sentenceOf(move)}`)
   return [
     `${name} is not a working protocol: ${message}${line === undefined ? '' : ` (line ${line})`}`,

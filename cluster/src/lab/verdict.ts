@@ -188,7 +188,8 @@ function runWell(lesson: Lesson, type: AnyActorType, isWilling: boolean): Costs 
     let hops: number | undefined
     const open: [Flight, hops: number][] = world.flights.map(flight => [flight, 0])
     for (let next = open.shift(); next !== undefined; next = open.shift()) {
-      if (way.length === mostMessages) throw new Error('it never stops sending messages')
+      if (way.length === mostMessages)
+        throw Object.assign(new Error('it never stops sending messages'), { code: 'endlessMessages' })
       const [flight, hop] = next
       const move = moves.deliver(world, flight)
       way.push(move)

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { errorMessage } from '@synod/runtime/errors'
 import type { Json } from '@synod/runtime/protocol'
-import { IndefiniteError, Unavailable } from '../../client/errors.ts'
+import { DefiniteError, IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { suggestion } from '../../config/suggestions.ts'
 import { HttpProblem } from '../../node/gateway/problem.ts'
 import type { CallResult, MethodCall } from '../../node/routes/actor-messages.ts'
@@ -86,6 +86,10 @@ function problemOf(error: unknown, method: string): HttpProblem {
   }
   if (error instanceof Invalid || codeOf(error) === 'SYNOD_USAGE') return new HttpProblem(message)
   if (error instanceof Unavailable) return new HttpProblem(message, 503, 'unavailable')
-  const effect = message.includes('no changes were applied') ? '' : '; no changes were applied'
-  return new HttpProblem(`${method} failed: ${message}${effect}`, 409, 'refused')
+  // Most of the library's own messages already state the outcome.
+  const detail =
+    error instanceof DefiniteError
+      ? `${method} had no effect: ${message}`
+      : `${method} failed: ${message}; no changes were applied`
+  return new HttpProblem(detail, 409, 'refused')
 }

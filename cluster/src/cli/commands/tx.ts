@@ -75,8 +75,9 @@ function parsed(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch (error) {
-    const reason = errorMessage(error)
-    const at = /\bposition\b/.test(reason) ? '' : ` (of ${text.length} characters)`
-    throw new Failure(`the operations are not JSON: ${reason}${at}`, exitCode.usage)
+    throw new Failure(
+      `the operations are not JSON: ${errorMessage(error)}; the input has ${text.length} characters`,
+      exitCode.usage,
+    )
   }
 }

@@ -29,7 +29,8 @@ export function healthStatusOf(all: HealthInput): HealthStatus {
     const independent: (Pick<HealthStatus, 'headline'> | undefined)[] = [
       full(overview),
       failingBackups(overview),
-      ...slowNodes(overview),
+      // The reason of `refusing` names the first slow node.
+      ...slowNodes(overview).slice(rule === refusing ? 1 : 0),
       ...alertStatuses(overview),
       unlistedMembers(overview),
     ]
@@ -37,9 +38,7 @@ export function healthStatusOf(all: HealthInput): HealthStatus {
     if (rule === violated)
       independent.unshift(unavailable(overview) ?? leaderless(overview) ?? down(overview))
     if (rule === fenced) independent.unshift(unavailable(overview))
-    const also = independent
-      .flatMap(other => other?.headline ?? [])
-      .filter(text => text !== status.headline && !status.reason.includes(text))
+    const also = independent.flatMap(other => other?.headline ?? []).filter(text => text !== status.headline)
     return also.length === 0 ? status : { ...status, also }
   }
   return healthy(overview)

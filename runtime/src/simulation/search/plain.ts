@@ -16,8 +16,7 @@ export function copyOf<Value>(value: Value, copies: Map<object, unknown> = new M
 }
 
 function copied(value: unknown, copies: Map<object, unknown>): unknown {
-  if (typeof value === 'function' && !Object.isFrozen(value))
-    throw new TypeError('a state that holds a function cannot be searched')
+  if (typeof value === 'function' && !Object.isFrozen(value)) throw unsearchable(value)
   if (typeof value !== 'object' || value === null) return value
   if (Object.isFrozen(value) || ArrayBuffer.isView(value)) return value
   const known = copies.get(value)
@@ -69,7 +68,7 @@ export function textOf(value: unknown, met: Map<object, number> = new Map()): st
       return String(value)
     default:
       if (typeof value === 'function' && Object.isFrozen(value)) return `${value.name}()`
-      throw new TypeError(`a state that holds a ${typeof value} cannot be searched`)
+      throw unsearchable(value)
   }
 }
 
@@ -156,4 +155,9 @@ function mixed(word: number): number {
   let bits = Math.imul(word ^ (word >>> 16), 0x21f0aaad)
   bits = Math.imul(bits ^ (bits >>> 15), 0x735a2d97)
   return bits ^ (bits >>> 15)
+}
+
+function unsearchable(value: unknown): TypeError {
+  const error = new TypeError(`a state that holds a ${typeof value} cannot be searched`)
+  return Object.assign(error, { code: 'unsearchableState' })
 }
