@@ -1,6 +1,9 @@
 /** Named tokens and `connect` clients while a single process with a lease is replaced. */
+import { createConnection, createServer } from 'node:net'
+import { pipeline } from 'node:stream'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { AccessDenied, actor, connect } from '../../cluster/src/app/index.ts'
+import { AccessDenied, actor, connect, saga, workflow } from '../../cluster/src/app/index.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import { type Machine, Platform } from './disposable.fixture.ts'
@@ -29,7 +32,7 @@ async function deployment() {
     })
     return { ...((await response.json()) as { token: string }), status: response.status }
   }
-  return { platform, urls, start, tokens }
+  return { platform, port, urls, start, tokens }
 }
 
 test('[CN34, TK16] a client continues through clean replacements, but not through a crash', async () => {
@@ -62,6 +65,67 @@ test('[CN34, TK16] a client continues through clean replacements, but not throug
   expect(await tokens(1, 'POST', '/enable')).toMatchObject({ enabled: [{ name: 'web' }] })
   await expect(watched.add()).rejects.toThrow(AccessDenied)
   await expect.poll(() => watched.add().catch(String)).toContain('another cluster')
+})
+
+test('[CN35] the running steps of clients outlast a handover that takes longer than their lease', async () => {
+  const { port, urls, start, tokens } = await deployment()
+  const first = await start(0)
+  const { token } = await tokens(0, 'PUT', '/worker')
+  const gates = { during: Promise.withResolvers<void>(), after: Promise.withResolvers<void>() }
+  type Args = { end: keyof typeof gates }
+  let calls = 0
+  const call = async ({ end }: Args, signal: AbortSignal): Promise<void> => {
+    calls++
+    await gates[end].promise
+    signal.throwIfAborted()
+  }
+  const options = [1, 5].map(maxAttempts => ({ maxAttempts, timeoutMs: 600_000 }))
+  const sagas = options.map((limits, at) =>
+    saga({
+      type: `saga${at}`,
+      steps: { charge: { ...limits, call: (args: Args, _, { signal }) => call(args, signal) } },
+    }),
+  )
+  const workflows = options.map((limits, at) =>
+    workflow({
+      type: `workflow${at}`,
+      run: (ctx, args: Args) => ctx.step('charge', ({ signal }) => call(args, signal), limits),
+    }),
+  )
+  const leaseMs = 5_000
+  const settings = {
+    urls,
+    token,
+    actors: [Counter],
+    sagas: [...sagas, ...workflows],
+    leaseMs,
+    deadlineMs: leaseMs,
+  }
+  const client = await connect({ ...settings, worker: false, deadlineMs: 120_000 })
+  for (const app of [client, await connect(settings), await connect(settings)])
+    onTestFinished(() => app.close())
+  const runs = Promise.allSettled(
+    (['during', 'after'] as const).flatMap(end => [
+      ...sagas.map(one => client.run(one, end, { end })),
+      ...workflows.map(one => client.run(one, end, { end })),
+    ]),
+  )
+  await expect.poll(() => calls).toBe(8)
+  // As behind a slow load balancer, the successor runs for a while before the clients can reach it.
+  const unreachable = await start(2)
+  gates.during.resolve()
+  await Promise.all([first.stop(), sleep(2 * leaseMs)])
+  const forwarder = createServer(socket => {
+    const target = createConnection(port + 2, '127.0.0.1')
+    pipeline(socket, target, socket, () => target.destroy())
+  }).listen(port + 1, '127.0.0.1')
+  onTestFinished(() => void forwarder.close())
+  await client.get(Counter, 'reconnected').add()
+  gates.after.resolve()
+  expect([(await runs).filter(({ status }) => status === 'rejected'), calls], unreachable.stderr).toEqual([
+    [],
+    8,
+  ])
 })
 
 test('[TK16] a revoked or disabled token is never enabled by a replacement', async () => {

@@ -79,6 +79,8 @@ export interface ApplicationPorts extends WorkerOptions {
   readonly worker?: boolean | undefined
   /** Only in a client. The signal is aborted while the members reject its token. */
   readonly access?: (() => AbortSignal) | undefined
+  /** In a client: whether its member has announced a handover. */
+  readonly expectsHandover?: (() => boolean) | undefined
   /** Timers fire and sagas resume only after this. Their code may use variables that are set once `join` has resolved. */
   readonly started?: Promise<void> | undefined
   readonly deadlineMs?: number | undefined
@@ -225,6 +227,7 @@ export class Wiring {
     })
     this.engine = new SagaEngine(registry, {
       isNodeFenced: () => this.fence.reason !== undefined,
+      expectsHandover: ports.expectsHandover,
       queues: this.queues,
       drainMs: ports.drainMs,
       leaseMs: ports.leaseMs,

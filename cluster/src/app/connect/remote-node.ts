@@ -30,6 +30,7 @@ type ClientPorts = Pick<
   | 'level'
   | 'clusterId'
   | 'access'
+  | 'expectsHandover'
 >
 
 /** [CN1] The ports of an application that has no replica of any group. */
@@ -50,6 +51,7 @@ export function clientPorts(pool: MemberPool, info: MemberInfo, environment: Env
     level: () => Math.max(info.level, pool.level),
     clusterId: () => (pool.latest ?? info).clusterId,
     access: () => pool.access,
+    expectsHandover: () => pool.latest?.expectsHandover === true,
   }
 }
 

@@ -8,7 +8,7 @@ import { type Principal, scopeOf } from '../../node/gateway/principal.ts'
 import type { MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
 import { type ResponseChunk, serverAddress } from '../groups/remote/server.ts'
 import { keyspace } from '../model/actors/keys.ts'
-import type { SessionNode } from '../model/environment.ts'
+import type { Environment, SessionNode } from '../model/environment.ts'
 import type { IdempotencyLimits } from '../model/idempotency/records.ts'
 import type { Replica } from '../replica/replicas.ts'
 
@@ -28,6 +28,8 @@ export interface ClientServicePorts {
 export const maxPendingQueries = 10_000
 /** Subscriptions cannot use these. */
 const reservedQueries = 1_000
+/** A client repeats its handshake every second, and renews its leases at least every three. The rest is a margin. */
+const handoverNoticeMs = 6_000
 
 const requestSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('app.hello') }),
@@ -57,9 +59,20 @@ const requestSchema = z.discriminatedUnion('type', [
 export class ClientService {
   readonly #ports: ClientServicePorts
   #pending = 0
+  #hasHadWriters = false
+  #expectsHandover = false
 
   constructor(ports: ClientServicePorts) {
     this.#ports = ports
+  }
+
+  /** Gives workers the time to lengthen their leases (CN35). Returns a function that withdraws the announcement. */
+  async announceHandover(environment: Environment): Promise<() => void> {
+    this.#expectsHandover = true
+    if (this.#hasHadWriters) await environment.sleep(handoverNoticeMs)
+    return () => {
+      this.#expectsHandover = false
+    }
   }
 
   /** Throws `HttpProblem`. */
@@ -78,8 +91,11 @@ export class ClientService {
       }
     const rejection = this.#rejectionIfFenced()
     if (rejection !== undefined) return rejection
-    if (request.type === 'app.hello')
-      return memberInfo(this.#ports, token === undefined || hasPermission(token, 'write', keyspace))
+    if (request.type === 'app.hello') {
+      const canWrite = token === undefined || hasPermission(token, 'write', keyspace)
+      this.#hasHadWriters ||= canWrite
+      return { ...memberInfo(this.#ports, canWrite), ...(this.#expectsHandover && { expectsHandover: true }) }
+    }
     const limit = maxPendingQueries - (question?.type === 'changes' ? reservedQueries : 0)
     if (this.#pending >= limit)
       return { type: 'failed', status: 'overloaded', detail: `${limit} queries are pending` }

@@ -243,7 +243,6 @@ export class Member {
       onReplaced: () => void this.#checkInitialStates(),
     })
     attachAdmin(calls, app)
-    fence.drain = () => app.wiring.engine.suspend()
     const clients = new ClientService({
       ...shared,
       node,
@@ -253,6 +252,16 @@ export class Member {
       idempotency: idempotencyLimits(idempotency),
       reachablePeers: () => running.links().flatMap(({ peer, reachable }) => (reachable ? [peer] : [])),
     })
+    fence.drain = async () => {
+      // Clients can follow only a writer that has a lease (CN34).
+      const hasLease = this.#config.backup?.leaseMs !== undefined
+      const withdraw = hasLease ? await clients.announceHandover(environment) : undefined
+      const resume = await app.wiring.engine.suspend()
+      return () => {
+        withdraw?.()
+        resume()
+      }
+    }
     calls.attachClients((request, principal) => clients.handle(request, principal))
     return app
   }

@@ -40,6 +40,8 @@ export interface SagaEnginePorts extends WorkerOptions {
   readonly budget: Pick<ApplicationBudget, 'sagas' | 'storage'>
   readonly log: Log
   isNodeFenced?(): boolean
+  /** In a client: whether its member has announced a handover. */
+  readonly expectsHandover?: (() => boolean) | undefined
   /** Whether this process runs steps. Otherwise it only starts sagas, and applies their deadlines. */
   readonly isWorker?: boolean | undefined
   /** Undefined if the application creates no spans. */
@@ -73,6 +75,9 @@ export type SagaCounters = Record<'completed' | 'failed' | 'parked' | 'failedAtt
 
 /** [SG10] For sagas to finish, as part of `drainMs`; after that, for the last outcomes to commit. */
 const shutdown = { finishMs: 1_000, commitMs: 1_000 } as const
+
+/** It covers the restore of the successor, and the time until clients can reach it (CN35). */
+const handoverLeaseMs = 120_000
 
 export class SagaEngine {
   readonly outcomes: Outcomes
@@ -110,6 +115,10 @@ export class SagaEngine {
     return this.#ports.isNodeFenced?.() === true
   }
 
+  get #handoverLeaseMs(): number | undefined {
+    return this.#ports.expectsHandover?.() ? Math.max(handoverLeaseMs, this.#settings.leaseMs) : undefined
+  }
+
   hasWorker(row: string): boolean {
     return this.#workers.has(row)
   }
@@ -144,7 +153,7 @@ export class SagaEngine {
   }
 
   claimFor({ specs, onFailure }: Saga, owner: string, isLastResort = false): Claim {
-    const { leaseMs } = this.#ports
+    const leaseMs = this.#handoverLeaseMs ?? this.#ports.leaseMs
     return {
       type: 'claim',
       owner,
@@ -253,6 +262,7 @@ export class SagaEngine {
         transaction: (step, span, body) => inSpan(span, () => transaction(step, key, body, span)),
         onCommitted: committed => group.journals.publish(row, committed),
         leaseMs: this.#settings.leaseMs,
+        handoverLeaseMs: () => this.#handoverLeaseMs,
         storage: this.#ports.budget.storage,
         isPaused: () => this.#isNodeFenced,
         // A fenced node commits nothing, so a shutdown does not wait for that.

@@ -17,6 +17,8 @@ export interface JournalPorts {
   readonly storage: StoragePause
   /** [SG6] */
   readonly leaseMs: number
+  /** The longer lease that a handover needs, while one is announced (CN35). */
+  handoverLeaseMs?(): number | undefined
   /** Within `tx`, or in a commit of its own. */
   apply(batch: EventBatch, tx?: Transaction): Promise<Applied>
   /** `name`: for the trace, like `orders.hold`. */
@@ -106,7 +108,12 @@ export class JournalClient {
 
   /** By the clock of this process. */
   get leaseEndsMs(): number {
-    return this.#leaseFromMs + this.#ports.leaseMs
+    return this.#leaseFromMs + this.#leaseMs
+  }
+
+  get #leaseMs(): number {
+    const { lease } = this.#journal
+    return (lease?.owner === this.owner && lease.durationMs) || this.#ports.leaseMs
   }
 
   get renewIntervalMs(): number {
@@ -195,9 +202,12 @@ export class JournalClient {
     // [SG37] A renewal first commits the deferred write.
     const flushAtMs = this.#deferred?.start?.flushAtMs ?? Number.POSITIVE_INFINITY
     const renewMs = Math.min(this.#leaseFromMs + this.renewIntervalMs, flushAtMs)
-    if (this.#ports.environment.nowMs() < renewMs) return this.wait(Math.min(untilMs, renewMs))
+    // A lease never gets shorter, because the worker could miss the response and rely on the longer one.
+    const leaseMs = this.#ports.handoverLeaseMs?.() ?? 0
+    const isTooShort = leaseMs > this.#leaseMs
+    if (!isTooShort && this.#ports.environment.nowMs() < renewMs) return this.wait(Math.min(untilMs, renewMs))
     this.#isRenewing = true
-    this.commit([{ type: 'renew', ...fence }]).then(
+    this.commit([{ type: 'renew', ...fence, ...(isTooShort && { leaseMs }) }]).then(
       () => {
         this.#isRenewing = false
         this.wake()

@@ -28,6 +28,8 @@ export interface MemberInfo {
   readonly clusterId: string | undefined
   /** This cluster has every commit that the cluster with this ID has acknowledged, and its recorded outcome (CN34). */
   readonly predecessorId?: string
+  /** The member is about to hand its data over, so workers must lengthen their leases (CN35). */
+  readonly expectsHandover?: true
   /** The cluster version. */
   readonly level: number
   readonly groups: readonly GroupInfo[]

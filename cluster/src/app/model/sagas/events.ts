@@ -112,7 +112,7 @@ export type SagaCommand = Cancel | { readonly type: 'retry' } | { readonly type:
 
 export type SagaEvent =
   | Claim
-  | (Fence & (TaskOutcome | { readonly type: 'renew' }))
+  | (Fence & (TaskOutcome | { readonly type: 'renew'; readonly leaseMs?: number }))
   /** Worker: an abandoned attempt has returned. */
   | { readonly type: 'returned'; readonly attempt: number; readonly step?: string }
   /** [QU1] Dispatcher: gives a slot to the step with this ticket. */

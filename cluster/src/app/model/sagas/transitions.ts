@@ -139,7 +139,9 @@ export function transition(journal: Journal, event: SagaEvent, out: SagaEffects)
     case 'notified':
       return holdsLease(journal, event) && onNotified(journal, event.isDelivered, out)
     case 'renew':
-      return holdsLease(journal, event) && extendLease(journal, out)
+      if (!holdsLease(journal, event)) return false
+      if (event.leaseMs !== undefined) journal.lease = { ...journal.lease, durationMs: event.leaseMs }
+      return extendLease(journal, out)
     case 'evaluated':
     case 'succeeded':
     case 'rejected':
