@@ -63,6 +63,34 @@ test('[BU101] a process replaces a delta whose chain has lost its full backup', 
   await live(platform)
 })
 
+test.each(['synod', 'delta'])(
+  '[BU103] a shutdown replaces a chain whose .%s object has lost a segment',
+  async kind => {
+    const platform = await newPlatform()
+    await live(platform)
+    const machine = await platform.write(platform.launch())
+    await platform.whenStored()
+    const segment = (await minio.objects(platform.url)).find(name => name.includes(`.${kind}.log/`))
+    await minio.client.deleteObject(objectAt(segment ?? ''))
+    expect([await machine.stop(), machine.stderr]).toEqual([0, expect.stringContaining('was deleted')])
+    await live(platform)
+  },
+)
+
+test('[HD20] the restore of a second application in the prefix does not displace the first', async () => {
+  const platform = await newPlatform()
+  const { data } = await live(platform)
+  const second = platform.launch({ restore: undefined })
+  await second.send('second')
+  await second.stop()
+  const [, timeline] = /promote app\/([\da-f-]+)/.exec(second.stderr) ?? []
+  const restored = platform.launch({ timeline })
+  expect(await restored.send('later')).toEqual(['second', 'later'])
+  await restored.stop()
+  await live(platform, { data })
+  expect(await platform.launch({ timeline }).send()).toContain('left over')
+})
+
 test('[HD2] a restore fails if the last stored segment is missing', async () => {
   const platform = await newPlatform()
   await live(platform)
@@ -71,10 +99,14 @@ test('[HD2] a restore fails if the last stored segment is missing', async () => 
   expect(await platform.launch().send()).toContain('lacks segment')
 })
 
-test('[HD2] without restore points, a manual backup saves the last writes', async () => {
+test('[HD2] without restore points, a manual backup saves the last writes, even after the clock went back', async () => {
   const platform = await newPlatform()
-  const machine = platform.launch({ backup: { momentsMs: 0 } })
+  const backup = { momentsMs: 0 }
+  const first = platform.launch({ backup })
   await expect.poll(async () => (await platform.head()).point).toBeDefined()
+  await first.stop()
+  platform.clockOffsetMs = -40_000
+  const machine = platform.launch({ backup, data: first.data })
   await (await platform.write(machine)).send(`backup ${platform.url}`)
   await machine.stop()
   await live(platform)
@@ -109,7 +141,7 @@ test('[HD3] a process that loses its claim during the restore fails, and its nex
   await live(platform, { data: paused.data })
 })
 
-test('[HD4] writes after a clean stop are stored outside the timeline that retention considers complete', async () => {
+test('[HD3, HD4] writes after a clean stop are stored once, outside the timeline that retention considers complete', async () => {
   const platform = await newPlatform()
   const { data } = await live(platform)
   await live(platform)
@@ -122,6 +154,13 @@ test('[HD4] writes after a clean stop are stored outside the timeline that reten
   expect([await old.stop(), old.stderr]).toEqual([1, expect.stringContaining(`${platform.url}/displaced`)])
   const drill = platform.launch({ restore: `${platform.url}/displaced`, drill: true })
   expect(await drill.send()).toEqual(displaced)
+
+  minio.fault = () => 'reset'
+  const again = platform.launch({ data })
+  expect(await again.send('late')).toContain('was not current')
+  minio.fault = undefined
+  await again.whenPrinted('an earlier start has stored')
+  expect(await minio.objects(`${platform.url}/displaced`)).toHaveLength(1)
 })
 
 test('[HD16] the command that a stale folder prints makes it current', async () => {

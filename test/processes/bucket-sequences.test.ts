@@ -66,6 +66,7 @@ const operations: Record<string, (platform: Platform, old: Machine, random: Rand
     expect(await old.send('late')).toContain('is not current')
     expect(await old.stop(), 'leave hides a loss').toBe(1)
     const [, timeline] = /stored in timeline (\S+)/.exec(old.stderr) ?? []
+    expect(await minio.objects(platform.url)).toContain(`${platform.url}/displaced/${timeline}.keep`)
     const drill = platform.launch({ restore: platform.url, timeline, drill: true })
     expect(await drill.send()).toEqual(displaced)
     await drill.stop()

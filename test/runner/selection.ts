@@ -44,6 +44,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/transactions/serializable-simulated.test.ts',
   'cluster/src/app/calls/validated-simulated.test.ts',
   'cluster/src/backup/head/model.test.ts',
+  'cluster/src/backup/head/prefix.test.ts',
   'cluster/src/backup/restore-points.test.ts',
   'cluster/src/import/round-trip.test.ts',
   'cluster/src/lab/commit.test.ts',

@@ -43,6 +43,15 @@ export function checksumFile(backup: string): string {
   return within(backup + logSuffix, 'sha256')
 }
 
+export function displacedFolder(prefix: string): string {
+  return within(prefix, 'displaced')
+}
+
+/** While this object exists, retention keeps the timeline, because it has displaced writes (HD4). */
+export function keepFile(prefix: string, timeline: string): string {
+  return within(displacedFolder(prefix), `${timeline}.keep`)
+}
+
 export function segmentFile(backup: string, index: number): string {
   return within(backup + logSuffix, String(index).padStart(10, '0') + (backup.endsWith('.age') ? '.age' : ''))
 }

@@ -153,7 +153,7 @@ export async function startActors(
   })
   const backupChecks: GossipSubscriber = {
     tick: () => undefined,
-    onReport: (peer, { backupCheck }) => void data.prefix?.logCheck?.peers.set(peer, backupCheck),
+    onReport: (peer, { backupCheck }) => data.prefix?.logCheck?.onReport(peer, backupCheck),
   }
   const gossip = { type: gossipResponder, name: 'main', config: report }
   const bootstrap = new Bootstrap(config, data, level, log)

@@ -1,6 +1,6 @@
 /**
  * A prefix of 0.4.0 has no head. These functions infer from its backups what a head would record (../head/SPEC.md, HD18 and
- * HD19). They are not used once the head names a timeline.
+ * HD19). Once the head names a timeline, they serve only the other clusters that share the prefix (HD20).
  */
 import { supports } from '@synod/runtime/protocol'
 import { exitCode, Failure } from '../../process/failure.ts'
@@ -50,6 +50,26 @@ export async function legacyStanding(
   // A timeline whose backups all have version 5 would have claimed if it had ever been current.
   const predatesHeads = own.some(({ begin }) => !supports(begin?.level ?? 0, 'backupHead'))
   return predatesHeads || own.length === entries.length ? 'current' : 'side'
+}
+
+/** The ID of the original cluster. */
+function rootOf(header: BackupHeader): string | undefined {
+  return header.timeline?.origin ?? header.timeline?.parent ?? historyOf(header).timelineId
+}
+
+/** Undefined for a stream, which can be read only once. */
+async function sourceOf({
+  path,
+  atMs,
+  timeline,
+  identity,
+}: Restore): Promise<{ readonly begin: BackupHeader; readonly atMs: number } | undefined> {
+  if (path === '-' || (await isStream(path))) return undefined
+  return withReader(path, identity, async reader => {
+    const point = await findWith(reader, path, atMs, timeline, { checksFrames: true })
+    const { begin } = await reader.outline(point.file)
+    return begin && { begin, atMs: point.atMs }
+  })
 }
 
 export class LegacyPrefix {
@@ -112,21 +132,25 @@ export class LegacyPrefix {
   }
 
   /** Whether a timeline may stem from an earlier restore with these options. */
-  async hasFulfilled({ path, atMs, timeline }: Restore): Promise<boolean> {
-    if (!this.#entries.some(({ begin }) => begin?.timeline) || path === '-' || (await isStream(path)))
-      return false
-    return withReader(path, this.#identity, async reader => {
-      const point = await findWith(reader, path, atMs, timeline, { checksFrames: true })
-      const { begin } = await reader.outline(point.file)
-      return begin !== undefined && this.#continues(begin, point.atMs, atMs !== undefined)
-    })
+  async hasFulfilled(restore: Restore): Promise<boolean> {
+    const source = this.#entries.some(({ begin }) => begin?.timeline) ? await sourceOf(restore) : undefined
+    return source !== undefined && this.#continues(source.begin, source.atMs, restore.atMs !== undefined)
+  }
+
+  /** Whether the source belongs to a cluster of this name that has scheduled backups here, and is unrelated to `timeline`. */
+  async selectsOtherCluster(restore: Restore, cluster: string, timeline: string): Promise<boolean> {
+    const headers = this.#entries.flatMap(({ begin }) =>
+      begin?.cluster === cluster && begin.sequence !== undefined ? [begin] : [],
+    )
+    const current = headers.find(header => historyOf(header).timelineId === timeline)
+    const others = current ? headers.map(rootOf).filter(root => root !== rootOf(current)) : []
+    const source = others.length > 0 ? await sourceOf(restore) : undefined
+    return source !== undefined && others.includes(rootOf(source.begin))
   }
 
   #continues(source: BackupHeader, pointMs: number, hasTime: boolean): boolean {
     const { timelineId } = historyOf(source)
     const present = new Set(this.#entries.map(timelineIdOf))
-    const rootOf = (header: BackupHeader): string | undefined =>
-      header.timeline?.origin ?? header.timeline?.parent ?? historyOf(header).timelineId
     return this.#entries.some(entry => {
       const { begin } = entry
       if (begin?.timeline === undefined || begin.timeline.id === timelineId) return false

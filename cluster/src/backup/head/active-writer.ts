@@ -4,9 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { errorMessage } from '@synod/runtime/errors'
 import { Failure } from '../../process/failure.ts'
 import type { BackupScheduler, HeadPorts } from '../scheduled/scheduler.ts'
+import { displacedFolder, keepFile } from '../segments.ts'
 import { within } from '../storage/storage.ts'
 import { formatTimestamp } from '../time-format.ts'
-import { waitPollMs } from './claim.ts'
 import { isBehind } from './decision.ts'
 import type { FolderRecord } from './folder-record.ts'
 import type { BackupPrefix } from './prefix.ts'
@@ -54,20 +54,16 @@ export class ActiveWriter implements HeadPorts {
 
   /** Call it when the node is ready. */
   async start(): Promise<void> {
-    const { claim, logCheck } = this.#prefix
+    const { claim } = this.#prefix
     const initial = this.#stored
     const { slots, atMs } = claim.record.stored ?? { ...initial, slots: await this.#ports.lastSlots() }
     if (this.#stored === initial) this.#stored = { slots, atMs }
     this.#record({ stored: { slots, atMs }, shutdownReport: undefined })
     this.#react()
-    while (claim.state === 'unknown' && !this.#prefix.isClosed) {
-      if (!claim.hasRead || this.#prefix.error !== undefined) await logCheck?.recordStart()
-      await sleep(waitPollMs, undefined, { ref: false })
-    }
   }
 
   /** These facts only improve reports, so a full disk must not stop a start or a shutdown. */
-  #record(facts: Pick<FolderRecord, 'stored' | 'shutdownReport'>): void {
+  #record(facts: Pick<FolderRecord, 'stored' | 'shutdownReport' | 'displacedTo'>): void {
     try {
       if (!this.#prefix.isClosed) this.#prefix.claim.save(facts)
     } catch (error) {
@@ -86,6 +82,8 @@ export class ActiveWriter implements HeadPorts {
       this.#staleMessage ||= this.#prefix.staleMessage()
       return this.#staleMessage
     }
+    if (claim.state === 'unknown' && claim.record.isStale)
+      return `this data was not current when it was last compared with ${url}, and a new check has not succeeded yet`
     if (this.#isDisplaced) return `another process has claimed ${url}`
     const { leaseMs } = options.settings
     if (leaseMs === undefined || claim.ageMs < leaseMs) return undefined
@@ -113,9 +111,10 @@ export class ActiveWriter implements HeadPorts {
     return this.#prefix.claim.state === 'hold' || this.#needsNoClaim
   }
 
-  currentBackup(): { readonly file: string; readonly isOwn: boolean } | undefined {
+  currentBackup(): ReturnType<HeadPorts['currentBackup']> {
     const { claim, url } = this.#prefix
-    return claim.head.point && { file: within(url, claim.head.point.file), isOwn: claim.state === 'hold' }
+    const { point } = claim.head
+    return point && { file: within(url, point.file), segments: point.segments, isOwn: claim.state === 'hold' }
   }
 
   problem(): string | undefined {
@@ -123,8 +122,8 @@ export class ActiveWriter implements HeadPorts {
     if (error !== undefined) return `cannot use the backup bucket: ${error}`
     if (claim.state === 'unknown' && this.#prefix.logCheck?.isInconclusive) {
       return (
-        'backups have stopped, because the cluster started behind the last restore point in its bucket, and may lack writes ' +
-        `that are there. If its disks did not come from an older snapshot, run: ${this.#prefix.promoteCommand(this.#prefix.data()?.timeline)}`
+        'backups have stopped, because no running member has a record of the last restore point in the bucket, so the cluster may lack ' +
+        `writes that are there. Start all members. If this persists, and the disks are not copies or older snapshots, run: ${this.#prefix.promoteCommand(this.#prefix.data()?.timeline)}`
       )
     }
     return claim.state === 'side' ? this.#prefix.sideMessage() : this.fenceReason
@@ -232,7 +231,9 @@ export class ActiveWriter implements HeadPorts {
       this.#prefix.error === undefined && this.fenceReason === undefined ? this.problem() : undefined
     if (problem !== undefined && problem !== this.#reportedProblem) options.log('error', problem, {})
     this.#reportedProblem = problem
-    if (this.#isDisplaced && !this.#hasHandedOver) this.#displacement ??= this.#reportDisplacement()
+    const awaitsOwnLease = claim.state === 'wait' && claim.followsOwnFolder
+    if (this.#isDisplaced && !this.#hasHandedOver && !awaitsOwnLease)
+      this.#displacement ??= this.#reportDisplacement()
     if (claim.state !== 'hold' || this.#isStopping) return
     this.#hasHeldClaim = true
     this.#displacement = undefined
@@ -252,7 +253,7 @@ export class ActiveWriter implements HeadPorts {
         return
       }
       options.log('error', 'the handover was rejected, because the last writes could not be stored', {})
-      await claim.rejectHandover()
+      await claim.cancelHandover()
     } catch (error) {
       options.log('error', 'the handover has failed', { why: errorMessage(error) })
     } finally {
@@ -268,14 +269,17 @@ export class ActiveWriter implements HeadPorts {
   }
 
   async #reportDisplacement(): Promise<string | undefined> {
-    const { url, options } = this.#prefix
+    const { claim, url, options } = this.#prefix
     const unstored = await this.#describeUnstored()
     if (unstored === undefined) return undefined
     const report = `another writer has taken over ${url}, and its timeline may lack ${unstored}. Keep this data folder`
     options.log('error', report, {})
     if (this.#prefix.data()?.isLeader !== true) return report
     try {
-      const saved = `the displaced writes are stored in ${await this.#saveTail()}`
+      const earlier = claim.record.displacedTo
+      const displacedTo = earlier ?? (await this.#saveTail())
+      if (claim.state === 'stale') this.#record({ displacedTo })
+      const saved = `${earlier ? 'an earlier start has stored its displaced writes' : 'the displaced writes are stored'} in ${displacedTo}`
       options.log('error', saved, {})
       return `${report}; ${saved}`
     } catch (error) {
@@ -286,18 +290,19 @@ export class ActiveWriter implements HeadPorts {
 
   /** Returns where the writes are. */
   async #saveTail(): Promise<string> {
-    const { claim, url } = this.#prefix
+    const { claim, url, storage } = this.#prefix
     const { timeline } = this.#prefix.data() ?? {}
     const successorTimeline = claim.state === 'stale' ? claim.head.timeline : claim.head.writer?.timeline
     // A copy of the same folder continues this timeline, so a point of this process would enter its backups.
     // If this process never had the claim, an earlier one may have released the timeline as complete, so retention deletes it.
-    if (successorTimeline !== timeline && this.#hasHeldClaim) {
+    if (timeline !== undefined && successorTimeline !== timeline && this.#hasHeldClaim) {
+      await storage.create(keepFile(url, timeline), Buffer.alloc(0))
       this.#isSavingTail = true
       const isSaved = await this.#ports.scheduler().flush({ timeoutMs: flushTimeoutMs, mayTakeBackup: true })
       this.#isSavingTail = false
       if (isSaved) return `timeline ${timeline} of ${url}`
     }
-    const target = within(url, 'displaced')
+    const target = displacedFolder(url)
     await this.#ports.backUpTo(target)
     return `the newest backup in ${target}`
   }

@@ -140,6 +140,24 @@ test('[HD10] members share a claim, judge by the logs, and never move the point 
   expect(await clone.step()).toBe('stale')
 })
 
+test('[HD10] members record each point, and a copy of their cluster cannot replace a later one', async () => {
+  const member = { timeline: 'first', hasPeers: true, isLeader: false }
+  const leader = await running({ hasPeers: true })
+  const copy = start(member)
+  expect(await copy.step()).toBe('hold')
+  for (const { folder } of [leader, copy]) expect(folder.record.marks).toContainEqual(leader.claim.head.mark)
+  await leader.publish(2)
+  copy.folder.standing = undefined
+  expect([await copy.publish(9), copy.claim.state]).toEqual([false, 'unknown'])
+})
+
+test('[HD11, HD14] a copy of the folder waits for the lease of the original', async () => {
+  const settings = { leaseMs: 9_000 }
+  const original = await running({}, settings)
+  const copy = start({ timeline: 'first' }, original.folder.record, settings)
+  expect([await msUntilClaim(copy), copy.claim.state, copy.folder.reclaims]).toEqual([11_000, 'hold', 0])
+})
+
 test('[HD11] only observed silence ends the wait, but a release or the same folder needs none', async () => {
   const crashed = await running()
   const restarted = start({ timeline: 'first' }, crashed.folder.record)

@@ -51,7 +51,7 @@ export interface ClaimPorts {
   wallMs(): number
 }
 
-/** `claim` remains only if the data may claim but this process cannot. `unknown` lasts until the first decision. */
+/** `claim` remains only if the data may claim but this process cannot. `unknown` lasts until the current point is verified. */
 export type ClaimState = Exclude<Action, 'verify'> | 'unknown'
 
 export const waitPollMs = 500
@@ -86,6 +86,10 @@ export class Claim {
   constructor(ports: ClaimPorts) {
     this.#ports = ports
     this.#record = ports.record
+  }
+
+  get id(): string {
+    return this.#ports.id
   }
 
   get head(): Head {
@@ -130,6 +134,11 @@ export class Claim {
     return this.head.successor?.id === this.#ports.id
   }
 
+  /** Whether the head names an earlier start of this folder, or of the folder from which it was copied. */
+  get followsOwnFolder(): boolean {
+    return this.#record.formerWriters.some(id => id !== this.id && id === this.head.writer?.id)
+  }
+
   /** Reads the head without a decision. */
   read(): Promise<void> {
     return this.#serially(() => this.#read())
@@ -144,7 +153,10 @@ export class Claim {
       for (let next = await this.#nextRecord(); next !== undefined; next = await this.#nextRecord()) {
         const before = log.head
         const isReclaim =
-          this.activity === 'silent' && this.state === 'claim' && this.#record.role === 'current'
+          this.activity === 'silent' &&
+          this.state === 'claim' &&
+          this.#record.role === 'current' &&
+          !this.followsOwnFolder
         if (!(await this.#append(next))) continue
         if (isReclaim) this.#ports.onReclaim()
         if (next.writer?.id === this.#ports.id) this.predecessor ??= before
@@ -165,9 +177,7 @@ export class Claim {
         if (head.timeline === writer.timeline && head.point && isOutdated(point, head.point)) return true
         // The outcome of the append may stay unknown, so the folder must cover both marks.
         const marks = [head.mark, mark].filter(({ writer: id }) => id !== initialMark.writer)
-        if (writer.hasPeers) this.#record = { ...this.#record, marks }
-        else
-          this.save({ marks, ...(head.timeline === writer.timeline && head.point && { stored: head.point }) })
+        this.save({ marks, ...(head.timeline === writer.timeline && head.point && { stored: head.point }) })
         const { legacyTimelines } = this.#ports.data().takeover ?? {}
         if (await this.#append(withPoint(head, writer, mark, point, legacyTimelines))) return true
       }
@@ -192,10 +202,11 @@ export class Claim {
     })
   }
 
-  rejectHandover(): Promise<void> {
+  /** The writer rejects the request for a handover, or the successor withdraws it. */
+  cancelHandover(): Promise<void> {
     return this.#serially(async () => {
       const { id, log } = this.#ports
-      while (log.head.writer?.id === id && log.head.successor)
+      while (this.awaitsHandover || (log.head.writer?.id === id && log.head.successor))
         await log.append(withSuccessor(log.head, undefined))
     })
   }
@@ -229,14 +240,22 @@ export class Claim {
     let action = decide(head, this.#candidate(), this.activity)
     if (action === 'verify') {
       const standing = await this.#ports.verify(head)
-      this.#verified = standing && { writer: head.mark.writer, standing }
+      // The next point of the same writer needs its own check, because that writer may run in a copy of this cluster.
+      if (standing === 'current' && head.point !== undefined)
+        this.save({ marks: [head.mark], stored: head.point })
+      else this.#verified = standing && { writer: head.mark.writer, standing }
       action = decide(head, this.#candidate(), this.activity)
     }
-    if (action === 'verify') return action
+    if (action === 'verify') {
+      if (this.state === 'hold') this.state = 'unknown'
+      return action
+    }
     this.state = action
     if (action !== 'hold') this.#renewedAt = undefined
     if (isEmpty) return action
-    if (action === 'hold') this.save({ role: 'current', unverifiedFrom: undefined })
+    if (action === 'stale') this.save({ isStale: true })
+    else if (this.#record.isStale) this.save({ isStale: undefined, displacedTo: undefined })
+    if (action === 'hold') this.save({ role: 'current' })
     if (action === 'side') this.save({ role: 'side' })
     return action
   }

@@ -42,7 +42,8 @@ export function decide(head: Head, self: Candidate, activity: Activity): Action 
   const { writer } = head
   if (writer === undefined) return 'claim'
   if (isSameWriter(writer, self.writer)) return 'hold'
-  if (activity === 'silent' || self.formerWriters.includes(writer.id)) return 'claim'
+  // This folder may be a copy, whose original still serves under its lease.
+  if (activity === 'silent' || (self.formerWriters.includes(writer.id) && !writer.hasLease)) return 'claim'
   const isNew = isNewRequest(self.writer.requests, [...head.requests, ...writer.requests])
   return isNew && activity === 'active' && self.role !== 'current' ? 'side' : 'wait'
 }
@@ -52,8 +53,7 @@ function standingOf(head: Head, self: Candidate): Standing | 'verify' {
   const { mark, timeline, point } = head
   const isOwnTimeline = timeline !== undefined && timeline === self.writer.timeline
   if (self.role === 'side' && !isOwnTimeline) return 'side'
-  if (self.marks.some(({ writer, serial }) => writer === mark.writer && serial >= mark.serial))
-    return 'current'
+  if (hasMark(self.marks, mark)) return 'current'
   const verified = self.verified?.writer === mark.writer ? self.verified.standing : 'verify'
   if (timeline === undefined) return self.role ?? verified
   if (!isOwnTimeline) {
@@ -62,6 +62,10 @@ function standingOf(head: Head, self: Candidate): Standing | 'verify' {
   }
   if (point === undefined) return 'current'
   return head.isReplicated || self.writer.hasPeers ? verified : 'stale'
+}
+
+export function hasMark(marks: readonly Mark[], mark: Mark): boolean {
+  return marks.some(({ writer, serial }) => writer === mark.writer && serial >= mark.serial)
 }
 
 /** A process keeps its claim when it grows into a cluster, and when the cluster shrinks to one member. */

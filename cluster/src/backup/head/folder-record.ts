@@ -14,8 +14,10 @@ export interface FolderRecord extends Pick<Candidate, 'marks' | 'formerWriters' 
   readonly takeover?: Takeover | undefined
   /** The bucket has at least the writes up to here. A later start counts the unstored ones from it. */
   readonly stored?: Pick<Point, 'slots' | 'atMs'> | undefined
-  /** The slots from which a cluster has served without knowing that it is current. */
-  readonly unverifiedFrom?: Point['slots'] | undefined
+  /** The last decision found the data not current, so the next start does not serve before its own decision. */
+  readonly isStale?: boolean | undefined
+  /** Where the displaced writes of this stale data are stored. */
+  readonly displacedTo?: string | undefined
   /** What the last shutdown has left out of the bucket, for the launcher to print. */
   readonly shutdownReport?: string | undefined
 }

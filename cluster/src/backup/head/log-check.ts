@@ -1,11 +1,13 @@
-/** Finds out whether a cluster of several members contains the current point, which none of its folders records (HD10). */
+/** Finds out whether a cluster of several members contains the current point, when this folder does not record it (HD10). */
 import { dataGroups, type GroupConfig } from '@synod/actors'
+import type { Mark } from '../../config/history.ts'
 import { Failure } from '../../process/failure.ts'
 import { cutThrough } from '../collect.ts'
 import { positionAt, RangeEnded } from '../follow.ts'
 import type { Asking } from '../requests.ts'
 import type { ClusterAccess } from '../source.ts'
 import type { Claim } from './claim.ts'
+import { hasMark } from './decision.ts'
 import type { Point } from './record.ts'
 
 /** With `passed`, the group has the slot, but its entry cannot be compared. */
@@ -13,83 +15,63 @@ type Evidence = 'same' | 'different' | 'passed'
 
 /** What a member tells its peers by gossip. */
 export interface CheckReport {
-  readonly holdsClaim: boolean
-  readonly unverifiedFrom?: Point['slots'] | undefined
+  /** The ID of its process. */
+  readonly writer: string
+  /** The points that its folder records. */
+  readonly marks: readonly Mark[]
 }
+
+const maxPeerWriters = 256
 
 export class LogCheck {
   /** Set while nothing shows whether the cluster has the point. It then serves, but does not write to the prefix. */
   isInconclusive = false
-  /** The last report of each peer. It is undefined if the peer has no bucket. */
-  readonly peers = new Map<string, CheckReport | undefined>()
-  readonly #claim: Pick<Claim, 'state' | 'record' | 'save'>
+  readonly #peerMarks = new Map<string, readonly Mark[]>()
+  /** The processes that have run in one cluster with this one. All their points come from its logs. */
+  #peerWriters: readonly string[] = []
+  readonly #claim: Pick<Claim, 'id' | 'record'>
   readonly #cluster: () => Promise<ClusterAccess>
 
-  constructor(claim: Pick<Claim, 'state' | 'record' | 'save'>, cluster: () => Promise<ClusterAccess>) {
+  constructor(claim: Pick<Claim, 'id' | 'record'>, cluster: () => Promise<ClusterAccess>) {
     this.#claim = claim
     this.#cluster = cluster
   }
 
-  /**
-   * Call it while the cluster runs without its bucket. Disks from an older snapshot could otherwise pass the current point
-   * with other writes, and discard the entry that shows it.
-   */
-  async recordStart(): Promise<void> {
-    // The current point will move past the recorded slots, which would make every later check inconclusive.
-    if (this.#isVerified) this.#claim.save({ unverifiedFrom: undefined })
-    else await this.#startSlots().catch(ignoreUnavailable)
+  report(): CheckReport {
+    return { writer: this.#claim.id, marks: this.#claim.record.marks }
   }
 
-  report(): CheckReport {
-    const { unverifiedFrom } = this.#claim.record
-    return { holdsClaim: this.#claim.state === 'hold', ...(unverifiedFrom && { unverifiedFrom }) }
+  /** `report` is undefined if the peer has no bucket. */
+  onReport(peer: string, report: CheckReport | undefined): void {
+    this.#peerMarks.set(peer, report?.marks ?? [])
+    if (report !== undefined && !this.#peerWriters.includes(report.writer))
+      this.#peerWriters = [...this.#peerWriters, report.writer].slice(-maxPeerWriters)
   }
 
   /** Undefined while that is unknown. */
-  contains(point: Point): Promise<boolean | undefined> {
-    return this.#contains(point).catch(ignoreUnavailable)
+  async contains(point: Point, mark: Mark): Promise<boolean | undefined> {
+    const isRecorded =
+      this.#peerWriters.includes(mark.writer) || hasMark([...this.#peerMarks.values()].flat(), mark)
+    const isContained = isRecorded || (await this.#isInLogs(point).catch(ignoreUnavailable))
+    if (isContained !== undefined) this.isInconclusive = false
+    return isContained
   }
 
-  async #contains(point: Point): Promise<boolean | undefined> {
+  /** A slot number alone shows nothing, because a copy of the cluster can pass it with other writes. */
+  async #isInLogs(point: Point): Promise<boolean | undefined> {
     const { asker, map } = await this.#cluster()
-    let isInconclusive = false
+    const unknown: GroupConfig[] = []
     for (const config of dataGroups(map)) {
       const slot = point.slots[config.group] ?? 0
-      const evidence = await findSlot(asker, config, slot, point.checksums[config.group])
+      const evidence =
+        slot === 0 ? 'same' : await findSlot(asker, config, slot, point.checksums[config.group])
       if (evidence === 'different') return false
-      if (evidence === 'same' || this.#isVerified) continue
-      const ownStart = await this.#startSlots()
-      const starts = [ownStart, ...[...this.peers.values()].map(report => report?.unverifiedFrom)]
-      // This member may have started late. Every majority includes one that has served from the start.
-      const heard = config.members.filter(
-        member => member === asker.localNode || this.#hasReportedStart(member),
-      )
-      if (2 * heard.length <= config.members.length) return undefined
-      isInconclusive ||= starts.some(start => start !== undefined && (start[config.group] ?? 0) < slot)
+      if (evidence === 'passed') unknown.push(config)
     }
-    this.isInconclusive = isInconclusive
-    return isInconclusive ? undefined : true
-  }
-
-  get #isVerified(): boolean {
-    return [this.report(), ...this.peers.values()].some(report => report?.holdsClaim)
-  }
-
-  /** A peer without a bucket has no start to report. */
-  #hasReportedStart(peer: string): boolean {
-    const report = this.peers.get(peer)
-    return report === undefined ? this.peers.has(peer) : report.unverifiedFrom !== undefined
-  }
-
-  async #startSlots(): Promise<Point['slots']> {
-    const recorded = this.#claim.record.unverifiedFrom
-    if (recorded !== undefined) return recorded
-    const { asker, map } = await this.#cluster()
-    const groups = dataGroups(map)
-    const slots = await cutThrough(asker, groups)
-    const unverifiedFrom = Object.fromEntries(groups.map(({ group }, at) => [group, slots[at] ?? 0]))
-    this.#claim.save({ unverifiedFrom })
-    return unverifiedFrom
+    if (unknown.length === 0) return true
+    // The first reports of the peers usually settle it, so the operator is not alerted before they arrive.
+    this.isInconclusive = this.#peerMarks.size > 0 || unknown.some(({ members }) => members.length === 1)
+    return undefined
   }
 }
 

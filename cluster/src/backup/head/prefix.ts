@@ -28,6 +28,8 @@ const tickMs = 100
 const maxBackoffMs = 4_000
 /** How long a start waits for a writer that keeps running. */
 const maxWaitMs = 45_000
+/** A writer that hands over first finishes its steps, and may have to upload a full backup. */
+const maxHandoverMinutes = 15
 
 export class BackupPrefix {
   readonly claim: Claim
@@ -85,6 +87,7 @@ export class BackupPrefix {
   async waitForWriter(shouldWait: () => boolean): Promise<void> {
     const { claim } = this
     const startedMs = monotonicMs()
+    let hasWarned = false
     for (let polls = 0; claim.state === 'wait' && shouldWait(); polls++) {
       if (polls === 0)
         this.options.log('info', 'waiting until the previous writer of the backups has stopped', {
@@ -95,8 +98,19 @@ export class BackupPrefix {
       await this.step()
       if (monotonicMs() - startedMs < maxWaitMs) continue
       if (this.error !== undefined) throw new Failure(this.error)
-      if (claim.state !== 'wait' || claim.head.renewed === renewed || claim.awaitsHandover) continue
-      throw this.activeWriterError()
+      if (claim.state !== 'wait' || claim.head.renewed === renewed) continue
+      if (!claim.awaitsHandover) throw this.activeWriterError()
+      const delay = `the process that writes ${this.url} has not completed the handover`
+      if (!hasWarned)
+        this.options.log('warn', `${delay} yet; this start waits up to ${maxHandoverMinutes} minutes`, {})
+      hasWarned = true
+      if (monotonicMs() - startedMs < maxHandoverMinutes * 60_000) continue
+      // The writer would otherwise pass its claim to a process that has ended.
+      await claim.cancelHandover()
+      if (claim.head.writer?.id !== claim.id)
+        throw new Failure(
+          `${delay} within ${maxHandoverMinutes} minutes; nothing was changed. Check its log and its drainMs, or stop it first`,
+        )
     }
   }
 
@@ -191,10 +205,10 @@ export class BackupPrefix {
     if (!this.isClosed) this.onStep()
   }
 
-  async #verify({ point }: Head): Promise<Standing | undefined> {
+  async #verify({ point, mark }: Head): Promise<Standing | undefined> {
     if (point === undefined)
       return legacyStanding(this.storage, this.url, this.options.cluster, this.data()?.timeline)
-    const isContained = await this.logCheck?.contains(point)
+    const isContained = await this.logCheck?.contains(point, mark)
     if (isContained === undefined) return undefined
     return isContained ? 'current' : 'stale'
   }

@@ -37,7 +37,7 @@ export const headSchema = z.object({
   timeline: z.string().optional(),
   /** Absent after a promotion, which selects the last point that the timeline has. */
   point: pointSchema.optional(),
-  /** Whether a member of a larger cluster stored the point. No folder records such a point. */
+  /** Whether a member of a larger cluster stored the point. The folders of its peers may not record it. */
   isReplicated: z.boolean(),
   /** Whether the point has every acknowledged write, because its writer had stopped serving. */
   isComplete: z.boolean(),

@@ -6,13 +6,13 @@ import { Failure } from '../../process/failure.ts'
 import { latestTimeline } from '../catalog.ts'
 import { LegacyPrefix } from '../compat/legacy-prefix.ts'
 import { waitForPreviousWriter } from '../compat/previous-writer.ts'
-import { withReader } from '../reader.ts'
+import { type BackupReader, withReader } from '../reader.ts'
 import type { Restore } from '../restore.ts'
 import { isScheduledName, listSegments } from '../segments.ts'
 import { ignoring, namesObject, within } from '../storage/storage.ts'
 import { formatTimestamp } from '../time-format.ts'
 import type { LocalData } from './claim.ts'
-import { isNewRequest } from './decision.ts'
+import { isBehind, isNewRequest } from './decision.ts'
 import { hashOf } from './folder-record.ts'
 import type { BackupPrefix } from './prefix.ts'
 import type { Head, Point } from './record.ts'
@@ -79,7 +79,9 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
     (isNewRequest(requests, head.requests) && !(await legacy?.hasFulfilled(restore)))
   const isLegacyActive = legacy !== undefined && (await hasActiveWriter(prefix, legacy, hasPeers || isNew))
   if (!isNew && (isLegacyActive || claim.state === 'wait')) throw prefix.activeWriterError()
-  const isSide = isLegacyActive || (isNew && (claim.state === 'side' || claim.state === 'wait'))
+  const isForeign =
+    isNew && !isFresh && restore !== undefined && (await restoresOtherCluster(prefix, restore))
+  const isSide = isLegacyActive || isForeign || (isNew && (claim.state === 'side' || claim.state === 'wait'))
   const hasWholeParent = !isNew && head.point !== undefined && (claim.predecessor ?? head).isComplete
   const takeover: Takeover = {
     prefix: hashOf(url),
@@ -96,7 +98,7 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
   }
   // From here on, the process may claim only while the current point is the one that it has planned for.
   prefix.data = (): LocalData => ({ ...empty, isEmpty: false, takeover })
-  if (isSide) await claim.release(false).then(() => prefix.step())
+  if (isSide) await claim.release(claim.predecessor?.isComplete === true).then(() => prefix.step())
   if (isNew) {
     if (!isSide) reportReplacement(prefix, head.timeline ?? legacy?.currentTimeline(), head.point)
     return { source: restore, takeover }
@@ -121,6 +123,23 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
   }
   legacy?.requireOneTimeline(prefix.promoteCommand(undefined))
   return { source: { path: url, timeline: head.timeline ?? latestTimeline }, takeover }
+}
+
+/** Applications with the same name may share a prefix, and the restore of one must not displace the other (HD20). */
+async function restoresOtherCluster(
+  { claim, url, options }: BackupPrefix,
+  restore: Restore,
+): Promise<boolean> {
+  const { timeline } = claim.head
+  if (timeline === undefined) return false
+  const backups = await LegacyPrefix.read(url, restore.identity)
+  if (!(await backups.selectsOtherCluster(restore, options.cluster, timeline))) return false
+  // The head does not record the requests of a side timeline.
+  if (!(await backups.hasFulfilled(restore))) return true
+  throw new Failure(
+    'the restore options may be left over from an earlier restore, whose timeline has later data; nothing was changed. ' +
+      `Set "timeline" to the one that you need: backup --list ${quoted(url)} shows them`,
+  )
 }
 
 function hasActiveWriter(
@@ -183,17 +202,37 @@ async function newerManualBackup(
 ): Promise<string | undefined> {
   const { storage, url } = prefix
   const { files } = await storage.list(url)
-  // Both times come from the clock of the server.
+  // The times of the server only limit which objects are read. Log slots decide which backup is the newest.
   const storedMs = files.find(({ name }) => name === point.file)?.mtimeMs ?? 0
   const candidates = files
     .filter(
       ({ name, mtimeMs }) => mtimeMs >= storedMs && namesObject(within(url, name)) && !isScheduledName(name),
     )
-    .sort((a, b) => b.mtimeMs - a.mtimeMs)
+    .sort((a, b) => a.mtimeMs - b.mtimeMs)
+  let newest: { readonly file?: string; readonly slots: Point['slots'] } = { slots: point.slots }
   for (const { name } of candidates) {
-    const outline = withReader(url, identity, reader => reader.outline(within(url, name)))
-    const header = (await outline.catch(ignoring('ENOENT', 'EACCES')))?.begin
-    if (header && header.clusterId === head.timeline && header.madeMs >= point.atMs) return within(url, name)
+    const file = within(url, name)
+    const slots = await withReader(url, identity, async reader => {
+      const outline = await reader.outline(file).catch(ignoring('ENOENT', 'EACCES'))
+      return outline?.begin?.clusterId === head.timeline
+        ? slotsOf(reader, file, Object.keys(point.slots))
+        : undefined
+    })
+    if (slots !== undefined && !isBehind(slots, newest.slots)) newest = { file, slots }
   }
-  return undefined
+  return newest.file
+}
+
+/** Reads a backup only until it has found the cuts of these groups. */
+async function slotsOf(
+  reader: BackupReader,
+  file: string,
+  groups: readonly string[],
+): Promise<Point['slots']> {
+  const slots: Record<string, number> = {}
+  for await (const frame of reader.frames(file, { appendedPoints: 0, segments: 0 })) {
+    if (frame.type === 'group') slots[frame.group] = frame.cut
+    if (groups.every(group => group in slots)) break
+  }
+  return slots
 }

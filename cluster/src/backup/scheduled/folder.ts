@@ -1,6 +1,6 @@
 /** One cluster's scheduled backups in a folder or bucket that other clusters may share. */
 
-import { basename } from 'node:path'
+import { basename, dirname } from 'node:path'
 import type { Log } from '@synod/runtime/host'
 import { isBucket, recipientsOf } from '../../config/backup.ts'
 import type { BackupSettings } from '../../config/config.ts'
@@ -13,11 +13,13 @@ import { type BackupHeader, readFrames } from '../format.ts'
 import {
   checksumFile,
   fileStamp,
+  keepFile,
   listSegments,
   maxConcurrentRequests,
   readHeader,
   readSegmentLabel,
   removeBackup,
+  segmentFile,
   uniqueName,
 } from '../segments.ts'
 import type { BackupStream } from '../source.ts'
@@ -60,7 +62,9 @@ export interface FolderPorts {
   readonly head?:
     | {
         /** The backup with the current point. `isOwn` tells whether this cluster holds the claim. */
-        currentBackup(): { readonly file: string; readonly isOwn: boolean } | undefined
+        currentBackup():
+          | { readonly file: string; readonly segments: number; readonly isOwn: boolean }
+          | undefined
       }
     | undefined
 }
@@ -181,6 +185,27 @@ export class BackupFolder {
     }
   }
 
+  /** Returns a deleted segment that the current point needs. The backup with that point then counts as corrupt (BU103). */
+  async findMissingSegment(): Promise<string | undefined> {
+    const current = this.#ports.head?.currentBackup()
+    if (!current?.isOwn) return undefined
+    let { file, segments } = current
+    for (;;) {
+      const found = (await listSegments(this.#storage, file)).segments.length
+      // Retention may delete a backup as soon as another one has the current point.
+      if (this.#ports.head?.currentBackup()?.file !== current.file) return undefined
+      if (found < segments) {
+        const cached = this.#cache.get(current.file)
+        if (cached !== undefined) cached.isIntact = false
+        return segmentFile(file, found)
+      }
+      const base = this.#cache.get(file)?.begin?.base
+      if (base === undefined) return undefined
+      file = within(this.#settings.folder, base.name)
+      segments = base.segments
+    }
+  }
+
   /** [BU20] Deletes expired backups, after verifying those that supersede them. */
   async prune(): Promise<void> {
     if (this.#ports.head !== undefined) await this.scan(true)
@@ -229,7 +254,9 @@ export class BackupFolder {
   }
 
   /** False if its timeline may have writes that this cluster lacks. */
-  async #endsAtFork({ timelineFiles, forkedAtMs }: InheritedFile): Promise<boolean> {
+  async #endsAtFork({ begin, timelineFiles, forkedAtMs }: InheritedFile): Promise<boolean> {
+    const marker = keepFile(this.#settings.folder, begin.timeline?.id ?? begin.clusterId ?? '')
+    if ((await this.#storage.firstFile(dirname(marker), basename(marker))) !== undefined) return false
     if (forkedAtMs === Number.POSITIVE_INFINITY) return true
     if (timelineFiles.some(({ begin }) => begin.madeMs > forkedAtMs)) return false
     // The previous backup receives the restore points until the newest one is complete.

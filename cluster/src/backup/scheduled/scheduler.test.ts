@@ -20,7 +20,7 @@ import type { BackupSettings } from '../../config/config.ts'
 import { readBackup } from '../file.ts'
 import { type Begin, encodeFrame } from '../format.ts'
 import { IsolatedFs } from './isolated-fs.ts'
-import { BackupScheduler } from './scheduler.ts'
+import { BackupScheduler, type HeadPorts } from './scheduler.ts'
 
 const hourMs = 3_600_000
 const fs = new IsolatedFs()
@@ -53,7 +53,11 @@ function backupOf(fields: Partial<Begin>) {
   return Buffer.concat([encodeFrame(begin), encodeFrame({ type: 'end', groups: [] })])
 }
 
-function start(settings: Partial<BackupSettings> = {}, { node = 'n1', isUpgraded = false } = {}) {
+function start(
+  settings: Partial<BackupSettings> = {},
+  { node = 'n1', isUpgraded = false } = {},
+  head?: HeadPorts,
+) {
   const asker = {
     ask: () => Promise.reject(new Error('there are no groups')),
     outside: { nowMs: () => monotonicMs, sleep: async () => {}, unique: () => 'a' },
@@ -68,6 +72,7 @@ function start(settings: Partial<BackupSettings> = {}, { node = 'n1', isUpgraded
       source: { cluster: async () => ({ asker, map, level }), begin: async sequence => pieces(sequence) },
       cluster: 'shop',
       writerId: node,
+      head,
       dataDisk: { folder: root, budget: new Budget({ diskBytes: () => availableBytes }) },
       owner: () => ({
         cluster: 'shop',
@@ -297,4 +302,29 @@ test('[BU93] other recipients start a new backup, and a lost setting writes noth
   ])
   await advance(start({ encryption: false }), 0)
   expect(backups().at(-1)).toMatch(/T080002Z\.synod$/)
+})
+
+test('[BU103] a deleted segment causes one full backup within five minutes', async () => {
+  let current: ReturnType<HeadPorts['currentBackup']>
+  const scheduler = start(
+    {},
+    {},
+    {
+      currentBackup: () => current,
+      mayWrite: () => true,
+      mayDelete: () => true,
+      publish: async () => true,
+      problem: () => undefined,
+    },
+  )
+  await advance(scheduler, 0)
+  const { file = '' } = scheduler.status()
+  mkdirSync(`${file}.log`)
+  writeFileSync(`${file}.log/0000000000`, '')
+  current = { file, segments: 1, isOwn: true }
+  await advance(scheduler, 300_000)
+  expect([scheduler.status().file, scheduler.failures]).toEqual([file, 0])
+  rmSync(`${file}.log`, { recursive: true })
+  await advance(scheduler, 300_000, 1_000, 1_000)
+  expect([readdirSync(folder).length, scheduler.failures]).toEqual([2, 1])
 })

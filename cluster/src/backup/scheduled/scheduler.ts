@@ -71,6 +71,9 @@ export interface SchedulerPorts extends FolderPorts {
 }
 
 const flushPollMs = 50
+const segmentCheckMs = 300_000
+/** The listing of a long chain must not use up the time that a platform allows for a shutdown. */
+const lastSegmentCheckTimeoutMs = 3_000
 const maxFollowerBackoffMs = 1_000
 
 export class BackupScheduler {
@@ -85,11 +88,13 @@ export class BackupScheduler {
   /** The full backups that `flush` has requested, and how many of these requests are fulfilled. */
   #backupRequests = 0
   #storedBackupRequests = 0
+  #segmentsCheckedMs: number
   #failures = 0
   #isStopped = false
 
   constructor(settings: BackupSettings, ports: SchedulerPorts, fs = new IsolatedFs()) {
     this.#ports = ports
+    this.#segmentsCheckedMs = ports.monotonicMs()
     this.#schedule = newSchedule(settings)
     this.#folder = new BackupFolder(settings, fs, ports)
     if (settings.momentsMs === 0) return
@@ -116,11 +121,51 @@ export class BackupScheduler {
       this.#restorePoints?.detach()
       this.#retentionProblem = undefined
     }
-    await Promise.all(onTick(this.#schedule, now).map(task => this.#run(task)))
+    const tasks = onTick(this.#schedule, now).map(task => this.#run(task))
+    const isCheckDue = now.isLeader && now.monotonicMs - this.#segmentsCheckedMs >= segmentCheckMs
+    await Promise.all([...tasks, isCheckDue && this.#repairChain()])
+  }
+
+  /** Requests a full backup if the current point has lost a segment, and returns whether it has. Never rejects. */
+  async #repairChain(): Promise<boolean> {
+    const { log, monotonicMs } = this.#ports
+    this.#segmentsCheckedMs = monotonicMs()
+    try {
+      const file = await this.#folder.findMissingSegment()
+      if (file === undefined) return false
+      log(
+        'error',
+        'a segment that the current data needs was deleted, so a full backup follows. Check the lifecycle rules of the bucket',
+        { file },
+      )
+      this.#failures++
+      // A backup that is already running replaces the chain, and needs the log that it has marked.
+      if (this.#schedule.tasks.backup.startedMs === undefined) {
+        this.#restorePoints?.detach()
+        this.#backupRequests++
+      }
+      return true
+    } catch (error) {
+      if (!this.#isStopped)
+        log('warn', 'cannot check the segments of the current backup', { why: errorMessage(error) })
+      return false
+    }
   }
 
   /** [BU88] Waits for a restore point with all writes so far. Returns false if this node has not written one in time. */
-  async flush({
+  async flush(options: FlushOptions): Promise<boolean> {
+    const isStored = await this.#flush(options)
+    if (!(isStored || options.isDone?.()) || !this.#ports.isLeader()) return isStored
+    const needsBackup = await Promise.race([
+      this.#repairChain(),
+      sleep(lastSegmentCheckTimeoutMs, false, { ref: false }),
+    ])
+    return needsBackup
+      ? this.#flush({ timeoutMs: options.timeoutMs, mayTakeBackup: true, needsBackup })
+      : isStored
+  }
+
+  async #flush({
     timeoutMs,
     mayTakeBackup,
     needsBackup = false,

@@ -10,8 +10,8 @@ export type GossipReport = CapacityReport & {
   readonly purges?: Readonly<Record<string, number>>
   /** Whether the node has found the current point of its bucket in the logs, or from which slots it has served without that. */
   readonly backupCheck?: {
-    readonly holdsClaim: boolean
-    readonly unverifiedFrom?: Readonly<Record<string, number>> | undefined
+    readonly writer: string
+    readonly marks: readonly { readonly writer: string; readonly serial: number }[]
   }
 }
 
