@@ -6,6 +6,7 @@ import type { Decrypter, Encrypter } from 'age-encryption'
 import { keysIn } from '../config/backup.ts'
 import { prepend } from '../process/async.ts'
 import { codeOf, exitCode, Failure, systemProblem } from '../process/failure.ts'
+import { FileFailure } from './file-failure.ts'
 
 type Bytes = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
 
@@ -17,7 +18,7 @@ const maxHeaderBytes = 1 << 20
 const stepBytes = 128 << 10
 
 /** The file may be intact, but the reader cannot decrypt it. */
-export class MissingKey extends Failure {}
+export class MissingKey extends FileFailure {}
 
 export function isEncrypted(head: Buffer): boolean {
   return head.toString('latin1', 0, ageSignature.length) === ageSignature
@@ -142,7 +143,8 @@ export class Keyring {
   async *#decrypt(name: string, ciphertext: Bytes): AsyncGenerator<Uint8Array> {
     if (this.#decrypter === undefined) {
       throw new MissingKey(
-        `${name} is encrypted: give its private key with --identity FILE, or the identity option of join`,
+        name,
+        'is encrypted: give its private key with --identity FILE, or the identity option of join',
       )
     }
     try {
@@ -151,8 +153,8 @@ export class Keyring {
       // Only the errors of the source have a code.
       if (/^[A-Z]/.test(codeOf(error))) throw error
       if (String(error).includes('no identity matched'))
-        throw new MissingKey(`${name} is encrypted for other recipients: use the identity of one of them`)
-      throw new Failure(`${name} is corrupt or truncated: it fails decryption`)
+        throw new MissingKey(name, 'is encrypted for other recipients: use the identity of one of them')
+      throw new FileFailure(name, 'is corrupt or truncated: it fails decryption')
     }
   }
 }
@@ -176,7 +178,7 @@ export async function checkSha256(name: string, stored: Bytes, expected: string 
   const hash = createHash('sha256')
   for await (const step of inSteps(stored)) hash.update(step)
   if (hash.digest('hex') !== expected)
-    throw new Failure(`${name} does not match the checksum of the written backup`)
+    throw new FileFailure(name, 'does not match the checksum of the written backup')
 }
 
 function streamOf(pieces: Bytes): ReadableStream<Uint8Array> {

@@ -8,7 +8,7 @@ import type { DisabledToken, ScanAnswer, ShardMap } from '@synod/actors'
 import { decode, encode, newestClusterVersion } from '@synod/runtime/protocol'
 import type { Takeover } from '../config/history.ts'
 import type { KeyspaceSettings } from '../config/keyspaces.ts'
-import { Failure } from '../process/failure.ts'
+import { FileFailure } from './file-failure.ts'
 import type { Salvage } from './salvage/report.ts'
 
 export { type Salvage, salvageWarnings } from './salvage/report.ts'
@@ -300,9 +300,9 @@ export async function* readEncodedFrames(
   const reader = new Reader(pieces)
   try {
     const problem = signatureProblem((await reader.take(signature.length)) ?? reader.rest())
-    if (problem !== undefined) throw new Failure(`${name} ${problem}`)
+    if (problem !== undefined) throw new FileFailure(name, problem)
     for (let at = signature.length, isComplete = false; andMoments || !isComplete; ) {
-      const damaged = (how: string) => new Failure(`${name} is ${how} in the frame at byte ${at}`)
+      const damaged = (how: string) => new FileFailure(name, `is ${how} in the frame at byte ${at}`)
       const header = await reader.take(headerBytes)
       if (header === undefined && isComplete && reader.rest().length === 0) return
       if (header === undefined) throw damaged('truncated')
@@ -312,7 +312,7 @@ export async function* readEncodedFrames(
       if (payload === undefined) throw damaged('truncated')
       if (crc32(payload) !== header.readUInt32LE(4)) throw damaged('corrupt')
       const frame = decode(payload) as BackupFrame
-      if (frame.type === 'begin' && frame.format > backupFormat) throw new Failure(`${name} ${laterRelease}`)
+      if (frame.type === 'begin' && frame.format > backupFormat) throw new FileFailure(name, laterRelease)
       yield { frame, parts: at === signature.length ? [signature, header, payload] : [header, payload] }
       isComplete = frame.type === 'end' || frame.type === 'moment'
       at += headerBytes + length

@@ -4,6 +4,7 @@ import { dirname } from 'node:path'
 import { isBucket } from '../config/backup.ts'
 import { Failure } from '../process/failure.ts'
 import { isEncrypted, Keyring, MissingKey, readHead } from './encryption.ts'
+import { FileFailure } from './file-failure.ts'
 import {
   type BackupFrame,
   type BackupHeader,
@@ -100,10 +101,8 @@ export class BackupReader {
       return found
     } catch (error) {
       if (!isContentError(error)) throw error
-      const { message } = error
-      const reason = message.startsWith(`${file} `)
-        ? message.slice(file.length + 1)
-        : `is incomplete: ${message}`
+      const reason =
+        error instanceof FileFailure && error.file === file ? error.reason : `is incomplete: ${error.message}`
       const lacksKey = error instanceof MissingKey
       return { ...(lacksKey ? { begin: found.begin, lacksKey } : found), damage: { reason } }
     }
@@ -145,8 +144,9 @@ export class BackupReader {
     const { files } = await this.storage.list(dirname(delta), name)
     const exists = files.some(entry => entry.name === name)
     if (exists && (await listSegments(this.storage, file)).segments.length >= segments) return file
-    throw new Failure(
-      `${delta} continues ${file}, ${exists ? 'which lacks some of its segments' : 'which is missing'}: recover the deleted files, or restore another backup (synod backup --list shows them)`,
+    throw new FileFailure(
+      delta,
+      `continues ${file}, ${exists ? 'which lacks some of its segments' : 'which is missing'}: recover the deleted files, or restore another backup (synod backup --list shows them)`,
     )
   }
 
@@ -159,7 +159,7 @@ export class BackupReader {
     }
     const { segments } = await listSegments(this.storage, file)
     if (points < extent.appendedPoints || segments.length < extent.segments)
-      throw new Failure(`${file} changed while it was read: try again`)
+      throw new FileFailure(file, 'changed while it was read: try again')
     for await (const { frames } of this.#readSegments(segments.slice(0, extent.segments))) yield* frames
   }
 

@@ -5,8 +5,8 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { dataGroups } from '@synod/actors'
 import { prepend } from '../process/async.ts'
-import { Failure } from '../process/failure.ts'
 import { isEncrypted, labelIn, readHead } from './encryption.ts'
+import { FileFailure } from './file-failure.ts'
 import {
   type BackupFrame,
   type BackupHeader,
@@ -100,7 +100,7 @@ export async function readBegin(file: string, plaintext: AsyncIterable<Uint8Arra
     if (frame.type === 'begin') return frame
     break
   }
-  throw new Failure(`${file} does not start with a shard map`)
+  throw new FileFailure(file, 'does not start with a shard map')
 }
 
 /** Needs no key. Undefined for an encrypted file without a label. Throws `Failure` if the file is not a backup. */
@@ -151,7 +151,7 @@ export async function segmentFrames(file: string, plaintext: Uint8Array): Promis
   }
   const [label] = frames
   if (label?.type === 'segment' && label.hasPoint === (frames.at(-1)?.type === 'moment')) return frames
-  throw new Failure(`${file} is truncated`)
+  throw new FileFailure(file, 'is truncated')
 }
 
 /** Needs no key. Throws `Failure` if it is corrupt. */
@@ -160,7 +160,7 @@ export async function readSegmentLabel(storage: ReadableStorage, file: string): 
   const label = isEncrypted(bytes) ? labelIn<SegmentLabel>(bytes) : (await segmentFrames(file, bytes))[0]
   if (label?.type === 'segment' && label.cuts && Number.isFinite(label.atMs) && 'hasPoint' in label)
     return label
-  throw new Failure(`${file} has a corrupt header`)
+  throw new FileFailure(file, 'has a corrupt header')
 }
 
 /** The base backup goes last, because it shows who must finish an interrupted removal. */

@@ -146,7 +146,7 @@ function isRetryable(error: SdkError): boolean {
   )
 }
 
-const remedies: readonly (readonly [cause: RegExp, remedy: string])[] = [
+const remedies: readonly (readonly [code: RegExp, remedy: string])[] = [
   [credentialErrors, 'check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN'],
   [/^AccessDenied/, 'check the credentials and their permissions for this prefix'],
   [/^(NoSuchBucket|InvalidBucketName)/, 'check the name of the bucket, or create it'],
@@ -172,18 +172,19 @@ const fileCodes: Readonly<Record<string, string>> = { NoSuchKey: 'ENOENT', Inval
 const statusCodes: Readonly<Record<number, string>> = { 412: 'PreconditionFailed', 501: 'NotImplemented' }
 
 function explain(action: string, url: string, error: SdkError): BucketError {
-  const cause = codeOf(error) || error.name
+  const code = codeOf(error) || error.name
   const status = error.$metadata?.httpStatusCode
   const [, remedy = 'check the server, the network and AWS_ENDPOINT_URL'] =
-    remedies.find(([pattern]) => pattern.test(cause)) ?? []
+    remedies.find(([pattern]) => pattern.test(code)) ?? []
   const message = error.message.replace(/\.?(\n.*)?$/s, '').slice(0, 300)
   const details = [
     status && `HTTP ${status}`,
-    cause !== 'Error' && !message.includes(cause) && cause,
+    // The message of a failed system call already has its code.
+    code !== 'Error' && !('syscall' in error) && code,
     message,
   ]
   return new BucketError(
-    `cannot ${action} ${url} (${details.filter(Boolean).join(': ')}); ${remedy}`,
+    `cannot ${action} ${url} (${[...new Set(details)].filter(Boolean).join(': ')}); ${remedy}`,
     fileCodes[error.name] ?? statusCodes[status ?? 0] ?? error.name,
   )
 }
