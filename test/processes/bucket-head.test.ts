@@ -129,8 +129,10 @@ test('[HD3] a process that loses its claim during the restore fails, and its nex
   await live(platform)
   const paused = platform.launch()
   await new Promise<void>(resolve => {
-    minio.fault = ({ url }) => {
-      if (!url?.includes('.synod?')) return undefined
+    let hasClaimed = false
+    minio.fault = ({ method, url }) => {
+      hasClaimed ||= method === 'PUT'
+      if (!hasClaimed || !url?.includes('.synod?')) return undefined
       minio.fault = undefined
       resolve(paused.signal('SIGSTOP'))
     }

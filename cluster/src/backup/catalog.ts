@@ -8,6 +8,7 @@ import { supersededTimelines } from './compat/superseded.ts'
 import { type BackupHeader, salvageWarnings, timelineName } from './format.ts'
 import { headsIn } from './head/head-log.ts'
 import type { Head } from './head/record.ts'
+import { rejectSharedHead } from './head/shared-prefix.ts'
 import { type BackupReader, type Contents, type Extent, withReader } from './reader.ts'
 import { isDeltaName, isScheduledName, logSuffix } from './segments.ts'
 import { BucketError, namesObject, within } from './storage/storage.ts'
@@ -117,8 +118,12 @@ export async function findWith(
   { checksFrames = false }: FindOptions = {},
 ): Promise<RestorePoint> {
   let entries = await entriesIn(reader, path, true)
-  if (timeline === latestTimeline || (timeline === undefined && atMs === undefined))
-    entries = withoutReplaced(path, entries, await headsBeside(reader, path, entries), atMs === undefined)
+  if (timeline === latestTimeline || (timeline === undefined && atMs === undefined)) {
+    const heads = await headsBeside(reader, path, entries)
+    const headers = entries.flatMap(({ begin }) => begin ?? [])
+    for (const head of heads.values()) rejectSharedHead(path, head, headers)
+    entries = withoutReplaced(path, entries, heads, atMs === undefined)
+  }
   entries = ofTimeline(path, entries, timeline)
   for (;;) {
     const best = select(path, entries, atMs, timeline)

@@ -20,6 +20,7 @@ import {
   type BackupStorage,
   type FileEntry,
   ignoring,
+  isContentError,
   type ReadableStorage,
   readAll,
   within,
@@ -117,6 +118,13 @@ export async function readHeader(storage: ReadableStorage, file: string): Promis
   } finally {
     await source.return(undefined)
   }
+}
+
+/** Undefined if the file is not a backup, is archived, belongs to another user, or has just been deleted. */
+export function readHeaderIfUsable(storage: ReadableStorage, file: string): Promise<BackupLabel | undefined> {
+  return readHeader(storage, file).catch((error: unknown) =>
+    isContentError(error) ? undefined : ignoring('ENOENT', 'EACCES')(error),
+  )
 }
 
 async function logFiles(storage: ReadableStorage, backup: string): Promise<readonly FileEntry[] | undefined> {

@@ -22,6 +22,7 @@ import { Keyring } from '../encryption.ts'
 import { isStream } from '../file.ts'
 import type { BackupHeader } from '../format.ts'
 import type { Standing } from '../head/decision.ts'
+import { rootOf } from '../head/shared-prefix.ts'
 import { BackupReader, withReader } from '../reader.ts'
 import type { Restore } from '../restore.ts'
 import type { ReadableStorage } from '../storage/storage.ts'
@@ -50,11 +51,6 @@ export async function legacyStanding(
   // A timeline whose backups all have version 5 would have claimed if it had ever been current.
   const predatesHeads = own.some(({ begin }) => !supports(begin?.level ?? 0, 'backupHead'))
   return predatesHeads || own.length === entries.length ? 'current' : 'side'
-}
-
-/** The ID of the original cluster. */
-function rootOf(header: BackupHeader): string | undefined {
-  return header.timeline?.origin ?? header.timeline?.parent ?? historyOf(header).timelineId
 }
 
 /** Undefined for a stream, which can be read only once. */

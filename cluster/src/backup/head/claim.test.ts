@@ -67,6 +67,7 @@ function start(
     save: saved => void Object.assign(folder, { record: saved }),
     data: () => data,
     onReclaim: () => void folder.reclaims++,
+    sharingClusters: async () => undefined,
     verify: async () => folder.standing,
     monotonicMs: () => nowMs,
     wallMs: () => nowMs,

@@ -45,6 +45,8 @@ export interface ClaimPorts {
   data(): LocalData
   /** Undefined if the node cannot tell yet. */
   verify(head: Head): Promise<Standing | undefined>
+  /** Called for the first point of the head. */
+  sharingClusters(): Promise<Head['sharedBy']>
   /** Existing data has taken the claim from a writer that went silent before its first point. */
   onReclaim(): void
   monotonicMs(): number
@@ -179,7 +181,9 @@ export class Claim {
         const marks = [head.mark, mark].filter(({ writer: id }) => id !== initialMark.writer)
         this.save({ marks, ...(head.timeline === writer.timeline && head.point && { stored: head.point }) })
         const { legacyTimelines } = this.#ports.data().takeover ?? {}
-        if (await this.#append(withPoint(head, writer, mark, point, legacyTimelines))) return true
+        const sharedBy = head.timeline === undefined ? await this.#ports.sharingClusters() : head.sharedBy
+        const next = withPoint({ ...head, sharedBy }, writer, mark, point, legacyTimelines)
+        if (await this.#append(next)) return true
       }
       // A successor may have claimed just after the append.
       return isDeepStrictEqual(this.head.mark, mark)

@@ -140,6 +140,7 @@ export function withPromotion(
   return after(head, {
     timeline,
     point: undefined,
+    sharedBy: undefined,
     mark: { writer: nonce, serial: 0 },
     successor: undefined,
     requests: [...new Set([...head.requests, ...requests])].slice(-maxRequestHashes),

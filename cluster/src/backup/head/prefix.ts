@@ -15,6 +15,7 @@ import type { FolderRecord } from './folder-record.ts'
 import { HeadLog } from './head-log.ts'
 import type { LogCheck } from './log-check.ts'
 import type { Head } from './record.ts'
+import { fullBackupHeaders, sharingClusters } from './shared-prefix.ts'
 
 export interface PrefixOptions {
   readonly settings: BackupSettings
@@ -64,6 +65,7 @@ export class BackupPrefix {
         log('warn', message, { path: settings.folder })
       },
       verify: head => this.#verify(head),
+      sharingClusters: () => fullBackupHeaders(this.storage, this.url, cluster).then(sharingClusters),
       monotonicMs,
       wallMs: () => Date.now(),
     })

@@ -53,6 +53,8 @@ export const headSchema = z.object({
   requests: z.array(z.string()).readonly(),
   /** The timelines that were current before the prefix had a head. Their folders do not record that. */
   legacyTimelines: z.array(z.string()).readonly(),
+  /** The IDs of the original clusters that used the prefix before it had a head, if there were several. A promotion clears it. */
+  sharedBy: z.array(z.string()).readonly().optional(),
 })
 
 export type Point = Readonly<z.output<typeof pointSchema>>

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { quoted } from '../../config/command.ts'
 import type { Takeover } from '../../config/history.ts'
-import { Failure } from '../../process/failure.ts'
+import { Failure, failureFrom } from '../../process/failure.ts'
 import { latestTimeline } from '../catalog.ts'
 import { LegacyPrefix } from '../compat/legacy-prefix.ts'
 import { waitForPreviousWriter } from '../compat/previous-writer.ts'
@@ -16,6 +16,7 @@ import { isBehind, isNewRequest } from './decision.ts'
 import { hashOf } from './folder-record.ts'
 import type { BackupPrefix } from './prefix.ts'
 import type { Head, Point } from './record.ts'
+import { fullBackupHeaders, rejectSharedHead, rootsOf } from './shared-prefix.ts'
 
 export interface RestorePlan {
   /** Undefined if the cluster starts empty. */
@@ -58,6 +59,7 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
   const { claim, url } = prefix
   const { log, settings } = prefix.options
   const requests = requestHashes(restore, url)
+  if (restore !== undefined && requests.length === 0) await checkForOtherClusters(prefix)
   const empty = { timeline: undefined, hasPeers, mayClaim: !hasPeers, isLeader: !hasPeers, requests }
   prefix.data = (): LocalData => ({ ...empty, isEmpty: true, takeover: undefined })
   await prefix.step()
@@ -123,6 +125,20 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
   }
   legacy?.requireOneTimeline(prefix.promoteCommand(undefined))
   return { source: { path: url, timeline: head.timeline ?? latestTimeline }, takeover }
+}
+
+/** Runs before the claim, so that a rejected start asks no other application for a handover (HD21). */
+async function checkForOtherClusters({ claim, storage, url, options }: BackupPrefix): Promise<void> {
+  await claim.read().catch((error: Error) => Promise.reject(failureFrom(error)))
+  const { head } = claim
+  if (head.timeline === undefined) return
+  const headers = await fullBackupHeaders(storage, url, options.cluster)
+  rejectSharedHead(url, head, headers)
+  if (rootsOf(headers).length <= 1) return
+  const message =
+    `${url} has backups of unrelated clusters with the same name, and this restore selects the current timeline, ${head.timeline}. ` +
+    `If that belongs to another application, stop this one, and restore it with "timeline": backup --list ${quoted(url)} shows them`
+  options.log('warn', message, {})
 }
 
 /** Applications with the same name may share a prefix, and the restore of one must not displace the other (HD20). */

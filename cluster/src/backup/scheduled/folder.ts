@@ -16,7 +16,7 @@ import {
   keepFile,
   listSegments,
   maxConcurrentRequests,
-  readHeader,
+  readHeaderIfUsable,
   readSegmentLabel,
   removeBackup,
   segmentFile,
@@ -294,7 +294,7 @@ export class BackupFolder {
       let cached = this.#cache.get(file)
       if (cached === undefined && !Number.isNaN(atMs) && !isNeeded(file)) return
       if (cached?.size !== entry.size || cached.mtimeMs !== entry.mtimeMs) {
-        const begin = Number.isNaN(atMs) ? undefined : await this.#readBegin(file)
+        const begin = Number.isNaN(atMs) ? undefined : await readHeaderIfUsable(this.#storage, file)
         const idleMs = serverMs === undefined ? 0 : serverMs - entry.mtimeMs
         cached = { ...entry, begin, unchangedSinceMs: monotonicMs() - idleMs }
       }
@@ -372,16 +372,6 @@ export class BackupFolder {
     await removeBackup(this.#storage, file).catch((error: unknown) => {
       this.#ports.log('warn', 'cannot remove a temporary backup file', { file, why: String(error) })
     })
-  }
-
-  /** Undefined if the file is not a backup, belongs to another user, or has just been deleted. */
-  async #readBegin(file: string): Promise<BackupHeader | undefined> {
-    try {
-      return await readHeader(this.#storage, file)
-    } catch (error) {
-      if (isContentError(error) || ['ENOENT', 'EACCES'].includes(codeOf(error))) return undefined
-      throw error
-    }
   }
 
   async #isIntact(file: string): Promise<boolean> {

@@ -8,7 +8,7 @@ export type GossipReport = CapacityReport & {
   readonly level?: VersionReport
   /** [PG3] The latest purge request of each local replica that has one. */
   readonly purges?: Readonly<Record<string, number>>
-  /** Whether the node has found the current point of its bucket in the logs, or from which slots it has served without that. */
+  /** The ID of the process as a writer of its bucket, and the restore points that its folder records. */
   readonly backupCheck?: {
     readonly writer: string
     readonly marks: readonly { readonly writer: string; readonly serial: number }[]
