@@ -68,6 +68,8 @@ export const featureVersions = {
   unloggedReads: 5,
   /** [PG1] The field `erases` of deletions, the command `redact`, and the sources of stored responses. */
   purges: 5,
+  /** [WF22] Journals that 0.4.0 would misread: restart records, and workflows with `unwindOnCancel`. */
+  extendedJournals: 5,
 } as const
 
 export type Feature = keyof typeof featureVersions

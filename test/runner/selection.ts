@@ -32,6 +32,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/queries/page-snapshot.test.ts',
   'cluster/src/app/queues/large-search.test.ts',
   'cluster/src/app/workflows/large-search.test.ts',
+  'cluster/src/app/workflows/random-programs.test.ts',
   'cluster/src/app/workflows/workflows-simulated.test.ts',
   'cluster/src/app/transactions/take-simulated.test.ts',
   'cluster/src/app/sagas/waits-downtime.test.ts',

@@ -61,6 +61,7 @@ export {
   type WaitStep,
 } from './model/sagas/definition.ts'
 export {
+  Cancelled,
   Impossible,
   ResultUnavailable,
   RetryAfter,
@@ -76,6 +77,8 @@ export type { TimerDue } from './model/schedules/agenda.ts'
 export type { CronSchedule } from './model/schedules/cron.ts'
 export type { TakeOptions, Transaction } from './model/transaction.ts'
 export {
+  type ChildRun,
+  type OperationOptions,
   type ReceiveOptions,
   type UndoContext,
   type Workflow,
@@ -91,7 +94,15 @@ export type { IndexRange } from './queries/query.ts'
 export type { ReadResult } from './queries/read.ts'
 export type { Listed, Unreadable } from './queries/readable.ts'
 export type { QueueStatus } from './queues/queue-store.ts'
-export type { CheckResult, HistoryOptions, HistoryPage, RestartResult, SagaControl } from './sagas/control.ts'
+export type {
+  CancelOptions,
+  CheckResult,
+  HistoryOptions,
+  HistoryPage,
+  RestartOptions,
+  RestartResult,
+  SagaControl,
+} from './sagas/control.ts'
 export type { RunList, RunListOptions, TimeRange } from './sagas/run-list.ts'
 export { type SimulateOptions, simulate } from './simulation/simulate.ts'
 export type { Update, WatchOptions } from './watch/watch.ts'

@@ -56,6 +56,10 @@ export class Retention implements RecordSettings {
     return supports(this.#ports.level(), 'workflows')
   }
 
+  supportsExtendedJournals(): boolean {
+    return supports(this.#ports.level(), 'extendedJournals')
+  }
+
   wallMs(type: string, key: string): number | undefined {
     const { wallMs } = this.#ports.groups.of(rowKey(type, key)).now()
     return Number.isFinite(wallMs) ? Math.floor(wallMs) : undefined

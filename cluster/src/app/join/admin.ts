@@ -64,7 +64,11 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
       }),
       status: id => forRun(id, 'read', () => unrecorded.status(id, id.key)),
       execute: (command, body) =>
-        forRun(body, 'write', () => app.sagas[command](body, body.key, body.reason)),
+        forRun(body, 'write', () =>
+          command === 'cancel'
+            ? app.sagas.cancel(body, body.key, body.reason)
+            : app.sagas[command](body, body.key),
+        ),
       runs: query => withHttpErrors('read', () => unrecorded.list(query)),
       history: ({ after, limit, ...id }) =>
         forRun(id, 'read', () => unrecorded.history(id, id.key, { after, limit })),

@@ -17,6 +17,7 @@ import {
 } from '../model/sagas/errors.ts'
 import type { Failed, Fence } from '../model/sagas/events.ts'
 import { type StepRecord, sagaLimits, type Task } from '../model/sagas/journal.ts'
+import { withoutInstance } from '../model/workflows/operation-ids.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { Invocation } from './invocation.ts'
 import type { JournalClient } from './journal-client.ts'
@@ -62,7 +63,7 @@ export class Attempts {
 
   /** For traces, like `orders.hold`. It omits the occurrence of an operation. */
   label({ type, steps: [step = ''] }: Task): string {
-    const name = this.#client.journal.workflow === undefined ? step : step.slice(0, step.lastIndexOf('#'))
+    const name = this.#client.journal.workflow === undefined ? step : withoutInstance(step)
     return `${this.#name.type}.${name}${type === 'execute' ? '' : ' undo'}`
   }
 

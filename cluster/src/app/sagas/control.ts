@@ -8,8 +8,11 @@ import type { Caller } from '../model/environment.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { messageOf, SagaCommandRejected } from '../model/sagas/errors.ts'
-import type { SagaCommand } from '../model/sagas/events.ts'
+import type { Restart, SagaCommand } from '../model/sagas/events.ts'
+import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { type SagaStatus, type StepStatus, statusOf } from '../model/sagas/status.ts'
+import { workflowLimits } from '../model/workflows/state.ts'
+import { isWorkflow, type WorkflowJournal } from '../model/workflows/transitions.ts'
 import type { QueueStatus, QueueStore } from '../queues/queue-store.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
 import { listRuns, type RunList, type RunListOptions, type RunListPorts, type TimeRange } from './run-list.ts'
@@ -35,6 +38,18 @@ export interface HistoryPage {
   readonly next: number | undefined
 }
 
+/** The options of `sagas.restart`. */
+export interface RestartOptions {
+  /** The steps whose results were wrong, like `check stock` or `poll#3`. They run again, with new idempotency keys. */
+  readonly from?: string | readonly string[] | undefined
+}
+
+/** The options of `sagas.cancel`. */
+export interface CancelOptions {
+  /** Does not wait for the `finally` blocks of a workflow with `unwindOnCancel`. Use it if they cannot finish. */
+  readonly force?: boolean | undefined
+}
+
 /** The result of `sagas.restartAll`. */
 export interface RestartResult {
   /** How many runs it has restarted. */
@@ -58,7 +73,7 @@ export interface SagaControl {
   /** Resolves to the status of a saga, or to undefined if its key is unknown or has expired. */
   status(saga: SagaType, key: string): Promise<SagaStatus | undefined>
   /** Fails a saga that has not completed, and compensates its steps. Does nothing if it has already failed. */
-  cancel(saga: SagaType, key: string, reason?: string): Promise<SagaStatus>
+  cancel(saga: SagaType, key: string, reason?: string, options?: CancelOptions): Promise<SagaStatus>
   /** Runs the steps that are parked or waiting for a retry now. Parked steps get all their attempts again. */
   retry(saga: SagaType, key: string): Promise<SagaStatus>
   /**
@@ -68,7 +83,7 @@ export interface SagaControl {
    */
   skip(saga: SagaType, key: string): Promise<SagaStatus>
   /** Runs a compensated saga or workflow again. Steps that still have their effect are not repeated, and compensated or skipped calls get new keys. */
-  restart(saga: SagaType, key: string): Promise<SagaStatus>
+  restart(saga: SagaType, key: string, options?: RestartOptions): Promise<SagaStatus>
   /** Restarts the runs of a type that failed in a time range. After an error, call it again with the same `until`. */
   restartAll(saga: SagaType, range?: TimeRange): Promise<RestartResult>
   /** Lists runs, including finished ones until their keys expire. */
@@ -105,9 +120,17 @@ type RunCall = <Result>(
 export interface ControlPorts extends RunListPorts {
   readonly journals: JournalStore
   readonly queues: Pick<QueueStore, 'statuses'>
-  readonly sagaRequests: { requireWorkflows(type: string): Promise<void> }
+  readonly sagaRequests: {
+    requireWorkflows(type: string): Promise<void>
+    requireExtendedJournals(feature: string): Promise<void>
+  }
   readonly histories: {
     history(name: SagaName, options?: HistoryOptions): Promise<HistoryPage>
+    indexesOf(
+      name: SagaName,
+      run: StoredJournal & WorkflowJournal,
+      from: readonly string[],
+    ): Promise<number[]>
     check(saga: Saga, key: string): Promise<string | undefined>
   }
 }
@@ -132,9 +155,24 @@ export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
       after = page.next
     } while (after !== undefined)
   }
-  const restart = async (saga: SagaType, key: string): Promise<SagaStatus> => {
-    await sagaRequests.requireWorkflows(saga.type)
-    return send(saga, key, { type: 'restart' })
+  const restart = async (
+    { type }: SagaType,
+    key: string,
+    options: RestartOptions = {},
+  ): Promise<SagaStatus> => {
+    requireKnownOptions('restart', options, ['from'])
+    await sagaRequests.requireWorkflows(type)
+    return run(`${type} restart`, key, async () => {
+      const from =
+        options.from === undefined
+          ? undefined
+          : await resolveFrom(ports, { type, key }, [options.from].flat())
+      return execute(
+        store,
+        { type, key },
+        { type: 'restart', from, isRecorded: store.supportsExtendedJournals() },
+      )
+    })
   }
   const send = ({ type }: SagaType, key: string, command: SagaCommand): Promise<SagaStatus> =>
     run(`${type} ${command.type}`, key, () => execute(store, { type, key }, command))
@@ -145,8 +183,10 @@ export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
         const journal = await store.read({ type, key })
         return journal && statusOf(type, key, journal)
       }),
-    cancel: (saga, key, reason = 'it was cancelled') =>
-      send(saga, key, { type: 'cancel', message: messageOf(reason) }),
+    cancel: async (saga, key, reason = 'it was cancelled', options = {}) => {
+      requireKnownOptions('cancel', options, ['force'])
+      return send(saga, key, { type: 'cancel', message: messageOf(reason), force: options.force === true })
+    },
     retry: (saga, key) => send(saga, key, { type: 'retry' }),
     skip: (saga, key) => send(saga, key, { type: 'skip' }),
     restart,
@@ -187,6 +227,31 @@ export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
     queues: () =>
       run('queues list', '', async caller => ports.queues.statuses(await ports.points(caller), caller)),
   }
+}
+
+/** Undefined if the run does not exist, which the command then reports. */
+async function resolveFrom(
+  { journals, histories, sagaRequests }: ControlPorts,
+  name: SagaName,
+  from: readonly string[],
+): Promise<Restart['from']> {
+  checkKey(name.type, name.key)
+  if (from.length > workflowLimits.discardedEntries || from.some(step => typeof step !== 'string'))
+    throw usageError(
+      `from must be the name of a step, or a list of at most ${workflowLimits.discardedEntries} names`,
+    )
+  const journal = await journals.read(name)
+  if (journal === undefined) return undefined
+  const { restarts = 0, steps } = journal
+  if (isWorkflow(journal)) {
+    await sagaRequests.requireExtendedJournals('the option from of restart')
+    return { restarts, indexes: await histories.indexesOf(name, journal, from) }
+  }
+  const indexes = from.map(given => steps.findIndex(step => step.name === given))
+  if (!indexes.includes(-1)) return { restarts, indexes }
+  throw new SagaCommandRejected(
+    `saga ${name.type} ${name.key} was not restarted: it has no step ${from[indexes.indexOf(-1)]}`,
+  )
 }
 
 const preconditions: Readonly<Record<SagaCommand['type'], string>> = {

@@ -65,6 +65,10 @@ export class JournalStore {
     return this.#ports.settings.supportsWorkflows()
   }
 
+  supportsExtendedJournals(): boolean {
+    return this.#ports.settings.supportsExtendedJournals()
+  }
+
   /** `isWorkflow`: the caller needs the collections of a journal whose code this process may lack. */
   actor(type: string, isWorkflow = false): JournalActor {
     const { settings, definitionOf } = this.#ports

@@ -39,7 +39,7 @@ export function stepListPlanner(saga: Saga, key: string): Planner {
   }
 }
 
-/** [SG45, WF14] Empty until a restart. */
-export function keySuffix({ generation }: StepRecord): string {
+/** [SG45] Empty until a restart. */
+function keySuffix({ generation }: StepRecord): string {
   return generation ? `~${generation}` : ''
 }

@@ -228,9 +228,22 @@ export class SagaRequests implements SagaCommands {
     requireWorkflows(type, store)
   }
 
+  /** The error is retryable, because a member that has just joined learns the cluster version a few seconds later. */
+  async requireExtendedJournals(feature: string): Promise<void> {
+    const { store } = this.#ports
+    if (!store.supportsExtendedJournals()) await this.#awaitVersion(() => store.supportsExtendedJournals())
+    if (store.supportsExtendedJournals()) return
+    throw new Unavailable(
+      `${feature} needs cluster version 5; no changes were applied. ` +
+        'Upgrade all members and workers to 0.5.0, and run: synod upgrade --confirm',
+    )
+  }
+
   /** [QU6] */
   async #prepare(saga: Saga): Promise<void> {
     await this.requireWorkflows(saga.type)
+    if (saga.specs[0]?.unwindOnCancel)
+      await this.requireExtendedJournals(`unwindOnCancel of workflow ${saga.type}`)
     try {
       for (const queue of queuesOf(saga)) await this.#ports.queues.publish(queue)
     } catch (error) {

@@ -1,10 +1,12 @@
 /** Decides what the holder of a workflow's lease commits next. It changes only its replay and a copy of the journal. */
-import { createHash } from 'node:crypto'
+
 import { type Json, withoutUndefined } from '@synod/runtime/protocol'
+import { messageOf } from '../model/sagas/errors.ts'
 import type { Failed } from '../model/sagas/events.ts'
 import { copyJournal, isSafeToRepeat, type StepRecord } from '../model/sagas/journal.ts'
 import { endAttempt } from '../model/sagas/step-transitions.ts'
 import { noEffects } from '../model/sagas/transitions.ts'
+import { cancellationId, childSuffix } from '../model/workflows/operation-ids.ts'
 import {
   type Action,
   type Advance,
@@ -20,7 +22,14 @@ import {
   type StreamEntry,
   workflowLimits,
 } from '../model/workflows/state.ts'
-import { applyAction, operationNamed } from '../model/workflows/transitions.ts'
+import {
+  applyAction,
+  countSignals,
+  isCancelling,
+  isStopping,
+  operationNamed,
+  restartRecordOf,
+} from '../model/workflows/transitions.ts'
 import { storedBytes } from './context.ts'
 import type { Pending, Replay, Run } from './replay.ts'
 
@@ -56,27 +65,47 @@ export class Batch {
   isThrottled = false
   bytes = 0
   readonly #replay: Replay
-  readonly #hasFailed: boolean
+  /** The journal on which the batch is based. */
+  readonly #run: Run
+  readonly #prefersSignals: boolean
   readonly #nowMs: number
   #rows = 0
 
-  constructor(run: Run, replay: Replay, nowMs: number) {
+  /** With `prefersSignals`, stored signals reach the function before timers that fired earlier. */
+  constructor(run: Run, replay: Replay, nowMs: number, prefersSignals = false) {
     this.view = copyJournal(run)
     this.#replay = replay
-    this.#hasFailed = run.failure !== null
+    this.#run = run
+    this.#prefersSignals = prefersSignals
     this.#nowMs = nowMs
   }
 
   get event(): Advance {
     const { actions, view } = this
+    const names = this.#signalsCutOff
     return {
       type: 'advance',
       sequence: view.workflow.sequence,
-      hasFailed: this.#hasFailed,
+      hasFailed: this.#run.failure !== null,
+      ...(isCancelling(this.#run) && { isCancelling: true }),
+      ...(names.length > 0 && { signals: { names, count: countSignals(this.#run, names) } }),
       beganMs: this.#replay.beganMs,
       nowMs: this.#nowMs,
       actions,
     }
+  }
+
+  /** If a timer has ended the function in this batch: the names of the signals that it was waiting for. */
+  get #signalsCutOff(): string[] {
+    const { ending } = this.#replay
+    const hasTimer = this.entries.some(({ kind, received }) => kind === 'wait' && received === undefined)
+    if (!hasTimer || ending === undefined || ending.type === 'continue' || isStopping(this.#run)) return []
+    return [...new Set(this.#run.workflow.open.flatMap(({ accepts = [] }) => accepts))]
+  }
+
+  /** Whether the batch must be planned again with `prefersSignals`, because its sender was promised delivery (WF8). */
+  get overlooksSignal(): boolean {
+    return !this.#prefersSignals && countSignals(this.view, this.#signalsCutOff) > 0
   }
 
   get isFull(): boolean {
@@ -90,7 +119,7 @@ export class Batch {
   /** Whether transactions and children may start. */
   get isForward(): boolean {
     return (
-      this.view.failure === null && this.#replay.problem === undefined && this.#replay.ending?.type !== 'fail'
+      !isStopping(this.view) && this.#replay.problem === undefined && this.#replay.ending?.type !== 'fail'
     )
   }
 
@@ -104,9 +133,7 @@ export class Batch {
   }
 
   get #isEnding(): boolean {
-    return (
-      this.view.failure !== null || (this.#replay.ending !== undefined && this.#replay.problem === undefined)
-    )
+    return isStopping(this.view) || (this.#replay.ending !== undefined && this.#replay.problem === undefined)
   }
 
   add(action: Action): void {
@@ -153,13 +180,17 @@ export class Batch {
     result: Result,
   ): HistoryEntry {
     endAttempt(operation, this.#nowMs)
-    const { requestedAt } =
+    const { requestedAt, id, undoes, origin } =
       this.#replay.pending.get(operation.name) ?? this.#replay.changes.get(operation.name) ?? {}
     const entry = withoutUndefined({
       ...operation,
       ...result,
       closedMs: this.#nowMs,
       requestedAt,
+      id,
+      undoes,
+      origin: (origin?.basis ?? origin?.site) === undefined ? undefined : origin,
+      isCancelled: isCancelling(this.view) || undefined,
       execution: this.view.restarts,
     }) as HistoryEntry
     this.entries.push(entry)
@@ -174,8 +205,10 @@ export class Batch {
       count = this.actions.length
       await this.#closeDecided()
       if (this.#isEnding && workflow.open.some(isDroppable)) this.add({ type: 'drop' })
+      await this.#deliverCancellation()
       if (
         this.#replay.ending === undefined &&
+        workflow.cancellation === undefined &&
         (workflow.length - workflow.start >= workflowLimits.historyEntries ||
           workflow.bytes - (workflow.startBytes ?? 0) >= workflowLimits.historyBytes)
       )
@@ -183,15 +216,27 @@ export class Batch {
           `its history has ${workflow.length} entries and ${workflow.bytes} bytes, which is the limit: call ctx.continueAs`,
         )
       this.isThrottled = this.isForward && !this.#isEnding && !reserveCalls()
-      await this.#openRequested(mayStartChildren)
-      if (this.#replay.sleeps.size > 0) await this.#openSleeps()
+      if (this.#replay.verdicts.size > 0) await this.#applyVerdicts()
+      this.#withdrawReceives(({ name }) => this.#replay.hasLostRace(name))
+      this.#openRequested(mayStartChildren)
+      if (this.#replay.sleeps.size > 0) this.#openSleeps()
     }
     this.#replay.checkOpen([])
   }
 
   async #closeDecided(): Promise<void> {
-    for (const operation of this.view.workflow.open) {
-      if (this.isFull || (this.#replay.problem !== undefined && this.view.failure === null)) return
+    const { workflow } = this.view
+    const isMissed = ({ state, accepts }: Operation): boolean =>
+      state === 'timedOut' && this.view.signals?.some(({ name }) => accepts?.includes(name)) === true
+    // Such a `receive` opens again, and then takes the signal.
+    if (this.#prefersSignals && this.#withdrawReceives(isMissed)) return
+    const signalled = this.#prefersSignals
+      ? workflow.open.filter(({ received }) => received !== undefined)
+      : []
+    for (const operation of signalled.length > 0 ? signalled : workflow.open) {
+      if (this.isFull || (this.#replay.problem !== undefined && !isStopping(this.view))) return
+      // A withdrawal can pass signals to other operations, so the next pass continues.
+      if (this.#replay.hasLostRace(operation.name)) return
       if (operation.isRunning || (this.#isEnding && isDroppable(operation))) continue
       const { state, result, error } = operation
       const isAbandoned = this.#isEnding && state === 'inDoubt'
@@ -206,75 +251,116 @@ export class Batch {
     }
   }
 
-  async #openRequested(mayStartChildren: boolean): Promise<void> {
-    const { pending, changes, earlier } = this.#replay
-    const { workflow } = this.view
-    for (const name of earlier.size === 0 ? [] : changes.keys())
-      if (this.isForward && !this.isFull) await this.#reuse(name, 'change')
-    const open = new Set(workflow.open.map(({ name }) => name))
-    for (const [name, request] of pending) {
-      if (open.has(name) || this.#replay.sleeps.has(name)) continue
-      if (!this.isForward || this.isFull || !this.#hasSpace) return
-      if (request.kind === 'child' ? !mayStartChildren : this.#isEnding) continue
-      if (request.kind === 'call' && this.isThrottled) continue
-      if (earlier.size === 0 || !(await this.#reuse(name, request.kind)))
-        this.add({ type: 'open', operation: this.#operationFor(name, request) })
+  /** Returns whether it has removed any. Their signals return to the inbox. */
+  #withdrawReceives(applies: (operation: Operation) => boolean): boolean {
+    const operations = this.view.workflow.open.filter(applies)
+    for (const { name } of operations) this.add({ type: 'withdraw', name })
+    return operations.length > 0
+  }
+
+  /** Cleanup code must not overtake the calls and children that it cleans up after, so they end first (WF20). */
+  async #deliverCancellation(): Promise<void> {
+    const { open, cancellation } = this.view.workflow
+    if (!isCancelling(this.view) || open.length > 0 || this.isFull) return
+    await this.close(
+      { name: cancellationId, kind: 'wait', state: 'waiting' },
+      { state: 'rejected', thrown: { name: 'Cancelled', message: cancellation?.message as string } },
+    )
+  }
+
+  /** Reuses results from before a restart, or parks the run. Nothing starts while a verdict is left (WF17). */
+  async #applyVerdicts(): Promise<void> {
+    const replay = this.#replay
+    const open = new Set(this.view.workflow.open.map(({ name }) => name))
+    for (const [name, verdict] of replay.verdicts) {
+      if (!this.isForward || this.isFull) return
+      const mayStart =
+        !this.#isEnding || replay.changes.has(name) || replay.pending.get(name)?.kind === 'child'
+      replay.verdicts.delete(name)
+      if (open.has(name) || !mayStart) continue
+      if (verdict.type === 'park')
+        replay.problem ??= { name: restartConflict, code: verdict.code, message: messageOf(verdict.message) }
+      // Without a restart record, 0.4.0 may replay the run, and expects the earlier order.
+      else if (verdict.type === 'reuse' || restartRecordOf(this.view) === undefined)
+        await this.close(verdict.entry, verdict.entry)
+      else if (replay.unorderedFrom === undefined) {
+        this.add({ type: 'stopOrdering' })
+        await replay.stopOrdering()
+      }
     }
+  }
+
+  #openRequested(mayStartChildren: boolean): void {
+    const { pending, sleeps, receives } = this.#replay
+    const { workflow } = this.view
+    const open = new Set(workflow.open.map(({ name }) => name))
+    const tryOpen = (request: Pending<'call' | 'wait' | 'child'>): void => {
+      const { name, kind } = request
+      if (open.has(name) || sleeps.has(name) || this.#replay.hasLostRace(name)) return
+      if ((kind === 'child' ? !mayStartChildren : this.#isEnding) || (kind === 'call' && this.isThrottled))
+        return
+      this.add({ type: 'open', operation: this.#operationFor(name, request) })
+      open.add(name)
+    }
+    for (const request of pending.values()) {
+      if (!this.isForward || this.isFull) return
+      if (!this.#hasSpace) break
+      tryOpen(request)
+    }
+    if (this.#hasSpace) return
+    // The reserved places let a stop signal overtake a fan-out. Each name needs only one (WF7).
+    const awaited = new Set(workflow.open.flatMap(({ accepts = [] }) => accepts))
+    let reserved = workflowLimits.openOperations + workflowLimits.reservedReceives - this.#occupied
+    for (const request of receives.values()) {
+      const { name, accepts = [] } = request
+      if (reserved <= 0) return
+      if (accepts.every(one => awaited.has(one)) || this.#replay.hasLostRace(name)) continue
+      tryOpen(request)
+      reserved -= 1
+      for (const one of accepts) awaited.add(one)
+    }
+  }
+
+  get #occupied(): number {
+    return this.view.workflow.open.filter(({ name }) => !this.#replay.sleeps.has(name)).length
   }
 
   get #hasSpace(): boolean {
     const { open } = this.view.workflow
     const limit = workflowLimits.openOperations
-    return open.length < limit || open.filter(({ name }) => !this.#replay.sleeps.has(name)).length < limit
+    return open.length < limit || this.#occupied < limit
   }
 
   /** [WF7] The earliest first. Half of the places are kept for sleeps that end before all open ones. */
-  async #openSleeps(): Promise<void> {
+  #openSleeps(): void {
     const { sleeps } = this.#replay
     const open = new Map(
       this.view.workflow.open.flatMap(({ name, atMs = 0 }) => (sleeps.has(name) ? [[name, atMs]] : [])),
     )
     for (const [name, atMs] of [...sleeps].filter(([id]) => !open.has(id)).sort((a, b) => a[1] - b[1])) {
       if (!this.isForward || this.isFull || this.#isEnding) return
-      if (await this.#reuse(name, 'wait')) continue
       if (open.size >= workflowLimits.openOperations / (atMs < Math.min(...open.values()) ? 1 : 2)) return
       this.add({ type: 'open', operation: { name, kind: 'wait', state: 'waiting', atMs } })
       open.set(name, atMs)
     }
   }
 
-  /** [WF14] Resolves to whether the operation must not start. */
-  async #reuse(name: string, kind: Operation['kind']): Promise<boolean> {
-    const conflict = this.#replay.earlier.conflicts.get(name)
-    if (conflict !== undefined && !this.view.workflow.confirmed?.includes(conflict.code)) {
-      this.#replay.problem ??= { name: restartConflict, ...conflict }
-      return true
-    }
-    const entry = this.#replay.earlier.reusable(name, kind)
-    if (entry !== undefined) await this.close(entry, entry)
-    return entry !== undefined
-  }
-
   #operationFor(name: string, request: Pending<'call' | 'wait' | 'child'>): Operation {
     if (request.kind === 'wait') {
-      const { accepts, delayMs, atMs } = request
+      const { accepts, delayMs, atMs, settle, requestedMs } = request
+      // A `receive` that opens again must not restart its timeout.
+      const fromMs = this.#replay.promises.isAwaitedAgain(settle.promise) ? requestedMs : this.#nowMs
       return {
         name,
         kind: 'wait',
         state: 'waiting',
         accepts,
-        atMs: delayMs === undefined ? atMs : this.#nowMs + delayMs,
+        atMs: delayMs === undefined ? atMs : fromMs + delayMs,
       }
     }
-    // [SG45]
-    const before = this.#replay.earlier.get(name)
-    const generation =
-      before && (before.generation ?? 0) + Number(before.undo !== undefined || before.state === 'rejected')
+    const { generation, earlierStarts } = this.#replay.earlier.nextAttempt(name)
     if (request.kind === 'child') {
-      const tag = createHash('sha256')
-        .update(`${this.view.id} ${this.view.workflow.epoch} ${name}`)
-        .digest('hex')
-      const suffix = `/${name.replace(/[^\w.-]/g, '-').slice(-24)}.${tag.slice(0, 12)}`
+      const suffix = childSuffix({ id: this.view.id, epoch: this.view.workflow.epoch }, name)
       this.children.push({ suffix, generation, request })
       this.bytes += storedBytes(request.args as Json)
       return { name, kind: 'child', state: 'waiting', child: { type: request.saga.type, suffix }, generation }
@@ -290,6 +376,7 @@ export class Batch {
       maxAttempts,
       queue: request.ticket,
       generation,
+      earlierStarts,
       ...compensation,
     }
   }
@@ -297,8 +384,8 @@ export class Batch {
   /** Claims the calls that may start, or ends the lease if nothing is left to do. `isBusy`: calls have not reported yet. */
   conclude(isBusy: boolean, isLeaving: boolean): void {
     const { ending, problem } = this.#replay
-    const { workflow, failure } = this.view
-    if (failure === null && problem === undefined && ending?.type === 'fail') {
+    const { workflow } = this.view
+    if (!isStopping(this.view) && problem === undefined && ending?.type === 'fail') {
       this.add(ending)
       return
     }
@@ -307,6 +394,8 @@ export class Batch {
         ? workflow.open.filter(isStartable)
         : []
     for (const { name } of startable) this.add({ type: 'start', name })
+    if (isBusy && this.isForward && ending?.type === 'complete' && !workflow.hasReturned)
+      this.add({ type: 'returned' })
     if (isBusy || startable.length > 0 || this.isFull) return
     const release = this.#release(isLeaving)
     if (release !== undefined) this.add(release)
@@ -315,7 +404,7 @@ export class Batch {
   #release(isLeaving: boolean): Release | undefined {
     const { ending, problem, changes, pending, saga } = this.#replay
     const { open, hasCancelledChildren } = this.view.workflow
-    if (this.view.failure !== null) {
+    if (isStopping(this.view)) {
       if (open.length === 0) return this.#unwind()
       return hasCancelledChildren && open.every(({ child }) => child)
         ? { type: 'suspend' }

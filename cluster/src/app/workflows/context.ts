@@ -4,71 +4,103 @@ import { sizeOf } from '@synod/actors'
 import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
 import { requireKnownOptions, ticketFor } from '../model/queues/definition.ts'
 import { checkWork, type RunOptions, type Saga } from '../model/sagas/definition.ts'
+import { Impossible, StepFailed } from '../model/sagas/errors.ts'
 import { unixMsOf } from '../model/sagas/evaluation.ts'
 import type { Ticket } from '../model/sagas/journal.ts'
 import { requireJson } from '../model/sagas/results.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type {
+  OperationOptions,
+  Workflow,
   WorkflowContext,
   WorkflowStepContext,
   WorkflowStepOptions,
 } from '../model/workflows/definition.ts'
-import { workflowLimits } from '../model/workflows/state.ts'
+import {
+  checkedId,
+  childSuffix,
+  idempotencyKeyOf,
+  labelFor,
+  type RunIdentity,
+} from '../model/workflows/operation-ids.ts'
+import { type HistoryEntry, workflowLimits } from '../model/workflows/state.ts'
 
 /** An operation that the function has asked for. */
-export type Request =
-  | {
-      readonly kind: 'call'
-      readonly call: (context: WorkflowStepContext) => unknown
-      readonly options: WorkflowStepOptions<unknown>
-      readonly ticket: Ticket | undefined
-    }
-  | {
-      readonly kind: 'change'
-      readonly body: (tx: Transaction) => unknown
-      readonly undo: ((tx: Transaction, result: unknown) => unknown) | undefined
-    }
-  /** `isNamed`: the result includes the name of the signal. */
-  | {
-      readonly kind: 'wait'
-      readonly accepts?: readonly string[]
-      readonly isNamed?: boolean
-      readonly delayMs?: number
-      readonly atMs?: number
-    }
-  | {
-      readonly kind: 'child'
-      readonly saga: Saga
-      readonly args: object
-      readonly options: RunOptions | undefined
-    }
+export type Request = Pick<HistoryEntry, 'id' | 'undoes'> &
+  (
+    | {
+        readonly kind: 'call'
+        readonly call: (context: WorkflowStepContext) => unknown
+        readonly options: WorkflowStepOptions<unknown>
+        readonly ticket: Ticket | undefined
+      }
+    | {
+        readonly kind: 'change'
+        readonly body: (tx: Transaction) => unknown
+        readonly undo: ((tx: Transaction, result: unknown) => unknown) | undefined
+      }
+    /** `isNamed`: the result includes the name of the signal. */
+    | {
+        readonly kind: 'wait'
+        readonly accepts?: readonly string[]
+        readonly isNamed?: boolean
+        readonly delayMs?: number
+        readonly atMs?: number
+      }
+    | {
+        readonly kind: 'child'
+        readonly saga: Saga
+        readonly args: object
+        readonly options: RunOptions | undefined
+      }
+  )
 
 export interface ContextPorts {
   readonly saga: Saga
-  readonly key: string
+  readonly run: RunIdentity
   readonly version: number
   /** [WF4] Throws unless the function itself is running. */
   enter(method: string): void
-  request(name: string, request: Request): Promise<never>
+  request(name: string, request: Request): { readonly name: string; readonly promise: Promise<never> }
+  /** The entry of an operation that may have happened, and has not been compensated. */
+  compensable(name: string): HistoryEntry | undefined
   now(): number
   uuid(): string
   continueAs(args: Json): void
 }
 
 const retryOptions = ['timeoutMs', 'maxAttempts', 'backoff']
-const stepOptions = [...retryOptions, 'undo', 'undoOptions', 'queue', 'queueKey', 'priority']
+const stepOptions = [...retryOptions, 'id', 'undo', 'undoOptions', 'queue', 'queueKey', 'priority']
 const maxAcceptedLength = 300
 
-export function contextFor({
-  saga,
-  key,
-  version,
-  enter,
-  request,
-  now,
-  uuid,
-  continueAs,
-}: ContextPorts): WorkflowContext {
+export interface Context {
+  readonly ctx: WorkflowContext
+  /** Calls `end` when no `ctx.undo` is in progress, so that the end of the function cannot omit one. */
+  afterUndos(end: () => void): void
+}
+
+export function contextFor(ports: ContextPorts): Context {
+  const { saga, run, version, enter, request, now, uuid, continueAs } = ports
+  const undoables = new WeakMap<Promise<unknown>, () => Promise<void>>()
+  let runningUndos = 0
+  let deferredEnd: (() => void) | undefined
+  const afterUndos = (end: () => void): void => {
+    deferredEnd ??= end
+    if (runningUndos === 0) deferredEnd()
+  }
+  const undoable = (given: string, operation: Undoable): Promise<never> => {
+    const { name, promise } = request(given, operation)
+    let undone: Promise<void> | undefined
+    if ((operation.kind === 'call' ? operation.options : operation).undo === undefined) return promise
+    undoables.set(promise, () => {
+      if (undone === undefined) runningUndos += 1
+      undone ??= compensate(ports, name, operation, promise).finally(() => {
+        if (--runningUndos === 0) deferredEnd?.()
+      })
+      return undone
+    })
+    return promise
+  }
   const named = (method: string, name: unknown): string => {
     enter(method)
     if (
@@ -82,8 +114,8 @@ export function contextFor({
       )
     return `workflow ${saga.type}, ${method} ${name}`
   }
-  return {
-    key,
+  const ctx: WorkflowContext = {
+    key: run.key,
     version,
     step(name, call, options = {}) {
       const where = named('step', name)
@@ -97,8 +129,9 @@ export function contextFor({
         (queue ?? queueKey ?? priority) === undefined
           ? undefined
           : ticketFor(where, queue as never, queueKey, priority)
-      return request(name, {
+      return undoable(name, {
         kind: 'call',
+        id: checkedId(where, options.id),
         call,
         options: { ...options } as WorkflowStepOptions<unknown>,
         ticket,
@@ -106,9 +139,23 @@ export function contextFor({
     },
     transaction(name, body, options = {}) {
       const where = named('transaction', name)
-      requireKnownOptions(where, options, ['undo'])
+      requireKnownOptions(where, options, ['id', 'undo'])
       requireFunctions(where, body, options.undo)
-      return request(name, { kind: 'change', body, undo: options.undo as never })
+      return undoable(name, {
+        kind: 'change',
+        id: checkedId(where, options.id),
+        body,
+        undo: options.undo as never,
+      })
+    },
+    undo(operation) {
+      enter('undo')
+      const start = undoables.get(operation)
+      if (start === undefined)
+        throw usageError(
+          'ctx.undo needs the promise of a ctx.step or ctx.transaction that has the option undo',
+        )
+      return start()
     },
     sleep(until) {
       enter('sleep')
@@ -117,11 +164,11 @@ export function contextFor({
         typeof until === 'object'
           ? { atMs: unixMsOf('`at` of ctx.sleep', until?.at) }
           : delayOf('the delay of ctx.sleep', until)
-      return request('sleep', { kind: 'wait', ...due })
+      return request('sleep', { kind: 'wait', ...due }).promise
     },
     receive(
       names: string | readonly string[],
-      options: { readonly timeoutMs?: number; readonly at?: Date | number } = {},
+      options: OperationOptions & { readonly timeoutMs?: number; readonly at?: Date | number } = {},
     ) {
       const accepts = [names].flat()
       const { signals } = saga.workflow ?? {}
@@ -132,40 +179,106 @@ export function contextFor({
       }
       if (accepts.join().length > maxAcceptedLength)
         throw usageError(`the names in ctx.receive exceed ${maxAcceptedLength} characters together`)
-      requireKnownOptions('ctx.receive', options, 'at' in Object(options) ? ['at'] : ['timeoutMs', 'at'])
+      requireKnownOptions(
+        'ctx.receive',
+        options,
+        'at' in Object(options) ? ['id', 'at'] : ['id', 'timeoutMs', 'at'],
+      )
       const { at, timeoutMs } = options
       const due =
         at === undefined
           ? timeoutMs !== undefined && delayOf('timeoutMs of ctx.receive', timeoutMs)
           : { atMs: unixMsOf('`at` of ctx.receive', at) }
-      return request(accepts[0] as string, { kind: 'wait', accepts, isNamed: Array.isArray(names), ...due })
+      const id = checkedId('ctx.receive', options.id)
+      return request(accepts[0] as string, {
+        kind: 'wait',
+        id,
+        accepts,
+        isNamed: Array.isArray(names),
+        ...due,
+      }).promise
     },
     child(name: string, child: Saga, ...input: unknown[]) {
       const where = named('child', name)
       if (!Array.isArray(child?.specs))
         throw usageError(`${where}: the second argument must be a workflow or a saga`)
-      const [args = {}, options] = input as [args?: object, options?: RunOptions]
-      return request(name, {
+      const [args = {}, { id, ...options } = {}] = input as [
+        args?: object,
+        options?: RunOptions & OperationOptions,
+      ]
+      const started = request(name, {
         kind: 'child',
+        id: checkedId(where, id),
         saga: child,
         args: requireJson(args, `the arguments of child ${name}`) as object,
         options,
       })
+      const key = run.key + childSuffix(run, started.name)
+      const signal = (
+        signalName: string,
+        value: unknown = true,
+        given: OperationOptions = {},
+      ): Promise<void> => {
+        requireKnownOptions(named('signal', signalName), given, ['id'])
+        const copy = requireJson(value, `the value of signal ${signalName}`)
+        const body = async (tx: Transaction): Promise<void> => {
+          const outcome = await tx.signal(child as Workflow, key, signalName, copy)
+          if (!['accepted', 'buffered', 'duplicate'].includes(outcome))
+            throw new Impossible(`child ${started.name} did not accept signal ${signalName}: ${outcome}`)
+        }
+        // The ID names the child, so that a restart cannot confuse the signals of two children.
+        const signalId = checkedId(where, labelFor(started.name, checkedId(where, given.id)))
+        return request(`signal ${signalName}`, { kind: 'change', id: signalId, body, undo: undefined })
+          .promise
+      }
+      return Object.assign(started.promise, { key, signal }) as never
     },
-    now() {
-      enter('now')
-      return now()
-    },
+    now,
     uuid() {
       enter('uuid')
       return uuid()
     },
     continueAs(args = {}) {
       enter('continueAs')
-      continueAs(requirePayload(args, 'the argument of ctx.continueAs') as Json)
+      const next = requirePayload(args, 'the argument of ctx.continueAs') as Json
+      afterUndos(() => continueAs(next))
       return new Promise(() => undefined)
     },
   }
+  return { ctx, afterUndos }
+}
+
+type Undoable = Extract<Request, { readonly kind: 'call' | 'change' }>
+
+/** Waits for the outcome of an operation, and then runs its `undo` as an operation of its own (WF21). */
+async function compensate(
+  { saga, run, request, compensable }: ContextPorts,
+  name: string,
+  operation: Undoable,
+  outcome: Promise<unknown>,
+): Promise<void> {
+  const error = await outcome.then(
+    () => undefined,
+    (thrown: unknown) => thrown,
+  )
+  const entry = compensable(name)
+  if (entry === undefined) return
+  // Without a result, only a compensation by key is possible.
+  if (entry.state === 'inDoubt' && !entry.byKey) throw error
+  const target = { id: checkedId('ctx.undo', name), undoes: name }
+  const result = (): Json | undefined => structuredClone(entry.result)
+  if (operation.kind === 'change') {
+    const body = async (tx: Transaction): Promise<void> => void (await operation.undo?.(tx, result()))
+    return request('undo', { ...target, kind: 'change', body, undo: undefined }).promise
+  }
+  const { undo, undoOptions, queue } = operation.options
+  const key = idempotencyKeyOf(saga.type, run, entry)
+  const call = async ({ signal, attempt }: WorkflowStepContext): Promise<void> =>
+    void (await undo?.(result(), { signal, attempt, key }))
+  await request('undo', { ...operation, ...target, call, options: { ...undoOptions, queue } }).promise
+  if (entry.abandoned === undefined) return
+  const message = 'it was compensated, but an attempt that ignored its abort signal may still take effect'
+  throw new StepFailed(name, { name: 'Error', message }, true)
 }
 
 function requireFunctions(where: string, run: unknown, undo: unknown = run): void {

@@ -2,12 +2,19 @@ import type { Json } from '@synod/runtime/protocol'
 import type { CallSpan } from '../../client/tracing.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
 import type { Environment } from '../model/environment.ts'
-import { Fenced, MisplacedContext, messageOf, storedError } from '../model/sagas/errors.ts'
+import {
+  Cancelled,
+  Fenced,
+  MisplacedContext,
+  messageOf,
+  stackOf,
+  storedError,
+} from '../model/sagas/errors.ts'
 import type { SagaEvent } from '../model/sagas/events.ts'
 import { preview } from '../model/sagas/transitions.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { isCompleted, nextDateMs, type Operation, workflowLimits } from '../model/workflows/state.ts'
-import { bodyOf } from '../model/workflows/transitions.ts'
+import { bodyOf, isCancelling, isStopping } from '../model/workflows/transitions.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
 import { isInterruption } from '../sagas/attempts.ts'
 import { restartChild } from '../sagas/children.ts'
@@ -46,6 +53,10 @@ export class Driver {
   /** Why a commit of this run can never succeed. */
   #problem: string | undefined
   #interruptions = 0
+  #prefersSignals = false
+  /** The errors that the function has left unhandled under this lease. */
+  #unhandled: readonly unknown[] = []
+  readonly #firstPosition: number
   #unstarted: readonly string[] = []
   #unfollow: (() => void) | undefined
 
@@ -55,6 +66,8 @@ export class Driver {
     this.#ports = ports
     this.#name = { type: planner.saga.type, key: planner.key }
     this.#calls = new RunningCalls(planner, scope)
+    const { beganMs, length } = this.#run.workflow
+    this.#firstPosition = beganMs === undefined ? 0 : length + 1
   }
 
   get #run(): Run {
@@ -77,6 +90,11 @@ export class Driver {
       attempts.warn(
         `it ended without awaiting ${this.#unstarted.length} steps, which never started; the first is ${this.#unstarted[0]}`,
       )
+    if (this.#unhandled.length > 0 && workflow.writer === fence.attempt)
+      attempts.warn(
+        `the function has not handled ${this.#unhandled.length} errors of background tasks; the first is: ${messageOf(this.#unhandled[0])}`,
+        stackOf(this.#unhandled[0]),
+      )
     // [WF8]
     if (signals.length > 0 && workflow.writer === fence.attempt && bodyOf(this.#run).state === 'done')
       attempts.warn(
@@ -90,7 +108,7 @@ export class Driver {
     if (this.#problem !== undefined) replay.park(this.#problem)
     this.#calls.update(replay)
     const run = this.#run
-    const batch = new Batch(run, replay, this.#ports.wallMs(this.#name))
+    const batch = new Batch(run, replay, this.#ports.wallMs(this.#name), this.#prefersSignals)
     this.#planner.retain(undefined)
     try {
       for (const report of this.#calls.reports) {
@@ -99,6 +117,8 @@ export class Driver {
       }
       await this.#cancelChildren(batch)
       const loaded = await this.#complete(batch, run, before, true)
+      this.#prefersSignals = batch.overlooksSignal
+      if (this.#prefersSignals) return
       const [change] = batch.isForward && !batch.isFull && !attempts.isLeaving ? replay.changes.keys() : []
       if (change !== undefined && (batch.actions.length === 0 || this.#defer(batch)))
         await this.#transact(change, loaded)
@@ -128,7 +148,14 @@ export class Driver {
     const loaded = this.#planner.extended(before, batch.entries)
     await this.#planner.verify(run, loaded)
     batch.conclude(this.#calls.isBusy(batch.view, loaded.replay), this.#scope.attempts.isLeaving)
-    if (batch.view.lease === null) this.#unstarted = batch.unstartedSteps
+    if (batch.view.lease === null) {
+      const { promises, problem } = loaded.replay
+      this.#unstarted = batch.unstartedSteps
+      this.#unhandled =
+        problem || batch.view.failure
+          ? []
+          : promises.unhandledErrors(this.#firstPosition).filter(error => !(error instanceof Cancelled))
+    }
     // [QU6]
     for (const { name, queue } of batch.actions.length === 0 ? [] : batch.view.workflow.open) {
       const request = queue && (loaded.replay.pending.get(name) as Pending<'call'> | undefined)
@@ -160,7 +187,15 @@ export class Driver {
     while (client.holds(fence) && this.#run.workflow.sequence <= batch.view.workflow.sequence + 1) {
       const { workflow, failure } = this.#run
       await client.commit([
-        { ...batch.event, ...fence, sequence: workflow.sequence, hasFailed: failure !== null, actions: [] },
+        {
+          ...batch.event,
+          ...fence,
+          sequence: workflow.sequence,
+          hasFailed: failure !== null,
+          isCancelling: isCancelling(this.#run),
+          signals: undefined,
+          actions: [],
+        },
       ])
     }
   }
@@ -170,6 +205,7 @@ export class Driver {
     const { client, fence } = this.#scope
     if (
       !batch.isRepeatable ||
+      isCancelling(this.#run) ||
       batch.bytes > smallRowBytes ||
       client.hasDeferredWrite ||
       bodyOf(this.#run).crashes !== undefined
@@ -288,9 +324,9 @@ export class Driver {
 
   /** [WF12] */
   async #cancelChildren(batch: Batch): Promise<void> {
-    const { failure, workflow } = batch.view
+    const { workflow } = batch.view
     const children =
-      failure === null || workflow.hasCancelledChildren
+      !isStopping(batch.view) || workflow.hasCancelledChildren
         ? []
         : workflow.open.flatMap(one => (isCompleted(one) ? [] : (one.child ?? [])))
     if (children.length === 0) return

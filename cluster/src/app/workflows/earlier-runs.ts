@@ -1,158 +1,140 @@
-/** [WF14] The history from before a restart: which outcomes the next execution reuses, and in which order. */
+/** The history from before a restart: which outcomes still hold (WF15), and what the function had seen before each request. */
 import { digestOf } from '../model/sagas/digest.ts'
-import type { HistoryEntry, Operation } from '../model/workflows/state.ts'
+import type { HistoryEntry, Origin, RestartRecord } from '../model/workflows/state.ts'
 
-interface Known {
-  /** The latest entry with its ID, and its index. */
+/** One earlier execution of the function. */
+export interface Execution {
+  /** The index of its first entry, and of its first failure or timeout. */
+  readonly start: number
+  firstFailure: number
+  /** The position of its last request, and of the last one that still has its effect. */
+  lastRequest: number
+  lastEffect: number
+  /** By ID, as `outcomeOf` returns them. */
+  readonly outcomes: Map<string, string | null>
+  /** The values of `Origin.basis` through which it has passed. */
+  readonly bases: Set<string>
+}
+
+/** The latest entry with an ID. */
+export interface EarlierOperation {
   readonly entry: HistoryEntry
   readonly index: number
+  readonly execution: Execution
+  readonly origin: Origin
   /** The index of the first entry with this outcome. */
   readonly rank: number
 }
 
-/** One earlier execution of the function, and how the new one has differed from it so far. */
-interface Execution {
-  /** The position of its last request, and of the last one that still has its effect. */
-  any: number
-  lasting: number
-  /** By ID: the digest of the result, or null for a failure. */
-  readonly outcomes: Map<string, string | null>
-  /** [WF15] The first operation with another outcome. */
-  diverged?: string
-  /** [WF17] The names of the operations with another result. */
-  readonly changed: Set<string>
-}
-
-interface Conflict {
-  readonly message: string
-  /** What `skip` confirms. */
-  readonly code: string
-}
-
-/** Keeps a message within its limit. */
-const maxNamedCauses = 6
-
 export class EarlierRuns {
-  /** By ID: why a request can be neither reused nor repeated safely. */
-  readonly conflicts = new Map<string, Conflict>()
-  readonly #known = new Map<string, Known>()
-  readonly #executions = new Map<number | undefined, Execution>()
+  readonly operations = new Map<string, EarlierOperation>()
+  readonly executions = new Map<number | undefined, Execution>()
+  /** By index: the origin of the requests that followed the entry. A first execution sees its history in order. */
+  readonly #origins: Origin[] = []
   readonly #failedStep: string | undefined
+  readonly #restart: RestartRecord | undefined
 
-  constructor(failedStep: string | undefined) {
+  constructor(failedStep: string | undefined, restart: RestartRecord | undefined) {
     this.#failedStep = failedStep
-  }
-
-  get size(): number {
-    return this.#known.size
+    this.#restart = restart
   }
 
   add(entry: HistoryEntry, index: number): void {
-    const before = this.#known.get(entry.name)
-    const keepsRank = before !== undefined && (hasSucceeded(before.entry) || entry.isReused)
-    this.#known.set(entry.name, { entry, index, rank: keepsRank ? before.rank : index })
-    const execution: Execution = this.#executions.get(entry.execution) ?? {
-      any: 0,
-      lasting: 0,
+    const { name, requestedAt = 0 } = entry
+    const execution: Execution = this.executions.get(entry.execution) ?? {
+      start: index,
+      firstFailure: Number.POSITIVE_INFINITY,
+      lastRequest: 0,
+      lastEffect: 0,
       outcomes: new Map(),
-      changed: new Set(),
+      bases: new Set(['']),
     }
-    execution.any = Math.max(execution.any, entry.requestedAt ?? 0)
-    if (isLasting(entry)) execution.lasting = Math.max(execution.lasting, entry.requestedAt ?? 0)
-    execution.outcomes.set(entry.name, outcomeOf(entry))
-    this.#executions.set(entry.execution, execution)
+    this.executions.set(entry.execution, execution)
+    const originAt = (position: number): Origin =>
+      position > execution.start ? (this.#origins[position - 1] as Origin) : { basis: '' }
+    const outcome = entry.isCancelled ? null : outcomeOf(entry)
+    const previous = this.operations.get(name)
+    const implied = entry.isReused && previous ? previous.origin : originAt(requestedAt)
+    const origin = entry.origin?.basis === undefined ? { ...implied, ...entry.origin } : entry.origin
+    const keepsRank = previous !== undefined && (hasSucceeded(previous.entry) || entry.isReused)
+    this.operations.set(name, { entry, index, execution, origin, rank: keepsRank ? previous.rank : index })
+    this.#origins.push({ basis: nextBasis(originAt(index).basis, entry, outcome), after: name })
+    execution.bases.add((execution.start === 0 ? originAt(index + 1) : origin).basis as string)
+    execution.outcomes.set(name, outcome)
+    execution.lastRequest = Math.max(execution.lastRequest, requestedAt)
+    if (isLasting(entry)) execution.lastEffect = Math.max(execution.lastEffect, requestedAt)
+    if (outcome === null) execution.firstFailure = Math.min(execution.firstFailure, index)
   }
 
-  get(name: string): HistoryEntry | undefined {
-    return this.#known.get(name)?.entry
+  /** Whether it has changed something that was not compensated, or has consumed a signal. */
+  hasEffect(operation: EarlierOperation): boolean {
+    const { entry } = operation
+    if (this.#isDiscarded(operation) && entry.state === 'done') return false
+    return isLasting(entry) || entry.received !== undefined
   }
 
-  /** The entry that replaces a new attempt, if any. */
-  reusable(name: string, kind: Operation['kind']): HistoryEntry | undefined {
-    const known = this.#known.get(name)
-    if (known?.entry.kind !== kind || !this.#isReusable(known)) return undefined
-    // A call in doubt with `undo` has been compensated.
-    return {
-      ...known.entry,
-      ...(known.entry.undo && { undo: undefined, generation: (known.entry.generation ?? 0) + 1 }),
-      isReused: true,
-    }
-  }
-
-  #isReusable({ entry, index }: Known): boolean {
-    const { any = 0, lasting = 0 } = this.#executions.get(entry.execution) ?? {}
+  /** Whether its outcome replaces a new attempt. */
+  stillHolds(operation: EarlierOperation): boolean {
+    const { entry, index, execution } = operation
+    if (this.#isDiscarded(operation) || entry.undoes !== undefined) return false
     // A sleep after which nothing ran may be the timeout that failed the run.
-    if (entry.kind === 'wait' && entry.accepts === undefined) return entry.isReused || any > index
+    if (isSleep(entry)) return entry.isReused || execution.lastRequest > index
     if (hasSucceeded(entry) || (entry.kind === 'child' && entry.state === 'done'))
       return entry.undo === undefined
-    // The function has handled this failure, and the IDs of later effects depend on that.
-    return entry.name !== this.#failedStep && (entry.isReused || lasting > index)
+    const isUnhandled =
+      entry.name === this.#failedStep ||
+      entry.isCancelled ||
+      this.#restart?.retried?.some(([first, last]) => first <= index && index <= last)
+    // Another attempt could succeed beside the fallback that the function has chosen.
+    return !isUnhandled && (entry.isReused || execution.lastEffect > index)
   }
 
-  /** Undefined unless the operation is expected to have its earlier outcome. */
-  rank(name: string): number | undefined {
-    const known = this.#known.get(name)
-    if (known === undefined) return undefined
-    return this.#isReusable(known) ||
-      (known.entry.kind !== 'wait' && known.rank < known.index) ||
-      (known.entry.undo && hasSucceeded(known.entry))
-      ? known.rank
-      : undefined
+  /** Its place in `ResultOrder`. Undefined unless the operation is expected to have its earlier outcome. */
+  rank(id: string): number | undefined {
+    const operation = this.operations.get(id)
+    if (operation === undefined) return undefined
+    const { entry, rank, index } = operation
+    const isRepeated = entry.kind !== 'wait' && (rank < index || hasSucceeded(entry))
+    return isRepeated || this.stillHolds(operation) ? rank : undefined
   }
 
-  /** The function sees this entry of the new execution. */
-  onShown(entry: HistoryEntry): void {
-    if (this.size === 0) return
-    const outcome = outcomeOf(entry)
-    for (const execution of this.#executions.values()) {
-      const before = execution.outcomes.get(entry.name)
-      // Unlike other new entries, a wait is not held back, so its branch can overtake the others.
-      if (entry.kind === 'wait' && (before === undefined || !entry.isReused))
-        execution.diverged ??= entry.name
-      if (before === undefined || before === outcome) continue
-      if (before === null || outcome === null) execution.diverged ??= entry.name
-      else execution.changed.add(nameIn(entry.name))
+  /** The counters with which an operation runs again. Only a call with an unknown outcome keeps its key (SG45). */
+  nextAttempt(id: string): Pick<HistoryEntry, 'generation' | 'earlierStarts'> {
+    const { entry } = this.operations.get(id) ?? {}
+    if (entry === undefined) return {}
+    return {
+      generation: (entry.generation ?? 0) + Number(entry.undo !== undefined || entry.state !== 'inDoubt'),
+      earlierStarts: (entry.earlierStarts ?? 0) + (entry.starts ?? 0) || undefined,
     }
   }
 
-  /** [WF15, WF17] */
-  onRequested(id: string): void {
-    const entry = this.get(id)
-    if (entry === undefined || !(isLasting(entry) || entry.received !== undefined)) return
-    const { diverged, changed } = this.#executions.get(entry.execution) as Execution
-    if (diverged === undefined && changed.size === 0) return
-    const subject = `${id} ${entry.state === 'done' ? 'took' : 'may have taken'} effect before the restart`
-    const remedy = 'give it another name in the code, or cancel the run'
-    const causes = [...changed].slice(-maxNamedCauses).join(', ')
-    this.conflicts.set(
-      id,
-      diverged === undefined
-        ? {
-            code: `${nameIn(id)} after ${changed.size}`,
-            message: `${subject}, but after another result of ${causes}. If it depends on that, ${remedy}. If no operation with its name does, confirm that with skip`,
-          }
-        : {
-            code: id,
-            message: `${subject}, but after another outcome of ${diverged}. If it is a different operation now, ${remedy}. If it is the same, confirm that with skip`,
-          },
-    )
+  #isDiscarded({ index }: EarlierOperation): boolean {
+    return this.#restart?.discarded?.includes(index) === true
   }
 }
 
-function nameIn(id: string): string {
-  return id.slice(0, id.lastIndexOf('#'))
-}
-
-function outcomeOf(entry: HistoryEntry): string | null {
+/** The digest of the result, or null for a failure or timeout. */
+export function outcomeOf(entry: HistoryEntry): string | null {
   if (!hasSucceeded(entry)) return null
-  return entry.result === undefined ? '' : digestOf(entry.result)
+  return `${entry.received ?? ''} ${entry.result === undefined ? '' : digestOf(entry.result)}`
 }
 
-function hasSucceeded({ state, thrown }: HistoryEntry): boolean {
+export function nextBasis(basis: string | undefined, entry: HistoryEntry, outcome: string | null): string {
+  const { name, state, thrown } = entry
+  return digestOf(
+    `${basis} ${name} ${outcome ?? [state, thrown?.name, thrown?.code, thrown?.message]}`,
+  ).slice(0, 16)
+}
+
+export function isSleep({ kind, accepts }: HistoryEntry): boolean {
+  return kind === 'wait' && accepts === undefined
+}
+
+export function hasSucceeded({ state, thrown }: HistoryEntry): boolean {
   return state === 'done' && thrown === undefined
 }
 
-function isLasting({ kind, state, undo }: HistoryEntry): boolean {
+function isLasting({ kind, state, undo, undoes }: HistoryEntry): boolean {
   // A failed child keeps the effects of its steps without `undo`.
-  return kind === 'child' || (kind !== 'wait' && state !== 'rejected' && undo === undefined)
+  return kind === 'child' || (kind !== 'wait' && state !== 'rejected' && (undo ?? undoes) === undefined)
 }

@@ -9,8 +9,10 @@ import type { Caller } from '../model/environment.ts'
 import { ResultExpired } from '../model/idempotency/records.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import type { Saga } from '../model/sagas/definition.ts'
+import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import { isTerminal, type Journal } from '../model/sagas/journal.ts'
 import { type StepStatus, stepStatus } from '../model/sagas/status.ts'
+import { labelOf } from '../model/workflows/operation-ids.ts'
 import type { HistoryEntry, StreamEntry } from '../model/workflows/state.ts'
 import { bodyOf } from '../model/workflows/transitions.ts'
 import { readValues } from '../queries/entries.ts'
@@ -33,7 +35,7 @@ export interface Emitted<Value = unknown> {
   readonly index: number
   /** The ID of the step, like `model#3`. */
   readonly step: string
-  /** A step that is retried emits again with a higher number. Discard the values of its earlier attempts. */
+  /** A step that is retried or restarted emits again with a higher number. Discard the values of its earlier attempts. */
   readonly attempt: number
   /** The argument of `emit`. */
   readonly value: Value
@@ -132,6 +134,26 @@ export class Histories {
       steps,
       next: from + entries.length < (run?.workflow.length ?? 0) ? after + entries.length : undefined,
     }
+  }
+
+  /** The indexes of the entries that `restart({ from })` discards. Each is given by its ID, or by a label that occurs once. */
+  async indexesOf(name: SagaName, run: Run, from: readonly string[]): Promise<number[]> {
+    const latest = new Map<string, { readonly index: number; readonly isCompletedChild: boolean }>()
+    let index = 0
+    for await (const entry of this.entries(name, run, 0))
+      latest.set(entry.name, {
+        index: index++,
+        isCompletedChild: entry.kind === 'child' && entry.state === 'done',
+      })
+    return from.map(given => {
+      const ids = latest.has(given) ? [given] : [...latest.keys()].filter(id => labelOf(id) === given)
+      const found = ids.length === 1 ? latest.get(ids[0] as string) : undefined
+      if (found !== undefined && !found.isCompletedChild) return found.index
+      const problem = found
+        ? `${given} is a completed child, which cannot run again`
+        : `its history has ${ids.length} operations named ${given}; use an ID, like ${ids.at(-1) ?? [...latest.keys()].at(-1) ?? 'charge#1'}`
+      throw new SagaCommandRejected(`workflow ${name.type} ${name.key} was not restarted: ${problem}`)
+    })
   }
 
   /** [WF5] Resolves to why this code cannot continue the run, if it cannot. */

@@ -4,12 +4,13 @@ import { Unavailable } from '../../client/errors.ts'
 import type { Saga, Work } from '../model/sagas/definition.ts'
 import { ResultUnavailable } from '../model/sagas/errors.ts'
 import { isTerminal, type Journal, type StepRecord, stepNamed, type Task } from '../model/sagas/journal.ts'
+import { idempotencyKeyOf } from '../model/workflows/operation-ids.ts'
 import type { HistoryEntry } from '../model/workflows/state.ts'
 import type { JournalClient } from '../sagas/journal-client.ts'
-import { keySuffix, type LeaseScope, type Planner } from '../sagas/planner.ts'
+import type { LeaseScope, Planner } from '../sagas/planner.ts'
 import { Driver, type DriverPorts } from './driver.ts'
 import type { Histories } from './histories.ts'
-import { identityOf, Replay, type Run } from './replay.ts'
+import { Replay, type Run } from './replay.ts'
 import type { Loaded, ReplayCache } from './replay-cache.ts'
 
 export interface PlannerPorts extends DriverPorts {
@@ -69,14 +70,7 @@ export class WorkflowPlanner implements Planner {
     const { length, open, beganMs } = run.workflow
     await this.#ports.syncClock(name)
     let loaded = this.#loaded
-    const known = loaded?.replay
-    if (
-      loaded === undefined ||
-      known?.saga !== saga ||
-      known.identity !== identityOf(run) ||
-      known.beganMs !== beganMs ||
-      known.position > length
-    )
+    if (loaded?.replay.saga !== saga || !loaded.replay.continues(run))
       loaded = {
         replay: await Replay.start(saga, key, run, beganMs ?? this.#ports.wallMs(name)),
         entries: [],
@@ -109,8 +103,14 @@ export class WorkflowPlanner implements Planner {
   }
 
   /** A new replay of a short history. */
-  async replayOf(run: Run, beganMs: number, entries: readonly HistoryEntry[]): Promise<Replay> {
+  async replayOf(
+    run: Run,
+    beganMs: number,
+    entries: readonly HistoryEntry[],
+    unorderedFrom?: number,
+  ): Promise<Replay> {
     const replay = await Replay.start(this.saga, this.key, run, beganMs)
+    replay.unorderedFrom ??= unorderedFrom
     for (const entry of entries) await replay.deliver(entry)
     return replay
   }
@@ -118,7 +118,7 @@ export class WorkflowPlanner implements Planner {
   /** [WF4] */
   async verify(run: Run, { replay, entries }: Loaded): Promise<void> {
     if (!this.#ports.verifiesReplay || entries === undefined || replay.problem !== undefined) return
-    const fresh = await this.replayOf(run, replay.beganMs, entries)
+    const fresh = await this.replayOf(run, replay.beganMs, entries, replay.unorderedFrom)
     if (fresh.problem === undefined && fresh.fingerprint === replay.fingerprint) return
     const difference =
       fresh.problem?.message ??
@@ -157,11 +157,8 @@ export class WorkflowPlanner implements Planner {
     return withoutUndefined(stored === undefined ? stepNamed(journal, step).result : stored) as never
   }
 
-  /** In ASCII, so that it is a valid HTTP header. */
   idempotencyKey(step: StepRecord): string {
-    const { epoch } = this.#run.workflow
-    const id = encodeURIComponent(step.name).replace(/%23(?=\d+$)/, '#')
-    return `${this.saga.type}/${encodeURI(this.key)}/${id}${epoch ? `@${epoch}` : ''}${keySuffix(step)}`
+    return idempotencyKeyOf(this.saga.type, { key: this.key, epoch: this.#run.workflow.epoch }, step)
   }
 
   close(): void {

@@ -233,9 +233,9 @@ test('[WF4] ctx fails a step that must not be repeated, and app works in a step'
 
 test('[WF4] ctx in a compensation parks it', () =>
   withCluster(async cluster => {
-    cluster.deploy(flow(ctx => ctx.step('charge', () => 1, { undo: () => ctx.now() }).then(decline)))
+    cluster.deploy(flow(ctx => ctx.step('charge', () => 1, { undo: () => ctx.uuid() }).then(decline)))
     await cluster.start()
-    expect((await cluster.settles('parked')).waitingFor).toContain('ctx.now was called inside')
+    expect((await cluster.settles('parked')).waitingFor).toContain('ctx.uuid was called inside')
   }))
 
 test('[WF4] simulate detects a function that is not deterministic', () => {

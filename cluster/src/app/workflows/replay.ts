@@ -4,25 +4,54 @@ import { type Json, withoutUndefined } from '@synod/runtime/protocol'
 import { detached } from '../../client/tracing.ts'
 import { asWorkflow, currentWorkflow } from '../calls/nested-calls.ts'
 import type { Saga } from '../model/sagas/definition.ts'
-import { Impossible, MisplacedContext, messageOf, StepFailed, storedError } from '../model/sagas/errors.ts'
+import {
+  Cancelled,
+  failedStepsIn,
+  isRunFailure,
+  MisplacedContext,
+  messageOf,
+  StepFailed,
+  storedError,
+} from '../model/sagas/errors.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
-import { bodyName, type HistoryEntry, type Operation, type StoredError } from '../model/workflows/state.ts'
-import type { WorkflowJournal } from '../model/workflows/transitions.ts'
-import { untilBlocked } from './activation.ts'
+import { cancellationId, labelFor } from '../model/workflows/operation-ids.ts'
+import {
+  type Action,
+  bodyName,
+  checkedFromOf,
+  type HistoryEntry,
+  type Operation,
+  type Origin,
+  type StoredError,
+} from '../model/workflows/state.ts'
+import { restartRecordOf, type WorkflowJournal } from '../model/workflows/transitions.ts'
+import { callSite } from './call-stack.ts'
 import { contextFor, type Request, requirePayload } from './context.ts'
-import { EarlierRuns } from './earlier-runs.ts'
+import { EarlierRuns, hasSucceeded } from './earlier-runs.ts'
+import { FailureTracker, type Reaction } from './failure-tracker.ts'
+import { OperationMatcher, type Verdict } from './operation-matcher.ts'
+import { PromiseGraph, trackMappings } from './promise-graph.ts'
+import { ResultOrder } from './result-order.ts'
 
 export type Run = StoredJournal & WorkflowJournal
 
-export type Pending<Kind = Request['kind']> = Extract<Request, { readonly kind: Kind }> & {
-  readonly settle: PromiseWithResolvers<unknown>
-  readonly requestedAt: number
-}
+export type Pending<Kind = Request['kind']> = Extract<Request, { readonly kind: Kind }> &
+  Reaction & {
+    /** Its ID, like `model#3`. */
+    readonly name: string
+    readonly origin: Origin
+    /** `ctx.now()` at the request. */
+    readonly requestedMs: number
+    readonly settle: PromiseWithResolvers<unknown>
+    readonly requestedAt: number
+  }
 
 export type Ending =
   | { readonly type: 'complete'; readonly result: Json | undefined }
   | { readonly type: 'continue'; readonly args: Json }
-  | { readonly type: 'fail'; readonly step: string; readonly error: StoredError }
+  | Extract<Action, { readonly type: 'fail' }>
+
+type Exit = Ending | { readonly type: 'throw'; readonly error: Error }
 
 /** [WF12] `request` is missing if the code does not match the history. */
 export interface Compensable {
@@ -54,26 +83,49 @@ export class Replay {
   readonly compensable = new Map<string, Compensable>()
   /** The pending sleeps, with their dates. */
   readonly sleeps = new Map<string, number>()
+  readonly receives = new Map<string, Pending<'wait'>>()
   readonly earlier: EarlierRuns
+  /** After a restart: the pending requests that must not simply start. */
+  readonly verdicts = new Map<string, Exclude<Verdict, { readonly type: 'run' }>>()
+  readonly promises = new PromiseGraph()
   /** The number of entries that it has seen. */
   position = 0
   ending: Ending | undefined
   /** [WF3] Why the run must park. */
   problem: StoredError | undefined
+  /** The position from which results are shown as they arrive. */
+  unorderedFrom: number | undefined
   readonly #start: number
+  readonly #checkedFrom: number
+  readonly #confirmed: readonly string[] | undefined
   readonly #occurrences = new Map<string, number>()
-  /** The entries that wait for an operation with a lower rank, by rank. */
-  readonly #held: { readonly rank: number; readonly entry: HistoryEntry; readonly request: Pending }[] = []
+  /** The requests whose outcome the function has not seen. */
+  readonly #unsettled = new Map<string, Pending>()
+  readonly #order = new ResultOrder<readonly [HistoryEntry, Pending]>()
+  readonly #failures = new FailureTracker()
+  /** Exists once the entries from before the restart have been read. */
+  #matcher: OperationMatcher | undefined
+  #undecided: Pending[] = []
+  /** The failure that the running branch is handling. */
+  #handles: string | undefined
+  /** How the function has ended. It becomes `ending` when the function blocks. */
+  #exit: Exit | undefined
+  #cancellation: Cancelled | undefined
   #nowMs: number
   #isActive = false
+  #isOrdered = true
 
   private constructor(saga: Saga, run: Run, beganMs: number) {
+    const { start, failedStep, confirmed } = run.workflow
     this.saga = saga
     this.identity = identityOf(run)
     this.beganMs = beganMs
+    this.earlier = new EarlierRuns(failedStep, restartRecordOf(run))
+    this.unorderedFrom = restartRecordOf(run)?.unorderedFrom
     this.#nowMs = beganMs
-    this.earlier = new EarlierRuns(run.workflow.failedStep)
-    this.#start = run.workflow.start
+    this.#start = start
+    this.#checkedFrom = checkedFromOf(run.workflow)
+    this.#confirmed = confirmed
   }
 
   /** Runs the function until it first blocks. */
@@ -83,50 +135,56 @@ export class Replay {
     return replay
   }
 
+  /** Whether a cached replay can continue this journal, which other workers may have advanced. */
+  continues(run: Run): boolean {
+    const { beganMs, length, confirmed } = run.workflow
+    return (
+      this.identity === identityOf(run) &&
+      this.beganMs === beganMs &&
+      this.position <= length &&
+      this.#confirmed?.length === confirmed?.length &&
+      this.unorderedFrom === restartRecordOf(run)?.unorderedFrom
+    )
+  }
+
   async #run(key: string, { id, args, steps: [body], workflow: { epoch } }: Run): Promise<void> {
     let uuids = 0
-    const ctx = contextFor({
+    const { ctx, afterUndos } = contextFor({
       saga: this.saga,
-      key,
+      run: { key, id, epoch },
       version: body?.version as number,
       enter: method => this.#enter(method),
       request: (name, request) => this.#request(name, request),
-      now: () => this.#nowMs,
+      // A cancelled run compensates all of its steps anyway.
+      compensable: name => (this.#cancellation ? undefined : this.compensable.get(name)?.entry),
+      now: () => {
+        if (currentWorkflow() === this) this.#enter('now')
+        return this.#nowMs
+      },
       uuid: () => uuidOf(`${id} ${epoch} ${uuids++}`),
       continueAs: next => this.#end({ type: 'continue', args: next }),
     })
     try {
       const value = await this.saga.workflow?.run(ctx, withoutUndefined(args) as never)
-      this.#end({
-        type: 'complete',
-        result: requirePayload(value, `the result of workflow ${this.saga.type}`),
-      })
+      const result = requirePayload(value, `the result of workflow ${this.saga.type}`)
+      afterUndos(() => this.#end({ type: 'complete', result }))
     } catch (error) {
-      if (error instanceof StepFailed)
-        this.#end({
-          type: 'fail',
-          step: error.step,
-          error: { ...storedError(error), stack: error.cause.stack },
-        })
-      else if (error instanceof Impossible)
-        this.#end({
-          type: 'fail',
-          step: error.cause instanceof StepFailed ? error.cause.step : bodyName,
-          error: storedError(error),
-        })
-      else {
-        const stored = storedError(error)
-        const hint = stored.name === 'Error' ? '. To fail and compensate the run, throw Impossible' : ''
-        this.problem ??= {
-          ...stored,
-          message: messageOf(`the function threw ${stored.name}: ${stored.message}${hint}`),
-        }
-      }
+      if (isRunFailure(error)) this.#end({ type: 'throw', error })
+      else this.#onBug('the function', error)
     }
   }
 
-  #end(ending: Ending): void {
-    if (this.#isActive) this.ending ??= ending
+  #onBug(subject: string, error: unknown): void {
+    const stored = storedError(error)
+    const hint = stored.name === 'Error' ? '. To fail and compensate the run, throw Impossible' : ''
+    this.problem ??= {
+      ...stored,
+      message: messageOf(`${subject} threw ${stored.name}: ${stored.message}${hint}`),
+    }
+  }
+
+  #end(exit: Exit): void {
+    if (this.#isActive) this.#exit ??= exit
     else this.park(foreignAwait)
   }
 
@@ -136,61 +194,94 @@ export class Replay {
     if (!this.#isActive) this.park(foreignAwait)
   }
 
-  #request(name: string, request: Request): Promise<never> {
-    const occurrence = (this.#occurrences.get(name) ?? 0) + 1
-    this.#occurrences.set(name, occurrence)
-    const settle = Promise.withResolvers<unknown>()
-    // The function may await it only after later entries.
-    settle.promise.catch(() => undefined)
-    const [id, requestedAt] = [`${name}#${occurrence}`, this.position]
-    if (request.kind === 'change') this.changes.set(id, { ...request, settle, requestedAt })
-    else this.pending.set(id, { ...request, settle, requestedAt })
-    if (request.kind === 'wait' && request.accepts === undefined)
-      this.sleeps.set(id, request.atMs ?? this.#nowMs + (request.delayMs ?? 0))
-    this.earlier.onRequested(id)
-    return settle.promise as Promise<never>
+  #request(given: string, request: Request): { readonly name: string; readonly promise: Promise<never> } {
+    const label = labelFor(given, request.id)
+    const occurrence = (this.#occurrences.get(label) ?? 0) + 1
+    this.#occurrences.set(label, occurrence)
+    const name = `${label}#${occurrence}`
+    // Only a failure or a restart can lead two executions to different places, so other runs need no stack traces.
+    const site = this.#failures.isEmpty && this.#matcher === undefined ? undefined : callSite()
+    const pending: Pending = {
+      ...request,
+      name,
+      settle: Promise.withResolvers<unknown>(),
+      requestedAt: this.position,
+      requestedMs: this.#nowMs,
+      origin: site && occurrence === 1 ? { site: site.path + site.branch } : {},
+      handles: this.#handles,
+      path: site?.path,
+    }
+    this.#unsettled.set(name, pending)
+    this.#failures.onRequest(pending, this.position)
+    if (this.#start > 0) this.#undecided.push(pending)
+    if (pending.kind === 'change') this.changes.set(name, pending)
+    else this.pending.set(name, pending)
+    if (pending.kind === 'wait') {
+      trackMappings(pending.settle.promise)
+      if (pending.accepts !== undefined) this.receives.set(name, pending)
+      else this.sleeps.set(name, pending.atMs ?? this.#nowMs + (pending.delayMs ?? 0))
+    }
+    return { name, promise: pending.settle.promise as Promise<never> }
   }
 
   /** Shows the next entry to the function, and resolves when that blocks again. */
   async deliver(entry: HistoryEntry): Promise<void> {
     const index = this.position++
-    if (index < this.#start) return this.earlier.add(entry, index)
-    const request = this.#match(entry, `entry ${index - this.#start} of the history is`)
-    if (entry.undo !== undefined && entry.state !== 'rejected')
-      this.compensable.set(entry.name, { index, entry, request })
-    if (request === undefined) return
-    this.pending.delete(entry.name)
-    this.changes.delete(entry.name)
-    this.sleeps.delete(entry.name)
-    this.#nowMs = Math.max(this.#nowMs, entry.closedMs)
-    await (this.earlier.size === 0 ? this.#show(entry, request) : this.#showInEarlierOrder(entry, request))
-  }
-
-  /**
-   * [WF14] The IDs in parallel branches depend on the order of results. In another order, a branch would reuse the result of
-   * another branch. New waits are not held back, because they may be timeouts.
-   */
-  async #showInEarlierOrder(entry: HistoryEntry, request: Pending): Promise<void> {
-    const held = this.#held
-    const rank = this.earlier.rank(entry.name) ?? (entry.kind === 'wait' ? -1 : Number.POSITIVE_INFINITY)
-    held.splice(held.findLastIndex(one => one.rank <= rank) + 1, 0, { rank, entry, request })
-    for (let next = held[0]; next !== undefined && !this.#awaitsRankBelow(next.rank); next = held[0]) {
-      held.shift()
-      await this.#show(next.entry, next.request)
+    if (index < this.#start) this.earlier.add(entry, index)
+    else await this.#apply(entry, index)
+    if (this.position === this.#start) {
+      this.#matcher = new OperationMatcher(this.earlier, this.#confirmed)
+      this.#decide()
     }
+    if (this.position === this.unorderedFrom) await this.stopOrdering()
   }
 
-  #awaitsRankBelow(rank: number): boolean {
-    for (const requests of [this.changes, this.pending])
-      for (const id of requests.keys()) if ((this.earlier.rank(id) ?? rank) < rank) return true
-    return false
+  async #apply(entry: HistoryEntry, index: number): Promise<void> {
+    const { name, state, undoes } = entry
+    if (!hasSucceeded(entry)) this.#failures.onFailure(name, index)
+    if (name === cancellationId) return this.#cancel(entry)
+    const request = this.#match(entry, `entry ${index - this.#start} of the history is`)
+    if (entry.undo !== undefined && state !== 'rejected')
+      this.compensable.set(name, { index, entry, request })
+    // An abandoned attempt may take effect after its compensation (SG7).
+    if (undoes !== undefined && state === 'done' && !this.compensable.get(undoes)?.entry.abandoned)
+      this.compensable.delete(undoes)
+    if (request === undefined) return
+    this.#forget(name)
+    this.#nowMs = Math.max(this.#nowMs, entry.closedMs)
+    if (entry.isCancelled) return
+    if (this.#matcher === undefined) return this.#show(entry, request)
+    const rank = this.earlier.rank(name)
+    // A new wait is not held back, because it may be the timeout of a ranked operation.
+    if (rank === undefined && entry.kind === 'wait') await this.#show(entry, request)
+    else this.#order.add([entry, request], rank)
+    await this.#showHeld()
+  }
+
+  #forget(name: string): void {
+    for (const requests of [this.pending, this.changes, this.sleeps, this.receives, this.verdicts])
+      requests.delete(name)
+  }
+
+  /** A sleep that starts again would otherwise hold back all later results until it ends. */
+  async stopOrdering(): Promise<void> {
+    this.unorderedFrom = this.position
+    this.#isOrdered = false
+    this.#order.release()
+    await this.#showHeld()
+  }
+
+  async #showHeld(): Promise<void> {
+    for (let next = this.#order.take(); next !== undefined; next = this.#order.take())
+      await this.#show(...next)
   }
 
   async #show(entry: HistoryEntry, request: Pending): Promise<void> {
-    // [WF11] What the function left running must not continue, or cause unhandled rejections.
-    if (this.ending !== undefined) return
     const { name, thrown, state, result, received } = entry
-    this.earlier.onShown(entry)
+    // What the function left running must not continue (WF11).
+    if (this.ending !== undefined || !this.#unsettled.delete(name)) return
+    this.#matcher?.onShown(entry)
+    this.#handles = thrown === undefined ? request.handles : name
     await this.#activate(() => {
       const value = withoutUndefined(result)
       if (thrown !== undefined) request.settle.reject(new StepFailed(name, thrown, state !== 'rejected'))
@@ -199,6 +290,41 @@ export class Replay {
           request.kind === 'wait' && request.isNamed && received ? { name: received, value } : value,
         )
     })
+  }
+
+  /** Rejects everything that the function is waiting for (WF20). */
+  async #cancel(entry: HistoryEntry): Promise<void> {
+    const requests = [...this.#unsettled.values()]
+    this.#cancellation = new Cancelled(entry.thrown?.message)
+    this.ending = undefined
+    this.#handles = undefined
+    this.#nowMs = Math.max(this.#nowMs, entry.closedMs)
+    this.#unsettled.clear()
+    this.#order.release()
+    this.#matcher?.onShown(entry)
+    for (const { name } of requests) this.#forget(name)
+    await this.#activate(() => {
+      for (const { settle } of requests) settle.reject(this.#cancellation)
+    })
+  }
+
+  #decide(): void {
+    const matcher = this.#matcher
+    if (matcher === undefined) return
+    const requests = this.#undecided.splice(0)
+    for (const { origin } of requests) Object.assign(origin, matcher.origin)
+    for (const [at, verdict] of matcher.decide(requests).entries()) {
+      const { name } = requests[at] as Pending
+      const rank = this.#isOrdered ? this.earlier.rank(name) : undefined
+      if (rank !== undefined) this.#order.expect(rank)
+      if (verdict.type !== 'run') this.verdicts.set(name, verdict)
+    }
+  }
+
+  /** Whether this is a `receive` that must not take a signal (WF18). */
+  hasLostRace(name: string): boolean {
+    const request = this.receives.get(name)
+    return request !== undefined && this.promises.hasLostRace(request.settle.promise)
   }
 
   /** [WF3] Call it at the end of the history. */
@@ -251,15 +377,40 @@ export class Replay {
   }
 
   async #activate(resume: () => void): Promise<void> {
-    // `untilBlocked` must be called from a microtask.
+    // The function must resume in a microtask.
     await undefined
     this.#isActive = true
-    const blocked = untilBlocked()
-    resume()
-    await blocked
+    const errors = await this.promises.activate(this.position, () => asWorkflow(this, resume))
     this.#isActive = false
+    // The function may still catch other errors when it awaits their promise (WF19).
+    const bug = errors.find(error => programmingErrors.includes((error as Error | undefined)?.name as string))
+    if (bug !== undefined && Math.max(this.position, this.#start) >= this.#checkedFrom)
+      this.#onBug('a background task', bug)
+    this.#decide()
+    if (this.#exit !== undefined) this.ending ??= this.#endingFor(this.#exit)
+  }
+
+  /** Undefined while other branches of a cancelled function are still cleaning up. */
+  #endingFor(exit: Exit): Ending | undefined {
+    if (this.#cancellation === undefined) return exit.type === 'throw' ? this.#failureFor(exit.error) : exit
+    for (const { name, kind, settle } of this.#unsettled.values())
+      if (!this.receives.has(name) && !(kind === 'wait' && this.promises.hasLostRace(settle.promise)))
+        return undefined
+    return this.#failureFor(exit.type === 'throw' ? exit.error : this.#cancellation)
+  }
+
+  #failureFor(error: Error): Ending {
+    const stored = storedError(error instanceof AggregateError ? error.errors[0] : error)
+    return {
+      type: 'fail',
+      step: failedStepsIn(error)[0] ?? bodyName,
+      error: error instanceof StepFailed ? { ...stored, stack: error.cause.stack } : stored,
+      unhandled: this.#failures.unhandled(error, this.promises, this.#unsettled),
+    }
   }
 }
+
+const programmingErrors: readonly string[] = ['TypeError', 'ReferenceError', 'RangeError', 'SyntaxError']
 
 const foreignAwait =
   'the function awaits something that is not an operation of ctx: move I/O into ctx.step, and use ctx.sleep'

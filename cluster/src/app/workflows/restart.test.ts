@@ -1,19 +1,29 @@
-import { expect, test, vi } from 'vitest'
-import { Impossible, type WorkflowContext, workflow } from '../index.ts'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { Impossible, saga, type WorkflowContext, workflow } from '../index.ts'
+import { journalVersion } from '../model/sagas/journal-format.ts'
 import { Ledger } from '../sagas/sagas.fixture.ts'
+import { EarlierRuns } from './earlier-runs.ts'
 import {
   aborted,
   type Cluster,
+  collect,
   decline,
   flow,
   flows,
   loseResponse,
+  range,
   withCluster,
 } from './workflows.fixture.ts'
 
 const note = (ctx: WorkflowContext, entry: string) =>
   ctx.transaction('note', tx => tx.get(Ledger, 'a').append(entry))
 const declinesOnce = () => vi.fn<() => Promise<void>>().mockImplementationOnce(decline)
+
+const chargeAndNote = (ctx: WorkflowContext, charge: () => Promise<void>) =>
+  ctx.step('charge', charge).then(
+    () => note(ctx, 'cleanup'),
+    error => note(ctx, 'cleanup').then(() => Promise.reject(error)),
+  )
 
 async function failAndRestart(cluster: Cluster) {
   await cluster.start()
@@ -39,7 +49,7 @@ test('[WF15] a handled failure stays, so later transactions keep their IDs', () 
     expect(await cluster.ledger()).toEqual(['B'])
   }))
 
-test('[WF15] an ID that an error handler has used is not reused for another operation', () =>
+test('[WF17] an ID that an error handler has used is not reused for another operation', () =>
   withCluster(async cluster => {
     const charge = declinesOnce()
     cluster.deploy(
@@ -95,10 +105,10 @@ test('[SG45] a restarted run has its deadline again', () =>
     })
   }))
 
-test('[WF15] a conflict outlasts a further failure, and skip confirms the operation', () =>
+test('[WF17] a conflict outlasts a further failure, and skip confirms the operation', () =>
   withCluster(async cluster => {
     const charge = declinesOnce().mockImplementationOnce(decline)
-    cluster.deploy(flow(ctx => ctx.step('charge', charge).finally(() => note(ctx, 'cleanup'))))
+    cluster.deploy(flow(ctx => chargeAndNote(ctx, charge)))
     await failAndRestart(cluster)
     await failAndRestart(cluster)
     await cluster.settles('parked')
@@ -150,10 +160,10 @@ test('[WF15] a reused failure is still in doubt, and the cause of Impossible run
     expect(await cluster.ledger()).toEqual(['pay'])
   }))
 
-test('[WF15] a conflict outlasts cancel and a further restart', () =>
+test('[WF17] a conflict outlasts cancel and a further restart', () =>
   withCluster(async cluster => {
     const charge = declinesOnce()
-    cluster.deploy(flow(ctx => ctx.step('charge', charge).finally(() => note(ctx, 'cleanup'))))
+    cluster.deploy(flow(ctx => chargeAndNote(ctx, charge)))
     await failAndRestart(cluster)
     await cluster.settles('parked')
     await cluster.app.sagas.cancel(flows, 'a')
@@ -161,7 +171,7 @@ test('[WF15] a conflict outlasts cancel and a further restart', () =>
     expect((await cluster.settles('parked')).waitingFor).toContain('note#1')
   }))
 
-test('[WF15] a branch whose wait ends earlier now does not take the ID of another branch', () =>
+test('[WF17] a branch whose wait ends earlier now does not take the ID of another branch', () =>
   withCluster(async cluster => {
     const finish = declinesOnce()
     cluster.deploy(
@@ -204,4 +214,237 @@ test('[WF17] effects and signals that followed another result park the run, once
     }
     await cluster.settles('completed')
     expect(await cluster.ledger()).toEqual(['r1', 'r2'])
+  }))
+
+/** A service that fails until the restart. Item `n` takes longer than item `n - 1`. */
+function outage(cluster: Cluster, fails = (_: number) => true) {
+  const service = {
+    isDown: true,
+    push: (ctx: WorkflowContext, n: number, name = 'push') =>
+      ctx.step(
+        name,
+        () => cluster.sleep(50 + 20 * n).then(() => (service.isDown && fails(n) ? loseResponse() : n)),
+        { maxAttempts: 1 },
+      ),
+    async repair() {
+      await cluster.start()
+      await cluster.settles('compensated')
+      service.isDown = false
+      await cluster.app.sagas.restart(flows, 'a')
+    },
+  }
+  return service
+}
+
+type Pattern = (
+  ctx: WorkflowContext,
+  push: (n: number) => Promise<number>,
+  report: (id?: number) => Promise<unknown>,
+) => Promise<unknown>
+
+test.each<[string, number, Pattern]>([
+  [
+    'finally',
+    1,
+    (_, push, report) =>
+      push(0)
+        .then(() => push(1))
+        .finally(report),
+  ],
+  [
+    'finally around a fan-out',
+    1,
+    async (_, push, report) => {
+      try {
+        await Promise.all(range(5).map(push))
+      } finally {
+        await report()
+      }
+    },
+  ],
+  [
+    'a handler that rethrows',
+    2,
+    async (_, push, report) => {
+      try {
+        await Promise.all(range(5).map(push))
+      } catch (error) {
+        await report()
+        await report()
+        throw error
+      }
+    },
+  ],
+  [
+    'finally in each branch',
+    5,
+    (_, push, report) =>
+      Promise.all(
+        range(5).map(async n => {
+          try {
+            return await push(n)
+          } finally {
+            await report(n)
+          }
+        }),
+      ),
+  ],
+  [
+    'allSettled',
+    1,
+    async (_, push, report) => {
+      const failed = (await Promise.allSettled(range(5).map(push))).find(one => one.status === 'rejected')
+      await report()
+      if (failed) throw new Impossible('some have failed', { cause: failed.reason })
+    },
+  ],
+  ['Promise.any', 1, (_, push, report) => Promise.any(range(5).map(push)).finally(() => report(0))],
+])('[WF15, WF17] one restart completes %s', (_, reports, pattern) =>
+  withCluster(async cluster => {
+    const { push, repair } = outage(cluster)
+    const report = vi.fn(() => cluster.sleep(300))
+    cluster.deploy(
+      flow(ctx =>
+        pattern(
+          ctx,
+          n => push(ctx, n),
+          id => ctx.step('report', report, { id }),
+        ),
+      ),
+    )
+    await repair()
+    await cluster.settles('completed')
+    expect(report).toHaveBeenCalledTimes(reports)
+  }),
+)
+
+test.each([
+  [false, 'parked', ['0']],
+  [true, 'completed', ['0', '9']],
+] as const)('[WF17] parallel items are billed at most once (with IDs: %s)', (hasIds, state, ledger) =>
+  withCluster(async cluster => {
+    const { push, repair } = outage(cluster, n => n === 0)
+    const bill = (ctx: WorkflowContext, n: number) =>
+      ctx.transaction('bill', tx => tx.get(Ledger, 'a').append(`${n}`), { id: hasIds ? n : undefined })
+    cluster.deploy(flow(ctx => Promise.all([0, 9].map(n => push(ctx, n).finally(() => bill(ctx, n))))))
+    await repair()
+    await cluster.settles(state)
+    expect(await cluster.ledger()).toEqual(ledger)
+  }),
+)
+
+test('[WF17] a deployment that adds an ID does not repeat the operation', () =>
+  withCluster(async cluster => {
+    const [mail, finish] = [vi.fn(), declinesOnce()]
+    const version = (id?: string) =>
+      flow(ctx => ctx.step('mail', mail, { id }).then(() => ctx.step('finish', finish)))
+    cluster.deploy(version())
+    await cluster.start()
+    await cluster.settles('compensated')
+    cluster.deploy(version('ann'))
+    await failAndRestart(cluster)
+    expect((await cluster.settles('parked')).waitingFor).toContain('mail[ann]#1 could repeat mail#1')
+    expect(mail).toHaveBeenCalledOnce()
+  }))
+
+test('[WF15] a failure stays if a parallel branch has replaced it with a fallback', () =>
+  withCluster(async cluster => {
+    const { push, repair } = outage(cluster)
+    cluster.deploy(
+      flow(ctx =>
+        Promise.all([push(ctx, 0).catch(() => ctx.step('fallback', () => 'fallback')), push(ctx, 9)]),
+      ),
+    )
+    await repair()
+    expect(await cluster.run()).toEqual(['fallback', 9])
+  }))
+
+test('[WF17] the sleep of an error handler does not become the timeout of a later step', () =>
+  withCluster(
+    async cluster => {
+      const { push, repair } = outage(cluster)
+      cluster.deploy(
+        flow(async ctx => {
+          await push(ctx, 0).catch(async error => {
+            await ctx.sleep(10)
+            await note(ctx, 'failed')
+            throw error
+          })
+          const winner = await Promise.race([push(ctx, 1, 'second'), ctx.sleep(20_000)])
+          await ctx.receive('go')
+          return winner
+        }),
+      )
+      await repair()
+      await cluster.settles('waiting')
+      cluster.restart()
+      await cluster.signal('go')
+      expect(await cluster.run()).toBe(1)
+    },
+    { verifiesReplay: true },
+  ))
+
+test('[WF14, WF22] from runs a step again with a new key, and 0.4.0 rejects that journal', () =>
+  withCluster(async cluster => {
+    const stock = vi.fn(({ key }) => key).mockReturnValueOnce(false)
+    cluster.deploy(
+      flow(async ctx => {
+        await note(ctx, 'A')
+        await note(ctx, 'B')
+        const result = (await ctx.step('stock', stock)) || (await decline())
+        await ctx.receive('go')
+        return result
+      }),
+    )
+    await failAndRestart(cluster)
+    await cluster.settles('compensated')
+    for (const from of ['note', 'unknown'])
+      await expect(cluster.app.sagas.restart(flows, 'a', { from })).rejects.toThrow(
+        `operations named ${from}`,
+      )
+    await cluster.app.sagas.restart(flows, 'a', { from: 'stock' })
+    expect(journalVersion({ $saga: await cluster.app.wiring.journals.read({ ...flows, key: 'a' }) })).toBe(3)
+    await cluster.signal('go')
+    expect([await cluster.run(), await cluster.ledger()]).toEqual(['flows/a/stock#1~1', ['A', 'B']])
+  }))
+
+test('[SG45] from also applies to the step of a saga', () =>
+  withCluster(async cluster => {
+    const stock = vi.fn((_: object, key: string) => key).mockReturnValueOnce('')
+    cluster.deploy(
+      saga({
+        ...flows,
+        steps: {
+          stock: { call: stock },
+          ship: { call: (input: { stock: string }) => input.stock || decline() },
+        },
+      }),
+    )
+    await cluster.start()
+    await cluster.settles('compensated')
+    await cluster.app.sagas.restart(flows, 'a', { from: 'stock' })
+    expect(await cluster.run()).toMatchObject({ ship: 'flows/a/stock~1' })
+  }))
+
+test('[WF10] the attempts in a stream continue after a restart', () =>
+  withCluster(async cluster => {
+    const finish = declinesOnce()
+    const Flow = flow(ctx => ctx.step('model', ({ emit }) => emit('text').then(finish)))
+    cluster.deploy(Flow)
+    await failAndRestart(cluster)
+    expect((await collect(cluster.app.stream(Flow, 'a'))).map(({ attempt }) => attempt)).toEqual([1, 2])
+  }))
+
+test('[WF14] restarting a fan-out looks up each rank twice', () =>
+  withCluster(async cluster => {
+    const [rank, finish] = [vi.spyOn(EarlierRuns.prototype, 'rank'), declinesOnce()]
+    onTestFinished(() => rank.mockRestore())
+    cluster.deploy(
+      flow(ctx =>
+        Promise.all(range(50).map(n => ctx.step('load', () => n))).then(() => ctx.step('finish', finish)),
+      ),
+    )
+    await failAndRestart(cluster)
+    await cluster.settles('completed')
+    expect(rank).toHaveBeenCalledTimes(2 * 51)
   }))

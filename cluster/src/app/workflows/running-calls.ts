@@ -6,6 +6,7 @@ import { smallRowBytes } from '../budget/heap-allowance.ts'
 import { Impossible, MisplacedContext, storedError } from '../model/sagas/errors.ts'
 import { jsonForm } from '../model/sagas/results.ts'
 import { type Operation, workflowLimits } from '../model/workflows/state.ts'
+import { isCancelling } from '../model/workflows/transitions.ts'
 import type { Invocation } from '../sagas/invocation.ts'
 import type { LeaseScope, Planner } from '../sagas/planner.ts'
 import type { Report, Result } from './batch.ts'
@@ -122,7 +123,9 @@ export class RunningCalls {
     let isOver = false
     const emit = (value: unknown): Promise<void> =>
       isOver || !client.holds(fence) ? Promise.resolve() : this.#emit(step, value)
-    const stopReason = (): string | undefined => client.journal.failure?.message ?? this.#stopReason
+    const stopReason = (): string | undefined =>
+      (isCancelling(this.#run) ? this.#run.workflow.cancellation : this.#run.failure)?.message ??
+      this.#stopReason
     const call = await attempts.call(
       attempt,
       fence,
@@ -180,10 +183,10 @@ export class RunningCalls {
   }
 
   /** Throws at once, because the caller may not await it. */
-  #emit({ name, starts = 1 }: Operation, given: unknown): Promise<void> {
+  #emit({ name, starts = 1, earlierStarts = 0 }: Operation, given: unknown): Promise<void> {
     const value = requirePayload(given, `a value that step ${name} emits`, workflowLimits.emittedBytes)
     if (value === undefined) throw usageError(`step ${name} emits undefined: use null`)
-    const entry = { step: name, attempt: starts, value }
+    const entry = { step: name, attempt: earlierStarts + starts, value }
     const bytes = storedBytes(entry as Json)
     if (this.#stream.bytes + bytes > workflowLimits.streamBytes)
       throw rangeError(

@@ -1,6 +1,7 @@
 /** What a worker of the workflow model commits next: one turn of driver.ts, with the real `Batch` and `Replay`. */
 import type { Saga } from '../model/sagas/definition.ts'
 import { type Advance, type HistoryEntry, isCompleted } from '../model/workflows/state.ts'
+import { isStopping } from '../model/workflows/transitions.ts'
 import { Batch, type Report } from './batch.ts'
 import { Replay, type Run } from './replay.ts'
 
@@ -22,11 +23,15 @@ export interface Planned {
 
 export const thrown = { name: 'Error', message: 'error', stack: 'stack' } as const
 
-export async function planTurn(saga: Saga, { run, history, reports, rejects }: Turn): Promise<Planned> {
+export async function planTurn(
+  saga: Saga,
+  { run, history, reports, rejects }: Turn,
+  prefersSignals = false,
+): Promise<Planned> {
   const replay = await Replay.start(saga, 'key', run, 0)
   for (const entry of history) await replay.deliver(entry)
   replay.checkOpen(run.workflow.open)
-  const batch = new Batch(run, replay, 0)
+  const batch = new Batch(run, replay, 0, prefersSignals)
   const { workflow } = batch.view
   const complete = async (mayStartChildren: boolean): Promise<void> => {
     await batch.plan(mayStartChildren)
@@ -37,12 +42,13 @@ export async function planTurn(saga: Saga, { run, history, reports, rejects }: T
   }
   for (const report of reports) await batch.absorb(report)
   if (
-    run.failure !== null &&
+    isStopping(run) &&
     !workflow.hasCancelledChildren &&
     workflow.open.some(one => one.child && !isCompleted(one))
   )
     batch.add({ type: 'cancelledChildren' })
   await complete(true)
+  if (batch.overlooksSignal) return planTurn(saga, { run, history, reports, rejects }, true)
   const [next] = batch.isForward && batch.actions.length === 0 ? replay.changes : []
   if (next === undefined) return { event: batch.event, child: batch.children[0]?.suffix }
   const [name, { undo }] = next

@@ -84,6 +84,28 @@ export class StepFailed extends SynodError {
   }
 }
 
+/** With `unwindOnCancel`, the pending operations of a workflow throw this after `cancel` or the deadline. */
+export class Cancelled extends SynodError {
+  static override readonly code: string = 'SYNOD_CANCELLED'
+  override readonly name = 'Cancelled'
+}
+
+/** Whether an uncaught error fails a workflow. Any other error is a bug, which parks it. */
+export function isRunFailure(error: unknown): error is Error {
+  if (error instanceof AggregateError) return error.errors.length > 0 && error.errors.every(isRunFailure)
+  return error instanceof StepFailed || error instanceof Impossible || error instanceof Cancelled
+}
+
+const maxCauseDepth = 8
+
+/** The IDs of the operations whose errors are this error, its causes, or its aggregated errors. */
+export function failedStepsIn(error: unknown, depth = 0): string[] {
+  if (error instanceof StepFailed) return [error.step]
+  if (!(error instanceof Error) || depth === maxCauseDepth) return []
+  const parts: unknown[] = [error.cause, error instanceof AggregateError ? error.errors : []].flat()
+  return parts.flatMap(part => failedStepsIn(part, depth + 1))
+}
+
 /** [SG3] Aborts a transaction whose event the journal did not accept. */
 export class Fenced extends Error {}
 

@@ -99,12 +99,18 @@ export interface Cancel extends Abort {
   readonly message: string
   /** Sent by `erase`, so no operator has examined this saga. */
   readonly isAutomatic?: boolean | undefined
+  /** Does not wait for the function of a workflow to unwind. */
+  readonly force?: boolean | undefined
 }
 
 export interface Restart {
   readonly type: 'restart'
   /** [WF14] Only from the parent of a child. */
   readonly args?: Json
+  /** Whether the cluster version allows a `RestartRecord`. */
+  readonly isRecorded?: boolean | undefined
+  /** The indexes of the steps, or of the history entries, whose results are discarded. They are valid for these `restarts`. */
+  readonly from?: { readonly indexes: readonly number[]; readonly restarts: number } | undefined
 }
 
 /** [SG15] Operator or application. */

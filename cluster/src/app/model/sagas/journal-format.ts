@@ -1,6 +1,7 @@
 /** [SG17] From cluster version 3, a journal is stored as `{ $saga: journal }`. Below it, see ../compat/legacy-journal.ts. */
 import { decodeLegacyJournal, encodeLegacyJournal, isLegacyJournal } from '../compat/legacy-journal.ts'
 import type { HistoryEntry } from '../workflows/state.ts'
+import { restartRecordOf } from '../workflows/transitions.ts'
 import { type Journal, needsWorkflowSupport, type Signal } from './journal.ts'
 
 export interface StoredJournal extends Journal {
@@ -62,8 +63,11 @@ export function decodeJournal(state: object): StoredJournal | undefined {
   return isLegacyJournal(state) ? decodeLegacyJournal(state) : (state as { $saga?: StoredJournal }).$saga
 }
 
-/** [SG46] The version of a row that 0.3.0 must reject. Undefined for any other state. */
+/** The version of a row that earlier releases must reject: 2 for 0.3.0 (SG46), and 3 for 0.4.0 too (WF22). */
 export function journalVersion(state: object): number | undefined {
   const journal = (state as { readonly $saga?: StoredJournal }).$saga
-  return journal?.restarts !== undefined && journal.endedAtMs === undefined ? 2 : undefined
+  if (journal?.steps?.[0]?.unwindOnCancel) return 3
+  if (journal?.restarts === undefined || journal.endedAtMs !== undefined) return undefined
+  const { retried, discarded, unorderedFrom } = restartRecordOf(journal) ?? {}
+  return (retried ?? discarded ?? unorderedFrom) === undefined ? 2 : 3
 }

@@ -35,6 +35,7 @@ export interface StepSpec {
   kind: WorkKind | 'wait' | 'workflow' | 'child'
   /** [WF5] Of a body. */
   version?: number | undefined
+  readonly unwindOnCancel?: true | undefined
   readonly queue?: Ticket | undefined
   /** [SG22] The name of the signal. A wait without one waits for its date. */
   readonly signal?: string | undefined
@@ -243,7 +244,7 @@ export function sagaState(journal: Journal): SagaState {
   const steps = outstanding(journal)
   if (steps.length === 0) return journal.failure === null ? 'completed' : 'compensated'
   if (steps.every(({ parked }) => parked !== undefined)) return 'parked'
-  if (journal.failure !== null) return 'compensating'
+  if (journal.failure !== null || journal.workflow?.cancellation !== undefined) return 'compensating'
   // A call that keeps failing must count as stuck.
   if (journal.workflow?.open.some(({ backoffMs }) => backoffMs !== undefined)) return 'running'
   return isWaiting(journal) || isQueued(journal, steps[0] as StepRecord) ? 'waiting' : 'running'

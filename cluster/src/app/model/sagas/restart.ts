@@ -1,4 +1,5 @@
 /** [SG45] The part of the saga state machine that prepares a compensated saga for another run. Pure. */
+import { workflowLimits } from '../workflows/state.ts'
 import { digestOf } from './digest.ts'
 import type { Restart, SagaEffects } from './events.ts'
 import { isCompensated, isFinished, isPassed, type Journal, outstanding, type StepRecord } from './journal.ts'
@@ -7,7 +8,11 @@ import { park } from './step-transitions.ts'
 import { stepFor } from './waits.ts'
 
 /** A child is restarted through its parent. */
-export function resetForRestart(journal: Journal, { args }: Restart, out: SagaEffects): boolean {
+export function resetForRestart(
+  journal: Journal,
+  { args, from, isRecorded }: Restart,
+  out: SagaEffects,
+): boolean {
   if (
     journal.failure === null ||
     !isFinished(journal) ||
@@ -16,8 +21,12 @@ export function resetForRestart(journal: Journal, { args }: Restart, out: SagaEf
     return false
   // 0.3.0 expired the arguments of failed sagas too.
   if ((journal as StoredJournal).argsDigest !== undefined) return false
-  const { workflow } = journal
+  const { workflow, restarts = 0 } = journal
+  if (from !== undefined && from.restarts !== restarts) return false
   if (workflow === undefined) {
+    // Like a compensated step, a discarded one runs again with a new key. The inputs of later steps keep its old result.
+    for (const [at, step] of journal.steps.entries())
+      if (from?.indexes.includes(at) && step.state === 'done') step.state = 'compensated'
     recordInputs(journal)
     // A compensated wait needs a new signal.
     const compensated = journal.steps.filter(isCompensated)
@@ -28,7 +37,21 @@ export function resetForRestart(journal: Journal, { args }: Restart, out: SagaEf
     // Operations that an operator skipped have no entries, so their keys are unknown.
     if (workflow.open.length > 0) return false
     journal.steps = journal.steps.slice(0, 1)
+    // An execution may end before it reaches the failures of the previous one.
+    const retried = [...(workflow.restart?.retried ?? []), ...(workflow.unhandled ?? [])].slice(
+      -workflowLimits.retriedRanges,
+    )
     Object.assign(workflow, {
+      restart: isRecorded
+        ? {
+            restarts: restarts + 1,
+            retried: retried.length > 0 ? retried : undefined,
+            discarded: from?.indexes,
+          }
+        : undefined,
+      unhandled: undefined,
+      cancellation: undefined,
+      hasReturned: undefined,
       start: workflow.length,
       startBytes: workflow.bytes,
       failedStep: journal.failure.step,
@@ -43,7 +66,7 @@ export function resetForRestart(journal: Journal, { args }: Restart, out: SagaEf
     failure: null,
     stack: undefined,
     lease: null,
-    restarts: (journal.restarts ?? 0) + 1,
+    restarts: restarts + 1,
   })
   if (journal.parent !== undefined) journal.parent = { ...journal.parent, isNotified: undefined, failures: 0 }
   if (args !== undefined && !workflow?.epoch) journal.args = args

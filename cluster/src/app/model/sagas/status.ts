@@ -128,7 +128,8 @@ export function statusOf(type: string, key: string, journal: StoredJournal): Sag
     at: journal.startAtMs ?? undefined,
     unusedSignals:
       unused.length === 0 ? undefined : Object.fromEntries(unused.map(({ name, value }) => [name, value])),
-    failure: journal.failure ?? undefined,
+    failure:
+      journal.failure ?? (workflow?.cancellation && { ...workflow.cancellation, isDelivered: undefined }),
     args: journal.argsDigest === undefined ? journal.args : undefined,
     steps,
     stack: journal.stack,

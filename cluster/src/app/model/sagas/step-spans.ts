@@ -1,4 +1,5 @@
 /** [OT5] The spans of a saga's steps, and the trace context that its journal stores for them. */
+
 import {
   type Attributes,
   type Context,
@@ -10,6 +11,7 @@ import {
   trace,
 } from '@opentelemetry/api'
 import { CallSpan, callerTrace, isTracing, linkTo, startSpan } from '../../../client/tracing.ts'
+import { withoutInstance } from '../workflows/operation-ids.ts'
 import { allSteps, type Task } from './journal.ts'
 import type { StoredJournal, StoredTrace } from './journal-format.ts'
 
@@ -76,8 +78,7 @@ export function startStepSpan(
   const links = start !== undefined && (mayOutliveParent || root) ? [linkTo(start, 'saga_start')] : []
   const options = { kind, attributes, links, root }
   // Span names must have few values, so they omit the occurrence of an operation.
-  const name =
-    journal.workflow === undefined ? spanName(type, task) : spanName(type, task).replace(/#\d+/, '')
+  const name = journal.workflow === undefined ? spanName(type, task) : withoutInstance(spanName(type, task))
   const span = startSpan(name, options, parent.setValue(depthKey, root ? 1 : depth + 1))
   if (attempt > 1) span?.retry(step?.crashes === undefined ? 'step_failed' : 'worker_lost')
   return span

@@ -7,8 +7,10 @@ import {
   onDates,
   onLateReturn,
   onWorkflowSignal,
+  requestCancellation,
   retryOperations,
   revokeOperations,
+  unwindsOnCancel,
   wakeBody,
 } from '../workflows/transitions.ts'
 import { activeSteps, adopt } from './adoption.ts'
@@ -260,7 +262,11 @@ function onDeadline(journal: Journal, { definition }: Abort, out: SagaEffects): 
   return onAbort(journal, 'deadline', `it did not end in time${error === undefined ? '' : `: ${error}`}`, out)
 }
 
-function onCancel(journal: Journal, { message, definition, isAutomatic }: Cancel, out: SagaEffects): boolean {
+function onCancel(
+  journal: Journal,
+  { message, definition, isAutomatic, force }: Cancel,
+  out: SagaEffects,
+): boolean {
   const call = irreversibleCall(journal, definition)
   if (call !== undefined) {
     // [SG21] A saga that lacks only a worker resumes without an operator.
@@ -270,12 +276,20 @@ function onCancel(journal: Journal, { message, definition, isAutomatic }: Cancel
     // Otherwise the next claim would ask the operator again (SG32).
     call.irreversible = true
   }
-  return onAbort(journal, 'cancelled', message, out)
+  return onAbort(journal, 'cancelled', message, out, force)
 }
 
-function onAbort(journal: Journal, cause: SagaFailure['cause'], message: string, out: SagaEffects): boolean {
+function onAbort(
+  journal: Journal,
+  cause: SagaFailure['cause'],
+  message: string,
+  out: SagaEffects,
+  force = false,
+): boolean {
   const [step] = outstanding(journal)
   if (journal.failure !== null || step === undefined) return false
+  if (!force && unwindsOnCancel(journal))
+    return requestCancellation(journal, { step: step.name, message, cause }) && schedule(journal, out)
   if (isWaiting(journal)) out.cancelTimer('wait')
   fail(journal, step, cause, message)
   return schedule(journal, out)
@@ -294,7 +308,7 @@ function onRetry(journal: Journal, out: SagaEffects): boolean {
 }
 
 function onSkip(journal: Journal, out: SagaEffects): boolean {
-  // [WF15]
+  // The operator confirms the operation that a restart could not identify (WF17).
   if (journal.workflow?.conflict !== undefined && journal.steps[0]?.parked === 'replay') {
     journal.workflow.confirmed = [...(journal.workflow.confirmed ?? []), journal.workflow.conflict]
     return onRetry(journal, out)

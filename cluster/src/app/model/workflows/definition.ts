@@ -7,6 +7,7 @@ import { isQueue, type Queue, requireKnownOptions } from '../queues/definition.t
 import type {
   ResultsOf,
   RunInput,
+  RunOptions,
   Saga,
   SagaDefinition,
   StepContext,
@@ -28,8 +29,33 @@ export interface WorkflowStepContext extends UndoContext {
   emit(value: unknown): Promise<void>
 }
 
+/** The option that all operations except `ctx.sleep` have. */
+export interface OperationOptions {
+  /** Distinguishes operations with one name, such as those of `items.map()`. A restart reuses the result with the same name and ID. */
+  readonly id?: string | number | undefined
+}
+
+/** The result of `ctx.child`. */
+export interface ChildRun<Result, Signals = Record<string, unknown>> extends Promise<Result> {
+  /** The key of the child's run. */
+  readonly key: string
+  /** Sends a signal to the child exactly once. Throws `StepFailed` if the child has ended. */
+  signal<Name extends keyof Signals & string>(
+    name: Name,
+    value?: Signals[Name],
+    options?: OperationOptions,
+  ): Promise<void>
+}
+
+type ChildInput<Of extends Steps> =
+  | RunInput<Of>
+  | [args: RunInput<Of>[0], options: RunOptions & OperationOptions]
+type ChildSignals<Of> = Of extends { readonly $workflow: { readonly signals: infer Signals } }
+  ? Signals
+  : Record<string, unknown>
+
 /** The options of `ctx.step`. */
-export interface WorkflowStepOptions<Result> extends Omit<StepOptions, 'concurrency'> {
+export interface WorkflowStepOptions<Result> extends OperationOptions, Omit<StepOptions, 'concurrency'> {
   /** Compensates the step if the run fails. */
   readonly undo?: ((result: Result, context: UndoContext) => unknown) | undefined
   /** The retry options of `undo`. With `byKey`, a call in doubt is compensated without a result, instead of being repeated first. */
@@ -45,7 +71,10 @@ export interface WorkflowStepOptions<Result> extends Omit<StepOptions, 'concurre
 }
 
 /** When `ctx.receive` gives up: after a delay, or at a date. */
-export type ReceiveOptions = { readonly timeoutMs: number } | { readonly at: Date | number }
+export type ReceiveOptions =
+  | { readonly timeoutMs: number; readonly id?: OperationOptions['id'] }
+  | { readonly at: Date | number; readonly id?: OperationOptions['id'] }
+type Untimed = OperationOptions & { readonly timeoutMs?: never; readonly at?: never }
 
 type Named<Signals, Name> = Name extends keyof Signals
   ? { readonly name: Name; readonly value: Signals[Name] }
@@ -67,19 +96,27 @@ export interface WorkflowContext<Signals = Record<string, unknown>> {
   transaction<Result>(
     name: string,
     body: (tx: Transaction) => Result,
-    options?: { readonly undo?: ((tx: Transaction, result: Awaited<Result>) => unknown) | undefined },
+    options?: {
+      readonly id?: OperationOptions['id']
+      readonly undo?: ((tx: Transaction, result: Awaited<Result>) => unknown) | undefined
+    },
   ): Promise<Awaited<Result>>
+  /** Waits for a step or transaction, such as the loser of a race, and runs its `undo` if it took effect. The run continues. */
+  undo(operation: Promise<unknown>): Promise<void>
   /** Waits for a number of milliseconds, or until a date. The run needs no worker meanwhile. */
   sleep(until: number | { readonly at: Date | number }): Promise<void>
   /** Waits for the next signal with this name. */
-  receive<Name extends keyof Signals & string>(name: Name): Promise<Signals[Name]>
+  receive<Name extends keyof Signals & string>(name: Name, options?: Untimed): Promise<Signals[Name]>
   /** Resolves to undefined at the timeout. */
   receive<Name extends keyof Signals & string>(
     name: Name,
     options: ReceiveOptions,
   ): Promise<Signals[Name] | undefined>
-  /** Waits for the next signal with one of these names. Unlike `Promise.race`, it consumes no other signal. */
-  receive<Name extends keyof Signals & string>(names: readonly Name[]): Promise<Named<Signals, Name>>
+  /** Waits for the next signal with one of these names. */
+  receive<Name extends keyof Signals & string>(
+    names: readonly Name[],
+    options?: Untimed,
+  ): Promise<Named<Signals, Name>>
   /** Resolves to undefined at the timeout. */
   receive<Name extends keyof Signals & string>(
     names: readonly Name[],
@@ -89,11 +126,15 @@ export interface WorkflowContext<Signals = Record<string, unknown>> {
   child<Of extends Steps, Result>(
     name: string,
     child: Saga<Of> & WorkflowTypes<unknown, Result>,
-    ...input: RunInput<Of>
-  ): Promise<Result>
+    ...input: ChildInput<Of>
+  ): ChildRun<Result, ChildSignals<Of>>
   /** Runs a saga as a child. */
-  child<Of extends Steps>(name: string, child: Saga<Of>, ...input: RunInput<Of>): Promise<ResultsOf<Saga<Of>>>
-  /** When the latest operation finished, in Unix milliseconds. It is the same in every replay. */
+  child<Of extends Steps>(
+    name: string,
+    child: Saga<Of>,
+    ...input: ChildInput<Of>
+  ): ChildRun<ResultsOf<Saga<Of>>>
+  /** When the latest operation finished, in Unix milliseconds. It is the same in every replay. Steps and transactions may call it too. */
   now(): number
   /** Returns a new UUID, which is the same in every replay. */
   uuid(): string
@@ -123,6 +164,8 @@ export interface WorkflowDefinition<Args = never, Result = unknown, Schemas = Re
   readonly concurrency?: number | undefined
   /** The queues that its steps use. Optional: it lets a deployment change their limits while all runs are waiting. */
   readonly queues?: readonly Queue[] | undefined
+  /** Lets `cancel` and deadlines throw `Cancelled` in the function, so that its `finally` blocks run. Default: false. */
+  readonly unwindOnCancel?: boolean | undefined
   /** It is replayed, so it must be deterministic, and do all I/O in steps. */
   run(ctx: WorkflowContext<SignalValues<Schemas, 'output'>>, args: Args): Promise<Result>
 }
@@ -173,6 +216,7 @@ export function workflow<
     signals,
     concurrency,
     queues = [],
+    unwindOnCancel = false,
     run,
     onFailure,
   } = Object(definition) as WorkflowDefinition
@@ -184,11 +228,13 @@ export function workflow<
     'signals',
     'concurrency',
     'queues',
+    'unwindOnCancel',
     'run',
     'onFailure',
   ])
   if (!Array.isArray(queues) || !queues.every(isQueue))
     throw usageError(`${where}: queues must be an array of results of queue()`)
+  if (typeof unwindOnCancel !== 'boolean') throw usageError(`${where}: unwindOnCancel must be true or false`)
   if (typeof run !== 'function') throw usageError(`${where}: run is not a function`)
   if (onFailure !== undefined && typeof onFailure !== 'function')
     throw usageError(`${where}: onFailure is not a function`)
@@ -203,7 +249,7 @@ export function workflow<
   const defined: Saga = {
     type,
     steps: { [bodyName]: { call: run as never, concurrency } },
-    specs: [{ name: bodyName, kind: 'workflow', version }],
+    specs: [{ name: bodyName, kind: 'workflow', version, ...(unwindOnCancel && { unwindOnCancel }) }],
     onFailure,
     workflow: { version, run, signals, queues },
   }

@@ -1,7 +1,7 @@
 /** The stored state of a workflow, and the events that change it (../../workflows/SPEC.md). */
 import type { Json } from '@synod/runtime/protocol'
 import type { Failed } from '../sagas/events.ts'
-import { type StepRecord, sagaLimits } from '../sagas/journal.ts'
+import { type SagaFailure, type StepRecord, sagaLimits } from '../sagas/journal.ts'
 
 /** The first five keep a journal within the size of a row. */
 export const workflowLimits = {
@@ -21,10 +21,14 @@ export const workflowLimits = {
   streamBytes: 64 << 20,
   undoBatch: 100,
   abandonedEntries: 100,
+  /** Further places for `receive` operations, when all others are taken. */
+  reservedReceives: 16,
+  retriedRanges: 500,
+  discardedEntries: 100,
 } as const
 
 export const bodyName = 'run'
-/** [WF15] The name of an error whose `code` identifies what `skip` confirms. */
+/** [WF17] The name of an error whose `code` identifies what `skip` confirms. */
 export const restartConflict = 'RestartConflict'
 
 export interface StoredError {
@@ -47,6 +51,37 @@ export interface Operation extends StepRecord {
   isRunning?: true | undefined
   /** Counts all attempts, including interrupted ones. */
   starts?: number | undefined
+  /** The attempts before the latest restart. The numbers in a stream continue after them. */
+  readonly earlierStarts?: number | undefined
+  /** The `id` option. Only history entries store it. */
+  readonly id?: string | undefined
+}
+
+/** Where the function requested an operation. A first execution stores only `site`, because its history implies the rest. */
+export interface Origin {
+  /** A digest of the outcomes that the function had seen, in their order. */
+  readonly basis?: string | undefined
+  /** The ID of the last of those operations. */
+  readonly after?: string | undefined
+  /** A digest of the call stack. */
+  readonly site?: string | undefined
+  /** A restart has matched it on the condition that no other operation has its name. */
+  isMatchedByName?: true | undefined
+}
+
+/** Indexes of the history, both inclusive. */
+export type IndexRange = readonly [first: number, last: number]
+
+/** What a restart has decided. It exists from cluster version 5. */
+export interface RestartRecord {
+  /** The value of `restarts` to which it belongs. A client of 0.4.0 restarts a run without replacing the record. */
+  readonly restarts: number
+  /** The failures in these ranges run again. */
+  readonly retried?: readonly IndexRange[] | undefined
+  /** The indexes of the entries that the option `from` has named. */
+  readonly discarded?: readonly number[] | undefined
+  /** From this length of the history, the function sees results as they arrive. */
+  readonly unorderedFrom?: number | undefined
 }
 
 /** A finished operation. Its state is `done`, `timedOut`, `rejected`, or `inDoubt`. */
@@ -59,6 +94,11 @@ export interface HistoryEntry extends Operation {
   readonly requestedAt?: number | undefined
   readonly execution?: number | undefined
   readonly isReused?: true | undefined
+  readonly origin?: Origin | undefined
+  /** The ID of the operation that it compensates, for `ctx.undo`. */
+  readonly undoes?: string | undefined
+  /** The function got `Cancelled` instead of this outcome. */
+  readonly isCancelled?: true | undefined
 }
 
 export interface StreamEntry {
@@ -81,7 +121,16 @@ export interface WorkflowState {
   startBytes?: number | undefined
   /** The operation whose error failed the run before that restart. */
   failedStep?: string | undefined
-  /** [WF15] The conflict that has parked the run, and those that an operator has confirmed. */
+  restart?: RestartRecord | undefined
+  /** In a failed run: the failures that the function has not recovered from. */
+  unhandled?: readonly IndexRange[] | undefined
+  /** With `unwindOnCancel`: the failure that the run will have when its function has ended. */
+  cancellation?: (SagaFailure & { readonly isDelivered?: true }) | undefined
+  /** The function has returned, and only its aborted calls are left. */
+  hasReturned?: true | undefined
+  /** Bugs in background tasks park the run from this length of the history. 0.4.0 ran past them. */
+  checkedFrom?: number | undefined
+  /** [WF17] The conflict that has parked the run, and those that an operator has confirmed. */
   conflict?: string | undefined
   confirmed?: readonly string[] | undefined
   /** [WF13] How often it has continued. */
@@ -107,7 +156,16 @@ export type Action =
   | { readonly type: 'emit'; readonly entry: StreamEntry; readonly bytes: number }
   /** [WF11] Removes the waits, and the calls that never started. */
   | { readonly type: 'drop' }
-  | { readonly type: 'fail'; readonly step: string; readonly error: StoredError }
+  /** Removes a `receive` without an entry, so that it can open again. */
+  | { readonly type: 'withdraw'; readonly name: string }
+  | { readonly type: 'stopOrdering' }
+  | { readonly type: 'returned' }
+  | {
+      readonly type: 'fail'
+      readonly step: string
+      readonly error: StoredError
+      readonly unhandled?: readonly IndexRange[] | undefined
+    }
   | { readonly type: 'cancelledChildren' }
   | Release
 
@@ -132,6 +190,9 @@ export interface Advance {
   readonly sequence: number
   /** Whether the worker knew that the run had failed. */
   readonly hasFailed: boolean
+  readonly isCancelling?: boolean | undefined
+  /** The batch applies only if the journal still has this number of signals with these names. */
+  readonly signals?: { readonly names: readonly string[]; readonly count: number } | undefined
   readonly beganMs: number
   readonly nowMs: number
   readonly actions: readonly Action[]
@@ -149,6 +210,10 @@ export interface ChildEnded {
 
 export function newWorkflow(): WorkflowState {
   return { open: [], sequence: 0, writer: 0, length: 0, bytes: 0, start: 0, epoch: 0 }
+}
+
+export function checkedFromOf({ checkedFrom, beganMs, length }: WorkflowState): number {
+  return beganMs === undefined ? 0 : (checkedFrom ?? length + 1)
 }
 
 /** A signal, a date or a child has decided its outcome. */

@@ -2,7 +2,7 @@
 import { sizeOf } from '@synod/actors'
 import { assert, type Json } from '@synod/runtime/protocol'
 import type { Failed, SagaEffects } from '../sagas/events.ts'
-import { isTerminal, type Journal, type Signal, type StepRecord } from '../sagas/journal.ts'
+import { isTerminal, type Journal, type SagaFailure, type Signal, type StepRecord } from '../sagas/journal.ts'
 import {
   beginAttempt,
   clearErrors,
@@ -15,11 +15,13 @@ import {
   park,
   recordStack,
 } from '../sagas/step-transitions.ts'
+import { cancellationId } from './operation-ids.ts'
 import {
   type Action,
   type Advance,
   bodyName,
   type ChildEnded,
+  checkedFromOf,
   isCompleted,
   isDroppable,
   isExhausted,
@@ -27,6 +29,7 @@ import {
   nextDateMs,
   type Operation,
   type Release,
+  type RestartRecord,
   restartConflict,
   type WorkflowState,
   workflowLimits,
@@ -42,11 +45,51 @@ export function bodyOf({ steps }: Journal): StepRecord {
   return steps[0] as StepRecord
 }
 
+export function restartRecordOf({ workflow, restarts }: Journal): RestartRecord | undefined {
+  return workflow?.restart?.restarts === restarts ? workflow?.restart : undefined
+}
+
+/** Whether a cancellation is waiting for the open operations to end, before it reaches the function. */
+export function isCancelling({ workflow, failure }: Journal): boolean {
+  return failure === null && workflow?.cancellation !== undefined && !workflow.cancellation.isDelivered
+}
+
+/** Whether the open operations must end, and no others may start. */
+export function isStopping(journal: Journal): boolean {
+  return journal.failure !== null || isCancelling(journal)
+}
+
+/** Whether a cancellation or deadline must pass through the function (WF20). One that never ran has nothing to clean up. */
+export function unwindsOnCancel(journal: Journal): journal is WorkflowJournal {
+  return isWorkflow(journal) && bodyOf(journal).unwindOnCancel === true && journal.workflow.sequence > 0
+}
+
+/** A repeated cancellation does not apply, so that a retried request cannot interrupt the cleanup. */
+export function requestCancellation(journal: WorkflowJournal, cancellation: SagaFailure): boolean {
+  if (journal.workflow.cancellation !== undefined) return false
+  journal.workflow.cancellation = cancellation
+  conclude(bodyOf(journal), 'pending')
+  return true
+}
+
+/** The signals with these names that the function has not seen. */
+export function countSignals({ signals = [], workflow }: WorkflowJournal, names: readonly string[]): number {
+  if (names.length === 0) return 0
+  const stored = [
+    ...signals.map(({ name }) => name),
+    ...workflow.open.flatMap(({ received }) => received ?? []),
+  ]
+  return stored.filter(name => names.includes(name)).length
+}
+
 /** [WF2] The caller has checked the fence. */
 export function onAdvance(journal: Journal, event: Advance, out: SagaEffects): boolean {
   if (!isWorkflow(journal) || journal.lease?.task.steps[0] !== bodyName) return false
   const { workflow } = journal
   if (event.sequence !== workflow.sequence || event.hasFailed !== (journal.failure !== null)) return false
+  if ((event.isCancelling ?? false) !== isCancelling(journal)) return false
+  if (event.signals && countSignals(journal, event.signals.names) !== event.signals.count) return false
+  workflow.checkedFrom = checkedFromOf(workflow)
   workflow.sequence += 1
   workflow.writer = journal.attempt
   workflow.beganMs ??= event.beganMs
@@ -76,6 +119,10 @@ export function applyAction(journal: WorkflowJournal, action: Action, nowMs: num
       workflow.length += 1
       workflow.bytes += action.bytes
       out.history?.append(action.entry)
+      if (action.entry.name === cancellationId && workflow.cancellation !== undefined) {
+        workflow.cancellation = { ...workflow.cancellation, isDelivered: true }
+        workflow.hasCancelledChildren = undefined
+      }
       onProgress(journal)
       break
     case 'emit': {
@@ -87,10 +134,24 @@ export function applyAction(journal: WorkflowJournal, action: Action, nowMs: num
     case 'drop':
       onDrop(journal)
       break
+    case 'withdraw':
+      onWithdraw(journal, operationNamed(workflow, action.name))
+      break
+    case 'stopOrdering':
+      workflow.restart &&= { ...workflow.restart, unorderedFrom: workflow.length }
+      break
+    case 'returned':
+      workflow.hasReturned = true
+      break
     case 'fail':
+      workflow.unhandled = action.unhandled
       recordStack(journal, action.error.stack)
       fail(journal, bodyOf(journal), 'rejected', action.error.message)
-      journal.failure = { step: action.step, message: action.error.message, cause: 'rejected' }
+      journal.failure = {
+        step: action.step,
+        message: (workflow.cancellation ?? action.error).message,
+        cause: workflow.cancellation?.cause ?? 'rejected',
+      }
       break
     case 'cancelledChildren':
       workflow.hasCancelledChildren = true
@@ -103,7 +164,26 @@ export function applyAction(journal: WorkflowJournal, action: Action, nowMs: num
 function onOpen(journal: WorkflowJournal, operation: Operation, nowMs: number, out: SagaEffects): void {
   if (operation.queue !== undefined) enqueue(journal, operation, out)
   if (operation.kind !== 'call') beginAttempt(operation, nowMs)
+  // New code may continue where the earlier code returned.
+  if (operation.kind !== 'child') journal.workflow.hasReturned &&= undefined
   journal.workflow.open.push(operation)
+  takeSignal(journal, operation)
+}
+
+/** The other receives return their signals too, and take them again, so that the order of the signals holds (WF8). */
+function onWithdraw(journal: WorkflowJournal, operation: Operation): void {
+  const { workflow } = journal
+  const holders = workflow.open.filter(
+    ({ received }) => received !== undefined && received === operation.received,
+  )
+  returnSignals(journal, holders)
+  workflow.open = workflow.open.filter(one => one !== operation)
+  for (const one of holders) Object.assign(one, { state: 'waiting', received: undefined, result: undefined })
+  for (const one of [...holders, ...workflow.open])
+    if (one !== operation && !isCompleted(one)) takeSignal(journal, one)
+}
+
+function takeSignal(journal: WorkflowJournal, operation: Operation): void {
   const signal = journal.signals?.find(({ name }) => operation.accepts?.includes(name))
   if (signal === undefined) return
   journal.signals = journal.signals?.filter(one => one !== signal)
@@ -123,11 +203,15 @@ function onAttemptFailed(journal: WorkflowJournal, failed: Failed, nowMs: number
 /** [WF8] A signal that the function has not seen returns to the inbox. */
 function onDrop(journal: WorkflowJournal): void {
   const { workflow } = journal
-  const returned = workflow.open.flatMap(({ received, result }) =>
+  returnSignals(journal, workflow.open)
+  workflow.open = workflow.open.filter(one => !isDroppable(one))
+}
+
+function returnSignals(journal: WorkflowJournal, operations: readonly Operation[]): void {
+  const returned = operations.flatMap(({ received, result }) =>
     received === undefined ? [] : { name: received, digest: '', value: result },
   )
   if (returned.length > 0) journal.signals = [...returned, ...(journal.signals ?? [])]
-  workflow.open = workflow.open.filter(one => !isDroppable(one))
 }
 
 function onRelease(journal: WorkflowJournal, action: Release, out: SagaEffects): void {
@@ -169,6 +253,8 @@ function onRelease(journal: WorkflowJournal, action: Release, out: SagaEffects):
       epoch: workflow.epoch + 1,
       beganMs: undefined,
       abandoned: undefined,
+      restart: undefined,
+      hasReturned: undefined,
     })
     out.history?.clear()
     if (workflow.stream !== undefined && workflow.stream.bytes > workflowLimits.streamBytes / 2) {
@@ -246,6 +332,7 @@ export function onDates(journal: Journal, out: SagaEffects): boolean {
 export function onWorkflowSignal(journal: Journal, signal: Signal, out: SagaEffects): boolean {
   if (!isWorkflow(journal) || journal.failure !== null || isTerminal(journal)) return false
   const { workflow } = journal
+  if (workflow.hasReturned || isCancelling(journal)) return false
   const operation = workflow.open.find(one => !isCompleted(one) && one.accepts?.includes(signal.name))
   if (operation === undefined) journal.signals = [...(journal.signals ?? []), signal]
   else {

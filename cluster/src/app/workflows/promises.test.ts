@@ -1,0 +1,220 @@
+import { expect, test, vi } from 'vitest'
+import { type WorkflowContext, workflow } from '../index.ts'
+import { workflowLimits } from '../model/workflows/state.ts'
+import {
+  aborted,
+  book,
+  decline,
+  flow,
+  flows,
+  loseResponse,
+  overrideLimits,
+  range,
+  withCluster,
+} from './workflows.fixture.ts'
+
+type Program = (ctx: WorkflowContext) => Promise<unknown>
+
+test.each<[string, Program]>([
+  ['a race', ctx => Promise.race([ctx.receive('event'), ctx.sleep(10)])],
+  ['Promise.any', ctx => Promise.any([ctx.sleep(10), ctx.receive('event')])],
+  [
+    'a race against a helper',
+    ctx => Promise.race([(async () => await ctx.sleep(10))(), ctx.receive('event')]),
+  ],
+  ['a race that is already decided', ctx => Promise.race([1, ctx.receive('event')])],
+  [
+    'a race, with a mapping',
+    ctx => Promise.race([ctx.receive('event').then(value => ({ value })), ctx.sleep(10)]),
+  ],
+  [
+    'a nested race',
+    ctx => Promise.race([Promise.all([ctx.receive('event'), ctx.receive('event')]), ctx.sleep(10)]),
+  ],
+])('[WF18] a receive that loses %s takes no signal', (_, race) =>
+  withCluster(async cluster => {
+    cluster.deploy(
+      flow(async ctx => {
+        await race(ctx)
+        await ctx.receive('go')
+        return ctx.receive('event')
+      }),
+    )
+    await cluster.start()
+    await cluster.until(async () => (await cluster.status())?.waitingFor?.includes('go#1'))
+    for (const name of ['event', 'go']) await cluster.signal(name, name)
+    expect(await cluster.run()).toBe('event')
+  }),
+)
+
+test('[WF18] a race between stored signals loses none, and keeps their order', () =>
+  withCluster(async cluster => {
+    cluster.deploy(
+      flow(async ctx => {
+        const values: unknown[] = []
+        for (const _ of range(4)) values.push(await Promise.race([ctx.receive('a'), ctx.receive('b')]))
+        return values
+      }),
+    )
+    for (const value of ['a1', 'b1', 'b2', 'a2']) await cluster.signal(value.charAt(0), value)
+    expect(await cluster.run()).toEqual(['a1', 'a2', 'b1', 'b2'])
+  }))
+
+test.each<[string, Program]>([
+  [
+    'awaited again',
+    async ctx => {
+      const stop = ctx.receive('stop')
+      await Promise.race([stop, ctx.sleep(10)])
+      await ctx.sleep(10)
+      await stop
+    },
+  ],
+  [
+    'polled',
+    async ctx => {
+      const stop = ctx.receive('stop')
+      while (!(await Promise.race([stop, false]))) await ctx.sleep(200)
+    },
+  ],
+  [
+    'handled by a callback',
+    async ctx => {
+      const stops: unknown[] = []
+      await Promise.race([ctx.receive('stop').then(value => stops.push(value)), ctx.sleep(10)])
+      while (stops.length === 0) await ctx.sleep(200)
+    },
+  ],
+  [
+    'raced until its timeout',
+    async ctx => {
+      const timeout = ctx.receive('never', { timeoutMs: 1_000 }).then(() => true)
+      while (!(await Promise.race([timeout, ctx.sleep(200)]))) await ctx.sleep(10)
+    },
+  ],
+])('[WF18] a losing receive still ends if it is %s', (_, program) =>
+  withCluster(async cluster => {
+    cluster.deploy(flow(program))
+    await cluster.start()
+    await cluster.sleep(800)
+    expect(await cluster.signal('stop')).toBe('accepted')
+    await cluster.settles('completed')
+  }),
+)
+
+test.each<[string, Program]>([
+  ['its timeout', ctx => ctx.receive('event', { timeoutMs: 300 })],
+  ['a sleep', ctx => Promise.race([ctx.receive('event'), ctx.sleep(300)])],
+])('[WF8] a signal is received or late if %s ends the run at that moment', (_, program) =>
+  withCluster(async cluster => {
+    cluster.deploy(flow(program))
+    const outcomes = range(30).map(async n => {
+      const key = `k${n}`
+      await cluster.start(key)
+      await cluster.sleep(250 + (n * n) / 3)
+      return `${await cluster.signal('event', true, { key })} ${await cluster.run(key)}`
+    })
+    expect(new Set(await Promise.all(outcomes))).toEqual(new Set(['accepted true', 'late undefined']))
+  }),
+)
+
+test('[WF7, WF8] a stop signal overtakes a fan-out, and a further one is late', () => {
+  overrideLimits(workflowLimits, { openOperations: 3 })
+  return withCluster(async cluster => {
+    cluster.deploy(
+      flow(ctx =>
+        Promise.race([
+          Promise.all(
+            range(9).map(() => ctx.step('work', step => aborted(step).finally(() => cluster.sleep(1_000)))),
+          ),
+          ctx.receive('stop'),
+        ]),
+      ),
+    )
+    await cluster.start()
+    await cluster.signal('stop', 'stopped')
+    await cluster.sleep(500)
+    expect([await cluster.signal('stop'), await cluster.run()]).toEqual(['late', 'stopped'])
+  })
+})
+
+test.each([TypeError, Error])('[WF19] an error in a background loop is reported (%o)', Kind =>
+  withCluster(async cluster => {
+    const version = (isBroken: boolean) =>
+      flow(async ctx => {
+        void (async () => {
+          for (await 1; await ctx.receive('move'); ) if (isBroken) throw new Kind('no address')
+        })()
+        await ctx.receive('ship')
+      })
+    cluster.deploy(version(true))
+    await cluster.signal('move')
+    await cluster.start()
+    await cluster.settles(Kind === TypeError ? 'parked' : 'waiting')
+    expect(cluster.logs.join()).toMatch(/background task.*no address/)
+    cluster.deploy(version(false))
+    await cluster.signal('ship')
+    await cluster.settles('completed')
+  }),
+)
+
+test.each([
+  ['succeeds', () => 'ticket', false, [['ticket', 'flows/a/primary#1']]],
+  ['is rejected', decline, false, []],
+  ['is in doubt', loseResponse, true, [[undefined, 'flows/a/primary#1']]],
+])(
+  '[WF21] the loser of a race is compensated before the run completes, if it %s',
+  (_, outcome, byKey, calls) =>
+    withCluster(async cluster => {
+      const undo = vi.fn()
+      cluster.deploy(
+        flow(async ctx => {
+          const primary = ctx.step('primary', () => cluster.sleep(500).then<unknown>(outcome), {
+            undo,
+            maxAttempts: 1,
+            undoOptions: { byKey },
+          })
+          await Promise.race([primary, ctx.sleep(10)])
+          void ctx.undo(primary)
+          return 'fallback'
+        }),
+      )
+      expect(await cluster.run()).toBe('fallback')
+      expect(undo.mock.calls.map(([result, { key }]) => [result, key])).toEqual(calls)
+    }),
+)
+
+test('[WF21] a failure does not repeat the compensation, and a restart repeats it with its operation', () =>
+  withCluster(async cluster => {
+    const finish = vi.fn().mockImplementationOnce(decline)
+    cluster.deploy(
+      flow(async ctx => {
+        const held = book(ctx, 'x')
+        await Promise.all([ctx.undo(held), ctx.undo(held)])
+        await ctx.step('finish', finish)
+      }),
+    )
+    await cluster.start()
+    await cluster.settles('compensated')
+    await cluster.app.sagas.restart(flows, 'a')
+    await cluster.settles('completed')
+    expect(await cluster.ledger()).toEqual(['x', '-x', 'x', '-x'])
+  }))
+
+test('[WF4, WF9] a parent signals its child, and a transaction reads the time', () =>
+  withCluster(async cluster => {
+    const Child = workflow({ type: 'children', run: ctx => ctx.receive('go') })
+    cluster.deploy(
+      flow(async ctx => {
+        const child = ctx.child('child', Child, {}, { id: 'one' })
+        await child.signal('go', 7)
+        return [
+          await child,
+          await child.signal('go').catch(String),
+          ctx.now() === (await ctx.transaction('stamp', () => ctx.now())),
+        ]
+      }),
+      Child,
+    )
+    expect(await cluster.run()).toEqual([7, expect.stringContaining('late'), true])
+  }))
