@@ -4,9 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Application, Impossible, simulate } from 'synod'
 import { afterEach, expect, test, vi } from 'vitest'
 import { api } from './mock-api.ts'
-import { AddLine, Crawl, Delivery, Poll, publish, Quote, Report, Survey } from './patterns.ts'
+import { AddLine, Booking, Build, Crawl, Delivery, Poll, publish, Report, Survey } from './patterns.ts'
 
-const sagas = [AddLine, Crawl, Delivery, Poll, Quote, Report, Survey]
+const sagas = [AddLine, Booking, Build, Crawl, Delivery, Poll, Report, Survey]
 const read = (path: string) => readFileSync(new URL(path, import.meta.url), 'utf8')
 const simulated = (program: (app: Application) => Promise<void>) => () =>
   simulate({ actors: [], sagas, faults: false }, program)
@@ -52,14 +52,22 @@ test(
 )
 
 test(
-  'a race falls back if the primary fails or is slow, and aborts the loser',
+  'a race falls back if the primary fails or is slow, and cancels a slow booking',
   simulated(async app => {
-    expect(await app.run(Quote, 'fast', { item: 'a' })).toBe('primary/a')
+    expect(await app.run(Booking, 'fast', { room: 'a' })).toBe('primary/a')
     const get = vi.spyOn(api, 'get').mockRejectedValueOnce(new Impossible('sold out'))
-    expect(await app.run(Quote, 'failing', { item: 'a' })).toBe('fallback/a')
-    get.mockClear().mockImplementationOnce((path, { signal }) => sleep(60_000, path, { signal }))
-    expect(await app.run(Quote, 'slow', { item: 'a' })).toBe('fallback/a')
-    expect(get.mock.settledResults.map(({ type }) => type)).toEqual(['rejected', 'fulfilled'])
+    expect(await app.run(Booking, 'failing', { room: 'b' })).toBe('fallback/b')
+    get.mockImplementationOnce((path, { signal }) => sleep(8_000, path, { signal }))
+    expect(await app.run(Booking, 'slow', { room: 'c' })).toBe('fallback/c')
+    expect([...api.values]).toEqual([['primary/c', 'cancelled']])
+  }),
+)
+
+test(
+  'a build deletes its machine at its deadline',
+  simulated(async app => {
+    await expect(app.run(Build, 'b', {}, { withinMs: 3_000 })).rejects.toThrow('did not end in time')
+    expect(api.values.get('machines/b')).toBe('deleted')
   }),
 )
 

@@ -5,7 +5,7 @@ import { api } from './mock-api.ts'
 export const Crawl = workflow({
   type: 'crawls',
   run: (ctx, { pages }: { pages: string[] }) =>
-    Promise.all(pages.map(page => ctx.step('fetch', step => api.get(page, step)))),
+    Promise.all(pages.map(page => ctx.step('fetch', step => api.get(page, step), { id: page }))),
 })
 
 export const Survey = workflow({
@@ -27,12 +27,31 @@ export const Poll = workflow({
   },
 })
 
-export const Quote = workflow({
-  type: 'quotes',
-  async run(ctx, { item }: { item: string }) {
-    const primary = ctx.step('primary', step => api.get(`primary/${item}`, step))
-    const quote = await Promise.race([primary, ctx.sleep(5_000)]).catch(() => undefined)
-    return quote ?? ctx.step('fallback', step => api.get(`fallback/${item}`, step))
+export const Booking = workflow({
+  type: 'bookings',
+  async run(ctx, { room }: { room: string }) {
+    const book = (hotel: string) =>
+      ctx.step(hotel, step => api.get(`${hotel}/${room}`, step), {
+        undo: (booking, step) => api.put(booking, 'cancelled', step),
+      })
+    const primary = book('primary')
+    const booking = await Promise.race([primary, ctx.sleep(5_000)]).catch(() => undefined)
+    if (booking) return booking
+    const [fallback] = await Promise.all([book('fallback'), ctx.undo(primary)])
+    return fallback
+  },
+})
+
+export const Build = workflow({
+  type: 'builds',
+  unwindOnCancel: true,
+  async run(ctx) {
+    try {
+      await ctx.step('create', step => api.put(`machines/${ctx.key}`, 'running', step))
+      return await ctx.receive('built')
+    } finally {
+      await ctx.step('delete', step => api.put(`machines/${ctx.key}`, 'deleted', step))
+    }
   },
 })
 

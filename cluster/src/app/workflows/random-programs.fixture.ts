@@ -7,7 +7,7 @@ export interface Leaf {
   readonly type: 'step' | 'transaction' | 'receive' | 'sleep'
   readonly name: string
   readonly hasUndo: boolean
-  /** For each execution: how long a call takes, and how it fails. */
+  /** How long a call takes, and how it fails. Each execution and each item of a fan-out selects another one. */
   readonly fates: readonly { readonly ms: number; readonly fault: 'none' | 'rejected' | 'lost' }[]
 }
 export type Node =
@@ -34,7 +34,7 @@ const leaves: fc.Arbitrary<Leaf> = fc.record({
       ms: fc.constantFrom(1, 40, 120, 300),
       fault: fc.constantFrom('none', 'none', 'none', 'rejected', 'lost'),
     }),
-    faulty,
+    { minLength: 11, maxLength: 11 },
   ),
 })
 
@@ -58,8 +58,16 @@ function nodes(depth: number): fc.Arbitrary<Node> {
   })
 }
 
+/** Like `items.map(…)`, the branches have the same code, and therefore the same names. */
+const fanOuts: fc.Arbitrary<Node> = fc
+  .oneof(
+    nodes(1),
+    fc.record({ type: fc.constantFrom('finally', 'rethrow'), parts: fc.tuple(leaves, leaves) }),
+  )
+  .map(item => ({ type: 'all', parts: [item, item, item] }))
+
 export const programs: fc.Arbitrary<Program> = fc.record({
-  root: nodes(2),
+  root: fc.oneof(nodes(2), fanOuts, fanOuts),
   cancels: fc.array(fc.constantFrom(null, null, null, null, null, null, 100, 300), faulty),
 })
 
@@ -95,7 +103,8 @@ export function interpreter(
     if (leaf.type === 'receive')
       return await ctx.receive(nameOf('go', path), { timeoutMs: 200, ...idOf(path) })
     const call = async ({ key }: { key: string }): Promise<string> => {
-      const { ms = 1, fault = 'none' } = leaf.fates[world.execution] ?? {}
+      const fate = leaf.fates[(3 * Number(path.slice(1)) + world.execution) % leaf.fates.length]
+      const { ms = 1, fault = 'none' } = (world.execution < faulty.maxLength && fate) || {}
       await sleep(ms)
       if (fault === 'rejected' && !world.calls.has(key)) throw new Impossible('rejected')
       const known = world.calls.get(key) ?? { path, isUndone: false }
@@ -139,7 +148,7 @@ export function interpreter(
         await part(0)
         return await part(1)
       case 'all':
-        return await Promise.all([0, 1].map(part))
+        return await Promise.all([...node.parts.keys()].map(part))
       case 'race':
         return await Promise.race([0, 1].map(part))
       case 'child':

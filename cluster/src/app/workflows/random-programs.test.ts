@@ -13,8 +13,8 @@ function ignoreRejection(error: unknown): false {
 
 /** A run counts as parked if it waits for a parked child. */
 async function stateOf(cluster: Cluster, key: string): Promise<string> {
-  const { state = '', steps = [], needsConfirmation, waitingFor } = (await cluster.status(key)) ?? {}
-  if (state === 'parked') expect(needsConfirmation, waitingFor).toBe(true)
+  const { state = '', steps = [], waitingFor } = (await cluster.status(key)) ?? {}
+  if (state === 'parked') expect(waitingFor).toContain('before the restart')
   for (const { child } of steps)
     if (child && (await stateOf(cluster, child.key)) === 'parked') return 'parked'
   return state
@@ -59,8 +59,8 @@ async function violationsOf(cluster: Cluster, run: string, world: World, state: 
 }
 
 test.for<Options & { maxParked: number }>([
-  { naming: 'repeated', unwindOnCancel: false, maxParked: 0.6 },
-  { naming: 'repeated', unwindOnCancel: true, maxParked: 0.6 },
+  { naming: 'repeated', unwindOnCancel: false, maxParked: 0.5 },
+  { naming: 'repeated', unwindOnCancel: true, maxParked: 0.5 },
   { naming: 'unique', unwindOnCancel: false, maxParked: 0.3 },
   { naming: 'ids', unwindOnCancel: true, maxParked: 0 },
 ])('[WF14, WF15, WF17, WF20] each effect happens once, or the run parks first: %o', async options => {
