@@ -39,6 +39,8 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/sagas/waits-simulated.test.ts',
   'cluster/src/app/timers/dates-simulated.test.ts',
   'cluster/src/app/simulation/step-faults.test.ts',
+  'cluster/src/app/simulation/background-errors.test.ts',
+  'cluster/src/app/timers/outbox.test.ts',
   'cluster/src/app/join/fence.test.ts',
   'cluster/src/app/join/single-founder.test.ts',
   'cluster/src/app/join/timelines.test.ts',

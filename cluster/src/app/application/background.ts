@@ -26,12 +26,14 @@ import { queueActor, queueType } from '../model/queues/queue-actor.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 import { timerNames } from '../model/sagas/journal-format.ts'
 import { restoredSpan } from '../model/sagas/step-spans.ts'
+import { OutboxFull } from '../model/schedules/agenda.ts'
 import { dueTimers } from '../model/schedules/timers.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { QueueDispatcher } from '../queues/dispatcher.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
 import type { SagaEngine } from '../sagas/engine.ts'
 import type { Store } from '../store/store.ts'
+import { isCodeError } from '../timers/code-errors.ts'
 import { MemberWorkers } from '../timers/member-workers.ts'
 import { drainOutbox, type OutboxPorts } from '../timers/outbox.ts'
 import { TimerScheduler } from '../timers/timer-scheduler.ts'
@@ -53,6 +55,8 @@ export interface BackgroundPorts {
   readonly queues: QueueStore
   readonly erasure: Omit<ErasurePorts, 'call'>
   readonly log: Log
+  /** [AP141] Receives the timer failures that the application's code has caused. */
+  readonly onTimerError?: ((type: string, key: string, failure: TimerFailure) => void) | undefined
   /** Whether this process runs saga steps. */
   readonly isWorker: boolean
   /** Resolves to the deadline of a call that begins now. */
@@ -276,7 +280,7 @@ export class BackgroundWork {
 
   /** `offered`: the row, in a client. */
   async #fire(row: string, offered?: Row): Promise<TimerFailure | undefined> {
-    const { groups, registry, engine, calls, actorCalls, once, log, transact } = this.#ports
+    const { groups, registry, engine, calls, actorCalls, once, log, transact, onTimerError } = this.#ports
     const { type = '', key = '' } = actorIn(row) ?? {}
     if (await engine.onTimer({ type, key }, offered)) return undefined
     const actor = type === onceType ? once : type === queueType ? queueActor : registry.actors.get(type)
@@ -296,7 +300,15 @@ export class BackgroundWork {
     }
     const ports = { sagas: registry.sagas, log, transaction }
     const failure = stored?.outbox && (await drainOutbox(ports, actor, key, stored.outbox))
+    if (failure !== undefined && isCodeError(failure.error)) onTimerError?.(type, key, failure)
     if (stored?.outbox !== undefined && dueTimers(stored, now).length === 0) return failure
-    return (await calls.runTimer(`${type} timer`, key, fire)) ?? failure
+    const thrown = await calls.runTimer(`${type} timer`, key, fire).catch((error: unknown) => {
+      if (isCodeError(error)) onTimerError?.(type, key, { timer: dueTimers(stored, now).join(', '), error })
+      throw error
+    })
+    // [WT25] A timer that waits for the outbox stays due, and needs no backoff.
+    if (thrown === undefined || thrown.error instanceof OutboxFull) return failure
+    onTimerError?.(type, key, thrown)
+    return thrown
   }
 }

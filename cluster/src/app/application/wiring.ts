@@ -58,7 +58,7 @@ import { type Update, type WatchOptions, watch, watchGroups } from '../watch/wat
 import { Histories } from '../workflows/histories.ts'
 import { type PlannerPorts, WorkflowPlanner } from '../workflows/planner.ts'
 import { ReplayCache } from '../workflows/replay-cache.ts'
-import { BackgroundWork } from './background.ts'
+import { type BackgroundPorts, BackgroundWork } from './background.ts'
 
 export interface ApplicationPorts extends WorkerOptions {
   /** [WF4] */
@@ -93,6 +93,7 @@ export interface ApplicationPorts extends WorkerOptions {
   readonly spanAttributes?: Attributes | undefined
   /** Writes to the log of the process. */
   readonly logger?: Log | undefined
+  readonly onTimerError?: BackgroundPorts['onTimerError']
   /** Shows a warning to the developer; by default it is logged. */
   readonly warn?: ((code: string, message: string) => void) | undefined
   /** A reloaded definition has replaced another one on its first use. */
@@ -284,6 +285,7 @@ export class Wiring {
       once: this.once,
       queues: this.queues,
       erasure: this.erasure,
+      onTimerError: ports.onTimerError,
       log,
       isWorker,
       begin: () => this.#begin(),

@@ -20,11 +20,13 @@ import { keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Row, StoredActor } from '../model/actors/row.ts'
 import { countersOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import { type Caller, callerOf, dueSecond, shareTransactionId } from '../model/environment.ts'
+import { OutboxFull } from '../model/schedules/agenda.ts'
 import { splitOrReject } from '../store/commit-batcher.ts'
 import type { Store } from '../store/store.ts'
 import { KnownBacklogs } from './backlog-wait.ts'
 import type { DropRecorder } from './dropped-runs.ts'
 import { LargeStateQueues, StateReservation } from './large-states.ts'
+import { OutboxWait } from './outbox-wait.ts'
 import { type CacheEntry, RowCache } from './row-cache.ts'
 import { BacklogGate } from './timer-backlog.ts'
 import { commitOperations, counterClaims } from './validated-reads.ts'
@@ -32,6 +34,7 @@ import { commitOperations, counterClaims } from './validated-reads.ts'
 interface Call {
   readonly method: Method | undefined
   readonly caller: Caller
+  readonly startMs: number
   /** [CX1] The method runs in this context. What the calls of a batch share runs in none. */
   readonly context: AsyncContext
   readonly resolve: (value: unknown) => void
@@ -42,6 +45,8 @@ interface Call {
 interface ActorQueue {
   readonly entry: CacheEntry
   readonly waiting: Call[]
+  /** [WT25] A call that waits for the outbox, and the later calls of its batch. */
+  readonly deferred: Call[]
   /** A rejected batch runs again in parts. A waiting call must not overtake any of them. */
   isSplitting: boolean
 }
@@ -106,8 +111,10 @@ export class ActorCalls {
       if (entry.actor !== actor) entry.known = undefined
       entry.actor = actor
       const waiting = this.#waiting.get(entry) ?? []
-      waiting.push({ method, caller, context: currentContext(), resolve, reject })
-      if (!entry.isBusy) void inEmptyContext(() => this.#drain({ entry, waiting, isSplitting: false }, key))
+      const startMs = this.#store.environment.nowMs()
+      waiting.push({ method, caller, startMs, context: currentContext(), resolve, reject })
+      if (!entry.isBusy)
+        void inEmptyContext(() => this.#drain({ entry, waiting, deferred: [], isSplitting: false }, key))
     })
   }
 
@@ -145,6 +152,14 @@ export class ActorCalls {
     for (let first = waiting[0]; first !== undefined; first = waiting[0]) {
       await this.#serve(queue, entry.actor, key, takeCalls(waiting, first.caller, maxBatchCalls, true))
       queue.isSplitting = false
+      if (queue.deferred.length === 0) {
+        entry.outboxWait?.resetBackoff()
+        continue
+      }
+      waiting.unshift(...queue.deferred.splice(0))
+      // The scheduler drains the outbox, so it must not wait behind these calls. Their attempts fire the due timers.
+      release(undefined, [], waiting)
+      await entry.outboxWait?.pause()
     }
     this.#waiting.delete(entry)
     entry.isBusy = false
@@ -258,7 +273,7 @@ export class ActorCalls {
       rowKey(actor.type, key),
       stored.row,
       shared => new Draft(actor, key, stored, entry.group.now, entry.group.unique, timerSpan, shared),
-      opened => calls.map(call => runMethod(opened, call)),
+      opened => this.#runMethods(batch, opened),
     )
     const isChecked = draft.isChanged && !draft.isDoubtful
     // No commit would detect that these results are stale.
@@ -278,6 +293,28 @@ export class ActorCalls {
     const repeated =
       calls[0]?.method === undefined ? this.#retryIfLarger(batch, prefetched, operations) : undefined
     return repeated ?? { result: { draft, settlers }, operations }
+  }
+
+  /** Returns the functions that settle or defer the calls after the commit. */
+  #runMethods({ queue: { deferred }, entry, calls }: Batch, draft: Draft): (() => void)[] {
+    let isBlocked = deferred.length > 0
+    return calls.map(call => {
+      if (isBlocked && call.method !== undefined) return () => deferred.push(call)
+      try {
+        const result = runMethod(draft, call)
+        return () => call.resolve(result)
+      } catch (error) {
+        if (error instanceof OutboxFull) {
+          entry.outboxWait ??= new OutboxWait(this.#store.environment)
+          isBlocked = entry.outboxWait.shouldWait(
+            draft.scheduled?.outbox ?? [],
+            call.startMs,
+            call.caller.dueAt,
+          )
+        }
+        return isBlocked ? () => deferred.push(call) : () => call.reject(error)
+      }
+    })
   }
 
   /** [CQ5] Undefined if the batch may hold the value now. With claims it always may, because others wait for it. */
@@ -331,15 +368,7 @@ function release(method: Method | undefined, calls: readonly Call[], waiting: Ca
   }
 }
 
-/** Returns the function that settles the call after the commit. */
-function runMethod(draft: Draft, { method, caller, context, resolve, reject }: Call): () => void {
-  try {
-    const result =
-      method === undefined
-        ? draft.timerFailure
-        : context.runInAsyncScope(() => inSpan(caller.spans?.[0], () => draft.run(method, caller.spans?.[0])))
-    return () => resolve(result)
-  } catch (error) {
-    return () => reject(error)
-  }
+function runMethod(draft: Draft, { method, caller, context }: Call): unknown {
+  if (method === undefined) return draft.timerFailure
+  return context.runInAsyncScope(() => inSpan(caller.spans?.[0], () => draft.run(method, caller.spans?.[0])))
 }

@@ -1,4 +1,5 @@
 /** The rows that this process has recently committed, so that the next call needs no read. They may be stale. */
+
 import { heapSizeOf } from '@synod/actors'
 import { KeyClaimPolicy } from '../../client/claim-policy.ts'
 import type { Found } from '../../client/optimistic-retry.ts'
@@ -7,9 +8,12 @@ import type { Actor } from '../model/actors/definition.ts'
 import type { Draft } from '../model/actors/draft.ts'
 import type { StoredActor } from '../model/actors/row.ts'
 import { countersOf } from '../model/actors/stored-actor.ts'
+import type { OutboxWait } from './outbox-wait.ts'
 import { PinnedRows } from './pinned-rows.ts'
 
 export interface CacheEntry {
+  /** [WT25] Set once a call has met a full outbox. */
+  outboxWait?: OutboxWait
   /** The definition of the latest call. A hot reload replaces it. */
   actor: Actor
   readonly group: Group

@@ -4,11 +4,13 @@ import { Refused, Unavailable } from '../../client/errors.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import { awaitBacklog, type Draft, type Method } from '../model/actors/draft.ts'
 import type { Caller, Environment } from '../model/environment.ts'
+import { OutboxFull } from '../model/schedules/agenda.ts'
 import type { Backlog } from '../model/schedules/backlog.ts'
 import type { SharedPass } from '../model/schedules/timer-pass.ts'
 import type { Scheduled } from '../model/schedules/timers.ts'
 import type { ActorCalls } from './actor-calls.ts'
 import { hasWaitedEnough, type KnownBacklogs } from './backlog-wait.ts'
+import { OutboxWait } from './outbox-wait.ts'
 import { overtake, runIfCancelling } from './overtaking.ts'
 
 const pauseMs = { first: 10, max: 200 } as const
@@ -133,6 +135,9 @@ export class TransactionBacklogs {
   #held: HeldDraft[] = []
   /** The backlogs that the transaction has waited for, by row. Most transactions meet none. */
   #awaited: Map<string, Backlog | 'refused'> | undefined
+  #outboxWait: OutboxWait | undefined
+  /** [WT25] Set if the current attempt must wait for an outbox. */
+  #outboxFull: OutboxFull | undefined
 
   constructor(actorCalls: Pick<ActorCalls, 'call' | 'backlogs'>, clock: Clock, caller: Caller) {
     this.#actorCalls = actorCalls
@@ -143,6 +148,7 @@ export class TransactionBacklogs {
 
   beginAttempt(): void {
     this.#held = []
+    this.#outboxFull = undefined
   }
 
   /** Throws if the attempt must not use the row. Methods must run on the draft through `run`. */
@@ -169,11 +175,11 @@ export class TransactionBacklogs {
   /** [WT23] On a draft that is held, only a method that cancels the backlog succeeds. */
   run(draft: Draft, method: Method, span: CallSpan | undefined): unknown {
     const held = this.#held.find(one => one.draft === draft)
-    if (held === undefined) return draft.run(method, span)
+    if (held === undefined) return this.#runMethod(draft, method, span)
     if (held.isAbandoned) throw backlogError(draft)
     const result = runIfCancelling(draft, held.backlog, (): CallResult<unknown> => {
       try {
-        return { value: draft.run(method, span) }
+        return { value: this.#runMethod(draft, method, span) }
       } catch (error) {
         return { error }
       }
@@ -181,6 +187,19 @@ export class TransactionBacklogs {
     if (result === undefined) this.#abandon(held)
     this.#held = this.#held.filter(one => one !== held)
     return resultOf(result)
+  }
+
+  #runMethod(draft: Draft, method: Method, span: CallSpan | undefined): unknown {
+    try {
+      return draft.run(method, span)
+    } catch (error) {
+      if (error instanceof OutboxFull && this.#outboxFull === undefined) {
+        this.#outboxWait ??= new OutboxWait(this.#clock)
+        if (this.#outboxWait.shouldWait(draft.initialOutbox ?? [], this.#startMs, this.#caller.dueAt))
+          this.#outboxFull = error
+      }
+      throw error
+    }
   }
 
   /** Throws if the draft is held. Call it before its state is used without a method. */
@@ -198,10 +217,12 @@ export class TransactionBacklogs {
   /** Throws the error of a held draft again, because the body may have caught it. */
   endAttempt(): void {
     if (this.#held[0] !== undefined) throw backlogError(this.#held[0].draft)
+    if (this.#outboxFull !== undefined) throw this.#outboxFull
   }
 
-  /** Resolves when the transaction can start again. Throws `error` unless a backlog has caused it. */
+  /** Resolves when the transaction can start again. Throws `error` unless a backlog or an outbox has caused it. */
   async catchUp(error: unknown): Promise<void> {
+    if (this.#outboxFull !== undefined && error === this.#outboxFull) return this.#outboxWait?.pause()
     const held = this.#held.splice(0)
     if (held.length === 0 || !(error instanceof Unavailable)) throw error
     const startedAt = this.#clock.nowMs()

@@ -7,6 +7,7 @@ import {
 } from '@synod/runtime/simulation'
 import type { App } from '../application/application.ts'
 import { AnyProcess } from './any-process.ts'
+import { type BackgroundError, BackgroundErrors } from './background-errors.ts'
 import { Caller } from './caller.ts'
 import { immortal, nodesFor, Process, type ProcessOptions } from './process.ts'
 import { Program } from './program.ts'
@@ -19,6 +20,8 @@ export interface ClusterOptions extends ProcessOptions {
   readonly recording: Recording | undefined
   readonly faults?: boolean | undefined
   readonly callers?: number | undefined
+  /** [AP141] Calling `fail` ends the run. */
+  readonly onBackgroundError?: (error: BackgroundError, fail: (reason: Error) => void) => void
 }
 
 /** What a user gives to `simulate`. With callers, the result is a list. */
@@ -32,7 +35,7 @@ const responseLossRate = 0.02
 
 /** Runs `program` under faults, and then `afterwards` without. Throws an error that names the seed. */
 export async function playSeed(
-  { seed, recording, callers, faults = true, ...options }: ClusterOptions,
+  { seed, recording, callers, faults = true, onBackgroundError, ...options }: ClusterOptions,
   { program, afterwards }: Programs,
 ): Promise<void> {
   const nodes = faults || options.replicas !== undefined ? nodesFor(options.replicas) : ['n1']
@@ -44,13 +47,19 @@ export async function playSeed(
     const asleepMs = () => storms.asleepMs
     const stepFaults =
       faults && options.sagas ? new StepFaults(options.sagas, user, sim.random.fork('steps')) : undefined
+    const errors =
+      onBackgroundError &&
+      new BackgroundErrors(options.sagas ?? [], faults, error => onBackgroundError(error, user.failed))
     const { clients } = options
     const ofMembers = clients === undefined ? options : { ...options, worker: false }
     // The steps of sagas see the world of the program, too.
     const processes = await within(user, async () =>
       sim.nodes.map(
         node =>
-          new Process({ sim, node, environment: environment.beside(node), asleepMs, stepFaults }, ofMembers),
+          new Process(
+            { sim, node, environment: environment.beside(node), asleepMs, stepFaults, errors },
+            ofMembers,
+          ),
       ),
     )
     let hasFaults = faults

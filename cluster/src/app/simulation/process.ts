@@ -26,6 +26,7 @@ import { idempotencyLimits } from '../model/idempotency/records.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { defineIndexes, listenerFor, type Replica, replicasOf } from '../replica/replicas.ts'
 import * as timerIndex from '../replica/timer-index.ts'
+import type { BackgroundErrors } from './background-errors.ts'
 import { SimulatedLink } from './client-link.ts'
 import { type Mortal, PausableCode, type StepFaults } from './step-faults.ts'
 
@@ -62,6 +63,7 @@ export interface ProcessPorts {
   /** The cluster's wall clock; by default the `Date` of the program (WT11). */
   readonly wallMs?: () => number
   readonly stepFaults?: StepFaults | undefined
+  readonly errors?: BackgroundErrors | undefined
 }
 
 export const immortal: Mortal = { hears: promise => promise, sending: send => send() }
@@ -114,6 +116,7 @@ export class Process {
   /** Starts the application that fires this process's timers, or replaces one that has ended. */
   startApplication(life: Mortal, code: Partial<ProcessOptions> = {}): Application {
     this.#application = new Application(this.#portsFor(life, true, code))
+    for (const group of this.#application.wiring.groups.all) this.#ports.errors?.follow(group)
     return this.#application
   }
 
@@ -164,12 +167,17 @@ export class Process {
   }
 
   #portsFor(life: Mortal, mayLead: boolean, code: Partial<ProcessOptions> = {}): ApplicationPorts {
-    const { sim, node, environment, asleepMs, stepFaults } = this.#ports
+    const { sim, node, environment, asleepMs, stepFaults, errors } = this.#ports
     const pausable = stepFaults && new PausableCode(stepFaults, life)
     const caller = pausable ?? life
     // A call goes on in another process if this one dies.
     const sessionNodes = [node, ...sim.nodes.filter(other => other !== node)]
     const sleep = (ms: number): Promise<void> => caller.hears(environment.sleep(Math.max(ms, asleepMs())))
+    const run = <T>(name: string, key: string, call: () => Promise<T>): Promise<T> => {
+      const outcome = pausable === undefined ? call() : pausable.run(name, key, call)
+      errors?.onCall(name, key, outcome)
+      return outcome
+    }
     return {
       verifiesReplay: true,
       ...this.#options,
@@ -196,7 +204,8 @@ export class Process {
         }
       }),
       mayLead,
-      log: pausable as Pick<CallLog, 'run'> | undefined as CallLog | undefined,
+      log: (pausable ?? errors) && ({ run } as Pick<CallLog, 'run'> as CallLog),
+      onTimerError: (...failure) => errors?.onTimerError(...failure),
       cluster: sim,
     }
   }

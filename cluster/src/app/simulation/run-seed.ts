@@ -7,17 +7,24 @@ import { Recording } from '@synod/runtime/simulation'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { clusterLine } from '../../config/command.ts'
 import { described } from '../../recording/described.ts'
-import { type Programs, playSeed } from './play-seed.ts'
+import { describeError, type ErrorPrinter } from './error-printer.ts'
+import { type ClusterOptions, type Programs, playSeed } from './play-seed.ts'
 import type { SimulateOptions } from './simulate.ts'
 
 export async function runSeed(
   seed: number,
-  { record, ...options }: SimulateOptions & { readonly callers?: number },
+  { record, failOnBackgroundErrors, ...options }: SimulateOptions & { readonly callers?: number },
   programs: Programs,
+  printer: ErrorPrinter,
 ): Promise<void> {
   const recording = record === undefined ? undefined : new Recording(messages, { describe: described })
+  const onBackgroundError: ClusterOptions['onBackgroundError'] = (error, fail) => {
+    if (failOnBackgroundErrors)
+      fail(withCode(new Error(describeError(seed, error)), 'SYNOD_SIMULATION_FAILED'))
+    else printer.print(seed, error)
+  }
   try {
-    await playSeed({ ...options, seed, recording }, programs)
+    await playSeed({ ...options, seed, recording, onBackgroundError }, programs)
   } catch (error) {
     const { message, cause = error } = error as Error
     recording?.note('simulation', 'broken promise', { error: message })

@@ -6,6 +6,7 @@ import { checkReplicas } from '../groups/layout.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { IdempotencyOptions } from '../model/idempotency/records.ts'
 import type { Saga } from '../model/sagas/definition.ts'
+import { ErrorPrinter } from './error-printer.ts'
 
 /** The options of `simulate`. */
 export interface SimulateOptions {
@@ -20,6 +21,11 @@ export interface SimulateOptions {
    * unless `replicas` is set, and its errors are thrown unchanged. Default: true.
    */
   readonly faults?: boolean
+  /**
+   * Whether the simulation fails when an error in your code parks a workflow or saga, or fails a timer. Otherwise the
+   * error is only printed. Injected faults do not count. Default: false.
+   */
+  readonly failOnBackgroundErrors?: boolean
   /** The number of runs, each with its own seed. Default: 100, or 1 without faults. */
   readonly seeds?: number
   /** The first seed; default 1. */
@@ -45,6 +51,7 @@ const checkOptionNames = warnOnUnknownOptions<SimulateOptions & { readonly calle
     actors: true,
     sagas: true,
     faults: true,
+    failOnBackgroundErrors: true,
     seeds: true,
     from: true,
     record: true,
@@ -107,6 +114,8 @@ export async function simulate(
   checkOptionNames(options)
   const { faults = true, seeds = faults === false ? 1 : 100, from = 1, callers = 1, clients = 1 } = options
   if (typeof faults !== 'boolean') throw usageError('faults must be true or false')
+  if (typeof (options.failOnBackgroundErrors ?? false) !== 'boolean')
+    throw usageError('failOnBackgroundErrors must be true or false')
   if (!(Number.isSafeInteger(seeds) && seeds >= 1)) throw rangeError('seeds: use 1 or more')
   if (!(Number.isSafeInteger(callers) && callers >= 1)) throw rangeError('callers: use 1 or more')
   if (!(Number.isSafeInteger(clients) && clients >= 1)) throw rangeError('clients: use 1 or more')
@@ -114,5 +123,6 @@ export async function simulate(
   // An application that serves does not load the simulator.
   const { runSeed } = await import('./run-seed.ts')
   const programs = { program, afterwards: afterwards as (app: App, result: unknown) => Promise<unknown> }
-  for (let seed = from; seed < from + seeds; seed++) await runSeed(seed, options, programs)
+  const printer = new ErrorPrinter()
+  for (let seed = from; seed < from + seeds; seed++) await runSeed(seed, options, programs, printer)
 }

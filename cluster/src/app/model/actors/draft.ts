@@ -79,6 +79,8 @@ export class Draft {
   /** Its key in the store. */
   readonly rowKey: string
   readonly key: string
+  /** [WT25] The outbox before any method has run. */
+  readonly initialOutbox: Scheduled['outbox']
   readonly #kept: StoredActor
   /** By the clock of the cluster. */
   readonly #now: () => ClusterTime
@@ -130,6 +132,7 @@ export class Draft {
     this.#before = this.#present(kept.row)
     this.#row = this.#before
     this.#failure = actor.isOutbox ? undefined : this.#fireDue(false, timerSpan)[0]
+    this.initialOutbox = this.#row?.outbox
   }
 
   #present(row: Row | undefined): Row | undefined {

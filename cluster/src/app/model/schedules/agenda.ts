@@ -29,6 +29,9 @@ export function isOutboxBusy(row: Scheduled | undefined): boolean {
   return (row?.outbox?.length ?? 0) >= outboxLimits.requests / 2
 }
 
+/** [WT25] Earlier requests occupy the capacity that this code needs, so it can succeed once they have started. */
+export class OutboxFull extends Unavailable {}
+
 export class Agenda {
   readonly #now: () => ClusterTime
   readonly #isInternal: boolean
@@ -36,6 +39,7 @@ export class Agenda {
   /** The run whose handler is running. */
   #firing: DateTimer | undefined
   #logicalMs: number | undefined
+  #ownRequests = 0
 
   /** `isInternal`: the timers are the library's own, and never catch up. */
   constructor(row: Scheduled | undefined, now: () => ClusterTime, isInternal = false) {
@@ -119,7 +123,8 @@ export class Agenda {
     const { outbox = [] } = this.#scheduled
     if (outbox.some(one => one.type === type && one.key === key && sameJson(one.args, args))) return
     if (outbox.length >= outboxLimits.requests) {
-      throw new Unavailable(
+      const Rejection = this.#ownRequests < outboxLimits.requests ? OutboxFull : Unavailable
+      throw new Rejection(
         `${outbox.length} sagas of this actor have not started yet; no changes were applied. Retry later, or use tx.run. ` +
           'If this persists, see node.log',
       )
@@ -128,6 +133,7 @@ export class Agenda {
     const trace = span && storedTraceOf(span)
     const request = { type, key, args, atMs, ...(trace && { trace }) }
     this.#scheduled = { ...this.#scheduled, outbox: [...outbox, request] }
+    this.#ownRequests += 1
   }
 
   /** Removes the oldest request for this saga and key, and returns it. */
