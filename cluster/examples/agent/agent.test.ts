@@ -9,7 +9,7 @@ const mails = new Set<string>()
 const tools = mockTools(key => mails.add(key))
 const Agent = agentWith(mockModel(100), tools)
 const Impatient = agentWith(mockModel(100), tools, 5_000)
-const options = { actors: [Budget], sagas: [Agent] }
+const options = { actors: [Budget], sagas: [Agent], failOnBackgroundErrors: true }
 const task = { tenant: 'acme', prompt: 'paxos' }
 
 async function retry<Result>(call: () => Promise<Result>): Promise<Result> {

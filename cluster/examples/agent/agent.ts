@@ -62,6 +62,7 @@ const Models = queue({ name: 'models', concurrency: 20, perKey: { concurrency: 2
 export function agentWith(model: Model, tools: Tools, approvalTimeoutMs: number = dayMs): AgentWorkflow {
   return workflow({
     type: 'agents',
+    unwindOnCancel: true,
     signals: { decision: Decision },
     async run(ctx, { tenant, prompt }: Task) {
       const messages: Message[] = [{ role: 'user', text: prompt }]

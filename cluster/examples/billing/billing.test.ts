@@ -58,7 +58,13 @@ async function openWithOrders(app: Application, amounts: Record<string, number>)
 }
 
 describe.each([{}, { replicas: 3, clients: 2 }])('%j', { timeout: 1_200_000 }, cluster => {
-  const options = { actors, sagas, seeds: Number(process.env.SEEDS ?? 12), ...cluster }
+  const options = {
+    actors,
+    sagas,
+    failOnBackgroundErrors: true,
+    seeds: Number(process.env.SEEDS ?? 12),
+    ...cluster,
+  }
 
   test('each payment is credited or refunded once', () =>
     simulate(

@@ -44,7 +44,7 @@ async function visit(app: Application, by: string): Promise<string[]> {
 
 test('no seat is sold twice, no money is lost, and every hold ends', { timeout: 300_000 }, () =>
   simulate(
-    { actors, seeds: 300 },
+    { actors, seeds: 300, failOnBackgroundErrors: true },
     app => Promise.all(customers.map(by => visit(app, by))),
     async (app, tickets) => {
       await sleep(holdMs + 30_000)

@@ -63,7 +63,7 @@ async function play({ customers, packets, couriers, seeds }: Evening) {
   })
   const ends = new Set<string>()
   await simulate(
-    { actors, sagas: [Placing], seeds, callers: customers },
+    { actors, sagas: [Placing], seeds, callers: customers, failOnBackgroundErrors: true },
     async (app, caller) => {
       if (caller === 0) {
         cards = new Cards()
