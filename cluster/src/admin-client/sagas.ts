@@ -176,7 +176,7 @@ async function post<Result>(
   found: FoundCluster,
   node: NodeAt,
   command: SagaCommandName | 'signal',
-  body: SagaId,
+  body: SagaCommandBody | SignalBody,
 ): Promise<Result> {
   const url = `${node.url}/admin/sagas/${command}`
   let status: number | undefined
@@ -193,6 +193,13 @@ async function post<Result>(
     return (await answerOf(response, url)) as Result
   } catch (error) {
     if (status === 404 || status === 409) throw new NotApplicable((error as Error).message)
+    // Earlier releases reject unknown fields, with the same problem type as for an invalid value.
+    const option = ['from', 'force'].find(name => Reflect.get(body, name) !== undefined)
+    if (status === 400 && option !== undefined && error instanceof Failure)
+      throw new Failure(
+        `${error.message}. No changes were applied. If ${node.id} runs a release before 0.5.0, upgrade it to use "${option}"`,
+        error.exitCode,
+      )
     if (status !== undefined && (isClientError(status) || status === 503)) throw error
     const message = `${(error as Error).message}; the command may have taken effect: check the status of the saga`
     throw new Failure(message, outcomeUnknownExitCode)

@@ -139,6 +139,7 @@ describe.each([
 test.each([
   ['restart orders', 'either a key'],
   ['restart orders 7 --since 1h', 'either a key'],
+  ['restart orders --since 1h --from bill', 'requires a key'],
   ['restart orders 7 --dry-run', 'requires a time range'],
   ['restart orders --since 1h --until 2h', 'earlier than'],
   ['list --state stuck --since 1h', 'cannot be used'],

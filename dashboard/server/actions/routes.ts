@@ -32,10 +32,16 @@ const orderSchema = z.strictObject({
   fault: z.looseObject({ kind: z.string(), node: z.string().optional() }).optional(),
 })
 
-const sagaSchema = z.strictObject({ type: z.string(), key: z.string(), reason: z.string().optional() })
-const signalSchema = sagaSchema
-  .omit({ reason: true })
-  .extend({ name: z.string(), value: z.custom<SignalBody['value']>().optional(), id: z.string().optional() })
+const sagaIdSchema = z.strictObject({ type: z.string(), key: z.string() })
+const sagaSchema = sagaIdSchema.extend({
+  reason: z.string().optional(),
+  from: z.array(z.string()).optional(),
+})
+const signalSchema = sagaIdSchema.extend({
+  name: z.string(),
+  value: z.custom<SignalBody['value']>().optional(),
+  id: z.string().optional(),
+})
 
 export function actionRoutes({ cluster, load, scenarios }: Sources): Hono {
   let orders = 0

@@ -64,11 +64,13 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
       }),
       status: id => forRun(id, 'read', () => unrecorded.status(id, id.key)),
       execute: (command, body) =>
-        forRun(body, 'write', () =>
-          command === 'cancel'
-            ? app.sagas.cancel(body, body.key, body.reason)
-            : app.sagas[command](body, body.key),
-        ),
+        forRun(body, 'write', () => {
+          const { key, reason, force, from } = body
+          if (command === 'cancel') return app.sagas.cancel(body, key, reason, { force })
+          return command === 'restart'
+            ? app.sagas.restart(body, key, { from })
+            : app.sagas[command](body, key)
+        }),
       runs: query => withHttpErrors('read', () => unrecorded.list(query)),
       history: ({ after, limit, ...id }) =>
         forRun(id, 'read', () => unrecorded.history(id, id.key, { after, limit })),

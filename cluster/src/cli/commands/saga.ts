@@ -18,6 +18,7 @@ import {
   applicableCommands,
   type HistoryPage,
   historyLimits,
+  isParkedInCleanup,
   listLimits,
   type RunQuery,
   type SagaCommandName,
@@ -46,18 +47,22 @@ const listStates = [...stateFilters, 'completed', 'compensated', 'failed', 'all'
 interface Options extends QueryCommandOptions, Pick<RunQuery, 'type' | 'since' | 'until' | 'after'> {
   readonly state?: (typeof listStates)[number]
   readonly limit: number
-  readonly from?: number
+  readonly force?: true
   readonly reason?: string
   readonly dryRun?: true
   readonly id?: string
 }
 /** `args`: all positional arguments, including the type and the key. */
-type Action = (options: Options, id: SagaId, args: readonly (string | undefined)[]) => Promise<void>
+type Action<Own = object> = (
+  options: Options & Own,
+  id: SagaId,
+  args: readonly (string | undefined)[],
+) => Promise<void>
 
 const summaries: Readonly<Record<SagaCommandName, string>> = {
   cancel: 'fail the saga, and compensate its steps',
   retry: 'run its parked or failing steps now',
-  skip: 'skip parked compensations that you have settled manually, or confirm a step after a restart',
+  skip: 'skip parked compensations that you have settled manually, or confirm that a restart may reuse the earlier result of a step',
   restart: 'run a failed saga again, or all that failed in a time range',
 }
 const signalTexts: Readonly<Record<SignalResult['outcome'], string>> = {
@@ -84,6 +89,7 @@ export const saga: CommandDefinition = {
     'saga retry orders order-7 --url 3001/_synod',
     'saga list --state failed --since 2h --url 3001/_synod',
     'saga restart orders --since 2h --dry-run --url 3001/_synod',
+    'saga restart orders order-7 --from reserve --url 3001/_synod',
     'saga signal orders order-7 approved true --url 3001/_synod',
     'saga queues --url 3001/_synod',
   ],
@@ -119,11 +125,26 @@ export const saga: CommandDefinition = {
       )
     for (const name of ['cancel', 'retry', 'skip'] as const) {
       const own = subcommand(command, `${name} <type> <key>`, summaries[name], async (options, id) => {
-        show(await commandSaga(await findCluster(options), name, { ...id, reason: options.reason }), options)
+        show(
+          await commandSaga(await findCluster(options), name, {
+            ...id,
+            reason: options.reason,
+            force: options.force,
+          }),
+          options,
+        )
       })
-      if (name === 'cancel') own.option('--reason <text>', 'recorded as the cause of the failure')
+      if (name === 'cancel')
+        own
+          .option('--reason <text>', 'recorded as the cause of the failure')
+          .option('--force', 'do not wait for the finally blocks of a workflow with unwindOnCancel')
     }
     subcommand(command, 'restart <type> [key]', summaries.restart, restart)
+      .option(
+        '--from <step>',
+        'also repeat this step, whose result was wrong; a name, or an ID such as poll#3 (repeatable)',
+        (step: string, earlier: readonly string[] = []) => [...earlier, step],
+      )
       .option(
         '--since <time>',
         'instead of a key: the runs that failed at or after this time, or within a duration such as 2h, except cancelled runs and children',
@@ -145,13 +166,13 @@ export const saga: CommandDefinition = {
   },
 }
 
-function subcommand(parent: Command, usage: string, summary: string, action: Action): Command {
+function subcommand<Own>(parent: Command, usage: string, summary: string, action: Action<Own>): Command {
   const command = parent.command(usage).description(summary).helpOption('-h, --help', 'show this help')
   whereOptions(command).option('--json', 'print JSON')
   return command.action(async () => {
     const [type = '', key = ''] = command.processedArgs as string[]
     try {
-      await action(command.opts<Options>(), { type, key }, command.processedArgs)
+      await action(command.opts<Options & Own>(), { type, key }, command.processedArgs)
     } catch (error) {
       throw error instanceof Failure ? new Failure(printable(error.message), error.exitCode) : error
     }
@@ -193,13 +214,19 @@ async function listUnfinished(
   if (!isComplete) throw new Failure(`the list is incomplete: ${warnings.join('; ')}`)
 }
 
-async function restart(options: Options, id: SagaId, [, key]: Parameters<Action>[2]): Promise<void> {
+async function restart(
+  options: Options & { readonly from?: readonly string[] },
+  id: SagaId,
+  [, key]: Parameters<Action>[2],
+): Promise<void> {
   const hasRange = (options.since ?? options.until) !== undefined
   if (hasRange === (key !== undefined))
     throw new Failure('give either a key, or a time range with --since or --until', exitCode.usage)
+  if (hasRange && options.from !== undefined)
+    throw new Failure('--from requires a key instead of a time range', exitCode.usage)
   if (hasRange) return restartRange(options, id.type)
   if (options.dryRun) throw new Failure('--dry-run requires a time range instead of a key', exitCode.usage)
-  show(await commandSaga(await findCluster(options), 'restart', id), options)
+  show(await commandSaga(await findCluster(options), 'restart', { ...id, from: options.from }), options)
 }
 
 /** Prints a line per run as it proceeds, also with `--json`, so an interrupted command leaves a record. */
@@ -252,7 +279,7 @@ function parseValue(text: string): Json {
   }
 }
 
-async function status(options: Options, id: SagaId): Promise<void> {
+async function status(options: Options & { readonly from?: number }, id: SagaId): Promise<void> {
   const found = await findCluster(options)
   const { node, saga: details } = await readSaga(found, id)
   if (details.workflow === undefined) return show(details, options)
@@ -279,14 +306,17 @@ function show(
   }
   if (stack !== undefined) print(`\nStack:\n${stackText(stack)}`)
   if (!steps.some(({ isParked }) => isParked)) return
-  for (const name of applicableCommands(details)) {
+  const remedies = applicableCommands(details).map((name): string[] => [summaries[name], name])
+  if (isParkedInCleanup(details))
+    remedies.push(['abandon its cleanup, and compensate its steps', 'cancel', '--force'])
+  for (const [summary, ...words] of remedies) {
     const line = clusterLine(
       'saga',
-      name,
+      ...words,
       ...sameCluster(options),
       ...(key.startsWith('-') ? ['--'] : []),
       type,
     )
-    print(`\nTo ${summaries[name]}:\n  ${line} ${shellWord(key)}`)
+    print(`\nTo ${summary}:\n  ${line} ${shellWord(key)}`)
   }
 }

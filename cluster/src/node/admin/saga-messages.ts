@@ -21,6 +21,10 @@ export interface SagaId {
 export interface SagaCommandBody extends SagaId {
   /** For `cancel` only. */
   readonly reason?: string | undefined
+  /** For `cancel` only: does not wait for the `finally` blocks of a workflow. */
+  readonly force?: boolean | undefined
+  /** For `restart` only: the steps that must run again. */
+  readonly from?: string | readonly string[] | undefined
 }
 
 export interface SignalBody extends SagaId {
@@ -186,6 +190,14 @@ export function byUrgency(one: SagaSummary, other: SagaSummary): number {
   )
 }
 
+/** [WF20] Whether a cancelled workflow has parked in its function. It has no compensation to skip yet. */
+export function isParkedInCleanup({
+  failure,
+  steps,
+}: Pick<SagaDetails, 'steps'> & { readonly failure?: object | undefined }): boolean {
+  return failure !== undefined && steps.some(({ kind, isParked }) => kind === 'workflow' && isParked)
+}
+
 /** The commands that can apply in this state. The journal has the final say. */
 export function applicableCommands({
   state,
@@ -201,8 +213,7 @@ export function applicableCommands({
   const commands: SagaCommandName[] = []
   if (hasParkedStep || steps.some(({ error }) => error !== undefined)) commands.push('retry')
   if (failure === undefined) commands.push('cancel')
-  else if (hasParkedStep) commands.push('skip')
-  // [WF15]
-  if (failure === undefined && hasParkedStep && needsConfirmation) commands.push('skip')
+  const isCompensating = failure !== undefined && !isParkedInCleanup({ failure, steps })
+  if (hasParkedStep && (isCompensating || needsConfirmation)) commands.push('skip')
   return commands
 }

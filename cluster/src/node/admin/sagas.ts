@@ -50,7 +50,17 @@ const querySchema = z.strictObject({
   limit: z.coerce.number().int().min(0).max(listLimits.max).default(listLimits.default),
 })
 const idSchema = z.strictObject({ type: z.string(), key: z.string() })
-const cancelSchema = idSchema.extend({ reason: z.string().min(1).max(1_000).optional() })
+const stepName = z.string().min(1)
+const commandSchemas: Readonly<Record<SagaCommandName, z.ZodType<SagaCommandBody>>> = {
+  cancel: idSchema.extend({ reason: z.string().min(1).max(1_000).optional(), force: z.boolean().optional() }),
+  retry: idSchema,
+  skip: idSchema,
+  restart: idSchema.extend({
+    from: z
+      .union([stepName, z.array(stepName).min(1)], 'must be the name of a step, or a list of names')
+      .optional(),
+  }),
+}
 const signalSchema = idSchema.extend({
   name: z.string().min(1).max(1_000),
   value: z.custom<Json>().optional(),
@@ -119,7 +129,7 @@ export function sagaRoutes({ sagas, log }: SagaRoutePorts): Hono {
   })
   for (const command of sagaCommands) {
     app.post(`/${command}`, async c => {
-      const body = parse<SagaCommandBody>(command === 'cancel' ? cancelSchema : idSchema, await jsonBody(c))
+      const body = parse(commandSchemas[command], await jsonBody(c))
       const { state } = await status(body)
       // Logged first: the command may take effect even if this process never learns its outcome.
       log('info', `an operator requested saga ${command}`, {
@@ -127,6 +137,8 @@ export function sagaRoutes({ sagas, log }: SagaRoutePorts): Hono {
         key: body.key,
         state,
         reason: body.reason,
+        force: body.force,
+        from: body.from,
       })
       return c.json<object>(await admin().execute(command, body))
     })

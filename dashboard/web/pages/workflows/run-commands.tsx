@@ -9,22 +9,29 @@ import { SignalDialog } from './signal-dialog.tsx'
 
 type Command = SagaView['commands'][number]
 
-function labelOf(command: Command, { workflow, failure }: SagaView): string {
+interface CommandOptions {
+  readonly reason?: string | undefined
+  readonly from?: readonly string[] | undefined
+}
+
+function labelOf(command: Command, { workflow, failure, needsConfirmation }: SagaView): string {
   const labels: Readonly<Record<Command, string>> = {
     retry: 'Retry now',
     restart: 'Restart',
     cancel: workflow === undefined ? 'Cancel saga' : 'Cancel workflow',
-    skip: failure === undefined ? 'Confirm step' : 'Skip compensation',
+    skip: failure === undefined || needsConfirmation ? 'Confirm step' : 'Skip compensation',
   }
   return labels[command]
 }
 
-function consequenceOf(command: Command, { steps, failure }: SagaView): string {
+function consequenceOf(command: Command, { steps, failure, workflow, needsConfirmation }: SagaView): string {
+  if (command === 'cancel' && workflow !== undefined)
+    return 'The run fails, and its steps are compensated. With unwindOnCancel, its finally blocks run first.'
   if (command === 'cancel') return 'The run fails, and its steps are compensated.'
   if (command === 'restart')
-    return 'The run starts again with the same arguments. Compensated calls are repeated with new idempotency keys.'
-  if (failure === undefined)
-    return 'The run continues with what the step did before the restart. Confirm only if that is still valid.'
+    return 'The run starts again with the same arguments. Steps that still have their effect are not repeated, unless you name them below. Compensated calls are repeated with new idempotency keys.'
+  if (failure === undefined || needsConfirmation)
+    return 'The run continues with what the step did before the restart. Confirm only if it is the same operation, and its result is still valid.'
   const parked = steps.filter(({ isParked }) => isParked).map(({ name }) => name)
   if (parked.length === 0) return 'Synod will not call onFailure.'
   return `Synod will not compensate ${parked.join(', ')}. Skip only after you have settled the effects manually.`
@@ -37,13 +44,13 @@ export function RunCommands({ saga }: { readonly saga: SagaView }): ReactNode {
   const [status, setStatus] = useState('')
   const [isSignalling, setSignalling] = useState(false)
   const [confirming, setConfirming] = useState<Command>()
-  const send = (command: Command, reason?: string): void =>
+  const send = (command: Command, options?: CommandOptions): void =>
     report(async () => {
       setConfirming(undefined)
       setStatus('')
       setSending(true)
       try {
-        await act('POST', `/api/sagas/${command}`, { type: saga.type, key: saga.key, reason })
+        await act('POST', `/api/sagas/${command}`, { type: saga.type, key: saga.key, ...options })
         setStatus(`The ${command} command was accepted.`)
       } finally {
         setSending(false)
@@ -78,7 +85,7 @@ export function RunCommands({ saga }: { readonly saga: SagaView }): ReactNode {
         <Confirmation
           saga={saga}
           command={confirming}
-          confirm={reason => send(confirming, reason)}
+          confirm={options => send(confirming, options)}
           close={() => setConfirming(undefined)}
         />
       )}
@@ -89,12 +96,17 @@ export function RunCommands({ saga }: { readonly saga: SagaView }): ReactNode {
 interface ConfirmationProps {
   readonly saga: SagaView
   readonly command: Command
-  confirm(reason: string | undefined): void
+  confirm(options: CommandOptions): void
   close(): void
 }
 
 function Confirmation({ saga, command, confirm, close }: ConfirmationProps): ReactNode {
   const [reason, setReason] = useState('')
+  const [steps, setSteps] = useState('')
+  const from = steps
+    .split('\n')
+    .map(line => line.trim())
+    .filter(line => line !== '')
   const label = labelOf(command, saga)
   return (
     <RunDialog
@@ -103,7 +115,12 @@ function Confirmation({ saga, command, confirm, close }: ConfirmationProps): Rea
       description={`${consequenceOf(command, saga)} This cannot be undone.`}
       close={close}
       action={
-        <Button kind="danger" onClick={() => confirm(reason.trim() || undefined)}>
+        <Button
+          kind="danger"
+          onClick={() =>
+            confirm({ reason: reason.trim() || undefined, from: from.length > 0 ? from : undefined })
+          }
+        >
           {label}
         </Button>
       }
@@ -116,6 +133,18 @@ function Confirmation({ saga, command, confirm, close }: ConfirmationProps): Rea
             maxLength={1_000}
             value={reason}
             onChange={({ target }) => setReason(target.value)}
+          />
+        </label>
+      )}
+      {command === 'restart' && (
+        <label className="mt-3 block">
+          Steps to repeat (optional, one per line)
+          <textarea
+            className="mt-1 w-full rounded-control border border-edge px-2 py-1"
+            rows={2}
+            spellCheck={false}
+            value={steps}
+            onChange={({ target }) => setSteps(target.value)}
           />
         </label>
       )}
