@@ -2,12 +2,22 @@ import { expect, test } from 'vitest'
 import { QueueModel } from './model-search.fixture.ts'
 import { largeScenarios } from './scenarios-search.fixture.ts'
 import { explore } from './state-search.fixture.ts'
+import { UndoModel, undoScenarios } from './undo-search.fixture.ts'
 
 test.each(Object.entries(largeScenarios))(
   '[QU1, QU3, QU4, QU5] every state of the large model keeps the rules: %s',
   { timeout: 600_000 },
   async (_name, scenario) => {
     const { broken, missed } = await explore(new QueueModel(scenario))
+    expect({ broken, missed }).toEqual({ broken: undefined, missed: [] })
+  },
+)
+
+test.each(Object.entries(undoScenarios))(
+  '[QU8, QU9] compensations keep the rules with two faults: %s',
+  { timeout: 600_000 },
+  async (_name, scenario) => {
+    const { broken, missed } = await explore(new UndoModel({ ...scenario, faults: 2 }))
     expect({ broken, missed }).toEqual({ broken: undefined, missed: [] })
   },
 )

@@ -389,7 +389,7 @@ function responseTo(read: Read, index: RunIndex): unknown {
   return flows.map(flow => index.head(queue, flow, depth, perKey))
 }
 
-function indexOver(rows: readonly (readonly [string, Journal])[]): RunIndex {
+export function indexOver(rows: readonly (readonly [string, Journal])[]): RunIndex {
   const entries = rows.flatMap(
     ([row, $saga]) => runIndex.entries?.(namePrefix + row, { value: { state: { $saga } } }) ?? [],
   )

@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest'
+import { transition } from '../model/sagas/transitions.ts'
 import { QueueModel } from './model-search.fixture.ts'
 import { queueBugs, smallScenarios } from './scenarios-search.fixture.ts'
 import { explore } from './state-search.fixture.ts'
+import { UndoModel, undoScenarios } from './undo-search.fixture.ts'
 
 test.each(Object.entries(smallScenarios))(
   '[QU1, QU3, QU4, QU5] every state of the small model keeps the rules: %s',
@@ -14,4 +16,19 @@ test.each(Object.entries(smallScenarios))(
 test.each(Object.entries(queueBugs))('the planted bug %s is found', async (_name, [scenario, rule, bug]) => {
   const { broken } = await explore(new QueueModel(smallScenarios[scenario], bug))
   expect(broken?.rule).toContain(rule)
+})
+
+test.each(['one mutex', 'a last call in doubt'] as const)(
+  '[QU8, QU9] compensations keep the rules: %s',
+  async name => {
+    const { broken, missed } = await explore(new UndoModel(undoScenarios[name]))
+    expect({ broken, missed }).toEqual({ broken: undefined, missed: [] })
+  },
+)
+
+test('[QU8] a compensation that bypasses its queue is found', async () => {
+  const model = new UndoModel(undoScenarios['one mutex'], (journal, event, out) =>
+    transition(journal, event, { ...out, supportsExtendedJournals: () => false }),
+  )
+  expect((await explore(model)).broken?.rule).toBe('QU8 attempts keep the limits')
 })

@@ -438,14 +438,14 @@ export class Batch {
         failures,
         abandoned,
         generation,
+        queue,
       } = entry
       const inDoubt = state === 'inDoubt' && {
         maxAttempts,
         failures,
-        queue: entry.queue,
         error: byKey ? undefined : entry.thrown?.message,
       }
-      return { name, kind, state, undo, byKey, maxUndoAttempts, abandoned, generation, ...inDoubt }
+      return { name, kind, state, undo, byKey, maxUndoAttempts, abandoned, generation, queue, ...inDoubt }
     })
     return { type: 'unwind', steps, from: next[0]?.index ?? 0, isLast: next.length === left.length }
   }

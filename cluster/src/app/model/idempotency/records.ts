@@ -51,6 +51,7 @@ export interface RecordSettings {
   order(wallMs: number): number
   /** [SG46] */
   supportsWorkflows(): boolean
+  supportsExtendedJournals(): boolean
 }
 
 /** The work for this key succeeded earlier, and was not repeated. Its result is no longer stored. */

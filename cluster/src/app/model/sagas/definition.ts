@@ -76,7 +76,7 @@ export type Step = Work & {
   readonly irreversible?: boolean | undefined
   /** New sagas omit the step, and running ones keep it. Delete it once they have finished. */
   readonly retired?: boolean | undefined
-  /** Each attempt of the `call` first waits for a slot in this queue. */
+  /** Each attempt of the `call`, and of a compensating `call`, first waits for a slot in this queue. */
   readonly queue?: Queue | undefined
   /** Steps with different keys take turns in the queue. It is computed at the start, from the saga's arguments. */
   readonly queueKey?: ((args: never, key: string) => string) | undefined

@@ -142,6 +142,8 @@ export interface SagaEffects {
   readonly wallMs?: number | undefined
   /** The same in microseconds. Each call in a process returns a higher number. */
   order?(): number
+  /** Whether the cluster has version 5. Previews do not know, so they may predict a claim that then waits for its queue. */
+  supportsExtendedJournals?(): boolean
   /** The collections of a workflow. */
   readonly history?: { append(entry: HistoryEntry): unknown; clear(): void } | undefined
   readonly stream?: { append(entry: StreamEntry): unknown; clear(): void } | undefined

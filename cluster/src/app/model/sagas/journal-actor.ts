@@ -112,6 +112,7 @@ export function journalActor(
       retain: () => timer(timerNames.expire, settings.retentionMs),
       wallMs,
       order: () => settings.order(wallMs ?? 0),
+      supportsExtendedJournals: () => settings.supportsExtendedJournals(),
       history: history && journal && bufferedHistory(journal, history),
       stream,
     }

@@ -99,6 +99,8 @@ export interface StepRecord extends StepSpec {
   queuedAt?: number | undefined
   /** [QU1] */
   slot?: 'admitted' | 'running' | undefined
+  /** The ticket is for the next attempt to compensate the step, or to resolve its doubt before that (QU8). */
+  isUndoQueued?: true | undefined
   /** [SG45] How many earlier idempotency keys the step has used up. */
   generation?: number | undefined
   /** [SG47] Of the results that preceded it before a restart. The saga does not pass the step while this is set. */
@@ -312,13 +314,17 @@ export function isSafeToRepeat({ crashes, failures = 0, maxAttempts }: StepRecor
 export function nextTask(journal: Journal): Task | undefined {
   const rollback = pendingRollback(journal).filter(isRunnable)
   if (rollback.length > 0) return { type: 'compensate', steps: rollback.map(({ name }) => name) }
-  const step = isWaiting(journal)
-    ? undefined
-    : outstanding(journal).find(one => isRunnable(one) && !needsSlot(journal, one))
+  const runnable = isWaiting(journal) ? [] : outstanding(journal).filter(isRunnable)
+  const first = runnable.find(one => !needsSlot(journal, one) || delaysCompensations(journal, one))
+  const isDelayed = first !== undefined && needsSlot(journal, first)
+  // An admitted step never waits for another one, which may need its slot.
+  const step = isDelayed ? runnable.find(({ slot }) => slot !== undefined) : first
   if (step !== undefined) {
     const type = needsEvaluation(step) ? 'evaluate' : actionFor(journal, step)
     if (type !== 'execute' || step.kind !== 'wait') return { type, steps: [step.name] }
   }
+  // The report follows the compensations, unless an operator is needed.
+  if (isDelayed && journal.steps.every(({ parked }) => parked === undefined)) return undefined
   if (owesNotice(journal))
     return journal.parent?.backoffMs === undefined ? { type: 'notify', steps: [] } : undefined
   return journal.reportAttemptsLeft > 0 ? { type: 'report', steps: [] } : undefined
@@ -371,7 +377,22 @@ export function owesNotice(journal: Journal): boolean {
 
 /** Whether the next action of an outstanding step is an attempt in a queue. */
 export function usesQueue(journal: Journal, step: StepRecord): boolean {
-  return step.queue !== undefined && actionFor(journal, step) === 'execute' && !needsEvaluation(step)
+  if (step.queue === undefined) return false
+  return actionFor(journal, step) === 'execute' ? !needsEvaluation(step) : hasUndoTicket(journal, step)
+}
+
+/** A client of 0.4.0 does not clear `isUndoQueued` when it ends a compensation or restarts the run. */
+export function hasUndoTicket({ failure }: Journal, step: StepRecord): boolean {
+  return step.isUndoQueued === true && failure !== null && mayHaveHappened(step) && isRunnable(step)
+}
+
+/** Whether the remaining compensations wait while this step is in its queue. One that has thrown blocks no other (SG11). */
+export function delaysCompensations(journal: Journal, step: StepRecord): boolean {
+  return hasUndoTicket(journal, step) && (step.undoFailures === undefined || step.crashes !== undefined)
+}
+
+export function sharesQueueKey({ queue }: StepRecord, { queue: other }: StepRecord): boolean {
+  return queue !== undefined && queue.key !== '' && queue.key === other?.key && queue.name === other.name
 }
 
 export function needsSlot(journal: Journal, step: StepRecord): boolean {

@@ -2,12 +2,15 @@
 import { isFields, type Row } from '../actors/row.ts'
 import {
   allSteps,
+  hasUndoTicket,
+  isCompensated,
   isRunnable,
   type Journal,
   nextTask,
   outstanding,
   type StepRecord,
   type StepSpec,
+  sharesQueueKey,
   stepNamed,
   type Task,
   type Ticket,
@@ -84,15 +87,23 @@ export function ticketsOf(journal: Journal): QueuedStep[] {
   const tickets: QueuedStep[] = []
   for (const step of allSteps(journal)) {
     if (step.queue === undefined || step.queuedAt === undefined) continue
+    // A worker of 0.4.0 does not free the slot of a compensation.
+    if (isCompensated(step)) continue
     const status = step.slot ?? statusWithoutSlot(journal, step)
     if (status !== undefined) tickets.push({ step, ticket: step.queue, status })
   }
   return tickets
 }
 
+/** A paused call in doubt must not block the compensations of its own run (QU9). */
+function yieldsKey(journal: Journal, step: StepRecord): boolean {
+  return journal.steps.some(other => hasUndoTicket(journal, other) && sharesQueueKey(step, other))
+}
+
 function statusWithoutSlot(journal: Journal, step: StepRecord): 'waiting' | 'paused' | undefined {
   if (journal.steps.includes(step)) {
     if (!outstanding(journal).includes(step) || !usesQueue(journal, step)) return undefined
+    if (!isRunnable(step) && yieldsKey(journal, step)) return undefined
   } else if (journal.failure !== null) return undefined
   else if (journal.steps[0]?.parked !== undefined) return 'paused'
   return isRunnable(step) ? 'waiting' : 'paused'

@@ -129,6 +129,7 @@ const progressFields = [
   'isEvaluated',
   'queuedAt',
   'slot',
+  'isUndoQueued',
   'times',
   'undoTimes',
 ] as const

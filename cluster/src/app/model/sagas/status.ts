@@ -161,9 +161,9 @@ export function waitingFor(journal: StoredJournal): string | undefined {
   const operation = open.find(({ error }) => error !== undefined) ?? open[0]
   if (operation !== undefined && step.error === undefined && !journal.isDue)
     return `${operation.name}: ${operationText(operation)}${open.length > 1 ? `, and ${open.length - 1} more` : ''}`
-  if (isQueued(journal, step)) return `${step.name}: waiting in queue ${step.queue?.name}`
-  if (step.state === 'waiting') return `${step.name}: ${waitText(step)}`
   const what = actionFor(journal, step) === 'execute' ? step.name : `compensation of ${step.name}`
+  if (isQueued(journal, step)) return `${what}: waiting in queue ${step.queue?.name}`
+  if (step.state === 'waiting') return `${step.name}: ${waitText(step)}`
   const idle = journal.isDue ? 'waiting for a worker' : 'scheduled'
   return `${what}: ${step.error ?? (journal.lease === null ? idle : 'in progress')}`
 }

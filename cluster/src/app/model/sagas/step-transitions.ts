@@ -43,6 +43,7 @@ export function holdCompensations(journal: Journal, before?: Journal): void {
 
 export function park(journal: Journal, step: StepRecord, cause: ParkCause, message: string): void {
   delete step.backoffMs
+  delete step.isUndoQueued
   // [QU2]
   for (const one of [step, ...(journal.workflow?.open ?? [])]) if (one.slot === 'admitted') delete one.slot
   Object.assign(step, { parked: cause, error: message })
@@ -84,6 +85,7 @@ export function beginAttempt(step: StepRecord, wallMs: number | undefined): void
 /** [QU2] */
 export function endAttempt(step: StepRecord, wallMs: number | undefined): void {
   if (step.slot !== undefined) delete step.slot
+  if (step.isUndoQueued) delete step.isUndoQueued
   if (wallMs !== undefined && step.times !== undefined && step.times.length % 2 === 1)
     step.times = [...step.times, wallMs]
 }
@@ -114,9 +116,13 @@ export function countFailure(
   delete step.crashes
 }
 
-/** [QU4] The tickets of one journal have different times, which therefore identify them. */
 export function enqueue(journal: Journal, step: StepRecord, out: SagaEffects): void {
-  step.queuedAt ??= Math.max(out.order?.() ?? 0, ...allSteps(journal).map(({ queuedAt = 0 }) => queuedAt + 1))
+  step.queuedAt ??= nextTicketTime(journal, out)
+}
+
+/** [QU4] The tickets of one journal have different times, which therefore identify them. */
+export function nextTicketTime(journal: Journal, out: SagaEffects): number {
+  return Math.max(out.order?.() ?? 0, ...allSteps(journal).map(({ queuedAt = 0 }) => queuedAt + 1))
 }
 
 /** [SG44] The stack of a failure stays. */

@@ -71,6 +71,7 @@ import {
   recordStack,
   resetReport,
 } from './step-transitions.ts'
+import { issueUndoTickets } from './undo-tickets.ts'
 import { advanceWaits, onReschedule, signalOutcome } from './waits.ts'
 
 export function startSaga(
@@ -178,6 +179,7 @@ function onWake(journal: Journal, out: SagaEffects): true {
       if (step.parked === 'replay') delete step.parked
     }
     if (journal.parent?.backoffMs !== undefined) journal.parent = { ...journal.parent, backoffMs: undefined }
+    issueUndoTickets(journal, out)
     if (outstanding(journal).some(step => isRunnable(step) && needsSlot(journal, step)))
       return schedule(journal, out)
   }
@@ -361,6 +363,7 @@ function onClaim(stored: Journal, claim: Claim, out: SagaEffects): boolean {
       park(journal, step, 'definition', 'the deployed code does not define this step as the saga recorded it')
     }
   }
+  issueUndoTickets(journal, out)
   const task = nextTask(journal)
   if (task?.steps.some(name => !supports(claim.definition, journal, stepNamed(journal, name)))) return false
   if (task?.type === 'report' && journal.isReportDeferred && defersReport(journal, claim)) return false
@@ -395,6 +398,7 @@ function grantLease(journal: Journal, claim: Claim, task: Task, out: SagaEffects
     beginAttempt(step, out.wallMs)
   if (task.type === 'compensate')
     for (const name of task.steps) beginUndo(stepNamed(journal, name), out.wallMs)
+  if (task.type === 'compensate' && step?.slot !== undefined) step.slot = 'running'
   const isProvisional =
     task.type === 'report'
       ? defersReport(journal, claim)
@@ -473,7 +477,7 @@ function onOutcome(journal: Journal, lease: Lease, outcome: TaskOutcome, out: Sa
       break
   }
   if (endsTask) journal.lease = null
-  if (endsTask && task.type === 'execute') endAttempt(step, out.wallMs)
+  if (endsTask && (task.type === 'execute' || task.type === 'compensate')) endAttempt(step, out.wallMs)
   // A rollback beside a running call has no claim, so only its end is known.
   if (!endsTask) for (const one of steps) beginUndo(one, out.wallMs)
   if (journal.failure !== null)
@@ -533,6 +537,7 @@ function schedule(journal: Journal, out: SagaEffects): true {
   for (const step of steps) if (step.slot === 'admitted' && !usesQueue(journal, step)) delete step.slot
   for (const step of steps) if (usesQueue(journal, step) && !isWaiting(journal)) enqueue(journal, step, out)
   if (journal.lease !== null) return true
+  issueUndoTickets(journal, out)
   const delays = steps.flatMap(({ backoffMs }) => backoffMs ?? [])
   if (journal.parent?.backoffMs !== undefined) delays.push(journal.parent.backoffMs)
   if (journal.workflow !== undefined && steps[0]?.parked === 'replay')

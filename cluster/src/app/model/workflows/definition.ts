@@ -62,7 +62,7 @@ export interface WorkflowStepOptions<Result> extends OperationOptions, Omit<Step
   readonly undoOptions?:
     | (Omit<StepOptions, 'concurrency'> & { readonly byKey?: boolean | undefined })
     | undefined
-  /** Each attempt first waits for a slot in this queue. */
+  /** Each attempt of the step, and of its `undo`, first waits for a slot in this queue. */
   readonly queue?: Queue | undefined
   /** Steps with different keys take turns in the queue. */
   readonly queueKey?: string | undefined
