@@ -31,6 +31,8 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/groups/groups-joined.test.ts',
   'cluster/src/app/queries/page-snapshot.test.ts',
   'cluster/src/app/queues/large-search.test.ts',
+  'cluster/src/app/queues/undo.test.ts',
+  'cluster/src/app/workflows/large-args.test.ts',
   'cluster/src/app/workflows/large-search.test.ts',
   'cluster/src/app/workflows/random-programs.test.ts',
   'cluster/src/app/workflows/workflows-simulated.test.ts',

@@ -1,7 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { queue } from '../model/queues/definition.ts'
 import { type Saga, saga } from '../model/sagas/definition.ts'
+import { stepNamed } from '../model/sagas/journal.ts'
+import { ticketsOf } from '../model/sagas/lanes.ts'
 import type { SagaStatus } from '../model/sagas/status.ts'
+import { noEffects, startSaga } from '../model/sagas/transitions.ts'
 import { workflow } from '../model/workflows/definition.ts'
 import { decline, flows, loseResponse, withCluster } from '../workflows/workflows.fixture.ts'
 
@@ -87,4 +90,10 @@ describe.each([
       await cluster.settles('compensated')
     }),
   )
+})
+
+test('[QU8] the slot that a worker of 0.4.0 leaves in a compensated step is free', () => {
+  const journal = startSaga({ args: {}, definition: editingSaga(decline).specs }, noEffects)
+  Object.assign(stepNamed(journal, 'first'), { state: 'compensated', slot: 'admitted', isUndoQueued: true })
+  expect(ticketsOf(journal)).toEqual([])
 })

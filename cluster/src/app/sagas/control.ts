@@ -11,6 +11,7 @@ import { messageOf, SagaCommandRejected } from '../model/sagas/errors.ts'
 import type { Restart, SagaCommand } from '../model/sagas/events.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { type SagaStatus, type StepStatus, statusOf } from '../model/sagas/status.ts'
+import { withArgsFrom } from '../model/workflows/moved-args.ts'
 import { workflowLimits } from '../model/workflows/state.ts'
 import { isWorkflow, type WorkflowJournal } from '../model/workflows/transitions.ts'
 import type { QueueStatus, QueueStore } from '../queues/queue-store.ts'
@@ -180,7 +181,7 @@ export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
     status: ({ type }, key) =>
       run(`${type} status`, key, async () => {
         checkKey(type, key)
-        const journal = await store.read({ type, key })
+        const journal = await store.readWithArgs({ type, key })
         return journal && statusOf(type, key, journal)
       }),
     cancel: async (saga, key, reason = 'it was cancelled', options = {}) => {
@@ -265,14 +266,15 @@ const preconditions: Readonly<Record<SagaCommand['type'], string>> = {
 async function execute(store: JournalStore, name: SagaName, command: SagaCommand): Promise<SagaStatus> {
   const { type, key } = name
   checkKey(type, key)
-  const found = await store.read(name)
-  const applied = found && (await store.apply(name, { id: found.id, events: [command] }))
+  const found = await store.readWithArgs(name)
+  const args = found?.workflow?.movedArgs && found.args
+  const applied = found && (await store.apply(name, { id: found.id, events: [command], args }))
   if (applied?.journal === undefined) {
     throw new SagaCommandRejected(
       `there is no saga ${type} ${key}: it has not started, or its key has expired`,
     )
   }
-  const status = statusOf(type, key, applied.journal)
+  const status = statusOf(type, key, withArgsFrom(applied.journal, found))
   if (applied.isAccepted || (command.type === 'cancel' && status.failure !== undefined)) return status
   throw new SagaCommandRejected(
     `saga ${type} ${key} is ${status.state}, and ${preconditions[command.type]}; no changes were applied`,

@@ -259,6 +259,7 @@ export class SagaEngine {
       {
         environment,
         apply: (batch, tx) => store.apply(name, batch, tx),
+        readWithArgs: () => store.readWithArgs(name),
         transaction: (step, span, body) => inSpan(span, () => transaction(step, key, body, span)),
         onCommitted: committed => group.journals.publish(row, committed),
         leaseMs: this.#settings.leaseMs,

@@ -6,10 +6,12 @@ import { isStorageFull, type StoragePause } from '../budget/storage-pause.ts'
 import type { Environment } from '../model/environment.ts'
 import { Fenced } from '../model/sagas/errors.ts'
 import type { Fence, SagaEvent } from '../model/sagas/events.ts'
+import { isTerminal } from '../model/sagas/journal.ts'
 import type { Applied, EventBatch } from '../model/sagas/journal-actor.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { holdsLease, preview } from '../model/sagas/transitions.ts'
 import type { Transaction } from '../model/transaction.ts'
+import { lacksArgs, withArgsFrom } from '../model/workflows/moved-args.ts'
 import type { DeferredStart } from './deferred-start.ts'
 
 export interface JournalPorts {
@@ -21,6 +23,7 @@ export interface JournalPorts {
   handoverLeaseMs?(): number | undefined
   /** Within `tx`, or in a commit of its own. */
   apply(batch: EventBatch, tx?: Transaction): Promise<Applied>
+  readWithArgs(): Promise<StoredJournal | undefined>
   /** `name`: for the trace, like `orders.hold`. */
   transaction<Result>(
     name: string,
@@ -87,9 +90,10 @@ export class JournalClient {
   get payloadBytes(): number {
     if (this.#unloaded?.journal === this.#journal) return this.#unloaded.bytes
     const { args, steps, signals, workflow } = this.#journal
+    const argsBytes = workflow?.movedArgs?.heapBytes ?? heapSizeOf(args)
     return steps.reduce(
       (sum, { result }) => sum + heapSizeOf(result),
-      heapSizeOf(args) + heapSizeOf(signals) + (workflow?.bytes ?? 0) + this.callBytes,
+      argsBytes + heapSizeOf(signals) + (workflow?.bytes ?? 0) + this.callBytes,
     )
   }
 
@@ -104,6 +108,21 @@ export class JournalClient {
       signals: signals?.map(signal => (signal.value === undefined ? signal : { ...signal, value: null })),
     }
     this.#unloaded = { journal: this.#journal, bytes }
+  }
+
+  /** Adds moved arguments to `journal`, unless their row is lost. Retries while the cluster is unavailable (SG48). */
+  async loadArgs(fence: Fence): Promise<void> {
+    while (this.holds(fence)) {
+      try {
+        const current = await this.#ports.readWithArgs()
+        this.observe(current)
+        this.#journal = withArgsFrom(this.#journal, current)
+        return
+      } catch (error) {
+        if (!(error instanceof Unavailable)) throw error
+      }
+      await this.#ports.environment.sleep(commitRetryMs)
+    }
   }
 
   /** By the clock of this process. */
@@ -149,7 +168,7 @@ export class JournalClient {
 
   #accept(stored: StoredJournal): void {
     const events = this.#deferred?.events
-    this.#journal = (events && preview(stored, ...events)) ?? stored
+    this.#journal = withArgsFrom((events && preview(stored, ...events)) ?? stored, this.#journal)
   }
 
   get hasDeferredWrite(): boolean {
@@ -231,7 +250,7 @@ export class JournalClient {
     while (!hasStopped()) {
       const sentMs = environment.nowMs()
       try {
-        return this.#onResponse(await apply({ id: this.#journal.id, events }), events, sentMs)
+        return this.#onResponse(await apply(this.#batchOf(events)), events, sentMs)
       } catch (error) {
         if (isStorageFull(error)) await this.#awaitSpace(rejections++)
         else if (!(error instanceof Unavailable || error instanceof IndefiniteError)) throw error
@@ -239,6 +258,14 @@ export class JournalClient {
       await environment.sleep(commitRetryMs)
     }
     this.#detach()
+  }
+
+  /** A renewal in flight can move the arguments, so the last batch includes them even if this copy shows no move. */
+  #batchOf(events: readonly SagaEvent[]): EventBatch {
+    const journal = this.#journal
+    const { id, args, workflow } = journal
+    const after = workflow?.mayMoveArgs && !lacksArgs(journal) && preview(journal, ...events.slice(0, 1))
+    return after && isTerminal(after) ? { id, events, args } : { id, events }
   }
 
   /** [BW5] */
@@ -262,7 +289,7 @@ export class JournalClient {
     const attempt = async (tx: Transaction): Promise<readonly [Applied, readonly SagaEvent[], number]> => {
       const events = await (this.#deferred === undefined ? body(tx) : this.#flushIfSlow(body(tx)))
       const sentMs = environment.nowMs()
-      const batch = { id: this.#journal.id, events, deferred: this.#deferred?.events }
+      const batch = { ...this.#batchOf(events), deferred: this.#deferred?.events }
       const applied = await (start === undefined ? apply(batch, tx) : start.applyWith(batch, tx))
       if (!applied.isAccepted) throw new Fenced('the saga changed during this step')
       return [applied, events, sentMs]

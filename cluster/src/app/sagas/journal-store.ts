@@ -5,6 +5,7 @@ import type { Retention } from '../idempotency/retention.ts'
 import type { Actor, Methods, Ref } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
+import { type EntryRow, entryKey, entryPrefix, headIn } from '../model/collections/format.ts'
 import type { Caller } from '../model/environment.ts'
 import { tombstoneRow } from '../model/erasure/tombstones.ts'
 import type { StepSpec } from '../model/sagas/journal.ts'
@@ -16,6 +17,7 @@ import {
 } from '../model/sagas/journal-actor.ts'
 import { decodeJournal, type StoredJournal } from '../model/sagas/journal-format.ts'
 import type { Transaction } from '../model/transaction.ts'
+import { lacksArgs } from '../model/workflows/moved-args.ts'
 import type { JournalListener } from '../replica/journal-index.ts'
 import type { Update } from '../watch/watch.ts'
 
@@ -90,6 +92,23 @@ export class JournalStore {
     return group.journals.decode(row, await this.#ports.read(row))
   }
 
+  /** Like `read`, but includes moved arguments (SG48). The result lacks them only if their row is lost. */
+  async readWithArgs(name: SagaName): Promise<StoredJournal | undefined> {
+    const { row, group } = this.locate(name)
+    for (let missing: string | undefined; ; ) {
+      const stored = await this.#ports.read(row)
+      const journal = group.journals.decode(row, stored)
+      const head = headIn(stored?.collections, 'input')
+      if (journal === undefined || !lacksArgs(journal) || head === undefined || head.generation === missing)
+        return journal
+      const entry = await this.#ports.read(entryKey(entryPrefix(name.type, name.key, 'input'), head, 0))
+      const args = (entry as Partial<EntryRow> | undefined)?.entries?.[0]
+      if (args !== undefined) return { ...journal, args }
+      // The run may have ended or continued between the two reads.
+      missing = head.generation
+    }
+  }
+
   /** [SG36] Whether a start would probably create a journal. Only its commit can tell for certain. */
   async isUnused(name: SagaName, caller: Caller): Promise<boolean> {
     const { actorCalls, settings } = this.#ports
@@ -108,7 +127,7 @@ export class JournalStore {
 
   /** Fires the journal's due timers first. */
   apply({ type, key }: SagaName, batch: EventBatch, tx?: Transaction): Promise<Applied> {
-    return (tx ?? this.#ports).get(this.actor(type), key).apply(batch)
+    return (tx ?? this.#ports).get(this.actor(type, batch.args !== undefined), key).apply(batch)
   }
 
   /** Reports the changes that reach this process anyway. Returns the function that unsubscribes. */

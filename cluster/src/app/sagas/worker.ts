@@ -27,6 +27,7 @@ import { readinessOf } from '../model/sagas/lanes.ts'
 import { callSucceeded, inputFor, requireResult } from '../model/sagas/results.ts'
 import { preview } from '../model/sagas/transitions.ts'
 import type { Transaction } from '../model/transaction.ts'
+import { lacksArgs } from '../model/workflows/moved-args.ts'
 import { bodyName } from '../model/workflows/state.ts'
 import { type Attempt, type AttemptPorts, Attempts, failureKind, isInterruption } from './attempts.ts'
 import { type ConcurrencyLimiter, type Pool, poolOf } from './concurrency.ts'
@@ -149,6 +150,10 @@ export class Worker {
     while (!this.#acquire(pools) || !client.isLeaseFresh) {
       await this.#wait(fence, never)
       if (!client.holds(fence)) return
+    }
+    if (lacksArgs(client.journal)) {
+      await this.#underLease(fence, new Invocation(client, () => client.loadArgs(fence)))
+      if (!client.holds(fence) || !client.isLeaseFresh) return
     }
     if (task.type === 'report') await this.#report(task, fence)
     else if (task.type === 'evaluate') await this.#evaluate(task, fence)

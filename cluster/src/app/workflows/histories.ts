@@ -12,6 +12,7 @@ import type { Saga } from '../model/sagas/definition.ts'
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import { isTerminal, type Journal } from '../model/sagas/journal.ts'
 import { type StepStatus, stepStatus } from '../model/sagas/status.ts'
+import { lacksArgs } from '../model/workflows/moved-args.ts'
 import { labelOf } from '../model/workflows/operation-ids.ts'
 import type { HistoryEntry, StreamEntry } from '../model/workflows/state.ts'
 import { bodyOf } from '../model/workflows/transitions.ts'
@@ -159,9 +160,10 @@ export class Histories {
   /** [WF5] Resolves to why this code cannot continue the run, if it cannot. */
   async check(saga: Saga, key: string): Promise<string | undefined> {
     const name = { type: saga.type, key }
-    const run = (await this.#ports.journals.read(name)) as Run | undefined
+    const run = (await this.#ports.journals.readWithArgs(name)) as Run | undefined
     if (run === undefined || isTerminal(run)) return undefined
     if ((run as Journal).workflow === undefined) return 'it was started as a saga'
+    if (lacksArgs(run)) return 'its arguments are lost'
     const { version = 1 } = bodyOf(run)
     if (version > (saga.workflow?.version ?? 0))
       return `it has version ${version}, which is newer than this code`

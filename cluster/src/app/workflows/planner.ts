@@ -1,9 +1,10 @@
 /** Keeps a replay at the end of a run's history, and supplies the worker with the functions that it has requested. */
 import { type Json, withoutUndefined } from '@synod/runtime/protocol'
-import { Unavailable } from '../../client/errors.ts'
+import { DefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Saga, Work } from '../model/sagas/definition.ts'
 import { ResultUnavailable } from '../model/sagas/errors.ts'
 import { isTerminal, type Journal, type StepRecord, stepNamed, type Task } from '../model/sagas/journal.ts'
+import { lacksArgs } from '../model/workflows/moved-args.ts'
 import { idempotencyKeyOf } from '../model/workflows/operation-ids.ts'
 import type { HistoryEntry } from '../model/workflows/state.ts'
 import type { JournalClient } from '../sagas/journal-client.ts'
@@ -68,6 +69,10 @@ export class WorkflowPlanner implements Planner {
     const { saga, key } = this
     const name = { type: saga.type, key }
     const { length, open, beganMs } = run.workflow
+    if (lacksArgs(run))
+      throw new DefiniteError(
+        `the arguments of workflow ${saga.type} ${key} are lost: restore a backup, or cancel the run`,
+      )
     await this.#ports.syncClock(name)
     let loaded = this.#loaded
     if (loaded?.replay.saga !== saga || !loaded.replay.continues(run))

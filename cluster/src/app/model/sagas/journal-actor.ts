@@ -3,8 +3,9 @@ import { sizeOf } from '@synod/actors'
 import { assert, type Json, sameJson, usageError, withCode } from '@synod/runtime/protocol'
 import { Unavailable } from '../../../client/errors.ts'
 import { type Actor, actor, type Context } from '../actors/definition.ts'
-import { collection } from '../collections/collection.ts'
+import { type Collection, collection } from '../collections/collection.ts'
 import { CapacityExceeded, type RecordSettings, replaceState } from '../idempotency/records.ts'
+import { moveArgs, restoreArgs, setArgs } from '../workflows/moved-args.ts'
 import { type ChildEnded, workflowLimits } from '../workflows/state.ts'
 import { awaitedChild, hasInboxSpace, isWorkflow } from '../workflows/transitions.ts'
 import { digestOf } from './digest.ts'
@@ -48,6 +49,8 @@ export interface EventBatch {
   readonly start?: StartRequest | undefined
   /** [SG35] An earlier batch, which may have been applied already. */
   readonly deferred?: readonly SagaEvent[] | undefined
+  /** The moved arguments of a workflow, which return to its row if the events end it (SG49). */
+  readonly args?: Json | undefined
 }
 
 export interface Applied {
@@ -61,7 +64,7 @@ export interface Signalled {
   readonly outcome: SignalOutcome
 }
 
-type Collections = Pick<SagaEffects, 'history' | 'stream'>
+type Collections = Pick<SagaEffects, 'history' | 'stream'> & { readonly input?: Collection<Json> }
 
 export type JournalActor = Actor<{
   start(state: object, request: StartRequest): StoredJournal
@@ -83,8 +86,8 @@ export function journalActor(
   hasHistory = false,
 ): JournalActor {
   const store = (state: object, fields: object): void => {
-    const { history, stream } = state as Collections
-    replaceState(state, hasHistory ? { ...fields, history, stream } : fields)
+    const { history, stream, input } = state as Collections
+    replaceState(state, hasHistory ? { ...fields, history, stream, input } : fields)
   }
   const save = (state: object, journal: StoredJournal, out: SagaEffects): void => {
     journal.revision += 1
@@ -97,6 +100,7 @@ export function journalActor(
       if (journal.workflow ?? journal.failure) journal.traceId = journal.trace.traceparent.split('-')[1]
       delete journal.trace
     }
+    if (journal.workflow?.movedArgs === undefined) (state as Collections).input?.clear()
     store(state, encodeJournal(journal, settings.writesLegacyFormat()))
   }
   const effectsOn = (
@@ -134,7 +138,7 @@ export function journalActor(
     journal: StoredJournal,
     events: readonly SagaEvent[],
     context: Context,
-    deferred: readonly SagaEvent[] = [],
+    { deferred = [], args }: Pick<EventBatch, 'deferred' | 'args'> = {},
   ): boolean => {
     const out = effectsOn(state, context, journal)
     const before = progressOf(journal)
@@ -144,6 +148,10 @@ export function journalActor(
     if (journal.progressMs === undefined || progressOf(journal) !== before) {
       journal.progressMs = settings.nowMs(type, context.key)
     }
+    const { input } = state as Collections
+    if (input !== undefined && isAccepted && settings.supportsExtendedJournals())
+      moveArgs(journal, events, input)
+    if (input !== undefined && args !== undefined) restoreArgs(journal, args)
     save(state, journal, out)
     return isAccepted
   }
@@ -166,7 +174,8 @@ export function journalActor(
   }
   const defined = actor({
     type,
-    state: (): object => (hasHistory ? { history: collection(), stream: collection() } : {}),
+    state: (): object =>
+      hasHistory ? { history: collection(), stream: collection(), input: collection() } : {},
     timers: {
       [timerNames.wake]: onTimer('wake'),
       [timerNames.deadline]: onTimer('deadline'),
@@ -189,10 +198,11 @@ export function journalActor(
         save(state, journal, effectsOn(state, context))
         return journal
       },
-      apply(state, { id, events, start, deferred }: EventBatch, context: Context): Applied {
+      apply(state, batch: EventBatch, context: Context): Applied {
+        const { id, events, start } = batch
         const journal = decodeJournal(state) ?? (start && create(state, start, context))
         if (journal?.id !== id) return { journal: undefined, isAccepted: false }
-        return { journal, isAccepted: update(state, journal, events, context, deferred) }
+        return { journal, isAccepted: update(state, journal, events, context, batch) }
       },
       signal(state, signal: Signal, context: Context): Signalled {
         const journal = decodeJournal(state)
@@ -242,7 +252,9 @@ export function journalActor(
           Object.assign(journal.workflow, { start: 0, length: 0, bytes: 0, stream: undefined })
         const steps = journal.steps.map(step => ({ ...step, result: undefined }))
         const signals = journal.signals?.map(signal => ({ ...signal, value: undefined }))
-        save(state, { ...journal, signals, args: null, argsDigest: digestOf(journal.args), steps }, out)
+        const argsDigest = journal.workflow?.movedArgs?.digest ?? digestOf(journal.args)
+        setArgs(journal, null)
+        save(state, { ...journal, signals, argsDigest, steps }, out)
       },
     },
   })
@@ -351,6 +363,7 @@ function progressOf(journal: Journal): string {
   return `${journal.steps.map(({ state }) => (state === 'inDoubt' ? 'pending' : state))} ${journal.workflow?.length}`
 }
 
-function hasArguments({ args, argsDigest }: StoredJournal, given: Json): boolean {
-  return argsDigest === undefined ? sameJson(args, given) : argsDigest === digestOf(given)
+function hasArguments({ args, argsDigest, workflow }: StoredJournal, given: Json): boolean {
+  const digest = argsDigest ?? workflow?.movedArgs?.digest
+  return digest === undefined ? sameJson(args, given) : digest === digestOf(given)
 }

@@ -66,7 +66,7 @@ export function decodeJournal(state: object): StoredJournal | undefined {
 /** The version of a row that earlier releases must reject: 2 for 0.3.0 (SG46), and 3 for 0.4.0 too (WF22). */
 export function journalVersion(state: object): number | undefined {
   const journal = (state as { readonly $saga?: StoredJournal }).$saga
-  if (journal?.steps?.[0]?.unwindOnCancel) return 3
+  if (journal?.steps?.[0]?.unwindOnCancel || journal?.workflow?.movedArgs !== undefined) return 3
   if (journal?.restarts === undefined || journal.endedAtMs !== undefined) return undefined
   const { retried, discarded, unorderedFrom } = restartRecordOf(journal) ?? {}
   return (retried ?? discarded ?? unorderedFrom) === undefined ? 2 : 3

@@ -1,4 +1,6 @@
 /** [SG45] The part of the saga state machine that prepares a compensated saga for another run. Pure. */
+
+import { setArgs } from '../workflows/moved-args.ts'
 import { workflowLimits } from '../workflows/state.ts'
 import { digestOf } from './digest.ts'
 import type { Restart, SagaEffects } from './events.ts'
@@ -69,7 +71,7 @@ export function resetForRestart(
     restarts: restarts + 1,
   })
   if (journal.parent !== undefined) journal.parent = { ...journal.parent, isNotified: undefined, failures: 0 }
-  if (args !== undefined && !workflow?.epoch) journal.args = args
+  if (args !== undefined && !workflow?.epoch) setArgs(journal, args)
   out.cancelTimer('expire')
   if (journal.withinMs !== undefined) out.setTimer('deadline', journal.withinMs)
   return true

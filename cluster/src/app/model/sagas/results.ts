@@ -34,7 +34,7 @@ export function maxPayloadBytes(stepCount: number): number {
 /** [SG24] Includes the space that is reserved for signals, which may arrive while a worker checks the size of a result. */
 export function payloadBytes(journal: Journal): number {
   const { args, steps, signals = [], failure } = journal
-  let bytes = sizeOf(args)
+  let bytes = journal.workflow?.movedArgs?.heapBytes ?? sizeOf(args)
   for (const { result } of steps) if (result !== undefined) bytes += sizeOf(result)
   for (const { value } of signals) if (value !== undefined) bytes += sizeOf(value)
   for (const step of steps) {

@@ -1,5 +1,6 @@
 /** [SG15] A saga as applications and operators see it. */
 import { type Json, withoutUndefined } from '@synod/runtime/protocol'
+import { lacksArgs } from '../workflows/moved-args.ts'
 import { type HistoryEntry, isCompleted, type Operation } from '../workflows/state.ts'
 import {
   actionFor,
@@ -130,7 +131,7 @@ export function statusOf(type: string, key: string, journal: StoredJournal): Sag
       unused.length === 0 ? undefined : Object.fromEntries(unused.map(({ name, value }) => [name, value])),
     failure:
       journal.failure ?? (workflow?.cancellation && { ...workflow.cancellation, isDelivered: undefined }),
-    args: journal.argsDigest === undefined ? journal.args : undefined,
+    args: journal.argsDigest === undefined && !lacksArgs(journal) ? journal.args : undefined,
     steps,
     stack: journal.stack,
     startedAt: journal.startedAtMs,

@@ -1,5 +1,6 @@
 /** The saga state machine (../../sagas/SPEC.md). Pure: time arrives as timer events, and user code runs elsewhere (../../sagas/worker.ts). */
 
+import { setArgs } from '../workflows/moved-args.ts'
 import { newWorkflow, replayDelayMs } from '../workflows/state.ts'
 import {
   onAdvance,
@@ -96,7 +97,10 @@ export function startSaga(
   if (signals !== undefined) journal.signals = signals
   if (withinMs !== undefined) journal.withinMs = withinMs
   if (parent !== undefined) journal.parent = parent
-  if (journal.steps[0]?.kind === 'workflow') journal.workflow = newWorkflow()
+  if (journal.steps[0]?.kind === 'workflow') {
+    journal.workflow = newWorkflow()
+    setArgs(journal, args)
+  }
   if (atMs !== undefined) {
     journal.startAtMs = atMs
     out.setTimer('wait', { at: atMs })

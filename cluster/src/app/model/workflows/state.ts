@@ -14,6 +14,8 @@ export const workflowLimits = {
   errorLength: 200,
   /** [WF16] */
   recentBytes: 1_024,
+  /** Larger arguments move to a collection (SG48). */
+  inlineArgsBytes: 4 << 10,
   stepResultBytes: 900_000,
   historyEntries: 50_000,
   historyBytes: 64 << 20,
@@ -133,6 +135,10 @@ export interface WorkflowState {
   /** [WF17] The conflict that has parked the run, and those that an operator has confirmed. */
   conflict?: string | undefined
   confirmed?: readonly string[] | undefined
+  /** The arguments are large, and do not come from a client of 0.4.0, which could not follow the run after a move (SG49). */
+  mayMoveArgs?: true | undefined
+  /** Set while the collection `input` has the arguments. The stored `args` is then null. */
+  movedArgs?: { readonly digest: string; readonly heapBytes: number } | undefined
   /** [WF13] How often it has continued. */
   epoch: number
   /** `ctx.now()` before the first entry. */

@@ -15,6 +15,7 @@ import {
   park,
   recordStack,
 } from '../sagas/step-transitions.ts'
+import { setArgs } from './moved-args.ts'
 import { cancellationId } from './operation-ids.ts'
 import {
   type Action,
@@ -242,7 +243,7 @@ function onRelease(journal: WorkflowJournal, action: Release, out: SagaEffects):
     Object.assign(body, { state: 'done', result: action.result })
     workflow.open = []
   } else if (action.type === 'continue') {
-    journal.args = action.args
+    setArgs(journal, action.args)
     body.version = action.version
     Object.assign(workflow, {
       open: [],

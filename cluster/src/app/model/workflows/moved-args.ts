@@ -1,0 +1,61 @@
+/** Keeps the large arguments of an open workflow in a collection, so that its commits do not rewrite them (SG48, SG49). Pure. */
+import { heapSizeOf, sizeOf } from '@synod/actors'
+import type { Json } from '@synod/runtime/protocol'
+import type { Collection } from '../collections/collection.ts'
+import { collectionLimits, jsonBytes } from '../collections/format.ts'
+import { digestOf } from '../sagas/digest.ts'
+import type { SagaEvent } from '../sagas/events.ts'
+import { isTerminal, type Journal } from '../sagas/journal.ts'
+import type { StoredJournal } from '../sagas/journal-format.ts'
+import { workflowLimits } from './state.ts'
+
+/** A run that ends within the next commit would save nothing. */
+const commitsBeforeMove = 2
+
+export function setArgs(journal: Journal, args: Json): void {
+  const { workflow } = journal
+  journal.args = args
+  if (workflow === undefined) return
+  workflow.movedArgs &&= undefined
+  if (sizeOf(args) > workflowLimits.inlineArgsBytes) workflow.mayMoveArgs = true
+  else workflow.mayMoveArgs &&= undefined
+}
+
+/** Call it after `events` have applied. Only the worker of a run moves its arguments, because a worker of 0.4.0 needs them. */
+export function moveArgs(
+  journal: StoredJournal,
+  events: readonly SagaEvent[],
+  input: Collection<Json>,
+): void {
+  const { workflow, args, revision } = journal
+  if (!workflow?.mayMoveArgs || workflow.movedArgs !== undefined) return
+  if (revision < commitsBeforeMove || isTerminal(journal)) return
+  if (!events.some(({ type }) => type === 'advance' || type === 'renew' || type === 'compensated')) return
+  const actions = events.flatMap(event => (event.type === 'advance' ? event.actions : []))
+  if (actions.some(({ type }) => type === 'continue')) return
+  // The entries of the batch count towards the same limits (CO9).
+  const appended = actions.reduce((sum, action) => sum + ('bytes' in action ? action.bytes : 0), 0)
+  if (appended + jsonBytes(args) > collectionLimits.entryBytes) return
+  input.clear()
+  input.append(args)
+  workflow.movedArgs = { digest: digestOf(args), heapBytes: heapSizeOf(args) }
+  journal.args = null
+}
+
+/** Returns the arguments to the row of a run that has ended, so that 0.4.0 can read it again. */
+export function restoreArgs(journal: Journal, args: Json): void {
+  const moved = journal.workflow?.movedArgs
+  if (moved !== undefined && isTerminal(journal) && moved.digest === digestOf(args)) setArgs(journal, args)
+}
+
+/** Whether this copy of a journal needs the arguments from its collection. */
+export function lacksArgs({ workflow, args }: Journal): boolean {
+  return workflow?.movedArgs !== undefined && args === null
+}
+
+/** Completes a journal from another copy, if that has the same arguments. The result must not be stored. */
+export function withArgsFrom(journal: StoredJournal, source: StoredJournal | undefined): StoredJournal {
+  if (!lacksArgs(journal) || source === undefined || source.args === null) return journal
+  const digest = source.workflow?.movedArgs?.digest ?? digestOf(source.args)
+  return digest === journal.workflow?.movedArgs?.digest ? { ...journal, args: source.args } : journal
+}
