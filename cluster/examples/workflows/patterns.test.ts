@@ -9,7 +9,7 @@ import { AddLine, Booking, Build, Crawl, Delivery, Poll, publish, Report, Survey
 const sagas = [AddLine, Booking, Build, Crawl, Delivery, Poll, Report, Survey]
 const read = (path: string) => readFileSync(new URL(path, import.meta.url), 'utf8')
 const simulated = (program: (app: Application) => Promise<void>) => () =>
-  simulate({ actors: [], sagas, faults: false }, program)
+  simulate({ actors: [], sagas, faults: false, failOnBackgroundErrors: true }, program)
 
 afterEach(() => {
   vi.restoreAllMocks()
