@@ -31,6 +31,7 @@ export async function httpBalancer(backends: readonly string[]): Promise<string>
     if (!url.startsWith(`${prefix}/`)) return void response.writeHead(404).end()
     const target = `${backends[next++ % backends.length]}${url.slice(prefix.length)}`
     const upstream = httpRequest(target, { method, headers, agent: false }, reply => {
+      if (response.destroyed) return void reply.destroy()
       pipeline(reply, response.writeHead(reply.statusCode ?? 502, reply.headers), () => upstream.destroy())
     })
     request.pipe(upstream).on('error', () => response.headersSent || response.writeHead(502).end())

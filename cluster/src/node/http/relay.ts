@@ -116,6 +116,8 @@ export class Relay {
       else if (!socket.destroyed) onConnect()
     })
     upstream.once('response', reply => {
+      // The caller may have left in this turn of the event loop, and `pipeline` throws for a destroyed stream.
+      if (response.destroyed) return void reply.destroy()
       // A member of release 0.3.0 does not name itself.
       const headers = {
         ...(isMember && { [relayHeaders.node]: target }),
