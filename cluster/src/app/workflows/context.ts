@@ -226,9 +226,9 @@ export function contextFor(ports: ContextPorts): Context {
           if (!['accepted', 'buffered', 'duplicate'].includes(outcome))
             throw new Impossible(`child ${started.name} did not accept signal ${signalName}: ${outcome}`)
         }
-        // The ID names the child, so that a restart cannot confuse the signals of two children.
-        const signalId = checkedId(where, labelFor(started.name, checkedId(where, given.id)))
-        return request(`signal ${signalName}`, { kind: 'change', id: signalId, body, undo: undefined })
+        // The child is part of the name. As an `id`, it would make a restart treat all signals to that child as the same.
+        const label = labelFor(`signal ${signalName}`, checkedId(where, started.name))
+        return request(label, { kind: 'change', id: checkedId(where, given.id), body, undo: undefined })
           .promise
       }
       return Object.assign(started.promise, { key, signal }) as never

@@ -14,6 +14,7 @@ export interface Execution {
   readonly outcomes: Map<string, string | null>
   /** The values of `Origin.basis` through which it has passed. */
   readonly bases: Set<string>
+  readonly hadOtherArgs: boolean
 }
 
 /** The latest entry with an ID. */
@@ -39,6 +40,11 @@ export class EarlierRuns {
     this.#restart = restart
   }
 
+  /** The basis before the first outcome. A function with other arguments can request other operations. */
+  get initialBasis(): string {
+    return `${this.#restart?.argsChangedAt ?? ''}`
+  }
+
   add(entry: HistoryEntry, index: number): void {
     const { name, requestedAt = 0 } = entry
     const execution: Execution = this.executions.get(entry.execution) ?? {
@@ -48,6 +54,7 @@ export class EarlierRuns {
       lastEffect: 0,
       outcomes: new Map(),
       bases: new Set(['']),
+      hadOtherArgs: index < (this.#restart?.argsChangedAt ?? 0),
     }
     this.executions.set(entry.execution, execution)
     const originAt = (position: number): Origin =>

@@ -13,7 +13,7 @@ import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import { isTerminal, type Journal } from '../model/sagas/journal.ts'
 import { type StepStatus, stepStatus } from '../model/sagas/status.ts'
 import { lacksArgs } from '../model/workflows/moved-args.ts'
-import { labelOf } from '../model/workflows/operation-ids.ts'
+import { labelOf, nameOf } from '../model/workflows/operation-ids.ts'
 import type { HistoryEntry, StreamEntry } from '../model/workflows/state.ts'
 import { bodyOf } from '../model/workflows/transitions.ts'
 import { readValues } from '../queries/entries.ts'
@@ -137,17 +137,23 @@ export class Histories {
     }
   }
 
-  /** The indexes of the entries that `restart({ from })` discards. Each is given by its ID, or by a label that occurs once. */
+  /** The indexes of the entries that `restart({ from })` discards. Each is given by its ID, or by a name or label that occurs once. */
   async indexesOf(name: SagaName, run: Run, from: readonly string[]): Promise<number[]> {
-    const latest = new Map<string, { readonly index: number; readonly isCompletedChild: boolean }>()
+    const latest = new Map<
+      string,
+      { readonly index: number; readonly name: string; readonly isCompletedChild: boolean }
+    >()
     let index = 0
     for await (const entry of this.entries(name, run, 0))
       latest.set(entry.name, {
         index: index++,
+        name: nameOf(entry),
         isCompletedChild: entry.kind === 'child' && entry.state === 'done',
       })
     return from.map(given => {
-      const ids = latest.has(given) ? [given] : [...latest.keys()].filter(id => labelOf(id) === given)
+      const ids = latest.has(given)
+        ? [given]
+        : [...latest.keys()].filter(id => labelOf(id) === given || latest.get(id)?.name === given)
       const found = ids.length === 1 ? latest.get(ids[0] as string) : undefined
       if (found !== undefined && !found.isCompletedChild) return found.index
       const problem = found

@@ -5,6 +5,7 @@
  * 1. the function had seen the same outcomes in the same order before both, because it is deterministic;
  * 2. both have the same explicit `id`; or
  * 3. both are the only request with their name, from the same place in the code, and no earlier result has changed.
+ *    The handler of a new failure does not qualify: in a loop, the same place then serves another item.
  *
  * Any other request parks the run if it could be an earlier effect. A replay never depends on these decisions.
  */
@@ -37,6 +38,11 @@ interface Difference {
   outcome?: string
   /** The names of the operations that have returned another value. */
   readonly results: Set<string>
+  /** The names of the operations that had failed or timed out, and the IDs of those that have thrown only now. */
+  readonly failedNames: Set<string>
+  readonly newFailures: Set<string | undefined>
+  /** A new failure has one of `failedNames`. */
+  hasFailureMoved?: true
 }
 
 /** Keeps a message within its limit. */
@@ -55,13 +61,14 @@ export class OperationMatcher {
   readonly #repeated = new Set<string>()
   /** By label and execution: the effects that no request has been proven to be. */
   readonly #unmatched = new Map<string, Map<Execution | undefined, Set<string>>>()
-  #origin: Origin = { basis: '' }
+  #origin: Origin
 
   constructor(earlier: EarlierRuns, confirmed: readonly string[] = []) {
     this.#earlier = earlier
+    this.#origin = { basis: earlier.initialBasis }
     this.#confirmed = new Set(confirmed)
     for (const execution of earlier.executions.values())
-      this.#differences.set(execution, { results: new Set() })
+      this.#differences.set(execution, { results: new Set(), failedNames: new Set(), newFailures: new Set() })
     for (const [id, operation] of earlier.operations) {
       this.#count(id)
       if (earlier.hasEffect(operation)) for (const ids of this.#unmatchedSetsOf(operation)) ids.add(id)
@@ -81,6 +88,11 @@ export class OperationMatcher {
     for (const [execution, difference] of this.#differences) {
       const before = execution.outcomes.get(name)
       if (kind === 'wait' && (before === undefined || !isReused)) difference.outcome ??= name
+      if (before === null) difference.failedNames.add(nameOf(entry))
+      else if (outcome === null) {
+        if (kind !== 'wait') difference.newFailures.add(name)
+        if (difference.failedNames.has(nameOf(entry))) difference.hasFailureMoved = true
+      }
       if (before === undefined || before === outcome) continue
       if (before === null || outcome === null) difference.outcome ??= name
       else difference.results.add(nameOf(entry))
@@ -128,7 +140,9 @@ export class OperationMatcher {
     const isSamePath = this.#isSamePath(request, earlier)
     // A failure without an effect has no stale input to confirm.
     if (!this.#earlier.hasEffect(earlier)) return isSamePath || (isUnique && isSamePlace)
-    return isUnique && (isSamePath || isSamePlace) && this.#differenceFrom(earlier).results.size === 0
+    const { results, newFailures, hasFailureMoved } = this.#differenceFrom(earlier)
+    if (!isUnique || results.size > 0 || earlier.execution.hadOtherArgs) return false
+    return isSamePath || (isSamePlace && !hasFailureMoved && !newFailures.has(request.origin.after))
   }
 
   /** Whether no failure or timeout has led either execution elsewhere. Unlike a call site, this survives a deployment. */
@@ -162,7 +176,7 @@ export class OperationMatcher {
       }
     const cause =
       results.size === 0
-        ? 'other operations'
+        ? `other ${earlier.execution.hadOtherArgs ? 'arguments from its parent' : 'operations'}`
         : `another result of ${[...results].slice(-maxNamedCauses).join(', ')}`
     return {
       type: 'park',

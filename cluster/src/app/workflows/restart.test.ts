@@ -448,3 +448,84 @@ test('[WF14] restarting a fan-out looks up each rank twice', () =>
     await cluster.settles('completed')
     expect(rank).toHaveBeenCalledTimes(2 * 51)
   }))
+
+test('[WF17] the signals of parallel items to one child are not confused', () =>
+  withCluster(async cluster => {
+    const { push, repair } = outage(cluster, n => n === 9)
+    const Child = workflow({
+      type: 'children',
+      run: ctx => Promise.all(range(2).map(() => ctx.receive('item'))),
+    })
+    const slowOnce = vi.fn(async _ => undefined).mockImplementationOnce(aborted)
+    cluster.deploy(
+      flow(ctx => {
+        const child = ctx.child('child', Child)
+        const items = [push(ctx, 9), ctx.step('other', slowOnce)]
+        return Promise.all([child, ...items.map((item, at) => item.finally(() => child.signal('item', at)))])
+      }),
+      Child,
+    )
+    await repair()
+    expect(await cluster.run()).toMatchObject({ message: expect.stringContaining('signal item') })
+  }))
+
+test.each([
+  ['one name', () => 'ship'],
+  ['unique names', (item: string) => `ship ${item}`],
+])('[WF17] the error handler of one item is not reused for the next (%s)', (_, nameFor) =>
+  withCluster(async cluster => {
+    const calls = { A: declinesOnce(), B: decline }
+    cluster.deploy(
+      flow(async ctx => {
+        for (const [item, call] of Object.entries(calls))
+          try {
+            await ctx.step(nameFor(item), call)
+          } catch (error) {
+            await note(ctx, `refund ${item}`)
+            if (item === 'A') throw error
+          }
+      }),
+    )
+    await failAndRestart(cluster)
+    expect(await cluster.run()).toMatchObject({ name: 'SagaParked' })
+  }),
+)
+
+test('[WF14] from outlasts an execution that fails before it reaches the step', () =>
+  withCluster(async cluster => {
+    const [reserve, stock] = [vi.fn(), vi.fn(() => true).mockReturnValueOnce(false)]
+    cluster.deploy(
+      flow(async ctx => {
+        await ctx.step('reserve', reserve, { undo() {} })
+        return (await ctx.step('stock', stock, { id: 'book' })) || decline()
+      }),
+    )
+    await cluster.start()
+    await cluster.settles('compensated')
+    reserve.mockImplementationOnce(decline)
+    await cluster.app.sagas.restart(flows, 'a', { from: 'stock' })
+    await failAndRestart(cluster)
+    expect(await cluster.run()).toBe(true)
+  }))
+
+test('[WF17] a child that restarts with other arguments does not confuse its items', () =>
+  withCluster(async cluster => {
+    const [list, finish] = [vi.fn(() => 'BA').mockReturnValueOnce('A'), declinesOnce()]
+    const Child = workflow({
+      type: 'children',
+      async run(ctx, { items }: { items: string }) {
+        for (const item of items) await note(ctx, item)
+        await ctx.step('finish', finish)
+      },
+    })
+    cluster.deploy(
+      flow(async ctx =>
+        ctx.child('child', Child, { items: await ctx.step('list', list, { undo() {} }) }, { id: 1 }),
+      ),
+      Child,
+    )
+    await failAndRestart(cluster)
+    await cluster.sleep(2_000)
+    expect(await cluster.ledger()).toEqual(['A'])
+    expect(cluster.logs.join()).toMatch(/note#1.*other arguments/)
+  }))

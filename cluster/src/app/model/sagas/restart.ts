@@ -39,16 +39,22 @@ export function resetForRestart(
     // Operations that an operator skipped have no entries, so their keys are unknown.
     if (workflow.open.length > 0) return false
     journal.steps = journal.steps.slice(0, 1)
-    // An execution may end before it reaches the failures of the previous one.
+    // An execution may end before it reaches the failures of the previous one, or the steps that `from` has named.
     const retried = [...(workflow.restart?.retried ?? []), ...(workflow.unhandled ?? [])].slice(
       -workflowLimits.retriedRanges,
     )
+    const discarded = [...new Set([...(workflow.restart?.discarded ?? []), ...(from?.indexes ?? [])])]
+    const hasOtherArgs =
+      args !== undefined &&
+      !workflow.epoch &&
+      digestOf(args) !== (workflow.movedArgs?.digest ?? digestOf(journal.args))
     Object.assign(workflow, {
       restart: isRecorded
         ? {
             restarts: restarts + 1,
             retried: retried.length > 0 ? retried : undefined,
-            discarded: from?.indexes,
+            discarded: discarded.length > 0 ? discarded.slice(-workflowLimits.retriedRanges) : undefined,
+            argsChangedAt: hasOtherArgs ? workflow.length : workflow.restart?.argsChangedAt,
           }
         : undefined,
       unhandled: undefined,

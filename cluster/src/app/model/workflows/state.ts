@@ -82,6 +82,8 @@ export interface RestartRecord {
   readonly retried?: readonly IndexRange[] | undefined
   /** The indexes of the entries that the option `from` has named. */
   readonly discarded?: readonly number[] | undefined
+  /** The length of the history when its parent last restarted it with other arguments. */
+  readonly argsChangedAt?: number | undefined
   /** From this length of the history, the function sees results as they arrive. */
   readonly unorderedFrom?: number | undefined
 }
