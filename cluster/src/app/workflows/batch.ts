@@ -71,7 +71,7 @@ export class Batch {
   readonly #nowMs: number
   #rows = 0
 
-  /** With `prefersSignals`, stored signals reach the function before timers that fired earlier. */
+  /** With `prefersSignals`, stored signals reach the function before timers, steps and children that ended earlier. */
   constructor(run: Run, replay: Replay, nowMs: number, prefersSignals = false) {
     this.view = copyJournal(run)
     this.#replay = replay
@@ -95,11 +95,14 @@ export class Batch {
     }
   }
 
-  /** If a timer has ended the function in this batch: the names of the signals that it was waiting for. */
+  /** If a timer, step or child has ended the function in this batch: the names of the signals that it was waiting for. */
   get #signalsCutOff(): string[] {
     const { ending } = this.#replay
-    const hasTimer = this.entries.some(({ kind, received }) => kind === 'wait' && received === undefined)
-    if (!hasTimer || ending === undefined || ending.type === 'continue' || isStopping(this.#run)) return []
+    if (ending === undefined || ending.type === 'continue' || isStopping(this.#run)) return []
+    // A step or child gives way only once, so that a steady flow of signals cannot keep its result from committing.
+    const givesWay = ({ kind, received }: HistoryEntry): boolean =>
+      kind === 'wait' ? received === undefined : kind !== 'change' && !this.#prefersSignals
+    if (!this.entries.some(givesWay)) return []
     return [...new Set(this.#run.workflow.open.flatMap(({ accepts = [] }) => accepts))]
   }
 
@@ -127,8 +130,9 @@ export class Batch {
   get unstartedSteps(): string[] {
     const { ending, pending, position } = this.#replay
     if (ending === undefined || !this.isForward) return []
+    const from = this.#prefersSignals ? this.#run.workflow.length + 1 : position
     return [...pending].flatMap(([id, { kind, requestedAt }]) =>
-      kind === 'call' && requestedAt === position ? id : [],
+      kind === 'call' && requestedAt >= from ? id : [],
     )
   }
 
@@ -146,7 +150,16 @@ export class Batch {
     applyAction(this.view, action, this.#nowMs, noEffects)
   }
 
-  async absorb(report: Report): Promise<void> {
+  /** Takes as many reports as fit. */
+  async absorb(reports: readonly Report[]): Promise<void> {
+    if (this.#prefersSignals && reports.length > 0) await this.plan(false, () => false)
+    for (const report of reports) {
+      if (this.isFull) return
+      await this.#absorb(report)
+    }
+  }
+
+  async #absorb(report: Report): Promise<void> {
     if (report.type === 'emitted') return this.add({ type: 'emit', entry: report.entry, bytes: report.bytes })
     if (report.type === 'misused') {
       const { name, error } = report
@@ -403,14 +416,19 @@ export class Batch {
 
   #release(isLeaving: boolean): Release | undefined {
     const { ending, problem, changes, pending, saga } = this.#replay
-    const { open, hasCancelledChildren } = this.view.workflow
+    const { open, hasCancelledChildren, cancellation } = this.view.workflow
     if (isStopping(this.view)) {
       if (open.length === 0) return this.#unwind()
       return hasCancelledChildren && open.every(({ child }) => child)
         ? { type: 'suspend' }
         : { type: 'yield' }
     }
-    if (problem !== undefined) return { type: 'park', error: problem }
+    if (problem !== undefined) {
+      const hint = cancellation
+        ? '. The run is already cancelled: to omit its cleanup, cancel it with force'
+        : ''
+      return { type: 'park', error: { ...problem, message: problem.message + hint } }
+    }
     const hasSpace = this.#hasSpace
     const countOf = (all: Iterable<{ readonly kind: string }>): number =>
       [...all].filter(({ kind }) => kind === 'child').length

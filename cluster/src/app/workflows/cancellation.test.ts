@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { type WorkflowContext, workflow } from '../index.ts'
-import { aborted, book, flows, withCluster } from './workflows.fixture.ts'
+import { aborted, book, decline, flows, withCluster } from './workflows.fixture.ts'
 
 const unwinding = (run: (ctx: WorkflowContext) => Promise<unknown>, type: string = flows.type) =>
   workflow({ type, unwindOnCancel: true, run })
@@ -55,3 +55,30 @@ test.each([false, true])('[WF20] the cleanup survives a crash and a repeated can
     expect(await cluster.ledger()).toEqual(force ? [] : ['Cancelled', '-Cancelled'])
   }),
 )
+
+test('[WF20] a cleanup in another branch can await a signal, and its failure is reported', () =>
+  withCluster(async cluster => {
+    cluster.deploy(
+      unwinding(ctx => {
+        const loop = async () => {
+          for (;;) await ctx.receive('move').catch(() => undefined)
+        }
+        const clean = () => ctx.receive('drained').then(() => ctx.step('delete', decline))
+        return Promise.all([loop(), ctx.sleep(60_000), ctx.sleep(60_000).finally(clean)])
+      }),
+    )
+    await cluster.start()
+    await cluster.settles('waiting')
+    await cluster.app.sagas.cancel(flows, 'a')
+    await cluster.sleep(1_000)
+    expect(await cluster.signal('drained')).toBe('accepted')
+    expect((await cluster.settles('compensated')).failure?.message).toMatch(/cancelled.*delete#1.*declined/)
+  }))
+
+test('[WF20] a cancelled run that stays parked names the remedy', () =>
+  withCluster(async cluster => {
+    cluster.deploy(unwinding(() => Promise.reject(new TypeError('a bug'))))
+    await cluster.run()
+    await cluster.app.sagas.cancel(flows, 'a')
+    expect((await cluster.settles('parked')).waitingFor).toMatch(/a bug.*force/)
+  }))

@@ -111,10 +111,7 @@ export class Driver {
     const batch = new Batch(run, replay, this.#ports.wallMs(this.#name), this.#prefersSignals)
     this.#planner.retain(undefined)
     try {
-      for (const report of this.#calls.reports) {
-        if (batch.isFull) break
-        await batch.absorb(report)
-      }
+      await batch.absorb(this.#calls.reports)
       await this.#cancelChildren(batch)
       const loaded = await this.#complete(batch, run, before, true)
       this.#prefersSignals = batch.overlooksSignal

@@ -118,6 +118,26 @@ test.each<[string, Program]>([
   }),
 )
 
+test('[WF8] a signal that arrives as the last step returns is received or late', () =>
+  withCluster(async cluster => {
+    const outcomes = new Set<string>()
+    let sent: Promise<string> | undefined
+    cluster.deploy(
+      flow((ctx, { ms }: { ms: number }) => {
+        const work = () => {
+          sent = cluster.sleep(ms).then(() => cluster.signal('stop', true, { key: ctx.key }))
+          return cluster.sleep(10)
+        }
+        return Promise.race([ctx.receive('stop'), ctx.step('work', work)])
+      }),
+    )
+    for (const ms of range(20)) {
+      const result = await cluster.run(`k${ms}`, { ms }, cluster.follower)
+      outcomes.add(`${await sent} ${result}`)
+    }
+    expect(outcomes).toEqual(new Set(['accepted true', 'late undefined']))
+  }))
+
 test('[WF7, WF8] a stop signal overtakes a fan-out, and a further one is late', () => {
   overrideLimits(workflowLimits, { openOperations: 3 })
   return withCluster(async cluster => {

@@ -111,6 +111,9 @@ export class Replay {
   /** How the function has ended. It becomes `ending` when the function blocks. */
   #exit: Exit | undefined
   #cancellation: Cancelled | undefined
+  /** The names of the signals that the function has awaited before its cancellation, and the errors since. */
+  readonly #earlierSignals = new Set<string>()
+  readonly #cleanupErrors: StepFailed[] = []
   #nowMs: number
   #isActive = false
   #isOrdered = true
@@ -218,6 +221,7 @@ export class Replay {
     else this.pending.set(name, pending)
     if (pending.kind === 'wait') {
       trackMappings(pending.settle.promise)
+      if (!this.#cancellation) for (const signal of pending.accepts ?? []) this.#earlierSignals.add(signal)
       if (pending.accepts !== undefined) this.receives.set(name, pending)
       else this.sleeps.set(name, pending.atMs ?? this.#nowMs + (pending.delayMs ?? 0))
     }
@@ -284,7 +288,9 @@ export class Replay {
     this.#handles = thrown === undefined ? request.handles : name
     await this.#activate(() => {
       const value = withoutUndefined(result)
-      if (thrown !== undefined) request.settle.reject(new StepFailed(name, thrown, state !== 'rejected'))
+      const error = thrown && new StepFailed(name, thrown, state !== 'rejected')
+      if (error && this.#cancellation) this.#cleanupErrors.push(error)
+      if (error) request.settle.reject(error)
       else
         request.settle.resolve(
           request.kind === 'wait' && request.isNamed && received ? { name: received, value } : value,
@@ -393,10 +399,19 @@ export class Replay {
   /** Undefined while other branches of a cancelled function are still cleaning up. */
   #endingFor(exit: Exit): Ending | undefined {
     if (this.#cancellation === undefined) return exit.type === 'throw' ? this.#failureFor(exit.error) : exit
-    for (const { name, kind, settle } of this.#unsettled.values())
-      if (!this.receives.has(name) && !(kind === 'wait' && this.promises.hasLostRace(settle.promise)))
-        return undefined
-    return this.#failureFor(exit.type === 'throw' ? exit.error : this.#cancellation)
+    for (const request of this.#unsettled.values()) {
+      if (request.kind !== 'wait') return undefined
+      // A signal loop that has caught `Cancelled` would wait forever.
+      const isLoop = request.accepts?.every(signal => this.#earlierSignals.has(signal))
+      if (!isLoop && !this.promises.hasLostRace(request.settle.promise)) return undefined
+    }
+    if (exit.type === 'throw' && exit.error !== this.#cancellation) return this.#failureFor(exit.error)
+    // `Promise.all` has already thrown `Cancelled`, and discards the errors of its other branches.
+    const uncaught = new Set([
+      ...this.promises.unhandledErrors().flatMap(error => failedStepsIn(error)),
+      ...[...this.promises.joinedFailures].flatMap(ids => [...ids]),
+    ])
+    return this.#failureFor(this.#cleanupErrors.find(({ step }) => uncaught.has(step)) ?? this.#cancellation)
   }
 
   #failureFor(error: Error): Ending {

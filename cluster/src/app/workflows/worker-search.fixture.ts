@@ -40,7 +40,7 @@ export async function planTurn(
       false,
     )
   }
-  for (const report of reports) await batch.absorb(report)
+  await batch.absorb(reports)
   if (
     isStopping(run) &&
     !workflow.hasCancelledChildren &&

@@ -150,7 +150,10 @@ export function applyAction(journal: WorkflowJournal, action: Action, nowMs: num
       fail(journal, bodyOf(journal), 'rejected', action.error.message)
       journal.failure = {
         step: action.step,
-        message: (workflow.cancellation ?? action.error).message,
+        message:
+          workflow.cancellation && action.step !== bodyName
+            ? `${workflow.cancellation.message}; ${action.step} then failed: ${shortened(action.error.message)}`
+            : (workflow.cancellation ?? action.error).message,
         cause: workflow.cancellation?.cause ?? 'rejected',
       }
       break
