@@ -207,15 +207,15 @@ export function untilState(app: Offices, run: RunName, state: SagaState, waiting
   })
 }
 
-/** Omits messages, which any release may reword. */
+/** Omits messages, which any release may reword, and `needsConfirmation`, which 0.4.0 does not report. */
 export async function viewOf(app: Offices, run: RunName, member: number): Promise<FilmView> {
   const view = {
     status: await statusOf(app, run, member),
     history: await app.call(member, '/history', run),
     stream: await app.call(member, '/stream', { ...run, limit: 2 }),
   }
-  const messages = ['waitingFor', 'error', 'message', 'stack']
-  return JSON.parse(JSON.stringify(view, (name, value) => (messages.includes(name) ? undefined : value)))
+  const omitted = ['waitingFor', 'error', 'message', 'stack', 'needsConfirmation']
+  return JSON.parse(JSON.stringify(view, (name, value) => (omitted.includes(name) ? undefined : value)))
 }
 
 export function childrenOf({ status, history }: FilmView): RunName[] {
