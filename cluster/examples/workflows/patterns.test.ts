@@ -64,10 +64,14 @@ test(
 )
 
 test(
-  'a build deletes its machine at its deadline',
+  'a build deletes its machine at its deadline, and again after a restart',
   simulated(async app => {
     await expect(app.run(Build, 'b', {}, { withinMs: 3_000 })).rejects.toThrow('did not end in time')
-    expect(api.values.get('machines/b')).toBe('deleted')
+    await sleep(1_000)
+    await app.sagas.restart(Build, 'b')
+    await app.transaction(tx => tx.signal(Build, 'b', 'built', 'image'))
+    expect(await app.run(Build, 'b')).toBe('image')
+    expect([...api.values.values()]).toEqual(['deleted', 'deleted'])
   }),
 )
 

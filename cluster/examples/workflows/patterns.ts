@@ -46,11 +46,13 @@ export const Build = workflow({
   type: 'builds',
   unwindOnCancel: true,
   async run(ctx) {
+    // A restart has another start time, so it creates and deletes its own machine.
+    const id = `machines/${ctx.key}-${ctx.now()}`
     try {
-      await ctx.step('create', step => api.put(`machines/${ctx.key}`, 'running', step))
+      await ctx.step('create', step => api.put(id, 'running', step), { id })
       return await ctx.receive('built')
     } finally {
-      await ctx.step('delete', step => api.put(`machines/${ctx.key}`, 'deleted', step))
+      await ctx.step('delete', step => api.put(id, 'deleted', step), { id })
     }
   },
 })

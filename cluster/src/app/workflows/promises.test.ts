@@ -158,7 +158,7 @@ test('[WF7, WF8] a stop signal overtakes a fan-out, and a further one is late', 
   })
 })
 
-test.each([TypeError, Error])('[WF19] an error in a background loop is reported (%o)', Kind =>
+test.each([TypeError, SyntaxError])('[WF19] an error in a background loop is reported (%o)', Kind =>
   withCluster(async cluster => {
     const version = (isBroken: boolean) =>
       flow(async ctx => {

@@ -425,7 +425,8 @@ export class Replay {
   }
 }
 
-const programmingErrors: readonly string[] = ['TypeError', 'ReferenceError', 'RangeError', 'SyntaxError']
+/** Invalid data causes other errors, such as a `SyntaxError`, which a correct function may catch later. */
+const programmingErrors: readonly string[] = ['TypeError', 'ReferenceError']
 
 const foreignAwait =
   'the function awaits something that is not an operation of ctx: move I/O into ctx.step, and use ctx.sleep'
