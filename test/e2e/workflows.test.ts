@@ -165,6 +165,11 @@ test('[DB17] the Workflows page shows queues and runs, and an operator repairs r
     )
     await confirm('Skip compensation')
     service.isBroken = false
+    await button('Restart').click()
+    await dialog.getByLabel('Steps to repeat').fill('ship\nunknown')
+    await checkAppearance(page, 'workflows-restart')
+    await dialog.getByRole('button', { name: 'Restart' }).click()
+    await expect(page.locator('body')).toContainText('0 operations named unknown')
     await confirm('Restart')
     await expect(report).toContainText('completed')
     expect(await app.sagas.status(Purchase, 'eu/7 & ?#')).toMatchObject({ state: 'completed', restarts: 1 })

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { type WorkflowContext, workflow } from '../index.ts'
-import { workflowLimits } from '../model/workflows/state.ts'
+import { newWorkflow, workflowLimits } from '../model/workflows/state.ts'
+import { Replay, type Run } from './replay.ts'
 import {
   aborted,
   book,
@@ -238,3 +239,25 @@ test('[WF4, WF9] a parent signals its child, and a transaction reads the time', 
     )
     expect(await cluster.run()).toEqual([7, expect.stringContaining('late'), true])
   }))
+
+test.each([
+  [undefined, undefined],
+  [0, 'TypeError'],
+])(
+  '[WF19] a background bug parks no run that 0.4.0 has taken past it (checked from: %s)',
+  async (checkedFrom, name) => {
+    const Flow = flow(async ctx => {
+      void ctx.sleep(1).then(() => Promise.reject(new TypeError('a bug')))
+      await ctx.receive('ship')
+    })
+    const run = {
+      id: '',
+      args: {},
+      steps: Flow.specs,
+      workflow: { ...newWorkflow(), beganMs: 0, length: 1, checkedFrom },
+    }
+    const replay = await Replay.start(Flow, 'a', run as Run, 0)
+    await replay.deliver({ name: 'sleep#1', kind: 'wait', state: 'done', closedMs: 1 })
+    expect(replay.problem?.name).toBe(name)
+  },
+)

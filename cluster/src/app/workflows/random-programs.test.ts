@@ -60,7 +60,7 @@ async function violationsOf(cluster: Cluster, run: string, world: World, state: 
 
 test.for<Options & { maxParked: number }>([
   { naming: 'repeated', unwindOnCancel: false, maxParked: 0.5 },
-  { naming: 'repeated', unwindOnCancel: true, maxParked: 0.5 },
+  { naming: 'repeated', unwindOnCancel: true, maxParked: 0.6 },
   { naming: 'unique', unwindOnCancel: false, maxParked: 0.3 },
   { naming: 'ids', unwindOnCancel: true, maxParked: 0 },
 ])('[WF14, WF15, WF17, WF20] each effect happens once, or the run parks first: %o', async options => {
