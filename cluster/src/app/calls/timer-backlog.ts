@@ -175,23 +175,9 @@ export class TransactionBacklogs {
   /** [WT23] On a draft that is held, only a method that cancels the backlog succeeds. */
   run(draft: Draft, method: Method, span: CallSpan | undefined): unknown {
     const held = this.#held.find(one => one.draft === draft)
-    if (held === undefined) return this.#runMethod(draft, method, span)
-    if (held.isAbandoned) throw backlogError(draft)
-    const result = runIfCancelling(draft, held.backlog, (): CallResult<unknown> => {
-      try {
-        return { value: this.#runMethod(draft, method, span) }
-      } catch (error) {
-        return { error }
-      }
-    })
-    if (result === undefined) this.#abandon(held)
-    this.#held = this.#held.filter(one => one !== held)
-    return resultOf(result)
-  }
-
-  #runMethod(draft: Draft, method: Method, span: CallSpan | undefined): unknown {
     try {
-      return draft.run(method, span)
+      // Stack traces have ten frames. A further function here would cut off the line of the transaction's body (AP17).
+      return held === undefined ? draft.run(method, span) : this.#runHeld(held, method, span)
     } catch (error) {
       if (error instanceof OutboxFull && this.#outboxFull === undefined) {
         this.#outboxWait ??= new OutboxWait(this.#clock)
@@ -200,6 +186,21 @@ export class TransactionBacklogs {
       }
       throw error
     }
+  }
+
+  #runHeld(held: HeldDraft, method: Method, span: CallSpan | undefined): unknown {
+    const { draft } = held
+    if (held.isAbandoned) throw backlogError(draft)
+    const result = runIfCancelling(draft, held.backlog, (): CallResult<unknown> => {
+      try {
+        return { value: draft.run(method, span) }
+      } catch (error) {
+        return { error }
+      }
+    })
+    if (result === undefined) this.#abandon(held)
+    this.#held = this.#held.filter(one => one !== held)
+    return resultOf(result)
   }
 
   /** Throws if the draft is held. Call it before its state is used without a method. */
