@@ -77,7 +77,6 @@ export type { TimerDue } from './model/schedules/agenda.ts'
 export type { CronSchedule } from './model/schedules/cron.ts'
 export type { TakeOptions, Transaction } from './model/transaction.ts'
 export {
-  type ChildRun,
   type OperationOptions,
   type ReceiveOptions,
   type UndoContext,

@@ -82,6 +82,7 @@ export interface Context {
 export function contextFor(ports: ContextPorts): Context {
   const { saga, run, version, enter, request, now, uuid, continueAs } = ports
   const undoables = new WeakMap<Promise<unknown>, () => Promise<void>>()
+  const children = new WeakMap<Promise<unknown>, { readonly name: string; readonly saga: Saga }>()
   let runningUndos = 0
   let deferredEnd: (() => void) | undefined
   const afterUndos = (end: () => void): void => {
@@ -213,25 +214,30 @@ export function contextFor(ports: ContextPorts): Context {
         args: requireJson(args, `the arguments of child ${name}`) as object,
         options,
       })
-      const key = run.key + childSuffix(run, started.name)
-      const signal = (
-        signalName: string,
-        value: unknown = true,
-        given: OperationOptions = {},
-      ): Promise<void> => {
-        requireKnownOptions(named('signal', signalName), given, ['id'])
-        const copy = requireJson(value, `the value of signal ${signalName}`)
-        const body = async (tx: Transaction): Promise<void> => {
-          const outcome = await tx.signal(child as Workflow, key, signalName, copy)
-          if (!['accepted', 'buffered', 'duplicate'].includes(outcome))
-            throw new Impossible(`child ${started.name} did not accept signal ${signalName}: ${outcome}`)
-        }
-        // The child is part of the name. As an `id`, it would make a restart treat all signals to that child as the same.
-        const label = labelFor(`signal ${signalName}`, checkedId(where, started.name))
-        return request(label, { kind: 'change', id: checkedId(where, given.id), body, undo: undefined })
-          .promise
+      children.set(started.promise, { name: started.name, saga: child })
+      return started.promise
+    },
+    signal(promise, name, value = true, options = {}) {
+      const where = named('signal', name)
+      requireKnownOptions(where, options, ['id'])
+      const child = children.get(promise)
+      if (child === undefined)
+        throw usageError(`${where}: the first argument must be the promise of ctx.child`)
+      const copy = requireJson(value, `the value of signal ${name}`)
+      const body = async (tx: Transaction): Promise<void> => {
+        const outcome = await tx.signal(
+          child.saga as Workflow,
+          run.key + childSuffix(run, child.name),
+          name,
+          copy,
+        )
+        if (!['accepted', 'buffered', 'duplicate'].includes(outcome))
+          throw new Impossible(`child ${child.name} did not accept signal ${name}: ${outcome}`)
       }
-      return Object.assign(started.promise, { key, signal }) as never
+      // The child is part of the name. As an `id`, it would make a restart treat all signals to that child as the same.
+      const label = labelFor(`signal ${name}`, checkedId(where, child.name))
+      return request(label, { kind: 'change', id: checkedId(where, options.id), body, undo: undefined })
+        .promise
     },
     now,
     uuid() {

@@ -228,10 +228,10 @@ test('[WF4, WF9] a parent signals its child, and a transaction reads the time', 
     cluster.deploy(
       flow(async ctx => {
         const child = ctx.child('child', Child, {}, { id: 'one' })
-        await child.signal('go', 7)
+        await ctx.signal(child, 'go', 7)
         return [
           await child,
-          await child.signal('go').catch(String),
+          await ctx.signal(child, 'go').catch(String),
           ctx.now() === (await ctx.transaction('stamp', () => ctx.now())),
         ]
       }),

@@ -461,7 +461,10 @@ test('[WF17] the signals of parallel items to one child are not confused', () =>
       flow(ctx => {
         const child = ctx.child('child', Child)
         const items = [push(ctx, 9), ctx.step('other', slowOnce)]
-        return Promise.all([child, ...items.map((item, at) => item.finally(() => child.signal('item', at)))])
+        return Promise.all([
+          child,
+          ...items.map((item, at) => item.finally(() => ctx.signal(child, 'item', at))),
+        ])
       }),
       Child,
     )

@@ -35,24 +35,9 @@ export interface OperationOptions {
   readonly id?: string | number | undefined
 }
 
-/** The result of `ctx.child`. */
-export interface ChildRun<Result, Signals = Record<string, unknown>> extends Promise<Result> {
-  /** The key of the child's run. */
-  readonly key: string
-  /** Sends a signal to the child exactly once. Throws `StepFailed` if the child has ended. */
-  signal<Name extends keyof Signals & string>(
-    name: Name,
-    value?: Signals[Name],
-    options?: OperationOptions,
-  ): Promise<void>
-}
-
 type ChildInput<Of extends Steps> =
   | RunInput<Of>
   | [args: RunInput<Of>[0], options: RunOptions & OperationOptions]
-type ChildSignals<Of> = Of extends { readonly $workflow: { readonly signals: infer Signals } }
-  ? Signals
-  : Record<string, unknown>
 
 /** The options of `ctx.step`. */
 export interface WorkflowStepOptions<Result> extends OperationOptions, Omit<StepOptions, 'concurrency'> {
@@ -127,13 +112,15 @@ export interface WorkflowContext<Signals = Record<string, unknown>> {
     name: string,
     child: Saga<Of> & WorkflowTypes<unknown, Result>,
     ...input: ChildInput<Of>
-  ): ChildRun<Result, ChildSignals<Of>>
+  ): Promise<Result>
   /** Runs a saga as a child. */
   child<Of extends Steps>(
     name: string,
     child: Saga<Of>,
     ...input: ChildInput<Of>
-  ): ChildRun<ResultsOf<Saga<Of>>>
+  ): Promise<ResultsOf<Saga<Of>>>
+  /** Signals a child exactly once. Pass the promise that `child` has returned. Throws `StepFailed` if the child has ended. */
+  signal(child: Promise<unknown>, name: string, value?: unknown, options?: OperationOptions): Promise<void>
   /** When the latest operation finished, in Unix milliseconds. It is the same in every replay. Steps and transactions may call it too. */
   now(): number
   /** Returns a new UUID, which is the same in every replay. */
