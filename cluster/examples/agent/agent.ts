@@ -95,8 +95,11 @@ async function askApproval(
   timeoutMs: number,
 ): Promise<boolean> {
   const approvalId = ctx.uuid()
-  await ctx.step('ask', ({ emit }) => emit({ approvalId, call }))
-  const at = ctx.now() + timeoutMs
+  // The step records the deadline, so that a restart does not depend on the time.
+  const at = await ctx.step('ask', async ({ emit }) => {
+    await emit({ approvalId, call })
+    return ctx.now() + timeoutMs
+  })
   for (;;) {
     const decision = await ctx.receive('decision', { at })
     if (decision === undefined) return false

@@ -20,7 +20,7 @@ export const Poll = workflow({
   type: 'polls',
   async run(ctx, { job }: { job: string }) {
     const deadline = ctx.now() + 60_000
-    while ((await ctx.step('poll', step => api.get(job, step))) !== 'done') {
+    for (let id = 1; (await ctx.step('poll', step => api.get(job, step), { id })) !== 'done'; id++) {
       if (ctx.now() > deadline) throw new Impossible(`${job} took too long`)
       await ctx.sleep(10_000)
     }
@@ -52,7 +52,7 @@ export const Build = workflow({
       await ctx.step('create', step => api.put(id, 'running', step), { id })
       return await ctx.receive('built')
     } finally {
-      await ctx.step('delete', step => api.put(id, 'deleted', step), { id })
+      await ctx.step('delete', step => api.put(id, 'deleted', step), { id, cancellable: false })
     }
   },
 })

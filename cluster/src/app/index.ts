@@ -77,6 +77,7 @@ export type { TimerDue } from './model/schedules/agenda.ts'
 export type { CronSchedule } from './model/schedules/cron.ts'
 export type { TakeOptions, Transaction } from './model/transaction.ts'
 export {
+  type EffectOptions,
   type OperationOptions,
   type ReceiveOptions,
   type UndoContext,

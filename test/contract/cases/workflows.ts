@@ -35,6 +35,16 @@ const Rental = workflow({
   },
 })
 
+/** The engine finds races in call stacks, which a minifier changes. */
+const Reminder = workflow({
+  type: 'reminders',
+  async run(ctx) {
+    await Promise.race([ctx.receive('reply').then(value => ({ value })), ctx.receive('reply'), ctx.sleep(1)])
+    await ctx.step('remind', () => callService(ctx.key))
+    return ctx.receive('reply', { timeoutMs: 0 })
+  },
+})
+
 const surveyWith = (step: string) =>
   workflow({
     type: 'surveys',
@@ -70,7 +80,7 @@ const Digest = workflow({
 
 export const workflows: Feature = {
   actors: [],
-  sagas: [Draft, Rental, Survey, Print, Digest],
+  sagas: [Draft, Rental, Reminder, Survey, Print, Digest],
   cases: {
     async 'each operation runs once, and a stream resumes elsewhere'({ app, other }) {
       const id = 'drafted'
@@ -92,6 +102,11 @@ export const workflows: Feature = {
       assert.deepEqual(values, ['one', 'two'])
       assert.deepEqual(await app.run(Draft, id), { text: 'text 1', votes: ['a', 'b'], add: 10 })
       assert.deepEqual([calls, await app.get(Account, id).balance()], [1, 11])
+    },
+    async 'a receive that has lost a race takes no signal'({ app, other }) {
+      const id = 'reminded'
+      provideService(id, () => other.transaction(tx => tx.signal(Reminder, id, 'reply', 'yes', { id })))
+      assert.equal(await app.run(Reminder, id), 'yes')
     },
     async 'a failed run is compensated, listed, and restarted with new keys'({ app, other }) {
       const id = 'rented'

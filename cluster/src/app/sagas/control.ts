@@ -41,7 +41,7 @@ export interface HistoryPage {
 
 /** The options of `sagas.restart`. */
 export interface RestartOptions {
-  /** The steps whose results were wrong, like `check stock` or `poll#3`. They run again, with new idempotency keys. */
+  /** The steps whose results were wrong, like `check stock` or `poll#3`. They run again, with new idempotency keys unless their outcome is unknown. */
   readonly from?: string | readonly string[] | undefined
 }
 

@@ -3,9 +3,10 @@
 import { type Json, withoutUndefined } from '@synod/runtime/protocol'
 import { messageOf } from '../model/sagas/errors.ts'
 import type { Failed } from '../model/sagas/events.ts'
-import { copyJournal, isSafeToRepeat, type StepRecord } from '../model/sagas/journal.ts'
+import { copyJournal, isSafeToRepeat } from '../model/sagas/journal.ts'
 import { endAttempt } from '../model/sagas/step-transitions.ts'
 import { noEffects } from '../model/sagas/transitions.ts'
+import { countSignals } from '../model/workflows/inbox.ts'
 import { cancellationId, childSuffix } from '../model/workflows/operation-ids.ts'
 import {
   type Action,
@@ -24,7 +25,6 @@ import {
 } from '../model/workflows/state.ts'
 import {
   applyAction,
-  countSignals,
   isCancelling,
   isStopping,
   operationNamed,
@@ -140,6 +140,11 @@ export class Batch {
     return isStopping(this.view) || (this.#replay.ending !== undefined && this.#replay.problem === undefined)
   }
 
+  /** Only a forced cancellation fails a run while it has a shielded operation. */
+  #isShielded({ name }: Operation): boolean {
+    return this.view.failure === null && this.#replay.isShielded(name)
+  }
+
   add(action: Action): void {
     this.actions.push(action)
     if ('bytes' in action) {
@@ -203,7 +208,7 @@ export class Batch {
       id,
       undoes,
       origin: (origin?.basis ?? origin?.site) === undefined ? undefined : origin,
-      isCancelled: isCancelling(this.view) || undefined,
+      isCancelled: (isCancelling(this.view) && !this.#isShielded(operation)) || undefined,
       execution: this.view.restarts,
     }) as HistoryEntry
     this.entries.push(entry)
@@ -219,22 +224,26 @@ export class Batch {
       await this.#closeDecided()
       if (this.#isEnding && workflow.open.some(isDroppable)) this.add({ type: 'drop' })
       await this.#deliverCancellation()
-      if (
-        this.#replay.ending === undefined &&
-        workflow.cancellation === undefined &&
-        (workflow.length - workflow.start >= workflowLimits.historyEntries ||
-          workflow.bytes - (workflow.startBytes ?? 0) >= workflowLimits.historyBytes)
-      )
-        this.#replay.park(
-          `its history has ${workflow.length} entries and ${workflow.bytes} bytes, which is the limit: call ctx.continueAs`,
-        )
+      this.#checkHistoryLimit()
       this.isThrottled = this.isForward && !this.#isEnding && !reserveCalls()
-      if (this.#replay.verdicts.size > 0) await this.#applyVerdicts()
+      if (this.#replay.decisions.size > 0) await this.#applyDecisions()
       this.#withdrawReceives(({ name }) => this.#replay.hasLostRace(name))
       this.#openRequested(mayStartChildren)
       if (this.#replay.sleeps.size > 0) this.#openSleeps()
     }
     this.#replay.checkOpen([])
+  }
+
+  /** A run that has reached the limit can still be cancelled, so its cleanup gets the same allowance again. */
+  #checkHistoryLimit(): void {
+    const { length, start, bytes, startBytes = 0, cancellation } = this.view.workflow
+    const used = Math.max(
+      (length - start) / workflowLimits.historyEntries,
+      (bytes - startBytes) / workflowLimits.historyBytes,
+    )
+    if (this.#replay.ending !== undefined || used < (cancellation ? 2 : 1)) return
+    const remedy = cancellation ? 'rethrow Cancelled' : 'call ctx.continueAs'
+    this.#replay.park(`its history has ${length} entries and ${bytes} bytes, which is the limit: ${remedy}`)
   }
 
   async #closeDecided(): Promise<void> {
@@ -252,7 +261,7 @@ export class Batch {
       if (this.#replay.hasLostRace(operation.name)) return
       if (operation.isRunning || (this.#isEnding && isDroppable(operation))) continue
       const { state, result, error } = operation
-      const isAbandoned = this.#isEnding && state === 'inDoubt'
+      const isAbandoned = this.#isEnding && state === 'inDoubt' && !this.#isShielded(operation)
       if (!isCompleted(operation) && !isExhausted(operation) && !isAbandoned) continue
       const message = state === 'inDoubt' ? (error ?? 'the run ended first') : error
       await this.close(operation, {
@@ -274,28 +283,32 @@ export class Batch {
   /** Cleanup code must not overtake the calls and children that it cleans up after, so they end first (WF20). */
   async #deliverCancellation(): Promise<void> {
     const { open, cancellation } = this.view.workflow
-    if (!isCancelling(this.view) || open.length > 0 || this.isFull) return
+    if (!isCancelling(this.view) || !open.every(one => this.#isShielded(one)) || this.isFull) return
     await this.close(
       { name: cancellationId, kind: 'wait', state: 'waiting' },
       { state: 'rejected', thrown: { name: 'Cancelled', message: cancellation?.message as string } },
     )
   }
 
-  /** Reuses results from before a restart, or parks the run. Nothing starts while a verdict is left (WF17). */
-  async #applyVerdicts(): Promise<void> {
+  /** Reuses results from before a restart, or parks the run. Nothing starts while a decision is left (WF17). */
+  async #applyDecisions(): Promise<void> {
     const replay = this.#replay
     const open = new Set(this.view.workflow.open.map(({ name }) => name))
-    for (const [name, verdict] of replay.verdicts) {
+    for (const [name, decision] of replay.decisions) {
       if (!this.isForward || this.isFull) return
       const mayStart =
         !this.#isEnding || replay.changes.has(name) || replay.pending.get(name)?.kind === 'child'
-      replay.verdicts.delete(name)
+      replay.decisions.delete(name)
       if (open.has(name) || !mayStart) continue
-      if (verdict.type === 'park')
-        replay.problem ??= { name: restartConflict, code: verdict.code, message: messageOf(verdict.message) }
+      if (decision.type === 'park')
+        replay.problem ??= {
+          name: restartConflict,
+          code: decision.code,
+          message: messageOf(decision.message),
+        }
       // Without a restart record, 0.4.0 may replay the run, and expects the earlier order.
-      else if (verdict.type === 'reuse' || restartRecordOf(this.view) === undefined)
-        await this.close(verdict.entry, verdict.entry)
+      else if (decision.type === 'reuse' || restartRecordOf(this.view) === undefined)
+        await this.close(decision.entry, decision.entry)
       else if (replay.unorderedFrom === undefined) {
         this.add({ type: 'stopOrdering' })
         await replay.stopOrdering()
@@ -399,13 +412,14 @@ export class Batch {
     const { ending, problem } = this.#replay
     const { workflow } = this.view
     if (!isStopping(this.view) && problem === undefined && ending?.type === 'fail') {
-      this.add(ending)
+      const { step, error } = ending
+      this.add(this.#replay.needsCleanup ? { type: 'cancel', step, message: error.message } : ending)
       return
     }
+    const mayStart = (operation: Operation): boolean =>
+      isStopping(this.view) ? this.#isShielded(operation) : this.isForward && !this.#isEnding
     const startable =
-      this.isForward && !this.#isEnding && !isLeaving && !this.isThrottled
-        ? workflow.open.filter(isStartable)
-        : []
+      isLeaving || this.isThrottled ? [] : workflow.open.filter(one => isStartable(one) && mayStart(one))
     for (const { name } of startable) this.add({ type: 'start', name })
     if (isBusy && this.isForward && ending?.type === 'complete' && !workflow.hasReturned)
       this.add({ type: 'returned' })
@@ -416,10 +430,10 @@ export class Batch {
 
   #release(isLeaving: boolean): Release | undefined {
     const { ending, problem, changes, pending, saga } = this.#replay
-    const { open, hasCancelledChildren, cancellation } = this.view.workflow
+    const { open, hasCancelledChildren, cancellation, undoneFrom } = this.view.workflow
     if (isStopping(this.view)) {
-      if (open.length === 0) return this.#unwind()
-      return hasCancelledChildren && open.every(({ child }) => child)
+      if (open.length === 0) return this.#replay.compensable.nextBatch(undoneFrom)
+      return hasCancelledChildren && open.every(one => one.child || this.#isShielded(one))
         ? { type: 'suspend' }
         : { type: 'yield' }
     }
@@ -437,34 +451,5 @@ export class Batch {
     if (this.isThrottled) return { type: 'yield' }
     if (ending === undefined || ending.type === 'fail' || lacksChildren) return { type: 'suspend' }
     return ending.type === 'complete' ? ending : { ...ending, version: saga.workflow?.version as number }
-  }
-
-  /** [WF12] The results stay in the history. */
-  #unwind(): Release {
-    const { undoneFrom = Number.POSITIVE_INFINITY } = this.view.workflow
-    const left = [...this.#replay.compensable.values()].filter(({ index }) => index < undoneFrom)
-    const next = left.slice(-workflowLimits.undoBatch)
-    const steps = next.map(({ entry }): StepRecord => {
-      const {
-        name,
-        kind,
-        state,
-        undo,
-        byKey,
-        maxAttempts,
-        maxUndoAttempts,
-        failures,
-        abandoned,
-        generation,
-        queue,
-      } = entry
-      const inDoubt = state === 'inDoubt' && {
-        maxAttempts,
-        failures,
-        error: byKey ? undefined : entry.thrown?.message,
-      }
-      return { name, kind, state, undo, byKey, maxUndoAttempts, abandoned, generation, queue, ...inDoubt }
-    })
-    return { type: 'unwind', steps, from: next[0]?.index ?? 0, isLast: next.length === left.length }
   }
 }

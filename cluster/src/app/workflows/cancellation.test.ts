@@ -1,6 +1,17 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { type WorkflowContext, workflow } from '../index.ts'
-import { aborted, book, decline, flows, withCluster } from './workflows.fixture.ts'
+import { workflowLimits } from '../model/workflows/state.ts'
+import { Ledger } from '../sagas/sagas.fixture.ts'
+import {
+  aborted,
+  book,
+  decline,
+  flows,
+  loseResponse,
+  overrideLimits,
+  range,
+  withCluster,
+} from './workflows.fixture.ts'
 
 const unwinding = (run: (ctx: WorkflowContext) => Promise<unknown>, type: string = flows.type) =>
   workflow({ type, unwindOnCancel: true, run })
@@ -82,3 +93,103 @@ test('[WF20] a cancelled run that stays parked names the remedy', () =>
     await cluster.app.sagas.cancel(flows, 'a')
     expect((await cluster.settles('parked')).waitingFor).toMatch(/a bug.*force/)
   }))
+
+test('[WF20] an error in one branch unwinds the others, and one restart completes them', () =>
+  withCluster(
+    async cluster => {
+      const builds = [decline, aborted].map(first => vi.fn(async _ => 'built').mockImplementationOnce(first))
+      const deleted: number[] = []
+      cluster.deploy(
+        unwinding(ctx =>
+          Promise.all(
+            builds.map((build, id) =>
+              ctx
+                .step('build', build, { id })
+                .finally(() =>
+                  ctx.step(
+                    'delete',
+                    ({ signal }) => cluster.sleep(100).then(() => signal.aborted || deleted.push(id)),
+                    { id },
+                  ),
+                ),
+            ),
+          ),
+        ),
+      )
+      await cluster.start()
+      expect((await cluster.settles('compensated')).failure).toEqual({
+        step: 'build[0]#1',
+        cause: 'rejected',
+        message: 'declined',
+      })
+      expect(deleted).toEqual([0, 1])
+      await cluster.app.sagas.restart(flows, 'a')
+      await cluster.settles('completed')
+      expect(deleted).toEqual([0, 1])
+    },
+    { verifiesReplay: true },
+  ))
+
+test.each(['cancel', 'error'])('[WF23] a shielded cleanup runs once, whenever the %s arrives', trigger =>
+  withCluster(
+    async cluster => {
+      const attempts: Record<string, boolean[]> = {}
+      cluster.deploy(
+        unwinding(ctx => {
+          const remove = async ({ signal, attempt }: { signal: AbortSignal; attempt: number }) => {
+            await cluster.sleep(100)
+            attempts[ctx.key] = [...(attempts[ctx.key] ?? []), signal.aborted]
+            if (attempt === 1) await loseResponse()
+          }
+          const clean = async () => {
+            await ctx.step('delete', remove, { cancellable: false })
+            await ctx.transaction('note', tx => tx.get(Ledger, ctx.key).append('deleted'), {
+              cancellable: false,
+            })
+          }
+          return Promise.all([
+            ctx.receive('error').then(decline),
+            ctx.step('slow', () => cluster.sleep(600)),
+            ctx.sleep(300).finally(clean),
+          ])
+        }),
+      )
+      await Promise.all(
+        range(12).map(async n => {
+          const key = `k${n}`
+          await cluster.start(key)
+          await cluster.until(async () =>
+            (await cluster.status(key))?.steps.some(({ name }) => name === 'error#1'),
+          )
+          await cluster.sleep(70 * n)
+          await (trigger === 'cancel'
+            ? cluster.app.sagas.cancel(flows, key)
+            : cluster.signal('error', true, { key }))
+          await cluster.run(key)
+          expect([attempts[key], await cluster.ledger(key)]).toEqual([[false, false], ['deleted']])
+        }),
+      )
+    },
+    { verifiesReplay: true },
+  ),
+)
+
+test('[WF23] cancellable: false is rejected where it would have no effect', () =>
+  withCluster(async cluster => {
+    cluster.deploy(workflow({ ...flows, run: ctx => ctx.step('delete', decline, { cancellable: false }) }))
+    expect(String(await cluster.run())).toContain('needs the workflow option unwindOnCancel')
+  }))
+
+test('[WF13] a loop that ignores its cancellation parks at twice the history limit', () => {
+  overrideLimits(workflowLimits, { historyEntries: 5 })
+  return withCluster(async cluster => {
+    cluster.deploy(
+      unwinding(async ctx => {
+        for (;;) await ctx.sleep(10).catch(() => undefined)
+      }),
+    )
+    await cluster.run()
+    await cluster.app.sagas.cancel(flows, 'a')
+    expect((await cluster.settles('parked')).waitingFor).toMatch(/10 entries.*rethrow Cancelled.*force/)
+  })
+})

@@ -10,6 +10,7 @@ import type { Ticket } from '../model/sagas/journal.ts'
 import { requireJson } from '../model/sagas/results.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type {
+  EffectOptions,
   OperationOptions,
   Workflow,
   WorkflowContext,
@@ -27,6 +28,7 @@ import { type HistoryEntry, workflowLimits } from '../model/workflows/state.ts'
 
 /** An operation that the function has asked for. */
 export type Request = Pick<HistoryEntry, 'id' | 'undoes'> &
+  Pick<EffectOptions, 'cancellable'> &
   (
     | {
         readonly kind: 'call'
@@ -70,7 +72,16 @@ export interface ContextPorts {
 }
 
 const retryOptions = ['timeoutMs', 'maxAttempts', 'backoff']
-const stepOptions = [...retryOptions, 'id', 'undo', 'undoOptions', 'queue', 'queueKey', 'priority']
+const stepOptions = [
+  ...retryOptions,
+  'id',
+  'cancellable',
+  'undo',
+  'undoOptions',
+  'queue',
+  'queueKey',
+  'priority',
+]
 const maxAcceptedLength = 300
 
 export interface Context {
@@ -133,6 +144,7 @@ export function contextFor(ports: ContextPorts): Context {
       return undoable(name, {
         kind: 'call',
         id: checkedId(where, options.id),
+        cancellable: checkedCancellable(where, saga, options),
         call,
         options: { ...options } as WorkflowStepOptions<unknown>,
         ticket,
@@ -140,11 +152,12 @@ export function contextFor(ports: ContextPorts): Context {
     },
     transaction(name, body, options = {}) {
       const where = named('transaction', name)
-      requireKnownOptions(where, options, ['id', 'undo'])
+      requireKnownOptions(where, options, ['id', 'cancellable', 'undo'])
       requireFunctions(where, body, options.undo)
       return undoable(name, {
         kind: 'change',
         id: checkedId(where, options.id),
+        cancellable: checkedCancellable(where, saga, options),
         body,
         undo: options.undo as never,
       })
@@ -271,7 +284,7 @@ async function compensate(
   if (entry === undefined) return
   // Without a result, only a compensation by key is possible.
   if (entry.state === 'inDoubt' && !entry.byKey) throw error
-  const target = { id: checkedId('ctx.undo', name), undoes: name }
+  const target = { id: checkedId('ctx.undo', name), undoes: name, cancellable: false }
   const result = (): Json | undefined => structuredClone(entry.result)
   if (operation.kind === 'change') {
     const body = async (tx: Transaction): Promise<void> => void (await operation.undo?.(tx, result()))
@@ -285,6 +298,13 @@ async function compensate(
   if (entry.abandoned === undefined) return
   const message = 'it was compensated, but an attempt that ignored its abort signal may still take effect'
   throw new StepFailed(name, { name: 'Error', message }, true)
+}
+
+function checkedCancellable(where: string, saga: Saga, { cancellable = true }: EffectOptions): boolean {
+  if (typeof cancellable !== 'boolean') throw usageError(`${where}: cancellable must be true or false`)
+  if (!cancellable && !saga.specs[0]?.unwindOnCancel)
+    throw usageError(`${where}: cancellable: false needs the workflow option unwindOnCancel`)
+  return cancellable
 }
 
 function requireFunctions(where: string, run: unknown, undo: unknown = run): void {

@@ -146,12 +146,10 @@ export class Driver {
     await this.#planner.verify(run, loaded)
     batch.conclude(this.#calls.isBusy(batch.view, loaded.replay), this.#scope.attempts.isLeaving)
     if (batch.view.lease === null) {
-      const { promises, problem } = loaded.replay
       this.#unstarted = batch.unstartedSteps
-      this.#unhandled =
-        problem || batch.view.failure
-          ? []
-          : promises.unhandledErrors(this.#firstPosition).filter(error => !(error instanceof Cancelled))
+      this.#unhandled = loaded.replay.promises
+        .unhandledErrors(this.#firstPosition)
+        .filter(error => !(error instanceof Cancelled))
     }
     // [QU6]
     for (const { name, queue } of batch.actions.length === 0 ? [] : batch.view.workflow.open) {

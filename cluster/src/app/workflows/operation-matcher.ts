@@ -2,7 +2,8 @@
  * Decides whether a request of a restarted function is an operation from before the restart (WF17). An ID like `bill#1`
  * only counts requests, so it proves nothing once the function has seen another outcome. Two requests are the same if:
  *
- * 1. the function had seen the same outcomes in the same order before both, because it is deterministic;
+ * 1. the function had seen the same outcomes in the same order before both, and had not called `ctx.now()`, whose
+ *    value is the only other input that changes;
  * 2. both have the same explicit `id`; or
  * 3. both are the only request with their name, from the same place in the code, and no earlier result has changed.
  *    The handler of a new failure does not qualify: in a loop, the same place then serves another item.
@@ -20,7 +21,7 @@ import {
   outcomeOf,
 } from './earlier-runs.ts'
 
-export type Verdict =
+export type Decision =
   | { readonly type: 'run' }
   | { readonly type: 'reuse'; readonly entry: HistoryEntry }
   /** It may be another sleep. Sleeping again repeats no effect. */
@@ -30,6 +31,8 @@ export type Verdict =
 
 export interface MatchRequest extends Pick<Operation, 'name' | 'kind' | 'id'> {
   readonly origin: Origin
+  /** Whether the function had called `ctx.now()` before it. */
+  readonly followsClockRead: boolean
 }
 
 /** How the new execution has differed from an earlier one so far. */
@@ -100,25 +103,28 @@ export class OperationMatcher {
   }
 
   /** Decides the requests of one activation. It marks the origin of each request that only rule 3 has matched. */
-  decide(requests: readonly MatchRequest[]): Verdict[] {
+  decide(requests: readonly MatchRequest[]): Decision[] {
     for (const { name } of requests) this.#count(name)
     // A new request is safe only once the earlier effects of its name are accounted for.
-    const verdicts = requests.map(request => this.#match(request))
-    return requests.map((request, at) => verdicts[at] ?? this.#checkNew(request))
+    const decisions = requests.map(request => this.#match(request))
+    return requests.map((request, at) => decisions[at] ?? this.#checkNew(request))
   }
 
   /** Undefined if nothing remains of an earlier operation with this ID. */
-  #match(request: MatchRequest): Verdict | undefined {
+  #match(request: MatchRequest): Decision | undefined {
     const earlier = this.#earlier.operations.get(request.name)
     if (earlier === undefined) return undefined
     const { entry, origin } = earlier
     const isSameKind = entry.kind === request.kind
     const holds = isSameKind && this.#earlier.stillHolds(earlier)
     if (!holds && !this.#earlier.hasEffect(earlier)) return undefined
-    const accepted: Verdict = holds ? { type: 'reuse', entry: reused(entry) } : { type: 'run' }
+    const accepted: Decision = holds ? { type: 'reuse', entry: reused(entry) } : { type: 'run' }
     const hasSameBasis = isSameKind && origin.basis === request.origin.basis
     const isUnique = isSameKind && !this.#repeated.has(labelOf(request.name))
-    const isProven = (hasSameBasis && !origin.isMatchedByName) || (isUnique && request.id !== undefined)
+    const mayDependOnTime = this.#mayDependOnTime(request)
+    if (hasSameBasis && mayDependOnTime && !isUnique) return clockConflict(request.name)
+    const isProven =
+      (hasSameBasis && !origin.isMatchedByName && !mayDependOnTime) || (isUnique && request.id !== undefined)
     if (!isProven) {
       if (isSleep(entry))
         return this.#hasSameCause(request, earlier) ? accepted : { type: 'sleepAgain', entry: reused(entry) }
@@ -132,6 +138,13 @@ export class OperationMatcher {
     }
     for (const ids of this.#unmatchedSetsOf(earlier)) ids.delete(request.name)
     return accepted
+  }
+
+  /** Signals arrive in their earlier order at any time. A run that 0.4.0 has restarted continues by its rules. */
+  #mayDependOnTime({ kind, followsClockRead }: MatchRequest): boolean {
+    return (
+      followsClockRead && kind !== 'wait' && this.#earlier.hasRestartRecord && !this.#confirmed.has(clockCode)
+    )
   }
 
   #matchesByName(request: MatchRequest, earlier: EarlierOperation, isUnique: boolean): boolean {
@@ -162,12 +175,13 @@ export class OperationMatcher {
     )
   }
 
-  #conflict(request: MatchRequest, earlier: EarlierOperation): Verdict & { readonly type: 'park' } {
+  #conflict(request: MatchRequest, earlier: EarlierOperation): Decision & { readonly type: 'park' } {
     const { outcome, results } = this.#differenceFrom(earlier)
     const { name, state } = earlier.entry
     const effect = state === 'done' ? 'took effect' : 'may have taken effect'
     const subject = `${name} ${this.#earlier.hasEffect(earlier) ? effect : 'failed'} before the restart`
-    const remedy = `Otherwise cancel the run; a restart with from: '${name}' runs it again`
+    // A call in doubt keeps its key, so `from` would not resolve the conflict.
+    const remedy = `Otherwise cancel the run${state === 'inDoubt' ? '' : `; a restart with from: '${name}' runs it again`}`
     if (!this.#isSamePath(request, earlier))
       return {
         type: 'park',
@@ -186,14 +200,17 @@ export class OperationMatcher {
   }
 
   /** A request that would run could be an earlier effect that had another number, or no `id`. */
-  #checkNew(request: MatchRequest): Verdict {
+  #checkNew(request: MatchRequest): Decision {
     const { name, id, origin } = request
     const groups = [labelOf(name), id === undefined ? `${nameOf(request)}[]` : nameOf(request)]
     for (const [execution, ids] of groups.flatMap(group => [...(this.#unmatched.get(group) ?? [])])) {
       const [other] = ids
       if (other === undefined) continue
       // That execution made this request too, and gave it an ID other than that of the effect.
-      if (labelOf(other) === labelOf(name) && execution?.bases.has(origin.basis as string)) continue
+      if (labelOf(other) === labelOf(name) && execution?.bases.has(origin.basis as string)) {
+        if (this.#mayDependOnTime(request)) return clockConflict(other)
+        continue
+      }
       const code = `${nameOf(request)} is not ${other}`
       if (this.#confirmed.has(code)) continue
       return {
@@ -229,6 +246,16 @@ export class OperationMatcher {
 }
 
 const idAdvice = 'To avoid this in future runs, give each of these operations an id'
+
+const clockCode = 'ctx.now()'
+
+function clockConflict(id: string): Decision {
+  return {
+    type: 'park',
+    code: clockCode,
+    message: `${id} ran before the restart, but ctx.now() has changed, so it may be a different operation now. If the time does not select the items that the function processes, confirm that with skip. Otherwise cancel the run. ${idAdvice}`,
+  }
+}
 
 function reused({ isCancelled: _, undo, ...entry }: HistoryEntry): HistoryEntry {
   // A call in doubt with `undo` has been compensated, so its key is used up.

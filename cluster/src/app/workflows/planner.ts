@@ -46,6 +46,8 @@ export class WorkflowPlanner implements Planner {
   }
 
   drive(scope: LeaseScope): Promise<void> {
+    // The cause may be gone under a new lease: a cancellation raises the history limit, for example.
+    if (this.#loaded?.replay.problem !== undefined) this.#loaded = undefined
     return new Driver(this, scope, this.#ports).run()
   }
 

@@ -163,17 +163,19 @@ function isPureMapping(callback: unknown): boolean {
 }
 
 /** Its `constructor` is still `Promise`, so `await` takes the same number of microtasks as for any other promise. */
-const mappablePrototype: object = Object.create(Promise.prototype, {
-  // biome-ignore lint/suspicious/noThenProperty: this object is the prototype of real promises.
-  then: {
-    value: function then(this: AnyPromise, ...callbacks: Parameters<AnyPromise['then']>): AnyPromise {
+const mappablePrototype: object = Object.setPrototypeOf(
+  {
+    // `callingCombinator` recognizes this frame by its name. A minifier keeps the name of a method, but not of a function.
+    // biome-ignore lint/suspicious/noThenProperty: this object is the prototype of real promises.
+    then(this: AnyPromise, ...callbacks: Parameters<AnyPromise['then']>): AnyPromise {
       const derived = Promise.prototype.then.apply(this, callbacks)
       if (!isPureMapping(callbacks[0])) return derived
       currentGraph()?.onMapped(this, derived)
       return trackMappings(derived)
     },
   },
-})
+  Promise.prototype,
+)
 
 /** Lets `promise.then(value => ({ value }))` lose a race like the promise itself. */
 export function trackMappings<Value>(promise: Promise<Value>): Promise<Value> {

@@ -222,6 +222,32 @@ test('[WF21] a failure does not repeat the compensation, and a restart repeats i
     expect(await cluster.ledger()).toEqual(['x', '-x', 'x', '-x'])
   }))
 
+test('[WF21] a compensation with one attempt is not repeated when its outcome is unknown', () =>
+  withCluster(async cluster => {
+    const undo = vi.fn(loseResponse)
+    cluster.deploy(
+      flow(ctx => ctx.undo(ctx.step('charge', () => 1, { undo, undoOptions: { maxAttempts: 1 } }))),
+    )
+    await cluster.start()
+    expect((await cluster.settles('parked')).waitingFor).toMatch(
+      /no attempts are left: the response was lost/,
+    )
+    expect(undo).toHaveBeenCalledOnce()
+  }))
+
+test('[WF19] an error of a background task is logged if the run then fails', () =>
+  withCluster(async cluster => {
+    cluster.deploy(
+      flow(ctx => {
+        void ctx.step('read', () => 1).then(() => Promise.reject(new SyntaxError('no address')))
+        return ctx.step('ship', () => cluster.sleep(100).then(decline))
+      }),
+    )
+    await cluster.start()
+    await cluster.settles('compensated')
+    expect(cluster.logs.filter(line => /background task.*no address/.test(line))).toHaveLength(1)
+  }))
+
 test('[WF4, WF9] a parent signals its child, and a transaction reads the time', () =>
   withCluster(async cluster => {
     const Child = workflow({ type: 'children', run: ctx => ctx.receive('go') })

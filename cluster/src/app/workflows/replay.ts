@@ -5,7 +5,6 @@ import { detached } from '../../client/tracing.ts'
 import { asWorkflow, currentWorkflow } from '../calls/nested-calls.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import {
-  Cancelled,
   failedStepsIn,
   isRunFailure,
   MisplacedContext,
@@ -24,12 +23,14 @@ import {
   type Origin,
   type StoredError,
 } from '../model/workflows/state.ts'
-import { restartRecordOf, type WorkflowJournal } from '../model/workflows/transitions.ts'
+import { bodyOf, restartRecordOf, type WorkflowJournal } from '../model/workflows/transitions.ts'
 import { callSite } from './call-stack.ts'
+import { Cleanup } from './cleanup.ts'
+import { Compensations } from './compensations.ts'
 import { contextFor, type Request, requirePayload } from './context.ts'
 import { EarlierRuns, hasSucceeded } from './earlier-runs.ts'
 import { FailureTracker, type Reaction } from './failure-tracker.ts'
-import { OperationMatcher, type Verdict } from './operation-matcher.ts'
+import { type Decision, OperationMatcher } from './operation-matcher.ts'
 import { PromiseGraph, trackMappings } from './promise-graph.ts'
 import { ResultOrder } from './result-order.ts'
 
@@ -42,6 +43,7 @@ export type Pending<Kind = Request['kind']> = Extract<Request, { readonly kind: 
     readonly origin: Origin
     /** `ctx.now()` at the request. */
     readonly requestedMs: number
+    readonly followsClockRead: boolean
     readonly settle: PromiseWithResolvers<unknown>
     readonly requestedAt: number
   }
@@ -52,13 +54,6 @@ export type Ending =
   | Extract<Action, { readonly type: 'fail' }>
 
 type Exit = Ending | { readonly type: 'throw'; readonly error: Error }
-
-/** [WF12] `request` is missing if the code does not match the history. */
-export interface Compensable {
-  readonly index: number
-  readonly entry: HistoryEntry
-  readonly request: Request | undefined
-}
 
 const kindNames = {
   call: 'step',
@@ -80,13 +75,13 @@ export class Replay {
   /** By ID, in the order of the requests. Transactions are separate, because they are never open. */
   readonly pending = new Map<string, Pending<'call' | 'wait' | 'child'>>()
   readonly changes = new Map<string, Pending<'change'>>()
-  readonly compensable = new Map<string, Compensable>()
+  readonly compensable = new Compensations()
   /** The pending sleeps, with their dates. */
   readonly sleeps = new Map<string, number>()
   readonly receives = new Map<string, Pending<'wait'>>()
   readonly earlier: EarlierRuns
   /** After a restart: the pending requests that must not simply start. */
-  readonly verdicts = new Map<string, Exclude<Verdict, { readonly type: 'run' }>>()
+  readonly decisions = new Map<string, Exclude<Decision, { readonly type: 'run' }>>()
   readonly promises = new PromiseGraph()
   /** The number of entries that it has seen. */
   position = 0
@@ -96,6 +91,7 @@ export class Replay {
   /** The position from which results are shown as they arrive. */
   unorderedFrom: number | undefined
   readonly #start: number
+  readonly #unwindsOnCancel: boolean
   readonly #checkedFrom: number
   readonly #confirmed: readonly string[] | undefined
   readonly #occurrences = new Map<string, number>()
@@ -110,11 +106,12 @@ export class Replay {
   #handles: string | undefined
   /** How the function has ended. It becomes `ending` when the function blocks. */
   #exit: Exit | undefined
-  #cancellation: Cancelled | undefined
-  /** The names of the signals that the function has awaited before its cancellation, and the errors since. */
-  readonly #earlierSignals = new Set<string>()
-  readonly #cleanupErrors: StepFailed[] = []
+  #cleanup: Cleanup | undefined
+  readonly #awaitedSignals = new Set<string>()
+  /** The outcomes of shielded operations that arrived between the function's error and its cleanup. */
+  readonly #withheld: (readonly [HistoryEntry, Pending])[] = []
   #nowMs: number
+  #hasReadClock = false
   #isActive = false
   #isOrdered = true
 
@@ -127,6 +124,7 @@ export class Replay {
     this.unorderedFrom = restartRecordOf(run)?.unorderedFrom
     this.#nowMs = beganMs
     this.#start = start
+    this.#unwindsOnCancel = bodyOf(run).unwindOnCancel === true
     this.#checkedFrom = checkedFromOf(run.workflow)
     this.#confirmed = confirmed
   }
@@ -159,9 +157,11 @@ export class Replay {
       enter: method => this.#enter(method),
       request: (name, request) => this.#request(name, request),
       // A cancelled run compensates all of its steps anyway.
-      compensable: name => (this.#cancellation ? undefined : this.compensable.get(name)?.entry),
+      compensable: name => (this.#cleanup ? undefined : this.compensable.get(name)?.entry),
       now: () => {
-        if (currentWorkflow() === this) this.#enter('now')
+        if (currentWorkflow() !== this) return this.#nowMs
+        this.#enter('now')
+        this.#hasReadClock = true
         return this.#nowMs
       },
       uuid: () => uuidOf(`${id} ${epoch} ${uuids++}`),
@@ -210,6 +210,7 @@ export class Replay {
       settle: Promise.withResolvers<unknown>(),
       requestedAt: this.position,
       requestedMs: this.#nowMs,
+      followsClockRead: this.#hasReadClock,
       origin: site && occurrence === 1 ? { site: site.path + site.branch } : {},
       handles: this.#handles,
       path: site?.path,
@@ -221,7 +222,7 @@ export class Replay {
     else this.pending.set(name, pending)
     if (pending.kind === 'wait') {
       trackMappings(pending.settle.promise)
-      if (!this.#cancellation) for (const signal of pending.accepts ?? []) this.#earlierSignals.add(signal)
+      if (!this.#cleanup) for (const signal of pending.accepts ?? []) this.#awaitedSignals.add(signal)
       if (pending.accepts !== undefined) this.receives.set(name, pending)
       else this.sleeps.set(name, pending.atMs ?? this.#nowMs + (pending.delayMs ?? 0))
     }
@@ -241,15 +242,11 @@ export class Replay {
   }
 
   async #apply(entry: HistoryEntry, index: number): Promise<void> {
-    const { name, state, undoes } = entry
+    const { name } = entry
     if (!hasSucceeded(entry)) this.#failures.onFailure(name, index)
     if (name === cancellationId) return this.#cancel(entry)
     const request = this.#match(entry, `entry ${index - this.#start} of the history is`)
-    if (entry.undo !== undefined && state !== 'rejected')
-      this.compensable.set(name, { index, entry, request })
-    // An abandoned attempt may take effect after its compensation (SG7).
-    if (undoes !== undefined && state === 'done' && !this.compensable.get(undoes)?.entry.abandoned)
-      this.compensable.delete(undoes)
+    this.compensable.onEntry(entry, index, request)
     if (request === undefined) return
     this.#forget(name)
     this.#nowMs = Math.max(this.#nowMs, entry.closedMs)
@@ -263,7 +260,7 @@ export class Replay {
   }
 
   #forget(name: string): void {
-    for (const requests of [this.pending, this.changes, this.sleeps, this.receives, this.verdicts])
+    for (const requests of [this.pending, this.changes, this.sleeps, this.receives, this.decisions])
       requests.delete(name)
   }
 
@@ -282,6 +279,7 @@ export class Replay {
 
   async #show(entry: HistoryEntry, request: Pending): Promise<void> {
     const { name, thrown, state, result, received } = entry
+    if (this.ending !== undefined && this.isShielded(name)) this.#withheld.push([entry, request])
     // What the function left running must not continue (WF11).
     if (this.ending !== undefined || !this.#unsettled.delete(name)) return
     this.#matcher?.onShown(entry)
@@ -289,7 +287,7 @@ export class Replay {
     await this.#activate(() => {
       const value = withoutUndefined(result)
       const error = thrown && new StepFailed(name, thrown, state !== 'rejected')
-      if (error && this.#cancellation) this.#cleanupErrors.push(error)
+      if (error) this.#cleanup?.onError(error)
       if (error) request.settle.reject(error)
       else
         request.settle.resolve(
@@ -298,20 +296,36 @@ export class Replay {
     })
   }
 
-  /** Rejects everything that the function is waiting for (WF20). */
+  /** Whether the operation continues through a cancellation, and through an error in another branch (WF23). */
+  isShielded(name: string): boolean {
+    const hasReturned = this.ending !== undefined && this.ending.type !== 'fail'
+    return this.#unwindsOnCancel && !hasReturned && this.#unsettled.get(name)?.cancellable === false
+  }
+
+  /** For a function that has thrown: whether its other branches must be cancelled before the run fails. */
+  get needsCleanup(): boolean {
+    return this.#unwindsOnCancel && this.#cleanup === undefined && this.#unsettled.size > 0
+  }
+
+  /** Rejects the operations that the function is waiting for, unless they are shielded (WF20). */
   async #cancel(entry: HistoryEntry): Promise<void> {
-    const requests = [...this.#unsettled.values()]
-    this.#cancellation = new Cancelled(entry.thrown?.message)
+    const requests = [...this.#unsettled.values()].filter(({ name }) => !this.isShielded(name))
+    const cleanup = new Cleanup(entry.thrown?.message, requests, this.#awaitedSignals, this.promises)
+    this.#cleanup = cleanup
     this.ending = undefined
     this.#handles = undefined
     this.#nowMs = Math.max(this.#nowMs, entry.closedMs)
-    this.#unsettled.clear()
     this.#order.release()
     this.#matcher?.onShown(entry)
-    for (const { name } of requests) this.#forget(name)
+    for (const { name } of requests) {
+      this.#unsettled.delete(name)
+      this.#forget(name)
+    }
     await this.#activate(() => {
-      for (const { settle } of requests) settle.reject(this.#cancellation)
+      for (const { settle } of requests) settle.reject(cleanup.cancelled)
     })
+    for (const outcome of this.#withheld.splice(0)) await this.#show(...outcome)
+    await this.#showHeld()
   }
 
   #decide(): void {
@@ -319,11 +333,11 @@ export class Replay {
     if (matcher === undefined) return
     const requests = this.#undecided.splice(0)
     for (const { origin } of requests) Object.assign(origin, matcher.origin)
-    for (const [at, verdict] of matcher.decide(requests).entries()) {
+    for (const [at, decision] of matcher.decide(requests).entries()) {
       const { name } = requests[at] as Pending
       const rank = this.#isOrdered ? this.earlier.rank(name) : undefined
       if (rank !== undefined) this.#order.expect(rank)
-      if (verdict.type !== 'run') this.verdicts.set(name, verdict)
+      if (decision.type !== 'run') this.decisions.set(name, decision)
     }
   }
 
@@ -398,29 +412,25 @@ export class Replay {
 
   /** Undefined while other branches of a cancelled function are still cleaning up. */
   #endingFor(exit: Exit): Ending | undefined {
-    if (this.#cancellation === undefined) return exit.type === 'throw' ? this.#failureFor(exit.error) : exit
-    for (const request of this.#unsettled.values()) {
-      if (request.kind !== 'wait') return undefined
-      // A signal loop that has caught `Cancelled` would wait forever.
-      const isLoop = request.accepts?.every(signal => this.#earlierSignals.has(signal))
-      if (!isLoop && !this.promises.hasLostRace(request.settle.promise)) return undefined
-    }
-    if (exit.type === 'throw' && exit.error !== this.#cancellation) return this.#failureFor(exit.error)
-    // `Promise.all` has already thrown `Cancelled`, and discards the errors of its other branches.
-    const uncaught = new Set([
-      ...this.promises.unhandledErrors().flatMap(error => failedStepsIn(error)),
-      ...[...this.promises.joinedFailures].flatMap(ids => [...ids]),
-    ])
-    return this.#failureFor(this.#cleanupErrors.find(({ step }) => uncaught.has(step)) ?? this.#cancellation)
+    const cleanup = this.#cleanup
+    if (cleanup === undefined) return exit.type === 'throw' ? this.#failureFor(exit.error) : exit
+    for (const request of this.#unsettled.values()) if (cleanup.waitsFor(request)) return undefined
+    const { error, message } = cleanup.failure(exit.type === 'throw' ? exit.error : undefined)
+    return this.#failureFor(error, message)
   }
 
-  #failureFor(error: Error): Ending {
+  #failureFor(error: Error, message?: string): Ending {
     const stored = storedError(error instanceof AggregateError ? error.errors[0] : error)
+    const stack = error instanceof StepFailed ? error.cause.stack : stored.stack
     return {
       type: 'fail',
       step: failedStepsIn(error)[0] ?? bodyName,
-      error: error instanceof StepFailed ? { ...stored, stack: error.cause.stack } : stored,
-      unhandled: this.#failures.unhandled(error, this.promises, this.#unsettled),
+      error: { ...stored, stack, message: message ?? stored.message },
+      unhandled: this.#failures.unhandled(
+        error,
+        this.promises,
+        this.#cleanup?.interrupted ?? this.#unsettled,
+      ),
     }
   }
 }

@@ -532,3 +532,47 @@ test('[WF17] a child that restarts with other arguments does not confuse its ite
     expect(await cluster.ledger()).toEqual(['A'])
     expect(cluster.logs.join()).toMatch(/note#1.*other arguments/)
   }))
+
+test.each([
+  ['B', 'parked', ['B']],
+  ['BC', 'parked', ['B', 'C']],
+  ['BC', 'completed', ['B', 'C', 'A']],
+] as const)(
+  '[WF17] an item that falls due before the restart does not displace %s (%s)',
+  (items, state, ledger) =>
+    withCluster(async cluster => {
+      const finish = declinesOnce()
+      let firstMs: number | undefined
+      cluster.deploy(
+        flow(async ctx => {
+          firstMs ??= ctx.now()
+          for (const item of ctx.now() > firstMs ? `A${items}` : items)
+            await ctx.transaction('bill', tx => tx.get(Ledger, 'a').append(item), {
+              id: state === 'completed' ? item : undefined,
+            })
+          await ctx.step('finish', finish)
+        }),
+      )
+      await failAndRestart(cluster)
+      await cluster.settles(state)
+      expect(await cluster.ledger()).toEqual(ledger)
+    }),
+)
+
+test('[WF17] one skip confirms that the time selects no items', () =>
+  withCluster(async cluster => {
+    const [mail, finish] = [vi.fn(), declinesOnce()]
+    cluster.deploy(
+      flow(async ctx => {
+        const startMs = ctx.now()
+        for (const item of 'AB') await note(ctx, item).then(() => ctx.step('mail', mail))
+        await ctx.step('finish', finish)
+        return ctx.now() - startMs
+      }),
+    )
+    await failAndRestart(cluster)
+    expect((await cluster.settles('parked')).waitingFor).toContain('ctx.now() has changed')
+    await cluster.app.sagas.skip(flows, 'a')
+    await cluster.settles('completed')
+    expect([await cluster.ledger(), mail.mock.calls.length]).toEqual([['A', 'B'], 2])
+  }))

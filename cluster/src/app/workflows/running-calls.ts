@@ -33,7 +33,9 @@ export class RunningCalls {
   /** The stream, with the values in `reports`. */
   readonly #stream: { length: number; bytes: number }
   #drained: PromiseWithResolvers<void> | undefined
-  #stopReason: string | undefined
+  #isStopped = false
+  /** By ID: the running calls that the end of the function has aborted. A cleanup can start others afterwards. */
+  readonly #outlived = new Set<string>()
 
   constructor(planner: Planner, scope: LeaseScope) {
     this.#planner = planner
@@ -54,9 +56,10 @@ export class RunningCalls {
       if (request && request.kind === 'call')
         this.#calls.set(operation.name, { starts: operation.starts, ended: this.#call(operation, request) })
     }
-    if (replay.ending === undefined || this.#stopReason !== undefined) return
-    this.#stopReason = 'its workflow has ended'
-    client.wake()
+    if (replay.ending === undefined) return
+    const { size } = this.#outlived
+    for (const name of this.#calls.keys()) if (!replay.isShielded(name)) this.#outlived.add(name)
+    if (this.#outlived.size > size) client.wake()
   }
 
   /** Whether a call of this journal is running, or is about to. */
@@ -97,7 +100,7 @@ export class RunningCalls {
 
   /** Resolves when all calls have returned, or were abandoned. */
   async stop(): Promise<void> {
-    this.#stopReason ??= 'its worker has stopped'
+    this.#isStopped = true
     this.#release()
     if (this.#calls.size > 0) this.#scope.client.wake()
     await Promise.all(Array.from(this.#calls.values(), ({ ended }) => ended))
@@ -123,9 +126,7 @@ export class RunningCalls {
     let isOver = false
     const emit = (value: unknown): Promise<void> =>
       isOver || !client.holds(fence) ? Promise.resolve() : this.#emit(step, value)
-    const stopReason = (): string | undefined =>
-      (isCancelling(this.#run) ? this.#run.workflow.cancellation : this.#run.failure)?.message ??
-      this.#stopReason
+    const stopReason = (): string | undefined => this.#stopReason(request)
     const call = await attempts.call(
       attempt,
       fence,
@@ -163,6 +164,15 @@ export class RunningCalls {
         .then(() => client.commit([{ type: 'returned', attempt: step.starts ?? 0, step: name }]))
         .catch(attempts.ports.onError)
     client.wake()
+  }
+
+  /** Why a call must be aborted, if it must. */
+  #stopReason({ name, cancellable }: Pending<'call'>): string | undefined {
+    const { failure, workflow } = this.#run
+    if (failure !== null) return failure.message
+    if (isCancelling(this.#run) && cancellable !== false) return workflow.cancellation?.message
+    if (this.#outlived.has(name)) return 'its workflow has ended'
+    return this.#isStopped ? 'its worker has stopped' : undefined
   }
 
   /** Undefined if the attempt has no definite outcome. */

@@ -35,12 +35,18 @@ export interface OperationOptions {
   readonly id?: string | number | undefined
 }
 
+/** The options that steps and transactions share. */
+export interface EffectOptions extends OperationOptions {
+  /** With `unwindOnCancel`, false lets the operation finish instead of throwing `Cancelled`. Use it in `finally`. Default: true. */
+  readonly cancellable?: boolean | undefined
+}
+
 type ChildInput<Of extends Steps> =
   | RunInput<Of>
   | [args: RunInput<Of>[0], options: RunOptions & OperationOptions]
 
 /** The options of `ctx.step`. */
-export interface WorkflowStepOptions<Result> extends OperationOptions, Omit<StepOptions, 'concurrency'> {
+export interface WorkflowStepOptions<Result> extends EffectOptions, Omit<StepOptions, 'concurrency'> {
   /** Compensates the step if the run fails. */
   readonly undo?: ((result: Result, context: UndoContext) => unknown) | undefined
   /** The retry options of `undo`. With `byKey`, a call in doubt is compensated without a result, instead of being repeated first. */
@@ -83,6 +89,7 @@ export interface WorkflowContext<Signals = Record<string, unknown>> {
     body: (tx: Transaction) => Result,
     options?: {
       readonly id?: OperationOptions['id']
+      readonly cancellable?: EffectOptions['cancellable']
       readonly undo?: ((tx: Transaction, result: Awaited<Result>) => unknown) | undefined
     },
   ): Promise<Awaited<Result>>
@@ -151,7 +158,7 @@ export interface WorkflowDefinition<Args = never, Result = unknown, Schemas = Re
   readonly concurrency?: number | undefined
   /** The queues that its steps use. Optional: it lets a deployment change their limits while all runs are waiting. */
   readonly queues?: readonly Queue[] | undefined
-  /** Lets `cancel` and deadlines throw `Cancelled` in the function, so that its `finally` blocks run. Default: false. */
+  /** Lets `cancel`, deadlines and the failure of another branch throw `Cancelled` in the function, so that its `finally` blocks run. Default: false. */
   readonly unwindOnCancel?: boolean | undefined
   /** It is replayed, so it must be deterministic, and do all I/O in steps. */
   run(ctx: WorkflowContext<SignalValues<Schemas, 'output'>>, args: Args): Promise<Result>

@@ -1,4 +1,5 @@
 /** The stored state of a workflow, and the events that change it (../../workflows/SPEC.md). */
+import { sizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import type { Failed } from '../sagas/events.ts'
 import { type SagaFailure, type StepRecord, sagaLimits } from '../sagas/journal.ts'
@@ -168,6 +169,8 @@ export type Action =
   | { readonly type: 'withdraw'; readonly name: string }
   | { readonly type: 'stopOrdering' }
   | { readonly type: 'returned' }
+  /** The function has thrown, and its other branches clean up before the run fails. */
+  | { readonly type: 'cancel'; readonly step: string; readonly message: string }
   | {
       readonly type: 'fail'
       readonly step: string
@@ -250,6 +253,13 @@ export function isStartable(operation: Operation): boolean {
 
 export function isDroppable({ kind, state }: Operation): boolean {
   return kind === 'wait' || (kind === 'call' && state === 'pending')
+}
+
+export function resultBytes({ open }: WorkflowState, kind: Operation['kind']): number {
+  return open.reduce(
+    (sum, one) => sum + (one.kind === kind && one.result !== undefined ? sizeOf(one.result) : 0),
+    0,
+  )
 }
 
 /** Infinite if no operation has a date. */

@@ -1,6 +1,6 @@
 /** The part of the saga state machine that handles the operations of a workflow. Pure. */
 import { sizeOf } from '@synod/actors'
-import { assert, type Json } from '@synod/runtime/protocol'
+import { assert } from '@synod/runtime/protocol'
 import type { Failed, SagaEffects } from '../sagas/events.ts'
 import { isTerminal, type Journal, type SagaFailure, type Signal, type StepRecord } from '../sagas/journal.ts'
 import {
@@ -15,6 +15,7 @@ import {
   park,
   recordStack,
 } from '../sagas/step-transitions.ts'
+import { countSignals, onWithdraw, returnSignals, takeSignal } from './inbox.ts'
 import { setArgs } from './moved-args.ts'
 import { cancellationId } from './operation-ids.ts'
 import {
@@ -32,6 +33,7 @@ import {
   type Release,
   type RestartRecord,
   restartConflict,
+  resultBytes,
   type WorkflowState,
   workflowLimits,
 } from './state.ts'
@@ -71,16 +73,6 @@ export function requestCancellation(journal: WorkflowJournal, cancellation: Saga
   journal.workflow.cancellation = cancellation
   conclude(bodyOf(journal), 'pending')
   return true
-}
-
-/** The signals with these names that the function has not seen. */
-export function countSignals({ signals = [], workflow }: WorkflowJournal, names: readonly string[]): number {
-  if (names.length === 0) return 0
-  const stored = [
-    ...signals.map(({ name }) => name),
-    ...workflow.open.flatMap(({ received }) => received ?? []),
-  ]
-  return stored.filter(name => names.includes(name)).length
 }
 
 /** [WF2] The caller has checked the fence. */
@@ -144,16 +136,16 @@ export function applyAction(journal: WorkflowJournal, action: Action, nowMs: num
     case 'returned':
       workflow.hasReturned = true
       break
+    case 'cancel':
+      requestCancellation(journal, { step: action.step, message: action.message, cause: 'rejected' })
+      break
     case 'fail':
       workflow.unhandled = action.unhandled
       recordStack(journal, action.error.stack)
       fail(journal, bodyOf(journal), 'rejected', action.error.message)
       journal.failure = {
         step: action.step,
-        message:
-          workflow.cancellation && action.step !== bodyName
-            ? `${workflow.cancellation.message}; ${action.step} then failed: ${shortened(action.error.message)}`
-            : (workflow.cancellation ?? action.error).message,
+        message: action.error.message,
         cause: workflow.cancellation?.cause ?? 'rejected',
       }
       break
@@ -174,26 +166,6 @@ function onOpen(journal: WorkflowJournal, operation: Operation, nowMs: number, o
   takeSignal(journal, operation)
 }
 
-/** The other receives return their signals too, and take them again, so that the order of the signals holds (WF8). */
-function onWithdraw(journal: WorkflowJournal, operation: Operation): void {
-  const { workflow } = journal
-  const holders = workflow.open.filter(
-    ({ received }) => received !== undefined && received === operation.received,
-  )
-  returnSignals(journal, holders)
-  workflow.open = workflow.open.filter(one => one !== operation)
-  for (const one of holders) Object.assign(one, { state: 'waiting', received: undefined, result: undefined })
-  for (const one of [...holders, ...workflow.open])
-    if (one !== operation && !isCompleted(one)) takeSignal(journal, one)
-}
-
-function takeSignal(journal: WorkflowJournal, operation: Operation): void {
-  const signal = journal.signals?.find(({ name }) => operation.accepts?.includes(name))
-  if (signal === undefined) return
-  journal.signals = journal.signals?.filter(one => one !== signal)
-  Object.assign(operation, { state: 'done', received: signal.name, result: signal.value })
-}
-
 function onAttemptFailed(journal: WorkflowJournal, failed: Failed, nowMs: number): void {
   const operation = operationNamed(journal.workflow, failed.steps[0])
   stop(operation, nowMs)
@@ -209,13 +181,6 @@ function onDrop(journal: WorkflowJournal): void {
   const { workflow } = journal
   returnSignals(journal, workflow.open)
   workflow.open = workflow.open.filter(one => !isDroppable(one))
-}
-
-function returnSignals(journal: WorkflowJournal, operations: readonly Operation[]): void {
-  const returned = operations.flatMap(({ received, result }) =>
-    received === undefined ? [] : { name: received, digest: '', value: result },
-  )
-  if (returned.length > 0) journal.signals = [...returned, ...(journal.signals ?? [])]
 }
 
 function onRelease(journal: WorkflowJournal, action: Release, out: SagaEffects): void {
@@ -346,16 +311,6 @@ export function onWorkflowSignal(journal: Journal, signal: Signal, out: SagaEffe
   return true
 }
 
-/** [WF8] Signals of other names do not block one that the run waits for. */
-export function hasInboxSpace({ signals = [], workflow }: WorkflowJournal, signal: Signal): boolean {
-  const isAwaited = workflow.open.some(one => !isCompleted(one) && one.accepts?.includes(signal.name))
-  const stored = resultBytes(workflow, 'wait')
-  return (
-    (isAwaited && stored === 0) ||
-    stored + sizeOf([...signals, signal] as unknown as Json) <= workflowLimits.inboxBytes
-  )
-}
-
 export function awaitedChild({ workflow }: Journal, suffix: string): Operation | undefined {
   return workflow?.open.find(one => one.child?.suffix === suffix && !isCompleted(one))
 }
@@ -425,13 +380,6 @@ function armDates(workflow: WorkflowState, out: SagaEffects): void {
   const at = nextDateMs(workflow)
   if (Number.isFinite(at)) out.setTimer('wait', { at })
   else out.cancelTimer('wait')
-}
-
-function resultBytes({ open }: WorkflowState, kind: Operation['kind']): number {
-  return open.reduce(
-    (sum, one) => sum + (one.kind === kind && one.result !== undefined ? sizeOf(one.result) : 0),
-    0,
-  )
 }
 
 export function operationNamed({ open }: WorkflowState, name: string | undefined): Operation {
