@@ -18,6 +18,7 @@ import {
   isStartable,
   type Operation,
   type Release,
+  replayDelayMs,
   restartConflict,
   type StoredError,
   type StreamEntry,
@@ -174,7 +175,8 @@ export class Batch {
         steps: [name],
         kind: 'interrupted',
         message: error.message,
-        backoffMs: 0,
+        // The run cannot park before its children have ended, and a shielded call is retried meanwhile.
+        backoffMs: this.#isEnding && this.#replay.isShielded(name) ? replayDelayMs(this.view.workflow) : 0,
       })
     }
     const operation = operationNamed(this.view.workflow, report.name)

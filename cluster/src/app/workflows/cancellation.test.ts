@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { type WorkflowContext, workflow } from '../index.ts'
+import { Impossible, type WorkflowContext, workflow } from '../index.ts'
 import { workflowLimits } from '../model/workflows/state.ts'
 import { Ledger } from '../sagas/sagas.fixture.ts'
 import {
@@ -193,3 +193,83 @@ test('[WF13] a loop that ignores its cancellation parks at twice the history lim
     expect((await cluster.settles('parked')).waitingFor).toMatch(/10 entries.*rethrow Cancelled.*force/)
   })
 })
+
+const shielded = { cancellable: false } as const
+
+test.each<[string, (ctx: WorkflowContext, slow: () => Promise<void>) => Promise<unknown>]>([
+  ['shielded steps', (ctx, slow) => ctx.step('a', slow, shielded).then(() => ctx.step('b', slow, shielded))],
+  ['an undo', (ctx, undo) => ctx.undo(ctx.step('a', () => undefined, { undo }))],
+  ['the step before its undo', (ctx, slow) => ctx.undo(ctx.step('a', slow, { undo() {} }))],
+])('[WF23] a branch that awaits %s does not miss its cancellation', (_, wait) =>
+  withCluster(
+    async cluster => {
+      const [slow, charge, clean] = [vi.fn(() => cluster.sleep(1_000)), vi.fn(), vi.fn()]
+      cluster.deploy(
+        unwinding(ctx =>
+          wait(ctx, slow)
+            .then(() => ctx.step('charge', charge))
+            .finally(() => ctx.step('clean', clean, { id: 1 })),
+        ),
+      )
+      await cluster.start()
+      await cluster.until(() => slow.mock.calls.length > 0)
+      await cluster.app.sagas.cancel(flows, 'a')
+      await cluster.settles('compensated')
+      expect([charge.mock.calls.length, clean.mock.calls.length]).toEqual([0, 1])
+      await cluster.app.sagas.restart(flows, 'a')
+      await cluster.settles('completed')
+      expect([charge.mock.calls.length, clean.mock.calls.length]).toEqual([1, 1])
+    },
+    { verifiesReplay: true },
+  ),
+)
+
+test('[WF23] a step that was already cancelled stays so when a deployment shields it', () =>
+  withCluster(async cluster => {
+    const work = vi.fn(aborted)
+    const version = (cancellable: boolean) =>
+      unwinding(ctx => ctx.step('work', work, { cancellable }).finally(() => ctx.receive('go')))
+    cluster.deploy(version(true))
+    await cluster.start()
+    await cluster.until(() => work.mock.calls.length > 0)
+    await cluster.app.sagas.cancel(flows, 'a')
+    await cluster.until(async () => (await cluster.status())?.waitingFor?.includes('go#1'))
+    cluster.deploy(version(false))
+    await cluster.signal('go')
+    expect(await cluster.run()).toMatchObject({ name: 'Undone' })
+  }))
+
+test('[WF23] a shielded step that uses ctx backs off while a child cleans up', () =>
+  withCluster(async cluster => {
+    const Child = unwinding(ctx => ctx.receive('never').finally(() => ctx.sleep(2_000)), 'children')
+    const misuse = vi.fn((ctx: WorkflowContext) => ctx.sleep(1))
+    const remove = (ctx: WorkflowContext) => ctx.step('delete', () => misuse(ctx), shielded)
+    cluster.deploy(
+      unwinding(ctx => Promise.all([ctx.child('child', Child), ctx.sleep(500).then(() => remove(ctx))])),
+      Child,
+    )
+    await cluster.run()
+    await cluster.app.sagas.cancel(flows, 'a')
+    await cluster.settles('parked')
+    expect(misuse.mock.calls.length).toBeLessThan(5)
+  }))
+
+test.each([
+  ['the function', new Impossible('no machine'), 0],
+  ['another branch', new TypeError('no machine'), 1],
+])('[WF20] the failure names an error that the cleanup of %s throws', (_, error, others) =>
+  withCluster(async cluster => {
+    cluster.deploy(
+      unwinding(ctx =>
+        Promise.all([
+          ...range(others).map(() => ctx.sleep(60_000)),
+          ctx.sleep(60_000).finally(() => Promise.reject(error)),
+        ]),
+      ),
+    )
+    await cluster.start()
+    await cluster.settles('waiting')
+    await cluster.app.sagas.cancel(flows, 'a')
+    expect((await cluster.settles('compensated')).failure?.message).toMatch(/cancelled.*no machine/)
+  }),
+)

@@ -1,12 +1,16 @@
 /** Follows a function after `Cancelled` was thrown in it, and decides when and how its cleanup has ended (WF20). */
-import { Cancelled, failedStepsIn, messageOf, type StepFailed } from '../model/sagas/errors.ts'
+import { Cancelled, failedStepsIn, messageOf, type StepFailed, storedError } from '../model/sagas/errors.ts'
 import type { PromiseGraph } from './promise-graph.ts'
 import type { Pending } from './replay.ts'
 
 export class Cleanup {
   readonly cancelled: Cancelled
   /** By ID: the requests that have thrown `cancelled`. */
-  readonly interrupted: ReadonlyMap<string, Pending>
+  readonly interrupted = new Map<string, Pending>()
+  /** The IDs of the shielded requests whose branches have not received `cancelled` yet. */
+  readonly deferred = new Set<string>()
+  /** The length of the history when the cleanup began. */
+  readonly #start: number
   readonly #promises: PromiseGraph
   readonly #errors: StepFailed[] = []
   /** The signals that the function had awaited before. */
@@ -14,12 +18,12 @@ export class Cleanup {
 
   constructor(
     message: string | undefined,
-    interrupted: readonly Pending[],
+    start: number,
     signals: ReadonlySet<string>,
     promises: PromiseGraph,
   ) {
     this.cancelled = new Cancelled(message)
-    this.interrupted = new Map(interrupted.map(request => [request.name, request]))
+    this.#start = start
     this.#promises = promises
     this.#signals = signals
   }
@@ -45,9 +49,18 @@ export class Cleanup {
     ])
     const failed = this.#errors.find(({ step }) => uncaught.has(step))
     const { message } = this.cancelled
+    // The error that has started the cleanup is already in the message.
+    const other = [thrown, ...this.#promises.discardedErrors(this.#start)]
+      .map(error => (error instanceof AggregateError ? error.errors[0] : error))
+      .find(
+        error => error !== undefined && storedError(error).message !== storedError(this.cancelled).message,
+      )
+    const cause = failed ?? other
     return {
       error: (thrown === this.cancelled ? undefined : thrown) ?? failed ?? this.cancelled,
-      message: failed ? `${message}; ${failed.step} then failed: ${messageOf(failed)}` : message,
+      message: cause
+        ? `${message}; ${failed?.step ?? 'the function'} then failed: ${messageOf(cause)}`
+        : message,
     }
   }
 }

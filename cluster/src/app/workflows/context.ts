@@ -4,7 +4,7 @@ import { sizeOf } from '@synod/actors'
 import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
 import { requireKnownOptions, ticketFor } from '../model/queues/definition.ts'
 import { checkWork, type RunOptions, type Saga } from '../model/sagas/definition.ts'
-import { Impossible, StepFailed } from '../model/sagas/errors.ts'
+import { Cancelled, Impossible, StepFailed } from '../model/sagas/errors.ts'
 import { unixMsOf } from '../model/sagas/evaluation.ts'
 import type { Ticket } from '../model/sagas/journal.ts'
 import { requireJson } from '../model/sagas/results.ts'
@@ -66,6 +66,8 @@ export interface ContextPorts {
   request(name: string, request: Request): { readonly name: string; readonly promise: Promise<never> }
   /** The entry of an operation that may have happened, and has not been compensated. */
   compensable(name: string): HistoryEntry | undefined
+  /** Whether a cancellation has reached the function. */
+  isCancelled(): boolean
   now(): number
   uuid(): string
   continueAs(args: Json): void
@@ -271,17 +273,21 @@ type Undoable = Extract<Request, { readonly kind: 'call' | 'change' }>
 
 /** Waits for the outcome of an operation, and then runs its `undo` as an operation of its own (WF21). */
 async function compensate(
-  { saga, run, request, compensable }: ContextPorts,
+  { saga, run, request, compensable, isCancelled }: ContextPorts,
   name: string,
   operation: Undoable,
   outcome: Promise<unknown>,
 ): Promise<void> {
+  const isCleanup = isCancelled()
   const error = await outcome.then(
     () => undefined,
     (thrown: unknown) => thrown,
   )
+  // The caller would otherwise continue as if the run had not been cancelled.
+  if (error instanceof Cancelled && !isCleanup) throw error
   const entry = compensable(name)
-  if (entry === undefined) return
+  // A cancelled run compensates all of its steps anyway.
+  if (entry === undefined || isCancelled()) return
   // Without a result, only a compensation by key is possible.
   if (entry.state === 'inDoubt' && !entry.byKey) throw error
   const target = { id: checkedId('ctx.undo', name), undoes: name, cancellable: false }

@@ -21,6 +21,7 @@ interface PromiseNode {
   hasLostBefore?: true
   /** The function that has created it. */
   combinator?: Combinator
+  error?: unknown
   /** The operations whose errors have rejected it. */
   failedSteps?: readonly string[]
 }
@@ -31,6 +32,8 @@ export class PromiseGraph {
   readonly #unhandled = new Map<PromiseNode, { readonly error: unknown; readonly position: number }>()
   /** By the result of a combinator: the operations whose errors have reached it. */
   readonly #joinedFailures = new Map<PromiseNode, Set<string>>()
+  /** The rejected promises that a combinator awaits, with the length of the history at each rejection. */
+  readonly #rejectedBranches = new Map<PromiseNode, number>()
   #resolved: AnyPromise[] = []
   #newErrors: unknown[] = []
   /** The promises of this activation that have no parent. A combinator creates its result just before it subscribes. */
@@ -52,6 +55,17 @@ export class PromiseGraph {
   /** The errors since a position in the history that are still unhandled. */
   unhandledErrors(since = 0): unknown[] {
     return [...this.#unhandled.values()].flatMap(({ error, position }) => (position >= since ? [error] : []))
+  }
+
+  /** The errors since a position in the history that `Promise.all` has ignored, because it had already thrown another. */
+  discardedErrors(since: number): unknown[] {
+    return [...this.#rejectedBranches].flatMap(([{ error, consumers, successors }, position]) =>
+      position >= since &&
+      consumers === 0 &&
+      successors?.every(next => next.combinator === 'all' && next.error !== error)
+        ? [error]
+        : [],
+    )
   }
 
   /** Each set has the failed operations among the inputs of one combinator. */
@@ -111,7 +125,9 @@ export class PromiseGraph {
   }
 
   #onRejected(node: PromiseNode, error: unknown): void {
+    node.error = error
     node.failedSteps = failedStepsIn(error)
+    if (node.successors !== undefined) this.#rejectedBranches.set(node, this.#position)
     for (const successor of node.successors ?? []) this.#join(node, successor)
     if (node.consumers > 0 || node.successors !== undefined) return
     this.#unhandled.set(node, { error, position: this.#position })

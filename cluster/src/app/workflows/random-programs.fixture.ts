@@ -84,19 +84,21 @@ export class World {
 export interface Options {
   readonly naming: 'repeated' | 'unique' | 'ids'
   readonly unwindOnCancel: boolean
+  /** Whether the steps and transactions in `finally` have `cancellable: false`. */
+  readonly shieldsCleanup?: boolean
 }
 
-type Args = { readonly node: Node; readonly path: string; readonly run: string }
+type Args = { readonly node: Node; readonly path: string; readonly run: string; readonly isCleanup?: boolean }
 
 export function interpreter(
-  { naming, unwindOnCancel }: Options,
+  { naming, unwindOnCancel, shieldsCleanup }: Options,
   worlds: ReadonlyMap<string, World>,
   sleep: (ms: number) => Promise<void>,
 ): Workflow<Args> {
   const nameOf = (name: string, path: string): string => (naming === 'unique' ? `${name} ${path}` : name)
   const idOf = (path: string): { id?: string } => (naming === 'ids' ? { id: path } : {})
 
-  async function perform(ctx: WorkflowContext, leaf: Leaf, { path, run }: Args): Promise<unknown> {
+  async function perform(ctx: WorkflowContext, leaf: Leaf, { path, run, isCleanup }: Args): Promise<unknown> {
     const world = worlds.get(run) as World
     const name = nameOf(leaf.name, path)
     if (leaf.type === 'sleep') return await ctx.sleep(100)
@@ -115,9 +117,10 @@ export function interpreter(
     }
     const undo = (_: unknown, { key }: { key: string }): void =>
       void world.calls.set(key, { path, isUndone: true })
+    const options = { ...idOf(path), ...(shieldsCleanup && isCleanup && { cancellable: false }) }
     const result = await (leaf.type === 'step'
       ? ctx.step(name, call, {
-          ...idOf(path),
+          ...options,
           maxAttempts: 1,
           ...(leaf.hasUndo && { undo, undoOptions: { byKey: true } }),
         })
@@ -129,7 +132,7 @@ export function interpreter(
               .append(path)
               .then(() => path),
           {
-            ...idOf(path),
+            ...options,
             undo: leaf.hasUndo ? tx => tx.get(Ledger, run).append(`-${path}`) : undefined,
           },
         ))
@@ -142,7 +145,12 @@ export function interpreter(
     const { node, path, run } = args
     if (!('parts' in node)) return await perform(ctx, node, args)
     const part = (at: number): Promise<unknown> =>
-      evaluate(ctx, { node: node.parts[at] as Node, path: `${path}${at}`, run })
+      evaluate(ctx, {
+        node: node.parts[at] as Node,
+        path: `${path}${at}`,
+        run,
+        isCleanup: args.isCleanup || (node.type === 'finally' && at === 1),
+      })
     switch (node.type) {
       case 'sequence':
         await part(0)

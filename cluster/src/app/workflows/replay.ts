@@ -102,6 +102,8 @@ export class Replay {
   /** Exists once the entries from before the restart have been read. */
   #matcher: OperationMatcher | undefined
   #undecided: Pending[] = []
+  /** The requests of the latest activation. */
+  #latestRequests: Pending[] = []
   /** The failure that the running branch is handling. */
   #handles: string | undefined
   /** How the function has ended. It becomes `ending` when the function blocks. */
@@ -156,8 +158,8 @@ export class Replay {
       version: body?.version as number,
       enter: method => this.#enter(method),
       request: (name, request) => this.#request(name, request),
-      // A cancelled run compensates all of its steps anyway.
-      compensable: name => (this.#cleanup ? undefined : this.compensable.get(name)?.entry),
+      compensable: name => this.compensable.get(name)?.entry,
+      isCancelled: () => this.#cleanup !== undefined,
       now: () => {
         if (currentWorkflow() !== this) return this.#nowMs
         this.#enter('now')
@@ -216,6 +218,7 @@ export class Replay {
       path: site?.path,
     }
     this.#unsettled.set(name, pending)
+    this.#latestRequests.push(pending)
     this.#failures.onRequest(pending, this.position)
     if (this.#start > 0) this.#undecided.push(pending)
     if (pending.kind === 'change') this.changes.set(name, pending)
@@ -250,7 +253,8 @@ export class Replay {
     if (request === undefined) return
     this.#forget(name)
     this.#nowMs = Math.max(this.#nowMs, entry.closedMs)
-    if (entry.isCancelled) return
+    // The history decides, because a deployment may have shielded the operation since.
+    if (entry.isCancelled) return void this.#unsettled.set(name, { ...request, cancellable: true })
     if (this.#matcher === undefined) return this.#show(entry, request)
     const rank = this.earlier.rank(name)
     // A new wait is not held back, because it may be the timeout of a ranked operation.
@@ -294,6 +298,7 @@ export class Replay {
           request.kind === 'wait' && request.isNamed && received ? { name: received, value } : value,
         )
     })
+    if (this.#cleanup?.deferred.delete(name)) await this.#interrupt(this.#cleanup, this.#latestRequests)
   }
 
   /** Whether the operation continues through a cancellation, and through an error in another branch (WF23). */
@@ -309,23 +314,29 @@ export class Replay {
 
   /** Rejects the operations that the function is waiting for, unless they are shielded (WF20). */
   async #cancel(entry: HistoryEntry): Promise<void> {
-    const requests = [...this.#unsettled.values()].filter(({ name }) => !this.isShielded(name))
-    const cleanup = new Cleanup(entry.thrown?.message, requests, this.#awaitedSignals, this.promises)
-    this.#cleanup = cleanup
+    this.#cleanup = new Cleanup(entry.thrown?.message, this.position, this.#awaitedSignals, this.promises)
+    this.#nowMs = Math.max(this.#nowMs, entry.closedMs)
+    this.#matcher?.onShown(entry)
+    await this.#interrupt(this.#cleanup, [...this.#unsettled.values()])
+    for (const outcome of this.#withheld.splice(0)) await this.#show(...outcome)
+    await this.#showHeld()
+  }
+
+  /** A shielded request passes the cancellation on to the requests that follow it, so that its branch still stops (WF23). */
+  async #interrupt(cleanup: Cleanup, candidates: readonly Pending[]): Promise<void> {
+    for (const { name } of candidates) if (this.isShielded(name)) cleanup.deferred.add(name)
+    const requests = candidates.filter(({ name }) => !cleanup.deferred.has(name))
     this.ending = undefined
     this.#handles = undefined
-    this.#nowMs = Math.max(this.#nowMs, entry.closedMs)
     this.#order.release()
-    this.#matcher?.onShown(entry)
-    for (const { name } of requests) {
-      this.#unsettled.delete(name)
-      this.#forget(name)
+    for (const request of requests) {
+      cleanup.interrupted.set(request.name, request)
+      this.#unsettled.delete(request.name)
+      this.#forget(request.name)
     }
     await this.#activate(() => {
       for (const { settle } of requests) settle.reject(cleanup.cancelled)
     })
-    for (const outcome of this.#withheld.splice(0)) await this.#show(...outcome)
-    await this.#showHeld()
   }
 
   #decide(): void {
@@ -400,6 +411,7 @@ export class Replay {
     // The function must resume in a microtask.
     await undefined
     this.#isActive = true
+    this.#latestRequests = []
     const errors = await this.promises.activate(this.position, () => asWorkflow(this, resume))
     this.#isActive = false
     // The function may still catch other errors when it awaits their promise (WF19).
