@@ -273,3 +273,30 @@ test.each([
     expect((await cluster.settles('compensated')).failure?.message).toMatch(/cancelled.*no machine/)
   }),
 )
+
+test.each<[string, (ctx: WorkflowContext, slow: (step: { signal: AbortSignal }) => unknown) => unknown]>([
+  ['a shielded step', (ctx, slow) => ctx.step('a', slow, shielded)],
+  ['an undo', (ctx, slow) => ctx.undo(ctx.step('a', () => 1, { undo: (_, step) => slow(step) }))],
+])('[WF21, WF23] continueAs waits for %s, and keeps the signals that arrive meanwhile', (_, start) =>
+  withCluster(
+    async cluster => {
+      const slow = vi.fn(({ signal }) =>
+        cluster
+          .signal('go', 7)
+          .then(() => cluster.sleep(500))
+          .then(() => signal.aborted),
+      )
+      const run = async (ctx: WorkflowContext, { isLast = false }) => {
+        if (isLast) return ctx.receive('go', { timeoutMs: 0 })
+        void ctx.receive('go')
+        await ctx.sleep(10)
+        start(ctx, slow)
+        return ctx.continueAs({ isLast: true })
+      }
+      cluster.deploy(workflow({ ...flows, unwindOnCancel: true, run }))
+      expect(await cluster.run()).toBe(7)
+      expect(slow).toHaveResolvedWith(false)
+    },
+    { verifiesReplay: true },
+  ),
+)

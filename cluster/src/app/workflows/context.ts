@@ -88,8 +88,8 @@ const maxAcceptedLength = 300
 
 export interface Context {
   readonly ctx: WorkflowContext
-  /** Calls `end` when no `ctx.undo` is in progress, so that the end of the function cannot omit one. */
-  afterUndos(end: () => void): void
+  /** Whether a `ctx.undo` is in progress. It may still be waiting for the operation that it compensates. */
+  isUndoing(): boolean
 }
 
 export function contextFor(ports: ContextPorts): Context {
@@ -97,11 +97,6 @@ export function contextFor(ports: ContextPorts): Context {
   const undoables = new WeakMap<Promise<unknown>, () => Promise<void>>()
   const children = new WeakMap<Promise<unknown>, { readonly name: string; readonly saga: Saga }>()
   let runningUndos = 0
-  let deferredEnd: (() => void) | undefined
-  const afterUndos = (end: () => void): void => {
-    deferredEnd ??= end
-    if (runningUndos === 0) deferredEnd()
-  }
   const undoable = (given: string, operation: Undoable): Promise<never> => {
     const { name, promise } = request(given, operation)
     let undone: Promise<void> | undefined
@@ -109,7 +104,7 @@ export function contextFor(ports: ContextPorts): Context {
     undoables.set(promise, () => {
       if (undone === undefined) runningUndos += 1
       undone ??= compensate(ports, name, operation, promise).finally(() => {
-        if (--runningUndos === 0) deferredEnd?.()
+        runningUndos -= 1
       })
       return undone
     })
@@ -261,12 +256,11 @@ export function contextFor(ports: ContextPorts): Context {
     },
     continueAs(args = {}) {
       enter('continueAs')
-      const next = requirePayload(args, 'the argument of ctx.continueAs') as Json
-      afterUndos(() => continueAs(next))
+      continueAs(requirePayload(args, 'the argument of ctx.continueAs') as Json)
       return new Promise(() => undefined)
     },
   }
-  return { ctx, afterUndos }
+  return { ctx, isUndoing: () => runningUndos > 0 }
 }
 
 type Undoable = Extract<Request, { readonly kind: 'call' | 'change' }>

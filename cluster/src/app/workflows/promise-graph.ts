@@ -27,6 +27,8 @@ interface PromiseNode {
 }
 
 export class PromiseGraph {
+  /** Whether the function has called `Promise.allSettled`. */
+  hasAllSettled = false
   readonly #nodes = new WeakMap<AnyPromise, PromiseNode>()
   /** The errors that nothing has subscribed to, with the length of the history when each occurred. */
   readonly #unhandled = new Map<PromiseNode, { readonly error: unknown; readonly position: number }>()
@@ -91,6 +93,7 @@ export class PromiseGraph {
     // A combinator creates its result after its inputs. So the usual `await ctx.step()` needs no stack trace.
     const combinator = input && parent !== this.#latest?.promise ? callingCombinator(hook) : undefined
     const result = combinator && this.#roots.findLast(({ resolvedIn }) => resolvedIn === undefined)
+    this.hasAllSettled ||= combinator === 'allSettled'
     this.#latest = { promise, parent: result ? undefined : input }
     if (input === undefined) return void this.#roots.push(this.#nodeOf(promise))
     this.#unhandled.delete(input)

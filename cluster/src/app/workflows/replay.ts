@@ -113,6 +113,7 @@ export class Replay {
   /** The outcomes of shielded operations that arrived between the function's error and its cleanup. */
   readonly #withheld: (readonly [HistoryEntry, Pending])[] = []
   #nowMs: number
+  #isUndoing = (): boolean => false
   #hasReadClock = false
   #isActive = false
   #isOrdered = true
@@ -152,7 +153,7 @@ export class Replay {
 
   async #run(key: string, { id, args, steps: [body], workflow: { epoch } }: Run): Promise<void> {
     let uuids = 0
-    const { ctx, afterUndos } = contextFor({
+    const { ctx, isUndoing } = contextFor({
       saga: this.saga,
       run: { key, id, epoch },
       version: body?.version as number,
@@ -169,10 +170,11 @@ export class Replay {
       uuid: () => uuidOf(`${id} ${epoch} ${uuids++}`),
       continueAs: next => this.#end({ type: 'continue', args: next }),
     })
+    this.#isUndoing = isUndoing
     try {
       const value = await this.saga.workflow?.run(ctx, withoutUndefined(args) as never)
       const result = requirePayload(value, `the result of workflow ${this.saga.type}`)
-      afterUndos(() => this.#end({ type: 'complete', result }))
+      this.#end({ type: 'complete', result })
     } catch (error) {
       if (isRunFailure(error)) this.#end({ type: 'throw', error })
       else this.#onBug('the function', error)
@@ -213,7 +215,9 @@ export class Replay {
       requestedAt: this.position,
       requestedMs: this.#nowMs,
       followsClockRead: this.#hasReadClock,
-      origin: site && occurrence === 1 ? { site: site.path + site.branch } : {},
+      // After `Promise.allSettled`, failures are data, so the same place may have another input (WF17).
+      origin:
+        site && occurrence === 1 && !this.promises.hasAllSettled ? { site: site.path + site.branch } : {},
       handles: this.#handles,
       path: site?.path,
     }
@@ -303,8 +307,7 @@ export class Replay {
 
   /** Whether the operation continues through a cancellation, and through an error in another branch (WF23). */
   isShielded(name: string): boolean {
-    const hasReturned = this.ending !== undefined && this.ending.type !== 'fail'
-    return this.#unwindsOnCancel && !hasReturned && this.#unsettled.get(name)?.cancellable === false
+    return this.#unwindsOnCancel && this.#unsettled.get(name)?.cancellable === false
   }
 
   /** For a function that has thrown: whether its other branches must be cancelled before the run fails. */
@@ -355,7 +358,9 @@ export class Replay {
   /** Whether this is a `receive` that must not take a signal (WF18). */
   hasLostRace(name: string): boolean {
     const request = this.receives.get(name)
-    return request !== undefined && this.promises.hasLostRace(request.settle.promise)
+    // The result is fixed while the run awaits its last cleanups, so a signal could no longer affect it.
+    const hasReturned = this.#exit !== undefined && this.ending === undefined && this.#cleanup === undefined
+    return request !== undefined && (hasReturned || this.promises.hasLostRace(request.settle.promise))
   }
 
   /** [WF3] Call it at the end of the history. */
@@ -422,10 +427,15 @@ export class Replay {
     if (this.#exit !== undefined) this.ending ??= this.#endingFor(this.#exit)
   }
 
-  /** Undefined while other branches of a cancelled function are still cleaning up. */
+  /** Undefined while other branches are still cleaning up. */
   #endingFor(exit: Exit): Ending | undefined {
     const cleanup = this.#cleanup
-    if (cleanup === undefined) return exit.type === 'throw' ? this.#failureFor(exit.error) : exit
+    if (cleanup === undefined) {
+      if (exit.type === 'throw') return this.#failureFor(exit.error)
+      return this.#isUndoing() || [...this.#unsettled.keys()].some(name => this.isShielded(name))
+        ? undefined
+        : exit
+    }
     for (const request of this.#unsettled.values()) if (cleanup.waitsFor(request)) return undefined
     const { error, message } = cleanup.failure(exit.type === 'throw' ? exit.error : undefined)
     return this.#failureFor(error, message)

@@ -294,7 +294,7 @@ test.each<[string, number, Pattern]>([
     1,
     async (_, push, report) => {
       const failed = (await Promise.allSettled(range(5).map(push))).find(one => one.status === 'rejected')
-      await report()
+      if (failed) await report()
       if (failed) throw new Impossible('some have failed', { cause: failed.reason })
     },
   ],
@@ -575,4 +575,23 @@ test('[WF17] one skip confirms that the time selects no items', () =>
     await cluster.app.sagas.skip(flows, 'a')
     await cluster.settles('completed')
     expect([await cluster.ledger(), mail.mock.calls.length]).toEqual([['A', 'B'], 2])
+  }))
+
+test('[WF17] partial results of allSettled are not taken for the complete ones', () =>
+  withCluster(async cluster => {
+    const { push, repair } = outage(cluster, n => n === 1)
+    cluster.deploy(
+      flow(async ctx => {
+        const results = await Promise.allSettled(range(2).map(n => push(ctx, n)))
+        await note(ctx, results.map(({ status }) => status).join())
+        for (const result of results) if (result.status === 'rejected') throw result.reason
+      }),
+    )
+    await repair()
+    expect((await cluster.settles('parked')).waitingFor).toContain("from: 'note#1'")
+    await cluster.app.sagas.cancel(flows, 'a')
+    await cluster.settles('compensated')
+    await cluster.app.sagas.restart(flows, 'a', { from: 'note#1' })
+    await cluster.settles('completed')
+    expect(await cluster.ledger()).toEqual(['fulfilled,rejected', 'fulfilled,fulfilled'])
   }))
