@@ -70,6 +70,8 @@ export const featureVersions = {
   purges: 5,
   /** [WF22] Journals that 0.4.0 would misread: restart records, and workflows with `unwindOnCancel`. */
   extendedJournals: 5,
+  /** [VL4] Rows with dates and bigints, which 0.4.0 cannot read. */
+  taggedValues: 5,
 } as const
 
 export type Feature = keyof typeof featureVersions

@@ -38,17 +38,21 @@ async function connectWith(library: typeof current, url: string, worker: boolean
   return { app, Sale }
 }
 
+async function startFinalized() {
+  const source = await checkOut('6d6827d0')
+  onTestFinished(() => rmSync(source, { recursive: true }))
+  const released: typeof current = createRequire(import.meta.url)(join(source, 'cluster/src/app/index.ts'))
+  const members = new Offices(() => officeToday, join(source, 'data'), undefined, 1)
+  onTestFinished(() => members.stop('SIGKILL'))
+  await members.start()
+  await expectClusterVersion(members, newestClusterVersion)
+  return { source, released, url: members.url(0) }
+}
+
 test.each(['caller', 'worker'])(
   'a %s and the CLI of 6d6827d0 run workflows on a finalized cluster',
   async role => {
-    const source = await checkOut('6d6827d0')
-    onTestFinished(() => rmSync(source, { recursive: true }))
-    const released: typeof current = createRequire(import.meta.url)(join(source, 'cluster/src/app/index.ts'))
-    const members = new Offices(() => officeToday, join(source, 'data'), undefined, 1)
-    onTestFinished(() => members.stop('SIGKILL'))
-    await members.start()
-    await expectClusterVersion(members, newestClusterVersion)
-    const url = members.url(0)
+    const { source, released, url } = await startFinalized()
     const command = (...args: string[]): Promise<string> =>
       outputOf(runProgram(join(source, 'cluster/src/cli/main.ts'), ...args, '--url', `${url}/_synod`))
     const keys: string[] = []
@@ -69,3 +73,43 @@ test.each(['caller', 'worker'])(
     expect(await command('app', 'get', 'tills', 'a')).toMatch(/sales\W+1/)
   },
 )
+
+test('[VL2, VL3] a client of 6d6827d0 gets NewerState for dates, and its objects keep their meaning', async () => {
+  const { released, url } = await startFinalized()
+  const open = async ({ actor, collection, connect, workflow }: typeof current, worker: boolean) => {
+    const Box = actor({
+      type: 'boxes',
+      state: () => ({ values: [] as unknown[], log: collection<unknown>() }),
+      on: {
+        push: (box, value: unknown) => box.values.push(value),
+        note: (box, value: unknown) => box.log.append(value),
+      },
+    })
+    const Stamp = workflow({ type: 'stamps', run: ctx => ctx.step('stamp', () => new Date(0)) })
+    const app = await connect({
+      urls: [url],
+      token: adminToken(secret),
+      worker,
+      deadlineMs: 120_000,
+      actors: [Box],
+      sagas: [Stamp],
+    })
+    onTestFinished(() => app.close())
+    return { app, Box, Stamp }
+  }
+  const [old, { app, Box, Stamp }] = [await open(released, false), await open(current, true)]
+  const lookalike = { $date: new Date(0).toISOString() }
+  await old.app.get(old.Box, 'a').push(lookalike)
+  await app.get(Box, 'a').push(new Date(0))
+  await app.get(Box, 'b').note(7n)
+  await app.once('k', async () => 7n)
+  expect((await app.read(Box, 'a')).state.values).toEqual([lookalike, new Date(0)])
+  for (const read of [
+    () => old.app.get(old.Box, 'a').push(1),
+    () => old.app.read(old.Box, 'a'),
+    () => old.app.entries(old.Box, 'b', 'log'),
+    () => old.app.once('k', async () => 1),
+    () => app.run(Stamp, 's').then(() => old.app.run(old.Stamp, 's')),
+  ])
+    await expect(read()).rejects.toMatchObject({ name: 'NewerState' })
+})

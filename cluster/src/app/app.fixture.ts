@@ -101,7 +101,7 @@ export const Shelf = actor({
       cancelTimer('close')
     },
     spoil(shelf) {
-      Object.assign(shelf, { when: new Date() })
+      Object.assign(shelf, { when: new Map() })
     },
   },
 })

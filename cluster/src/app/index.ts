@@ -89,7 +89,7 @@ export {
   workflow,
 } from './model/workflows/definition.ts'
 export type { EntriesOptions, EntryPage } from './queries/entries.ts'
-export type { Listing, ListOptions } from './queries/list.ts'
+export type { Listing, ListOptions, ListOptionsWith } from './queries/list.ts'
 export type { IndexRange } from './queries/query.ts'
 export type { ReadResult } from './queries/read.ts'
 export type { Listed, Unreadable } from './queries/readable.ts'

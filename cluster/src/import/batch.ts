@@ -3,6 +3,7 @@ import { type Operation, sizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { carried } from '../app/groups/layout.ts'
 import type { Row } from '../app/model/actors/row.ts'
+import { decodeRow, encodeRow } from '../app/model/actors/row-encoding.ts'
 import { type Heads, headIn, markerKey } from '../app/model/collections/format.ts'
 import { garbageMarker } from '../app/model/collections/writes.ts'
 import { scheduledIn } from '../app/model/schedules/agenda.ts'
@@ -158,7 +159,10 @@ export class Batch {
     let row = actorRowOf(record)
     if (row?.timers !== undefined) row = carried(record.value as Json, clockMs(record)) as unknown as Row
     if (row !== undefined && heads !== undefined) row = { ...row, collections: heads }
-    if (stored !== undefined) row = replacement(stored, row, replaces)
+    if (stored !== undefined) {
+      const merged = replacement(decodeRow(stored), decodeRow(row), replaces)
+      row = merged && encodeRow(merged)
+    }
     const writes = [this.#set(record, record.key, row as Json | undefined)]
     for (const name of replaces === undefined ? counterNamesOf(record, staging) : Object.keys(counters))
       writes.push(this.#set(record, counterKeyOf(record, name), counters[name]))

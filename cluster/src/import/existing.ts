@@ -2,8 +2,10 @@
 import { sizeOf } from '@synod/actors'
 import { type Json, sameJson } from '@synod/runtime/protocol'
 import { isRow, type Row } from '../app/model/actors/row.ts'
+import { decodeRow } from '../app/model/actors/row-encoding.ts'
 import { type Heads, headIn, markerKey } from '../app/model/collections/format.ts'
 import { erasureKey } from '../app/model/erasure/marker-format.ts'
+import { valuesEqual } from '../app/model/values/value.ts'
 import type { Found } from '../client/optimistic-retry.ts'
 import type { PartialActor } from './checkpoint.ts'
 import {
@@ -108,7 +110,7 @@ export async function compare(
     (replaces === undefined ? names : Object.keys(counters)).every(
       name => storedCounter(name) === counters[name],
     ) &&
-    sameJson(comparable(stored, replaces), comparable(actorRowOf(record), replaces)) &&
+    valuesEqual(comparable(stored, replaces), comparable(actorRowOf(record), replaces)) &&
     (await hasSameEntries(record, stored?.collections ?? {}, staging, target))
   return isEqual ? 'equal' : 'different'
 }
@@ -116,7 +118,7 @@ export async function compare(
 /** Omits generations and due times, which an import changes, and all that a plain row leaves alone. */
 function comparable(row: Row | undefined, replaces: readonly string[] | undefined): Json {
   if (row === undefined) return null
-  const { state, form = 1, collections = {}, timers = {}, dates = {} } = row
+  const { state, form = 1, collections = {}, timers = {}, dates = {} } = decodeRow(row)
   const lengths = (replaces ?? Object.keys(collections).sort()).map(field => {
     const { length = 0, packed = 0 } = headIn(collections, field) ?? {}
     return [field, length, packed]

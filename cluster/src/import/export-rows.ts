@@ -5,6 +5,7 @@ import { z } from 'zod'
 import { carried } from '../app/groups/layout.ts'
 import { actorIn, keyspace as actorKeyspace, rowKey } from '../app/model/actors/keys.ts'
 import { isFields, isRow } from '../app/model/actors/row.ts'
+import { isTaggedRow, stateVersionOf } from '../app/model/actors/row-encoding.ts'
 import { type EntryName, parseEntryKey } from '../app/model/collections/format.ts'
 import { isShopValue } from '../node/socket/shop-import.ts'
 import { socketLimits } from '../node/socket/socket-codes.ts'
@@ -23,6 +24,7 @@ import {
   InvalidRow,
   type Reporter,
   tenantOf,
+  untagInput,
 } from './record.ts'
 import type { Staging } from './staging.ts'
 import { type Cluster, requireKeyspace } from './target.ts'
@@ -146,6 +148,7 @@ export class ExportRows {
   #addEntry({ type, key, collection: field, generation, index }: EntryName, value: Json): void {
     if (!isFields(value) || !Array.isArray(value.entries))
       throw new InvalidRow('"value.entries" must be an array')
+    if (value.isTagged === true) untagInput(value.entries)
     if (!this.#staging.addEntry(rowKey(type, key), { field, generation, index }, value))
       throw new InvalidRow(`entry ${index} of ${excerpt(field)} appears twice`)
     this.#entryRows += 1
@@ -170,7 +173,8 @@ export class ExportRows {
     }
     if (value.collections !== undefined && !headsSchema.safeParse(value.collections).success)
       throw new InvalidRow('each of "value.collections" must have a generation and a length')
-    this.#noteType(type, value.form ?? 1)
+    this.#noteType(type, stateVersionOf(value))
+    if (isTaggedRow(value)) untagInput([value.state, value.outbox])
     this.#pendingSagas += value.outbox?.length ?? 0
     const sourceMs = typeof clockMs === 'number' ? clockMs : this.#selection.sourceUptimeMs
     if (value.timers !== undefined && sourceMs === undefined) this.#withoutClock += 1

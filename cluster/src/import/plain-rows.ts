@@ -1,16 +1,19 @@
 /** [IM6] Converts rows of JSON or of a table to keys or actors. */
 import { errorMessage } from '@synod/runtime/errors'
-import type { Json } from '@synod/runtime/protocol'
 import { nanoid } from 'nanoid'
 import type { InitialStateRecord } from '../app/calls/initial-state.ts'
 import { Counter } from '../app/model/actors/counter.ts'
 import { type Actor, actor as defineActor } from '../app/model/actors/definition.ts'
 import { keyspace as actorKeyspace, checkKey, rowKey } from '../app/model/actors/keys.ts'
-import { firstState, jsonOf, rowOf } from '../app/model/actors/row.ts'
+import { firstState, rowOf, storableState } from '../app/model/actors/row.ts'
+import { encodeRow } from '../app/model/actors/row-encoding.ts'
 import { checked } from '../app/model/actors/schema.ts'
 import { collectionsOf } from '../app/model/collections/fields.ts'
 import { generationLength, type Head } from '../app/model/collections/format.ts'
+import { tagMark } from '../app/model/collections/writes.ts'
 import { valueIn } from '../app/model/indexes/index-values.ts'
+import { encodeRecord, parseBigint, parseDate } from '../app/model/values/tags.ts'
+import { isDate, storableCopy } from '../app/model/values/value.ts'
 import { socketLimits } from '../node/socket/socket-codes.ts'
 import { codeOf } from '../process/failure.ts'
 import { type Fields, findKeyField, invalidInput, missingKeyField } from './input.ts'
@@ -92,7 +95,13 @@ export function recordedActor(type: string, record: InitialStateRecord | undefin
   return defineActor({ type, version: record.version, state: () => state, on: {} }) as unknown as Actor
 }
 
-export interface ActorRowOptions {
+/** The fields whose initial value does not show their type. */
+export interface TypedFields {
+  readonly dates?: readonly string[] | undefined
+  readonly bigints?: readonly string[] | undefined
+}
+
+export interface ActorRowOptions extends TypedFields {
   readonly key: string | undefined
   /** False for a `recordedActor`. */
   readonly isComplete: boolean
@@ -103,6 +112,23 @@ export interface ActorRowOptions {
 
 const maxReportedFields = 20
 
+/** For the types that files can only express as text. `parse` returns null if the value does not fit. */
+interface TextParser {
+  readonly expected: string
+  parse(value: unknown): unknown
+}
+
+const dateParser: TextParser = {
+  expected: 'a date like 2027-01-31, or a time with its offset like 2027-01-31T12:00:00Z',
+  parse: value => (typeof value === 'string' ? parseDate(value) : null),
+}
+
+const bigintParser: TextParser = {
+  expected: 'an integer; in JSON, quote one above 2^53',
+  parse: value =>
+    typeof value === 'string' || Number.isSafeInteger(value) ? parseBigint(String(value)) : null,
+}
+
 export class ActorRows implements PlainRows {
   /** Lacks the fields that are initially null. */
   readonly fieldTypes = new Map<string, ColumnType>()
@@ -110,6 +136,7 @@ export class ActorRows implements PlainRows {
   readonly #options: ActorRowOptions
   readonly #keyField: KeyField
   readonly #names: ReadonlySet<string>
+  readonly #parsers = new Map<string, TextParser>()
   readonly #reported = new Set<string>()
 
   constructor(actor: Actor, options: ActorRowOptions) {
@@ -119,9 +146,18 @@ export class ActorRows implements PlainRows {
     const initial = actor.definition.state()
     this.#names = new Set(Object.keys(initial))
     for (const [name, value] of Object.entries(initial)) {
-      const type = value instanceof Counter ? 'number' : typeOf(value)
+      if (isDate(value) || options.dates?.includes(name)) this.#parsers.set(name, dateParser)
+      if (typeof value === 'bigint' || options.bigints?.includes(name)) this.#parsers.set(name, bigintParser)
+      const type = this.#parsers.has(name) ? 'string' : value instanceof Counter ? 'number' : typeOf(value)
       if (type !== undefined) this.fieldTypes.set(name, type)
     }
+    const unknown = [...(options.dates ?? []), ...(options.bigints ?? [])].find(
+      name => !this.#names.has(name),
+    )
+    if (unknown !== undefined)
+      throw invalidInput(
+        `the initial state of ${actor.type} has no field ${excerpt(unknown)}: correct --dates or --bigints`,
+      )
     options.staging.counterNames.set(actor.type, new Set(firstState(actor).counters.keys()))
   }
 
@@ -150,11 +186,13 @@ export class ActorRows implements PlainRows {
     const replaces = collectionsOf(actor).filter(name => Object.hasOwn(given, name))
     let counters: Record<string, number> | undefined
     for (const [name, value] of Object.entries(given)) {
+      // As for a number, an empty cell leaves the field unset.
+      if (value === '' && this.#parsers.has(name)) continue
       const counter = initial.counters.get(name)
       if (counter !== undefined) counters = { ...counters, [name]: counterValue(name, value, counter) }
       else if (!replaces.includes(name)) state[name] = this.#fieldValue(name, value)
     }
-    let row = rowOf(actor, jsonOf(actor, state), {})
+    let row = rowOf(actor, storableState(actor, state), {})
     checked(actor.definition.schema?.state, state, 'state')
     for (const field of replaces) {
       const head = this.#stageEntries(key, field, given[field])
@@ -162,7 +200,7 @@ export class ActorRows implements PlainRows {
     }
     for (const index of Object.keys(actor.definition.index ?? {}))
       valueIn(actor, index, { row: key, kept: row })
-    const value: unknown = row
+    const value: unknown = encodeRow(row)
     checkValue(value, socketLimits.rowLevels)
     return {
       keyspace: actorKeyspace,
@@ -185,6 +223,13 @@ export class ActorRows implements PlainRows {
 
   #fieldValue(name: string, value: unknown): unknown {
     if (!this.#names.has(name)) this.#checkUnknownField(name)
+    const parser = this.#parsers.get(name)
+    if (parser !== undefined && value !== null) {
+      const parsed = parser.parse(value)
+      if (parsed === null)
+        throw new InvalidRow(`${excerpt(name)} is ${excerpt(value)}, but must be ${parser.expected}`)
+      return parsed
+    }
     const expected = this.fieldTypes.get(name)
     // A schema can allow several types.
     const isChecked =
@@ -217,12 +262,16 @@ export class ActorRows implements PlainRows {
       throw new InvalidRow(`the collection ${excerpt(field)} must be an array, not ${excerpt(entries)}`)
     const generation = nanoid(generationLength)
     const schema = this.#actor.definition.schema?.entries?.[field]
-    for (const [index, entry] of entries.entries()) {
-      const value = { entries: [checked(schema, entry, `${field}[${index}]`) as Json] }
+    const values = entries.map((entry, index) =>
+      storableCopy(checked(schema, entry, `${field}[${index}]`), `${field}[${index}]`),
+    )
+    for (const [index, entry] of values.entries()) {
+      if (entry === undefined) throw new InvalidRow(`${field}[${index}] is undefined: use null`)
+      const value = encodeRecord({ entries: [entry] })
       checkValue(value)
       this.#options.staging.addEntry(key, { field, generation, index }, value)
     }
-    return { generation, length: entries.length }
+    return { generation, length: entries.length, ...tagMark(values) }
   }
 }
 

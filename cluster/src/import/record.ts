@@ -10,6 +10,7 @@ import {
   type Heads,
   packedEntries,
 } from '../app/model/collections/format.ts'
+import { untag } from '../app/model/values/tags.ts'
 import { isCheckpointKey } from './checkpoint.ts'
 
 export interface ImportRecord {
@@ -115,4 +116,13 @@ export function checkValue(value: unknown, levels?: number): asserts value is Js
   if (flaw !== undefined) throw new InvalidRow(flawText('value', flaw))
   if (sizeOf(value as Json) > transactionLimits.valueBytes)
     throw new InvalidRow(`the value exceeds the limit of ${transactionLimits.valueBytes} bytes`)
+}
+
+/** Throws `InvalidRow` if a tag is malformed. */
+export function untagInput(value: unknown): unknown {
+  try {
+    return untag(value, 'the row')
+  } catch (error) {
+    throw new InvalidRow((error as Error).message)
+  }
 }

@@ -6,6 +6,7 @@ import { type InitialStateRecord, initialStateKey } from '../app/calls/initial-s
 import type { MemberResponse } from '../app/groups/remote/client-protocol.ts'
 import { keyspace as actorKeyspace } from '../app/model/actors/keys.ts'
 import type { ClusterTime } from '../app/model/environment.ts'
+import { decodeRecord } from '../app/model/values/tags.ts'
 import { isReadTooLarge } from '../client/compat/rejections.ts'
 import type { Connection } from '../client/connection.ts'
 import type { Found, OnKey } from '../client/optimistic-retry.ts'
@@ -60,7 +61,7 @@ export class SocketTarget implements Target {
 
   async initialState(type: string): Promise<InitialStateRecord | undefined> {
     const [found] = await withRetries(this.#retry, () => this.read(actorKeyspace, [initialStateKey(type)]))
-    return (found?.value ?? undefined) as InitialStateRecord | undefined
+    return decodeRecord<InitialStateRecord | undefined>(found?.value ?? undefined)
   }
 
   async read(keyspace: string, names: readonly string[]): Promise<readonly Found[]> {

@@ -7,7 +7,7 @@ import { counted } from '../text/format.ts'
 import { ExportRows, type ExportSelection, isExportLine } from './export-rows.ts'
 import { decodeInput, type Fields, type InputRow, invalidInput, readNdjson, readStart } from './input.ts'
 import { readJsonArray } from './json-array.ts'
-import { ActorRows, keyspaceRows, type PlainRows, recordedActor } from './plain-rows.ts'
+import { ActorRows, keyspaceRows, type PlainRows, recordedActor, type TypedFields } from './plain-rows.ts'
 import { describeRecord, InvalidRow, type Reporter, tenantOf } from './record.ts'
 import { Spool } from './spool.ts'
 import type { Staging } from './staging.ts'
@@ -18,7 +18,7 @@ import { type Cluster, requireKeyspace } from './target.ts'
 export const inputFormats = ['export', 'ndjson', 'json', ...tableFormats] as const
 export type InputFormat = (typeof inputFormats)[number]
 
-export interface StageOptions extends ExportSelection, TableOptions {
+export interface StageOptions extends ExportSelection, TableOptions, TypedFields {
   readonly format?: InputFormat | undefined
   readonly encoding?: string | undefined
   readonly value?: string | undefined
@@ -85,6 +85,7 @@ export async function stage(
     // The defaults leave the ID unchanged, so that an import that 0.4.0 started can be resumed.
     if (tableFormat !== 'csv' || header !== undefined || nullText !== undefined)
       digest.update(JSON.stringify([tableFormat, header, nullText]))
+    if (options.dates ?? options.bigints) digest.update(JSON.stringify([options.dates, options.bigints]))
     return { id: digest.digest('hex').slice(0, 24), ...result }
   } finally {
     await text.return(undefined)
@@ -168,6 +169,8 @@ async function stageExport(
     {
       key,
       value,
+      dates: options.dates,
+      bigints: options.bigints,
       ...tableFlags(options),
       module,
       'skip-invalid': skipInvalid,
@@ -251,7 +254,7 @@ async function plainRowsFor(
   options: StageOptions,
   { staging, cluster, reporter }: StageContext,
 ): Promise<PlainRows> {
-  const { type, actor, key, value, keyspaces = ['kv'] } = options
+  const { type, actor, key, value, dates, bigints, keyspaces = ['kv'] } = options
   if (cluster.isApplication) {
     if (type === undefined)
       throw invalidInput('the target is an application: name the actor type of the rows with --type')
@@ -265,6 +268,8 @@ async function plainRowsFor(
       reporter.warning('without --module, rows are not checked against schemas, counter bounds and indexes')
     return new ActorRows(definition, {
       key,
+      dates,
+      bigints,
       isComplete: actor !== undefined,
       replacesExisting: options.onConflict === 'replace',
       staging,
@@ -273,6 +278,7 @@ async function plainRowsFor(
   }
   if (type !== undefined)
     throw invalidInput('the target is a standalone cluster: use --keyspace instead of --type')
+  rejectOptions({ dates, bigints }, 'a keyspace')
   const [keyspace, other] = keyspaces
   if (keyspace === undefined || other !== undefined)
     throw invalidInput('plain rows need exactly one --keyspace')

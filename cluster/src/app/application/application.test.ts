@@ -31,13 +31,13 @@ describe('methods', () => {
       expect(sim.turns - turns).toBeLessThan(60)
     }))
 
-  test('[AP4] give copies, and refuse what JSON cannot hold', () =>
+  test('[AP4] give copies, and reject what cannot be stored', () =>
     play([Shelf], async ({ apps: [app] }) => {
       const shelf = app.get(Shelf, 'a')
       const answer = await shelf.take({ by: 'x' })
       answer.sold.push('y')
       expect((await shelf.look()).sold).toEqual(['x'])
-      await expect(shelf.spoil()).rejects.toThrow('the state of shelves.when is a Date')
+      await expect(shelf.spoil()).rejects.toThrow('the state of shelves.when is a Map')
     }))
 
   test('[AP5] leave no row behind in the first state', () =>

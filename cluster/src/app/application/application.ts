@@ -11,7 +11,6 @@ import type {
   IndexOf,
   Methods,
   Ref,
-  StateOf,
   ValueOf,
 } from '../model/actors/definition.ts'
 import { checkKey } from '../model/actors/keys.ts'
@@ -21,9 +20,17 @@ import { runOnce } from '../model/idempotency/once.ts'
 import type { ResultsOf, RunInput, RunOptions, Saga, Steps } from '../model/sagas/definition.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { WorkflowTypes } from '../model/workflows/definition.ts'
+import { count } from '../queries/count.ts'
 import { type EntriesOptions, type EntryPage, readEntries } from '../queries/entries.ts'
-import { find, type Listing, type ListOptions, list } from '../queries/list.ts'
-import type { IndexRange } from '../queries/query.ts'
+import {
+  type FoundState,
+  find,
+  type ListedState,
+  type Listing,
+  type ListOptionsWith,
+  list,
+} from '../queries/list.ts'
+import { findQuery, type IndexRange, listQuery } from '../queries/query.ts'
 import { type ReadResult, readState } from '../queries/read.ts'
 import { type SagaControl, sagaControl } from '../sagas/control.ts'
 import type { Update, WatchOptions } from '../watch/watch.ts'
@@ -165,15 +172,15 @@ export class Application {
    *
    * Throws a `RangeError` if the states exceed 32 MiB, or if there is no `limit` and more than 10,000 actors match.
    */
-  list<On extends Methods, State extends object>(
+  list<On extends Methods, State extends object, Counters extends boolean = false>(
     actor: Actor<On, State>,
     prefix: string,
-    options: ListOptions = {},
-  ): Promise<Listing<State>> {
+    options: ListOptionsWith<Counters> = {},
+  ): Promise<Listing<ListedState<State, Counters>>> {
     const { calls, registry } = this.#wiring
     const read = (caller: Caller) =>
       list(this.#wiring.listPorts(caller), registry.prefer(actor), prefix, options, caller)
-    return withCallSite(() => calls.run(`${actor.type} list`, prefix, read))
+    return withCallSite(() => calls.run(`${actor.type} list`, prefix, read)) as Promise<never>
   }
 
   /**
@@ -182,17 +189,41 @@ export class Application {
    * the index is built, the cost depends on the size of the result. Until then it waits, and throws `Unavailable` at
    * its deadline.
    */
-  find<Type extends Actor, Name extends IndexOf<Type>>(
+  find<Type extends Actor, Name extends IndexOf<Type>, Counters extends boolean = false>(
     actor: Type,
     index: Name,
     value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
-    options: ListOptions = {},
-  ): Promise<Listing<StateOf<Type>>> {
+    options: ListOptionsWith<Counters> = {},
+  ): Promise<Listing<FoundState<Type, Counters>>> {
     const { calls, registry } = this.#wiring
     const read = (caller: Caller) =>
       find(this.#wiring.listPorts(caller), registry.require(actor), index, value, options, caller)
     return withCallSite(() =>
       calls.run(`${actor.type} find`, typeof value === 'object' ? index : `${index} ${value}`, read),
+    ) as Promise<never>
+  }
+
+  /**
+   * Counts the stored actors whose keys start with `prefix`, by default all. It reads them in pages of 1,000, so the cost grows
+   * with the result, and concurrent changes may or may not count.
+   */
+  count(actor: Actor, prefix?: string): Promise<number>
+  /** Counts the actors that match a value or a range of an index. */
+  count<Type extends Actor, Name extends IndexOf<Type>>(
+    actor: Type,
+    index: Name,
+    value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
+  ): Promise<number>
+  count(actor: Actor, scope = '', ...match: unknown[]): Promise<number> {
+    const { calls, registry } = this.#wiring
+    return withCallSite(async () =>
+      count(
+        match.length === 0
+          ? listQuery(registry.prefer(actor), scope, {})
+          : findQuery(registry.require(actor), scope, match[0], {}),
+        caller => this.#wiring.listPorts(caller),
+        read => calls.run(`${actor.type} count`, scope, read),
+      ),
     )
   }
 
@@ -243,6 +274,7 @@ export interface App
     | 'entries'
     | 'list'
     | 'find'
+    | 'count'
     | 'watch'
     | 'stream'
     | 'erase'

@@ -51,6 +51,7 @@ export function deferredApp(open: () => Promise<App>): App {
     entries: deferredMethod(open, 'entries'),
     list: deferredMethod(open, 'list'),
     find: deferredMethod(open, 'find'),
+    count: deferredMethod(open, 'count'),
     erase: deferredMethod(open, 'erase'),
     async *stream(workflow, key, options) {
       yield* (await open()).stream(workflow, key, options)

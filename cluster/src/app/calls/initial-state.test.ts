@@ -31,12 +31,28 @@ test('[AP82] a type that was always stored may change, unless the data is older 
   expect(reportsOf(releases, true)).toEqual(['', lowered])
 })
 
+test('[AP122] a new nested field is reported until a migration or a revision accounts for it', () => {
+  const before = credit({ since: new Date(0) }, always)
+  const after = (more = {}) => credit({ since: new Date(0), limit: 5n }, { ...always, ...more })
+  const migration = {
+    version: 2,
+    migrate: (old: { credit: object }) => ({ credit: { limit: 5n, ...old.credit } }),
+  }
+  for (const remedy of [migration, { initialStateRevision: 2 }])
+    expect(reportsOf([before, after(), after(), after(remedy)])).toEqual([
+      '',
+      'credit.limit',
+      'credit.limit',
+      '',
+    ])
+})
+
 function reportsOf(releases: { state: () => object }[], hasOlderData = false) {
   let stored: InitialStateRecord | null = null
   return releases.map(release => {
     const Account = actor({ type: 'accounts', on: {}, ...release })
-    const { record, changes } = compare(Account, initialStateOf(Account), stored, hasOlderData)
+    const { record, changes, added } = compare(Account, initialStateOf(Account), stored, hasOlderData)
     stored = record
-    return changes.join()
+    return [...changes, ...added].join()
   })
 }

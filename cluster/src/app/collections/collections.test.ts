@@ -244,7 +244,7 @@ test('[CO8] results, reads, queries and subscriptions have the length; entries a
     expect(JSON.stringify(await app.watch(Chat, 'a').next())).toContain('"log":1')
     for (const one of apps) Object.assign((await readAll(one, 'a'))[0] as object, { state: 1 })
     expect(await readAll(app, 'a')).toEqual([entry])
-    for (const invalid of [undefined, new Date(), { n: Number.NaN }]) {
+    for (const invalid of [undefined, new Map(), { n: Number.NaN }]) {
       await expect(app.get(Chat, 'a').post(invalid)).rejects.toThrow('an entry of chats.log')
     }
   }))

@@ -13,6 +13,8 @@ import { Invalid } from '../model/actors/schema.ts'
 import { ResultExpired } from '../model/idempotency/records.ts'
 import { digestOf } from '../model/sagas/digest.ts'
 import type { Transaction } from '../model/transaction.ts'
+import { tag, untag } from '../model/values/tags.ts'
+import { storableCopy } from '../model/values/value.ts'
 
 interface Transactor {
   transaction<Result>(body: (tx: Transaction) => Promise<Result>): Promise<Result>
@@ -35,16 +37,21 @@ const maxPartitionLength = 840
 export async function callMethod(
   app: Transactor,
   actor: Actor,
-  { type, key, method, args }: MethodCall,
+  { type, key, method, args, tagged }: MethodCall,
   idempotencyKey: string | undefined,
 ): Promise<CallResult> {
   const methods = Object.keys(actor.definition.on)
   if (!methods.includes(method))
     throw new HttpProblem(`${type} has no method ${JSON.stringify(method)}; ${suggestion(method, methods)}`)
-  const request = { fingerprint: digestOf({ method, args } as Json), requestId: randomUUID() }
+  const request = {
+    fingerprint: digestOf({ method, args, tagged: tagged || undefined } as Json),
+    requestId: randomUUID(),
+  }
   const body = async (tx: Transaction): Promise<CallRecord> => {
     const invoke = tx.get(actor, key)[method] as (args: unknown) => Promise<unknown>
-    return { ...request, result: toJson(await invoke(args)) }
+    const result = await invoke(tagged ? untag(args, 'the argument') : args)
+    const hasTags = tagged && result !== undefined
+    return { ...request, result: hasTags ? tag(storableCopy(result, 'the result')) : toJson(result) }
   }
   let record: CallRecord
   try {

@@ -6,6 +6,7 @@ import type { Loss, RawWriteGuard } from '../../node/gateway/node.ts'
 import type { ActorName } from '../../node/routes/actor-messages.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
 import { isFields, isRow, type Row } from '../model/actors/row.ts'
+import { isTaggedRow, stateVersionOf } from '../model/actors/row-encoding.ts'
 import { headIn, jsonBytes, parseEntryKey } from '../model/collections/format.ts'
 import { isJournalState } from '../model/sagas/journal-format.ts'
 import { timerIn } from '../model/schedules/timers.ts'
@@ -49,8 +50,10 @@ function actorLoss(name: ActorName, before: Row, after: Row | undefined): Loss |
     .map(({ type, key }) => `the pending saga ${type} ${key}`)
   const parts = [...collections, ...timers, ...sagas]
   // A row without `form` has version 1, so the next call would migrate a state that is already current.
-  if (after !== undefined && after.form === undefined && (before.form ?? 1) > 1)
-    parts.push(`the state version (${before.form}, so migrations run again)`)
+  if (after !== undefined && isTaggedRow(before) && !isTaggedRow(after))
+    parts.push('the types of its dates and bigints')
+  if (after !== undefined && after.form === undefined && stateVersionOf(before) > 1)
+    parts.push(`the state version (${stateVersionOf(before)}, so migrations run again)`)
   if (parts.length === 0) return undefined
   const named = parts.slice(0, maxNamedParts).map(part => part.slice(0, maxPartLength))
   if (parts.length > named.length) named.push(`${parts.length - named.length} more`)

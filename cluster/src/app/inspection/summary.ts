@@ -3,6 +3,7 @@ import type { Json } from '@synod/runtime/protocol'
 import type { ActorName, ActorSummary, TimerSummary } from '../../node/routes/actor-messages.ts'
 import { typeForm } from '../model/actors/definition.ts'
 import { isFields, isRow, type Row } from '../model/actors/row.ts'
+import { stateVersionOf } from '../model/actors/row-encoding.ts'
 import type { Head } from '../model/collections/format.ts'
 import type { ClusterTime } from '../model/environment.ts'
 import { onceType } from '../model/idempotency/records.ts'
@@ -30,7 +31,7 @@ export function summarize(
   if (!isRow(value)) return { ...empty, state: value as Json, isInvalid: true }
   return {
     ...empty,
-    ...(!value.isPlaceholder && { state: value.state, stateVersion: value.form ?? 1 }),
+    ...(!value.isPlaceholder && { state: value.state, stateVersion: stateVersionOf(value) }),
     timers: timersOf(value, now),
     collections: storedHeads(value).map(([name, { length }]) => ({ name, length })),
     pendingSagas: (value.outbox ?? []).map(saga => ({ type: String(saga.type), key: String(saga.key) })),

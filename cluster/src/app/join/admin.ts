@@ -27,6 +27,7 @@ import { KeyErased } from '../model/erasure/errors.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import type { SignalOutcome } from '../model/sagas/waits.ts'
+import { asJson, untag } from '../model/values/tags.ts'
 import { readStoredEntries } from '../queries/entries.ts'
 import type { OpenSaga } from '../replica/journal-index.ts'
 import { tryRead } from '../replica/try-read.ts'
@@ -62,7 +63,7 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
         groups: groups.all.map(({ name }) => name),
         replicas: replicas(query),
       }),
-      status: id => forRun(id, 'read', () => unrecorded.status(id, id.key)),
+      status: id => forRun(id, 'read', () => unrecorded.status(id, id.key)).then(withTags),
       execute: (command, body) =>
         forRun(body, 'write', () => {
           const { key, reason, force, from } = body
@@ -70,14 +71,19 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
           return command === 'restart'
             ? app.sagas.restart(body, key, { from })
             : app.sagas[command](body, key)
-        }),
+        }).then(withTags),
       runs: query => withHttpErrors('read', () => unrecorded.list(query)),
       history: ({ after, limit, ...id }) =>
-        forRun(id, 'read', () => unrecorded.history(id, id.key, { after, limit })),
+        forRun(id, 'read', () => unrecorded.history(id, id.key, { after, limit })).then(withTags),
       queues: () => withHttpErrors('read', () => unrecorded.queues()),
       signal: body => forRun(body, 'write', () => signal(app, body)),
     },
   })
+}
+
+/** Responses are JSON, so they show dates and bigints in their stored form. */
+function withTags<Body>(body: Body): Body {
+  return asJson(body) as Body
 }
 
 function actorService(app: Application): ActorService {
@@ -100,7 +106,9 @@ function actorService(app: Application): ActorService {
         checkType(type)
         checkKey(type, key)
         const start = after !== undefined && /^\d+$/.test(after) ? Number(after) : after
-        return readStoredEntries(store, { type, key, field }, { ...options, after: start }, caller)
+        return readStoredEntries(store, { type, key, field }, { ...options, after: start }, caller).then(
+          withTags,
+        )
       }),
     async call(call, idempotencyKey) {
       const actor = registry.actors.get(call.type)
@@ -113,7 +121,9 @@ function actorService(app: Application): ActorService {
 }
 
 /** The run continues on whichever worker claims it, so this member does not need the code. */
-async function signal(app: Application, { type, key, name, value, id }: SignalBody): Promise<SignalOutcome> {
+async function signal(app: Application, body: SignalBody): Promise<SignalOutcome> {
+  const { type, key, name, id } = body
+  const value = body.tagged ? untag(body.value, 'the value') : body.value
   const { registry, journals: store, once } = app.wiring
   const saga =
     registry.sagas.get(type) ??

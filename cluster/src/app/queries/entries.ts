@@ -1,6 +1,6 @@
 /** [CO3] Reads a page of a collection: first the head, then the entries by key. */
 import { inspect } from 'node:util'
-import { type Json, rangeError, usageError, withoutUndefined } from '@synod/runtime/protocol'
+import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
 import { DefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Found } from '../../client/optimistic-retry.ts'
 import type { Actor } from '../model/actors/definition.ts'
@@ -17,6 +17,8 @@ import {
   rowStart,
 } from '../model/collections/format.ts'
 import type { Caller } from '../model/environment.ts'
+import { decodeRecord } from '../model/values/tags.ts'
+import { copyValue } from '../model/values/value.ts'
 import type { Store } from '../store/store.ts'
 
 /** The options of `entries`. */
@@ -155,7 +157,7 @@ export async function readValues(
     return readValues(store, prefix, head, indexes.slice(0, Math.ceil(indexes.length / 4)), caller)
   }
   return rows.flatMap(([start, wanted], at) => {
-    const row = found[at]?.value as Partial<EntryRow> | null
+    const row = decodeRecord<Partial<EntryRow> | null>(found[at]?.value)
     return wanted.map(index => (row?.entries?.length === 0 ? lostEntry : row?.entries?.[index - start]))
   })
 }
@@ -168,7 +170,7 @@ function pageOf(
 ): EntryPage<Json> {
   // A local replica responds with its own objects.
   const entries = values.flatMap((value, at) =>
-    value === lostEntry ? [] : [{ index: indexes[at] as number, value: withoutUndefined(value) as Json }],
+    value === lostEntry ? [] : [{ index: indexes[at] as number, value: copyValue(value) as Json }],
   )
   const last = indexes[values.length - 1]
   const isEnd = last === undefined || last === (step === 1 ? length - 1 : 0)

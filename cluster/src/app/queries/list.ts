@@ -2,10 +2,11 @@
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import { ageBoundOf, type ReadOptions } from '../../client/read-options.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
-import type { Actor, Methods, StateOf } from '../model/actors/definition.ts'
+import type { Actor, DefinedState, Methods, StateOf } from '../model/actors/definition.ts'
 import type { Caller } from '../model/environment.ts'
 import { maxPageBytes } from '../replica/seek.ts'
 import { findQuery, listQuery, type Query } from './query.ts'
+import { addCounters, type ReadResult } from './read.ts'
 import type { Listed, Unreadable } from './readable.ts'
 import { inOrder, longestList } from './selection.ts'
 import { type ListPorts, select } from './sources.ts'
@@ -20,6 +21,17 @@ export interface ListOptions extends ReadOptions {
   readonly limit?: number | undefined
 }
 
+/** `ListOptions` with the option that changes the type of the states. */
+export interface ListOptionsWith<Counters extends boolean> extends ListOptions {
+  /** Adds the counters to each state, as numbers. They are read after the states, so they may be newer. Default: false. */
+  readonly counters?: Counters | undefined
+}
+
+export type FoundState<Type extends Actor, Counters> = [Counters] extends [true]
+  ? ReadResult<DefinedState<Type>>['state']
+  : StateOf<Type>
+export type ListedState<State, Counters> = [Counters] extends [true] ? ReadResult<State>['state'] : State
+
 /** The result of `list` and `find`: an array of `Listed` entries. */
 export interface Listing<State> extends ReadonlyArray<Listed<State>> {
   /** The stored actors that were omitted because this process cannot read their states. */
@@ -30,9 +42,9 @@ export interface Listing<State> extends ReadonlyArray<Listed<State>> {
   readonly ageMs?: number
 }
 
-const checkNames = warnOnUnknownOptions<ListOptions>(
+const checkNames = warnOnUnknownOptions<ListOptionsWith<boolean>>(
   'list',
-  { maxAgeMs: true, reverse: true, after: true, limit: true },
+  { maxAgeMs: true, reverse: true, after: true, limit: true, counters: true },
   { cursor: 'after', next: 'after', offset: 'after', descending: 'reverse', pageSize: 'limit' },
 )
 
@@ -62,6 +74,17 @@ export async function find<Type extends Actor>(
 }
 
 async function run<State extends object>(
+  ports: ListPorts,
+  query: Query,
+  options: ListOptionsWith<boolean>,
+  caller: Caller,
+): Promise<Listing<State>> {
+  const page = await readPage<State>(ports, query, options, caller)
+  if (options.counters === true) await addCounters(ports.store, query.actor, page, caller)
+  return page
+}
+
+async function readPage<State extends object>(
   ports: ListPorts,
   query: Query,
   options: ListOptions,

@@ -9,6 +9,7 @@ import {
   encodeElements,
   type IndexKey,
   invalidValue,
+  isCompound,
   keyAt,
 } from '../model/indexes/encoding.ts'
 import { checkIndex, checkIndexName, positionIn } from '../model/indexes/index-values.ts'
@@ -114,7 +115,7 @@ function checkRange(subject: string, range: IndexRange): void {
     const invalid = value === undefined ? undefined : invalidValue(value)
     if (invalid !== undefined) {
       throw usageError(
-        `${subject}: ${name} must consist of strings, finite numbers or booleans, but is ${invalid}`,
+        `${subject}: ${name} must consist of strings, finite numbers, dates, bigints or booleans, but is ${invalid}`,
       )
     }
   }
@@ -127,7 +128,7 @@ function intervalOf(range: IndexRange, reverse: boolean): Interval {
   for (const name of bounds) {
     const bound = range[name]
     if (bound === undefined) continue
-    const isScalar = typeof bound !== 'object'
+    const isScalar = !isCompound(bound)
     if (isScalar) interval = intersect(interval, ...sameType(prefix, bound))
     const start = (isScalar ? prefix : '') + encodeElements(bound)
     const edge = name === 'gt' || name === 'lte' ? start + afterElements : start

@@ -5,10 +5,12 @@ import type { ActorCalls } from '../calls/actor-calls.ts'
 import type { Counter } from '../model/actors/counter.ts'
 import type { Actor, Methods } from '../model/actors/definition.ts'
 import { checkKey, rowKey } from '../model/actors/keys.ts'
-import { firstState, foreignValue, stateOf } from '../model/actors/row.ts'
+import { firstState, foreignValue, type StoredActor, stateOf } from '../model/actors/row.ts'
+import { countersOf, rowsOf, storedCounters } from '../model/actors/stored-actor.ts'
 import type { Collection } from '../model/collections/collection.ts'
 import type { Caller } from '../model/environment.ts'
 import type { Store } from '../store/store.ts'
+import type { Listed } from './readable.ts'
 
 /** The result of `read`. */
 export interface ReadResult<State> {
@@ -18,6 +20,7 @@ export interface ReadResult<State> {
   readonly ageMs: number
 }
 
+const countersPerRead = 500
 const checkOptions = warnOnUnknownOptions<ReadOptions>('read', { maxAgeMs: true })
 
 export async function readState<On extends Methods, State extends object>(
@@ -35,10 +38,39 @@ export async function readState<On extends Methods, State extends object>(
   const { row, counters, ageMs } = await actorCalls.admitRead(rowKey(actor.type, key), kind, caller, () =>
     store.readWithin(actor, key, bound, caller),
   )
+  return {
+    state: { ...stateOf(actor, rowKey(actor.type, key), row), ...counterValues(actor, key, counters) },
+    ageMs,
+  } as ReadResult<State>
+}
+
+/** Completes listed states in place, with linearizable reads. */
+export async function addCounters(
+  store: Store,
+  actor: Actor,
+  page: readonly Listed<object>[],
+  caller: Caller,
+): Promise<void> {
+  const names = countersOf(actor)
+  const actorsPerRead = Math.ceil(countersPerRead / names.length)
+  for (let from = 0; from < page.length && names.length > 0; from += actorsPerRead) {
+    const actors = page.slice(from, from + actorsPerRead)
+    const found = await store.read(
+      actors.flatMap(({ key }) => rowsOf(actor, key).slice(1)),
+      caller,
+    )
+    for (const [at, { key, state }] of actors.entries()) {
+      const own = found.slice(at * names.length, (at + 1) * names.length)
+      Object.assign(state, counterValues(actor, key, storedCounters(actor, own)))
+    }
+  }
+}
+
+function counterValues(actor: Actor, key: string, stored: StoredActor['counters']): Record<string, number> {
   const values = [...firstState(actor).counters].map(([name, initial]) => {
-    const value = counters?.[name] ?? initial.value
+    const value = stored?.[name] ?? initial.value
     if (!Number.isSafeInteger(value)) throw foreignValue(rowKey(`${actor.type}#${name}`, key), value)
     return [name, value]
   })
-  return { state: { ...stateOf(actor, rowKey(actor.type, key), row), ...Object.fromEntries(values) }, ageMs }
+  return Object.fromEntries(values)
 }

@@ -29,7 +29,11 @@ export async function selectRemotely(
   if (outcome instanceof Selection) return outcome
   // Members of 0.2.0 can at least filter by a single value.
   const canFilter =
-    outcome === 'old_release' && index !== undefined && value !== undefined && typeof value !== 'object'
+    outcome === 'old_release' &&
+    index !== undefined &&
+    value !== undefined &&
+    typeof value !== 'object' &&
+    typeof value !== 'bigint'
   const request = {
     of: actor.type,
     index: canFilter ? indexName(actor, index, value) : undefined,

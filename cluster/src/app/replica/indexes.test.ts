@@ -94,8 +94,14 @@ describe('an index', () => {
 
   test.each([
     ['throw', 'no idea'],
-    ['NaN', 'it returns NaN instead of a string, a finite number, true, false or undefined'],
-    [{}, 'it returns a value of type object instead of a string, a finite number, true, false or undefined'],
+    [
+      'NaN',
+      'it returns NaN instead of a string, a finite number, a Date, a bigint, true, false or undefined',
+    ],
+    [
+      {},
+      'it returns a value of type object instead of a string, a finite number, a Date, a bigint, true, false or undefined',
+    ],
     ['x'.repeat(901), 'it returns 901 characters, but the limit is 900'],
   ])('[AP55] whose function fails with %j lets the call fail, and nothing happens', (value, reason) =>
     play([Thing], async ({ apps: [app] }) => {

@@ -3,6 +3,7 @@
 import type { IndexDefinition, IndexReader } from '@synod/actors'
 import { actorIn } from '../model/actors/keys.ts'
 import { isRow, type Row } from '../model/actors/row.ts'
+import { decodeRow } from '../model/actors/row-encoding.ts'
 import { onceType } from '../model/idempotency/records.ts'
 import { rowIndex } from '../model/indexes/row-index.ts'
 import { awaitsReporter, isTerminal, outstanding, type SagaState, sagaState } from '../model/sagas/journal.ts'
@@ -89,7 +90,7 @@ export class JournalIndex {
   readonly isSagaType = (type: string): boolean => !this.#isActorType(type)
 
   decode(row: string, kept: Row | undefined): StoredJournal | undefined {
-    return this.isJournal(row, kept) ? decodeJournal(kept.state as object) : undefined
+    return this.isJournal(row, kept) ? decodeJournal(decodeRow(kept).state as object) : undefined
   }
 
   /** The replica's copy, which may be out of date. */

@@ -17,8 +17,10 @@ import {
 } from '../model/sagas/errors.ts'
 import type { Failed, Fence } from '../model/sagas/events.ts'
 import { type StepRecord, sagaLimits, type Task } from '../model/sagas/journal.ts'
+import { isJsonResult } from '../model/sagas/results.ts'
 import { withoutInstance } from '../model/workflows/operation-ids.ts'
 import { AccessDenied } from '../store/access-errors.ts'
+import type { VersionWait } from '../store/version-gate.ts'
 import { Invocation } from './invocation.ts'
 import type { JournalClient } from './journal-client.ts'
 import type { SagaName } from './journal-store.ts'
@@ -28,6 +30,9 @@ export interface AttemptPorts {
   readonly log: Log
   /** [SG10] When running calls are abandoned. Infinite until the process leaves. */
   shutdownMs(): number
+  /** Whether the cluster version allows dates and bigints in results. */
+  supportsTags(): boolean
+  readonly awaitVersion: VersionWait
   /** Records a call in the node's traces. */
   traced<Result>(name: string, span: CallSpan | undefined, run: () => Promise<Result>): Promise<Result>
   startSpan(task: Task): CallSpan | undefined
@@ -103,7 +108,17 @@ export class Attempts {
     }
     if (!call.hasSucceeded) span?.fail(call.abortReason ?? call.error)
     span?.end()
+    const result = task.type === 'execute' && call.end && 'value' in call.end ? call.end.value : undefined
+    if (!this.ports.supportsTags() && !isJsonResult(result)) await this.#awaitVersion(fence)
     return call
+  }
+
+  /** A new member learns the cluster version within seconds. It must not discard a result meanwhile (VL4). */
+  async #awaitVersion(fence: Fence): Promise<void> {
+    const { awaitVersion, supportsTags, environment, shutdownMs } = this.ports
+    const isOver = (): boolean => supportsTags() || environment.nowMs() >= shutdownMs() - shutdownGraceMs
+    const wait = new Invocation(this.#client, () => awaitVersion(isOver))
+    while (wait.end === undefined) await this.#client.waitRenewing(fence, never)
   }
 
   /** For a call that was abandoned, or threw an error that does not reject its step. */

@@ -1,11 +1,11 @@
-/** [WF9] Passes the outcome of a child to its parent, and restarts it with its parent. */
-import { sizeOf } from '@synod/actors'
-import { type Json, withoutUndefined } from '@synod/runtime/protocol'
+import type { Json } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
 import type { Parent } from '../model/sagas/journal.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { resultsOf } from '../model/sagas/results.ts'
 import type { Transaction } from '../model/transaction.ts'
+import { storedSizeOf } from '../model/values/tags.ts'
+import { copyValue } from '../model/values/value.ts'
 import { type ChildEnded, workflowLimits } from '../model/workflows/state.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
 
@@ -29,10 +29,8 @@ export function notifyParent(
 function outcomeOf(child: StoredJournal): Omit<ChildEnded, 'type' | 'suffix'> {
   if (child.failure !== null) return { isCompleted: false, error: child.failure.message }
   const result =
-    child.workflow === undefined
-      ? (withoutUndefined({ ...resultsOf(child) }) as Json)
-      : child.steps[0]?.result
-  if (sizeOf(result ?? null) <= workflowLimits.payloadBytes) return { isCompleted: true, result }
+    child.workflow === undefined ? (copyValue({ ...resultsOf(child) }) as Json) : child.steps[0]?.result
+  if (storedSizeOf(result ?? null) <= workflowLimits.payloadBytes) return { isCompleted: true, result }
   return {
     isCompleted: true,
     error: `the child completed, but its result exceeds ${workflowLimits.payloadBytes} bytes`,

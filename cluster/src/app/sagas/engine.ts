@@ -20,6 +20,7 @@ import { preview } from '../model/sagas/transitions.ts'
 import { overdueMs as timerOverdueMs } from '../model/schedules/timers.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
+import { type VersionWait, versionWait } from '../store/version-gate.ts'
 import { CallerContexts } from './caller-contexts.ts'
 import { notifyParent } from './children.ts'
 import { ConcurrencyLimiter, lanesOf, poolOf } from './concurrency.ts'
@@ -84,6 +85,7 @@ export class SagaEngine {
   readonly callers = new CallerContexts()
   /** By saga type. */
   readonly counters = new Map<string, SagaCounters>()
+  readonly #awaitVersion: VersionWait
   readonly #ports: SagaEnginePorts
   readonly #registry: Registry
   readonly limiter: ConcurrencyLimiter
@@ -100,6 +102,7 @@ export class SagaEngine {
   constructor(registry: Registry, ports: SagaEnginePorts) {
     this.#registry = registry
     this.#ports = ports
+    this.#awaitVersion = versionWait(ports.environment)
     this.#settings = workerSettings(ports)
     this.limiter = new ConcurrencyLimiter(ports.budget.sagas, ports.environment)
     this.outcomes = new Outcomes(ports.store, ports.environment)
@@ -284,6 +287,8 @@ export class SagaEngine {
           ? stepListPlanner(saga, key)
           : this.#ports.workflowPlanner(saga, key, client),
       claim: isOverdue => this.claimFor(saga, owner, isOverdue),
+      supportsTags: () => store.supportsExtendedJournals(),
+      awaitVersion: this.#awaitVersion,
       usesLanes: () => store.supportsWorkflows(),
       notify: (tx, child) => notifyParent(store, tx, key, child),
       shutdownMs: () => this.#shutdownMs,

@@ -17,6 +17,7 @@ import {
 } from '../model/sagas/journal-actor.ts'
 import { decodeJournal, type StoredJournal } from '../model/sagas/journal-format.ts'
 import type { Transaction } from '../model/transaction.ts'
+import { decodeRecord } from '../model/values/tags.ts'
 import { lacksArgs } from '../model/workflows/moved-args.ts'
 import type { JournalListener } from '../replica/journal-index.ts'
 import type { Update } from '../watch/watch.ts'
@@ -102,7 +103,7 @@ export class JournalStore {
       if (journal === undefined || !lacksArgs(journal) || head === undefined || head.generation === missing)
         return journal
       const entry = await this.#ports.read(entryKey(entryPrefix(name.type, name.key, 'input'), head, 0))
-      const args = (entry as Partial<EntryRow> | undefined)?.entries?.[0]
+      const args = decodeRecord<Partial<EntryRow> | undefined>(entry)?.entries?.[0]
       if (args !== undefined) return { ...journal, args }
       // The run may have ended or continued between the two reads.
       missing = head.generation

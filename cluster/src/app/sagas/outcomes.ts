@@ -1,6 +1,5 @@
 /** The callers of `run`: each waits until its saga has an outcome, whichever process works on it. */
 
-import { withoutUndefined } from '@synod/runtime/protocol'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Environment } from '../model/environment.ts'
 import { ResultExpired } from '../model/idempotency/records.ts'
@@ -9,6 +8,7 @@ import { hasOutcome, isTerminal, outstanding } from '../model/sagas/journal.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { resultsOf } from '../model/sagas/results.ts'
 import { waitingFor } from '../model/sagas/status.ts'
+import { copyValue } from '../model/values/value.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
 
 /** [SG39] A worker in this process, whose commits report the progress of the saga. */
@@ -53,7 +53,7 @@ export class Outcomes {
       throw new SagaParked(`${saga} is parked until it is retried or cancelled (${waitingFor(journal)})`)
     }
     if (journal.argsDigest !== undefined) throw new ResultExpired(saga)
-    return journal.workflow === undefined ? resultsOf(journal) : withoutUndefined(journal.steps[0]?.result)
+    return journal.workflow === undefined ? resultsOf(journal) : copyValue(journal.steps[0]?.result)
   }
 
   get pending(): Promise<unknown>[] {

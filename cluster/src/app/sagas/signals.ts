@@ -1,5 +1,3 @@
-/** `tx.signal` and `tx.reschedule`: validates their input, and applies them to a journal within a transaction. */
-import { sizeOf } from '@synod/actors'
 import { type Json, usageError } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
 import { checked } from '../model/actors/schema.ts'
@@ -13,8 +11,9 @@ import { unixMsOf } from '../model/sagas/evaluation.ts'
 import { type Journal, sagaLimits, sagaState } from '../model/sagas/journal.ts'
 import type { Signalled } from '../model/sagas/journal-actor.ts'
 import { checkRescheduleOptions } from '../model/sagas/option-names.ts'
-import { requireJson } from '../model/sagas/results.ts'
+import { requireStorable } from '../model/sagas/results.ts'
 import type { Transaction } from '../model/transaction.ts'
+import { storedSizeOf } from '../model/values/tags.ts'
 import { workflowLimits } from '../model/workflows/state.ts'
 import type { JournalStore } from './journal-store.ts'
 
@@ -34,11 +33,11 @@ export async function sendSignal(
   const { type, specs } = saga
   if (typeof name !== 'string') throw usageError(`the name of a signal of ${type} must be a string`)
   const what = `the value of signal ${name} of ${type}`
-  const value = requireJson(
+  const value = requireStorable(
     saga.workflow === undefined ? given : checkedSignal(saga, name, given, what),
     what,
   ) as Json
-  if (sizeOf(value) > sagaLimits.maxSignalBytes) {
+  if (storedSizeOf(value) > sagaLimits.maxSignalBytes) {
     throw new Refused(
       'tooLarge',
       0,

@@ -1,6 +1,6 @@
 /** Validates the parameters of `run`, and decides whether its start can commit with the first step. */
-import { heapSizeOf, sizeOf } from '@synod/actors'
-import { type Json, milliseconds, usageError, withoutUndefined } from '@synod/runtime/protocol'
+import { heapSizeOf } from '@synod/actors'
+import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
 import { type Queue, ticketFor } from '../model/queues/definition.ts'
@@ -9,7 +9,9 @@ import { unixMsOf } from '../model/sagas/evaluation.ts'
 import type { Start } from '../model/sagas/events.ts'
 import { isPlain, type StepSpec, type Task } from '../model/sagas/journal.ts'
 import { checkRunOptions } from '../model/sagas/option-names.ts'
-import { maxPayloadBytes, requireJson } from '../model/sagas/results.ts'
+import { maxPayloadBytes, requireStorable } from '../model/sagas/results.ts'
+import { storedSizeOf } from '../model/values/tags.ts'
+import { copyValue } from '../model/values/value.ts'
 import { workflowLimits } from '../model/workflows/state.ts'
 import { maxDeferralMs } from './journal-client.ts'
 
@@ -23,9 +25,9 @@ export function checkedStart(saga: Saga, key: string, given: object = {}, option
   const atMs = at === undefined ? undefined : unixMsOf(`the start date of ${type}`, at)
   if (at !== undefined && delayMs !== undefined)
     throw usageError(`saga ${type}: use either delayMs or \`at\``)
-  const args = requireJson(given, `the arguments of ${type}`) as Json
+  const args = requireStorable(given, `the arguments of ${type}`) as Json
   const maxBytes = saga.workflow === undefined ? maxPayloadBytes(specs.length) : workflowLimits.payloadBytes
-  if (sizeOf(args) > maxBytes) {
+  if (storedSizeOf(args) > maxBytes) {
     throw new Refused(
       'tooLarge',
       0,
@@ -41,7 +43,7 @@ export function checkedStart(saga: Saga, key: string, given: object = {}, option
 function withTicket({ type, steps }: Saga, spec: StepSpec, key: string, args: Json): StepSpec {
   if (spec.queue === undefined || spec.retired) return spec
   const { queue, queueKey, priority } = steps[spec.name] as Step
-  const input = withoutUndefined(args) as never
+  const input = copyValue(args) as never
   const given = typeof priority === 'function' ? priority(input, key) : priority
   return {
     ...spec,

@@ -27,6 +27,7 @@ import { readinessOf } from '../model/sagas/lanes.ts'
 import { callSucceeded, inputFor, requireResult } from '../model/sagas/results.ts'
 import { preview } from '../model/sagas/transitions.ts'
 import type { Transaction } from '../model/transaction.ts'
+import { fromBuffer, toBuffer } from '../model/values/tags.ts'
 import { lacksArgs } from '../model/workflows/moved-args.ts'
 import { bodyName } from '../model/workflows/state.ts'
 import { type Attempt, type AttemptPorts, Attempts, failureKind, isInterruption } from './attempts.ts'
@@ -300,7 +301,7 @@ export class Worker {
       this.#ports.limiter.recordResult(stepPool, bytes)
       const pool = bytes > smallRowBytes ? resultPool(stepPool, bytes) : undefined
       if (pool === undefined) return this.#commitOrDefer(outcome, task, fence)
-      if (!this.#acquire([pool])) return this.#commitLater(Buffer.from(JSON.stringify(outcome)), pool, fence)
+      if (!this.#acquire([pool])) return this.#commitLater(toBuffer(outcome), pool, fence)
     }
     return this.client.commit(this.#eventsFor(outcome, fence))
   }
@@ -318,7 +319,7 @@ export class Worker {
 
   async #commitLater(outcome: Buffer, pool: Pool, fence: Fence): Promise<void> {
     while (!this.#acquire([pool])) await this.#wait(fence, never)
-    return this.client.commit(this.#eventsFor(JSON.parse(outcome.toString()), fence))
+    return this.client.commit(this.#eventsFor(fromBuffer(outcome), fence))
   }
 
   /** [SG11] Releases what the saga holds, without waiting for its running call. */
@@ -338,7 +339,13 @@ export class Worker {
     const [name = ''] = task.steps
     if (end !== undefined && 'value' in end) {
       if (task.type !== 'execute') return { type: 'compensated', steps: task.steps }
-      const succeeded = callSucceeded(this.#saga, this.client.journal, name, end.value)
+      const succeeded = callSucceeded(
+        this.#saga,
+        this.client.journal,
+        name,
+        end.value,
+        this.#ports.supportsTags(),
+      )
       if (succeeded.resultError === undefined) return succeeded
       this.#unstored.set(name, end.value)
       this.#attempts.warn(`step ${name} succeeded, but its result was not stored: ${succeeded.resultError}`)

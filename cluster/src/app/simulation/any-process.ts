@@ -2,11 +2,11 @@
 import type { Random } from '@synod/runtime/simulation'
 import type { ReadOptions } from '../../client/read-options.ts'
 import type { App } from '../application/application.ts'
-import type { Actor, IndexOf, Methods, Ref, StateOf, ValueOf } from '../model/actors/definition.ts'
+import type { Actor, IndexOf, Methods, Ref, ValueOf } from '../model/actors/definition.ts'
 import { refTo } from '../model/actors/ref.ts'
 import type { ResultsOf, RunInput, Saga, Steps } from '../model/sagas/definition.ts'
 import type { Transaction } from '../model/transaction.ts'
-import type { Listing, ListOptions } from '../queries/list.ts'
+import type { FoundState, ListedState, Listing, ListOptionsWith } from '../queries/list.ts'
 import type { IndexRange } from '../queries/query.ts'
 import type { ReadResult } from '../queries/read.ts'
 import { controlMethods } from '../sagas/control.ts'
@@ -71,21 +71,25 @@ export class AnyProcess implements App {
     return this.#program.calling(this.#one().application.read(actor, key, options))
   }
 
-  list<On extends Methods, State extends object>(
+  list<On extends Methods, State extends object, Counters extends boolean = false>(
     actor: Actor<On, State>,
     prefix: string,
-    options?: ListOptions,
-  ): Promise<Listing<State>> {
+    options?: ListOptionsWith<Counters>,
+  ): Promise<Listing<ListedState<State, Counters>>> {
     return this.#program.calling(this.#one().application.list(actor, prefix, options))
   }
 
-  find<Type extends Actor, Name extends IndexOf<Type>>(
+  find<Type extends Actor, Name extends IndexOf<Type>, Counters extends boolean = false>(
     actor: Type,
     index: Name,
     value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
-    options?: ListOptions,
-  ): Promise<Listing<StateOf<Type>>> {
+    options?: ListOptionsWith<Counters>,
+  ): Promise<Listing<FoundState<Type, Counters>>> {
     return this.#program.calling(this.#one().application.find(actor, index, value, options))
+  }
+
+  count(actor: Actor, ...query: unknown[]): Promise<number> {
+    return this.#program.calling(this.#one().application.count(actor, ...(query as [])))
   }
 
   watch<On extends Methods, State extends object>(

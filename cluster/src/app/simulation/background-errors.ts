@@ -68,10 +68,12 @@ export class BackgroundErrors {
   }
 
   #inspect(row: string, journal: StoredJournal): void {
-    for (const { name, parked, error: message = '' } of journal.steps) {
+    for (const { name, parked, isUnconfirmed, error: message = '' } of journal.steps) {
       if (parked === undefined) continue
       const { type = '', key = '' } = actorIn(row) ?? {}
-      if (statusOf(type, key, journal).needsConfirmation) return
+      // A restart may need a confirmation, but a result that cannot be stored is a bug.
+      const lacksResult = isUnconfirmed ?? journal.workflow?.hasUnstoredResult
+      if (!lacksResult && statusOf(type, key, journal).needsConfirmation) return
       const { error } = this.#thrown.get(`${type} ${key}`) ?? {}
       const isBug =
         parked === 'replay' ||

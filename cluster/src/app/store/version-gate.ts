@@ -6,6 +6,7 @@ import { defaultSessionLimits, type Operation } from '@synod/actors'
 import { clusterVersions } from '@synod/runtime/host'
 import { type Feature, featureVersions, supports } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
+import { isTaggedRow } from '../model/actors/row-encoding.ts'
 import { collectionLimits, jsonBytes, parseEntryKey } from '../model/collections/format.ts'
 import type { Caller, Environment } from '../model/environment.ts'
 import { needsVersionCheck } from '../model/schedules/timers.ts'
@@ -44,9 +45,18 @@ export function versionGate(environment: Environment, version: () => number): Ve
         `Otherwise upgrade all members to ${clusterVersions.find(one => one.level === needed)?.release}, and run: synod upgrade --confirm`,
     )
   }
-  return (operations, caller) => {
+  const gate: VersionGate = (operations, caller) => {
     if (!supports(version(), 'validatedReads') && operations.some(one => 'predicate' in one))
       return requireFeature(caller, 'validatedReads', 'validated takes')
+    if (
+      !supports(version(), 'taggedValues') &&
+      operations.some(one => one.op === 'put' && isTaggedRow(one.value))
+    )
+      return requireFeature(
+        caller,
+        'taggedValues',
+        'Date and bigint values, undefined in arrays, and unpaired surrogates',
+      ).then(() => gate(operations, caller))
     let bytes = 0
     for (const operation of operations) {
       if (operation.op === 'put' && parseEntryKey(operation.key) !== undefined)
@@ -72,4 +82,5 @@ export function versionGate(environment: Environment, version: () => number): Ve
       ? undefined
       : requireFeature(caller, 'collections', 'collections')
   }
+  return gate
 }

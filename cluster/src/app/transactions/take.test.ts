@@ -119,7 +119,7 @@ describe('a transaction that takes an actor', () => {
   test('[AP55] is told if it looks for what no index can have', () =>
     play([Courier], async ({ apps: [app] }) => {
       const reason =
-        'couriers, index free: the value must be a string, a finite number, true or false, not undefined'
+        'couriers, index free: the value must be a string, a finite number, a Date, a bigint, true or false, not undefined'
       const zone = undefined as unknown as string
       await expect(app.transaction(tx => tx.take(Courier, 'free', zone))).rejects.toThrow(reason)
       await expect(app.find(Courier, 'free', zone)).rejects.toThrow(reason)

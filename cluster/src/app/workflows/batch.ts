@@ -1,16 +1,19 @@
 /** Decides what the holder of a workflow's lease commits next. It changes only its replay and a copy of the journal. */
 
-import { type Json, withoutUndefined } from '@synod/runtime/protocol'
+import type { Json } from '@synod/runtime/protocol'
 import { messageOf } from '../model/sagas/errors.ts'
 import type { Failed } from '../model/sagas/events.ts'
 import { copyJournal, isSafeToRepeat } from '../model/sagas/journal.ts'
 import { endAttempt } from '../model/sagas/step-transitions.ts'
 import { noEffects } from '../model/sagas/transitions.ts'
+import { fromBuffer } from '../model/values/tags.ts'
+import { copyValue } from '../model/values/value.ts'
 import { countSignals } from '../model/workflows/inbox.ts'
 import { cancellationId, childSuffix } from '../model/workflows/operation-ids.ts'
 import {
   type Action,
   type Advance,
+  confirmableError,
   type HistoryEntry,
   isCompleted,
   isDroppable,
@@ -19,7 +22,6 @@ import {
   type Operation,
   type Release,
   replayDelayMs,
-  restartConflict,
   type StoredError,
   type StreamEntry,
   workflowLimits,
@@ -35,7 +37,7 @@ import { storedBytes } from './context.ts'
 import type { Pending, Replay, Run } from './replay.ts'
 
 /** What an operation has come to. */
-export type Result = Pick<HistoryEntry, 'state' | 'result' | 'thrown'>
+export type Result = Pick<HistoryEntry, 'state' | 'result' | 'thrown' | 'resultError'>
 
 /** From a running call, in the order in which it happened. */
 export type Report =
@@ -181,10 +183,7 @@ export class Batch {
     }
     const operation = operationNamed(this.view.workflow, report.name)
     if (report.type === 'returned')
-      return this.close(
-        operation,
-        Buffer.isBuffer(report.result) ? JSON.parse(report.result.toString()) : report.result,
-      )
+      return this.close(operation, Buffer.isBuffer(report.result) ? fromBuffer(report.result) : report.result)
     this.add(report.failed)
     if (isExhausted(operation)) await this.close(operation, { state: 'inDoubt', thrown: report.error })
   }
@@ -202,7 +201,7 @@ export class Batch {
     endAttempt(operation, this.#nowMs)
     const { requestedAt, id, undoes, origin } =
       this.#replay.pending.get(operation.name) ?? this.#replay.changes.get(operation.name) ?? {}
-    const entry = withoutUndefined({
+    const entry = copyValue({
       ...operation,
       ...result,
       closedMs: this.#nowMs,
@@ -304,7 +303,7 @@ export class Batch {
       if (open.has(name) || !mayStart) continue
       if (decision.type === 'park')
         replay.problem ??= {
-          name: restartConflict,
+          name: confirmableError,
           code: decision.code,
           message: messageOf(decision.message),
         }

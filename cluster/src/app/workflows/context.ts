@@ -1,14 +1,16 @@
 /** The `ctx` of a workflow: validates each call, and turns it into a request to the replay. */
 import { inspect } from 'node:util'
-import { sizeOf } from '@synod/actors'
 import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
+import { jsonBytes } from '../model/collections/format.ts'
 import { requireKnownOptions, ticketFor } from '../model/queues/definition.ts'
 import { checkWork, type RunOptions, type Saga } from '../model/sagas/definition.ts'
 import { Cancelled, Impossible, StepFailed } from '../model/sagas/errors.ts'
 import { unixMsOf } from '../model/sagas/evaluation.ts'
 import type { Ticket } from '../model/sagas/journal.ts'
-import { requireJson } from '../model/sagas/results.ts'
+import { requireStorable } from '../model/sagas/results.ts'
 import type { Transaction } from '../model/transaction.ts'
+import { storedSizeOf } from '../model/values/tags.ts'
+import { copyValue } from '../model/values/value.ts'
 import type {
   EffectOptions,
   OperationOptions,
@@ -221,7 +223,7 @@ export function contextFor(ports: ContextPorts): Context {
         kind: 'child',
         id: checkedId(where, id),
         saga: child,
-        args: requireJson(args, `the arguments of child ${name}`) as object,
+        args: requireStorable(args, `the arguments of child ${name}`) as object,
         options,
       })
       children.set(started.promise, { name: started.name, saga: child })
@@ -233,7 +235,7 @@ export function contextFor(ports: ContextPorts): Context {
       const child = children.get(promise)
       if (child === undefined)
         throw usageError(`${where}: the first argument must be the promise of ctx.child`)
-      const copy = requireJson(value, `the value of signal ${name}`)
+      const copy = requireStorable(value, `the value of signal ${name}`)
       const body = async (tx: Transaction): Promise<void> => {
         const outcome = await tx.signal(
           child.saga as Workflow,
@@ -285,7 +287,7 @@ async function compensate(
   // Without a result, only a compensation by key is possible.
   if (entry.state === 'inDoubt' && !entry.byKey) throw error
   const target = { id: checkedId('ctx.undo', name), undoes: name, cancellable: false }
-  const result = (): Json | undefined => structuredClone(entry.result)
+  const result = (): Json | undefined => copyValue(entry.result) as Json | undefined
   if (operation.kind === 'change') {
     const body = async (tx: Transaction): Promise<void> => void (await operation.undo?.(tx, result()))
     return request('undo', { ...target, kind: 'change', body, undo: undefined }).promise
@@ -322,18 +324,18 @@ function delayOf(what: string, ms: number): { readonly delayMs: number } {
   }
 }
 
-/** Returns a copy. Throws a `TypeError` if it is not JSON of at most `maxBytes`. */
+/** Returns a copy. Throws a `TypeError` if it cannot be stored, or exceeds `maxBytes`. */
 export function requirePayload(
   value: unknown,
   what: string,
   maxBytes: number = workflowLimits.payloadBytes,
 ): Json | undefined {
-  const json = requireJson(value, what)
+  const json = requireStorable(value, what)
   if (json === undefined || storedBytes(json) <= maxBytes) return json
   throw usageError(`${what} exceeds ${maxBytes} bytes: use a reference instead`)
 }
 
 /** As a collection counts them (CO9). */
 export function storedBytes(value: Json): number {
-  return Math.max(sizeOf(value), Buffer.byteLength(JSON.stringify(value)))
+  return Math.max(storedSizeOf(value), jsonBytes(value))
 }

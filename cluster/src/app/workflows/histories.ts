@@ -12,6 +12,7 @@ import type { Saga } from '../model/sagas/definition.ts'
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import { isTerminal, type Journal } from '../model/sagas/journal.ts'
 import { type StepStatus, stepStatus } from '../model/sagas/status.ts'
+import { copyValue } from '../model/values/value.ts'
 import { lacksArgs } from '../model/workflows/moved-args.ts'
 import { labelOf, nameOf } from '../model/workflows/operation-ids.ts'
 import type { HistoryEntry, StreamEntry } from '../model/workflows/state.ts'
@@ -232,7 +233,8 @@ export class Histories {
         if (from < 0)
           throw rangeError(`continueAs has deleted the values of this stream before index ${start}`)
         next = start + from
-        for (const entry of entries) if (!signal?.aborted) yield { index: next++, ...structuredClone(entry) }
+        for (const entry of entries)
+          if (!signal?.aborted) yield { index: next++, ...(copyValue(entry) as typeof entry) }
         if (next < length) continue
         if (run !== undefined && isTerminal(run)) return
         await changed.promise

@@ -1,9 +1,10 @@
 /** Keeps a replay at the end of a run's history, and supplies the worker with the functions that it has requested. */
-import { type Json, withoutUndefined } from '@synod/runtime/protocol'
+import type { Json } from '@synod/runtime/protocol'
 import { DefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Saga, Work } from '../model/sagas/definition.ts'
 import { ResultUnavailable } from '../model/sagas/errors.ts'
 import { isTerminal, type Journal, type StepRecord, stepNamed, type Task } from '../model/sagas/journal.ts'
+import { copyValue } from '../model/values/value.ts'
 import { lacksArgs } from '../model/workflows/moved-args.ts'
 import { idempotencyKeyOf } from '../model/workflows/operation-ids.ts'
 import type { HistoryEntry } from '../model/workflows/state.ts'
@@ -161,7 +162,7 @@ export class WorkflowPlanner implements Planner {
 
   input(journal: Journal, step: string): never {
     const stored: Json | undefined = this.#loaded?.replay.compensable.get(step)?.entry.result
-    return withoutUndefined(stored === undefined ? stepNamed(journal, step).result : stored) as never
+    return copyValue(stored === undefined ? stepNamed(journal, step).result : stored) as never
   }
 
   idempotencyKey(step: StepRecord): string {

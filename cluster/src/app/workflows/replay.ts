@@ -1,6 +1,6 @@
 /** [WF1] Runs the function of a workflow against its history. It has no effects, and live execution uses it too. */
 import { createHash } from 'node:crypto'
-import { type Json, withoutUndefined } from '@synod/runtime/protocol'
+import type { Json } from '@synod/runtime/protocol'
 import { detached } from '../../client/tracing.ts'
 import { asWorkflow, currentWorkflow } from '../calls/nested-calls.ts'
 import type { Saga } from '../model/sagas/definition.ts'
@@ -13,11 +13,14 @@ import {
   storedError,
 } from '../model/sagas/errors.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
-import { cancellationId, labelFor } from '../model/workflows/operation-ids.ts'
+import { asJson } from '../model/values/tags.ts'
+import { copyValue } from '../model/values/value.ts'
+import { cancellationId, labelFor, nameOf } from '../model/workflows/operation-ids.ts'
 import {
   type Action,
   bodyName,
   checkedFromOf,
+  confirmableError,
   type HistoryEntry,
   type Operation,
   type Origin,
@@ -172,7 +175,7 @@ export class Replay {
     })
     this.#isUndoing = isUndoing
     try {
-      const value = await this.saga.workflow?.run(ctx, withoutUndefined(args) as never)
+      const value = await this.saga.workflow?.run(ctx, copyValue(args) as never)
       const result = requirePayload(value, `the result of workflow ${this.saga.type}`)
       this.#end({ type: 'complete', result })
     } catch (error) {
@@ -257,14 +260,27 @@ export class Replay {
     if (request === undefined) return
     this.#forget(name)
     this.#nowMs = Math.max(this.#nowMs, entry.closedMs)
-    // The history decides, because a deployment may have shielded the operation since.
-    if (entry.isCancelled) return void this.#unsettled.set(name, { ...request, cancellable: true })
+    // The function gets `Cancelled` instead of such an outcome, even if a deployment has shielded the operation since.
+    if (entry.isCancelled || (entry.resultError !== undefined && this.#parksWithoutResult(entry)))
+      return void this.#unsettled.set(name, { ...request, cancellable: true })
     if (this.#matcher === undefined) return this.#show(entry, request)
     const rank = this.earlier.rank(name)
     // A new wait is not held back, because it may be the timeout of a ranked operation.
     if (rank === undefined && entry.kind === 'wait') await this.#show(entry, request)
     else this.#order.add([entry, request], rank)
     await this.#showHeld()
+  }
+
+  /** The step has succeeded, so the function must not see an error. It gets a substitute only if an operator agrees (VL6). */
+  #parksWithoutResult(entry: HistoryEntry): boolean {
+    // A confirmation during the cleanup must not change what the function saw before it.
+    const code = `${this.#cleanup ? 'cleanup ' : ''}result of ${nameOf(entry)}`
+    if ((this.ending !== undefined && !this.isShielded(entry.name)) || this.#confirmed?.includes(code))
+      return false
+    const substitute = entry.result === undefined ? 'undefined' : 'its JSON form'
+    const message = `${entry.name} succeeded, but its result was not stored. Use skip to continue with ${substitute}, or cancel the run. Cause: ${entry.resultError}`
+    this.problem ??= { name: confirmableError, code, message: messageOf(message) }
+    return true
   }
 
   #forget(name: string): void {
@@ -293,7 +309,7 @@ export class Replay {
     this.#matcher?.onShown(entry)
     this.#handles = thrown === undefined ? request.handles : name
     await this.#activate(() => {
-      const value = withoutUndefined(result)
+      const value = copyValue(result)
       const error = thrown && new StepFailed(name, thrown, state !== 'rejected')
       if (error) this.#cleanup?.onError(error)
       if (error) request.settle.reject(error)
@@ -317,6 +333,8 @@ export class Replay {
 
   /** Rejects the operations that the function is waiting for, unless they are shielded (WF20). */
   async #cancel(entry: HistoryEntry): Promise<void> {
+    // A cancellation is the alternative to a confirmation.
+    this.#dismissConfirmation()
     this.#cleanup = new Cleanup(entry.thrown?.message, this.position, this.#awaitedSignals, this.promises)
     this.#nowMs = Math.max(this.#nowMs, entry.closedMs)
     this.#matcher?.onShown(entry)
@@ -376,6 +394,7 @@ export class Replay {
       (request.kind !== 'wait' || request.accepts?.join() === accepts?.join()) &&
       (request.kind !== 'child' || request.saga.type === child?.type)
     if (isSame) return request
+    this.#dismissConfirmation()
     const detail = child?.type ?? accepts?.join(' or ')
     this.park(
       `${recorded} ${describe(kind, name, detail)}, but the code ${this.summary}: restore it, or test ctx.version`,
@@ -404,8 +423,12 @@ export class Replay {
     const { ending } = this
     return JSON.stringify([
       [...this.pending.keys(), ...this.changes.keys()],
-      ending?.type === 'fail' ? ending.step : ending,
+      ending?.type === 'fail' ? ending.step : asJson(ending),
     ])
+  }
+
+  #dismissConfirmation(): void {
+    if (this.problem?.name === confirmableError) this.problem = undefined
   }
 
   park(message: string): void {

@@ -3,8 +3,9 @@
 import { heapSizeOf } from '@synod/actors'
 import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
-import { Impossible, MisplacedContext, storedError } from '../model/sagas/errors.ts'
-import { jsonForm } from '../model/sagas/results.ts'
+import { Impossible, MisplacedContext, messageOf, storedError } from '../model/sagas/errors.ts'
+import { jsonForm, requireSupported } from '../model/sagas/results.ts'
+import { toBuffer } from '../model/values/tags.ts'
 import { type Operation, workflowLimits } from '../model/workflows/state.ts'
 import { isCancelling } from '../model/workflows/transitions.ts'
 import type { Invocation } from '../sagas/invocation.ts'
@@ -139,7 +140,7 @@ export class RunningCalls {
       this.reports.push({
         type: 'returned',
         name,
-        result: heapSizeOf(result) > smallRowBytes ? Buffer.from(JSON.stringify(result)) : result,
+        result: heapSizeOf(result) > smallRowBytes ? toBuffer(result) : result,
       })
     else if (call.error instanceof MisplacedContext && step.maxAttempts !== 1) {
       const message = `${name}: ${call.error.message}`
@@ -179,22 +180,26 @@ export class RunningCalls {
   #resultOf(name: string, { end, error }: Invocation): Result | undefined {
     if (error instanceof Impossible) return { state: 'rejected', thrown: storedError(error) }
     if (end === undefined || !('value' in end)) return undefined
+    const what = `the result of step ${name}`
+    const supportsTags = this.#scope.attempts.ports.supportsTags()
     try {
-      return {
-        state: 'done',
-        result: requirePayload(end.value, `the result of step ${name}`, workflowLimits.stepResultBytes),
-      }
+      const result = requirePayload(end.value, what, workflowLimits.stepResultBytes)
+      return { state: 'done', result: requireSupported(result, what, supportsTags) }
     } catch (invalid) {
       // [SG13] It has happened, so its compensation gets what JSON can express.
       const json = jsonForm(this.#run, end.value)
       const fits = json !== undefined && storedBytes(json) <= workflowLimits.stepResultBytes
-      return { state: 'done', result: fits ? json : undefined, thrown: storedError(invalid) }
+      // Until the upgrade is finalized, 0.4.0 may replay the entry, and cannot park on it (VL6).
+      const problem = supportsTags ? { resultError: messageOf(invalid) } : { thrown: storedError(invalid) }
+      return { state: 'done', result: fits ? json : undefined, ...problem }
     }
   }
 
   /** Throws at once, because the caller may not await it. */
   #emit({ name, starts = 1, earlierStarts = 0 }: Operation, given: unknown): Promise<void> {
-    const value = requirePayload(given, `a value that step ${name} emits`, workflowLimits.emittedBytes)
+    const what = `a value that step ${name} emits`
+    const value = requirePayload(given, what, workflowLimits.emittedBytes)
+    requireSupported(value, what, this.#scope.attempts.ports.supportsTags())
     if (value === undefined) throw usageError(`step ${name} emits undefined: use null`)
     const entry = { step: name, attempt: earlierStarts + starts, value }
     const bytes = storedBytes(entry as Json)

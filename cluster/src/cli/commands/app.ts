@@ -41,6 +41,7 @@ interface ReadOptions extends Options {
 
 interface CallOptions extends Options {
   readonly module?: string
+  readonly tagged?: true
   readonly idempotencyKey?: string
 }
 
@@ -81,6 +82,7 @@ export const app: CommandDefinition = {
         'a retry with this key has no further effect (default: random)',
         headerValue,
       )
+      .option('--tagged', 'read {"$date":"…"} and {"$bigint":"…"} as a Date and a bigint')
       .action(call)
   },
 }
@@ -140,7 +142,13 @@ async function call(
 ): Promise<void> {
   requireUtf8Argument(key, 'key')
   const text = argument === '-' ? await readStandardInput() : argument
-  const request = { type, key, method, args: text === undefined ? undefined : ((await jsonOf(text)) as Json) }
+  const request = {
+    type,
+    key,
+    method,
+    args: text === undefined ? undefined : ((await jsonOf(text)) as Json),
+    ...(options.tagged && { tagged: true }),
+  }
   const found = await find(options)
   const { module: file, idempotencyKey = randomUUID() } = options
   // Before the call, so that an interrupted command can be retried too.

@@ -29,6 +29,8 @@ interface Options
       | 'encoding'
       | 'delimiter'
       | 'header'
+      | 'dates'
+      | 'bigints'
       | 'onDuplicate'
       | 'skipInvalid'
     > {
@@ -58,7 +60,7 @@ export const importData: CommandDefinition = {
       .option(
         '--keyspace <names>',
         'the keyspace for plain rows (default: kv), or the keyspaces to take from an export',
-        (names: string, earlier: string[] = []) => [...earlier, ...names.split(',')],
+        nameList,
       )
       .addOption(
         new Option(
@@ -69,6 +71,8 @@ export const importData: CommandDefinition = {
       .option('--module <file>', 'a module that exports the actor type, to validate plain rows')
       .option('--key <field>', 'the field or column that holds the key (default: key, or else id)')
       .option('--value <field>', 'store only this field, instead of an object of all fields except the key')
+      .option('--dates <fields>', 'actors: the comma-separated fields to store as Date', nameList)
+      .option('--bigints <fields>', 'actors: the comma-separated fields to store as bigint', nameList)
       .option('--dry-run', 'validate the input and compare it with the cluster, but write nothing')
       .addOption(
         new Option('--on-conflict <action>', 'if a key exists with other data')
@@ -127,6 +131,10 @@ export const importData: CommandDefinition = {
       .option('--json', 'print JSON')
       .action(act)
   },
+}
+
+function nameList(names: string, earlier: readonly string[] = []): readonly string[] {
+  return [...earlier, ...names.split(',')]
 }
 
 function encodingName(label: string): string {

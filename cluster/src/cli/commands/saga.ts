@@ -51,6 +51,7 @@ interface Options extends QueryCommandOptions, Pick<RunQuery, 'type' | 'since' |
   readonly reason?: string
   readonly dryRun?: true
   readonly id?: string
+  readonly tagged?: true
 }
 /** `args`: all positional arguments, including the type and the key. */
 type Action<Own = object> = (
@@ -157,7 +158,9 @@ export const saga: CommandDefinition = {
       'signal <type> <key> <name> [value]',
       'send a signal with a JSON value (default: true)',
       signal,
-    ).option('--id <id>', 'for a workflow: a repeated signal with this ID is ignored')
+    )
+      .option('--id <id>', 'for a workflow: a repeated signal with this ID is ignored')
+      .option('--tagged', 'read {"$date":"…"} and {"$bigint":"…"} as a Date and a bigint')
     subcommand(command, 'queues', 'show the backlog and limits of each queue', async options => {
       const result = await listQueues(await findCluster(options))
       if (options.json === true) printJson(result)
@@ -260,7 +263,13 @@ async function signal(
   id: SagaId,
   [, , name = '', text]: Parameters<Action>[2],
 ): Promise<void> {
-  const body = { ...id, name, value: text === undefined ? undefined : parseValue(text), id: options.id }
+  const body = {
+    ...id,
+    name,
+    value: text === undefined ? undefined : parseValue(text),
+    id: options.id,
+    tagged: options.tagged,
+  }
   const { outcome } = await signalSaga(await findCluster(options), body)
   const message = `${outcome}: ${signalTexts[outcome]}`
   if (options.json === true) printJson({ outcome })

@@ -31,6 +31,8 @@ export interface SignalBody extends SagaId {
   readonly name: string
   /** Default: true. */
   readonly value?: Json | undefined
+  /** Dates and bigints in the value are tags, like `{ "$bigint": "7" }`. */
+  readonly tagged?: boolean | undefined
   /** A signal with the same name and ID is a duplicate. */
   readonly id?: string | undefined
 }

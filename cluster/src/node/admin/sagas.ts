@@ -64,6 +64,7 @@ const commandSchemas: Readonly<Record<SagaCommandName, z.ZodType<SagaCommandBody
 const signalSchema = idSchema.extend({
   name: z.string().min(1).max(1_000),
   value: z.custom<Json>().optional(),
+  tagged: z.boolean().optional(),
   id: z.string().min(1).max(1_000).optional(),
 })
 /** The latest time that a `Date` can represent. */

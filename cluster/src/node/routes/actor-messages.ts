@@ -81,6 +81,8 @@ export interface EntryList {
 export interface MethodCall extends ActorName {
   readonly method: string
   readonly args?: Json | undefined
+  /** Dates and bigints in the argument and the result are tags, like `{ "$bigint": "7" }`. */
+  readonly tagged?: boolean | undefined
 }
 
 export interface CallResult {

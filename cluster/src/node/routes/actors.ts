@@ -56,7 +56,11 @@ const paging = { after: key.optional(), limit: z.coerce.number().int().min(1).ma
 const nameSchema = z.strictObject({ type, key })
 const listSchema = z.strictObject({ type, prefix: key.optional(), ...paging })
 const entriesSchema = nameSchema.extend({ collection: key, reverse: z.stringbool().optional(), ...paging })
-const callSchema = nameSchema.extend({ method: z.string().max(255), args: z.custom<Json>().optional() })
+const callSchema = nameSchema.extend({
+  method: z.string().max(255),
+  args: z.custom<Json>().optional(),
+  tagged: z.boolean().optional(),
+})
 const reportSchema = callSchema.extend({ phase: z.enum(callPhases) })
 
 export function actorRoutes(node: GatewayNode, ports: ActorRoutePorts): readonly Route[] {

@@ -7,6 +7,7 @@ import { countersOf } from '../../model/actors/stored-actor.ts'
 import type { ClusterTime } from '../../model/environment.ts'
 import { type IndexIdentity, identityOf } from '../../model/index-identity/identity.ts'
 import type { IndexKey } from '../../model/indexes/encoding.ts'
+import { tag } from '../../model/values/tags.ts'
 import type { Commit } from '../../replica/change-feed.ts'
 import type { LogPosition } from '../../replica/cursor.ts'
 import type { TypeCount } from '../../replica/indexes.ts'
@@ -26,9 +27,16 @@ export interface IndexId {
   readonly code: number
 }
 
+type TaggedElement =
+  | string
+  | number
+  | boolean
+  | { readonly $date?: string; readonly $bigint?: string; readonly $utf16?: string }
+
 /** The actors that an index has with a value. */
 export interface IndexName extends IndexId {
-  readonly value: IndexKey
+  /** With tags. No index value is a plain object, so they need no flag. */
+  readonly value: TaggedElement | readonly [TaggedElement, ...TaggedElement[]] | readonly TaggedElement[]
 }
 
 export function indexId(actor: Actor, name: string): IndexId {
@@ -48,7 +56,7 @@ export function indexId(actor: Actor, name: string): IndexId {
 }
 
 export function indexName(actor: Actor, name: string, value: IndexKey): IndexName {
-  return { ...indexId(actor, name), value }
+  return { ...indexId(actor, name), value: tag(value) as IndexName['value'] }
 }
 
 /** `point`: a log position. A member that does not reach it within `maxQueryWaitMs` does not respond. */

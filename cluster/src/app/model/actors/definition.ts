@@ -7,13 +7,19 @@ import type { Collection } from '../collections/collection.ts'
 import type { IndexKey } from '../indexes/encoding.ts'
 import type { ArgsOf, Saga, Steps } from '../sagas/definition.ts'
 import type { TimerDue } from '../schedules/agenda.ts'
+import type { MustReturnStorableData } from '../values/storable.ts'
 import type { Counter } from './counter.ts'
 import type { Schema } from './schema.ts'
+import type { CallableMethods, CheckedMethods, MethodsFor } from './schema-types.ts'
 
 /** The last parameter of a method or timer handler. It is valid only until that function returns. */
 export interface Context<Timers extends string = string> {
   /** The key of the actor, for example `abba/a1`. */
   readonly key: string
+  /** The cluster's wall clock in Unix milliseconds, which also fires dates. A method that runs again after a conflict reads it again. */
+  now(): number
+  /** Whether the actor was stored when this method began. With `alwaysStore`, that is from its first write until `deleteActor`. */
+  exists(): boolean
   /**
    * Sets a durable timer, or reschedules it if it is already set. A number is a delay in milliseconds on the group's
    * clock, which pauses during downtime. `{ at }` is a wall-clock date, and `{ cron }` repeats until it is cancelled.
@@ -22,7 +28,7 @@ export interface Context<Timers extends string = string> {
   timer(name: Timers, due: TimerDue): void
   /**
    * Starts a saga exactly once, shortly after this method or timer commits. Keys are deduplicated as in `tx.run`.
-   * The arguments are JSON of up to 8 KiB.
+   * The arguments may have up to 8 KiB.
    */
   run<Of extends Steps>(
     saga: Saga<Of>,
@@ -61,8 +67,8 @@ export type Method<State, Timers extends string = string> = (
 ) => unknown
 export type Methods = Readonly<Record<string, Method<never>>>
 
-/** A value in an index: a finite number, a boolean, or a string of at most 900 characters. */
-export type IndexValue = string | number | boolean
+/** A value in an index: a finite number, a boolean, a date, a bigint, or a string of at most 900 characters. */
+export type IndexValue = string | number | boolean | Date | bigint
 /** Index functions by name. Each returns the indexed value of a state and key, or undefined to omit the actor. */
 export type IndexFunctions<State extends object = never> = Readonly<
   Record<string, (state: WithoutCounters<State>, key: string) => IndexKey | undefined>
@@ -81,8 +87,8 @@ export interface Definition<
    */
   readonly type: string
   /**
-   * Returns the initial state, which must be JSON apart from counters and collections. It also supplies the fields that a stored
-   * state lacks.
+   * Returns the initial state, of JSON, dates, bigints, counters and collections. It also supplies the top-level fields that a
+   * stored state lacks.
    */
   readonly state: () => State
   /**
@@ -217,6 +223,8 @@ export type Ref<On extends Methods> = {
 /** The state of an actor type in lists and subscriptions, which omit counters: `StateOf<typeof Seat>`. */
 export type StateOf<Type extends Actor> = WithoutCounters<Phantom<Type>['state']>
 
+export type DefinedState<Type extends Actor> = Phantom<Type>['state']
+
 type Phantom<Type extends Actor> = NonNullable<Type[typeof methods]>
 /** The index names of an actor type: `IndexOf<typeof Courier>`. */
 export type IndexOf<Type extends Actor> = keyof Phantom<Type>['index'] & string
@@ -281,9 +289,15 @@ export function actor<
   On extends Readonly<Record<string, Method<State, Timers>>>,
   Timers extends string = never,
   Index extends IndexFunctions<State> = Readonly<Record<never, never>>,
+  Schemas = unknown,
 >(
-  definition: Definition<State, On, Timers, Index> & { readonly on: Synchronous<On> },
-): Actor<On, State, Index> {
+  definition: Definition<State, On, Timers, Index> & {
+    readonly state: MustReturnStorableData<NoInfer<State>>
+    readonly on: Synchronous<On> &
+      NoInfer<MethodsFor<State, Schemas, Context<Timers>> & CheckedMethods<On, Schemas>>
+    readonly schema?: { readonly args?: Schemas }
+  },
+): Actor<CallableMethods<On, Schemas>, State, Index> {
   const { type, state, on, timers = {}, index = {} } = definition
   checkType(type)
   warnOnUnknownNames(definition as unknown as AnyDefinition)

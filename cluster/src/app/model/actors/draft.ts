@@ -1,6 +1,6 @@
 /** An actor while methods run on it. Nothing is visible to others before the operations of the draft are committed. */
-import { type Operation, sizeOf } from '@synod/actors'
-import { type Json, sameJson, synchronous, usageError, withoutUndefined } from '@synod/runtime/protocol'
+import type { Operation } from '@synod/actors'
+import { type Json, synchronous, usageError } from '@synod/runtime/protocol'
 import { type CallSpan, detached, inSpan } from '../../../client/tracing.ts'
 import { collectionsOf, withoutCollections } from '../collections/fields.ts'
 import type { Heads } from '../collections/format.ts'
@@ -13,6 +13,8 @@ import { Agenda, isOutboxBusy, scheduledIn } from '../schedules/agenda.ts'
 import type { ScheduleStep } from '../schedules/cron.ts'
 import { type DroppedRuns, type SharedPass, TimerPass } from '../schedules/timer-pass.ts'
 import { dueTimers, type SagaRequest, type Scheduled, timerIn } from '../schedules/timers.ts'
+import { storedSizeOf } from '../values/tags.ts'
+import { copyValue, valuesEqual } from '../values/value.ts'
 import { observeAssignments } from './assignments.ts'
 import { errorForCaller } from './caller-error.ts'
 import { answerOf, copyOf, copyTree } from './copy.ts'
@@ -25,13 +27,14 @@ import {
   firstState,
   foreignValue,
   isPresent,
-  jsonOf,
   migratedState,
   missingIn,
   type Row,
   rowOf,
   type StoredActor,
+  storableState,
 } from './row.ts'
+import { decodeRow, encodeRow, isTaggedRow } from './row-encoding.ts'
 import { checked, requireNoNewIssue, requireRepair } from './schema.ts'
 
 export interface Method {
@@ -120,16 +123,16 @@ export class Draft {
     this.actor = actor
     this.rowKey = rowKey(actor.type, key)
     this.key = key
-    this.#kept = kept
+    this.#kept = isTaggedRow(kept.row) ? { ...kept, row: decodeRow(kept.row) } : kept
     this.#now = now
     const { state: first, counters } = firstState(actor)
-    this.#first = jsonOf(actor, first)
+    this.#first = storableState(actor, first)
     for (const [name, counter] of counters) {
       this.#sums.set(name, { counter, kept: this.#counted(name), added: 0 })
     }
     const hasCollections = collectionsOf(actor).length > 0 || kept.row?.collections !== undefined
     this.#collections = hasCollections ? new CollectionWrites(actor, key, unique) : undefined
-    this.#before = this.#present(kept.row)
+    this.#before = this.#present(this.#kept.row)
     this.#row = this.#before
     this.#failure = actor.isOutbox ? undefined : this.#fireDue(false, timerSpan)[0]
     this.initialOutbox = this.#row?.outbox
@@ -348,7 +351,7 @@ export class Draft {
     if (!this.#isRowChanged) return [{ op: 'check', keyspace, key, version }, ...adds]
     const others = [...adds, ...this.#collectionPuts()]
     if (this.#row === undefined) return [...others, { op: 'delete', keyspace, key, version }]
-    return [...others, { op: 'put', keyspace, key, value: this.#row as unknown as Json, version }]
+    return [...others, { op: 'put', keyspace, key, value: encodeRow(this.#row) as unknown as Json, version }]
   }
 
   #collectionPuts(): readonly Operation[] {
@@ -375,7 +378,7 @@ export class Draft {
     return rowKey(`${this.actor.type}#${name}`, this.key)
   }
 
-  /** The row once the change is committed as this version. */
+  /** The decoded row once the change is committed as this version. */
   storedAs(version: number): StoredActor {
     const counters = Object.fromEntries(
       Array.from(this.#sums, ([name, sum]) => [name, this.#writes(sum) ? totalOf(sum) : sum.kept]),
@@ -427,10 +430,10 @@ export class Draft {
     const schema = this.actor.definition.schema?.state
     if (schema === undefined) return
     const before = this.#row?.state ?? this.#first
-    if (isStored(this.#row) && !isAssigned && sameJson(state, before)) return
-    const [copy, what] = [withoutUndefined(state), `the state of ${this.actor.type}`]
-    if (isTimer) requireNoNewIssue(schema, copy, () => withoutUndefined(before), what)
-    else if (isStored(this.#row)) requireRepair(schema, copy, () => withoutUndefined(before), what)
+    if (isStored(this.#row) && !isAssigned && valuesEqual(state, before)) return
+    const [copy, what] = [copyValue(state), `the state of ${this.actor.type}`]
+    if (isTimer) requireNoNewIssue(schema, copy, () => copyValue(before), what)
+    else if (isStored(this.#row)) requireRepair(schema, copy, () => copyValue(before), what)
     else checked(schema, copy, what)
   }
 
@@ -462,13 +465,14 @@ export class Draft {
   #apply({ state: changed, agenda, counters, collections, effects }: Run, options: RunOptions): void {
     collections?.requireFields(changed)
     const heads = collections && this.#collections?.apply(collections, this.#row?.collections)
-    const state = jsonOf(this.actor, rowFields(this.actor, changed, counters))
+    const state = storableState(this.actor, rowFields(this.actor, changed, counters))
     this.#refuseLost(state)
     const { alwaysStore = false } = this.actor.definition
     const isWritten = alwaysStore && (effects.isAssigned || [...counters.values()].some(one => one.isWritten))
     const exists = isWritten || heads !== undefined || (alwaysStore && isStored(this.#row))
     const { timers, dates, outbox } = agenda.scheduled
-    const isOmitted = !exists && timers === undefined && dates === undefined && sameJson(state, this.#first)
+    const isOmitted =
+      !exists && timers === undefined && dates === undefined && valuesEqual(state, this.#first)
     if (!isOmitted) this.#validate(state, effects.isAssigned, options)
     const row = isOmitted ? undefined : withHeads(rowOf(this.actor, state, agenda.scheduled), heads)
     this.#requireValues(row)
@@ -514,7 +518,7 @@ export class Draft {
   }
 
   #begin({ appended, args, span }: RunOptions): Run {
-    const state = withoutUndefined(this.#row?.state ?? this.#first) as object
+    const state = copyValue(this.#row?.state ?? this.#first) as object
     const counters = new Map<string, Counter>()
     for (const [name, sum] of this.#sums) {
       const value = sum.counter.from(totalOf(sum))
@@ -549,8 +553,23 @@ export class Draft {
       collections,
       agenda,
       effects,
-      context: { key: this.key, timer, cancelTimer, run, deleteActor },
+      context: {
+        key: this.key,
+        timer,
+        cancelTimer,
+        run,
+        deleteActor,
+        now: () => Math.floor(this.#now().wallMs),
+        exists: () => this.#exists(counters),
+      },
     }
+  }
+
+  /** Counters change without the actor's row. So if they decide the result, the commit must validate them (AP121). */
+  #exists(counters: Run['counters']): boolean {
+    if (isStored(this.#row)) return true
+    for (const counter of counters.values()) void counter.validatedValue
+    return [...this.#sums.values()].some(sum => sum.kept !== undefined || this.#writes(sum))
   }
 }
 
@@ -563,9 +582,7 @@ function totalOf({ counter, kept = counter.initial, added }: Sum): number {
 }
 
 function sameRow(one: Row | undefined, other: Row | undefined): boolean {
-  return (
-    one !== undefined && other !== undefined && sameJson(one as unknown as Json, other as unknown as Json)
-  )
+  return one !== undefined && other !== undefined && valuesEqual(one, other)
 }
 
 function isStored(row: Row | undefined): boolean {
@@ -573,7 +590,7 @@ function isStored(row: Row | undefined): boolean {
 }
 
 function sizeOfRow(row: Row | undefined): number {
-  return row === undefined ? 0 : sizeOf(row as unknown as Json)
+  return row === undefined ? 0 : storedSizeOf(row)
 }
 
 /** A call that only waits for the backlog. It resolves to true if a commit of the missed runs was rejected. */

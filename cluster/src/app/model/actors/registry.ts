@@ -2,6 +2,7 @@
 import { usageError } from '@synod/runtime/protocol'
 import { SynodError } from '../../../client/errors.ts'
 import type { Saga } from '../sagas/definition.ts'
+import { tag } from '../values/tags.ts'
 import { isMinified, withoutVariableNames } from './bundled-source.ts'
 import type { Actor } from './definition.ts'
 
@@ -145,7 +146,12 @@ function needsJoin(current: Defined, next: Defined): boolean {
     return shapeOf(current).operations.some(name => !shapeOf(next).operations.includes(name))
   }
   const valuesOf = ({ definition }: Actor): Map<string, string> =>
-    new Map(Object.entries(definition.state()).map(([name, value]) => [name, JSON.stringify(value)]))
+    new Map(
+      Object.entries(definition.state()).map(([name, value]) => [
+        name,
+        JSON.stringify(value, (_, part) => (typeof part === 'bigint' ? tag(part) : part)),
+      ]),
+    )
   // A field that differs between two evaluations is nondeterministic.
   const [before, after, again] = [valuesOf(current), valuesOf(next), valuesOf(current)]
   return [...before].some(

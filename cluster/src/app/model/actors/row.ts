@@ -1,27 +1,24 @@
 /** The row of an actor: its state, the version of the state's form, and its timers. */
-import {
-  flawOf,
-  flawText,
-  isPlainJson,
-  type Json,
-  SynodError,
-  usageError,
-  withoutUndefined,
-} from '@synod/runtime/protocol'
+import { type Json, SynodError, usageError } from '@synod/runtime/protocol'
 import { clusterLine } from '../../../config/command.ts'
 import { collectionsOf, withLengths, withoutCollections } from '../collections/fields.ts'
 import { type Heads, headIn } from '../collections/format.ts'
 import type { ClusterTime } from '../environment.ts'
 import { journalVersion } from '../sagas/journal-format.ts'
 import type { Scheduled } from '../schedules/timers.ts'
+import { asJson } from '../values/tags.ts'
+import { copyValue, isDate, storableCopy } from '../values/value.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
 import { keyspace } from './keys.ts'
+import { decodeRow } from './row-encoding.ts'
 
 export interface Row extends Scheduled {
   readonly state: Json
   /** Missing: 1. */
   readonly form?: number
+  /** Replaces `form` in a stored row with tags (row-encoding.ts). */
+  readonly taggedForm?: number
   readonly collections?: Heads
   /** [WT8] The actor is not stored; the row only holds its outbox. */
   readonly isPlaceholder?: true
@@ -59,8 +56,9 @@ export function stateOf(actor: Actor, key: string, row: Row | undefined): object
 }
 
 /** Like `stateOf`, but a collection field is absent, or an array that has yet to be converted (CO6). */
-export function migratedState(actor: Actor, key: string, row: Row | undefined): object {
-  if (row === undefined) return jsonOf(actor, firstState(actor).state) as object
+export function migratedState(actor: Actor, key: string, stored: Row | undefined): object {
+  const row = decodeRow(stored)
+  if (row === undefined) return storableState(actor, firstState(actor).state) as object
   if (!isRow(row)) throw foreignValue(key, row)
   const { type, definition } = actor
   const { migrate } = definition
@@ -77,7 +75,7 @@ export function migratedState(actor: Actor, key: string, row: Row | undefined): 
       `${type}: ${converted} is stored as a collection, but this process defines a plain value: update its code, or rename the field`,
     )
   }
-  const copy = withoutUndefined(row.state) as object
+  const copy = copyValue(row.state) as object
   const state = form === version || migrate === undefined ? copy : migrate(copy as never, form)
   const former = counterIn(actor, state)
   if (former !== undefined) {
@@ -87,9 +85,9 @@ export function migratedState(actor: Actor, key: string, row: Row | undefined): 
     )
   }
   if (missingIn(actor, state) !== undefined) {
-    return jsonOf(actor, { ...firstState(actor).state, ...state }) as object
+    return storableState(actor, { ...firstState(actor).state, ...state }) as object
   }
-  return state === copy ? state : (jsonOf(actor, state) as object)
+  return state === copy ? state : (storableState(actor, state) as object)
 }
 
 /** [AP37] The `kv` commands can write anything anywhere. */
@@ -125,7 +123,7 @@ const mostShown = 80
 export function foreignValue(key: string, value: unknown): TypeError {
   const member = ['--url', 'http://HOST:PORT/_synod']
   const remove = clusterLine('kv', 'delete', key, '--keyspace', keyspace, ...member)
-  const shown = JSON.stringify(value).slice(0, mostShown)
+  const shown = JSON.stringify(asJson(value)).slice(0, mostShown)
   return usageError(`${key} holds ${shown}, which is not an actor state. To delete it: ${remove}`)
 }
 
@@ -141,7 +139,7 @@ function namesIn(actor: Actor): Names {
   let names = firstNames.get(actor)
   if (names === undefined) {
     const { state, counters } = firstState(actor)
-    names = { fields: Object.keys(jsonOf(actor, state) as object), counters: [...counters.keys()] }
+    names = { fields: Object.keys(storableState(actor, state) as object), counters: [...counters.keys()] }
     firstNames.set(actor, names)
   }
   return names
@@ -162,14 +160,13 @@ function counterIn(actor: Actor, state: object): string | undefined {
   return namesIn(actor).counters.find(name => Object.hasOwn(state, name))
 }
 
-/** A copy of the state as it is kept. Throws a `TypeError` if JSON cannot express it. */
-export function jsonOf({ type }: Actor, state: object): Json {
-  const flaw = isPlainJson(state) ? undefined : flawOf(state, 'json')
-  if (flaw !== undefined) throw usageError(flawText(`the state of ${type}`, flaw))
-  return withoutUndefined(state) as Json
+/** Returns a copy. Throws a `TypeError` if the state cannot be stored. */
+export function storableState({ type }: Actor, state: object): Json {
+  if (isDate(state)) throw usageError(`the state of ${type} is a Date: use an object with a field for it`)
+  return storableCopy(state, `the state of ${type}`) as Json
 }
 
-/** `state`: as `jsonOf` returns it. */
+/** `state`: as `storableState` returns it. */
 export function rowOf(actor: Actor, state: Json, scheduled: Scheduled): Row {
   const version = versionOf(actor, state)
   return {

@@ -1,5 +1,6 @@
 /** Schemas of any library that follows Standard Schema (https://standardschema.dev), such as Zod, Valibot and ArkType. */
 import { isErrorOfClass, placeAt, usageError, withCode } from '@synod/runtime/protocol'
+import { asJson } from '../values/tags.ts'
 
 /**
  * A synchronous [Standard Schema](https://standardschema.dev) validator, such as a Zod schema.
@@ -10,6 +11,15 @@ export interface Schema {
     validate(value: unknown): Validated | Promise<Validated>
   }
 }
+
+/** What a schema accepts or returns. `unknown` if it does not declare that. */
+export type SchemaType<Of, Side extends 'input' | 'output'> = Of extends {
+  readonly '~standard': { readonly types?: infer Types }
+}
+  ? NonNullable<Types> extends Record<Side, infer Value>
+    ? Value
+    : unknown
+  : unknown
 type Validated =
   | { readonly value: unknown; readonly issues?: undefined }
   | { readonly issues: readonly Issue[] }
@@ -84,7 +94,9 @@ function fieldOf(issue: Issue): string {
 
 /** The field and its invalid value. */
 function identityOf(issue: Issue, state: unknown): string {
-  return fieldOf(issue) + JSON.stringify(keysOf(issue).reduce((part, key) => Object(part)[key], state))
+  return (
+    fieldOf(issue) + JSON.stringify(asJson(keysOf(issue).reduce((part, key) => Object(part)[key], state)))
+  )
 }
 
 function invalid(issue: Issue, what: string): Invalid {

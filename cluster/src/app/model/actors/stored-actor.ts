@@ -27,13 +27,16 @@ export function rowsOf(actor: Actor, key: string): readonly OnKey[] {
 
 /** Decodes the result of reading `rowsOf`. */
 export function storedActorOf(actor: Actor, [own, ...values]: readonly Found[]): StoredActor {
-  const numbers = values.map(({ value, version }) => (version === 0 ? undefined : (value as number)))
-  const names = countersOf(actor)
   return {
     row: own === undefined || own.version === 0 ? undefined : (own.value as unknown as Row),
     version: own?.version ?? 0,
-    ...(names.length > 0 && { counters: Object.fromEntries(names.map((name, at) => [name, numbers[at]])) }),
+    ...(countersOf(actor).length > 0 && { counters: storedCounters(actor, values) }),
   }
+}
+
+export function storedCounters(actor: Actor, found: readonly Found[]): Record<string, number | undefined> {
+  const numbers = found.map(({ value, version }) => (version === 0 ? undefined : (value as number)))
+  return Object.fromEntries(countersOf(actor).map((name, at) => [name, numbers[at]]))
 }
 
 /** Undefined unless all rows were prefetched. */

@@ -1,6 +1,7 @@
 /** The stored form of collections, and their limits (../../collections/SPEC.md). */
 import type { Json } from '@synod/runtime/protocol'
 import { actorIn, rowKey } from '../actors/keys.ts'
+import { asJson } from '../values/tags.ts'
 
 export const collectionLimits = {
   entryBytes: 1_000_000,
@@ -17,13 +18,15 @@ export type Head = {
   readonly length: number
   /** [CO6] The number of leading entries that came from an array. */
   readonly packed?: number
+  /** An entry has tags, so earlier releases must not read the collection (VL3). */
+  readonly isTagged?: true
 }
 
 /** By field name. An empty collection has no head. */
 export type Heads = Readonly<Record<string, Head>>
 
 /** The wrapper keeps an entry from being taken for an actor's row. It is empty if the entries were lost (BU73). */
-export type EntryRow = { readonly entries: readonly Json[] }
+export type EntryRow = { readonly entries: readonly Json[]; readonly isTagged?: true }
 
 /** [CO5] `length` counts the entries that are still to be deleted. */
 export type Marker = {
@@ -39,7 +42,7 @@ const indexDigits = 10
 const markerType = '#garbage'
 
 export function jsonBytes(value: Json): number {
-  return Buffer.byteLength(JSON.stringify(value))
+  return Buffer.byteLength(JSON.stringify(asJson(value)))
 }
 
 export function headIn(heads: Heads | undefined, field: string): Head | undefined {

@@ -1,17 +1,9 @@
-/** Validates and buffers what one method or timer does to its actor's collections. */
-import { sizeOf } from '@synod/actors'
-import {
-  flawOf,
-  flawText,
-  isPlainJson,
-  type Json,
-  rangeError,
-  usageError,
-  withoutUndefined,
-} from '@synod/runtime/protocol'
+import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
 import type { Actor } from '../actors/definition.ts'
 import { withNumbers } from '../actors/field-values.ts'
 import { checked } from '../actors/schema.ts'
+import { storedSizeOf } from '../values/tags.ts'
+import { storableCopy } from '../values/value.ts'
 import { Collection } from './collection.ts'
 import { collectionsOf } from './fields.ts'
 import { collectionLimits, type Head, type Heads, headIn, jsonBytes } from './format.ts'
@@ -77,11 +69,9 @@ export class MethodChanges {
     const schema = definition.schema?.entries?.[field]
     const entry = checked(schema, withNumbers(given, schema), subject)
     if (entry === undefined) throw usageError(`${subject} is undefined: use null`)
-    const flaw = isPlainJson(entry) ? undefined : flawOf(entry, 'json')
-    if (flaw !== undefined) throw usageError(flawText(subject, flaw))
-    const copy = withoutUndefined(entry) as Json
+    const copy = storableCopy(entry, subject) as Json
     // The store counts 8 bytes for any number.
-    const bytes = Math.max(jsonBytes(copy), sizeOf(copy))
+    const bytes = Math.max(jsonBytes(copy), storedSizeOf(copy))
     const { entryBytes, methodEntries, methodBytes } = collectionLimits
     if (bytes > entryBytes)
       throw rangeError(`${subject} exceeds ${entryBytes} bytes, and was not appended: split it`)

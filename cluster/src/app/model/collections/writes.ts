@@ -1,9 +1,10 @@
 /** The entry rows and garbage markers of a draft. */
 import { createHash } from 'node:crypto'
 import type { Operation } from '@synod/actors'
-import type { Json } from '@synod/runtime/protocol'
+import { type Json, usageError } from '@synod/runtime/protocol'
 import type { Actor } from '../actors/definition.ts'
 import { keyspace } from '../actors/keys.ts'
+import { encodeRecord, needsTags } from '../values/tags.ts'
 import { collectionsOf, inlineEntries } from './fields.ts'
 import {
   type EntryRow,
@@ -37,6 +38,11 @@ export function garbageMarker(
   return { op: 'put', keyspace, key: markerKey(key, head), value }
 }
 
+/** What the head of a collection with these entries must record. */
+export function tagMark(entries: readonly unknown[]): Pick<Head, 'isTagged'> {
+  return needsTags(entries) ? { isTagged: true } : {}
+}
+
 /** [CO2] Only the staged rows that the final heads cover are written. So restoring the actor's row undoes an append. */
 export class CollectionWrites {
   readonly #actor: Actor
@@ -56,7 +62,16 @@ export class CollectionWrites {
     for (const field of collectionsOf(this.#actor)) {
       const entries = inlineEntries(this.#actor, state, heads, field)
       if (entries.length === 0) continue
-      const head = { ...this.#emptyHead(), length: entries.length, packed: entries.length }
+      if (entries.includes(undefined as never))
+        throw usageError(
+          `${this.#actor.type}: ${field} cannot become a collection, because an element is undefined: remove it in migrate`,
+        )
+      const head = {
+        ...this.#emptyHead(),
+        length: entries.length,
+        packed: entries.length,
+        ...tagMark(entries),
+      }
       for (let index = 0; index < entries.length; index += packedEntries) {
         this.#stage(field, head, index, entries.slice(index, index + packedEntries))
       }
@@ -74,7 +89,7 @@ export class CollectionWrites {
       const base = head ?? this.#emptyHead()
       for (const [offset, entry] of appended.entries())
         this.#stage(field, base, base.length + offset, [entry])
-      next.set(field, { ...base, length: base.length + appended.length })
+      next.set(field, { ...base, length: base.length + appended.length, ...tagMark(appended) })
     }
     return next.size === 0 ? undefined : Object.fromEntries(next)
   }
@@ -98,7 +113,12 @@ export class CollectionWrites {
 
   #stage(field: string, head: Head, index: number, entries: readonly Json[]): void {
     const key = entryKey(entryPrefix(this.#actor.type, this.#key, field), head, index)
-    this.#staged.set(key, { field, generation: head.generation, index, value: { entries } })
+    this.#staged.set(key, {
+      field,
+      generation: head.generation,
+      index,
+      value: encodeRecord({ entries }) as EntryRow,
+    })
   }
 
   #emptyHead(): Head {

@@ -5,7 +5,7 @@ import { checkKey } from '../actors/keys.ts'
 import { emptyLegacyJournal, isLegacyJournal } from '../compat/legacy-journal.ts'
 import { requireNotErased } from '../erasure/tombstones.ts'
 import { timerNames } from '../sagas/journal-format.ts'
-import { requireJson } from '../sagas/results.ts'
+import { requireStorable } from '../sagas/results.ts'
 import type { Transaction } from '../transaction.ts'
 import { onceType, type RecordSettings, ResultExpired, replaceState } from './records.ts'
 
@@ -66,6 +66,6 @@ export async function runOnce<Result>(
   if (earlier?.isExpired === true) throw new ResultExpired(`the transaction with the key ${key}`)
   if (earlier !== undefined) return earlier.result as Result
   const result = await body(tx)
-  await record.record(requireJson(result, `the result for the key ${key}`))
+  await record.record(requireStorable(result, `the result for the key ${key}`))
   return result
 }

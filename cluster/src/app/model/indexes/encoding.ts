@@ -5,17 +5,20 @@
  *
  *   value    element* U+0000
  *   boolean  `b`, then 0 or 1
+ *   date     `d`, then its Unix milliseconds like a number
+ *   bigint   `i`, its count of hex digits like a number, then the digits: both negated or inverted if it is negative
  *   number   `n`, then the 16 hex digits of the double: all bits inverted if it is negative, otherwise the sign bit
  *   string   `s`, the escaped characters, U+0001
  */
 import type { IndexValue } from '../actors/definition.ts'
+import { isDate } from '../values/value.ts'
 
 // The tuple type makes the compiler infer a type for each element.
 /** The result of an index function: one value, or a compound value of up to 16 that is ordered element by element. */
 export type IndexKey = IndexValue | readonly [IndexValue, ...IndexValue[]] | readonly IndexValue[]
 
 const maxElements = 16
-/** Of all strings in a value. */
+/** Of all strings and bigints in a value. */
 const maxCharacters = 900
 
 /** Sorts after the type tag of every element. */
@@ -28,16 +31,35 @@ export function encodeElements(value: IndexKey): string {
     case 'boolean':
       return value ? 'b1' : 'b0'
     case 'number':
-      // Adding 0 turns -0 into 0.
-      double.writeDoubleBE(value + 0)
-      double.writeBigInt64BE(double.readBigInt64BE() ^ (value < 0 ? -1n : -(1n << 63n)))
-      return `n${double.toString('hex')}`
+      return `n${encodeDouble(value)}`
+    case 'bigint':
+      return `i${encodeBigint(value)}`
     case 'string':
       // biome-ignore lint/suspicious/noControlCharactersInRegex: they are the terminators.
       return `s${value.replace(/[\x00-\x02\ud7ff-\uffff]/g, escapeUnit)}\x01`
     default:
-      return value.map(encodeElements).join('')
+      return isDate(value) ? `d${encodeDouble(value.getTime())}` : value.map(encodeElements).join('')
   }
+}
+
+function encodeDouble(value: number): string {
+  // Adding 0 turns -0 into 0.
+  double.writeDoubleBE(value + 0)
+  double.writeBigInt64BE(double.readBigInt64BE() ^ (value < 0 ? -1n : -(1n << 63n)))
+  return double.toString('hex')
+}
+
+function encodeBigint(value: bigint): string {
+  const digits = (value < 0n ? -value : value).toString(16)
+  if (value >= 0n) return encodeDouble(digits.length) + digits
+  return (
+    encodeDouble(-digits.length) +
+    digits.replace(/./g, digit => (15 - Number.parseInt(digit, 16)).toString(16))
+  )
+}
+
+export function isCompound(value: IndexKey): value is readonly IndexValue[] {
+  return Array.isArray(value)
 }
 
 /** Surrogates are escaped too, because an unpaired one would not survive UTF-8. */
@@ -69,17 +91,19 @@ export function invalidValue(value: unknown): string | undefined {
 
 function invalidElement(value: unknown): string | undefined {
   if (typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) return undefined
-  if (value instanceof Date) return 'a Date (use getTime() or toISOString())'
+  if (typeof value === 'bigint') return undefined
+  if (isDate(value)) return Number.isNaN(value.getTime()) ? 'an invalid Date' : undefined
   const isShown = typeof value === 'number' || value === null || value === undefined
   return isShown ? String(value) : `a value of type ${typeof value}`
 }
 
 /** Describes the limit that a value exceeds, if any. */
 export function exceededLimit(value: IndexKey): string | undefined {
-  const elements = typeof value === 'object' ? value : [value]
+  const elements = isCompound(value) ? value : [value]
   if (elements.length > maxElements) return `${elements.length} elements, but the limit is ${maxElements}`
   let characters = 0
-  for (const element of elements) if (typeof element === 'string') characters += element.length
+  for (const element of elements)
+    if (typeof element === 'string' || typeof element === 'bigint') characters += String(element).length
   return characters > maxCharacters
     ? `${characters} characters, but the limit is ${maxCharacters}`
     : undefined

@@ -29,7 +29,7 @@ export function valueIn(actor: Actor, name: string, { row, kept }: Change): Inde
   const invalid = invalidValue(value)
   if (invalid !== undefined) {
     const allowed = Array.isArray(value) ? 'true or false' : 'true, false or undefined'
-    throw fail(`it returns ${invalid} instead of a string, a finite number, ${allowed}`)
+    throw fail(`it returns ${invalid} instead of a string, a finite number, a Date, a bigint, ${allowed}`)
   }
   const exceeded = exceededLimit(value as IndexKey)
   if (exceeded !== undefined) throw fail(`it returns ${exceeded}`)
@@ -63,6 +63,6 @@ export function checkIndex(actor: Actor, name: string, value: unknown): void {
   const invalid = invalidValue(value)
   if (invalid === undefined) return
   throw usageError(
-    `${actor.type}, index ${name}: the value must be a string, a finite number, true or false, not ${invalid}`,
+    `${actor.type}, index ${name}: the value must be a string, a finite number, a Date, a bigint, true or false, not ${invalid}`,
   )
 }

@@ -1,10 +1,10 @@
-/** Hosts the saga state machine in an actor, so that it commits with other actors, and has durable timers. */
-import { sizeOf } from '@synod/actors'
-import { assert, type Json, sameJson, usageError, withCode } from '@synod/runtime/protocol'
+import { assert, type Json, usageError, withCode } from '@synod/runtime/protocol'
 import { Unavailable } from '../../../client/errors.ts'
 import { type Actor, actor, type Context } from '../actors/definition.ts'
 import { type Collection, collection } from '../collections/collection.ts'
 import { CapacityExceeded, type RecordSettings, replaceState } from '../idempotency/records.ts'
+import { storedSizeOf } from '../values/tags.ts'
+import { valuesEqual } from '../values/value.ts'
 import { hasInboxSpace } from '../workflows/inbox.ts'
 import { moveArgs, restoreArgs, setArgs } from '../workflows/moved-args.ts'
 import { type ChildEnded, workflowLimits } from '../workflows/state.ts'
@@ -217,8 +217,7 @@ export function journalActor(
           requireWorkflows(type, settings)
           const $signals = [...(bufferedSignals(state) ?? []), signal]
           if ($signals.length === 1) settings.requireCapacity(type, context.key)
-          if (sizeOf($signals as unknown as Json) > workflowLimits.inboxBytes)
-            throw fullInbox(type, context.key)
+          if (storedSizeOf($signals) > workflowLimits.inboxBytes) throw fullInbox(type, context.key)
           store(state, { $signals })
           context.timer(timerNames.expire, settings.retentionMs)
           return { journal, outcome: 'buffered' }
@@ -334,7 +333,7 @@ function bufferedHistory(
   return {
     append(entry) {
       const recent = [...(journal.recent ?? []), entry]
-      journal.recent = sizeOf(recent as unknown as Json) <= workflowLimits.recentBytes ? recent : undefined
+      journal.recent = storedSizeOf(recent) <= workflowLimits.recentBytes ? recent : undefined
       if (journal.recent === undefined) for (const one of recent) stored.append(one)
     },
     clear() {
@@ -366,5 +365,5 @@ function progressOf(journal: Journal): string {
 
 function hasArguments({ args, argsDigest, workflow }: StoredJournal, given: Json): boolean {
   const digest = argsDigest ?? workflow?.movedArgs?.digest
-  return digest === undefined ? sameJson(args, given) : digest === digestOf(given)
+  return digest === undefined ? valuesEqual(args, given) : digest === digestOf(given)
 }

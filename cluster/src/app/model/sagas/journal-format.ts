@@ -67,6 +67,7 @@ export function decodeJournal(state: object): StoredJournal | undefined {
 export function journalVersion(state: object): number | undefined {
   const journal = (state as { readonly $saga?: StoredJournal }).$saga
   if (journal?.steps?.[0]?.unwindOnCancel || journal?.workflow?.movedArgs !== undefined) return 3
+  if (journal?.workflow?.hasUnstoredResult || journal?.steps?.some?.(step => step?.isUnconfirmed)) return 3
   if (journal?.restarts === undefined || journal.endedAtMs !== undefined) return undefined
   const { retried, discarded, unorderedFrom } = restartRecordOf(journal) ?? {}
   return (retried ?? discarded ?? unorderedFrom) === undefined ? 2 : 3

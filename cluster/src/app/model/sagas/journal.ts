@@ -81,6 +81,8 @@ export interface StepRecord extends StepSpec {
   result?: Json | undefined
   /** [SG13] Why the result was not stored. `result` is then its JSON form, if it has one, for the compensation only. */
   resultError?: string | undefined
+  /** The saga does not pass a step with `resultError` and `undo` until an operator confirms that (SG13). */
+  isUnconfirmed?: true | undefined
   failures?: number | undefined
   undoFailures?: number | undefined
   timeouts?: number | undefined
@@ -201,7 +203,7 @@ export function outstanding({ steps, failure, workflow }: Journal): StepRecord[]
       ? steps.slice(0, 1)
       : open
   }
-  const next = steps.find(step => !isPassed(step) || step.inputDigest !== undefined)
+  const next = steps.find(step => !isPassed(step) || step.inputDigest !== undefined || step.isUnconfirmed)
   return next === undefined ? [] : [next]
 }
 

@@ -3,6 +3,7 @@
 import { setArgs } from '../workflows/moved-args.ts'
 import { workflowLimits } from '../workflows/state.ts'
 import { digestOf } from './digest.ts'
+import { messageOf } from './errors.ts'
 import type { Restart, SagaEffects } from './events.ts'
 import { isCompensated, isFinished, isPassed, type Journal, outstanding, type StepRecord } from './journal.ts'
 import type { StoredJournal } from './journal-format.ts'
@@ -103,10 +104,10 @@ function inputDigestOf({ steps }: Journal, step: StepRecord): string {
   )
 }
 
-/** [SG47] The next step, if its input has yet to be compared or confirmed. */
+/** [SG47] The next step, if its input has yet to be compared or confirmed, or its missing result (SG13). */
 export function unconfirmedStep(journal: Journal): StepRecord | undefined {
-  if (journal.restarts === undefined || journal.failure !== null) return undefined
-  return outstanding(journal).find(({ inputDigest }) => inputDigest !== undefined)
+  if (journal.failure !== null) return undefined
+  return outstanding(journal).find(step => step.inputDigest !== undefined || step.isUnconfirmed)
 }
 
 /** [SG47] Returns whether it has cleared the next step. */
@@ -117,9 +118,12 @@ export function checkInput(journal: Journal): boolean {
     delete step.inputDigest
     return true
   }
-  const message =
-    'it was reached before the restart, when an earlier step had another result. If it depends on that result, ' +
-    'cancel the saga, and use a new key. If it does not, confirm that with skip'
+  const message = step.isUnconfirmed
+    ? messageOf(
+        `it succeeded, but its result was not stored. Use skip to continue without it, or cancel the saga. Cause: ${step.resultError}`,
+      )
+    : 'it was reached before the restart, when an earlier step had another result. If it depends on that result, ' +
+      'cancel the saga, and use a new key. If it does not, confirm that with skip'
   park(journal, step, 'error', message)
   return false
 }

@@ -1,28 +1,28 @@
 /** The values that pass between steps: which results a journal can store, and what later steps and callers receive. */
-import { sizeOf, transactionLimits } from '@synod/actors'
-import {
-  flawOf,
-  flawText,
-  isPlainJson,
-  type Json,
-  usageError,
-  withoutUndefined,
-} from '@synod/runtime/protocol'
+import { transactionLimits } from '@synod/actors'
+import { flawOf, flawText, type Json, usageError } from '@synod/runtime/protocol'
 import { Refused } from '../../../client/errors.ts'
+import { needsTags, storedSizeOf } from '../values/tags.ts'
+import { copyValue, maxDepth, storableCopy } from '../values/value.ts'
 import type { Saga } from './definition.ts'
 import { maxMessageLength, messageOf, ResultUnavailable } from './errors.ts'
 import type { Succeeded } from './events.ts'
 import { isPassed, type Journal, sagaLimits, stepNamed } from './journal.ts'
 import { stepFor } from './waits.ts'
 
+/** The depth of a row is limited, and a value lies this many levels down. */
+const enclosingLevels = 5
+
 /** Returns a copy. Throws a `TypeError` if a record cannot store the value. `what` names it. */
-export function requireJson(value: unknown, what: string): Json | undefined {
-  if (value === undefined) return undefined
-  // The depth of a row is limited, and the value lies several levels down.
-  const nested = [[[[[value]]]]]
-  const flaw = isPlainJson(nested) ? undefined : (flawOf(value, 'json') ?? flawOf(nested, 'json'))
-  if (flaw !== undefined) throw usageError(flawText(what, flaw))
-  return withoutUndefined(value) as Json
+export function requireStorable(value: unknown, what: string): Json | undefined {
+  return storableCopy(value, what, maxDepth - enclosingLevels) as Json | undefined
+}
+
+/** Throws a `TypeError` if storing the value would prevent a rollback (VL4). */
+export function requireSupported<Value>(value: Value, what: string, supportsTags: boolean): Value {
+  const flaw = supportsTags || value === undefined ? undefined : flawOf(value, 'json')
+  if (flaw === undefined) return value
+  throw usageError(`${flawText(what, flaw)}, or finalize the upgrade to 0.5.0`)
 }
 
 /** The limit for arguments and results together. The rest of the row is reserved, so that errors can always be recorded. */
@@ -34,9 +34,9 @@ export function maxPayloadBytes(stepCount: number): number {
 /** [SG24] Includes the space that is reserved for signals, which may arrive while a worker checks the size of a result. */
 export function payloadBytes(journal: Journal): number {
   const { args, steps, signals = [], failure } = journal
-  let bytes = journal.workflow?.movedArgs?.heapBytes ?? sizeOf(args)
-  for (const { result } of steps) if (result !== undefined) bytes += sizeOf(result)
-  for (const { value } of signals) if (value !== undefined) bytes += sizeOf(value)
+  let bytes = journal.workflow?.movedArgs?.heapBytes ?? storedSizeOf(args)
+  for (const { result } of steps) if (result !== undefined) bytes += storedSizeOf(result)
+  for (const { value } of signals) if (value !== undefined) bytes += storedSizeOf(value)
   for (const step of steps) {
     const isExpected = step.signal !== undefined && failure === null && !isPassed(step)
     if (isExpected && !signals.some(signal => stepFor(journal, signal) === step))
@@ -72,29 +72,49 @@ export function requireResult(
   if (Object.hasOwn(Object(journal.args), step)) {
     throw usageError(`${what} would replace the argument ${step}: rename one, or return nothing`)
   }
-  const result = requireJson(value, what) as Json
+  const result = requireStorable(value, what) as Json
   const maxBytes = maxPayloadBytes(journal.steps.length)
-  if (payloadBytes(journal) + sizeOf(result) <= maxBytes) return result
+  if (payloadBytes(journal) + storedSizeOf(result) <= maxBytes) return result
   throw usageError(
     `${what} is too large: arguments and results may have ${maxBytes} bytes in total; return a reference instead`,
   )
 }
 
 /** [SG13] The event for a call that has returned. Never throws, because the call has happened. */
-export function callSucceeded(saga: Saga, journal: Journal, step: string, value: unknown): Succeeded {
+export function callSucceeded(
+  saga: Saga,
+  journal: Journal,
+  step: string,
+  value: unknown,
+  supportsTags: boolean,
+): Succeeded {
   try {
-    return { type: 'succeeded', result: requireResult(saga, journal, step, value) }
+    const result = requireResult(saga, journal, step, value)
+    return {
+      type: 'succeeded',
+      result: requireSupported(result, `the result of step ${step} of ${saga.type}`, supportsTags),
+    }
   } catch (error) {
     return { type: 'succeeded', resultError: messageOf(error), result: jsonForm(journal, value) }
+  }
+}
+
+/** Whether the result of a call is stored in the same way at every cluster version. */
+export function isJsonResult(value: unknown): boolean {
+  try {
+    return !needsTags(requireStorable(value, 'the result'))
+  } catch {
+    // The caller reports the cause when it stores the result.
+    return false
   }
 }
 
 export function jsonForm(journal: Journal, value: unknown): Json | undefined {
   try {
     const text = JSON.stringify(value)
-    const json = requireJson(JSON.parse(text), 'the result') as Json
-    const fits = payloadBytes(journal) + sizeOf(json) <= maxPayloadBytes(journal.steps.length)
-    return fits && text !== '{}' ? json : undefined
+    const json = requireStorable(JSON.parse(text), 'the result') as Json
+    const fits = payloadBytes(journal) + storedSizeOf(json) <= maxPayloadBytes(journal.steps.length)
+    return fits && text !== '{}' && !needsTags(json) ? json : undefined
   } catch {
     // It has none. `resultError` already gives the cause to any code that reads the result.
     return undefined
@@ -106,7 +126,7 @@ export function resultsOf({ steps }: Journal): Record<string, unknown> {
   const results: Record<string, unknown> = {}
   for (const { name, state, result, resultError } of steps) {
     if (resultError !== undefined) defineUnavailable(results, name, resultError)
-    else if (state === 'done' || result !== undefined) results[name] = withoutUndefined(result)
+    else if (state === 'done' || result !== undefined) results[name] = copyValue(result)
   }
   return results
 }
@@ -123,7 +143,7 @@ export function inputFor(
 ): never {
   const input = resultsOf(journal)
   const own = stepNamed(journal, step)
-  const ownResult = own.resultError && (unstored.get(step) ?? withoutUndefined(own.result))
+  const ownResult = own.resultError && (unstored.get(step) ?? copyValue(own.result))
   // [SG5] The current code expects the results of all steps that it lists earlier.
   for (const { name } of specs) {
     if (name === step) break
@@ -134,8 +154,7 @@ export function inputFor(
     const message = `step ${step} reads the result of ${name}, which this saga has not run: ${cause}`
     defineUnavailable(input, name, message)
   }
-  for (const [name, value] of Object.entries(withoutUndefined(journal.args) ?? {}))
-    defineValue(input, name, value)
+  for (const [name, value] of Object.entries(copyValue(journal.args) ?? {})) defineValue(input, name, value)
   // After the arguments: a compensation must not take one with the step's name for the result.
   if (ownResult !== undefined) defineValue(input, step, ownResult)
   else if (own.resultError !== undefined) defineUnavailable(input, step, own.resultError)

@@ -1,5 +1,6 @@
 /** [SG15] A saga as applications and operators see it. */
-import { type Json, withoutUndefined } from '@synod/runtime/protocol'
+import type { Json } from '@synod/runtime/protocol'
+import { copyValue } from '../values/value.ts'
 import { lacksArgs } from '../workflows/moved-args.ts'
 import { type HistoryEntry, isCompleted, type Operation } from '../workflows/state.ts'
 import {
@@ -91,7 +92,7 @@ export interface SagaStatus {
 /** `key`: of its run. The result is a copy. */
 export function stepStatus(key: string, step: Operation & Partial<HistoryEntry>): StepStatus {
   const { times, queue, queuedAt, child } = step
-  return withoutUndefined({
+  return copyValue({
     name: step.name,
     state: step.state,
     failedAttempts: (step.failures ?? 0) + (step.undoFailures ?? 0),
@@ -120,7 +121,7 @@ export function statusOf(type: string, key: string, journal: StoredJournal): Sag
   const { workflow, parent } = journal
   const steps = allSteps(journal).map(step => stepStatus(key, step))
   const unused = journal.signals?.filter(({ value }) => value !== undefined) ?? []
-  return withoutUndefined({
+  return copyValue({
     type,
     key,
     state: sagaState(journal),

@@ -25,6 +25,7 @@ export function fail(journal: Journal, step: StepRecord, cause: SagaFailure['cau
   for (const one of allSteps(journal)) if (one.slot === 'admitted') delete one.slot
   resetReport(journal, sagaLimits.maxCrashes)
   delete step.backoffMs
+  delete step.isUnconfirmed
   if (step.undo === undefined || actionFor(journal, step) === 'compensate') clearErrors(step)
   // After an irreversible call, only an operator's cancellation gets here.
   if (cause !== 'cancelled') holdCompensations(journal)

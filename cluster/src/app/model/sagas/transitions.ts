@@ -322,6 +322,7 @@ function onSkip(journal: Journal, out: SagaEffects): boolean {
   const unconfirmed = unconfirmedStep(journal)
   if (unconfirmed !== undefined) {
     delete unconfirmed.inputDigest
+    delete unconfirmed.isUnconfirmed
     clearErrors(unconfirmed)
     return resume(journal, out)
   }
@@ -461,7 +462,7 @@ function onOutcome(journal: Journal, lease: Lease, outcome: TaskOutcome, out: Sa
       // Unlike a call, a change can still be prevented.
       if (step.kind === 'change' && journal.failure !== null) return false
       recordStack(journal, undefined)
-      onSucceeded(journal, step, outcome)
+      onSucceeded(journal, step, outcome, out)
       break
     case 'rejected':
       recordStack(journal, outcome.stack)
@@ -501,11 +502,18 @@ function onEvaluated(journal: Journal, step: StepRecord, { isOmitted, atMs, erro
   step.atMs ??= atMs
 }
 
-function onSucceeded(journal: Journal, step: StepRecord, { result, resultError }: Succeeded): void {
+function onSucceeded(
+  journal: Journal,
+  step: StepRecord,
+  { result, resultError }: Succeeded,
+  out: SagaEffects,
+): void {
   conclude(step, 'done')
   Object.assign(step, { result, resultError })
-  // [SG13]
-  if (resultError !== undefined && step.undo !== undefined) fail(journal, step, 'invalidResult', resultError)
+  if (resultError === undefined || step.undo === undefined || journal.failure !== null) return
+  // A later compensation would lack its input, so the saga stops here. 0.4.0 cannot keep such a step parked (SG13).
+  if (out.supportsExtendedJournals?.()) step.isUnconfirmed = true
+  else fail(journal, step, 'invalidResult', resultError)
 }
 
 function onFailed(journal: Journal, step: StepRecord, failed: Failed, isForward: boolean): void {

@@ -72,7 +72,7 @@ test('[SG23] a signal commits with its transaction, and repetitions are recogniz
       await expect(signal(service, 1, { name: 'payed' })).rejects.toThrow(
         'no step that waits for signal payed',
       )
-      await expect(signal(service, new Date())).rejects.toThrow('the value of signal paid')
+      await expect(signal(service, new Map())).rejects.toThrow('the value of signal paid')
     },
     { replicas: 3 },
   ))

@@ -1,7 +1,6 @@
 /** A working copy of an actor's timers and outbox, for one method or timer handler. */
 import { inspect, types } from 'node:util'
-import { sizeOf } from '@synod/actors'
-import { type Json, milliseconds, sameJson, usageError } from '@synod/runtime/protocol'
+import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
 import { Unavailable } from '../../../client/errors.ts'
 import type { CallSpan } from '../../../client/tracing.ts'
 import { nearest } from '../../../config/suggestions.ts'
@@ -9,8 +8,10 @@ import { warnOnUnknownOptions } from '../../../config/unknown-options.ts'
 import { checkKey } from '../actors/keys.ts'
 import type { ClusterTime } from '../environment.ts'
 import type { Saga } from '../sagas/definition.ts'
-import { requireJson } from '../sagas/results.ts'
+import { requireStorable } from '../sagas/results.ts'
 import { storedTraceOf } from '../sagas/step-spans.ts'
+import { storedSizeOf } from '../values/tags.ts'
+import { valuesEqual } from '../values/value.ts'
 import { type CronSchedule, nextOccurrence, type ScheduleStep, scheduleOf } from './cron.ts'
 import { type DateTimer, effectiveMs, type SagaRequest, type Scheduled, timerIn } from './timers.ts'
 
@@ -114,14 +115,14 @@ export class Agenda {
     const { type } = saga
     checkKey(type, key)
     checkRunOptions(options)
-    const args = requireJson(given, `the arguments of ${type}`) as Json
-    if (sizeOf(args) > outboxLimits.argsBytes) {
+    const args = requireStorable(given, `the arguments of ${type}`) as Json
+    if (storedSizeOf(args) > outboxLimits.argsBytes) {
       throw usageError(
         `context.run: the arguments of ${type} exceed ${outboxLimits.argsBytes} bytes: let a step read the data`,
       )
     }
     const { outbox = [] } = this.#scheduled
-    if (outbox.some(one => one.type === type && one.key === key && sameJson(one.args, args))) return
+    if (outbox.some(one => one.type === type && one.key === key && valuesEqual(one.args, args))) return
     if (outbox.length >= outboxLimits.requests) {
       const Rejection = this.#ownRequests < outboxLimits.requests ? OutboxFull : Unavailable
       throw new Rejection(
@@ -175,7 +176,7 @@ export class Agenda {
       throw usageError(`timer ${name}: at is ${inspect(at)}: use a Date or Unix milliseconds`)
     }
     const schedule = scheduleOf(name, due)
-    if (typeof current === 'object' && sameJson(current.schedule ?? null, schedule)) return current
+    if (typeof current === 'object' && valuesEqual(current.schedule ?? null, schedule)) return current
     const { wallMs } = this.#now()
     if (!Number.isFinite(wallMs)) {
       throw new Unavailable(

@@ -2,7 +2,7 @@
 import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
 import { checkType } from '../actors/definition.ts'
-import type { Schema } from '../actors/schema.ts'
+import type { Schema, SchemaType } from '../actors/schema.ts'
 import { isQueue, type Queue, requireKnownOptions } from '../queues/definition.ts'
 import type {
   ResultsOf,
@@ -15,6 +15,7 @@ import type {
   Steps,
 } from '../sagas/definition.ts'
 import type { Transaction } from '../transaction.ts'
+import type { MustReturnStorableData } from '../values/storable.ts'
 import { bodyName } from './state.ts'
 
 /** The parameter of a compensating call. */
@@ -71,7 +72,7 @@ type Named<Signals, Name> = Name extends keyof Signals
   ? { readonly name: Name; readonly value: Signals[Name] }
   : never
 
-/** The first parameter of a workflow. The function may await only these operations. Their results are JSON. */
+/** The first parameter of a workflow. The function may await only these operations. Their results consist of JSON, dates and bigints. */
 export interface WorkflowContext<Signals = Record<string, unknown>> {
   /** The key that was passed to `run`. */
   readonly key: string
@@ -80,13 +81,13 @@ export interface WorkflowContext<Signals = Record<string, unknown>> {
   /** Calls an external service, at least once. Errors are retried; `Impossible` and `maxAttempts` end in `StepFailed`. */
   step<Result>(
     name: string,
-    call: (context: WorkflowStepContext) => Result,
+    call: ((context: WorkflowStepContext) => Result) & MustReturnStorableData<NoInfer<Awaited<Result>>>,
     options?: WorkflowStepOptions<Awaited<Result>>,
   ): Promise<Awaited<Result>>
   /** Runs a transaction that commits exactly once. If `body` throws, it has no effect, and this throws `StepFailed`. */
   transaction<Result>(
     name: string,
-    body: (tx: Transaction) => Result,
+    body: ((tx: Transaction) => Result) & MustReturnStorableData<NoInfer<Awaited<Result>>>,
     options?: {
       readonly id?: OperationOptions['id']
       readonly cancellable?: EffectOptions['cancellable']
@@ -136,13 +137,6 @@ export interface WorkflowContext<Signals = Record<string, unknown>> {
   continueAs(args?: object): Promise<never>
 }
 
-type SchemaType<Of, Side extends 'input' | 'output'> = Of extends {
-  readonly '~standard': { readonly types?: infer Types }
-}
-  ? NonNullable<Types> extends Record<Side, infer Value>
-    ? Value
-    : unknown
-  : unknown
 type SignalValues<Schemas, Side extends 'input' | 'output'> = {
   [Name in keyof Schemas]: SchemaType<Schemas[Name], Side>
 }

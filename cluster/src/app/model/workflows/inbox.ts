@@ -1,7 +1,5 @@
-/** Moves signals between the inbox of a run and its open `receive` operations, in order per name (WF8). Pure. */
-import { sizeOf } from '@synod/actors'
-import type { Json } from '@synod/runtime/protocol'
 import type { Signal } from '../sagas/journal.ts'
+import { storedSizeOf } from '../values/tags.ts'
 import { isCompleted, type Operation, resultBytes, workflowLimits } from './state.ts'
 import type { WorkflowJournal } from './transitions.ts'
 
@@ -47,7 +45,6 @@ export function hasInboxSpace({ signals = [], workflow }: WorkflowJournal, signa
   const isAwaited = workflow.open.some(one => !isCompleted(one) && one.accepts?.includes(signal.name))
   const stored = resultBytes(workflow, 'wait')
   return (
-    (isAwaited && stored === 0) ||
-    stored + sizeOf([...signals, signal] as unknown as Json) <= workflowLimits.inboxBytes
+    (isAwaited && stored === 0) || stored + storedSizeOf([...signals, signal]) <= workflowLimits.inboxBytes
   )
 }

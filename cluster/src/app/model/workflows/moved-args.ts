@@ -1,5 +1,5 @@
 /** Keeps the large arguments of an open workflow in a collection, so that its commits do not rewrite them (SG48, SG49). Pure. */
-import { heapSizeOf, sizeOf } from '@synod/actors'
+import { heapSizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import type { Collection } from '../collections/collection.ts'
 import { collectionLimits, jsonBytes } from '../collections/format.ts'
@@ -7,6 +7,7 @@ import { digestOf } from '../sagas/digest.ts'
 import type { SagaEvent } from '../sagas/events.ts'
 import { isTerminal, type Journal } from '../sagas/journal.ts'
 import type { StoredJournal } from '../sagas/journal-format.ts'
+import { storedSizeOf } from '../values/tags.ts'
 import { workflowLimits } from './state.ts'
 
 /** A run that ends within the next commit would save nothing. */
@@ -17,7 +18,7 @@ export function setArgs(journal: Journal, args: Json): void {
   journal.args = args
   if (workflow === undefined) return
   workflow.movedArgs &&= undefined
-  if (sizeOf(args) > workflowLimits.inlineArgsBytes) workflow.mayMoveArgs = true
+  if (storedSizeOf(args) > workflowLimits.inlineArgsBytes) workflow.mayMoveArgs = true
   else workflow.mayMoveArgs &&= undefined
 }
 

@@ -1,8 +1,7 @@
-/** The stored state of a workflow, and the events that change it (../../workflows/SPEC.md). */
-import { sizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import type { Failed } from '../sagas/events.ts'
 import { type SagaFailure, type StepRecord, sagaLimits } from '../sagas/journal.ts'
+import { storedSizeOf } from '../values/tags.ts'
 
 /** The first five keep a journal within the size of a row. */
 export const workflowLimits = {
@@ -32,7 +31,7 @@ export const workflowLimits = {
 
 export const bodyName = 'run'
 /** [WF17] The name of an error whose `code` identifies what `skip` confirms. */
-export const restartConflict = 'RestartConflict'
+export const confirmableError = 'RestartConflict'
 
 export interface StoredError {
   readonly name: string
@@ -133,6 +132,8 @@ export interface WorkflowState {
   cancellation?: (SagaFailure & { readonly isDelivered?: true }) | undefined
   /** The function has returned, and only its aborted calls are left. */
   hasReturned?: true | undefined
+  /** An entry has `resultError`. 0.4.0 would pass its substitute to the function without a confirmation. */
+  hasUnstoredResult?: true | undefined
   /** Bugs in background tasks park the run from this length of the history. 0.4.0 ran past them. */
   checkedFrom?: number | undefined
   /** [WF17] The conflict that has parked the run, and those that an operator has confirmed. */
@@ -257,7 +258,7 @@ export function isDroppable({ kind, state }: Operation): boolean {
 
 export function resultBytes({ open }: WorkflowState, kind: Operation['kind']): number {
   return open.reduce(
-    (sum, one) => sum + (one.kind === kind && one.result !== undefined ? sizeOf(one.result) : 0),
+    (sum, one) => sum + (one.kind === kind && one.result !== undefined ? storedSizeOf(one.result) : 0),
     0,
   )
 }

@@ -1,5 +1,3 @@
-/** The part of the saga state machine that handles the operations of a workflow. Pure. */
-import { sizeOf } from '@synod/actors'
 import { assert } from '@synod/runtime/protocol'
 import type { Failed, SagaEffects } from '../sagas/events.ts'
 import { isTerminal, type Journal, type SagaFailure, type Signal, type StepRecord } from '../sagas/journal.ts'
@@ -15,6 +13,7 @@ import {
   park,
   recordStack,
 } from '../sagas/step-transitions.ts'
+import { storedSizeOf } from '../values/tags.ts'
 import { countSignals, onWithdraw, returnSignals, takeSignal } from './inbox.ts'
 import { setArgs } from './moved-args.ts'
 import { cancellationId } from './operation-ids.ts'
@@ -24,6 +23,7 @@ import {
   bodyName,
   type ChildEnded,
   checkedFromOf,
+  confirmableError,
   isCompleted,
   isDroppable,
   isExhausted,
@@ -32,7 +32,6 @@ import {
   type Operation,
   type Release,
   type RestartRecord,
-  restartConflict,
   resultBytes,
   type WorkflowState,
   workflowLimits,
@@ -109,6 +108,7 @@ export function applyAction(journal: WorkflowJournal, action: Action, nowMs: num
     case 'close':
       trackAbandoned(workflow, action.entry)
       workflow.open = workflow.open.filter(({ name }) => name !== action.entry.name)
+      if (action.entry.resultError !== undefined) workflow.hasUnstoredResult = true
       workflow.length += 1
       workflow.bytes += action.bytes
       out.history?.append(action.entry)
@@ -198,7 +198,7 @@ function onRelease(journal: WorkflowJournal, action: Release, out: SagaEffects):
     park(journal, body, 'replay', action.error.message)
     recordStack(journal, action.error.stack)
     if (reports !== undefined) journal.reportAttemptsLeft = reports
-    workflow.conflict = action.error.name === restartConflict ? String(action.error.code) : undefined
+    workflow.conflict = action.error.name === confirmableError ? String(action.error.code) : undefined
     workflow.parks = (workflow.parks ?? 0) + 1
     return
   }
@@ -324,7 +324,7 @@ export function onChildEnded(
   const operation = awaitedChild(journal, suffix)
   if (operation === undefined || !isWorkflow(journal)) return false
   if (
-    resultBytes(journal.workflow, 'child') + (result === undefined ? 0 : sizeOf(result)) >
+    resultBytes(journal.workflow, 'child') + (result === undefined ? 0 : storedSizeOf(result)) >
     workflowLimits.payloadBytes
   )
     return false

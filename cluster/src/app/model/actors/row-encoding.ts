@@ -1,0 +1,34 @@
+/**
+ * Converts between an actor's row in memory and in the store. They differ only if the row or one of its collections has
+ * tags (../values/tags.ts). The stored row then has the highest possible state version, so that code of 0.4.0 throws
+ * `NewerState` instead of taking a tag for an object (VL3).
+ */
+import { needsTags, tag, untag } from '../values/tags.ts'
+import type { Row } from './row.ts'
+
+const guardVersion = Number.MAX_SAFE_INTEGER
+
+/** The argument may be any value of the store. */
+export function isTaggedRow(row: unknown): boolean {
+  return (row as Row | null | undefined)?.form === guardVersion && Number.isInteger((row as Row).taggedForm)
+}
+
+/** The `version` of the definition that wrote the row, in either form. */
+export function stateVersionOf(row: Row): number {
+  return (isTaggedRow(row) ? row.taggedForm : row.form) ?? 1
+}
+
+export function encodeRow(row: Row): Row {
+  const { state, outbox, collections, form = 1 } = row
+  const hasTaggedEntries = collections !== undefined && Object.values(collections).some(head => head.isTagged)
+  if (!hasTaggedEntries && !needsTags(state) && !needsTags(outbox)) return row
+  return { ...row, ...(tag({ state, outbox }) as object), form: guardVersion, taggedForm: form }
+}
+
+/** Returns a row without tags unchanged. */
+export function decodeRow<Stored extends Row | undefined>(row: Stored): Stored {
+  if (row === undefined || !isTaggedRow(row)) return row
+  const { form: _, taggedForm: form = 1, ...rest } = row
+  const outbox = row.outbox && { outbox: untag(row.outbox) }
+  return { ...rest, state: untag(row.state), ...outbox, ...(form > 1 && { form }) } as Stored
+}

@@ -1,0 +1,43 @@
+/**
+ * Makes a type that can never be stored a compile error (VL7). Programs that work must keep compiling, so this accepts
+ * `any`, `unknown`, type parameters, optional fields, and unions with a storable member.
+ */
+import type { Counter } from '../actors/counter.ts'
+import type { Collection } from '../collections/collection.ts'
+
+type Leaf = string | number | boolean | bigint | null | undefined | Date | Counter | Collection
+
+/** True for each unstorable member of a union. `Map`, `Set`, `Buffer` and other classes are recognized by their methods. */
+type IsUnstorable<Value, Depth extends readonly unknown[]> = Value extends Leaf
+  ? false
+  : Value extends symbol | ((...args: never) => unknown)
+    ? true
+    : Depth['length'] extends 5
+      ? false
+      : Value extends readonly (infer Element)[]
+        ? IsNeverStorable<Element, [...Depth, 0]>
+        : true extends {
+              [Name in FieldOf<Value>]: IsNeverStorable<Value[Name], [...Depth, 0]>
+            }[FieldOf<Value>]
+          ? true
+          : false
+
+/** Every object inherits methods like `toString`. */
+type FieldOf<Value> = Exclude<keyof Value & string, keyof typeof Object.prototype>
+
+type IsNeverStorable<Value, Depth extends readonly unknown[] = []> = unknown extends Value
+  ? false
+  : [Value] extends [never]
+    ? false
+    : false extends IsUnstorable<Value, Depth>
+      ? false
+      : true
+
+/**
+ * Intersect it with the type of a function that returns `Value`. For an unstorable value, it has an index signature, which
+ * no function has. With `any` in one branch, the compiler judges an unresolved type parameter by the other branch alone.
+ */
+export type MustReturnStorableData<Value> = {
+  // biome-ignore lint/suspicious/noExplicitAny: any other type would reject generic callers.
+  readonly [Key in IsNeverStorable<Value> extends true ? any : never]: unknown
+}

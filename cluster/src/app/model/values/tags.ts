@@ -1,0 +1,135 @@
+/**
+ * The stored form of values that JSON lacks. Each becomes a _tag_, such as `{ "$bigint": "7" }`. An application may use
+ * such keys itself, and earlier releases stored them unchanged. So a reader never infers tags from keys: the row records
+ * that it is tagged, and only then do the application's own keys of this form have an additional `$` (VL2).
+ */
+import { type Json, usageError } from '@synod/runtime/protocol'
+import { isDate } from './value.ts'
+
+type Fields = Record<string, unknown>
+
+const tagKey = /^\$+(date|bigint|undefined|utf16)$/
+const isoDate =
+  /^((?:[+-]\d\d)?\d{4}-\d\d-(\d\d))(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d(?::?\d\d)?))?$/
+
+/** Whether JSON cannot express a storable value. */
+export function needsTags(value: unknown): boolean {
+  if (typeof value === 'string') return !value.isWellFormed()
+  if (typeof value !== 'object' || value === null) return typeof value === 'bigint'
+  if (Array.isArray(value)) return value.includes(undefined) || value.some(needsTags)
+  for (const name in value) if (needsTags((value as Fields)[name])) return true
+  return isDate(value)
+}
+
+export function tag(value: unknown): Json {
+  if (value === undefined) return { $undefined: true }
+  if (typeof value === 'bigint') return { $bigint: String(value) }
+  // `JSON.stringify` escapes unpaired surrogates, which UTF-8 would replace.
+  if (typeof value === 'string' && !value.isWellFormed()) return { $utf16: JSON.stringify(value) }
+  if (typeof value !== 'object' || value === null) return value as Json
+  if (Array.isArray(value)) return value.map(tag)
+  if (isDate(value)) return { $date: value.toISOString() }
+  const fields: Record<string, Json> = {}
+  for (const [name, part] of Object.entries(value))
+    if (part !== undefined) fields[tagKey.test(name) ? `$${name}` : name] = tag(part)
+  return fields
+}
+
+/**
+ * The inverse of `tag`. With a `subject`, a malformed tag throws a `TypeError`. Otherwise it stays an object, because a raw
+ * write can store one, and a replica must be able to read any row.
+ */
+export function untag(json: unknown, subject?: string): unknown {
+  if (typeof json !== 'object' || json === null) return json
+  if (Array.isArray(json)) return json.map(part => untag(part, subject))
+  const fields = Object.entries(json)
+  for (const field of fields) {
+    const [name, part] = field
+    field[1] = untag(part, subject)
+    if (!tagKey.test(name)) continue
+    if (name.startsWith('$$')) {
+      field[0] = name.slice(1)
+      continue
+    }
+    const value = fields.length === 1 ? parseTag(name, part) : null
+    if (value !== null) return value
+    if (subject !== undefined)
+      throw usageError(`${subject}: ${JSON.stringify(json).slice(0, 80)} is not a valid tag; ${tagExamples}`)
+  }
+  return Object.fromEntries(fields)
+}
+
+const tagExamples = 'write {"$date":"2027-01-31T12:00:00Z"} or {"$bigint":"7"}'
+
+/** Null if it is malformed. */
+function parseTag(name: string, content: unknown): unknown {
+  if (name === '$undefined') return content === true ? undefined : null
+  if (typeof content !== 'string') return null
+  if (name === '$date') return parseDate(content)
+  if (name === '$bigint') return parseBigint(content)
+  try {
+    return content.startsWith('"') ? JSON.parse(content) : null
+  } catch {
+    // The caller reports the whole tag.
+    return null
+  }
+}
+
+/** Accepts ISO 8601: a day, which is in UTC, or a time with its offset. Returns null for any other text. */
+export function parseDate(text: string): Date | null {
+  const [, day = '', dayOfMonth] = isoDate.exec(text) ?? []
+  // `Date` turns February 30 into a day in March.
+  if (new Date(day).getUTCDate() !== Number(dayOfMonth)) return null
+  const date = new Date(text.replace(' ', 'T').replace(/T.*[+-]\d\d$/, '$&:00'))
+  return Number.isNaN(date.getTime()) ? null : date
+}
+
+export function parseBigint(text: string): bigint | null {
+  return /^-?\d+$/.test(text) ? BigInt(text) : null
+}
+
+/** For display. JSON stays as it is. */
+export function asJson(value: unknown): Json {
+  return needsTags(value) ? tag(value) : (value as Json)
+}
+
+/** Returns one of the library's own objects as JSON, with the field `isTagged` if it has tags. */
+export function encodeRecord(record: object): Json {
+  return needsTags(record) ? tag({ ...record, isTagged: true }) : (record as Json)
+}
+
+export function decodeRecord<Decoded>(stored: unknown): Decoded {
+  if ((stored as Fields | null | undefined)?.isTagged !== true) return stored as Decoded
+  const { isTagged: _, ...record } = stored as Fields
+  return untag(record) as Decoded
+}
+
+/** Lets a large record wait outside the heap. */
+export function toBuffer(record: object): Buffer {
+  return Buffer.from(JSON.stringify(encodeRecord(record)))
+}
+
+export function fromBuffer<Decoded>(buffer: Buffer): Decoded {
+  return decodeRecord(JSON.parse(buffer.toString()))
+}
+
+/** The store's `sizeOf` for the tagged form of a value, without building that form. */
+export function storedSizeOf(value: unknown): number {
+  if (typeof value === 'string') return value.isWellFormed() ? value.length + 2 : sizeOfTag(value)
+  if (typeof value === 'bigint') return sizeOfTag(value)
+  if (typeof value !== 'object' || value === null) return 8
+  let size = 2
+  if (Array.isArray(value)) {
+    for (const part of value) size += 1 + (part === undefined ? sizeOfTag(part) : storedSizeOf(part))
+    return size
+  }
+  for (const name of Object.keys(value))
+    size +=
+      name.length + (name[0] === '$' && tagKey.test(name) ? 5 : 4) + storedSizeOf((value as Fields)[name])
+  return size === 2 && isDate(value) ? sizeOfTag(value) : size
+}
+
+/** The key of a tag is not escaped. */
+function sizeOfTag(value: unknown): number {
+  return storedSizeOf(tag(value)) - 1
+}
