@@ -100,7 +100,7 @@ export class Batch {
 
   /** If a timer, step or child has ended the function in this batch: the names of the signals that it was waiting for. */
   get #signalsCutOff(): string[] {
-    const { ending } = this.#replay
+    const ending = this.#replay.ending ?? this.#replay.deferredEnding
     if (ending === undefined || ending.type === 'continue' || isStopping(this.#run)) return []
     // A step or child gives way only once, so that a steady flow of signals cannot keep its result from committing.
     const givesWay = ({ kind, received }: HistoryEntry): boolean =>
@@ -410,7 +410,7 @@ export class Batch {
 
   /** Claims the calls that may start, or ends the lease if nothing is left to do. `isBusy`: calls have not reported yet. */
   conclude(isBusy: boolean, isLeaving: boolean): void {
-    const { ending, problem } = this.#replay
+    const { ending, deferredEnding, problem } = this.#replay
     const { workflow } = this.view
     if (!isStopping(this.view) && problem === undefined && ending?.type === 'fail') {
       const { step, error } = ending
@@ -422,8 +422,8 @@ export class Batch {
     const startable =
       isLeaving || this.isThrottled ? [] : workflow.open.filter(one => isStartable(one) && mayStart(one))
     for (const { name } of startable) this.add({ type: 'start', name })
-    if (isBusy && this.isForward && ending?.type === 'complete' && !workflow.hasReturned)
-      this.add({ type: 'returned' })
+    const isCompleting = deferredEnding?.type === 'complete' || (isBusy && ending?.type === 'complete')
+    if (isCompleting && this.isForward && !workflow.hasReturned) this.add({ type: 'returned' })
     if (isBusy || startable.length > 0 || this.isFull) return
     const release = this.#release(isLeaving)
     if (release !== undefined) this.add(release)

@@ -300,3 +300,38 @@ test.each<[string, (ctx: WorkflowContext, slow: (step: { signal: AbortSignal }) 
     { verifiesReplay: true },
   ),
 )
+
+test('[WF8, WF23] a signal is late while a function that has returned waits for a shielded step', () =>
+  withCluster(async cluster => {
+    const send = vi.fn(() => cluster.signal('go'))
+    cluster.deploy(
+      unwinding(async ctx => {
+        await Promise.race([ctx.receive('go'), ctx.sleep(10)])
+        void ctx.step('send', send, shielded)
+      }),
+    )
+    await cluster.run()
+    expect(send).toHaveResolvedWith('late')
+  }))
+
+test('[WF23] after a return, other branches start only shielded operations', () =>
+  withCluster(
+    async cluster => {
+      const [late, clean] = [vi.fn(), vi.fn()]
+      cluster.deploy(
+        unwinding(ctx =>
+          Promise.race([
+            ctx
+              .step('slow', () => cluster.sleep(1_000), shielded)
+              .then(() => ctx.step('clean', clean, shielded))
+              .then(() => book(ctx, 'late')),
+            ctx.sleep(300).then(() => ctx.undo(ctx.step('late', late, { undo: late }))),
+            ctx.sleep(10).then(() => 'timeout'),
+          ]),
+        ),
+      )
+      expect(await cluster.run()).toBe('timeout')
+      expect([await cluster.ledger(), late.mock.calls.length, clean.mock.calls.length]).toEqual([[], 0, 1])
+    },
+    { verifiesReplay: true },
+  ))

@@ -90,24 +90,22 @@ const maxAcceptedLength = 300
 
 export interface Context {
   readonly ctx: WorkflowContext
-  /** Whether a `ctx.undo` is in progress. It may still be waiting for the operation that it compensates. */
-  isUndoing(): boolean
+  /** The operations whose `ctx.undo` is in progress. It may still be waiting for their outcome. */
+  readonly undoing: ReadonlySet<string>
 }
 
 export function contextFor(ports: ContextPorts): Context {
   const { saga, run, version, enter, request, now, uuid, continueAs } = ports
   const undoables = new WeakMap<Promise<unknown>, () => Promise<void>>()
   const children = new WeakMap<Promise<unknown>, { readonly name: string; readonly saga: Saga }>()
-  let runningUndos = 0
+  const undoing = new Set<string>()
   const undoable = (given: string, operation: Undoable): Promise<never> => {
     const { name, promise } = request(given, operation)
     let undone: Promise<void> | undefined
     if ((operation.kind === 'call' ? operation.options : operation).undo === undefined) return promise
     undoables.set(promise, () => {
-      if (undone === undefined) runningUndos += 1
-      undone ??= compensate(ports, name, operation, promise).finally(() => {
-        runningUndos -= 1
-      })
+      if (undone === undefined) undoing.add(name)
+      undone ??= compensate(ports, name, operation, promise).finally(() => undoing.delete(name))
       return undone
     })
     return promise
@@ -262,7 +260,7 @@ export function contextFor(ports: ContextPorts): Context {
       return new Promise(() => undefined)
     },
   }
-  return { ctx, isUndoing: () => runningUndos > 0 }
+  return { ctx, undoing }
 }
 
 type Undoable = Extract<Request, { readonly kind: 'call' | 'change' }>

@@ -106,6 +106,13 @@ test.each<[string, Program]>([
 test.each<[string, Program]>([
   ['its timeout', ctx => ctx.receive('event', { timeoutMs: 300 })],
   ['a sleep', ctx => Promise.race([ctx.receive('event'), ctx.sleep(300)])],
+  [
+    'a timeout before an undo',
+    ctx =>
+      ctx
+        .receive('event', { timeoutMs: 300 })
+        .finally(() => void ctx.undo(ctx.step('a', () => 1, { undo() {} }))),
+  ],
 ])('[WF8] a signal is received or late if %s ends the run at that moment', (_, program) =>
   withCluster(async cluster => {
     cluster.deploy(flow(program))

@@ -89,6 +89,8 @@ export class Replay {
   /** The number of entries that it has seen. */
   position = 0
   ending: Ending | undefined
+  /** How the function has returned, while the run still waits for shielded operations (WF23). */
+  deferredEnding: Ending | undefined
   /** [WF3] Why the run must park. */
   problem: StoredError | undefined
   /** The position from which results are shown as they arrive. */
@@ -116,7 +118,9 @@ export class Replay {
   /** The outcomes of shielded operations that arrived between the function's error and its cleanup. */
   readonly #withheld: (readonly [HistoryEntry, Pending])[] = []
   #nowMs: number
-  #isUndoing = (): boolean => false
+  #undoing: ReadonlySet<string> = new Set()
+  /** The requests that never start, because they followed the function's return. */
+  readonly #ignored = new Set<string>()
   #hasReadClock = false
   #isActive = false
   #isOrdered = true
@@ -156,7 +160,7 @@ export class Replay {
 
   async #run(key: string, { id, args, steps: [body], workflow: { epoch } }: Run): Promise<void> {
     let uuids = 0
-    const { ctx, isUndoing } = contextFor({
+    const { ctx, undoing } = contextFor({
       saga: this.saga,
       run: { key, id, epoch },
       version: body?.version as number,
@@ -173,7 +177,7 @@ export class Replay {
       uuid: () => uuidOf(`${id} ${epoch} ${uuids++}`),
       continueAs: next => this.#end({ type: 'continue', args: next }),
     })
-    this.#isUndoing = isUndoing
+    this.#undoing = undoing
     try {
       const value = await this.saga.workflow?.run(ctx, copyValue(args) as never)
       const result = requirePayload(value, `the result of workflow ${this.saga.type}`)
@@ -225,6 +229,14 @@ export class Replay {
       path: site?.path,
     }
     this.#unsettled.set(name, pending)
+    // The result would not reflect a further effect, and the run could repeat it after `continueAs`.
+    if (this.deferredEnding !== undefined && request.cancellable !== false) this.#ignored.add(name)
+    else this.#schedule(pending)
+    return { name, promise: pending.settle.promise as Promise<never> }
+  }
+
+  #schedule(pending: Pending): void {
+    const { name } = pending
     this.#latestRequests.push(pending)
     this.#failures.onRequest(pending, this.position)
     if (this.#start > 0) this.#undecided.push(pending)
@@ -236,7 +248,6 @@ export class Replay {
       if (pending.accepts !== undefined) this.receives.set(name, pending)
       else this.sleeps.set(name, pending.atMs ?? this.#nowMs + (pending.delayMs ?? 0))
     }
-    return { name, promise: pending.settle.promise as Promise<never> }
   }
 
   /** Shows the next entry to the function, and resolves when that blocks again. */
@@ -348,6 +359,7 @@ export class Replay {
     for (const { name } of candidates) if (this.isShielded(name)) cleanup.deferred.add(name)
     const requests = candidates.filter(({ name }) => !cleanup.deferred.has(name))
     this.ending = undefined
+    this.deferredEnding = undefined
     this.#handles = undefined
     this.#order.release()
     for (const request of requests) {
@@ -377,7 +389,7 @@ export class Replay {
   hasLostRace(name: string): boolean {
     const request = this.receives.get(name)
     // The result is fixed while the run awaits its last cleanups, so a signal could no longer affect it.
-    const hasReturned = this.#exit !== undefined && this.ending === undefined && this.#cleanup === undefined
+    const hasReturned = this.deferredEnding !== undefined
     return request !== undefined && (hasReturned || this.promises.hasLostRace(request.settle.promise))
   }
 
@@ -447,7 +459,10 @@ export class Replay {
     if (bug !== undefined && Math.max(this.position, this.#start) >= this.#checkedFrom)
       this.#onBug('a background task', bug)
     this.#decide()
-    if (this.#exit !== undefined) this.ending ??= this.#endingFor(this.#exit)
+    const exit = this.#exit
+    if (exit === undefined) return
+    this.ending ??= this.#endingFor(exit)
+    this.deferredEnding = this.ending || this.#cleanup || exit.type === 'throw' ? undefined : exit
   }
 
   /** Undefined while other branches are still cleaning up. */
@@ -455,9 +470,8 @@ export class Replay {
     const cleanup = this.#cleanup
     if (cleanup === undefined) {
       if (exit.type === 'throw') return this.#failureFor(exit.error)
-      return this.#isUndoing() || [...this.#unsettled.keys()].some(name => this.isShielded(name))
-        ? undefined
-        : exit
+      const isUndoing = [...this.#undoing].some(name => !this.#ignored.has(name))
+      return isUndoing || [...this.#unsettled.keys()].some(name => this.isShielded(name)) ? undefined : exit
     }
     for (const request of this.#unsettled.values()) if (cleanup.waitsFor(request)) return undefined
     const { error, message } = cleanup.failure(exit.type === 'throw' ? exit.error : undefined)
