@@ -27,7 +27,7 @@ import {
   untagInput,
 } from './record.ts'
 import type { Staging } from './staging.ts'
-import { type Cluster, requireKeyspace } from './target.ts'
+import { type Cluster, requireKeyspace, requireSupportedRow } from './target.ts'
 
 export interface ExportSelection {
   readonly keyspaces?: readonly string[] | undefined
@@ -174,6 +174,7 @@ export class ExportRows {
     if (value.collections !== undefined && !headsSchema.safeParse(value.collections).success)
       throw new InvalidRow('each of "value.collections" must have a generation and a length')
     this.#noteType(type, stateVersionOf(value))
+    requireSupportedRow(this.#cluster, value)
     if (isTaggedRow(value)) untagInput([value.state, value.outbox])
     this.#pendingSagas += value.outbox?.length ?? 0
     const sourceMs = typeof clockMs === 'number' ? clockMs : this.#selection.sourceUptimeMs

@@ -26,6 +26,7 @@ const concurrentQuorumWrites = 64
 export class SocketTarget implements Target {
   map: ShardMap = { epoch: 0, keyspaces: {}, groups: {} }
   isApplication = false
+  supportsTags = false
   readonly #router: Router
   readonly #retry: RetryOptions
   readonly #session = new Session(`i.${nanoid(16)}`)
@@ -56,6 +57,7 @@ export class SocketTarget implements Target {
           'an import needs cluster version 3: start all members, or finalize the upgrade',
         )
       this.isApplication = true
+      this.supportsTags = supports(hello.level, 'taggedValues')
     })
   }
 

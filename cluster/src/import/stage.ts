@@ -13,7 +13,7 @@ import { Spool } from './spool.ts'
 import type { Staging } from './staging.ts'
 import { readTable, type TableSummary } from './table/read.ts'
 import { type TableOptions, tableFormats } from './table/types.ts'
-import { type Cluster, requireKeyspace } from './target.ts'
+import { type Cluster, requireKeyspace, requireSupportedRow } from './target.ts'
 
 export const inputFormats = ['export', 'ndjson', 'json', ...tableFormats] as const
 export type InputFormat = (typeof inputFormats)[number]
@@ -233,6 +233,7 @@ async function stagePlain(
       omitted.excluded += 1
       return
     }
+    requireSupportedRow(context.cluster, record.value)
     const earlier = staging.add(record)
     if (earlier === undefined) return
     if (onDuplicate === 'fail')

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Operation, ShardMap } from '@synod/actors'
 import type { InitialStateRecord } from '../app/calls/initial-state.ts'
+import { isTaggedRow } from '../app/model/actors/row-encoding.ts'
 import type { Found } from '../client/optimistic-retry.ts'
 import { clusterLine } from '../config/command.ts'
 import { exitCode, Failure } from '../process/failure.ts'
@@ -11,6 +12,8 @@ import { excerpt, type Reporter } from './record.ts'
 export interface Cluster {
   readonly map: ShardMap
   readonly isApplication: boolean
+  /** Whether the cluster version allows actors with dates and bigints. */
+  readonly supportsTags: boolean
   /** [AP82] Undefined if no process has recorded the type. */
   initialState(type: string): Promise<InitialStateRecord | undefined>
 }
@@ -47,6 +50,14 @@ export function requireKeyspace(cluster: Cluster, keyspace: string): void {
     ? 'it is an application, and stores only actors'
     : `choose others with --keyspace, or create it (${clusterLine('keyspace', 'add', keyspace)})`
   throw new Failure(`the cluster has no keyspace ${excerpt(keyspace)}: ${remedy}`, exitCode.usage)
+}
+
+/** After a rollback, 0.4.0 could not read an actor with tags (VL4). */
+export function requireSupportedRow({ isApplication, supportsTags }: Cluster, row: unknown): void {
+  if (supportsTags || !isApplication || !isTaggedRow(row)) return
+  throw new Failure(
+    'Date and bigint values need cluster version 5: upgrade all members to 0.5.0, and finalize the upgrade',
+  )
 }
 
 export interface RetryOptions {
