@@ -29,6 +29,7 @@ export {
   type Context,
   type Definition,
   type EntryOf,
+  type IndexElement,
   type IndexFunctions,
   type IndexOf,
   type IndexValue,
@@ -76,6 +77,7 @@ export type { SignalOutcome } from './model/sagas/waits.ts'
 export type { TimerDue } from './model/schedules/agenda.ts'
 export type { CronSchedule } from './model/schedules/cron.ts'
 export type { TakeOptions, Transaction } from './model/transaction.ts'
+export type { MustReturnStorableData } from './model/values/storable.ts'
 export {
   type EffectOptions,
   type OperationOptions,
@@ -89,7 +91,7 @@ export {
   workflow,
 } from './model/workflows/definition.ts'
 export type { EntriesOptions, EntryPage } from './queries/entries.ts'
-export type { Listing, ListOptions, ListOptionsWith } from './queries/list.ts'
+export type { FoundState, ListedState, Listing, ListOptions, ListOptionsWith } from './queries/list.ts'
 export type { IndexRange } from './queries/query.ts'
 export type { ReadResult } from './queries/read.ts'
 export type { Listed, Unreadable } from './queries/readable.ts'

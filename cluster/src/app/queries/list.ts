@@ -27,9 +27,11 @@ export interface ListOptionsWith<Counters extends boolean> extends ListOptions {
   readonly counters?: Counters | undefined
 }
 
+/** The state in a result of `find`, which depends on the option `counters`. */
 export type FoundState<Type extends Actor, Counters> = [Counters] extends [true]
   ? ReadResult<DefinedState<Type>>['state']
   : StateOf<Type>
+/** The state in a result of `list`, which depends on the option `counters`. */
 export type ListedState<State, Counters> = [Counters] extends [true] ? ReadResult<State>['state'] : State
 
 /** The result of `list` and `find`: an array of `Listed` entries. */

@@ -1,6 +1,6 @@
 /** Validates the arguments of `list` and `find`, and translates them into an interval of positions. */
 import { usageError } from '@synod/runtime/protocol'
-import type { Actor, IndexValue } from '../model/actors/definition.ts'
+import type { Actor, IndexElement } from '../model/actors/definition.ts'
 import { actorIn, checkKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
 import {
@@ -137,7 +137,7 @@ function intervalOf(range: IndexRange, reverse: boolean): Interval {
   return interval
 }
 
-function sameType(prefix: string, bound: IndexValue): [from: string, to: string] {
+function sameType(prefix: string, bound: IndexElement): [from: string, to: string] {
   const tag = encodeElements(bound).charCodeAt(0)
   return [prefix + String.fromCharCode(tag), prefix + String.fromCharCode(tag + 1)]
 }

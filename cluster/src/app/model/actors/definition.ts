@@ -68,7 +68,9 @@ export type Method<State, Timers extends string = string> = (
 export type Methods = Readonly<Record<string, Method<never>>>
 
 /** A value in an index: a finite number, a boolean, a date, a bigint, or a string of at most 900 characters. */
-export type IndexValue = string | number | boolean | Date | bigint
+export type IndexElement = IndexValue | Date | bigint
+/** An `IndexElement` that JSON can express. */
+export type IndexValue = string | number | boolean
 /** Index functions by name. Each returns the indexed value of a state and key, or undefined to omit the actor. */
 export type IndexFunctions<State extends object = never> = Readonly<
   Record<string, (state: WithoutCounters<State>, key: string) => IndexKey | undefined>
@@ -297,7 +299,7 @@ export function actor<
       NoInfer<MethodsFor<State, Schemas, Context<Timers>> & CheckedMethods<On, Schemas>>
     readonly schema?: { readonly args?: Schemas }
   },
-): Actor<CallableMethods<On, Schemas>, State, Index> {
+): Actor<On & CallableMethods<On, Schemas>, State, Index> {
   const { type, state, on, timers = {}, index = {} } = definition
   checkType(type)
   warnOnUnknownNames(definition as unknown as AnyDefinition)

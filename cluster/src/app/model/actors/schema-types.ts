@@ -8,10 +8,13 @@ type ArgumentOf<Method> = Method extends (state: never, args: infer Args, contex
 
 /** Types the parameters that have no annotation. The second member lets an annotation be narrower than its schema. */
 export type MethodsFor<State, Schemas, Context> = {
-  readonly [Name in keyof Schemas]?:
+  readonly [Name in keyof Schemas as string extends Name ? never : Name]?:
     | ((state: State, args: SchemaType<Schemas[Name], 'output'>, context: Context) => unknown)
     | object
 }
+
+/** Unlike `keyof`, it includes the fields that only some members of a union have. */
+type FieldOf<Value> = keyof Value | (Value extends unknown ? keyof Value : never)
 
 /** Some schemas keep undeclared fields, so only one that declares none of the method's fields is certainly wrong. */
 type Contradicts<Args, Output> = [Args, Output] extends [object, object]
@@ -19,7 +22,7 @@ type Contradicts<Args, Output> = [Args, Output] extends [object, object]
     ? false
     : [keyof Output] extends [never]
       ? false
-      : [keyof Args & keyof Output] extends [never]
+      : [FieldOf<Args> & FieldOf<Output>] extends [never]
         ? true
         : false
   : false
@@ -46,7 +49,7 @@ type WithInput<Method, Input, Output> = unknown extends Input
       ? (state: State, args: Args | Input, context: Context) => Result
       : Method
 
-/** The methods as their callers see them. */
+/** The methods as their callers see them. After `On &`, each is the last overload, which `Ref` uses. */
 export type CallableMethods<On extends Readonly<Record<string, AnyFunction>>, Schemas> = [
   keyof Schemas,
 ] extends [never]

@@ -10,12 +10,12 @@
  *   number   `n`, then the 16 hex digits of the double: all bits inverted if it is negative, otherwise the sign bit
  *   string   `s`, the escaped characters, U+0001
  */
-import type { IndexValue } from '../actors/definition.ts'
+import type { IndexElement } from '../actors/definition.ts'
 import { isDate } from '../values/value.ts'
 
 // The tuple type makes the compiler infer a type for each element.
 /** The result of an index function: one value, or a compound value of up to 16 that is ordered element by element. */
-export type IndexKey = IndexValue | readonly [IndexValue, ...IndexValue[]] | readonly IndexValue[]
+export type IndexKey = IndexElement | readonly [IndexElement, ...IndexElement[]] | readonly IndexElement[]
 
 const maxElements = 16
 /** Of all strings and bigints in a value. */
@@ -58,7 +58,7 @@ function encodeBigint(value: bigint): string {
   )
 }
 
-export function isCompound(value: IndexKey): value is readonly IndexValue[] {
+export function isCompound(value: IndexKey): value is readonly IndexElement[] {
   return Array.isArray(value)
 }
 

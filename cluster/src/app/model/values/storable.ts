@@ -33,10 +33,9 @@ type IsNeverStorable<Value, Depth extends readonly unknown[] = []> = unknown ext
       ? false
       : true
 
-/**
- * Intersect it with the type of a function that returns `Value`. For an unstorable value, it has an index signature, which
- * no function has. With `any` in one branch, the compiler judges an unresolved type parameter by the other branch alone.
- */
+// For an unstorable value, it has an index signature, which no function has. With `any` in one branch, the compiler judges an
+// unresolved type parameter by the other branch alone.
+/** In an intersection with a function that returns `Value`, it rejects that function if `Value` can never be stored. */
 export type MustReturnStorableData<Value> = {
   // biome-ignore lint/suspicious/noExplicitAny: any other type would reject generic callers.
   readonly [Key in IsNeverStorable<Value> extends true ? any : never]: unknown

@@ -2,7 +2,8 @@
 import { expectTypeOf, test } from 'vitest'
 import { z } from 'zod'
 import { counter } from '../actors/counter.ts'
-import { type Actor, actor, type Methods, type Ref } from '../actors/definition.ts'
+import { type Actor, actor, type IndexValue, type Methods, type Ref } from '../actors/definition.ts'
+import type { Schema } from '../actors/schema.ts'
 import { collection } from '../collections/collection.ts'
 import type { WorkflowContext } from '../workflows/definition.ts'
 
@@ -48,6 +49,25 @@ test('[VL7] generic helpers compile', () => {
   expectTypeOf(step<Date>).returns.resolves.toEqualTypeOf<Date>()
   expectTypeOf(wrapped<1>).returns.resolves.toEqualTypeOf<{ value: 1 }>()
   expectTypeOf([box(1, z.number()), plain(() => ({}))]).toExtend<Actor[]>()
+})
+
+test('[AP123] definitions that compile with 0.4.0 still do', () => {
+  type State = { count: number }
+  const base = { type: 'counts', state: (): State => ({ count: 0 }) }
+  const annotated: Actor<{ add(state: State, by: number): number }, State> = actor({
+    ...base,
+    schema: { args: { add: z.number().default(1) } },
+    on: { add: (state: State, by: number) => state.count + by },
+  })
+  const args: Record<string, Schema> = {}
+  const untyped = actor({ ...base, schema: { args }, on: { read: state => state.count } })
+  const union = actor({
+    ...base,
+    schema: { args: { find: z.object({ id: z.string(), email: z.string() }).partial() } },
+    on: { find: (_, query: { id: string } | { email: string }) => query },
+  })
+  expectTypeOf([annotated, untyped, union]).toExtend<Actor[]>()
+  expectTypeOf<IndexValue>().toEqualTypeOf<string | number | boolean>()
 })
 
 test('[AP123] a method gets the output of its schema, and a caller passes the input', () => {
