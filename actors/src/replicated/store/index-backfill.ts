@@ -54,7 +54,9 @@ export function backfillStep(
     (store.tables.get(definition.table)?.size ?? 0) <= maxRowsBuiltAtOpen
   const building = unfinished.every(isSmall) ? unfinished : admit(unfinished)
   const pending = building.length > 0 ? building : indexes.all.filter(index => index.revalidation)
-  if (pending.length > 0) advance(store, pending, unitsPerStep)
+  // Timers and sagas wait for pure indexes, so the slower functions of an application get a later pass.
+  const pure = pending.filter(({ definition }) => definition.pure)
+  if (pending.length > 0) advance(store, pure.length > 0 ? pure : pending, unitsPerStep)
   if (building.length === 0) deleteDropped(store, indexes)
   const hasBackground = indexes.dropped.length > 0 || indexes.all.some(index => index.revalidation)
   if (unfinished.length > 0 && building.length === 0) return hasBackground ? 'background' : 'paused'

@@ -207,3 +207,14 @@ test('[IX7] an update that keeps its position dirties only its own row', () => {
   replica.write([[1, 1]])
   expect(replica.store.dirty).toBe(1)
 })
+
+test('[IX2] a pure index is ready before the function of any other index runs', () => {
+  const replica = new Replica(1_100)
+  const position = vi.fn((name: string) => name)
+  replica.definitions = [{ ...byRemainder(3, false), position }, byRemainder(3, true)]
+  do replica.step()
+  while (!replica.index('pure').isReady)
+  expect(position).not.toHaveBeenCalled()
+  replica.finish()
+  expect(position).toHaveBeenCalledTimes(990)
+})
