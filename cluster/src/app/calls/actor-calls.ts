@@ -1,8 +1,14 @@
 /**
- * Queues the calls of this process per actor. Calls that wait together share a commit, so they do not conflict. The row's
- * version detects calls of other processes, which then queue at the leader (../../client/optimistic-retry.ts).
+ * Runs method calls with optimistic concurrency control. The calls of this process queue per actor, and those that wait
+ * together form a batch with one commit, so they do not conflict with each other.
+ *
+ * A batch runs on the cheapest copy of the actor's row, which may be stale. Its results reach the callers only when that
+ * copy is validated. If the methods changed the actor, the commit does that, because it requires the row's version.
+ * Otherwise a linearizable read does. After a conflict, the batch claims the row at its leader, which makes processes take
+ * turns, and runs again (../../client/optimistic-retry.ts). A rejected batch runs again in halves, so that only the
+ * offending call fails.
  */
-import { heapSizeOf, type Operation } from '@synod/actors'
+import { heapSizeOf } from '@synod/actors'
 import { ChurnMap } from '@synod/runtime/protocol'
 import { type AsyncContext, currentContext, inEmptyContext } from '../../client/async-context.ts'
 import {
@@ -57,7 +63,7 @@ interface Batch {
   readonly entry: CacheEntry
   readonly actor: Actor
   readonly key: string
-  /** [AP119] Later calls may join. */
+  /** Later calls join while the batch waits for a claim (AP119). */
   readonly calls: Call[]
   readonly gate: BacklogGate
   readonly reservation: StateReservation
@@ -66,6 +72,13 @@ interface Batch {
 }
 
 type ReadKind = 'linearizable' | 'stale'
+
+/** The row on which an attempt runs. */
+interface Snapshot {
+  readonly stored: StoredActor
+  /** Whether it was current at some time after the last call of the batch began. */
+  readonly isValidated: boolean
+}
 
 interface Executed {
   readonly draft: Draft
@@ -207,63 +220,60 @@ export class ActorCalls {
       : reserved.then(() => this.#run(batch, this.cache.latest(entry, row)))
   }
 
-  /** [AP78] Undefined if the batch had to wait for memory. */
+  /** Reads the leader's row without a quorum round. Undefined if the batch had to wait for memory. */
   async #guess({ actor, key, caller, reservation }: Batch): Promise<StoredActor | undefined> {
     const stored = await this.#store.guessActor(actor, key, caller)
     return reservation.growTo(heapSizeOf(stored.row?.state))?.then(() => undefined) ?? stored
   }
 
-  async #run(batch: Batch, initial: StoredActor | undefined): Promise<void> {
+  async #run(batch: Batch, cached: StoredActor | undefined): Promise<void> {
     const { entry, actor, key, caller } = batch
     const at = { keyspace, key: rowKey(actor.type, key) }
-    let known = initial
-    const before = known?.version
+    const nowMs = this.#store.environment.nowMs()
+    const mustClaim = entry.pace.mustClaim(nowMs, entry.isContended) || entry.hasMissedRuns
+    if (mustClaim) entry.pace.hadTurn(nowMs)
+    // A method that wrote last time will probably commit, which validates the row without a linearizable read (AP78).
+    const remote = entry.group.isHere ? undefined : `${actor.type}.${batch.calls[0]?.method?.name}`
+    const mayGuess = remote !== undefined && this.#remoteWriters.has(remote) && !mustClaim
+    let candidate = cached ?? (mayGuess ? await this.#guess(batch) : undefined)
+    const cachedVersion = cached?.version
+    const attempt = (prefetched: PrefetchedRows): Promise<Attempt<Executed>> => {
+      const claimed = prefetched.get(qualifiedKey(at))
+      if (claimed !== undefined) {
+        entry.isContended = claimed.version !== cachedVersion
+        // The claim has read the row before the late calls began, so it may be stale for them.
+        candidate = addLateCalls(batch) ? storedActorOf(actor, [claimed]) : undefined
+      }
+      const snapshot = candidate && { stored: candidate, isValidated: false }
+      // If there is another attempt, this row was stale.
+      candidate = undefined
+      entry.known = undefined
+      return this.#attempt(batch, prefetched, snapshot)
+    }
     let version = 0
     const committer = this.#store.committer(caller)
-    const commit = async (operations: readonly Operation[], hasClaims: boolean) => {
+    const commit: typeof committer.commit = async (operations, hasClaims) => {
       const results = await committer.commit(operations, hasClaims)
       const written = results.at(-1)
       if (written !== undefined && 'version' in written) version = written.version
       return results
     }
-    const attempt = (prefetched: PrefetchedRows) => {
-      const claimed = prefetched.get(qualifiedKey(at))
-      if (claimed !== undefined) entry.isContended = claimed.version !== before
-      let first = known
-      if (claimed !== undefined) first = addLateCalls(batch) ? storedActorOf(actor, [claimed]) : undefined
-      // If this attempt fails, the row was outdated.
-      known = undefined
-      entry.known = undefined
-      return this.#attempt(batch, prefetched, first)
-    }
     const ports = { ...committer, commit, paces: undefined, contendedWith: counterClaims }
-    const nowMs = this.#store.environment.nowMs()
-    const mustClaim = entry.pace.mustClaim(nowMs, entry.isContended) || entry.hasMissedRuns
-    if (mustClaim) entry.pace.hadTurn(nowMs)
-    const remote = entry.group.isHere ? undefined : `${actor.type}.${batch.calls[0]?.method?.name}`
-    // [AP78]
-    if (remote !== undefined && this.#remoteWriters.has(remote) && !mustClaim)
-      known ??= await this.#guess(batch)
     const { draft, settlers } = await untilCommitted(attempt, ports, mustClaim ? [at] : [])
     if (remote !== undefined) this.#remoteWriters[draft.isChanged ? 'add' : 'delete'](remote)
     this.cache.store(entry, draft, version)
-    entry.hasMissedRuns = draft.hasMissedRuns
+    entry.hasMissedRuns = draft.timers.hasMissedRuns
     this.#drops.record(draft)
     shareTransactionId(batch.calls, caller)
     for (const settle of settlers) settle()
   }
 
-  /** `known`: a row that may be stale. `read`: one from a linearizable read. */
-  async #attempt(
-    batch: Batch,
-    prefetched: PrefetchedRows,
-    known?: StoredActor,
-    read?: StoredActor,
-  ): Promise<Attempt<Executed>> {
+  /** Without a snapshot, it uses the claimed row, or else a linearizable read. */
+  async #attempt(batch: Batch, prefetched: PrefetchedRows, snapshot?: Snapshot): Promise<Attempt<Executed>> {
     const { entry, actor, key, calls, caller } = batch
-    const stored = known ?? read ?? (await this.#store.readActor(actor, key, caller, prefetched))
-    const reloaded =
-      known === undefined ? this.#retryIfLarger(batch, prefetched, stored.row?.state) : undefined
+    const stored = snapshot?.stored ?? (await this.#store.readActor(actor, key, caller, prefetched))
+    const isValidated = snapshot?.isValidated ?? true
+    const reloaded = isValidated ? this.#retryIfLarger(batch, prefetched, stored.row?.state) : undefined
     if (reloaded !== undefined) return reloaded
     const time = entry.group.timeFor(stored.row, caller)
     if (time !== undefined) await time
@@ -277,9 +287,10 @@ export class ActorCalls {
     )
     const isChecked = draft.isChanged && !draft.isDoubtful
     // No commit would detect that these results are stale.
-    if (known !== undefined && !isChecked) {
+    if (!isValidated && !isChecked) {
       const current = await this.#store.readActor(actor, key, caller, noRows)
-      if (!givesSameResults(known, current)) return this.#attempt(batch, prefetched, undefined, current)
+      if (!givesSameResults(stored, current))
+        return this.#attempt(batch, prefetched, { stored: current, isValidated: true })
     }
     if (draft.isChanged)
       this.#store.requireCapacity(
@@ -306,11 +317,7 @@ export class ActorCalls {
       } catch (error) {
         if (error instanceof OutboxFull) {
           entry.outboxWait ??= new OutboxWait(this.#store.environment)
-          isBlocked = entry.outboxWait.shouldWait(
-            draft.scheduled?.outbox ?? [],
-            call.startMs,
-            call.caller.dueAt,
-          )
+          isBlocked = entry.outboxWait.shouldWait(draft.row?.outbox ?? [], call.startMs, call.caller.dueAt)
         }
         return isBlocked ? () => deferred.push(call) : () => call.reject(error)
       }
@@ -369,6 +376,6 @@ function release(method: Method | undefined, calls: readonly Call[], waiting: Ca
 }
 
 function runMethod(draft: Draft, { method, caller, context }: Call): unknown {
-  if (method === undefined) return draft.timerFailure
+  if (method === undefined) return draft.timers.stuck
   return context.runInAsyncScope(() => inSpan(caller.spans?.[0], () => draft.run(method, caller.spans?.[0])))
 }

@@ -2,7 +2,7 @@
 import { type Attributes, SpanKind } from '@opentelemetry/api'
 import { type CallSpan, databaseSpan, isTracing, traceCall } from '../../client/tracing.ts'
 import type { OpenRequest } from '../../node/gateway/request-recorder.ts'
-import type { TimerFailure } from '../model/actors/draft.ts'
+import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import type { Caller } from '../model/environment.ts'
 import type { CallLog } from './call-log.ts'
 import { refuseInBody } from './nested-calls.ts'

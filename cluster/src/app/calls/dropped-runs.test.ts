@@ -20,8 +20,8 @@ test('[WT19] a client repeats a report whose response was lost, and the member c
     return ++attempts < 3 ? undefined : {}
   }
   const client = new DropRecorder({ ...ports, send })
-  const dropped: Draft['dropped'] = [{ timer: 'bill', reason: 'skipped', count: 5, sinceMs: 0 }]
-  for (const key of 'ab') client.record({ actor: { type: 'plans' }, key, dropped } as Draft)
+  const dropped: Draft['timers']['dropped'] = [{ timer: 'bill', reason: 'skipped', count: 5, sinceMs: 0 }]
+  for (const key of 'ab') client.record({ actor: { type: 'plans' }, key, timers: { dropped } } as Draft)
   await expect.poll(() => attempts).toBe(4)
   expect(() =>
     member.receive({ id: 'x', counts: [{ type: 'plans', reason: 'skipped', count: -1 }] }),

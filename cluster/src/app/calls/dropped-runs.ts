@@ -47,7 +47,7 @@ export class DropRecorder {
   }
 
   /** Call it once the draft has committed. */
-  record({ actor: { type }, key, dropped }: Draft): void {
+  record({ actor: { type }, key, timers: { dropped } }: Draft): void {
     if (dropped.length === 0) return
     const { log, send } = this.#ports
     detached(() => {

@@ -3,6 +3,8 @@ import { sizeOf } from '@synod/actors'
 import { isPlainJson, type Json } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
 import type { Environment } from '../model/environment.ts'
+import { storedSizeOf } from '../model/values/tags.ts'
+import { isStorable } from '../model/values/value.ts'
 import type { FenceGuard } from './fence-guard.ts'
 
 export interface OpenCallsPorts {
@@ -19,9 +21,10 @@ export interface CallCost {
   readonly kind?: 'transaction' | 'saga'
 }
 
-/** Arguments that are not JSON count as empty. */
+/** Arguments that could not be stored count as empty. */
 export function argumentBytesOf(args: unknown): number {
-  return isPlainJson(args) ? sizeOf(args as Json) : 0
+  if (isPlainJson(args)) return sizeOf(args as Json)
+  return args !== undefined && isStorable(args) ? storedSizeOf(args) : 0
 }
 
 /** Estimates for a running call: a method call takes about 7 kB, and its arguments are copied into drafts and messages. */

@@ -5,15 +5,15 @@ import { dueTimers, timerIn } from '../model/schedules/timers.ts'
 
 /** Fires the timers that must precede a method. Returns false, and changes nothing, if methods must still wait. */
 export function overtake(draft: Draft, backlog: Backlog, cancelled: readonly string[] = []): boolean {
-  if (!draft.isBehind) return true
-  const before = draft.scheduled
+  if (!draft.timers.isBehind) return true
+  const before = draft.row
   const names = backlog.overtakable(before, draft.now(), cancelled)
   if (names === undefined) return false
   const rollBack = draft.checkpoint()
-  draft.fireExcept([...names, ...cancelled])
+  draft.timers.fireExcept([...names, ...cancelled])
   // A handler that ends a schedule must not fire early, because the earlier runs would be lost.
-  const keepsRuns = names.every(name => timerIn(draft.scheduled, name) === timerIn(before, name))
-  if (keepsRuns && !draft.isBehind) return true
+  const keepsRuns = names.every(name => timerIn(draft.row, name) === timerIn(before, name))
+  if (keepsRuns && !draft.timers.isBehind) return true
   rollBack()
   return false
 }
@@ -27,26 +27,26 @@ export function runIfCancelling<Result extends object>(
   backlog: Backlog,
   run: () => Result,
 ): Result | undefined {
-  const { scheduled: before, failedTimer } = draft
+  const [before, failedTimer] = [draft.row, draft.timers.failure?.timer]
   const isCancelled = (name: string): boolean =>
     backlog.recurs(before, name)
-      ? timerIn(draft.scheduled, name) !== timerIn(before, name)
-      : name === failedTimer && timerIn(draft.scheduled, name) === undefined
+      ? timerIn(draft.row, name) !== timerIn(before, name)
+      : name === failedTimer && timerIn(draft.row, name) === undefined
 
   // This trial only finds the cancelled timers. Its result is discarded, because overdue timers have not fired.
   const endTrial = draft.checkpoint()
   const due = dueTimers(before, () => draft.now())
-  draft.fireExcept(due)
+  draft.timers.fireExcept(due)
   run()
   const cancelled = due.filter(isCancelled)
   endTrial()
   if (cancelled.length === 0) return undefined
 
   const rollBack = draft.checkpoint()
-  draft.fireExcept(cancelled)
+  draft.timers.fireExcept(cancelled)
   if (overtake(draft, backlog, cancelled)) {
     // The methods may decide differently now. A cancellation by a handler must not count as theirs.
-    draft.restoreTimers(cancelled, before)
+    draft.timers.restore(cancelled, before)
     const result = run()
     if (cancelled.every(isCancelled)) return result
   }

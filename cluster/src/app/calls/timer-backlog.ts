@@ -4,7 +4,7 @@ import { Refused, Unavailable } from '../../client/errors.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import { awaitBacklog, type Draft, type Method } from '../model/actors/draft.ts'
 import type { Caller, Environment } from '../model/environment.ts'
-import { OutboxFull } from '../model/schedules/agenda.ts'
+import { isOutboxBusy, OutboxFull } from '../model/schedules/agenda.ts'
 import type { Backlog } from '../model/schedules/backlog.ts'
 import type { SharedPass } from '../model/schedules/timer-pass.ts'
 import type { Scheduled } from '../model/schedules/timers.ts'
@@ -63,16 +63,16 @@ export class BacklogGate {
     const backlog = this.#backlog
     if (mayHold && this.#mayOvertake && backlog !== undefined) {
       const draft = create({ backlog, repeats: this.#calls.some(({ method }) => method === undefined) })
-      if (draft.isBehind) backlog.observe(row, draft.scheduled, draft.now())
+      if (draft.timers.isBehind) backlog.observe(row, draft.row, draft.now())
       const results = overtake(draft, backlog)
         ? run(draft)
         : runIfCancelling(draft, backlog, () => run(draft))
       if (results !== undefined) return { draft, results }
     }
     const draft = create()
-    if (!mayHold || !draft.isBehind) return { draft, results: run(draft) }
+    if (!mayHold || !draft.timers.isBehind) return { draft, results: run(draft) }
     this.#backlog ??= this.#known.add(draft, this.#clock.nowMs())
-    this.#backlog.observe(row, draft.scheduled, draft.now())
+    this.#backlog.observe(row, draft.row, draft.now())
     this.#held = draft
     return { draft, results: [] }
   }
@@ -104,7 +104,7 @@ export class BacklogGate {
         if (leftMs <= (isBlocked ? 2 * commitMs + waitMs : commitMs / 2)) throw backlogError(draft)
         if (!isBlocked) continue
       }
-      const mustPause = !draft.isChanged || draft.isOutboxBusy
+      const mustPause = !draft.isChanged || isOutboxBusy(draft.row)
       if (mustPause) await this.#clock.sleep(waitMs)
       waitMs = mustPause ? Math.min(2 * waitMs, pauseMs.max) : pauseMs.first
     }
@@ -158,10 +158,10 @@ export class TransactionBacklogs {
     const { backlogs } = this.#actorCalls
     const known = backlogs.find(rowKey, row)
     const draft = create(known && { backlog: known, repeats: false })
-    if (!draft.isBehind) return draft
+    if (!draft.timers.isBehind) return draft
     const nowMs = this.#clock.nowMs()
     const backlog = known ?? awaited ?? backlogs.add(draft, nowMs)
-    backlog.observe(row, draft.scheduled, draft.now())
+    backlog.observe(row, draft.row, draft.now())
     const mayOvertake =
       awaited !== undefined || hasWaitedEnough(backlog, this.#startMs, this.#caller.dueAt, nowMs)
     // A full pass leaves no capacity in the commit.

@@ -1,6 +1,6 @@
 /** [AP141] Finds the errors of application code that no caller receives: those that park a run or fail a timer. */
 import type { Group } from '../groups/groups.ts'
-import type { TimerFailure } from '../model/actors/draft.ts'
+import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { messageOf, stackOf } from '../model/sagas/errors.ts'

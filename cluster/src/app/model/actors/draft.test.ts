@@ -1,8 +1,9 @@
 /** [AP4] Whatever a method, a caller, a schema or a reader holds belongs to it alone. */
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { next, play } from '../../app.fixture.ts'
 import { counter } from './counter.ts'
 import { actor } from './definition.ts'
+import { Draft } from './draft.ts'
 import type { Schema } from './schema.ts'
 
 interface Line {
@@ -207,4 +208,23 @@ test('[AP22] a timer that fires may cancel another one that is due, too', () => 
     await app.get(Lamp, 'a').both()
     expect(await app.get(Lamp, 'a').look()).toEqual(['on'])
   })
+})
+
+test('a write reads a stored field once to copy it and once to compare it, and needs no initial state', () => {
+  const [state, read] = [vi.fn(() => ({ count: 0 })), vi.fn(() => 1)]
+  const Tally = actor({ type: 'tallies', alwaysStore: true, state, on: { add: tally => ++tally.count } })
+  const row = { state: Object.defineProperty({}, 'count', { enumerable: true, get: read }) }
+  const write = () => {
+    const draft = new Draft(Tally, 'a', { row, version: 1 }, () => ({
+      earliestMs: 0,
+      latestMs: 0,
+      wallMs: 0,
+    }))
+    draft.run({ name: 'add', args: undefined })
+    return [draft.isChanged, draft.operations().length, draft.storedAs(2).row]
+  }
+  write()
+  for (const spy of [state, read]) spy.mockClear()
+  expect(write()).toEqual([true, 1, { state: { count: 2 } }])
+  expect([state.mock.calls.length, read.mock.calls.length]).toEqual([0, 2])
 })

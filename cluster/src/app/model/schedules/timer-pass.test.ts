@@ -42,7 +42,7 @@ function subject(timers: Record<string, TimerDue>, handlers: Record<string, Hand
     const draft = gate?.attempt('k', kept.row, create, run).draft ?? create()
     if (gate === undefined) run(draft)
     kept = JSON.parse(JSON.stringify(draft.storedAs(kept.version + 1)))
-    dropped.push(...draft.dropped.map(({ timer, reason, count }) => `${timer} ${reason} ${count}`))
+    dropped.push(...draft.timers.dropped.map(({ timer, reason, count }) => `${timer} ${reason} ${count}`))
     return draft
   }
   const settle = (seconds: number): string => {
@@ -115,7 +115,7 @@ test('[WT16] a delay that a late handler sets is not shortened', () => {
 test.each([0, { at: 0 }])('[WT16] a handler that always sets itself to %o blocks nothing', due => {
   const b = vi.fn()
   const { commit } = subject({ a: at(1), b: every(2) }, { a: ({ timer }) => timer('a', due), b })
-  expect([commit(6).isBehind, commit(8).isBehind]).toEqual([false, false])
+  expect([commit(6).timers.isBehind, commit(8).timers.isBehind]).toEqual([false, false])
   expect(b).toHaveBeenCalledTimes(4)
 })
 
@@ -124,7 +124,7 @@ test('[WT16] neither does a loop with the date of a slow local clock', () => {
   const now = vi.spyOn(Date, 'now').mockImplementation(() => ++localMs)
   onTestFinished(() => now.mockRestore())
   const { commit } = subject({ a: at(0) }, { a: ({ timer }) => timer('a', { at: Date.now() }) })
-  expect(commit(30).isBehind).toBe(false)
+  expect(commit(30).timers.isBehind).toBe(false)
 })
 
 test.each([

@@ -1,6 +1,6 @@
 /** [WT15 to WT19] Decides which due timers of an actor fire in one commit, and in which order. */
 import { Unavailable } from '../../../client/errors.ts'
-import type { TimerFailure } from '../actors/draft.ts'
+import type { TimerFailure } from '../actors/draft-timers.ts'
 import type { AppendTotals } from '../collections/method-changes.ts'
 import type { ClusterTime } from '../environment.ts'
 import { isOutboxBusy, maxChainLength } from './agenda.ts'

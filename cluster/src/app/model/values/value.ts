@@ -40,6 +40,10 @@ export function storableCopy<Value>(value: Value, subject: string, levels: numbe
   throw usageError(flawText(subject, flaw ?? copy))
 }
 
+export function isStorable(value: unknown): boolean {
+  return !(tryCopy(value, maxDepth) instanceof Unstorable)
+}
+
 function tryCopy(value: unknown, levels: number): unknown {
   if (typeof value === 'number') return Number.isFinite(value) ? value : rejected(value)
   if (typeof value === 'function' || typeof value === 'symbol') return rejected(value)
