@@ -45,7 +45,7 @@ export { Invalid, type Schema } from './model/actors/schema.ts'
 export { type Collection, collection } from './model/collections/collection.ts'
 export { ErasureBlocked, ErasureIncomplete, KeyErased } from './model/erasure/errors.ts'
 export { CapacityExceeded, type IdempotencyOptions, ResultExpired } from './model/idempotency/records.ts'
-export type { IndexKey } from './model/indexes/encoding.ts'
+export type { IndexKey, IndexResult } from './model/indexes/encoding.ts'
 export { type Queue, type QueueDefinition, type QueueLimits, queue } from './model/queues/definition.ts'
 export {
   type ArgsOf,

@@ -12,7 +12,7 @@ import type { Row } from '../model/actors/row.ts'
 import { countersOf } from '../model/actors/stored-actor.ts'
 import type { Caller } from '../model/environment.ts'
 import { identityOf } from '../model/index-identity/identity.ts'
-import { encode, type IndexKey } from '../model/indexes/encoding.ts'
+import { encode, type IndexResult } from '../model/indexes/encoding.ts'
 import { keyOf, positionIn } from '../model/indexes/index-values.ts'
 import type { Store } from '../store/store.ts'
 
@@ -34,7 +34,7 @@ function hashOf(text: string): number {
   return hash32(text) || 1
 }
 
-export function predicateOf(actor: Actor, index: string, value: IndexKey): Predicate {
+export function predicateOf(actor: Actor, index: string, value: IndexResult): Predicate {
   return { type: actor.type, index: indexHashes(actor).get(index) as number, value: hashOf(encode(value)) }
 }
 

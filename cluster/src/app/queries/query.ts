@@ -8,6 +8,7 @@ import {
   encode,
   encodeElements,
   type IndexKey,
+  type IndexResult,
   invalidValue,
   isCompound,
   keyAt,
@@ -46,7 +47,7 @@ export interface Query {
   /** Undefined for a list. */
   readonly index?: string
   /** Undefined for a list or a range. */
-  readonly value?: IndexKey
+  readonly value?: IndexResult
   readonly interval: Interval
   /** The `after` option that continues behind a position. */
   cursorAt(position: string): string
@@ -70,12 +71,12 @@ export function listQuery(actor: Actor, prefix: string, { after, reverse = false
 
 export function findQuery(actor: Actor, index: string, match: unknown, paging: Paging): Query {
   if (Object.prototype.toString.call(match) === '[object Object]') {
-    return rangeQuery(actor, index, match as IndexRange, paging)
+    return rangeQuery(actor, index, match as IndexRange<IndexResult>, paging)
   }
   const { after, reverse = false } = paging
   checkIndex(actor, index, match)
   if (after !== undefined) checkKey(actor.type, after)
-  const value = match as IndexKey
+  const value = match as IndexResult
   const exact = encode(value)
   const all = { from: exact, to: `${encodeElements(value)}\x01`, reverse, exact }
   const interval = after === undefined ? all : beyond(all, exact + after)
@@ -85,7 +86,7 @@ export function findQuery(actor: Actor, index: string, match: unknown, paging: P
 function rangeQuery(
   actor: Actor,
   index: string,
-  range: IndexRange,
+  range: IndexRange<IndexResult>,
   { after, reverse = false }: Paging,
 ): Query {
   checkIndexName(actor, index)
@@ -104,7 +105,7 @@ function rangeQuery(
 
 const bounds = ['gt', 'gte', 'lt', 'lte'] as const
 
-function checkRange(subject: string, range: IndexRange): void {
+function checkRange(subject: string, range: IndexRange<IndexResult>): void {
   for (const [name, value] of Object.entries(range)) {
     if (name !== 'prefix' && !bounds.some(bound => bound === name)) {
       throw usageError(`${subject}: a range has no condition ${name}: use prefix, gt, gte, lt or lte`)
@@ -122,7 +123,7 @@ function checkRange(subject: string, range: IndexRange): void {
 }
 
 /** [OQ3] */
-function intervalOf(range: IndexRange, reverse: boolean): Interval {
+function intervalOf(range: IndexRange<IndexResult>, reverse: boolean): Interval {
   const prefix = encodeElements(range.prefix ?? [])
   let interval = { from: prefix, to: prefix + afterElements, reverse }
   for (const name of bounds) {

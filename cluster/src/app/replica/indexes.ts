@@ -7,7 +7,7 @@ import { rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
 import { inRowOrder } from '../model/compat/row-order.ts'
 import type { Environment } from '../model/environment.ts'
-import { encode, type IndexKey, keyAt } from '../model/indexes/encoding.ts'
+import { encode, type IndexResult, keyAt } from '../model/indexes/encoding.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
 import { firstKeys, type Keys, keysUnder, mapped, unionOf } from '../model/indexes/key-ranges.ts'
 import { namePrefix } from '../model/indexes/row-index.ts'
@@ -161,7 +161,7 @@ export class Indexes {
   }
 
   /** The actors with this value. */
-  candidates(actor: Actor, name: string, value: IndexKey): Candidates {
+  candidates(actor: Actor, name: string, value: IndexResult): Candidates {
     const index = this.#index(actor, name)
     return { type: actor.type, keys: range => keysUnder(index, encode(value), range) }
   }
@@ -267,7 +267,7 @@ export class Indexes {
   }
 
   /** For callers of 0.2.0: the actors with this value or an unknown one, in row order. */
-  find(actor: Actor, name: string, value: IndexKey, after?: string): Iterable<Change> {
+  find(actor: Actor, name: string, value: IndexResult, after?: string): Iterable<Change> {
     const keysFrom = (from: string): Keys => matchesOf(this.#index(actor, name), encode(value), { from })
     return mapped(inRowOrder(actor.type, keysFrom, after), row => this.#feed.read(row))
   }

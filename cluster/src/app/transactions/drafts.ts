@@ -17,7 +17,7 @@ import type { Row, StoredActor } from '../model/actors/row.ts'
 import { foundIn, rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import type { Caller } from '../model/environment.ts'
 import { foldTombstoneChecks } from '../model/erasure/tombstones.ts'
-import { encode, type IndexKey, sameValue } from '../model/indexes/encoding.ts'
+import { encode, type IndexResult, sameValue } from '../model/indexes/encoding.ts'
 import { checkIndex, positionIn } from '../model/indexes/index-values.ts'
 import type {
   RescheduleOptions,
@@ -134,7 +134,7 @@ export class Drafts implements Transaction {
   #search(
     actor: Actor,
     index: string,
-    value: IndexKey,
+    value: IndexResult,
     track?: Wanted['track'],
   ): Promise<string | undefined> {
     return this.#ports.taking.take({
@@ -150,7 +150,7 @@ export class Drafts implements Transaction {
     })
   }
 
-  async #searchValidated(actor: Actor, index: string, value: IndexKey): Promise<string | undefined> {
+  async #searchValidated(actor: Actor, index: string, value: IndexResult): Promise<string | undefined> {
     let checks: Promise<readonly Operation[]> | undefined
     const track = (): Promise<readonly Operation[]> =>
       (checks ??= this.#ports.track(predicateOf(actor, index, value)))
@@ -168,7 +168,7 @@ export class Drafts implements Transaction {
   }
 
   /** [VD5] A match among the rows that were read before the attempt. The index may no longer have it. */
-  async #takePrefetched(actor: Actor, index: string, value: IndexKey): Promise<string | undefined> {
+  async #takePrefetched(actor: Actor, index: string, value: IndexResult): Promise<string | undefined> {
     for (const [place, found] of this.#ports.ahead) {
       const row = place.slice(keyspace.length + 1)
       const name = actorIn(row)
@@ -186,7 +186,7 @@ export class Drafts implements Transaction {
   }
 
   /** Opens the actor as a replica knows it, if it has the value. A timer that is due may change it. */
-  #openWith(actor: Actor, row: string, known: readonly Found[], index: string, value: IndexKey): boolean {
+  #openWith(actor: Actor, row: string, known: readonly Found[], index: string, value: IndexResult): boolean {
     const { ahead, backlogs } = this.#ports
     const key = actorIn(row)?.key ?? ''
     const rows = rowsOf(actor, key)
@@ -203,7 +203,7 @@ export class Drafts implements Transaction {
   }
 
   /** An actor with the value among those that this transaction has already read or changed. */
-  async #ownWith(actor: Actor, index: string, value: IndexKey): Promise<string | undefined> {
+  async #ownWith(actor: Actor, index: string, value: IndexResult): Promise<string | undefined> {
     for (const [row, opened] of this.#drafts) {
       const draft = this.#ports.backlogs.requireCurrent(await opened)
       if (this.#taken.has(row) || draft.actor !== actor || !sameValue(draft.valueIn(index), value)) continue

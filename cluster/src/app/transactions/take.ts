@@ -12,7 +12,7 @@ import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
 import { rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import type { Caller, Environment } from '../model/environment.ts'
-import { encode, type IndexKey, sameValue } from '../model/indexes/encoding.ts'
+import { encode, type IndexResult, sameValue } from '../model/indexes/encoding.ts'
 import { positionIn, valueIn } from '../model/indexes/index-values.ts'
 import { otherIn } from '../replica/choices.ts'
 
@@ -26,7 +26,7 @@ export interface TakingPorts {
 export interface Wanted {
   readonly actor: Actor
   readonly index: string
-  readonly value: IndexKey
+  readonly value: IndexResult
   /** What this attempt has claimed. */
   readonly ahead: PrefetchedRows
   /** The actors that the transaction has already. */

@@ -9,7 +9,7 @@ import type { Change } from '../../model/actors/row.ts'
 import { countersOf, rowsOf } from '../../model/actors/stored-actor.ts'
 import type { Environment, SessionNode } from '../../model/environment.ts'
 import { identityOf, isSameIndex } from '../../model/index-identity/identity.ts'
-import type { IndexKey } from '../../model/indexes/encoding.ts'
+import type { IndexResult } from '../../model/indexes/encoding.ts'
 import { untag } from '../../model/values/tags.ts'
 import type { ChangeFeed } from '../../replica/change-feed.ts'
 import { otherIn } from '../../replica/choices.ts'
@@ -242,7 +242,7 @@ function page(
     group.scans.count(of, scan ?? { index: index?.name ?? '', cause: 'old_release' })
   const rows =
     index && actor
-      ? group.indexes.find(actor, index.name, untag(index.value) as IndexKey, after)
+      ? group.indexes.find(actor, index.name, untag(index.value) as IndexResult, after)
       : group.indexes.ofType(of, after)
   const items: Change[] = []
   let bytes = 0
@@ -262,7 +262,7 @@ function choice(
   const { feed, indexes, choices } = group
   const actor = actorWith(index, ports)
   if (actor === undefined) return { status: 'otherCode', mismatch: mismatchOf(index, ports) }
-  const rows = indexes.candidates(actor, index.name, untag(index.value) as IndexKey)
+  const rows = indexes.candidates(actor, index.name, untag(index.value) as IndexResult)
   const excluded = new Set(known)
   const isKnown = (row: string) => excluded.has(row)
   const row =

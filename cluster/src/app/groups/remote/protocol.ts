@@ -6,7 +6,7 @@ import type { Change } from '../../model/actors/row.ts'
 import { countersOf } from '../../model/actors/stored-actor.ts'
 import type { ClusterTime } from '../../model/environment.ts'
 import { type IndexIdentity, identityOf } from '../../model/index-identity/identity.ts'
-import type { IndexKey } from '../../model/indexes/encoding.ts'
+import type { IndexResult } from '../../model/indexes/encoding.ts'
 import { tag } from '../../model/values/tags.ts'
 import type { Commit } from '../../replica/change-feed.ts'
 import type { LogPosition } from '../../replica/cursor.ts'
@@ -55,7 +55,7 @@ export function indexId(actor: Actor, name: string): IndexId {
   }
 }
 
-export function indexName(actor: Actor, name: string, value: IndexKey): IndexName {
+export function indexName(actor: Actor, name: string, value: IndexResult): IndexName {
   return { ...indexId(actor, name), value: tag(value) as IndexName['value'] }
 }
 

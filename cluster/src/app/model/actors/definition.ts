@@ -4,13 +4,13 @@ import { suggestion } from '../../../config/suggestions.ts'
 import { warnOnUnknownOptions } from '../../../config/unknown-options.ts'
 import { warnOnce } from '../../../config/warnings.ts'
 import type { Collection } from '../collections/collection.ts'
-import type { IndexKey } from '../indexes/encoding.ts'
+import type { IndexResult } from '../indexes/encoding.ts'
 import type { ArgsOf, Saga, Steps } from '../sagas/definition.ts'
 import type { TimerDue } from '../schedules/agenda.ts'
 import type { MustReturnStorableData } from '../values/storable.ts'
 import type { Counter } from './counter.ts'
 import type { Schema } from './schema.ts'
-import type { CallableMethods, CheckedMethods, MethodsFor } from './schema-types.ts'
+import type { CallWithInput, CheckedMethods, MethodsFor, WithSchemas } from './schema-types.ts'
 
 /** The last parameter of a method or timer handler. It is valid only until that function returns. */
 export interface Context<Timers extends string = string> {
@@ -73,7 +73,7 @@ export type IndexElement = IndexValue | Date | bigint
 export type IndexValue = string | number | boolean
 /** Index functions by name. Each returns the indexed value of a state and key, or undefined to omit the actor. */
 export type IndexFunctions<State extends object = never> = Readonly<
-  Record<string, (state: WithoutCounters<State>, key: string) => IndexKey | undefined>
+  Record<string, (state: WithoutCounters<State>, key: string) => IndexResult | undefined>
 >
 
 /** The argument of `actor`. */
@@ -219,7 +219,8 @@ export type EntryOf<Type extends Actor, Name extends CollectionOf<Type>> = Entry
  * with the method's own error, or with a `SynodError`.
  */
 export type Ref<On extends Methods> = {
-  readonly [Name in keyof On]: (...args: Args<On[Name]>) => Promise<Answered<On[Name]>>
+  readonly [Name in keyof On]: CallWithInput<On[Name], Promise<Answered<On[Name]>>> &
+    ((...args: Args<On[Name]>) => Promise<Answered<On[Name]>>)
 }
 
 /** The state of an actor type in lists and subscriptions, which omit counters: `StateOf<typeof Seat>`. */
@@ -299,7 +300,7 @@ export function actor<
       NoInfer<MethodsFor<State, Schemas, Context<Timers>> & CheckedMethods<On, Schemas>>
     readonly schema?: { readonly args?: Schemas }
   },
-): Actor<On & CallableMethods<On, Schemas>, State, Index> {
+): Actor<On & WithSchemas<On, Schemas>, State, Index> {
   const { type, state, on, timers = {}, index = {} } = definition
   checkType(type)
   warnOnUnknownNames(definition as unknown as AnyDefinition)

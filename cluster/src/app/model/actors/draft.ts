@@ -12,7 +12,7 @@ import type { Heads } from '../collections/format.ts'
 import { type AppendTotals, MethodChanges } from '../collections/method-changes.ts'
 import { CollectionWrites } from '../collections/writes.ts'
 import type { ClusterTime } from '../environment.ts'
-import type { IndexKey } from '../indexes/encoding.ts'
+import type { IndexResult } from '../indexes/encoding.ts'
 import { valueIn } from '../indexes/index-values.ts'
 import { Agenda, scheduledIn } from '../schedules/agenda.ts'
 import type { ScheduleStep } from '../schedules/cron.ts'
@@ -349,7 +349,7 @@ export class Draft {
   }
 
   /** The value by which an index finds the actor after the commit. */
-  valueIn(index: string): IndexKey | undefined {
+  valueIn(index: string): IndexResult | undefined {
     if (this.timers.failure !== undefined) throw this.timers.failure.error
     return valueIn(this.actor, index, { row: this.rowKey, kept: this.#row })
   }

@@ -1,7 +1,6 @@
 /** Derives the argument types of methods from `schema.args` (AP123). A method gets the schema's output, and a caller passes its input. */
 import type { SchemaType } from './schema.ts'
 
-type AnyFunction = (...input: never) => unknown
 type ArgumentOf<Method> = Method extends (state: never, args: infer Args, context: never) => unknown
   ? Args
   : never
@@ -40,22 +39,18 @@ export type CheckedMethods<On, Schemas> = {
   >
 }
 
-/** The annotation of a method stays its whole contract, unless the schema supplies defaults or converts its input. */
-type WithInput<Method, Input, Output> = unknown extends Input
-  ? Method
-  : [Input] extends [Output]
-    ? Method
-    : Method extends (state: infer State, args: infer Args, context: infer Context) => infer Result
-      ? (state: State, args: Args | Input, context: Context) => Result
-      : Method
+/** For the compiler only: attaches each schema to its method, where `Ref` finds it. */
+export type WithSchemas<On, Schemas> = [keyof Schemas] extends [never]
+  ? unknown
+  : { readonly [Name in keyof On & keyof Schemas]: { readonly '~schema': Schemas[Name] } }
 
-/** The methods as their callers see them. After `On &`, each is the last overload, which `Ref` uses. */
-export type CallableMethods<On extends Readonly<Record<string, AnyFunction>>, Schemas> = [
-  keyof Schemas,
-] extends [never]
-  ? On
-  : {
-      readonly [Name in keyof On]: Name extends keyof Schemas
-        ? WithInput<On[Name], SchemaType<Schemas[Name], 'input'>, SchemaType<Schemas[Name], 'output'>>
-        : On[Name]
-    }
+/** A further overload of a method whose schema supplies defaults or converts its input. */
+export type CallWithInput<Method, Result> = Method extends { readonly '~schema': infer Schema }
+  ? CallWith<SchemaType<Schema, 'input'>, SchemaType<Schema, 'output'>, Result>
+  : unknown
+
+type CallWith<Input, Output, Result> = unknown extends Input
+  ? unknown
+  : [Input] extends [Output]
+    ? unknown
+    : (...args: undefined extends Input ? [args?: Input] : [args: Input]) => Result

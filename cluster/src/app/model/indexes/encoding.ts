@@ -10,12 +10,14 @@
  *   number   `n`, then the 16 hex digits of the double: all bits inverted if it is negative, otherwise the sign bit
  *   string   `s`, the escaped characters, U+0001
  */
-import type { IndexElement } from '../actors/definition.ts'
+import type { IndexElement, IndexValue } from '../actors/definition.ts'
 import { isDate } from '../values/value.ts'
 
 // The tuple type makes the compiler infer a type for each element.
 /** The result of an index function: one value, or a compound value of up to 16 that is ordered element by element. */
-export type IndexKey = IndexElement | readonly [IndexElement, ...IndexElement[]] | readonly IndexElement[]
+export type IndexResult = IndexElement | readonly [IndexElement, ...IndexElement[]] | readonly IndexElement[]
+/** An `IndexResult` that JSON can express. */
+export type IndexKey = IndexValue | readonly [IndexValue, ...IndexValue[]] | readonly IndexValue[]
 
 const maxElements = 16
 /** Of all strings and bigints in a value. */
@@ -26,7 +28,7 @@ export const afterElements = '~'
 
 const double = Buffer.alloc(8)
 
-export function encodeElements(value: IndexKey): string {
+export function encodeElements(value: IndexResult): string {
   switch (typeof value) {
     case 'boolean':
       return value ? 'b1' : 'b0'
@@ -58,7 +60,7 @@ function encodeBigint(value: bigint): string {
   )
 }
 
-export function isCompound(value: IndexKey): value is readonly IndexElement[] {
+export function isCompound(value: IndexResult): value is readonly IndexElement[] {
   return Array.isArray(value)
 }
 
@@ -67,7 +69,7 @@ function escapeUnit(unit: string): string {
   return (unit <= '\x02' ? '\x02' : '\ud7ff') + unit.charCodeAt(0).toString(16)
 }
 
-export function encode(value: IndexKey): string {
+export function encode(value: IndexResult): string {
   return `${encodeElements(value)}\0`
 }
 
@@ -75,7 +77,7 @@ export function keyAt(position: string): string {
   return position.slice(position.indexOf('\0') + 1)
 }
 
-export function sameValue(found: IndexKey | undefined, wanted: IndexKey): boolean {
+export function sameValue(found: IndexResult | undefined, wanted: IndexResult): boolean {
   return found === wanted || (found !== undefined && encode(found) === encode(wanted))
 }
 
@@ -98,7 +100,7 @@ function invalidElement(value: unknown): string | undefined {
 }
 
 /** Describes the limit that a value exceeds, if any. */
-export function exceededLimit(value: IndexKey): string | undefined {
+export function exceededLimit(value: IndexResult): string | undefined {
   const elements = isCompound(value) ? value : [value]
   if (elements.length > maxElements) return `${elements.length} elements, but the limit is ${maxElements}`
   let characters = 0

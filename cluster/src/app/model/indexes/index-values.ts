@@ -3,13 +3,13 @@ import { errorMessage, usageError } from '@synod/runtime/protocol'
 import type { Actor } from '../actors/definition.ts'
 import { actorIn } from '../actors/keys.ts'
 import { type Change, stateOf } from '../actors/row.ts'
-import { encode, exceededLimit, type IndexKey, invalidValue } from './encoding.ts'
+import { encode, exceededLimit, type IndexResult, invalidValue } from './encoding.ts'
 
 /**
  * The value by which an index finds an actor. Undefined if it does not, as in the first state. Throws an error that names
  * the index and the actor if nobody can tell.
  */
-export function valueIn(actor: Actor, name: string, { row, kept }: Change): IndexKey | undefined {
+export function valueIn(actor: Actor, name: string, { row, kept }: Change): IndexResult | undefined {
   if (kept === undefined) return undefined
   const state = stateOf(actor, row, kept)
   const fail = (reason: string, cause?: unknown) =>
@@ -31,9 +31,9 @@ export function valueIn(actor: Actor, name: string, { row, kept }: Change): Inde
     const allowed = Array.isArray(value) ? 'true or false' : 'true, false or undefined'
     throw fail(`it returns ${invalid} instead of a string, a finite number, a Date, a bigint, ${allowed}`)
   }
-  const exceeded = exceededLimit(value as IndexKey)
+  const exceeded = exceededLimit(value as IndexResult)
   if (exceeded !== undefined) throw fail(`it returns ${exceeded}`)
-  return value as IndexKey
+  return value as IndexResult
 }
 
 /** Undefined if the index omits the actor. Null if `valueIn` throws; queries call that again to report the reason. */

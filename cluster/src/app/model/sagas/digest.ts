@@ -8,7 +8,7 @@ export function digestOf(value: Json): string {
     typeof part === 'object' && part !== null && !Array.isArray(part)
       ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1)))
       : part
-  const text = needsTags(value)
+  const text = needsTags(value, false)
     ? `tagged ${JSON.stringify(tag(value), sorted)}`
     : JSON.stringify(value, sorted)
   return createHash('sha256').update(text).digest('base64url')

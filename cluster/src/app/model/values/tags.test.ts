@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { runInNewContext } from 'node:vm'
 import { sizeOf } from '@synod/actors'
 import { isPlainJson, type Json } from '@synod/runtime/protocol'
@@ -67,6 +68,10 @@ test('[VL2] comparisons and digests distinguish a value from its text and its ta
   for (const one of all) expect(all.filter(other => valuesEqual(copyValue(one), other))).toEqual([one])
 })
 
+test('[VL2] a signal ID that ends inside an emoji has the digest that 0.4.0 stored', () => {
+  expect(digestOf(['\ud83d'])).toBe(createHash('sha256').update('["\\ud83d"]').digest('base64url'))
+})
+
 const cycle = { at: new Date(0), self: [] as unknown[] }
 cycle.self.push(cycle)
 
@@ -88,7 +93,7 @@ test('[VL5] a date in input is exact, or rejected', () => {
   expect(['2027-01-31', '2027-01-31 01:00:00.000000+01', '2027-01-30T23:00-01:00'].map(parseDate)).toEqual(
     Array(3).fill(new Date('2027-01-31')),
   )
-  for (const text of ['2027-02-30', '2027-01-31 12:00', '01/02/2027', ''])
+  for (const text of ['2027-02-30', '2027-02-30T00:00:00.000Z', '2027-01-31 12:00', '01/02/2027', ''])
     expect(() => untag({ $date: text }, 'it')).toThrow('not a valid tag')
 })
 

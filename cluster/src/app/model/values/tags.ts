@@ -12,12 +12,12 @@ const tagKey = /^\$+(date|bigint|undefined|utf16)$/
 const isoDate =
   /^((?:[+-]\d\d)?\d{4}-\d\d-(\d\d))(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d(?::?\d\d)?))?$/
 
-/** Whether JSON cannot express a storable value. */
-export function needsTags(value: unknown): boolean {
-  if (typeof value === 'string') return !value.isWellFormed()
+/** Whether JSON cannot express a storable value. `JSON.stringify` preserves any string, unlike the store. */
+export function needsTags(value: unknown, checksStrings = true): boolean {
+  if (typeof value === 'string') return checksStrings && !value.isWellFormed()
   if (typeof value !== 'object' || value === null) return typeof value === 'bigint'
-  if (Array.isArray(value)) return value.includes(undefined) || value.some(needsTags)
-  for (const name in value) if (needsTags((value as Fields)[name])) return true
+  if (Array.isArray(value)) return value.some(part => part === undefined || needsTags(part, checksStrings))
+  for (const name in value) if (needsTags((value as Fields)[name], checksStrings)) return true
   return isDate(value)
 }
 
@@ -77,6 +77,9 @@ function parseTag(name: string, content: unknown): unknown {
 
 /** Accepts ISO 8601: a day, which is in UTC, or a time with its offset. Returns null for any other text. */
 export function parseDate(text: string): Date | null {
+  // Stored dates have this form, and a row can have thousands.
+  const stored = text.length === 24 && text[10] === 'T' && text[23] === 'Z' ? new Date(text) : undefined
+  if (stored?.getUTCDate() === Number(text.slice(8, 10))) return stored
   const [, day = '', dayOfMonth] = isoDate.exec(text) ?? []
   // `Date` turns February 30 into a day in March.
   if (new Date(day).getUTCDate() !== Number(dayOfMonth)) return null

@@ -66,7 +66,17 @@ test('[AP123] definitions that compile with 0.4.0 still do', () => {
     schema: { args: { find: z.object({ id: z.string(), email: z.string() }).partial() } },
     on: { find: (_, query: { id: string } | { email: string }) => query },
   })
-  expectTypeOf([annotated, untyped, union]).toExtend<Actor[]>()
+  const call = <Given extends Schema>(add: Given, get: <On extends Methods>(type: Actor<On>) => Ref<On>) =>
+    get(actor({ ...base, schema: { args: { add } }, on: { add: (_, by: number) => by } })).add(1)
+  const defaulted = actor({
+    ...base,
+    schema: { args: { add: z.number().default(1) } },
+    on: { add: (_, by: number) => by },
+  })
+  const wrap: typeof actor = definition => actor({ ...definition })
+  expectTypeOf(call).returns.resolves.toBeNumber()
+  expectTypeOf<Parameters<RefTo<typeof defaulted>['add']>>().toEqualTypeOf<[number]>()
+  expectTypeOf([wrap({ ...base, on: {} }), annotated, untyped, union]).toExtend<Actor[]>()
   expectTypeOf<IndexValue>().toEqualTypeOf<string | number | boolean>()
 })
 
