@@ -15,13 +15,17 @@ interface Status {
   readonly disagreements: readonly string[]
 }
 
-/** Nodes learn of changes asynchronously, so this waits. `status` comes last, because it starts a process. */
+/** Nodes learn of changes asynchronously, so this waits. */
 export async function awaitConvergence(cluster: Deployment, model: Model): Promise<void> {
   await until('the cluster matches the model', async () => {
     for (const node of allNodes(model)) await checkNode(cluster, model, node)
-    await checkStatus(cluster, model)
     return true
   })
+}
+
+/** Call it without load. On a busy machine, some transaction under load is always slow enough for a warning. */
+export async function awaitHealthyStatus(cluster: Deployment, model: Model): Promise<void> {
+  await until('status matches the model', () => checkStatus(cluster, model).then(() => true))
 }
 
 async function checkNode(cluster: Deployment, model: Model, node: string): Promise<void> {

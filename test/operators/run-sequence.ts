@@ -6,7 +6,7 @@ import { testSeed } from '../seed.ts'
 import { longTestTimeoutMs } from '../timeouts.ts'
 import { checkAccess } from './access.ts'
 import { checkBallast, fillDisks } from './ballast.ts'
-import { awaitConvergence } from './convergence.ts'
+import { awaitConvergence, awaitHealthyStatus } from './convergence.ts'
 import { Deployment, type DeploymentOptions } from './deployment.ts'
 import { allNodes, applyStep, formatSteps, initialModel, type Step } from './model.ts'
 import { procedures } from './procedures.ts'
@@ -76,6 +76,7 @@ export async function runSequence(steps: readonly Step[], options: DeploymentOpt
     await strain()
     await checkAccess(cluster, model, issuedTokens)
     await workload.during(model.keyspaces, () => awaitConvergence(cluster, model))
+    await awaitHealthyStatus(cluster, model)
     await workload.check(model.keyspaces)
     for (const node of model.readReplicas) await workload.checkReadReplica(cluster.url(node), model.keyspaces)
   }
