@@ -188,7 +188,13 @@ export function serve(
   const edge = new RequestRecorder(recordings.recorder, request => recordings.ended(request))
   const dashboard = new DashboardAddress(statusPage, () => performance.now())
   const quorums = registers && new Set(Object.keys(registers))
-  const options = { edge, capacityErrorFor: capacity.capacityErrorFor, quorums, fence }
+  const options = {
+    edge,
+    capacityErrorFor: capacity.capacityErrorFor,
+    quorums,
+    fence,
+    unconfirmedMap: actors.unconfirmedMap,
+  }
   const node = {
     ...admitting(running, admission, options),
     anchors: anchorsOf(map),

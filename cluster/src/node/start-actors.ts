@@ -71,6 +71,7 @@ export interface StartedActors {
   /** With which the cluster began. */
   readonly map: ShardMap
   readonly present: MapCache
+  unconfirmedMap(): ShardMap | undefined
   readonly discovery: Pick<Discovery, 'laterOf'>
   /** The replica sets that the node serves. */
   readonly registers: ShardMap['registers']
@@ -268,6 +269,8 @@ export async function startActors(
     records,
     map,
     present,
+    // The first members of a new cluster have missed no change.
+    unconfirmedMap: () => (isNew && running.identity?.amnesiac !== true ? undefined : present.unconfirmed),
     discovery,
     registers,
     agreement,

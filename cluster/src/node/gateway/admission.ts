@@ -281,6 +281,7 @@ interface AdmittingOptions {
   readonly edge: RequestRecorder
   readonly quorums?: ReadonlySet<string> | undefined
   readonly capacityErrorFor?: NonNullable<GatewayNode['capacityErrorFor']>
+  readonly unconfirmedMap?: NonNullable<GatewayNode['unconfirmedMap']>
   readonly memory?: ClientMemory
   /** To record how long requests take, by the type of their message. */
   readonly latencies?: Latencies
@@ -295,6 +296,7 @@ export function admitting(
     quorums,
     fence,
     capacityErrorFor = () => undefined,
+    unconfirmedMap = () => undefined,
     memory = new ClientMemory(),
     latencies,
   }: AdmittingOptions,
@@ -307,6 +309,7 @@ export function admitting(
     fence,
     ready: () => node.ready(),
     capacityErrorFor,
+    unconfirmedMap,
     ask(to, message, timeoutMs) {
       return new Promise(resolve => this.request(to, message, timeoutMs, resolve))
     },

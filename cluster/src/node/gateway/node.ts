@@ -1,13 +1,19 @@
 /** The functions of its node that the gateway needs. */
 
-import { coordinatorType, type SessionAnswer, type SessionRequest, session } from '@synod/actors'
+import {
+  coordinatorType,
+  type SessionAnswer,
+  type SessionRequest,
+  type ShardMap,
+  session,
+} from '@synod/actors'
 import type { Answer } from '@synod/runtime/host'
 import { type Address, address, type Json, type NodeId } from '@synod/runtime/protocol'
 import type { ClientMemory } from '../backpressure/memory.ts'
 import type { ClientRequest } from '../capacity/growth.ts'
 import type { DashboardAddress } from './dashboard-address.ts'
 import { fencedInFlight, fencedRejection } from './fenced.ts'
-import { missingPermission } from './permissions.ts'
+import { keyspacesOf, missingPermission } from './permissions.ts'
 import { scopeOf } from './principal.ts'
 import { HttpProblem } from './problem.ts'
 import type { OpenRequest, RequestRecorder } from './request-recorder.ts'
@@ -23,6 +29,8 @@ export interface GatewayNode {
   readonly fence?: { readonly reason: string | undefined } | undefined
   /** Why a request is rejected for lack of capacity (capacity/SPEC.md), or undefined if it is not. */
   capacityErrorFor?(request: ClientRequest): string | undefined
+  /** The node's shard map, while it may lack changes from before the node's start. */
+  unconfirmedMap?(): Pick<ShardMap, 'keyspaces'> | undefined
   /** The quorum keyspaces. A coordinator serves them, and a session serves all others. */
   readonly quorums?: ReadonlySet<string> | undefined
   /** The memory that the node has for its clients. */
@@ -95,7 +103,9 @@ export function requestOfActor<Result>(
     if (open?.principal) open.principal.missingPermission = missing
     throw new HttpProblem(missing, 403, 'forbidden')
   }
-  const rejection = rejectionOf(node, request as unknown as ClientRequest)
+  const rejection =
+    rejectionOf(node, request as unknown as ClientRequest) ??
+    (type === sessionType ? staleMapRejection(node, request as SessionRequest) : undefined)
   if (rejection !== undefined) {
     done(rejection)
     return
@@ -142,6 +152,17 @@ function rejectionOf(node: GatewayNode, request: ClientRequest): FailedReply | u
   }
   const detail = node.capacityErrorFor?.(request)
   return detail === undefined ? undefined : { status: 'insufficientStorage', detail }
+}
+
+/** The session would reject an unknown keyspace as a mistake of the client, which would not retry (KS7). */
+function staleMapRejection(node: GatewayNode, request: SessionRequest): FailedReply | undefined {
+  const map = node.unconfirmedMap?.()
+  const unknown = map && keyspacesOf(request).find(name => !Object.hasOwn(map.keyspaces, name))
+  if (unknown === undefined) return undefined
+  return {
+    status: 'unavailable',
+    detail: `node ${node.node} has just started, and does not know yet whether the keyspace ${JSON.stringify(unknown)} exists`,
+  }
 }
 
 function failedReply(

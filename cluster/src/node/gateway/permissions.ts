@@ -31,6 +31,10 @@ function covers(granted: readonly string[], keyspace: string): boolean {
   return granted.includes(keyspace) || granted.includes('*')
 }
 
+export function keyspacesOf(request: SessionRequest): readonly string[] {
+  return sessionPermissions(request).map(([, keyspace]) => keyspace)
+}
+
 function sessionPermissions(request: SessionRequest): readonly Permission[] {
   switch (request.type) {
     case 'read':

@@ -114,6 +114,13 @@ export class MapCache {
     return this.now.epoch >= this.#confirmedEpoch
   }
 
+  /** `now`, until the directory has confirmed it. A cluster without a directory has only one map. */
+  get unconfirmed(): ShardMap | undefined {
+    if (this.#map.epoch >= this.#confirmedEpoch || this.#map.groups[directoryGroup] === undefined)
+      return undefined
+    return this.isConfirmed ? undefined : this.#map
+  }
+
   get now(): ShardMap {
     const state = this.#node?.kernel?.state(actorId('session', 'main'))
     // [ME12] Nothing is stored before the node has settled: its operator may still correct a wrong address.
