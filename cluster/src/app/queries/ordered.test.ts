@@ -3,7 +3,7 @@ import { afterEach, describe, expect, test, vi } from 'vitest'
 import { keyIn, next, play, playGroups } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
 import { RemoteClient } from '../groups/remote/client.ts'
-import { type Actor, actor, type IndexElement, type IndexValue } from '../model/actors/definition.ts'
+import { type Actor, actor, type IndexValue } from '../model/actors/definition.ts'
 import { encode, type IndexKey, keyAt } from '../model/indexes/encoding.ts'
 import { ChangeFeed } from '../replica/change-feed.ts'
 import { simulate } from '../simulation/simulate.ts'
@@ -50,7 +50,7 @@ async function allPages(read: (options: ListOptions) => Promise<Listing<unknown>
   return keys
 }
 
-const elements = (value: IndexKey): readonly IndexElement[] => [value].flat()
+const elements = (value: IndexKey): readonly IndexValue[] => [value].flat()
 const order = <T>(a: T, b: T) => (a < b ? -1 : Number(a > b))
 
 function compare(one: IndexKey, other: IndexKey): number {
