@@ -42,7 +42,7 @@ export interface Transaction {
   run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<void>
   /**
    * Sends a signal to the `wait` step of a saga if this transaction commits. An early signal is stored, even before the
-   * saga starts. Check the outcome: a `late` signal has no effect. The value is JSON of up to 32 KiB; default `true`.
+   * saga starts. Check the outcome: a `late` signal has no effect. The value may have up to 32 KiB; default `true`.
    */
   signal<Of extends Steps, Name extends SignalName<Of>>(
     saga: Saga<Of>,

@@ -39,7 +39,7 @@ export class Collection<Entry = unknown> {
   }
 
   /**
-   * Appends a copy of a JSON value, and returns its index, starting at 0. Throws a `RangeError` if the entry exceeds
+   * Appends a copy of a storable value, and returns its index, starting at 0. Throws a `RangeError` if the entry exceeds
    * 1 MB, or if the method appends more than 900 entries or 2 MiB.
    */
   append(entry: Entry): number {

@@ -26,7 +26,7 @@ export interface UndoContext extends StepContext {
 
 /** The parameter of `ctx.step`. */
 export interface WorkflowStepContext extends UndoContext {
-  /** Appends a JSON value to the run's stream, which `app.stream` reads. Await it if the source can outpace the cluster. */
+  /** Appends a storable value to the run's stream, which `app.stream` reads. Await it if the source can outpace the cluster. */
   emit(value: unknown): Promise<void>
 }
 
