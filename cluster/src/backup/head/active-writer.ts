@@ -45,6 +45,8 @@ export class ActiveWriter implements HeadPorts {
   #reportedProblem: string | undefined
   #staleMessage = ''
   #isStopping = false
+  /** A shutdown is giving up its own claim. The claim's state then resembles a displacement, but is no cause for an error. */
+  #isReleasing = false
 
   constructor(prefix: BackupPrefix, ports: WriterPorts) {
     this.#prefix = prefix
@@ -78,6 +80,7 @@ export class ActiveWriter implements HeadPorts {
   /** Why the node must not serve, other than a handover. */
   get fenceReason(): string | undefined {
     const { claim, url, options } = this.#prefix
+    if (this.#isReleasing) return undefined
     if (claim.state === 'stale') {
       this.#staleMessage ||= this.#prefix.staleMessage()
       return this.#staleMessage
@@ -174,6 +177,7 @@ export class ActiveWriter implements HeadPorts {
       log('error', report, { why: why ?? reason })
     }
     this.#record({ stored: this.#storedPoint, shutdownReport: displaced ?? report })
+    this.#isReleasing = this.fenceReason === undefined
     await Promise.race([this.#prefix.release(isComplete), sleep(releaseTimeoutMs, undefined, { ref: false })])
     const failure = displaced ?? (isDisposable ? report : undefined)
     if (failure !== undefined) throw new Failure(failure)
