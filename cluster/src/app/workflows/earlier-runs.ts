@@ -40,10 +40,6 @@ export class EarlierRuns {
     this.#restart = restart
   }
 
-  get hasRestartRecord(): boolean {
-    return this.#restart !== undefined
-  }
-
   /** The basis before the first outcome. A function with other arguments can request other operations. */
   get initialBasis(): string {
     return `${this.#restart?.argsChangedAt ?? ''}`

@@ -140,11 +140,9 @@ export class OperationMatcher {
     return accepted
   }
 
-  /** Signals arrive in their earlier order at any time. A run that 0.4.0 has restarted continues by its rules. */
+  /** Signals arrive in their earlier order at any time. */
   #mayDependOnTime({ kind, followsClockRead }: MatchRequest): boolean {
-    return (
-      followsClockRead && kind !== 'wait' && this.#earlier.hasRestartRecord && !this.#confirmed.has(clockCode)
-    )
+    return followsClockRead && kind !== 'wait' && !this.#confirmed.has(clockCode)
   }
 
   #matchesByName(request: MatchRequest, earlier: EarlierOperation, isUnique: boolean): boolean {

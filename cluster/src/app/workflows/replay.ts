@@ -188,6 +188,11 @@ export class Replay {
     }
   }
 
+  /** False for the part of the history that 0.4.0 has executed, which must replay without the checks that it lacked. */
+  get #isChecked(): boolean {
+    return Math.max(this.position, this.#start) >= this.#checkedFrom
+  }
+
   #onBug(subject: string, error: unknown): void {
     const stored = storedError(error)
     const hint = stored.name === 'Error' ? '. To fail and compensate the run, throw Impossible' : ''
@@ -221,7 +226,7 @@ export class Replay {
       settle: Promise.withResolvers<unknown>(),
       requestedAt: this.position,
       requestedMs: this.#nowMs,
-      followsClockRead: this.#hasReadClock,
+      followsClockRead: this.#hasReadClock && this.#isChecked,
       // After `Promise.allSettled`, failures are data, so the same place may have another input (WF17).
       origin:
         site && occurrence === 1 && !this.promises.hasAllSettled ? { site: site.path + site.branch } : {},
@@ -456,7 +461,7 @@ export class Replay {
     this.#isActive = false
     // The function may still catch other errors when it awaits their promise (WF19).
     const bug = errors.find(error => programmingErrors.includes((error as Error | undefined)?.name as string))
-    if (bug !== undefined && Math.max(this.position, this.#start) >= this.#checkedFrom)
+    if (bug !== undefined && this.#isChecked)
       this.#onBug('a background task', bug)
     this.#decide()
     const exit = this.#exit

@@ -534,12 +534,14 @@ test('[WF17] a child that restarts with other arguments does not confuse its ite
   }))
 
 test.each([
-  ['B', 'parked', ['B']],
-  ['BC', 'parked', ['B', 'C']],
-  ['BC', 'completed', ['B', 'C', 'A']],
+  ['B', 'parked', 5, ['B']],
+  ['B', 'parked', 4, ['B']],
+  ['BC', 'parked', 5, ['B', 'C']],
+  ['BC', 'parked', 4, ['B', 'C']],
+  ['BC', 'completed', 5, ['B', 'C', 'A']],
 ] as const)(
-  '[WF17] an item that falls due before the restart does not displace %s (%s)',
-  (items, state, ledger) =>
+  '[WF17] an item that falls due before the restart does not displace %s (%s, cluster version %d)',
+  (items, state, level, ledger) =>
     withCluster(async cluster => {
       const finish = declinesOnce()
       let firstMs: number | undefined
@@ -556,10 +558,10 @@ test.each([
       await failAndRestart(cluster)
       await cluster.settles(state)
       expect(await cluster.ledger()).toEqual(ledger)
-    }),
+    }, { level: () => level }),
 )
 
-test('[WF17] one skip confirms that the time selects no items', () =>
+test.each([4, 5])('[WF17] one skip confirms that the time selects no items (cluster version %d)', level =>
   withCluster(async cluster => {
     const [mail, finish] = [vi.fn(), declinesOnce()]
     cluster.deploy(
@@ -575,7 +577,7 @@ test('[WF17] one skip confirms that the time selects no items', () =>
     await cluster.app.sagas.skip(flows, 'a')
     await cluster.settles('completed')
     expect([await cluster.ledger(), mail.mock.calls.length]).toEqual([['A', 'B'], 2])
-  }))
+  }, { level: () => level }))
 
 test('[WF17] partial results of allSettled are not taken for the complete ones', () =>
   withCluster(async cluster => {

@@ -134,7 +134,7 @@ export interface WorkflowState {
   hasReturned?: true | undefined
   /** An entry has `resultError`. 0.4.0 would pass its substitute to the function without a confirmation. */
   hasUnstoredResult?: true | undefined
-  /** Bugs in background tasks park the run from this length of the history. 0.4.0 ran past them. */
+  /** From this length of the history, a background bug or a changed `ctx.now()` parks the run. 0.4.0 ran past them. */
   checkedFrom?: number | undefined
   /** [WF17] The conflict that has parked the run, and those that an operator has confirmed. */
   conflict?: string | undefined
