@@ -461,8 +461,7 @@ export class Replay {
     this.#isActive = false
     // The function may still catch other errors when it awaits their promise (WF19).
     const bug = errors.find(error => programmingErrors.includes((error as Error | undefined)?.name as string))
-    if (bug !== undefined && this.#isChecked)
-      this.#onBug('a background task', bug)
+    if (bug !== undefined && this.#isChecked) this.#onBug('a background task', bug)
     this.#decide()
     const exit = this.#exit
     if (exit === undefined) return

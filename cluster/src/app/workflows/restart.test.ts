@@ -1,8 +1,10 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Impossible, saga, type WorkflowContext, workflow } from '../index.ts'
 import { journalVersion } from '../model/sagas/journal-format.ts'
+import { newWorkflow } from '../model/workflows/state.ts'
 import { Ledger } from '../sagas/sagas.fixture.ts'
 import { EarlierRuns } from './earlier-runs.ts'
+import { Replay, type Run } from './replay.ts'
 import {
   aborted,
   type Cluster,
@@ -542,42 +544,80 @@ test.each([
 ] as const)(
   '[WF17] an item that falls due before the restart does not displace %s (%s, cluster version %d)',
   (items, state, level, ledger) =>
-    withCluster(async cluster => {
-      const finish = declinesOnce()
-      let firstMs: number | undefined
-      cluster.deploy(
-        flow(async ctx => {
-          firstMs ??= ctx.now()
-          for (const item of ctx.now() > firstMs ? `A${items}` : items)
-            await ctx.transaction('bill', tx => tx.get(Ledger, 'a').append(item), {
-              id: state === 'completed' ? item : undefined,
-            })
-          await ctx.step('finish', finish)
-        }),
-      )
-      await failAndRestart(cluster)
-      await cluster.settles(state)
-      expect(await cluster.ledger()).toEqual(ledger)
-    }, { level: () => level }),
+    withCluster(
+      async cluster => {
+        const finish = declinesOnce()
+        let firstMs: number | undefined
+        cluster.deploy(
+          flow(async ctx => {
+            firstMs ??= ctx.now()
+            for (const item of ctx.now() > firstMs ? `A${items}` : items)
+              await ctx.transaction('bill', tx => tx.get(Ledger, 'a').append(item), {
+                id: state === 'completed' ? item : undefined,
+              })
+            await ctx.step('finish', finish)
+          }),
+        )
+        await failAndRestart(cluster)
+        await cluster.settles(state)
+        expect(await cluster.ledger()).toEqual(ledger)
+      },
+      { level: () => level },
+    ),
 )
 
 test.each([4, 5])('[WF17] one skip confirms that the time selects no items (cluster version %d)', level =>
-  withCluster(async cluster => {
-    const [mail, finish] = [vi.fn(), declinesOnce()]
-    cluster.deploy(
-      flow(async ctx => {
-        const startMs = ctx.now()
-        for (const item of 'AB') await note(ctx, item).then(() => ctx.step('mail', mail))
-        await ctx.step('finish', finish)
-        return ctx.now() - startMs
-      }),
-    )
-    await failAndRestart(cluster)
-    expect((await cluster.settles('parked')).waitingFor).toContain('ctx.now() has changed')
-    await cluster.app.sagas.skip(flows, 'a')
-    await cluster.settles('completed')
-    expect([await cluster.ledger(), mail.mock.calls.length]).toEqual([['A', 'B'], 2])
-  }, { level: () => level }))
+  withCluster(
+    async cluster => {
+      const [mail, finish] = [vi.fn(), declinesOnce()]
+      cluster.deploy(
+        flow(async ctx => {
+          const startMs = ctx.now()
+          for (const item of 'AB') await note(ctx, item).then(() => ctx.step('mail', mail))
+          await ctx.step('finish', finish)
+          return ctx.now() - startMs
+        }),
+      )
+      await failAndRestart(cluster)
+      expect((await cluster.settles('parked')).waitingFor).toContain('ctx.now() has changed')
+      await cluster.app.sagas.skip(flows, 'a')
+      await cluster.settles('completed')
+      expect([await cluster.ledger(), mail.mock.calls.length]).toEqual([['A', 'B'], 2])
+    },
+    { level: () => level },
+  ),
+)
+
+test.each([
+  [undefined, undefined],
+  [6, undefined],
+  [0, 'park'],
+])(
+  '[WF17] the clock parks no restarted run whose results 0.4.0 has reused (checked from: %s)',
+  async (checkedFrom, decision) => {
+    const Flow = flow(async ctx => {
+      const startMs = ctx.now()
+      for (const item of 'AB') await note(ctx, item)
+      await ctx.step('finish', () => startMs)
+      await note(ctx, 'C')
+    })
+    const state = { ...newWorkflow(), beganMs: 1, start: 3, length: 5, failedStep: 'finish#1', checkedFrom }
+    const run = { id: '', args: {}, steps: Flow.specs, restarts: 1, workflow: state }
+    const replay = await Replay.start(Flow, 'a', run as Run, 1)
+    const noted = (at: number) =>
+      ({ name: `note#${at + 1}`, kind: 'change', state: 'done', closedMs: 0 }) as const
+    const finish = { name: 'finish#1', kind: 'call', closedMs: 1 } as const
+    const thrown = { name: 'Impossible', message: 'declined' }
+    for (const at of range(2)) await replay.deliver({ ...noted(at), requestedAt: at })
+    await replay.deliver({ ...finish, state: 'rejected', thrown, requestedAt: 2 })
+    for (const at of range(2)) await replay.deliver({ ...noted(at), execution: 1, isReused: true })
+    expect(replay.decisions.size).toBe(0)
+
+    await replay.deliver({ ...finish, state: 'done', execution: 1 })
+    expect([replay.problem, replay.summary]).toEqual([undefined, 'requests transaction note#3'])
+    expect(replay.decisions.get('note#3')?.type).toBe(decision)
+  },
+)
 
 test('[WF17] partial results of allSettled are not taken for the complete ones', () =>
   withCluster(async cluster => {
