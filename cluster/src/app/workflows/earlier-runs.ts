@@ -1,6 +1,6 @@
 /** The history from before a restart: which outcomes still hold (WF15), and what the function had seen before each request. */
 import { digestOf } from '../model/sagas/digest.ts'
-import type { HistoryEntry, Origin, RestartRecord } from '../model/workflows/state.ts'
+import type { HistoryEntry, Origin, RestartRecord, WorkflowState } from '../model/workflows/state.ts'
 
 /** One earlier execution of the function. */
 export interface Execution {
@@ -34,15 +34,18 @@ export class EarlierRuns {
   readonly #origins: Origin[] = []
   readonly #failedStep: string | undefined
   readonly #restart: RestartRecord | undefined
+  readonly #argsChangedAt: number | undefined
 
-  constructor(failedStep: string | undefined, restart: RestartRecord | undefined) {
+  constructor({ failedStep, argsChangedAt, epoch }: WorkflowState, restart: RestartRecord | undefined) {
     this.#failedStep = failedStep
     this.#restart = restart
+    // A worker of 0.4.0 would not reset the field when `continueAs` clears the history.
+    this.#argsChangedAt = epoch === 0 ? argsChangedAt : undefined
   }
 
   /** The basis before the first outcome. A function with other arguments can request other operations. */
   get initialBasis(): string {
-    return `${this.#restart?.argsChangedAt ?? ''}`
+    return `${this.#argsChangedAt ?? ''}`
   }
 
   add(entry: HistoryEntry, index: number): void {
@@ -54,7 +57,7 @@ export class EarlierRuns {
       lastEffect: 0,
       outcomes: new Map(),
       bases: new Set(['']),
-      hadOtherArgs: index < (this.#restart?.argsChangedAt ?? 0),
+      hadOtherArgs: index < (this.#argsChangedAt ?? 0),
     }
     this.executions.set(entry.execution, execution)
     const originAt = (position: number): Origin =>

@@ -126,11 +126,11 @@ export class Replay {
   #isOrdered = true
 
   private constructor(saga: Saga, run: Run, beganMs: number) {
-    const { start, failedStep, confirmed } = run.workflow
+    const { start, confirmed } = run.workflow
     this.saga = saga
     this.identity = identityOf(run)
     this.beganMs = beganMs
-    this.earlier = new EarlierRuns(failedStep, restartRecordOf(run))
+    this.earlier = new EarlierRuns(run.workflow, restartRecordOf(run))
     this.unorderedFrom = restartRecordOf(run)?.unorderedFrom
     this.#nowMs = beganMs
     this.#start = start

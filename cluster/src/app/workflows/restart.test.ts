@@ -513,27 +513,33 @@ test('[WF14] from outlasts an execution that fails before it reaches the step', 
     expect(await cluster.run()).toBe(true)
   }))
 
-test('[WF17] a child that restarts with other arguments does not confuse its items', () =>
-  withCluster(async cluster => {
-    const [list, finish] = [vi.fn(() => 'BA').mockReturnValueOnce('A'), declinesOnce()]
-    const Child = workflow({
-      type: 'children',
-      async run(ctx, { items }: { items: string }) {
-        for (const item of items) await note(ctx, item)
-        await ctx.step('finish', finish)
+test.each([4, 5])(
+  '[WF17] a child that restarts with other arguments does not confuse its items (cluster version %d)',
+  level =>
+    withCluster(
+      async cluster => {
+        const [list, finish] = [vi.fn(() => 'BA').mockReturnValueOnce('A'), declinesOnce()]
+        const Child = workflow({
+          type: 'children',
+          async run(ctx, { items }: { items: string }) {
+            for (const item of items) await note(ctx, item)
+            await ctx.step('finish', finish)
+          },
+        })
+        cluster.deploy(
+          flow(async ctx =>
+            ctx.child('child', Child, { items: await ctx.step('list', list, { undo() {} }) }, { id: 1 }),
+          ),
+          Child,
+        )
+        await failAndRestart(cluster)
+        await cluster.sleep(2_000)
+        expect(await cluster.ledger()).toEqual(['A'])
+        expect(cluster.logs.join()).toMatch(/note#1.*other arguments/)
       },
-    })
-    cluster.deploy(
-      flow(async ctx =>
-        ctx.child('child', Child, { items: await ctx.step('list', list, { undo() {} }) }, { id: 1 }),
-      ),
-      Child,
-    )
-    await failAndRestart(cluster)
-    await cluster.sleep(2_000)
-    expect(await cluster.ledger()).toEqual(['A'])
-    expect(cluster.logs.join()).toMatch(/note#1.*other arguments/)
-  }))
+      { level: () => level },
+    ),
+)
 
 test.each([
   ['B', 'parked', 5, ['B']],

@@ -55,9 +55,9 @@ export function resetForRestart(
             restarts: restarts + 1,
             retried: retried.length > 0 ? retried : undefined,
             discarded: discarded.length > 0 ? discarded.slice(-workflowLimits.retriedRanges) : undefined,
-            argsChangedAt: hasOtherArgs ? workflow.length : workflow.restart?.argsChangedAt,
           }
         : undefined,
+      argsChangedAt: hasOtherArgs ? workflow.length : workflow.argsChangedAt,
       unhandled: undefined,
       cancellation: undefined,
       hasReturned: undefined,

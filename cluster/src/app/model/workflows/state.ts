@@ -82,8 +82,6 @@ export interface RestartRecord {
   readonly retried?: readonly IndexRange[] | undefined
   /** The indexes of the entries that the option `from` has named. */
   readonly discarded?: readonly number[] | undefined
-  /** The length of the history when its parent last restarted it with other arguments. */
-  readonly argsChangedAt?: number | undefined
   /** From this length of the history, the function sees results as they arrive. */
   readonly unorderedFrom?: number | undefined
 }
@@ -126,6 +124,8 @@ export interface WorkflowState {
   /** The operation whose error failed the run before that restart. */
   failedStep?: string | undefined
   restart?: RestartRecord | undefined
+  /** The length of the history when its parent last restarted it with other arguments. It applies only to the first epoch. */
+  argsChangedAt?: number | undefined
   /** In a failed run: the failures that the function has not recovered from. */
   unhandled?: readonly IndexRange[] | undefined
   /** With `unwindOnCancel`: the failure that the run will have when its function has ended. */
