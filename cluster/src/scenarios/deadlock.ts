@@ -1,4 +1,4 @@
-/** [FS9] Two transactions lock an order and its stock in opposite order. Message delays ensure that they deadlock. */
+/** [FS9] Two transactions lock an order and its stock in opposite order. Message delays make them deadlock. */
 import { locate, type ShardMap, shopKeyspaces, type TransactionsStatus } from '@synod/actors'
 import type { Overview } from '../overview/overview.ts'
 import { type Scenario, type ScenarioContext, Unexpected } from './scenario.ts'
@@ -6,12 +6,14 @@ import { isPaid, must, orderOf, stocked } from './shop-requests.ts'
 import { electionMs, transactionsIn, until } from './steps.ts'
 
 const slowMs = 1_500
+const maxConflicts = 3
 
 interface Conflict {
   readonly order: string
   /** The key of the stock count. */
   readonly goods: string
   readonly ended: Promise<readonly [isPaid: boolean, report: Report]>
+  hasEnded: boolean
 }
 interface Report {
   readonly results: readonly { readonly value: unknown }[]
@@ -57,9 +59,12 @@ async function startConflict(context: ScenarioContext): Promise<string> {
   ]
   const report = must<Report>(context.call(node, 'POST', '/tx', { operations }))
   const ended = Promise.all([isPaid(context, node, order), report])
-  // The last step reports the outcome.
-  ended.catch(() => undefined)
-  conflicts.set(context, { order, goods, ended })
+  const conflict: Conflict = { order, goods, ended, hasEnded: false }
+  conflicts.set(context, conflict)
+  // `end` reports the outcome.
+  void Promise.allSettled([ended]).then(() => {
+    conflict.hasEnded = true
+  })
   return until(context, electionMs, 'the transactions did not start', async overview => {
     const { checkout, report } = await bothIn(context, overview)
     return checkout && report && `the checkout holds orders/${order}, the report holds stock/${goods}`
@@ -80,13 +85,25 @@ async function bothIn(context: ScenarioContext, overview: Overview): Promise<Bot
   return { all, checkout: first(`orders/${order}`), report: first(`stock/${goods}`) }
 }
 
+/** A change of leader releases the locks that it holds in memory, so that no cycle forms. The conflict then starts again. */
 async function wait(context: ScenarioContext): Promise<string> {
+  for (let count = 1; !(await seesCycle(context)); count++) {
+    await end(context)
+    if (count === maxConflicts) throw new Unexpected(`${count} conflicts ended without a visible deadlock`)
+    await startConflict(context)
+  }
+  return 'the checkout waits for the report, and the report for the checkout'
+}
+
+/** False if both transactions have ended first. */
+function seesCycle(context: ScenarioContext): Promise<boolean> {
   return until(context, electionMs, 'no transaction waited', async overview => {
+    if (conflicts.get(context)?.hasEnded) return false
     const { all, checkout, report } = await bothIn(context, overview)
     const waitsFor = (who = '', whom = '') =>
       all.some(({ waiting }) => waiting.some(({ tx, holders }) => tx === who && holders.includes(whom)))
     const isCycle = waitsFor(checkout?.tx, report?.tx) && waitsFor(report?.tx, checkout?.tx)
-    return isCycle ? 'the checkout waits for the report, and the report for the checkout' : undefined
+    return isCycle || undefined
   })
 }
 
