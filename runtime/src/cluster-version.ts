@@ -72,6 +72,10 @@ export const featureVersions = {
   extendedJournals: 5,
   /** [VL4] Rows with dates and bigints, which 0.4.0 cannot read. */
   taggedValues: 5,
+  /** [PX65] A read can carry the promise of a follower. */
+  endorsedReads: 5,
+  /** [MS60] Other frames replace the pings of a quiet link. An earlier release would then suspect a silent peer later. */
+  sharedHeartbeats: 5,
 } as const
 
 export type Feature = keyof typeof featureVersions

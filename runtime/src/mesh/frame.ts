@@ -34,9 +34,12 @@ export interface HeartbeatFrame extends Claim {
   readonly purpose?: PingPurpose
 }
 
-/** `suspicion` is the heartbeat of a node that does not hear its peer. A `probe` follows a large write (MS50). */
+/**
+ * `suspicion` is the heartbeat of a node that does not hear its peer. A `probe` follows a large write (MS50). `resumed` is
+ * a heartbeat after skipped ones (MS60).
+ */
 export type PingPurpose = (typeof pingPurposes)[number]
-const pingPurposes = ['heartbeat', 'suspicion', 'probe'] as const
+const pingPurposes = ['heartbeat', 'suspicion', 'probe', 'resumed'] as const
 
 export interface PieceFrame extends Claim, Fragment {
   readonly kind: 'piece'

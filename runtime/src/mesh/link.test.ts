@@ -1,9 +1,12 @@
+import { EventEmitter } from 'node:events'
 import { expect, test } from 'vitest'
 import type { WebSocket } from 'ws'
 import { nodeId } from '../address.ts'
 import { closeCodes } from './close-codes.ts'
-import { encodeEnvelopes } from './frame.ts'
+import { decodeFrame, encodeEnvelopes } from './frame.ts'
+import { Link } from './link.ts'
 import { accepterAlone, connected, envelope, n1, n2, until } from './mesh.fixture.ts'
+import { defaultMeshLimits } from './options.ts'
 import { unauthorizedPeer } from './unauthorized-peer.fixture.ts'
 
 test.each<[string, (socket: WebSocket) => void, number]>([
@@ -78,4 +81,34 @@ test('[MS11] so is the queue when a turn brings many large messages at once', as
   expect(dropped).toBeGreaterThan(0)
   expect(sent + dropped).toBe(turn.length)
   expect(dropped).toBe(mesh.lost.length)
+})
+
+test.each([
+  ['small frames', 10, true, true, 'heartbeat,resumed'],
+  ['no frames', 0, true, true, Array(6).fill('heartbeat').join()],
+  ['large frames', 5_000, true, true, Array(6).fill('heartbeat').join()],
+  ['an unreachable peer', 10, false, true, Array(6).fill('suspicion').join()],
+  ['an earlier cluster version', 10, true, false, Array(6).fill('heartbeat').join()],
+])('[MS60] the pings of six intervals with %s', (_, bytes, isReachable, shares, purposes) => {
+  const written: Uint8Array[] = []
+  const socket = Object.assign(new EventEmitter(), {
+    bufferedAmount: 0,
+    send: (frame: Uint8Array) => written.push(frame),
+  })
+  const ports = {
+    claim: () => ({ incarnation: '1-a', turn: 1 }),
+    monotonicMs: () => 1,
+    sharesHeartbeats: () => shares,
+  }
+  const traffic = { sent: 0, received: 0, dropped: 0, sentBytes: 0, receivedBytes: 0 }
+  const link = new Link(n2, socket as never, ports as never, defaultMeshLimits, traffic, () => undefined, {
+    sent: -1,
+    received: -1,
+  })
+  for (let beat = 0; beat < 6; beat++) {
+    if (bytes > 0) link.send([envelope(n1, n2, 'x'.repeat(bytes))])
+    link.beat(isReachable)
+  }
+  const frames = written.map(frame => decodeFrame(frame, n1, n2))
+  expect(frames.flatMap(frame => (frame.kind === 'ping' ? [frame.purpose] : [])).join()).toBe(purposes)
 })

@@ -45,6 +45,11 @@ const mostInFrame = 512
 /** A peer that does not answer our closing must not keep the socket open. */
 const closingMs = 1_000
 
+/** A link that carries more between two heartbeats may be congested, which only pings can measure (MS50). */
+const maxQuietBytes = 4 << 10
+/** Round trips and clock offsets are still measured once a second. */
+const maxSkippedBeats = 4
+
 export class Link {
   readonly peer: NodeId
   /** Both ends know the link by this number. */
@@ -70,6 +75,8 @@ export class Link {
   readonly #next: { sent: number; received: number }
   /** The average size of recent messages, so that a turn is split near `frameBytes` without encoding it twice. */
   #bytesEach = 200
+  #lastBeat = { sentBytes: 0, receivedBytes: 0, isReachable: false }
+  #skippedBeats = 0
 
   constructor(
     peer: NodeId,
@@ -129,6 +136,21 @@ export class Link {
   /** Whether a message is in transit that pings overtake (MS18). */
   get hasPieces(): boolean {
     return this.#leaving.bytes > 0 || this.#arriving.isIncomplete
+  }
+
+  /** Sends the heartbeat, unless other frames have shown the peer that this node is alive (MS60). */
+  beat(isReachable: boolean): void {
+    const [traffic, last] = [this.#traffic, this.#lastBeat]
+    const sentBytes = traffic.sentBytes - last.sentBytes
+    const isQuiet = sentBytes + traffic.receivedBytes - last.receivedBytes <= maxQuietBytes
+    const maySkip = isReachable && last.isReachable && sentBytes > 0 && isQuiet
+    if (maySkip && this.#skippedBeats < maxSkippedBeats && this.#ports.sharesHeartbeats?.())
+      this.#skippedBeats++
+    else {
+      this.ping(!isReachable ? 'suspicion' : this.#skippedBeats > 0 ? 'resumed' : 'heartbeat')
+      this.#skippedBeats = 0
+    }
+    this.#lastBeat = { sentBytes: traffic.sentBytes, receivedBytes: traffic.receivedBytes, isReachable }
   }
 
   ping(purpose: PingPurpose = 'heartbeat'): void {

@@ -193,7 +193,7 @@ export class Peer {
     }
     const nowMs = this.#ports.monotonicMs()
     if (stalled || !this.#reachable) this.#link.delay.onStall(nowMs)
-    this.#link.ping(this.#reachable ? 'heartbeat' : 'suspicion')
+    this.#link.beat(this.#reachable)
     if (stalled) return
     const { faults, node } = this.#ports
     if (faults?.cuts(this.id, node, nowMs) !== true) this.#phi.signOfLife(this.#link.lastHeardAt)
@@ -257,9 +257,11 @@ export class Peer {
     switch (frame.kind) {
       case 'ping':
         if (frame.purpose !== 'probe') {
-          if (!link.delay.delaysHeartbeats(nowMs, this.#limits.heartbeatMs)) this.#phi.heartbeat(nowMs)
+          const isRegular =
+            frame.purpose !== 'resumed' && !link.delay.delaysHeartbeats(nowMs, this.#limits.heartbeatMs)
+          if (isRegular) this.#phi.heartbeat(nowMs)
           else this.#phi.delayedHeartbeat(nowMs)
-          link.delay.onHeartbeat(frame.purpose === 'heartbeat')
+          link.delay.onHeartbeat(frame.purpose === 'heartbeat' || frame.purpose === 'resumed')
         }
         link.pong(frame.stampMs)
         return
