@@ -23,6 +23,10 @@ export class DueHeap<T extends Due> {
     return this.#items.length
   }
 
+  get first(): T | undefined {
+    return this.#items[0]
+  }
+
   /** The due time of the earliest item, or Infinity if there is none. */
   get next(): number {
     return this.#dues.length === 0 ? Number.POSITIVE_INFINITY : (this.#dues[0] as number)

@@ -28,6 +28,11 @@ export interface IndexDefinition<Row = unknown> {
   readonly byName?: boolean
   /** Selects rows by name. Unless the index is pure, it must be the same for all fingerprints. */
   covers?(name: string): boolean
+  /**
+   * A cheap test that is true for every row with a position or tally, and never throws. Adjacent definitions with the same
+   * function share its result, so most writes skip all of them at once.
+   */
+  mayInclude?(row: Row): boolean
   /** No two rows may have the same position, so it usually ends with the name. Undefined omits the row. */
   position?(name: string, row: Row): string | undefined
   /** The integers that the row adds to counters. */
@@ -155,8 +160,17 @@ function indexFor(indexes: Indexes, definition: IndexDefinition): Index {
 }
 
 function onRowChange(name: string, before: unknown, after: unknown, store: StoreData, table: string): void {
+  let excludedBy: IndexDefinition['mayInclude']
   for (const index of (store.indexes as Indexes).all) {
-    if (index.definition.table === table) update(store, index, name, before, after)
+    const { mayInclude, table: indexed } = index.definition
+    if (indexed !== table || (mayInclude !== undefined && mayInclude === excludedBy)) continue
+    if (
+      mayInclude === undefined ||
+      (after !== undefined && mayInclude(after)) ||
+      (before !== undefined && mayInclude(before))
+    )
+      update(store, index, name, before, after)
+    else excludedBy = mayInclude
   }
 }
 

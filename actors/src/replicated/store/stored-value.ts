@@ -39,6 +39,7 @@ export function detached(value: unknown): Detached {
 export function heapSizeOf(value: unknown): number {
   if (typeof value === 'string') return stringBytes(value)
   if (typeof value === 'number') return (value | 0) === value ? 0 : 16
+  if (typeof value === 'bigint') return 24 + (value.toString(16).length >> 1)
   if (typeof value !== 'object' || value === null) return 0
   let bytes = 0
   if (Array.isArray(value)) {

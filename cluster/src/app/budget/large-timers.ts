@@ -1,39 +1,44 @@
 /** [BW1] Admits the timers of a group's large rows in order. A waiting timer holds no row. */
+
 import type { HeapAllowance } from './heap-allowance.ts'
+import { Semaphore, type Waiter } from './semaphore.ts'
 
 /** The row, its draft, and the value in the commit. */
 const copies = 3
 
+interface LargeTimer {
+  readonly row: string
+  readonly rowBytes: number
+  readonly fire: () => Promise<void>
+}
+
 export class LargeTimerQueue {
-  readonly #allowance: HeapAllowance
-  readonly #waiting = new Map<string, { readonly bytes: number; readonly fire: () => Promise<void> }>()
-  #firing = 0
+  readonly #waiting = new Map<string, Waiter<LargeTimer>>()
+  readonly #semaphore: Semaphore<LargeTimer>
 
   /** The groups of a process share `allowance`. */
   constructor(allowance: HeapAllowance) {
-    this.#allowance = allowance
+    this.#semaphore = new Semaphore({
+      weightOf: ({ rowBytes }) => copies * rowBytes,
+      fits: bytes => this.#semaphore.holders === 0 || allowance.fits(bytes),
+      onAdmitted: ({ row, fire }, bytes) => {
+        this.#waiting.delete(row)
+        allowance.add(bytes)
+        void fire().finally(() => allowance.remove(bytes, () => this.#semaphore.release(bytes)))
+      },
+    })
   }
 
   /** A row that already waits keeps its position. */
   add(row: string, rowBytes: number, fire: () => Promise<void>): void {
-    this.#waiting.set(row, { bytes: copies * rowBytes, fire })
-    this.#admit()
+    const waiter = this.#waiting.get(row)
+    if (waiter === undefined) this.#waiting.set(row, this.#semaphore.enqueue({ row, rowBytes, fire }))
+    else waiter.item = { row, rowBytes, fire }
+    this.#semaphore.admit()
   }
 
   delete(row: string): void {
+    this.#semaphore.cancel(this.#waiting.get(row))
     this.#waiting.delete(row)
-  }
-
-  readonly #admit = (): void => {
-    for (const [row, { bytes, fire }] of this.#waiting) {
-      if (this.#firing > 0 && !this.#allowance.fits(bytes)) return
-      this.#waiting.delete(row)
-      this.#allowance.add(bytes)
-      this.#firing += 1
-      void fire().finally(() => {
-        this.#firing -= 1
-        this.#allowance.remove(bytes, this.#admit)
-      })
-    }
   }
 }

@@ -36,23 +36,23 @@ export class LargeStateQueues {
   /** Runs `work` in a queue from `forSize`. */
   run<Result>(queue: CallQueue, caller: Caller, work: () => Promise<Result>): Promise<Result> {
     const result = queue.run(caller, work)
-    if (queue.hasWaiting) this.#overcommit.request()
+    if (queue.waiting > 0) this.#overcommit.request()
     return result
   }
 
   #admitMore(bytes: number): boolean {
-    const waiting = [...this.#queues].filter(([, queue]) => queue.hasWaiting)
+    const waiting = [...this.#queues].filter(([, queue]) => queue.waiting > 0)
     for (const [classBytes, queue] of waiting) {
       const limit = (maxOvercommit * this.#limitBytes) / classBytes
-      let leftBytes = bytes / waiting.length
-      while (leftBytes > 0 && queue.admitNext(limit)) leftBytes -= classBytes
+      const target = Math.min(limit, queue.holders + bytes / waiting.length / classBytes)
+      queue.admit(() => queue.holders < target)
     }
     return waiting.length > 0
   }
 
   #busyClasses(): number {
     let count = 0
-    for (const { isBusy } of this.#queues.values()) count += Number(isBusy)
+    for (const { holders } of this.#queues.values()) count += Number(holders > 0)
     return Math.max(1, count)
   }
 }

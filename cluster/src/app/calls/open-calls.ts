@@ -1,10 +1,14 @@
-/** [CQ1–CQ4] Admits API calls as the heap allows, and tracks them so that a shutdown can wait for them. */
-import { sizeOf } from '@synod/actors'
-import { isPlainJson, type Json } from '@synod/runtime/protocol'
+/**
+ * Admission control for API calls (CQ1 to CQ4). Calls start at once while their estimated memory fits into a reserved share
+ * of the heap. Later ones wait in order. While any wait, a tick measures the heap, and starts more if it has space. A call
+ * is rejected only if the waiting calls themselves fill the heap, or if it has waited for most of its timeout. Sagas have a
+ * separate lane, because they may depend on later calls. A shutdown waits here until all calls have ended.
+ */
+
 import { Unavailable } from '../../client/errors.ts'
+import { Semaphore } from '../budget/semaphore.ts'
 import type { Environment } from '../model/environment.ts'
-import { storedSizeOf } from '../model/values/tags.ts'
-import { isStorable } from '../model/values/value.ts'
+import { tryCapture, Unstorable } from '../model/values/value.ts'
 import type { FenceGuard } from './fence-guard.ts'
 
 export interface OpenCallsPorts {
@@ -23,8 +27,8 @@ export interface CallCost {
 
 /** Arguments that could not be stored count as empty. */
 export function argumentBytesOf(args: unknown): number {
-  if (isPlainJson(args)) return sizeOf(args as Json)
-  return args !== undefined && isStorable(args) ? storedSizeOf(args) : 0
+  const captured = tryCapture(args)
+  return captured instanceof Unstorable ? 0 : captured.bytes
 }
 
 /** Estimates for a running call: a method call takes about 7 kB, and its arguments are copied into drafts and messages. */
@@ -47,27 +51,32 @@ const heapBytesPerCall = 5 << 10
 /** A call that started later would probably end with an unknown outcome. */
 const maxWaitShare = 0.9
 
-interface Waiter {
+interface WaitingCall {
   readonly bytes: number
   readonly sinceMs: number
   readonly resume: (waited: number | Unavailable) => void
-  next: Waiter | undefined
 }
 
-interface Lane {
-  runningBytes: number
-  /** Includes calls that have left the list and start in a microtask, which later calls must not overtake. */
-  waitingBytes: number
-  first?: Waiter | undefined
-  last?: Waiter | undefined
+/** Its waiters are ranked by their time of arrival. */
+class Lane extends Semaphore<WaitingCall> {
+  /** Includes admitted calls that start in a microtask, which later calls must not overtake. */
+  waitingBytes = 0
+
+  constructor({ heap, environment }: OpenCallsPorts) {
+    super({
+      weightOf: ({ bytes }) => bytes,
+      fits: () => this.weight < shares.reserved * heap.limitBytes,
+      onAdmitted: ({ resume, sinceMs }) => resume(environment.nowMs() - sinceMs),
+    })
+  }
 }
 
 type Call<Result> = (waitedMs: number) => Promise<Result>
 
 export class OpenCalls {
   readonly #ports: OpenCallsPorts
-  readonly #calls: Lane = { runningBytes: 0, waitingBytes: 0 }
-  readonly #sagas: Lane = { runningBytes: 0, waitingBytes: 0 }
+  readonly #calls: Lane
+  readonly #sagas: Lane
   readonly #ended = Promise.withResolvers<void>()
   #count = 0
   /** The lowest heap usage since calls began to wait. */
@@ -79,6 +88,8 @@ export class OpenCalls {
 
   constructor(ports: OpenCallsPorts) {
     this.#ports = ports
+    this.#calls = new Lane(ports)
+    this.#sagas = new Lane(ports)
   }
 
   run<Result>(call: Call<Result>, cost?: CallCost): Promise<Result> {
@@ -87,12 +98,11 @@ export class OpenCalls {
     const weight = cost?.kind === undefined ? 1 : 2
     const limit = Math.min(maxCalls, Math.floor(this.#ports.heap.limitBytes / heapBytesPerCall / weight))
     const bytes = weight * baseBytes + argumentCopies * (cost?.argumentBytes ?? 0)
-    const mustWait = lane.waitingBytes > 0 || !this.#hasReserve(lane)
-    if (this.#count >= limit || (mustWait && this.#isHeapFull())) return this.#reject()
+    if (this.#count >= limit) return this.#reject()
+    const isAdmitted = lane.waitingBytes === 0 && lane.tryAcquire(bytes)
+    if (!isAdmitted && this.#isHeapFull()) return this.#reject()
     this.#count += 1
-    if (mustWait) return this.#enqueue(lane, bytes, call)
-    lane.runningBytes += bytes
-    return this.#execute(lane, bytes, call, 0)
+    return isAdmitted ? this.#execute(lane, bytes, call, 0) : this.#enqueue(lane, bytes, call)
   }
 
   /** Rejects later calls. Resolves when the others have ended, which each does by its deadline. */
@@ -119,10 +129,8 @@ export class OpenCalls {
     this.#scheduleTick()
     lane.waitingBytes += bytes
     return new Promise<number | Unavailable>(resume => {
-      const waiter: Waiter = { bytes, sinceMs: this.#ports.environment.nowMs(), resume, next: undefined }
-      if (lane.last === undefined) lane.first = waiter
-      else lane.last.next = waiter
-      lane.last = waiter
+      const sinceMs = this.#ports.environment.nowMs()
+      lane.enqueue({ bytes, sinceMs, resume }, sinceMs)
     }).then(waited => {
       lane.waitingBytes -= bytes
       if (typeof waited !== 'number') throw waited
@@ -136,30 +144,20 @@ export class OpenCalls {
       this.#ports.fence?.requireStillOpen()
       return result
     } finally {
-      lane.runningBytes -= bytes
+      if (lane.waiting > 0) this.#expire(lane)
+      lane.release(bytes)
       this.#onEnded()
-      if (lane.first !== undefined) this.#advance(lane, 0)
     }
   }
 
-  /** Starts the calls that fit into the reserve, or into `extraBytes` beyond the running ones. */
-  #advance(lane: Lane, extraBytes: number): void {
-    const nowMs = this.#ports.environment.nowMs()
-    const maxBytes = lane.runningBytes + extraBytes
+  #expire(lane: Lane): void {
+    const oldestMs = this.#ports.environment.nowMs() - maxWaitShare * this.#ports.deadlineMs
     let timeout: Unavailable | undefined
-    for (let waiter = lane.first; waiter !== undefined; waiter = lane.first) {
-      const waitedMs = nowMs - waiter.sinceMs
-      if (waitedMs > maxWaitShare * this.#ports.deadlineMs) {
-        timeout ??= unavailable('is overloaded: the call timed out while it waited for memory')
-        waiter.resume(timeout)
-        this.#onEnded()
-      } else if (this.#hasReserve(lane) || lane.runningBytes < maxBytes) {
-        lane.runningBytes += waiter.bytes
-        waiter.resume(waitedMs)
-      } else return
-      lane.first = waiter.next
+    for (let call = lane.takeBelow(oldestMs); call !== undefined; call = lane.takeBelow(oldestMs)) {
+      timeout ??= unavailable('is overloaded: the call timed out while it waited for memory')
+      call.resume(timeout)
+      this.#onEnded()
     }
-    lane.last = undefined
   }
 
   #scheduleTick(): void {
@@ -177,16 +175,14 @@ export class OpenCalls {
       const hasSpace =
         usedBytes < shares.startBelow * heap.limitBytes ||
         (lane === this.#sagas && usedBytes + lane.waitingBytes < shares.allSagasFitBelow * heap.limitBytes)
-      this.#advance(lane, hasSpace ? shares.addedPerTick * heap.limitBytes : 0)
-      if (lane.first !== undefined) this.#scheduleTick()
+      const maxBytes = lane.weight + (hasSpace ? shares.addedPerTick * heap.limitBytes : 0)
+      this.#expire(lane)
+      lane.admit(() => lane.weight < Math.max(maxBytes, shares.reserved * heap.limitBytes))
+      if (lane.waiting > 0) this.#scheduleTick()
     }
   }
 
-  #hasReserve({ runningBytes }: Lane): boolean {
-    return runningBytes < shares.reserved * this.#ports.heap.limitBytes
-  }
-
-  /** [CQ2] */
+  /** The measured usage includes garbage and the application's data, so only its growth counts against the waiters (CQ2). */
   #isHeapFull(): boolean {
     const { heap } = this.#ports
     const usedBytes = heap.usedBytes()

@@ -46,6 +46,7 @@ const maxCountedEntries = 5_000
 export const journalIndex: IndexDefinition = rowIndex({
   name: 'sagas',
   version: 2,
+  isForBackgroundWork: true,
   position(row, kept) {
     const journal = unfinishedIn(row, kept)
     if (journal === undefined) return undefined

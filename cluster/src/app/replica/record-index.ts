@@ -21,6 +21,7 @@ const oneKey = [['keys', 1]] as const
 export const recordIndex: IndexDefinition = rowIndex({
   name: 'records',
   version: 2,
+  isForBackgroundWork: true,
   position: (row, kept) =>
     (bytesOf(row, kept) ?? 0) > maxSmallResultBytes
       ? sortable(kept.timers?.[timerNames.expire] ?? 0) + row

@@ -63,7 +63,12 @@ function entriesOf(row: string, stored: Row): ReturnType<NonNullable<IndexDefini
   return { positions, tally: counters.map(counter => [counter, 1]) }
 }
 
-export const runIndex: IndexDefinition = rowIndex({ name: 'runs', version: 1, entries: entriesOf })
+export const runIndex: IndexDefinition = rowIndex({
+  name: 'runs',
+  version: 1,
+  isForBackgroundWork: true,
+  entries: entriesOf,
+})
 
 export interface RunFilter {
   readonly type?: string | undefined

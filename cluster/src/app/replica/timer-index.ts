@@ -42,6 +42,7 @@ export const timerIndexes: readonly IndexDefinition[] = timerKinds.map(kind =>
   rowIndex({
     name: kind,
     version: 1,
+    isForBackgroundWork: true,
     position(row, kept) {
       const dueMs = earliestOf(kind, kept)
       return dueMs === undefined ? undefined : sortable(dueMs) + row

@@ -1,6 +1,8 @@
 /** [SG8, SG9] Limits how many tasks of a kind a process runs at once. Waiting workers are admitted in order. */
+
 import { type HeapAllowance, smallRowBytes } from '../budget/heap-allowance.ts'
 import { Overcommit } from '../budget/overcommit.ts'
+import { Semaphore, type Waiter } from '../budget/semaphore.ts'
 import type { Environment } from '../model/environment.ts'
 import { type Saga, workOf } from '../model/sagas/definition.ts'
 import type { StepSpec, Task } from '../model/sagas/journal.ts'
@@ -23,12 +25,13 @@ export interface SlotHolder {
 interface Slots {
   readonly isWeightless: boolean
   size: number
-  bytes: number
+  /** Its weights are heap bytes. */
+  readonly semaphore: Semaphore<SlotHolder>
   /** The expected heap size of a result. */
   resultBytes: number
   /** With the bytes that each has reserved. */
   readonly holders: Map<SlotHolder, number>
-  readonly queue: Set<SlotHolder>
+  readonly queue: Map<SlotHolder, Waiter<SlotHolder>>
 }
 
 /** [SG31] */
@@ -91,21 +94,39 @@ export class ConcurrencyLimiter {
 
   /** Returns whether the holder has a slot. If not, it is queued until it is woken or calls `release`. Idempotent. */
   acquire(pool: Pool, holder: SlotHolder): boolean {
-    const slots = this.#pools.get(pool.name) ?? {
-      isWeightless: pool.isWeightless === true,
+    const slots = this.#pools.get(pool.name) ?? this.#addPool(pool)
+    const { holders, queue, semaphore } = slots
+    slots.size = pool.size
+    if (holders.has(holder)) return true
+    const bytes = weightOf(slots, holder)
+    // A small saga may overtake large ones that only wait for memory.
+    if ((queue.size === 0 || bytes === 0) && this.#mayStart(slots, bytes)) {
+      semaphore.cancel(queue.get(holder))
+      semaphore.acquire(bytes)
+      this.#hold(slots, holder, bytes)
+    } else if (!queue.has(holder)) queue.set(holder, semaphore.enqueue(holder))
+    return holders.has(holder)
+  }
+
+  #addPool({ name, size, isWeightless = false }: Pool): Slots {
+    const semaphore = new Semaphore<SlotHolder>({
+      weightOf: holder => weightOf(slots, holder),
+      fits: bytes => this.#mayStart(slots, bytes),
+      onAdmitted: (holder, bytes) => {
+        this.#hold(slots, holder, bytes)
+        holder.wake()
+      },
+    })
+    const slots: Slots = {
+      isWeightless,
+      size,
+      semaphore,
       holders: new Map(),
-      queue: new Set(),
-      size: 0,
-      bytes: 0,
+      queue: new Map(),
       resultBytes: 0,
     }
-    this.#pools.set(pool.name, slots)
-    slots.size = pool.size
-    if (slots.holders.has(holder)) return true
-    const mayOvertake = slots.queue.size === 0 || weightOf(slots, holder) === 0
-    if (mayOvertake && this.#grant(slots, holder)) return true
-    slots.queue.add(holder)
-    return false
+    this.#pools.set(name, slots)
+    return slots
   }
 
   /** [BW2] Later tasks of the pool reserve for a result like the recent ones. */
@@ -122,10 +143,14 @@ export class ConcurrencyLimiter {
     const needed = 2 * holder.payloadBytes
     if (needed <= reserved * growthTolerance) return true
     const bytes = needed - reserved
-    if (slots.bytes > reserved && !this.#fits(slots, bytes) && !(isUrgent && this.#allowance.canOvercommit))
+    if (
+      slots.semaphore.weight > reserved &&
+      !this.#fits(slots, bytes) &&
+      !(isUrgent && this.#allowance.canOvercommit)
+    )
       return false
     this.#allowance.add(bytes)
-    slots.bytes += bytes
+    slots.semaphore.weight += bytes
     slots.holders.set(holder, needed)
     return true
   }
@@ -134,60 +159,53 @@ export class ConcurrencyLimiter {
   release(name: string, holder: SlotHolder): void {
     const slots = this.#pools.get(name)
     if (slots === undefined) return
-    const bytes = slots.holders.get(holder) ?? 0
-    slots.queue.delete(holder)
-    slots.holders.delete(holder)
-    slots.bytes -= bytes
-    if (bytes === 0) this.#advance(slots)
+    const { holders, queue, semaphore } = slots
+    const bytes = holders.get(holder)
+    semaphore.cancel(queue.get(holder))
+    queue.delete(holder)
+    holders.delete(holder)
+    if (bytes === undefined) semaphore.admit()
+    else if (bytes === 0) semaphore.release(0)
     else
       this.#allowance.remove(bytes, () => {
-        for (const each of this.#pools.values()) this.#advance(each)
+        // The other pools go first, so that a busy one cannot keep the shared memory to itself.
+        for (const other of this.#pools.values()) if (other !== slots) other.semaphore.admit()
+        semaphore.release(bytes)
       })
     for (const listener of this.#listeners) listener()
   }
 
-  #advance(slots: Slots): void {
-    for (const next of slots.queue) {
-      if (!this.#grant(slots, next)) return
-      next.wake()
-    }
-  }
-
-  /** [BW7] */
+  /** Divides overcommitted memory among the pools that wait for memory, and not for a slot (BW7). */
   #admitMore(bytes: number): boolean {
     const waiting = [...this.#pools.values()].filter(
       ({ queue, holders, size }) => queue.size > 0 && holders.size < size,
     )
     for (const slots of waiting) {
-      const targetBytes = slots.bytes + bytes / waiting.length
-      for (const next of slots.queue) {
-        if (slots.bytes >= targetBytes || !this.#grant(slots, next, this.#allowance.canOvercommit)) break
-        next.wake()
-      }
+      const { semaphore } = slots
+      const targetBytes = semaphore.weight + bytes / waiting.length
+      semaphore.admit(
+        next => semaphore.weight < targetBytes && this.#mayStart(slots, next, this.#allowance.canOvercommit),
+      )
     }
     return waiting.length > 0
   }
 
-  #fits(slots: Slots, bytes: number): boolean {
-    return slots.bytes < this.#allowance.freeBytes && this.#allowance.fits(bytes)
+  #fits({ semaphore }: Slots, bytes: number): boolean {
+    return semaphore.weight < this.#allowance.freeBytes && this.#allowance.fits(bytes)
   }
 
-  #grant(slots: Slots, holder: SlotHolder, overcommits = false): boolean {
+  #mayStart(slots: Slots, bytes: number, overcommits = false): boolean {
     if (slots.holders.size >= slots.size) return false
-    const bytes = weightOf(slots, holder)
-    if (bytes > 0) {
-      // [BW2] A step leaves as much as it uses, and can always run one saga, so a step that hangs blocks no other.
-      const fits = slots.bytes === 0 || this.#fits(slots, bytes)
-      if (!fits && !overcommits) {
-        this.#overcommit.request()
-        return false
-      }
-      this.#allowance.add(bytes)
-    }
-    slots.bytes += bytes
-    slots.queue.delete(holder)
-    slots.holders.set(holder, bytes)
-    return true
+    // A step leaves as much memory as it uses, and can always run one saga, so a step that hangs blocks no other (BW2).
+    if (bytes === 0 || slots.semaphore.weight === 0 || this.#fits(slots, bytes) || overcommits) return true
+    this.#overcommit.request()
+    return false
+  }
+
+  #hold({ queue, holders }: Slots, holder: SlotHolder, bytes: number): void {
+    if (bytes > 0) this.#allowance.add(bytes)
+    queue.delete(holder)
+    holders.set(holder, bytes)
   }
 }
 

@@ -1,7 +1,7 @@
 /** [AP4] Copies of what applications hand over: nobody may change a value that somebody else holds. */
 import { types } from 'node:util'
-import { isPlainJson, withoutUndefined } from '@synod/runtime/protocol'
 import { Collection } from '../collections/collection.ts'
+import { type Captured, tryCapture, Unstorable } from '../values/value.ts'
 import { Counter } from './counter.ts'
 import { descriptorForCopy } from './counter-fields.ts'
 import { isField, numberOf } from './field-values.ts'
@@ -13,7 +13,13 @@ import { cloneInRealm } from './realm.ts'
  */
 export function copyOf<T>(value: T): T {
   if (typeof value !== 'object' || value === null) return value
-  return (isPlainJson(value) ? withoutUndefined(value) : copyWithin(value, new Map())) as T
+  return (captureJson(value)?.value ?? copyWithin(value, new Map())) as T
+}
+
+/** Undefined unless the value is plain JSON. Other values keep their classes, undefined fields and shared parts. */
+export function captureJson(value: unknown): Captured | undefined {
+  const copy = tryCapture(value)
+  return copy instanceof Unstorable || copy.hasTags || copy.isNormalized ? undefined : copy
 }
 
 /** A faster `copyOf` for the library's own values, which have no cycles, but often have undefined fields. */
@@ -29,9 +35,9 @@ export function copyTree<T>(value: T): T {
 /** A copy with numbers for counters and collections. Throws if a part is no data, as `structuredClone` does. */
 export function answerOf(answer: unknown, hasHandles: boolean): unknown {
   // Most methods that change something return nothing.
-  if (answer === undefined) return undefined
+  if (answer === undefined || answer === null) return answer
   const told = hasHandles ? copyWithin(answer, new Map()) : answer
-  return isPlainJson(told) ? withoutUndefined(told) : cloneInRealm(told)
+  return captureJson(told)?.value ?? cloneInRealm(told)
 }
 
 /** `copies`: of the objects that were met before. Objects may refer to each other. */

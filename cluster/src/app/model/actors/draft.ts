@@ -19,7 +19,7 @@ import type { ScheduleStep } from '../schedules/cron.ts'
 import type { SharedPass } from '../schedules/timer-pass.ts'
 import { type SagaRequest, type Scheduled, timerIn } from '../schedules/timers.ts'
 import { storedSizeOf } from '../values/tags.ts'
-import { copyValue, valuesEqual } from '../values/value.ts'
+import { type Captured, copyValue, valuesEqual } from '../values/value.ts'
 import { observeAssignments } from './assignments.ts'
 import { errorForCaller } from './caller-error.ts'
 import { answerOf, copyOf, copyTree } from './copy.ts'
@@ -30,6 +30,7 @@ import { DraftTimers, definesTimer } from './draft-timers.ts'
 import { withNumbers } from './field-values.ts'
 import { keyspace, rowKey } from './keys.ts'
 import {
+  captureState,
   firstState,
   isPresent,
   migratedState,
@@ -93,6 +94,8 @@ export class Draft {
   /** With `alwaysStore`, an assignment stores the row and all counters, whatever their values (AP81). */
   #mustStore = false
   #initial: Json | undefined
+  /** The state after the latest method or timer, which may have been rolled back. */
+  #captured: Captured<Json> | undefined
   /** The latest result of `#differ`. A commit asks for it several times. */
   #compared: readonly [Row | undefined, Row | undefined, boolean] | undefined
 
@@ -117,7 +120,8 @@ export class Draft {
     this.#migrated = this.#migrate(this.#stored.row)
     this.#row = this.#migrated
     this.timers = new DraftTimers(this, shared)
-    if (!actor.isOutbox) this.timers.fireExcept(undefined, timerSpan)
+    const hasTimers = (this.#row?.timers ?? this.#row?.dates) !== undefined
+    if (hasTimers && !actor.isOutbox) this.timers.fireExcept(undefined, timerSpan)
     this.initialOutbox = this.#row?.outbox
   }
 
@@ -269,7 +273,7 @@ export class Draft {
     this.#counters?.delete(counters)
   }
 
-  /** Everything that can throw precedes the first assignment. */
+  /** Everything that can throw precedes the first change to the row or the counters. */
   #apply(
     { state: changed, agenda: { scheduled }, counters, collections, isAssigned }: Run,
     options: RunOptions,
@@ -278,7 +282,8 @@ export class Draft {
     const { alwaysStore = false, index } = actor.definition
     collections?.requireFields(changed)
     const heads = collections && this.#collections?.apply(collections, this.#row?.collections)
-    const state = storableState(actor, rowFields(actor, changed, counters))
+    this.#captured = captureState(actor, rowFields(actor, changed, counters))
+    const state = this.#captured.value
     // A removed field would be indistinguishable from one that newer code has added (AP36).
     const missing = missingIn(actor, state as object)
     if (missing !== undefined)
@@ -365,7 +370,11 @@ export class Draft {
       this.#collections?.markerPuts(before?.collections, row?.collections, this.now().earliestMs) ?? [],
     )
     if (row === undefined) return [...others, { op: 'delete', keyspace, key, version }]
-    return [...others, { op: 'put', keyspace, key, value: encodeRow(row) as unknown as Json, version }]
+    const hasTags = this.#captured?.value === row.state ? this.#captured.hasTags : undefined
+    return [
+      ...others,
+      { op: 'put', keyspace, key, value: encodeRow(row, hasTags) as unknown as Json, version },
+    ]
   }
 
   /** The decoded row once the change is committed as this version. */

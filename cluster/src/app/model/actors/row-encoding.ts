@@ -18,10 +18,10 @@ export function stateVersionOf(row: Row): number {
   return (isTaggedRow(row) ? row.taggedForm : row.form) ?? 1
 }
 
-export function encodeRow(row: Row): Row {
+export function encodeRow(row: Row, stateHasTags: boolean = needsTags(row.state)): Row {
   const { state, outbox, collections, form = 1 } = row
   const hasTaggedEntries = collections !== undefined && Object.values(collections).some(head => head.isTagged)
-  if (!hasTaggedEntries && !needsTags(state) && !needsTags(outbox)) return row
+  if (!hasTaggedEntries && !stateHasTags && (outbox === undefined || !needsTags(outbox))) return row
   return { ...row, ...(tag({ state, outbox }) as object), form: guardVersion, taggedForm: form }
 }
 

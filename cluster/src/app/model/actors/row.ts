@@ -7,7 +7,7 @@ import type { ClusterTime } from '../environment.ts'
 import { journalVersion } from '../sagas/journal-format.ts'
 import type { Scheduled } from '../schedules/timers.ts'
 import { asJson } from '../values/tags.ts'
-import { copyValue, isDate, storableCopy } from '../values/value.ts'
+import { type Captured, capture, copyValue, isDate } from '../values/value.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
 import { keyspace } from './keys.ts'
@@ -161,9 +161,13 @@ function counterIn(actor: Actor, state: object): string | undefined {
 }
 
 /** Returns a copy. Throws a `TypeError` if the state cannot be stored. */
-export function storableState({ type }: Actor, state: object): Json {
+export function storableState(actor: Actor, state: object): Json {
+  return captureState(actor, state).value
+}
+
+export function captureState({ type }: Actor, state: object): Captured<Json> {
   if (isDate(state)) throw usageError(`the state of ${type} is a Date: use an object with a field for it`)
-  return storableCopy(state, `the state of ${type}`) as Json
+  return capture(state as Json, `the state of ${type}`)
 }
 
 /** `state`: as `storableState` returns it. */

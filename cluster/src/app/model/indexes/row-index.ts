@@ -1,7 +1,8 @@
 /** Built-in indexes over the rows of the library's keyspace. */
 import type { IndexDefinition, Tally } from '@synod/actors'
 import { keyspace } from '../actors/keys.ts'
-import type { Row } from '../actors/row.ts'
+import { isFields, type Row } from '../actors/row.ts'
+import { isJournalState } from '../sagas/journal-format.ts'
 
 /** The functions must be pure. `kept` may be any JSON value (AP37). */
 export interface RowIndex {
@@ -10,6 +11,8 @@ export interface RowIndex {
   readonly version: number | string
   /** The results depend only on the key of the row. */
   readonly byName?: boolean
+  /** Only rows with timers, saga requests or a journal have results. */
+  readonly isForBackgroundWork?: boolean
   position?(row: string, kept: Row): string | undefined
   tally?(row: string, kept: Row): Tally | undefined
   readonly entries?: IndexDefinition<Row>['entries']
@@ -22,6 +25,7 @@ export function rowIndex({
   name,
   version,
   byName = false,
+  isForBackgroundWork = false,
   position,
   tally,
   entries,
@@ -32,10 +36,16 @@ export function rowIndex({
     fingerprint: String(version),
     pure: true,
     byName,
+    ...(isForBackgroundWork && { mayInclude: hasBackgroundWork }),
     covers: item => item.startsWith(namePrefix),
     position: (item, { value }) => position?.(item.slice(namePrefix.length), value),
     tally: (item, { value }) => tally?.(item.slice(namePrefix.length), value),
     ...(entries && { entries: (item, { value }) => entries(item.slice(namePrefix.length), value) }),
   }
   return definition
+}
+
+function hasBackgroundWork({ value }: { readonly value: Row | null }): boolean {
+  if (!isFields(value?.state)) return false
+  return (value.timers ?? value.dates ?? value.outbox) !== undefined || isJournalState(value.state)
 }

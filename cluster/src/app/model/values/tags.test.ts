@@ -7,8 +7,8 @@ import { expect, test } from 'vitest'
 import { decodeRow, encodeRow } from '../actors/row-encoding.ts'
 import { encode } from '../indexes/encoding.ts'
 import { digestOf } from '../sagas/digest.ts'
-import { fromBuffer, parseDate, storedSizeOf, tag, toBuffer, untag } from './tags.ts'
-import { copyValue, storableCopy, valuesEqual } from './value.ts'
+import { fromBuffer, needsTags, parseDate, storedSizeOf, tag, toBuffer, untag } from './tags.ts'
+import { capture, copyValue, storableCopy, valuesEqual } from './value.ts'
 
 const keys = fc.constantFrom('a', 'b', '$date', '$$date', '$bigint', '$undefined', '$utf16', 'isTagged')
 const plain = fc.constantFrom<unknown>(null, true, 7, '7', '"a"', '🙂', new Date(0).toISOString())
@@ -34,6 +34,9 @@ test('[VL1, VL2] a value survives a round trip through the store, whatever its k
       expect(copyValue(decodeRow(JSON.parse(JSON.stringify(stored))))).toStrictEqual(row)
       expect(fromBuffer(toBuffer({ value }))).toStrictEqual({ value })
       expect(storedSizeOf(value)).toBe(sizeOf(tag(value)))
+      const { hasTags, bytes } = capture(value, 'it')
+      expect(hasTags).toBe(needsTags(value))
+      if (!hasTags) expect(bytes).toBe(sizeOf(value as Json))
     }),
     { numRuns: 500 },
   )

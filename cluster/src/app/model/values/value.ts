@@ -1,5 +1,5 @@
 /**
- * Validates, copies and compares the values that an application stores (SPEC.md). A value is JSON, but may also contain
+ * Validates, copies, measures and compares the values that an application stores (SPEC.md). A value is JSON, but may also contain
  * dates, bigints, `undefined` in arrays, and strings with unpaired surrogates. `tags.ts` has their stored form.
  */
 import { types } from 'node:util'
@@ -17,7 +17,7 @@ export function isDate(value: unknown): value is Date {
 }
 
 /** Returned in place of a copy. Each enclosing array or object adds its step to the path. */
-class Unstorable implements Flaw {
+export class Unstorable implements Flaw {
   readonly path: (string | number)[] = []
   readonly why: string
 
@@ -31,54 +31,98 @@ class Unstorable implements Flaw {
   }
 }
 
-/** Validates and copies in one pass. Throws a `TypeError` that starts with `subject`, and names the offending part. */
-export function storableCopy<Value>(value: Value, subject: string, levels: number = maxDepth): Value {
-  const copy = tryCopy(value, levels)
-  if (!(copy instanceof Unstorable)) return copy as Value
+/** A private copy of a value, and what the pass that made it has found. */
+export interface Captured<Value = unknown> {
+  value: Value
+  /** Without tags, this equals the store's `sizeOf`. */
+  bytes: number
+  /** Whether its stored form needs tags. */
+  hasTags: boolean
+  /** Whether the copy has dropped an undefined field, or has changed the prototype of an object. */
+  isNormalized: boolean
+}
+
+/** Validates, copies and measures in one pass. Throws a `TypeError` that starts with `subject`, and names the offending part. */
+export function capture<Value>(value: Value, subject: string, levels: number = maxDepth): Captured<Value> {
+  const captured = tryCapture(value, levels)
+  if (!(captured instanceof Unstorable)) return captured
   // Only a second pass can distinguish a cycle from deep nesting.
-  const flaw = copy.why === '' ? flawOf(value, 'data', levels) : undefined
-  throw usageError(flawText(subject, flaw ?? copy))
+  const flaw = captured.why === '' ? flawOf(value, 'data', levels) : undefined
+  throw usageError(flawText(subject, flaw ?? captured))
+}
+
+export function tryCapture<Value>(value: Value, levels: number = maxDepth): Captured<Value> | Unstorable {
+  const captured: Captured<Value> = { value, bytes: 0, hasTags: false, isNormalized: false }
+  const copy = tryCopy(value, levels, captured)
+  if (copy instanceof Unstorable) return copy
+  captured.value = copy as Value
+  return captured
+}
+
+export function storableCopy<Value>(value: Value, subject: string, levels?: number): Value {
+  return capture(value, subject, levels).value
 }
 
 export function isStorable(value: unknown): boolean {
-  return !(tryCopy(value, maxDepth) instanceof Unstorable)
+  return !(tryCapture(value) instanceof Unstorable)
 }
 
-function tryCopy(value: unknown, levels: number): unknown {
-  if (typeof value === 'number') return Number.isFinite(value) ? value : rejected(value)
+function tryCopy(value: unknown, levels: number, found: Captured): unknown {
+  if (typeof value === 'string') {
+    found.bytes += value.length + 2
+    found.hasTags ||= !value.isWellFormed()
+    return value
+  }
   if (typeof value === 'function' || typeof value === 'symbol') return rejected(value)
-  if (typeof value !== 'object' || value === null) return value
+  if (typeof value !== 'object' || value === null) {
+    found.bytes += 8
+    found.hasTags ||= typeof value === 'bigint'
+    return typeof value === 'number' && !Number.isFinite(value) ? rejected(value) : value
+  }
   if (levels === 0) return new Unstorable()
-  if (Array.isArray(value)) return tryCopyArray(value, levels - 1)
+  found.bytes += 2
+  if (Array.isArray(value)) return tryCopyArray(value, levels - 1, found)
   const prototype: object | null = Object.getPrototypeOf(value)
-  if (prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null)
-    return tryCopyFields(value as Fields, levels - 1)
+  if (prototype === Object.prototype) return tryCopyFields(value as Fields, levels - 1, found)
+  found.isNormalized = true
+  if (prototype === null || Object.getPrototypeOf(prototype) === null)
+    return tryCopyFields(value as Fields, levels - 1, found)
   if (!isDate(value)) return rejected(value)
+  found.hasTags = true
   return Number.isNaN(value.getTime())
     ? new Unstorable('is an invalid Date: use null')
     : new Date(value.getTime())
 }
 
-function tryCopyArray(array: readonly unknown[], levels: number): unknown {
+function tryCopyArray(array: readonly unknown[], levels: number, found: Captured): unknown {
   const copy: unknown[] = []
+  found.bytes += array.length
   for (let at = 0; at < array.length; at++) {
-    const part = tryCopy(array[at], levels)
+    const part = tryCopy(array[at], levels, found)
     if (part instanceof Unstorable) return part.within(at)
-    // One assignment, like `users[id] = user`, can create billions of holes.
-    if (part === undefined && !(at in array))
-      return new Unstorable('is a hole in an array: use null, or an object').within(at)
+    if (part === undefined) {
+      // One assignment, like `users[id] = user`, can create billions of holes.
+      if (!(at in array)) return new Unstorable('is a hole in an array: use null, or an object').within(at)
+      found.hasTags = true
+    }
     copy.push(part)
   }
   return copy
 }
 
-function tryCopyFields(fields: Fields, levels: number): unknown {
+function tryCopyFields(fields: Fields, levels: number, found: Captured): unknown {
   const copy: Fields = {}
   for (const name of Object.keys(fields)) {
     if (name === '__proto__' || !name.isWellFormed()) return rejected({ [name]: null })
-    const part = tryCopy(fields[name], levels)
+    const field = fields[name]
+    if (field === undefined) {
+      found.isNormalized = true
+      continue
+    }
+    const part = tryCopy(field, levels, found)
     if (part instanceof Unstorable) return part.within(name)
-    if (part !== undefined) copy[name] = part
+    found.bytes += name.length + 4
+    copy[name] = part
   }
   return copy
 }
@@ -112,7 +156,8 @@ export function valuesEqual(one: unknown, other: unknown): boolean {
   const names = Object.keys(one)
   if (names.length !== Object.keys(other).length) return false
   if (names.length === 0) return (isDate(one) && one.getTime()) === (isDate(other) && other.getTime())
-  return names.every(
-    name => Object.hasOwn(other, name) && valuesEqual((one as Fields)[name], (other as Fields)[name]),
-  )
+  for (const name of names)
+    if (!Object.hasOwn(other, name) || !valuesEqual((one as Fields)[name], (other as Fields)[name]))
+      return false
+  return true
 }
