@@ -33,15 +33,18 @@ export async function count(
 async function countPage(ports: ListPorts, query: Query, caller: Caller): Promise<CountedPage> {
   const limit = countLimits.pageRows
   const { selections } = await select(ports, { query, limit, bound: undefined, caller })
-  const [unknown] = selections.flatMap(selection => selection.unknown)
-  if (unknown !== undefined)
-    throw new DefiniteError(
-      `the count is unknown, because ${query.actor.type} ${unknown.key} cannot be read: ${unknown.reason}`,
-    )
   const items = inOrder(
     selections.flatMap(selection => selection.items),
     query.interval,
   )
+  // Only the index function can tell whether a row matches, but a `list` needs no more than its key.
+  const unreadable =
+    query.index === undefined ? [] : items.flatMap(({ result }) => ('reason' in result ? [result] : []))
+  const [unknown] = [...selections.flatMap(selection => selection.unknown), ...unreadable]
+  if (unknown !== undefined)
+    throw new DefiniteError(
+      `the count is unknown, because ${query.actor.type} ${unknown.key} cannot be read: ${unknown.reason}`,
+    )
   let bytes = 0
   // A selection that omits rows reaches one of these limits on its own.
   for (const [at, { position, size }] of items.entries()) {

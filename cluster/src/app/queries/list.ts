@@ -82,7 +82,8 @@ async function run<State extends object>(
   caller: Caller,
 ): Promise<Listing<State>> {
   const page = await readPage<State>(ports, query, options, caller)
-  if (options.counters === true) await addCounters(ports.store, query.actor, page, caller)
+  if (options.counters === true)
+    await addCounters(ports.store, query.actor, page, ageBoundOf(options), caller)
   return page
 }
 
@@ -123,7 +124,7 @@ function listing<State extends object>(
   ageMs: number | undefined,
   next?: string,
 ): Listing<State> {
-  if (ageMs !== undefined) Object.defineProperty(states, 'ageMs', { value: ageMs })
+  if (ageMs !== undefined) Object.defineProperty(states, 'ageMs', { value: ageMs, writable: true })
   if (next !== undefined) Object.defineProperty(states, 'next', { value: next })
   return Object.defineProperty(states, 'unreadable', { value: unreadable }) as never
 }

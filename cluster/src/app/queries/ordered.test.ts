@@ -204,6 +204,8 @@ describe.each([
       expect([keysOf(range), keysOf(range.unreadable).sort()]).toEqual([['a'], ['b', 'd']])
       const exact = await app.find(Item, 'value', 1, { limit: 2, reverse: true, after: 'd' })
       expect([keysOf(exact), keysOf(exact.unreadable)]).toEqual([['c', 'a'], ['b']])
+      await expect(app.count(Item, 'value', 1)).rejects.toThrow('the count is unknown')
+      expect(await app.count(Item)).toBe(5)
     }, Unindexed))
 })
 

@@ -1,4 +1,5 @@
 /** Reads the stored state of one actor, without running a method or a timer. */
+import type { AgeBound } from '../../client/read-options.ts'
 import { ageBoundOf, type ReadOptions } from '../../client/read-options.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { ActorCalls } from '../calls/actor-calls.ts'
@@ -44,21 +45,24 @@ export async function readState<On extends Methods, State extends object>(
   } as ReadResult<State>
 }
 
-/** Completes listed states in place, with linearizable reads. */
+/** Completes listed states in place, and raises the page's age to that of the counters. */
 export async function addCounters(
   store: Store,
   actor: Actor,
-  page: readonly Listed<object>[],
+  page: readonly Listed<object>[] & { ageMs?: number | undefined },
+  bound: AgeBound | undefined,
   caller: Caller,
 ): Promise<void> {
   const names = countersOf(actor)
   const actorsPerRead = Math.ceil(countersPerRead / names.length)
   for (let from = 0; from < page.length && names.length > 0; from += actorsPerRead) {
     const actors = page.slice(from, from + actorsPerRead)
-    const found = await store.read(
+    const { values: found, ageMs } = await store.readRowsWithin(
       actors.flatMap(({ key }) => rowsOf(actor, key).slice(1)),
+      bound,
       caller,
     )
+    if (page.ageMs !== undefined) page.ageMs = Math.max(page.ageMs, ageMs)
     for (const [at, { key, state }] of actors.entries()) {
       const own = found.slice(at * names.length, (at + 1) * names.length)
       Object.assign(state, counterValues(actor, key, storedCounters(actor, own)))

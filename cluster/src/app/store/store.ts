@@ -210,10 +210,20 @@ export class Store {
   ): Promise<StoredActor & { readonly ageMs: number }> {
     const keys = rowsOf(actor, key)
     if (bound === undefined) return { ...storedActorOf(actor, await this.readRows(keys, caller)), ageMs: 0 }
+    const { values, ageMs } = await this.readRowsWithin(keys, bound, caller)
+    return { ...storedActorOf(actor, values), ageMs }
+  }
+
+  /** Without a bound, the read is linearizable. */
+  async readRowsWithin(
+    keys: readonly OnKey[],
+    bound: AgeBound | undefined,
+    caller: Caller,
+  ): Promise<{ readonly values: readonly Found[]; readonly ageMs: number }> {
     const request = (deadlineMs: number): SessionRequest => ({ type: 'read', keys, ...bound, deadlineMs })
     const response = await this.#client.send(request, caller)
     if (response.type !== 'read' || response.status !== 'ok') throw readError(response)
-    return { ...storedActorOf(actor, response.values), ageMs: response.ageMs ?? 0 }
+    return { values: response.values, ageMs: response.ageMs ?? 0 }
   }
 
   /** Waits until this process's replicas satisfy the bound, and returns their age. Undefined if they cannot. */
