@@ -74,5 +74,6 @@ test('[VL5] a table has the types of the initial state, and those that options n
     { cents: 0n, paidAt: null, log: 0 },
   ])
   expect((await load('e,1,31.01.2027\n')).err).toContain('must be a date like')
+  expect((await load('f,1,2027-01-31 01:00:00.123456+01\n')).err).toContain('keeps only the milliseconds')
   expect((await load('e,1,2027-01-31\n', 'paid')).err).toContain('has no field "paid"')
 })

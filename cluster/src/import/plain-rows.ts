@@ -138,6 +138,7 @@ export class ActorRows implements PlainRows {
   readonly #names: ReadonlySet<string>
   readonly #parsers = new Map<string, TextParser>()
   readonly #reported = new Set<string>()
+  readonly #truncated = new Set<string>()
 
   constructor(actor: Actor, options: ActorRowOptions) {
     this.#actor = actor
@@ -151,13 +152,19 @@ export class ActorRows implements PlainRows {
       const type = this.#parsers.has(name) ? 'string' : value instanceof Counter ? 'number' : typeOf(value)
       if (type !== undefined) this.fieldTypes.set(name, type)
     }
-    const unknown = [...(options.dates ?? []), ...(options.bigints ?? [])].find(
-      name => !this.#names.has(name),
-    )
-    if (unknown !== undefined)
-      throw invalidInput(
-        `the initial state of ${actor.type} has no field ${excerpt(unknown)}: correct --dates or --bigints`,
+    for (const name of [...(options.dates ?? []), ...(options.bigints ?? [])]) {
+      if (this.#names.has(name)) continue
+      // An optional field has no initial value. As for any additional field, only `--module` allows it.
+      if (!options.isComplete)
+        throw invalidInput(
+          `the initial state of ${actor.type} has no field ${excerpt(name)}: correct --dates or --bigints, or add --module if the field is optional`,
+        )
+      options.reporter.warning(
+        `the initial state of ${actor.type} has no field ${excerpt(name)}: unless it is optional, correct --dates or --bigints`,
       )
+      this.#parsers.set(name, options.dates?.includes(name) ? dateParser : bigintParser)
+      this.fieldTypes.set(name, 'string')
+    }
     options.staging.counterNames.set(actor.type, new Set(firstState(actor).counters.keys()))
   }
 
@@ -228,6 +235,12 @@ export class ActorRows implements PlainRows {
       const parsed = parser.parse(value)
       if (parsed === null)
         throw new InvalidRow(`${excerpt(name)} is ${excerpt(value)}, but must be ${parser.expected}`)
+      if (!this.#truncated.has(name) && /\.\d{3}0*[1-9]/.test(String(value))) {
+        this.#truncated.add(name)
+        this.#options.reporter.warning(
+          `${excerpt(name)} has times like ${excerpt(value)}, of which a Date keeps only the milliseconds`,
+        )
+      }
       return parsed
     }
     const expected = this.fieldTypes.get(name)
