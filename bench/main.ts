@@ -176,7 +176,9 @@ await new Command('bench')
   .option('--records <n>', `import: rows of the file (default ${defaultRecords})`, actorCount)
   .option('--waiting <n>', `workflows: jobs in the backlog (default ${workflowDefaults.waiting})`, actorCount)
   .option('--steps <n>', `workflows: steps of the long run (default ${workflowDefaults.steps})`, stepCount)
-  .addOption(listOption('--workloads <list>', 'service: run only some of', Object.keys(workloads)))
+  .addOption(
+    listOption('--workloads <list>', 'service: run only some of', [...Object.keys(workloads), 'idle']),
+  )
   .addOption(listOption('--systems <list>', 'service: run Synod and only some of', systemNames))
   .option(
     '--fsync-delay-ms <n>',

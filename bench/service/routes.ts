@@ -13,6 +13,8 @@ export interface Backend {
   saga(from: string, to: string, id: string): Promise<unknown>
   /** The same steps as an async function. Default: `saga`, for systems with only one form. */
   readonly workflow?: Backend['saga'] | undefined
+  /** A saga of three external calls. Only Synod implements it. */
+  calls?(id: string): Promise<unknown>
   /** Whether the error guarantees that the request had no effect. */
   isRejection?(error: unknown): boolean
 }
@@ -44,6 +46,8 @@ function route(backend: Backend, url: string): Promise<unknown> {
       return backend.saga(first, second, id)
     case 'workflow':
       return (backend.workflow ?? backend.saga)(first, second, id)
+    case 'calls':
+      return backend.calls?.(first) ?? Promise.reject(new Error('only Synod has this workload'))
     default:
       throw new Error(`no route for ${url}`)
   }

@@ -1,6 +1,8 @@
 /** `pnpm bench service`: the same HTTP service on Synod and on its baselines, in interleaved rounds. */
+
 import { mkdirSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { removeFolder } from '../../cluster/src/launcher/temp-resources.ts'
 import { checkOut } from '../../test/releases/released.ts'
 import { withSlowdown } from '../../test/runner/slowdown.ts'
@@ -29,6 +31,9 @@ export const serviceWarmUpSeconds = 10
 /** New processes need a longer warm-up than a new workload does. */
 const firstWarmUpFactor = 3
 const maxRoundSeconds = 2
+const idleSettleMs = 30_000
+/** Linux reports CPU time in units of 10 ms, so an idle system needs a longer measurement. */
+const idleFactor = 3
 
 interface Baseline {
   /** Explains how to install it, unless it is installed. */
@@ -110,13 +115,36 @@ async function runWorkloads(sides: readonly Side[], options: BenchOptions): Prom
     await run(comparisons.length === 0 ? firstWarmUpFactor * warmUp : warmUp)
     const target = fsyncDelayMs === undefined ? workload.target : workload.slowDiskTarget
     comparisons.push(compare(workload, target, await run(seconds)))
-    await profileAndVerify(sides, name, options, load => load.round(workload, seconds))
+    await profileAndVerify(sidesOf(sides, workload), name, options, load => load.round(workload, seconds))
   }
+  if (options.workloads?.includes('idle') !== false) comparisons.push(await measureIdle(sides, options))
   return comparisons
 }
 
+/** All systems are idle during the same period. The first part of it lets their checkpoints and compilers finish. */
+async function measureIdle(sides: readonly Side[], { seconds, progress }: BenchOptions): Promise<Comparison> {
+  progress('service: idle')
+  await sleep(idleSettleMs)
+  const before = sides.map(({ load }) => load.system.cpuSeconds())
+  await sleep(idleFactor * seconds * 1_000)
+  const [ours, ...peers] = sides.map(({ load: { system } }, at) => ({
+    name: system.name,
+    value: (1_000 * (system.cpuSeconds() - (before[at] as number))) / (idleFactor * seconds),
+  }))
+  const value = { what: 'idle, CPU time per second', ours: ours?.value as number, unit: 'ms' } as const
+  return {
+    figures: [],
+    values: peers.length === 0 ? [value] : peers.map(peer => ({ ...value, peer })),
+    notes: [],
+  }
+}
+
+function sidesOf(sides: readonly Side[], { isSynodOnly }: Workload): readonly Side[] {
+  return isSynodOnly ? sides.filter(({ id }) => !(id in baselines)) : sides
+}
+
 function emptyResults(sides: readonly Side[], workload: Workload): Result[] {
-  const results = sides.map(side => ({
+  const results = sidesOf(sides, workload).map(side => ({
     ...side,
     name: side.load.system.name,
     workload,

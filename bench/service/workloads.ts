@@ -21,6 +21,8 @@ export interface Workload {
   readonly otherTargets?: Readonly<Record<string, number>>
   /** The name of a workload that Synod runs in the same rounds, as a further baseline. */
   readonly reference?: string
+  /** It runs only on Synod, and on the commit of `--against`. */
+  readonly isSynodOnly?: true
   next(): Operation
 }
 
@@ -86,6 +88,12 @@ export const workloads: Readonly<Record<string, Workload>> = {
     target: 1,
     slowDiskTarget: 1.3,
     next: () => move('saga', uniform, randomUUID()),
+  },
+  calls: {
+    title: 'saga of three calls',
+    callers: 64,
+    isSynodOnly: true,
+    next: () => ({ path: `/calls/${randomUUID()}`, changes: [] }),
   },
   workflow: {
     title: 'workflow of three steps',

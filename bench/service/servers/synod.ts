@@ -47,6 +47,10 @@ serve<SynodSettings>(async ({ library, ...settings }) => {
       credit: { change: (tx, { to }: Payment) => tx.get(Account, to).add({ amount: 1 }) },
     },
   })
+  const Calls = saga({
+    type: 'calls',
+    steps: { a: { call: charge }, b: { call: charge }, c: { call: charge } },
+  })
   // Releases before 0.4.0 have no workflows.
   const PayWorkflow = (workflow as typeof workflow | undefined)?.({
     type: 'payflows',
@@ -58,7 +62,7 @@ serve<SynodSettings>(async ({ library, ...settings }) => {
       await ctx.transaction('credit', tx => tx.get(Account, to).add({ amount: 1 }))
     },
   })
-  const model = { actors: [Account], sagas: PayWorkflow ? [Pay, PayWorkflow] : [Pay] }
+  const model = { actors: [Account], sagas: PayWorkflow ? [Pay, Calls, PayWorkflow] : [Pay, Calls] }
   const joinAs = async ({ peerPort, ...member }: Member): Promise<Synod.Application> => {
     const app = await join({ ...member, ...model, server: createServer().listen(peerPort, '127.0.0.1') })
     await app.ready
@@ -74,6 +78,7 @@ serve<SynodSettings>(async ({ library, ...settings }) => {
         await tx.get(Account, to).add({ amount: 1 })
       }),
     saga: (from, to, id) => app.run(Pay, id, { from, to }),
+    calls: id => app.run(Calls, id),
     workflow: PayWorkflow && ((from, to, id) => app.run(PayWorkflow, id, { from, to })),
     isRejection: error => error instanceof DefiniteError,
   }
