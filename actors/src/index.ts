@@ -36,6 +36,7 @@ export {
   replicaPurgeRequest,
   sessionMap,
   trackedVoters,
+  withLeadershipListener,
 } from './inspection.ts'
 export { messages, messageTypes } from './message-types.ts'
 export { acceptor } from './paxos/acceptor.ts'

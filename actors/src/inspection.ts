@@ -3,6 +3,7 @@
  * otherwise, `state` is that of a group's replica actor.
  */
 
+import type { ActorType, Placement } from '@synod/runtime/protocol'
 import { type ActorId, actorOf, type NodeId } from '@synod/runtime/protocol'
 import { machineOf } from './placement.ts'
 import {
@@ -15,6 +16,7 @@ import { auditAt, auditInSteps, landmarksOf, type SlotAudit } from './replica/au
 import { statusOf } from './replica/queries.ts'
 import { isStalled } from './replica/rebuild.ts'
 import type { ReplicaState } from './replica/state.ts'
+import { replicaType } from './replicated/group.ts'
 import { isKnown, mostAheadMs } from './replicated/group-clock.ts'
 import type { GroupAudit, GroupStatus } from './replicated/queries.ts'
 import type { ReadonlyStore } from './replicated/state-machine.ts'
@@ -86,6 +88,30 @@ export function replicaLeadership(state: unknown): Leadership | undefined {
   if (!place.isMember || leader === undefined || (leader === place.node && side === undefined))
     return undefined
   return { leader, ballot: term, succession: place.config.succession ?? 0 }
+}
+
+/** Calls `listener` during each event that may change the result of `replicaLeadership` or `sessionMap`. */
+export function withLeadershipListener(placement: Placement, listener: () => void): Placement {
+  const type = placement.type as ActorType<
+    Partial<ReplicaState & Pick<SessionState, 'map'>>,
+    unknown,
+    unknown
+  >
+  if (type.type !== replicaType && type.type !== 'session') return placement
+  const observed: typeof type = {
+    ...type,
+    start(start, rows, out) {
+      listener()
+      return type.start(start, rows, out)
+    },
+    receive(state, event, out) {
+      const { place, leader, term, side, map } = state
+      type.receive(state, event, out)
+      const isSameLeader = leader === state.leader && term === state.term && side === state.side
+      if (!isSameLeader || place !== state.place || map !== state.map) listener()
+    },
+  }
+  return { ...placement, type: observed }
 }
 
 export interface ReplicaNow extends GroupStatus {

@@ -3,9 +3,11 @@
  * from node to node, where faults can affect it. Each folder contributes its own table. The compiler keeps tables and
  * message unions in step.
  */
+
 import { registerMessages } from './registers/message-kinds.ts'
 import { coordinatorType } from './registers/quorum.ts'
 import { replicaMessages } from './replica/messages.ts'
+import type { Endorsed } from './replicated/endorsement.ts'
 import { replicaType } from './replicated/group.ts'
 import type { HasGroupEnded } from './replicated/group-lifecycle.ts'
 import type { MessageKind, Messages } from './replicated/log.ts'
@@ -33,6 +35,8 @@ const toMapReader: Record<(MapAnswer | HasGroupEnded)['type'], MessageKind> = {
 const fromHost: Record<LeaderElected['type'], MessageKind> = {
   leaderElected: { reach: 'local', about: 'election' },
 }
+
+const fromLog: Record<Endorsed['type'], MessageKind> = { endorsed: { reach: 'local', about: 'read' } }
 
 const asked = { reach: 'local', about: 'transaction', call: 'asks' } as const
 const requests: Record<SessionRequest['type'], MessageKind> = {
@@ -64,7 +68,14 @@ export const messages: Messages = {
     ...replicaMessages,
     ...fromRelayMessages,
   },
-  [session.type]: { ...requests, ...toSessionMessages, ...toMapReader, ...fromHost, ...fromRelayMessages },
+  [session.type]: {
+    ...requests,
+    ...toSessionMessages,
+    ...toMapReader,
+    ...fromHost,
+    ...fromLog,
+    ...fromRelayMessages,
+  },
   [relayType]: relayMessages,
   ...Object.fromEntries([orders, stock, payment].map(({ type }) => [type, toService])),
 }

@@ -11,7 +11,7 @@ import type { ReplicaTuning } from './replica/config.ts'
 import { type GroupConfig, replicaAddress } from './replicated/group.ts'
 import type { LogConfig } from './replicated/log.ts'
 import type { StateMachine } from './replicated/state-machine.ts'
-import { groupActors, laterActor, type Replications } from './replications.ts'
+import { endorsingLogs, groupActors, laterActor, type Replications } from './replications.ts'
 import type { ServiceConfig } from './services/state.ts'
 import { session } from './sessions/session.ts'
 import type { SessionConfig, SessionLimits } from './sessions/state.ts'
@@ -50,7 +50,11 @@ export function nodeActors(config: NodeActorsConfig): Placement[] {
   const { node, map } = config
   const hosted = Object.values(map.groups).filter(group => group.members.includes(node))
   const groups = hosted.flatMap(group => actorsOf(config, group))
-  const sessionConfig: SessionConfig = { map: config.present ?? map, limits: config.sessionLimits }
+  const sessionConfig: SessionConfig = {
+    map: config.present ?? map,
+    limits: config.sessionLimits,
+    endorsingLogs: endorsingLogs(config.replications),
+  }
   const own = { type: session, name: 'main', config: sessionConfig }
   return [...groups, ...registerActors(config), own, relayFor(config, hosted), ...shopActors(config)]
 }

@@ -26,6 +26,13 @@ export function groupActors(config: LogConfig, machine: StateMachine, known = re
   return [...own, { type: replica(machine), name, config: { ...config, beside: { log, lead } }, group: name }]
 }
 
+/** By protocol: the type of the actor that endorses reads. */
+export function endorsingLogs(known = replications): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(known).flatMap(([name, { log, endorsesReads }]) => (endorsesReads ? [[name, log]] : [])),
+  )
+}
+
 const beginsReplica: readonly string[] = [
   'replica.begins',
   'replica.track',

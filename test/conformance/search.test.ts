@@ -1,4 +1,5 @@
 /** Small searches of the protocols, complete to a depth that takes seconds, and planted bugs that they must find. */
+
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { search } from '@synod/runtime/simulation'
@@ -7,6 +8,7 @@ import { searched } from '../../cluster/src/cli/commands/sim.ts'
 import { commitModel, conflictModel } from '../simulation/search/commit-model.ts'
 import { models } from '../simulation/search/models.ts'
 import { paxosModel, slowCommitModel } from '../simulation/search/paxos-model.ts'
+import { readModel } from '../simulation/search/read-model.ts'
 import { sagaBugs } from '../simulation/search/saga-bugs.ts'
 import { type SagaModelName, sagaModel, sagaScenarios } from '../simulation/search/saga-model.ts'
 
@@ -22,6 +24,11 @@ test('[PX1, PX2, PX5, PX6, PX9] Paxos with 3 acceptors, 2 proposers and 1 crash'
 test('[PX60, SE12] Paxos with a commit that ends late, and 1 crash', { timeout }, () => {
   const { broken, missed, depth } = search(slowCommitModel(), { depth: 6, states })
   expect({ broken, missed, depth }).toEqual({ broken: undefined, missed: [], depth: 6 })
+})
+
+test('[PX14, PX65] an endorsed read with 2 proposers, a lost disk and a later log', { timeout }, () => {
+  const { broken, missed, depth } = search(readModel(), { depth: 7, states })
+  expect({ broken, missed, depth }).toEqual({ broken: undefined, missed: [], depth: 7 })
 })
 
 test('[TX2, TX4, TX5, TX7, TX9, TX14] two-phase commit over 3 groups, 1 crash, 1 copy', { timeout }, () => {
@@ -74,6 +81,9 @@ const planted = [
   ['paxos', 'promisesIgnored', 'PX6 one value is chosen in a slot', 6],
   ['slow-commit', 'acceptedBypassesGate', 'PX9 what is vouched for is chosen', undefined],
   ['slow-commit', 'promiseBypassesGate', 'PX60 a promise in flight is durable', 1],
+  ['reads', 'promiseNotCompared', 'PX65 an endorsed read is not stale', 4],
+  ['reads', 'logNotCompared', 'PX65 an endorsed read is not stale', 5],
+  ['reads', 'endorsesBeforeRecovery', 'PX65 an endorsed read is not stale', 5],
   ['commit', 'abortWithoutTombstone', 'TX7 an aborted attempt is not prepared again', 6],
   ['commit', 'abortNotRecorded', 'TX14 answers stay true', undefined],
   ['commit', 'commitHeardAsAbort', 'TX4 TX5 all or nothing', undefined],
@@ -162,7 +172,7 @@ describe('the command', () => {
   })
 
   test.each([
-    [[], 'there are paxos, slow-commit, commit, conflict'],
+    [[], 'there are paxos, slow-commit, reads, commit, conflict'],
     [['--model', 'paxos', '--depth', 'x'], 'must be an integer'],
     [['--model', 'paxos', '--planted', 'nope'], 'has no planted bug nope'],
     [['--model', 'paxos', '--rule', 'XX1'], 'PX2 a promise never goes back'],

@@ -8,7 +8,12 @@ export function drawTuning(random: Random): Partial<Tuning> {
   const handOverMs = random.pick([200, 1000, 3000])
   // As on the nodes of an application, or on those of a cluster.
   const isApplication = handOverMs === 1000
-  const times = { handOverMs, collectMs: 20, ...(!isApplication && { lagMs: 20, spareMs: 5 }) }
+  const times = {
+    handOverMs,
+    collectMs: 20,
+    slowsWhenIdle: true,
+    ...(!isApplication && { lagMs: 20, spareMs: 5 }),
+  }
   if (random.chance(0.6)) return { ...times, ...smallLimits(random) }
   // The defaults, with which the actors run outside a node.
   return isApplication ? { handOverMs } : times

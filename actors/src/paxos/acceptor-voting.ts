@@ -2,6 +2,7 @@
  * The acceptor's votes: phase 1b and phase 2b (Paxos Made Simple §2.2, PMMC Fig. 4), the answers that confirm a leader,
  * and the pre-vote.
  */
+
 import {
   type Address,
   assert,
@@ -11,6 +12,7 @@ import {
   nodeOf,
   type Outbox,
 } from '@synod/runtime/protocol'
+import type { Endorsed } from '../replicated/endorsement.ts'
 import { claimChosen, handOverHeld, holdBack, vouch } from './acceptor-log.ts'
 import {
   type AcceptorState,
@@ -131,6 +133,18 @@ export function onConfirm(
   const { ballot, round } = message
   const delays = out.delays?.recent
   send(from, { type: 'confirmed', ballot, round, vouched: state.vouched, ...(delays && { delays }) }, out)
+}
+
+/** The promise of a member that has lost its durable state may be too low until it has recovered (PX20, PX65). */
+export function onEndorse(
+  { votes, place, promise }: AcceptorState,
+  from: Address,
+  { tag }: Of<'endorse'>,
+  out: Outbox,
+): void {
+  const endorsement = { voter: place.own.acceptor, promise }
+  const response: Endorsed = votes ? { type: 'endorsed', tag, endorsement } : { type: 'endorsed', tag }
+  out.send(from, response)
 }
 
 /**

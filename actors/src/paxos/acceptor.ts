@@ -19,7 +19,15 @@ import {
 } from './acceptor-log.ts'
 import { askForRecovery, onRecover, onRecovery, startRecovery } from './acceptor-recovery.ts'
 import { type AcceptorState, endAcceptor, startAcceptor, toProposer, toReplica } from './acceptor-state.ts'
-import { onAccept, onConfirm, onHeartbeat, onPeer, onPrepare, onPreVote } from './acceptor-voting.ts'
+import {
+  onAccept,
+  onConfirm,
+  onEndorse,
+  onHeartbeat,
+  onPeer,
+  onPrepare,
+  onPreVote,
+} from './acceptor-voting.ts'
 import { compareBallots, printBallot } from './ballot.ts'
 import type { PaxosConfig } from './config.ts'
 import type { AcceptorMessage } from './messages.ts'
@@ -62,7 +70,7 @@ export const acceptor: ActorType<AcceptorState, AcceptorMessage, PaxosConfig> = 
 
   // [PX60]
   bypassesGate: ({ type }: { type: string }) =>
-    type === 'log.decided' || type === 'confirmed' || type === 'heard',
+    type === 'log.decided' || type === 'confirmed' || type === 'endorsed' || type === 'heard',
 
   readsRows(state, event) {
     if (!isEvicted(state)) return false
@@ -120,6 +128,9 @@ function receiveMessage(
       return
     case 'confirm':
       onConfirm(state, from, message, now, out)
+      return
+    case 'endorse':
+      onEndorse(state, from, message, out)
       return
     case 'prepare':
       onPrepare(state, from, message, now, out)

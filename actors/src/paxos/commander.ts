@@ -15,7 +15,7 @@ import {
   toOwnAcceptor,
   toReplica,
 } from './proposer-state.ts'
-import { startReadRound } from './reads.ts'
+import { isEndorsed, startReadRound } from './reads.ts'
 import { discardStaleVotes, isStaleVote } from './stale-votes.ts'
 import { awaitQuorum, recordQuorum, sendToQuorum } from './thrifty-quorum.ts'
 
@@ -37,10 +37,17 @@ export function onPropose(state: ProposerState, message: Of<'propose'>, out: Out
   if (message.side !== phase.side) {
     phase.side = message.side
     phase.tokens = []
+    phase.endorsedTokens = []
   }
   for (const command of message.commands) phase.waiting.push(command)
   phase.timeMs = message.timeMs
   for (const token of message.tokens) phase.tokens.push(token)
+  if (message.endorsed !== undefined) {
+    for (const [token, endorsement] of message.endorsed) {
+      if (isEndorsed(state, phase, endorsement)) phase.endorsedTokens.push(token)
+      else phase.tokens.push(token)
+    }
+  }
   phase.asked++
   if (phase.flushing) return
   phase.flushing = true

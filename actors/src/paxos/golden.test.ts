@@ -155,7 +155,7 @@ test('[PX10, RP3] a member that lags below the base takes a snapshot', async () 
   await expect(story.states()).toMatchFileSnapshot('testdata/snapshot.txt')
 })
 
-test('[PX8, PX9] budget: a slot costs four messages between members and one row on each; a read costs four and none', () => {
+test('[PX8, PX9] budget: a slot costs four messages between members and one row on each; a read costs two and none', () => {
   const story = new Story()
   story.run(250)
   story.beats = false
@@ -176,6 +176,6 @@ test('[PX8, PX9] budget: a slot costs four messages between members and one row 
   const written = story.network.writes
   story.read('n1', 'r')
   story.run(8)
-  expect(between().filter(type => type !== 'heartbeat')).toEqual(['confirm', 'confirm'])
+  expect(between().filter(type => type !== 'heartbeat')).toEqual(['confirm'])
   expect(story.network.writes).toBe(written)
 })

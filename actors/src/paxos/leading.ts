@@ -25,6 +25,7 @@ const mostResendTicks = 16
 const silenceTicks = 8
 /** How many ticks a leader waits for the member that it handed over to. */
 const holdTicks = 5
+const minIdleTicks = 10
 
 export function beginLeading(
   state: ProposerState,
@@ -46,17 +47,23 @@ export function beginLeading(
     bytesInFlight: 0,
     spares: [],
     unsent: [],
-    sinceBeat: { accept: 0, confirm: 0, chosen },
+    sinceBeat: { accept: 0, chosen },
     waiting: [],
     timeMs: 0,
     tokens: [],
+    endorsedTokens: [],
     side: 0,
     asked: 0,
     flushing: false,
     confirmRound: 0,
+    confirmedRound: 0,
+    readQuorum: state.place.others,
     reads: [],
+    endorsedReads: [],
     heard: new Map(),
     ticks: 0,
+    idleTicks: 0,
+    idleSinceMs: undefined,
     silentTicks: 0,
     handOverTicks: 0,
     slowTicks: 0,
@@ -99,7 +106,34 @@ export function onLeaderTick(state: ProposerState, phase: Leading, now: Now, out
   phase.flushing = false
   startReadRound(state, phase, out)
   fillWindow(state, phase, now, out)
+  phase.idleTicks = isIdle(state, phase) ? phase.idleTicks + 1 : 0
   beat(state, phase, out)
+  if (phase.idleTicks < minIdleTicks) return
+  phase.idleSinceMs = now.monotonicMs
+  out.setTimer('tick', 2 * state.place.tuning.heartbeatMs)
+}
+
+/** Timeouts are counted in ticks, so ticks may slow down only while none of them is running (PX67). */
+function isIdle({ place }: ProposerState, phase: Leading): boolean {
+  const { slowsWhenIdle, heartbeatMs, electionMinMs } = place.tuning
+  return (
+    slowsWhenIdle === true &&
+    electionMinMs >= 4 * heartbeatMs &&
+    phase.commanders.size + phase.handOverTicks + phase.slowTicks === 0 &&
+    phase.ticks >= phase.heldUntilTick &&
+    place.members.every(({ node }) => {
+      const heard = phase.heard.get(node)
+      return heard?.round === phase.confirmRound && heard.vouched === phase.chosen
+    })
+  )
+}
+
+/** Returns to the normal schedule of heartbeats, from which the followers learn that a new slot is chosen. */
+export function endIdleness({ place }: ProposerState, phase: Leading, now: Now, out: Outbox): void {
+  if (phase.idleSinceMs === undefined) return
+  const remainingMs = phase.idleSinceMs + place.tuning.heartbeatMs - now.monotonicMs
+  if (remainingMs > 0) out.setTimer('tick', remainingMs)
+  phase.idleSinceMs = undefined
 }
 
 function hearsMajority(phase: Leading, majority: number): boolean {
@@ -120,7 +154,8 @@ function isMajorityDelayed({ place }: ProposerState, phase: Leading, out: Outbox
 export function beat(state: ProposerState, phase: Leading, out: Outbox): void {
   const { ballot, chosen } = phase
   sendToSpares(phase, out)
-  phase.sinceBeat = { accept: 0, confirm: 0, chosen }
+  phase.idleSinceMs = undefined
+  phase.sinceBeat = { accept: 0, chosen }
   toAcceptors(state, { type: 'heartbeat', ballot, round: ++phase.confirmRound, chosen }, out)
   out.setTimer('tick', state.place.tuning.heartbeatMs)
 }

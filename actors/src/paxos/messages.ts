@@ -3,8 +3,10 @@
  * to and from the replica are in `replicated/log.ts`. The names are those of Paxos Made Moderately Complex (PMMC) where
  * it has one. Its p1a, p1b, p2a, p2b are `prepare`, `promise`, `accept`, `accepted` (Paxos Made Simple).
  */
+
 import type { Delays, NodeId } from '@synod/runtime/protocol'
 import type { Abstain } from '../replicated/abstention.ts'
+import type { Endorse } from '../replicated/endorsement.ts'
 import type { Incarnations } from '../replicated/incarnations.ts'
 import type { ToLead, ToLog } from '../replicated/log.ts'
 import type { Ballot, Pvalue } from './ballot.ts'
@@ -54,6 +56,7 @@ export type AcceptorMessage =
   /** Proposer → its own acceptor (local): do you vote? Answered by `voting` as soon as it does. */
   | { readonly type: 'doYouVote' }
   | Abstain
+  | Endorse
   /** An acceptor without memory → the others (amnesia rule). */
   | {
       readonly type: 'recover'

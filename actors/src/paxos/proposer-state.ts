@@ -112,14 +112,16 @@ export interface Leading {
   /** [PX32] The members that the last majority did not need, and what they have yet to get. */
   spares: readonly PaxosMember[]
   readonly unsent: Exclude<AcceptorMessage, { type: 'abstain' }>[]
-  /** How many of these messages were sent since the last heartbeat, and what that one said is chosen. */
-  sinceBeat: { accept: number; confirm: number; readonly chosen: number }
+  /** How many slots were opened since the last heartbeat, and what that one said is chosen. */
+  sinceBeat: { accept: number; readonly chosen: number }
   /** Commands that wait for a slot. */
   waiting: unknown[]
   /** The group's clock when the last of them was proposed. */
   timeMs: number
   /** Tokens that wait for a confirmation round. */
   tokens: number[]
+  /** Those that need only the confirmation of our own acceptor. */
+  endorsedTokens: number[]
   /** The replica's leader side that last proposed something. */
   side: number
   /** The number of proposals so far, which shows whether more arrive in this turn. */
@@ -129,9 +131,16 @@ export interface Leading {
   isCollecting: boolean
   /** The number of the last heartbeat or confirmation round. */
   confirmRound: number
+  /** The highest round that a majority has confirmed, and the other members that the next read round asks. */
+  confirmedRound: number
+  readQuorum: readonly PaxosMember[]
   readonly reads: ReadRound[]
+  readonly endorsedReads: ReadRound[]
   readonly heard: Map<NodeId, Heard>
   ticks: number
+  /** Consecutive ticks with nothing to do, and the time of the last one if the next is postponed (PX67). */
+  idleTicks: number
+  idleSinceMs: number | undefined
   /** Ticks since a majority last answered. */
   silentTicks: number
   /** Ticks for which the preferred member has been up to date. */
@@ -210,6 +219,7 @@ export function endSide({ phase }: ProposerState): void {
   if (phase.name !== 'leading') return
   phase.waiting = []
   phase.tokens = []
+  phase.endorsedTokens = []
   phase.ownSlot = Math.max(phase.ownSlot, phase.nextSlot - 1)
 }
 

@@ -18,10 +18,10 @@ import {
   onVoting,
   startElections,
 } from './election.ts'
-import { announceChosen, beat, onHandOver, onLeaderTick } from './leading.ts'
+import { announceChosen, beat, endIdleness, onHandOver, onLeaderTick } from './leading.ts'
 import type { ProposerMessage } from './messages.ts'
 import { endSide, type ProposerState, startProposer, tellWhoLeads, toOwnAcceptor } from './proposer-state.ts'
-import { onConfirmed } from './reads.ts'
+import { hedgeTimer, onConfirmed, onHedgeTimer } from './reads.ts'
 import { onCatchUpTick, onCaughtUp, onPromise, onScoutTick } from './scout.ts'
 import { onSparesTimer, sparesTimer } from './thrifty-quorum.ts'
 
@@ -84,7 +84,7 @@ export const proposer: ActorType<ProposerState, ProposerMessage, PaxosConfig> = 
         ownSlot: phase.ownSlot,
         inFlight: phase.nextSlot - 1 - phase.chosen,
         waiting: phase.waiting.length,
-        readRounds: phase.reads.length,
+        readRounds: phase.reads.length + phase.endorsedReads.length,
       }),
       ...(phase.name === 'scouting' && {
         ballot: printBallot(phase.ballot),
@@ -103,7 +103,9 @@ function receiveMessage(
   switch (message.type) {
     case 'propose':
       onPropose(state, message, out)
-      if (message.announce && state.phase.name === 'leading') announceChosen(state, state.phase, out)
+      if (state.phase.name !== 'leading') return
+      endIdleness(state, state.phase, now, out)
+      if (message.announce) announceChosen(state, state.phase, out)
       return
     case 'flush':
       onFlush(state, message, now, out)
@@ -169,6 +171,10 @@ function onTimer(
   }
   if (event.name === collectTimer) {
     if (phase.name === 'leading') onCollectTimer(state, phase, event.now, out)
+    return
+  }
+  if (event.name === hedgeTimer) {
+    if (phase.name === 'leading') onHedgeTimer(state, phase, out)
     return
   }
   if (event.name === sparesTimer) {

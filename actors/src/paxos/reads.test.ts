@@ -11,10 +11,13 @@ import {
   leading,
   learner,
   own,
+  type Proposer,
   preVoted,
   promise,
   propose,
+  scouting,
 } from './proposer.fixture.ts'
+import type { Leading } from './proposer-state.ts'
 
 test('[PX14] one round for all tokens of a turn; a majority confirms the slots that were chosen when it started', () => {
   const proposer = leading()
@@ -104,4 +107,67 @@ test('[RP19] when the next log begins, the leader tells at once what is chosen',
     after: { slot: 1, term: '0', heir: undefined },
   } as const
   expect(sent(leading().message(learner, begin), 'heartbeat')).toHaveLength(3)
+})
+
+const asked = (effects: Parameters<typeof sent>[0]) =>
+  sent(effects, 'confirm')
+    .map(({ to }) => to.slice(0, 2))
+    .join()
+
+/** These members respond to the latest round. Returns the confirmed tokens. */
+function respond(proposer: Proposer, ...nodes: string[]) {
+  const { confirmRound: round, chosen: vouched } = proposer.state.phase as Leading
+  const message = { type: 'confirmed', ballot: ballotOf(proposer), round, vouched } as const
+  return nodes
+    .flatMap(node => sent(proposer.message(at(node, 'acceptor'), message), 'log.confirmed'))
+    .flatMap(one => one.message.tokens)
+}
+
+test.each([
+  ['a follower', 3, at('n2', 'acceptor'), 0, [2]],
+  ['a follower with a higher promise', 3, at('n2', 'acceptor'), 9, []],
+  ['the leader itself', 3, own, 0, []],
+  ['a member of a later log', 3, `${at('n2', 'acceptor')}~1` as typeof own, 0, []],
+  ['one of five members', 5, at('n2', 'acceptor'), 0, []],
+])('[PX65] the endorsement of %s', (_, members, voter, round, confirmed) => {
+  const proposer = scouting(0, {}, members)
+  for (let node = 1; proposer.state.phase.name === 'scouting'; node++) promise(proposer, `n${node}`)
+  const endorsed = [[2, { voter, promise: ballot(round) }]] as const
+  proposer.message(learner, {
+    type: 'propose',
+    term: printBallot(ballotOf(proposer)),
+    side: 7,
+    commands: [],
+    tokens: [1],
+    endorsed,
+    timeMs: 5,
+  })
+  expect(sent(flush(proposer), 'log.confirmed')).toEqual([])
+  expect(respond(proposer, 'n1')).toEqual(confirmed)
+})
+
+test('[PX66] a read asks the fastest follower, and the other one only if that is late', () => {
+  const proposer = leading()
+  respond(proposer, 'n1', 'n3', 'n2')
+  propose(proposer, [], [1])
+  expect(asked(flush(proposer))).toBe('n1,n3')
+  expect(asked(proposer.timer('hedge'))).toBe('n2')
+  expect(respond(proposer, 'n1', 'n2')).toEqual([1])
+  propose(proposer, [], [2])
+  expect(asked(flush(proposer))).toBe('n1,n2')
+})
+
+test('[PX67] heartbeats slow down only while nothing happens and all members respond', () => {
+  const proposer = leading({ slowsWhenIdle: true })
+  const interval = (...nodes: string[]) => {
+    respond(proposer, ...nodes)
+    return proposer.timer('tick').timers.at(-1)?.delayMs
+  }
+  const idle = () => Array.from({ length: 10 }, () => interval('n1', 'n2', 'n3')).slice(-2)
+  expect(idle()).toEqual([100, 100])
+  for (const node of ['n1', 'n2']) accepted(proposer, node, 1)
+  expect(idle()).toEqual([100, 200])
+  expect(interval('n1', 'n2')).toBe(100)
+  expect(idle()).toEqual([100, 200])
+  expect(propose(proposer, ['put']).timers.at(-1)?.delayMs).toBe(100)
 })

@@ -101,19 +101,6 @@ describe('[PX32] a busy leader', () => {
     expect([asked(effects, 'n3'), sent(effects, 'transfer').length]).toEqual([[10], 1])
   })
 
-  test('does the same for reads, and asks a spare only about the last round', () => {
-    const proposer = busy()
-    proposer.timer('tick')
-    for (let count = 0; count < 10; count++) {
-      expect(asked(read(proposer), 'n3', 'confirm')).toHaveLength(count < 8 ? 1 : 0)
-      confirm(proposer, 'n1', 'n2')
-    }
-    read(proposer)
-    expect(asked(proposer.timer('spares'), 'n3', 'confirm')).toEqual([phaseOf(proposer).confirmRound])
-    confirm(proposer, 'n1', 'n3')
-    expect(asked(read(proposer), 'n2', 'confirm')).toEqual([])
-  })
-
   test('does not take a fast confirmation for a fast disk', () => {
     const proposer = busy()
     read(proposer)

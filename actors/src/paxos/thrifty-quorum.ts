@@ -5,13 +5,13 @@ import type { Leading, ProposerState } from './proposer-state.ts'
 
 export const sparesTimer = 'spares'
 
-/** Of each request type. Broadcasts show which members are fastest. */
+/** Broadcasts show which members are fastest. */
 const broadcastsPerHeartbeat = 8
 const maxUnsent = 32
 
-type QuorumRequest = Extract<AcceptorMessage, { type: 'accept' | 'confirm' }>
+type QuorumRequest = Extract<AcceptorMessage, { type: 'accept' }>
 
-/** The slot or read round must already be open. */
+/** The slot must already be open. */
 export function sendToQuorum(
   state: ProposerState,
   phase: Leading,
@@ -21,14 +21,12 @@ export function sendToQuorum(
   const { members, tuning } = state.place
   const { spares, unsent } = phase
   for (const member of members) if (!spares.includes(member)) out.send(member.acceptor, request)
-  const count = ++phase.sinceBeat[request.type]
+  const count = ++phase.sinceBeat.accept
   if (spares.length === 0) return
-  // The response to a round also confirms the earlier ones.
-  if (request.type === 'confirm' && unsent.at(-1)?.type === 'confirm') unsent.pop()
   unsent.push(request)
-  const isLarge = request.type === 'accept' && request.value.length >= tuning.voteFirstBytes
+  const isLarge = request.value.length >= tuning.voteFirstBytes
   if (count <= broadcastsPerHeartbeat || isLarge || unsent.length === maxUnsent) sendToSpares(phase, out)
-  else if (openRequests(phase) === 1) out.setTimer(sparesTimer, tuning.spareMs)
+  else if (phase.commanders.size === 1) out.setTimer(sparesTimer, tuning.spareMs)
 }
 
 export function sendToSpares({ spares, unsent }: Leading, out: Outbox): void {
@@ -51,13 +49,9 @@ export function recordQuorum(
 
 /** Restarts the timer after a request has completed. */
 export function awaitQuorum({ place }: ProposerState, phase: Leading, out: Outbox): void {
-  if (phase.unsent.length > 0 && openRequests(phase) > 0) out.setTimer(sparesTimer, place.tuning.spareMs)
+  if (phase.unsent.length > 0 && phase.commanders.size > 0) out.setTimer(sparesTimer, place.tuning.spareMs)
 }
 
 export function onSparesTimer(phase: Leading, out: Outbox): void {
-  if (openRequests(phase) > 0) sendToSpares(phase, out)
-}
-
-function openRequests({ commanders, reads }: Leading): number {
-  return commanders.size + reads.length
+  if (phase.commanders.size > 0) sendToSpares(phase, out)
 }

@@ -98,9 +98,12 @@ export function withSide(
 }
 
 function release(state: ReplicaState, side: Side, box: HostedLeaderOutbox, out: Outbox): void {
-  const { commands, tokens, timeMs } = box
-  if (commands.length === 0 && tokens.length === 0) return
-  toLead(state, { type: 'propose', term: side.term, side: side.id, commands, tokens, timeMs }, out)
+  const { commands, tokens, endorsed, timeMs } = box
+  const { term, id } = side
+  if (endorsed !== undefined)
+    toLead(state, { type: 'propose', term, side: id, commands, tokens, timeMs, endorsed }, out)
+  else if (commands.length + tokens.length > 0)
+    toLead(state, { type: 'propose', term, side: id, commands, tokens, timeMs }, out)
 }
 
 export function stopSide(state: ReplicaState, machine: StateMachine, out: Outbox): void {

@@ -1,4 +1,5 @@
 /** A leader side's outbox wraps its host actor's. It prefixes timer names, and batches each event's proposals and tokens. */
+
 import {
   type Address,
   type Json,
@@ -8,6 +9,7 @@ import {
   type Request,
 } from '@synod/runtime/protocol'
 import { marked } from './cut-mark.ts'
+import type { Endorsement } from './endorsement.ts'
 import { rulesFor } from './machine-host.ts'
 import { type RelayRoutes, sendRouted } from './relay-routes.ts'
 import type { LeaderOutbox } from './state-machine.ts'
@@ -22,6 +24,7 @@ export function leaderTimer(name: string): string | undefined {
 export class HostedLeaderOutbox implements LeaderOutbox<unknown> {
   readonly commands: unknown[] = []
   readonly tokens: number[] = []
+  endorsed: [token: number, Endorsement][] | undefined
   readonly timeMs: number
   readonly #out: Outbox
   readonly #timers: Set<string>
@@ -45,8 +48,12 @@ export class HostedLeaderOutbox implements LeaderOutbox<unknown> {
     this.commands.push(command)
   }
 
-  confirm(token: number): void {
-    this.tokens.push(token)
+  confirm(token: number, endorsement?: Endorsement): void {
+    if (endorsement === undefined) this.tokens.push(token)
+    else {
+      this.endorsed ??= []
+      this.endorsed.push([token, endorsement])
+    }
   }
 
   linkTimeoutMs(node: NodeId): number {

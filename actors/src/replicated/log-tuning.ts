@@ -23,6 +23,8 @@ export interface LogTuning {
   readonly lagMs: number
   /** How long a busy leader waits for a majority before it asks the spares, too. 0: it always asks all members. */
   readonly spareMs: number
+  /** Whether an idle Paxos leader skips every second heartbeat (PX67). Default: false. */
+  readonly slowsWhenIdle?: boolean
   /** For how long a leader collects commands for its next slot while earlier slots are open. The default is 0. */
   readonly collectMs?: number
   /** The limits of one message of a promise, a catch-up or a recovery. */

@@ -6,7 +6,9 @@
  * A log has two addresses: that of the actor that keeps the values, and that of the actor that leads. They may be the
  * same.
  */
+
 import type { AnyActorType, NodeId, Request, Rows } from '@synod/runtime/protocol'
+import type { Endorsement } from './endorsement.ts'
 import type { GroupConfig } from './group.ts'
 
 /** One leadership: a ballot, or a view. Replicas only compare terms for equality, and show them. */
@@ -60,6 +62,8 @@ export type ToLead =
       readonly side: number
       readonly commands: readonly unknown[]
       readonly tokens: readonly number[]
+      /** Further tokens. Only a log with `endorsesReads` gets any. */
+      readonly endorsed?: readonly (readonly [token: number, Endorsement])[]
       readonly timeMs: number
       /** A follower read waits: tell the other members now what is chosen. */
       readonly announce?: true
@@ -139,6 +143,8 @@ export interface Replication {
   /** The types of the actor that keeps the values, and of the actor that leads. */
   readonly log: string
   readonly lead: string
+  /** Whether the actor that keeps the values responds to `Endorse`. */
+  readonly endorsesReads?: true
   /** All actors of one member except its replica. Each is spawned under the group's name. */
   readonly actors: readonly AnyActorType[]
   readonly messages: Messages

@@ -6,7 +6,9 @@
  * time-outs, talking to other groups) belongs to the machine's leader side. The leader side is volatile: it starts when
  * this member becomes leader, and is gone when the member no longer leads.
  */
+
 import type { Event, Figures, Json, NodeId, Outbox } from '@synod/runtime/protocol'
+import type { Endorsement } from './endorsement.ts'
 import type { GroupConfig } from './group.ts'
 import type { IndexDefinition } from './store/indexes.ts'
 import type { Walk } from './store/walk.ts'
@@ -141,9 +143,9 @@ export interface LeaderOutbox<Command> extends Omit<Outbox, 'save' | 'erase'> {
   /**
    * Asks for a read point. `confirmed` follows once two conditions hold: a quorum has confirmed, after this call, that
    * this member still leads; and everything chosen before is applied here. Answers from the store are then
-   * linearizable.
+   * linearizable. With an `endorsement`, the read point is only known to be later than the start of the endorsed read.
    */
-  confirm(token: number): void
+  confirm(token: number, endorsement?: Endorsement): void
 }
 
 export interface LeaderSide<Command, Result, State, Message> {

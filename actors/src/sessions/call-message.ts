@@ -76,6 +76,7 @@ function readKeys(
     epoch: context.state.map.epoch,
     keys,
     fast: ask.fast,
+    ...(call.endorsement && { endorsement: call.endorsement }),
     ...(ask.claim && { claim: claimOf(context, ask.claim, ask.deadlineAt) }),
   }
 }
@@ -97,5 +98,6 @@ function scanKeys(context: SessionContext, call: SessionCall, number: number): S
     prefix,
     ...(after === undefined ? {} : { after }),
     limit,
+    ...(call.endorsement && { endorsement: call.endorsement }),
   }
 }

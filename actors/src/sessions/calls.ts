@@ -2,8 +2,10 @@
  * A call is one message to the leader of one group. It is sent again until it is answered, wherever the leader is by
  * then. Repeating is harmless: reads change nothing, and transactions carry their id (SPEC.md, EX).
  */
+
 import { exceedsEncodedSize, linkTimeoutMs, type NodeId, nodeOf } from '@synod/runtime/protocol'
 import { lastingMark, marked } from '../replicated/cut-mark.ts'
+import type { Endorsed } from '../replicated/endorsement.ts'
 import { replicaAddress } from '../replicated/group.ts'
 import type { NotLeader } from '../replicated/not-leader.ts'
 import { sendRouted } from '../replicated/relay-routes.ts'
@@ -17,6 +19,7 @@ import {
 import { directoryGroup } from '../sharding/messages.ts'
 import type { Overloaded } from '../transactions/messages.ts'
 import { messageOf } from './call-message.ts'
+import { requestEndorsement } from './endorsements.ts'
 import { sendLocally } from './follower-reads.ts'
 import { believedLeader, firstTarget, forgetLeader, learnLeader, nextMember } from './routes.ts'
 import { type CallWork, type SessionCall, type SessionContext, type Trouble, takeNumber } from './state.ts'
@@ -47,6 +50,7 @@ export function openCall(
     beganAt: context.nowMs,
     deadlineAt,
     phase: 'refused',
+    endorsement: undefined,
     target: undefined,
     sends: 0,
     send: 0,
@@ -59,9 +63,20 @@ export function openCall(
     trouble: undefined,
   }
   context.state.calls.set(call.number, call)
-  if (maxAgeMs === undefined || !sendLocally(context, call, maxAgeMs))
-    sendTo(context, call, firstTarget(context.state, group))
+  const isLocal =
+    maxAgeMs === undefined
+      ? work.kind !== 'submit' && requestEndorsement(context, call)
+      : sendLocally(context, call, maxAgeMs)
+  if (!isLocal) sendTo(context, call, firstTarget(context.state, group))
   return call
+}
+
+/** The tag proves that the log has read its promise after this call began. */
+export function onEndorsed(context: SessionContext, call: SessionCall, { endorsement }: Endorsed): void {
+  context.state.silentLogs.delete(call.group)
+  if (call.phase !== 'endorsing') return
+  call.endorsement = endorsement
+  sendTo(context, call, firstTarget(context.state, call.group))
 }
 
 export function closeCall({ state }: SessionContext, { number, work }: SessionCall): void {
@@ -272,7 +287,7 @@ function isSlow({ state, nowMs }: SessionContext, call: SessionCall): boolean {
  */
 function retryTarget(context: SessionContext, call: SessionCall): NodeId | undefined {
   const { state } = context
-  if (call.phase === 'local') return firstTarget(state, call.group)
+  if (call.phase === 'local' || call.phase === 'endorsing') return firstTarget(state, call.group)
   const leader = call.phase === 'sent' ? believedLeader(state, call.group) : state.leaders.get(call.group)
   if (leader === undefined) return nextMember(state, call.group, call.target)
   if (state.down.has(leader)) {

@@ -2,6 +2,7 @@
  * The session actor of a node, `<node>/session/main`, through which clients and services reach the groups. It knows the
  * shard map and the leaders, retries until the deadline, and answers every caller exactly once (SPEC.md).
  */
+
 import {
   type ActorType,
   ChurnMap,
@@ -11,6 +12,7 @@ import {
   unreachable,
 } from '@synod/runtime/protocol'
 import { cutLastsMs, markIn } from '../replicated/cut-mark.ts'
+import type { Endorsed } from '../replicated/endorsement.ts'
 import type { HasGroupEnded } from '../replicated/group-lifecycle.ts'
 import { unwrapRelayed } from '../replicated/relay-routes.ts'
 import { firstRequestNumber } from '../request-numbers.ts'
@@ -19,7 +21,16 @@ import type { ToSession } from '../transactions/messages.ts'
 import { txKey } from '../transactions/rows.ts'
 import { onBulk, onBulkDeadline } from './bulk.ts'
 import { type Caller, respond } from './caller.ts'
-import { keepTicking, onLeaderElected, onNotLeader, onOverloaded, onPeer, retryCalls } from './calls.ts'
+import {
+  keepTicking,
+  onEndorsed,
+  onLeaderElected,
+  onNotLeader,
+  onOverloaded,
+  onPeer,
+  retryCalls,
+} from './calls.ts'
+import { stopAwaitingEndorsements } from './endorsements.ts'
 import { check, describe } from './invariants.ts'
 import { onLookedUp, onLookup, onLookupDeadline } from './lookup.ts'
 import type { LeaderElected, SessionRequest } from './messages.ts'
@@ -38,7 +49,7 @@ import {
 import { giveUp, onSubmitted, onTransact, onTransactDeadline } from './transact.ts'
 import { openSession } from './transaction-ids.ts'
 
-export type SessionMessage = SessionRequest | ToSession | MapAnswer | HasGroupEnded | LeaderElected
+export type SessionMessage = SessionRequest | ToSession | MapAnswer | HasGroupEnded | LeaderElected | Endorsed
 
 export const session: ActorType<SessionState, SessionMessage, SessionConfig> = {
   type: 'session',
@@ -50,6 +61,8 @@ export const session: ActorType<SessionState, SessionMessage, SessionConfig> = {
     leaders: new Map(),
     heardAt: new Map(),
     confirmedLeaders: new Map(),
+    endorsingLogs: start.config.endorsingLogs ?? {},
+    silentLogs: new Map(),
     detours: { self: start.self, over: new Map(), isLinked: new Map() },
     cut: undefined,
     down: new Set(),
@@ -157,6 +170,8 @@ function onAnswer(context: SessionContext, from: NodeId, message: Exclude<Sessio
       return onHasGroupEnded(context, message)
     case 'leaderElected':
       return onLeaderElected(context, message.group, message.leader)
+    case 'endorsed':
+      return onCall(context, message, call => onEndorsed(context, call, message))
     case 'keysRead':
       return onCall(context, message, call => onKeysRead(context, call, from, message))
     case 'keysScanned':
@@ -194,6 +209,7 @@ function onCall(
 function onTick(context: SessionContext): void {
   const { state, nowMs } = context
   state.ticking = false
+  stopAwaitingEndorsements(context)
   passBySilent(state, nowMs)
   noteQuorumLoss(context)
   for (const ask of state.asks.values()) if (ask.deadlineAt <= nowMs) onDeadline(context, ask)

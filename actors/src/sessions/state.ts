@@ -3,8 +3,10 @@
  * session gets a new id. An `Ask` is a request to the session; a `Call` is a message that the session sends to a group
  * for it.
  */
+
 import type { Json, NodeId, Outbox } from '@synod/runtime/protocol'
 import type { CutMark } from '../replicated/cut-mark.ts'
+import type { Endorsement } from '../replicated/endorsement.ts'
 import type { RelayRoutes } from '../replicated/relay-routes.ts'
 import type { ResponseTimes } from '../retransmission-timer.ts'
 import type { ShardMap } from '../sharding/shard-map.ts'
@@ -28,6 +30,8 @@ export interface SessionConfig {
   /** The map to start from. It may be outdated; the groups will say so. */
   readonly map: ShardMap
   readonly limits?: Partial<SessionLimits> | undefined
+  /** By replication protocol: the type of the actor that endorses reads. */
+  readonly endorsingLogs?: Readonly<Record<string, string>>
 }
 
 export interface SessionState {
@@ -41,6 +45,9 @@ export interface SessionState {
   readonly heardAt: Map<string, number>
   /** The leader of each group by the last election or final response. Unlike `leaders`, it ignores hints. */
   readonly confirmedLeaders: Map<string, NodeId>
+  readonly endorsingLogs: Readonly<Record<string, string>>
+  /** The groups whose log on this node has not responded to `endorse`, and when it was last tried. */
+  readonly silentLogs: Map<string, number>
   readonly detours: RelayRoutes
   /** The last cut of which it has heard (../replica/SPEC.md, RP9). */
   cut: CutMark | undefined
@@ -176,8 +183,10 @@ export interface SessionCall {
    *   becomes known.
    * - `stale`: planned with a different map than the group's. The call is planned again when the new map arrives.
    * - `local`: a follower read waits at this node's replica. The call is sent to the leader at `retryAt`.
+   * - `endorsing`: a linearizable read waits for this node's log, at most until the next tick.
    */
-  phase: 'local' | 'sent' | 'refused' | 'stale'
+  phase: 'endorsing' | 'local' | 'sent' | 'refused' | 'stale'
+  endorsement: Endorsement | undefined
   target: NodeId | undefined
   /** How often the call has been sent. */
   sends: number

@@ -5,8 +5,10 @@
  * This is two-phase commit after Gray. The group of the first key coordinates, and its log holds the decision. SPEC.md
  * has the termination rules.
  */
+
 import type { Json, NodeId } from '@synod/runtime/protocol'
 import type { Age } from '../concurrency/waiting.ts'
+import type { Endorsement } from '../replicated/endorsement.ts'
 import type { NotLeader } from '../replicated/not-leader.ts'
 import type { Assign } from '../sharding/messages.ts'
 import type { NumberedResult, PrepareShare, RefusedOperation } from './commands.ts'
@@ -80,6 +82,7 @@ export interface ReadKeys {
   /** Read from the leader's own state, without a quorum round and without waiting for prepared writes. */
   readonly fast: boolean
   readonly claim?: Claim
+  readonly endorsement?: Endorsement
 }
 /** [TX29] The caller will change the keys that it reads, and others who claim them wait. */
 export interface Claim {
@@ -108,6 +111,7 @@ export interface ScanKeys {
   readonly prefix: string
   readonly after?: string
   readonly limit: number
+  readonly endorsement?: Endorsement
 }
 export interface KeysScanned {
   readonly type: 'keysScanned'

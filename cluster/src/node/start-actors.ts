@@ -187,11 +187,12 @@ export async function startActors(
     return listener && machinesWithListener(map, listener)(group)
   }
   // An application reads its own replica, so that must not lag.
-  const tuning = { collectMs, ...(changes === undefined && lagging) }
+  const tuning = { collectMs, slowsWhenIdle: true, ...(changes === undefined && lagging) }
   const hosted = { node, map, present: present.now, registers, machine, tuning }
   const actors: Placement[] = nodeActors(hosted)
   const leaders = new LocalLeaders(node)
   let hasFailed = false
+  const activate = laterActors(hosted)
   const running = await startNode({
     cluster: config.cluster,
     node,
@@ -216,9 +217,12 @@ export async function startActors(
     },
     onExchange: request => discovery.respond(request),
     server,
-    actors: [...actors, ...beside, gossip, recording.placement],
-    activate: laterActors(hosted),
-    observer: watch({ node, events, metrics, log, hopeless, onTurn: () => leaders.onTurn() }),
+    actors: [...actors.map(leaders.observe), ...beside, gossip, recording.placement],
+    activate: (id, first) => {
+      const placement = activate(id, first)
+      return placement && leaders.observe(placement)
+    },
+    observer: watch({ node, events, metrics, log, hopeless, onFailure: leaders.onChange }),
     recorder: recording.recordings.recorder,
     faults: config.faults ? firstFaults(process.env, monotonicMs()) : undefined,
     onCrash: ({ id }) => parent.tell({ type: 'crashes', fault: id }),

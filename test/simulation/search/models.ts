@@ -1,8 +1,10 @@
 /** The models that can be searched. */
+
 import type { SearchModel } from '@synod/runtime/simulation'
 import { commitBugs } from './commit-groups.ts'
 import { commitModel, conflictModel } from './commit-model.ts'
 import { paxosModel, slowCommitModel } from './paxos-model.ts'
+import { readBugs, readModel } from './read-model.ts'
 import { sagaBugs } from './saga-bugs.ts'
 import { type SagaModelName, sagaModel, sagaScenarios } from './saga-model.ts'
 
@@ -36,6 +38,7 @@ const paxosBugs = [
 export const models: readonly ModelEntry[] = [
   entry('paxos', 6, paxosBugs, paxosModel),
   entry('slow-commit', 6, ['acceptedBypassesGate', 'promiseBypassesGate'], slowCommitModel),
+  entry('reads', 7, readBugs, readModel),
   entry('commit', 8, commitBugs, commitModel),
   entry('conflict', 8, commitBugs, conflictModel),
   // These are finite, and end before this depth.

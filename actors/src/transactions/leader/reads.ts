@@ -42,7 +42,7 @@ export function onRead(turn: Turn, asker: Address | Request, message: ReadKeys |
   const token = state.nextToken++
   state.reads.set(token, { message, asker, arrivedAt: state.nowMs, waitsFor: undefined })
   if (isFast) onConfirmed(turn, token)
-  else turn.out.confirm(token)
+  else turn.out.confirm(token, message.endorsement)
   armTick(turn)
 }
 

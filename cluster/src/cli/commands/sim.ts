@@ -16,6 +16,7 @@ const models = fileURLToPath(new URL('../../../../test/simulation/search.ts', im
 export const searched: readonly string[] = [
   'paxos',
   'slow-commit',
+  'reads',
   'commit',
   'conflict',
   'saga',

@@ -3,8 +3,15 @@
  * only from responses, and until then takes the preferred member for it.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { type Leadership, type RoutesAnswer, replicaLeadership, replicaType, sessionMap } from '@synod/actors'
-import { type ActorId, actorId, type NodeId } from '@synod/runtime/protocol'
+import {
+  type Leadership,
+  type RoutesAnswer,
+  replicaLeadership,
+  replicaType,
+  sessionMap,
+  withLeadershipListener,
+} from '@synod/actors'
+import { type ActorId, actorId, type NodeId, type Placement } from '@synod/runtime/protocol'
 
 /** What a node sends to subscribed clients. Each report replaces the previous one. */
 export interface LeaderReport {
@@ -17,7 +24,7 @@ export interface LeaderReport {
 /** `elected`: the groups of the report that have another leader or ballot than before. */
 type Listener = (report: LeaderReport, elected: readonly (readonly [string, Leadership])[]) => void
 
-/** A busy node reads its replicas once in this time, instead of after each turn. */
+/** The elections of several groups share one report. */
 const refreshDelayMs = 25
 
 export class LocalLeaders {
@@ -50,10 +57,13 @@ export class LocalLeaders {
     return () => void this.#listeners.delete(listener)
   }
 
-  /** Called after each turn of the kernel, because any turn may have changed a leader. */
-  onTurn(): void {
+  /** Called when a leader may have changed. */
+  readonly onChange = (): void => {
     if (this.#read !== undefined) this.#timer ??= setTimeout(() => this.#refresh(), refreshDelayMs).unref()
   }
+
+  /** Makes an actor call `onChange`. */
+  readonly observe = (placement: Placement): Placement => withLeadershipListener(placement, this.onChange)
 
   /** [EX14] Corrects the session's beliefs by the replicas on this node. This node is removed where it no longer leads. */
   corrected(routes: RoutesAnswer): RoutesAnswer {

@@ -128,7 +128,7 @@ test('[GW41] a subscribed client with a scoped token gets the leaders when it co
     )
   await untilReported()
   groups = { ...groups, b: ledBy('n3', '2.n3.vr') }
-  leaders.onTurn()
+  leaders.onChange()
   await untilReported()
   expect(listener.mock.calls.map(([, elected]) => elected)).toEqual([[['b', groups.b]]])
 })

@@ -13,7 +13,7 @@ export interface WatchOptions {
   readonly log: Log
   /** Called with the reason if the node cannot become ready although all peers are reachable. */
   readonly hopeless?: ((why: string) => void) | undefined
-  readonly onTurn?: () => void
+  readonly onFailure?: () => void
 }
 
 const consequences: Readonly<Record<Escalation, string>> = {
@@ -25,7 +25,7 @@ const consequences: Readonly<Record<Escalation, string>> = {
 /** Thousands of events are kept, and a message may quote an actor's input. */
 const briefly = ({ message }: Error) => message.slice(0, 1_000)
 
-export function watch({ node, events, metrics, log, hopeless, onTurn }: WatchOptions): NodeObserver {
+export function watch({ node, events, metrics, log, hopeless, onFailure }: WatchOptions): NodeObserver {
   return {
     note(actor, name, attributes, now) {
       // This note accompanies timed-out requests, for their traces. It would flood the event log.
@@ -46,6 +46,7 @@ export function watch({ node, events, metrics, log, hopeless, onTurn }: WatchOpt
     deadLetter: (_envelope, reason) => metrics.kernel.deadLetter(reason),
     failed(actor, error, restarts) {
       metrics.kernel.failed()
+      onFailure?.()
       events.add(Date.now(), actor, 'failed', { error: briefly(error), restarts })
       log('error', 'an actor failed; it restarts from its durable state', { actor, restarts, err: error })
     },
@@ -56,7 +57,6 @@ export function watch({ node, events, metrics, log, hopeless, onTurn }: WatchOpt
     },
     turnEnded(turn) {
       metrics.kernel.turnEnded(turn)
-      onTurn?.()
     },
     roundTrip: (peer, tookMs) => metrics.roundTrips.record(peer, tookMs),
     waits(wait) {

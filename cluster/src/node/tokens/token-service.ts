@@ -18,6 +18,8 @@ import { TokenSync, tickMs } from './token-sync.ts'
 
 type Timeline = { readonly id: string } | undefined
 
+const settledTicks = 10
+
 interface DataFolder {
   readonly folder: string
   readonly isNew: boolean
@@ -103,10 +105,15 @@ export class TokenService {
     this.#sync = sync
     this.#timeline = node.timeline
     const warnings = new ExpiryWarnings(this.#log)
-    this.#timer = setInterval(() => {
-      warnings.check(this.#verifier.table, Date.now())
-      if (running.ready()) void sync.tick()
-    }, tickMs).unref()
+    // The ticks of a settled node have almost nothing to do, so they share one wakeup.
+    const schedule = (ticks: number): void => {
+      this.#timer = setTimeout(() => {
+        warnings.check(this.#verifier.table, Date.now())
+        for (let count = 0; count < ticks && running.ready(); count++) void sync.tick()
+        schedule(sync.isSettled ? settledTicks : 1)
+      }, ticks * tickMs).unref()
+    }
+    schedule(1)
   }
 
   metrics(): readonly Metric[] {
@@ -114,7 +121,7 @@ export class TokenService {
   }
 
   stop(): void {
-    clearInterval(this.#timer)
+    clearTimeout(this.#timer)
   }
 
   notReady(): string | undefined {

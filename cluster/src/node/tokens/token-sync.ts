@@ -46,6 +46,12 @@ export class TokenSync {
     return !isConfirmed && table.tokens.length > 0 && this.#ticks < startupTicks
   }
 
+  /** Whether this node has the current table, and all peers have acknowledged it. */
+  get isSettled(): boolean {
+    const { isConfirmed, table } = this.#ports.verifier
+    return isConfirmed && this.#behind(table.version).length === 0
+  }
+
   async tick(): Promise<void> {
     const { verifier, peers } = this.#ports
     const tick = this.#ticks++
