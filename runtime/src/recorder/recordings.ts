@@ -62,7 +62,7 @@ export class Recordings {
   readonly #work: NodeJS.Timeout
   #clocksAt = 0
   /** Of the archiver, as far as the retention knows. */
-  #spentMs = 0
+  #scannedRecords = 0
 
   constructor({ node, folder, subjects, links, tellOthers, recordValues = true }: RecordingOptions) {
     if (!recordValues) writeFileSync(join(folder, 'values.rec'), '', { mode: 0o600 })
@@ -154,8 +154,8 @@ export class Recordings {
     this.retention.nodes = this.#links().length + 1
     this.#requests.flush()
     this.recorder.flush()
-    this.retention.copied(this.keeper.spentMs - this.#spentMs, monotonicMs())
-    this.#spentMs = this.keeper.spentMs
+    this.retention.scanned(this.keeper.scannedRecords - this.#scannedRecords, monotonicMs())
+    this.#scannedRecords = this.keeper.scannedRecords
     void this.keeper.work()
     if (monotonicMs() - this.#clocksAt < clocksEveryMs) return
     this.#clocksAt = monotonicMs()

@@ -36,18 +36,18 @@ describe('[RC9] a request is kept', () => {
     expect(kept.filter(Boolean)).toHaveLength(7)
   })
 
-  test('for comparison, less often if copying takes long and there are many', () => {
+  test('for comparison, less often after a scan of many records in a busy cluster', () => {
     const retention = new Retention()
     /** Whether the first of many requests in the period is kept. */
     const first = (atMs: number, many = 200) =>
       Array.from({ length: many }, () => retention.keeps(lasting(2, atMs)))[0]
     first(1_000_000)
-    retention.copied(50, 1_002_000)
+    retention.scanned(25_000, 1_002_000)
     expect([1_002_000, 1_004_000, 1_006_000, 1_008_000].map(at => first(at))).toEqual([
       ...[undefined, undefined, undefined],
       'other',
     ])
-    retention.copied(100_000, 1_010_000)
+    retention.scanned(10_000_000, 1_010_000)
     expect(retention.keeps(lasting(500, 1_010_000))).toBe('failed')
     expect(first(1_012_000, 20)).toBe('other')
   })

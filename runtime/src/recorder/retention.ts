@@ -9,11 +9,11 @@ const periodMs = 2_000
 /** For each period. The others are counted over all nodes. */
 const keptPerPeriod = { asked: 400, failed: 400, others: 20, othersInTrouble: 160 }
 /**
- * After copying stories, a busy node rests for this many times as long, and for at most a minute: it keeps none for
- * comparison, and of the slow ones only the slowest. So copying takes about 1 % of its time. A node with fewer requests
- * in a period is not busy: there, each of them may be one that somebody wants to look at.
+ * After a scan of the detail ring, a busy node pauses its samples in proportion to the scanned records, for at most a minute.
+ * Meanwhile only the slowest requests count as slow. A cluster with fewer requests per period is not busy: its scans are short,
+ * and an operator may look for any of its requests.
  */
-const rest = { factor: 100, mostMs: 60_000, slowFactor: 20, leastRequests: 200 }
+const pause = { recordsPerMs: 5, maxMs: 60_000, slowFactor: 20, minRequests: 200 }
 /** How long a fault or a change of the lead is felt. */
 const troubleMs = 3_000
 /** Slow: this many times as long as usual, and at least `slowMs`. */
@@ -52,10 +52,10 @@ export class Retention {
     this.#troubledUntil = atMs + troubleMs
   }
 
-  /** Copying stories took this long. */
-  copied(tookMs: number, atMs: number): void {
-    const untilMs = Math.max(this.#restsUntil, atMs) + tookMs * rest.factor
-    this.#restsUntil = Math.min(untilMs, atMs + rest.mostMs)
+  /** The archiver has visited this many further records. */
+  scanned(records: number, atMs: number): void {
+    const untilMs = Math.max(this.#restsUntil, atMs) + records / pause.recordsPerMs
+    this.#restsUntil = Math.min(untilMs, atMs + pause.maxMs)
   }
 
   /** The kind of a request whose story is kept, or undefined. */
@@ -65,7 +65,7 @@ export class Retention {
     if (period !== this.#period) {
       this.#period = period
       this.#kept = { asked: 0, failed: 0, other: 0 }
-      this.#isResting = this.#seen >= rest.leastRequests && endedMs < this.#restsUntil
+      this.#isResting = this.#seen * this.nodes >= pause.minRequests && endedMs < this.#restsUntil
       this.#seen = 0
     }
     this.#seen++
@@ -81,7 +81,7 @@ export class Retention {
   #kindOf({ beganMs, endedMs, status, outcome, isSampled }: Retained): RetentionReason {
     const tookMs = endedMs - beganMs
     const isSlow =
-      tookMs > slowMs && tookMs > this.#usualMs * (this.#isResting ? rest.slowFactor : slowFactor)
+      tookMs > slowMs && tookMs > this.#usualMs * (this.#isResting ? pause.slowFactor : slowFactor)
     this.#usualMs += (tookMs - this.#usualMs) * weight
     const isRefused = status === 0 ? outcome !== 'ok' : status >= 400
     if (isSampled) return 'asked'

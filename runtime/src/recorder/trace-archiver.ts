@@ -61,8 +61,8 @@ const maxCachedBlocks = 4
 export class TraceArchiver {
   /** Traces lost to the backlog or to a read error. */
   dropped = 0
-  /** The total time spent reading and copying. */
-  spentMs = 0
+  /** The records that it has visited in search of traces. */
+  scannedRecords = 0
   readonly #ports: TraceArchiverPorts
   /** Collects traces until the next call of `work`. */
   #open: Batch | undefined
@@ -208,14 +208,17 @@ export class TraceArchiver {
   ): Promise<void> {
     const { detail, first } = this.#ports
     for (const { sequence, beganMs, endedMs } of detail.spans(first)) {
-      const began = performance.now()
       const inBlock = spans.filter(span => span.fromMs <= endedMs && span.toMs >= beganMs)
       const block = inBlock.length === 0 ? undefined : this.#read(sequence)
       if (block === undefined) continue
       const see = (record: RawRecord) => visit(block, record)
-      const seeRun = selection.all ? see : (run: RawRecord) => block.eachOf(run, see)
+      const seeRun = selection.all
+        ? see
+        : (run: RawRecord) => {
+            this.scannedRecords += run.count
+            block.eachOf(run, see)
+          }
       for (const { fromMs, toMs } of inBlock) block.each(fromMs, toMs, seeRun)
-      this.spentMs += performance.now() - began
       await nextRound()
     }
   }
