@@ -85,7 +85,8 @@ export async function untilCommitted<Result>(
       }
       const failed = await conflictOf(operations, committer.commit(operations, claimed.size > 0))
       if (failed === undefined) {
-        if (claimed.size > 0) committer.paces?.hadTurn(operations)
+        if (claimed.size === 0) return result
+        committer.paces?.hadTurn(operations)
         // The commit has ended the claims on its keys.
         for (const operation of operations) claimed.delete(qualifiedKey(operation))
         return result

@@ -8,6 +8,7 @@
  * turns, and runs again (../../client/optimistic-retry.ts). A rejected batch runs again in halves, so that only the
  * offending call fails.
  */
+
 import { heapSizeOf } from '@synod/actors'
 import { ChurnMap } from '@synod/runtime/protocol'
 import { type AsyncContext, currentContext, inEmptyContext } from '../../client/async-context.ts'
@@ -19,6 +20,7 @@ import {
   untilCommitted,
 } from '../../client/optimistic-retry.ts'
 import { inSpan } from '../../client/tracing.ts'
+import { smallRowBytes } from '../budget/heap-allowance.ts'
 import type { Groups } from '../groups/groups.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { Draft, type Method } from '../model/actors/draft.ts'
@@ -65,8 +67,9 @@ interface Batch {
   readonly key: string
   /** Later calls join while the batch waits for a claim (AP119). */
   readonly calls: Call[]
-  readonly gate: BacklogGate
-  readonly reservation: StateReservation
+  /** Only an actor with timers can have a backlog, and only a large state needs a reservation. */
+  readonly gate: BacklogGate | undefined
+  reservation: StateReservation | undefined
   /** Represents all calls in requests. */
   readonly caller: Caller
 }
@@ -186,17 +189,17 @@ export class ActorCalls {
     const { entry } = queue
     try {
       const caller = callerOf(calls)
-      const gate = new BacklogGate(this.backlogs, this.#store.environment, caller, calls)
+      const gate =
+        actor.definition.timers && new BacklogGate(this.backlogs, this.#store.environment, caller, calls)
       const commit = async (): Promise<void> => {
-        const reservation = new StateReservation(this.#largeStates, caller)
-        const batch = { queue, entry, actor, key, calls, gate, caller, reservation }
+        const batch: Batch = { queue, entry, actor, key, calls, gate, caller, reservation: undefined }
         try {
           await this.#store.callQueue.run(caller, () => this.#start(batch))
         } finally {
-          reservation.release()
+          batch.reservation?.release()
         }
       }
-      await gate.run(commit, method => release(method, calls, queue.waiting))
+      await (gate?.run(commit, method => release(method, calls, queue.waiting)) ?? commit())
     } catch (error) {
       entry.known = undefined
       queue.isSplitting = true
@@ -206,7 +209,7 @@ export class ActorCalls {
 
   /** [CQ5] A batch that waits must not hold its state, so it loads the state again. */
   #start(batch: Batch): Promise<void> {
-    const { entry, reservation } = batch
+    const { entry } = batch
     const row = rowKey(batch.actor.type, batch.key)
     const known = this.cache.latest(entry, row)
     const stored = known ?? (entry.group.isHere ? entry.group.feed.kept(row) : undefined)
@@ -214,16 +217,23 @@ export class ActorCalls {
     const argumentBytes = batch.actor.isInternal
       ? heapSizeOf(batch.calls.map(({ method }) => method?.args))
       : 0
-    const reserved = reservation.growTo(heapSizeOf(stored?.row?.state) + argumentBytes)
+    const reserved = this.#reserve(batch, heapSizeOf(stored?.row?.state) + argumentBytes)
     return reserved === undefined
       ? this.#run(batch, known)
       : reserved.then(() => this.#run(batch, this.cache.latest(entry, row)))
   }
 
+  /** Returns a promise if the batch must wait before it holds a value of this heap size. */
+  #reserve(batch: Batch, bytes: number): Promise<void> | undefined {
+    if (bytes <= smallRowBytes) return undefined
+    batch.reservation ??= new StateReservation(this.#largeStates, batch.caller)
+    return batch.reservation.growTo(bytes)
+  }
+
   /** Reads the leader's row without a quorum round. Undefined if the batch had to wait for memory. */
-  async #guess({ actor, key, caller, reservation }: Batch): Promise<StoredActor | undefined> {
-    const stored = await this.#store.guessActor(actor, key, caller)
-    return reservation.growTo(heapSizeOf(stored.row?.state))?.then(() => undefined) ?? stored
+  async #guess(batch: Batch): Promise<StoredActor | undefined> {
+    const stored = await this.#store.guessActor(batch.actor, batch.key, batch.caller)
+    return this.#reserve(batch, heapSizeOf(stored.row?.state))?.then(() => undefined) ?? stored
   }
 
   async #run(batch: Batch, cached: StoredActor | undefined): Promise<void> {
@@ -277,14 +287,7 @@ export class ActorCalls {
     if (reloaded !== undefined) return reloaded
     const time = entry.group.timeFor(stored.row, caller)
     if (time !== undefined) await time
-    // Due timers fire here.
-    const timerSpan = calls.find(({ method }) => method === undefined)?.caller.spans?.[0]
-    const { draft, results: settlers } = batch.gate.attempt(
-      rowKey(actor.type, key),
-      stored.row,
-      shared => new Draft(actor, key, stored, entry.group.now, entry.group.unique, timerSpan, shared),
-      opened => this.#runMethods(batch, opened),
-    )
+    const { draft, results: settlers } = this.#execute(batch, stored)
     const isChecked = draft.isChanged && !draft.isDoubtful
     // No commit would detect that these results are stale.
     if (!isValidated && !isChecked) {
@@ -304,6 +307,28 @@ export class ActorCalls {
     const repeated =
       calls[0]?.method === undefined ? this.#retryIfLarger(batch, prefetched, operations) : undefined
     return repeated ?? { result: { draft, settlers }, operations }
+  }
+
+  /** Fires the due timers, and then runs the methods, unless a backlog of timers holds them. */
+  #execute(batch: Batch, stored: StoredActor): { draft: Draft; results: (() => void)[] } {
+    const {
+      entry: { group },
+      actor,
+      key,
+      calls,
+      gate,
+    } = batch
+    if (gate === undefined) {
+      const draft = new Draft(actor, key, stored, group.now, group.unique)
+      return { draft, results: this.#runMethods(batch, draft) }
+    }
+    const timerSpan = calls.find(({ method }) => method === undefined)?.caller.spans?.[0]
+    return gate.attempt(
+      rowKey(actor.type, key),
+      stored.row,
+      shared => new Draft(actor, key, stored, group.now, group.unique, timerSpan, shared),
+      draft => this.#runMethods(batch, draft),
+    )
   }
 
   /** Returns the functions that settle or defer the calls after the commit. */
@@ -331,7 +356,7 @@ export class ActorCalls {
     value: unknown,
   ): Promise<Attempt<Executed>> | undefined {
     if (prefetched.size > 0) return undefined
-    return batch.reservation.growTo(heapSizeOf(value))?.then(() => this.#attempt(batch, prefetched))
+    return this.#reserve(batch, heapSizeOf(value))?.then(() => this.#attempt(batch, prefetched))
   }
 }
 
@@ -347,10 +372,14 @@ function givesSameResults(known: StoredActor, { row, version, counters }: Stored
 
 /** Takes the next calls that can share a commit with `caller`. */
 function takeCalls(waiting: Call[], caller: Caller, limit: number, takesTimers: boolean): Call[] {
-  const fits = (call: Call): boolean =>
-    dueSecond(call.caller) === dueSecond(caller) && (takesTimers || call.method !== undefined)
-  const end = waiting.slice(0, limit).findIndex(call => !fits(call))
-  return waiting.splice(0, end < 0 ? limit : end)
+  const second = dueSecond(caller)
+  let count = 0
+  for (const call of waiting) {
+    if (count >= limit || dueSecond(call.caller) !== second || (!takesTimers && call.method === undefined))
+      break
+    count += 1
+  }
+  return waiting.splice(0, count)
 }
 
 /** [AP119] Moves waiting calls into a batch that has its claim. Returns whether there were any. */

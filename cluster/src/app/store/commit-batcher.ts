@@ -56,6 +56,7 @@ export class CommitBatcher {
   readonly #flush = (): void => {
     const parts = this.#parts
     this.#parts = []
+    if (parts.length === 1) return void this.#send(parts)
     const groupOf = this.#groupOf
     // [AP70] Parts of several groups would need a two-phase commit.
     const groups = groupOf && Map.groupBy(parts, ({ operations }) => groupOf((operations[0] as OnKey).key))
