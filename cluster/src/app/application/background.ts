@@ -123,7 +123,8 @@ export class BackgroundWork {
         group.offers.expire()
         group.records.sample()
         if (!this.#isFenced) dispatch()
-        if (groups.remoteClient !== undefined) feed.notice()
+        // Otherwise only the next command would report a snapshot, and an idle group may never get one.
+        feed.notice()
         if (leads()) void retention.trim(group)
       },
     })
