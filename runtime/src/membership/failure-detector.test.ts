@@ -58,6 +58,21 @@ describe('phi-accrual suspicion', () => {
     expect(heard(...regular).phi(last + 260)).toBeLessThan(3)
   })
 
+  test.each([
+    ['a pause', [0, 200, 3_200]],
+    ['a burst', [3_200, 3_200, 3_200]],
+  ])('[MS60] forgets %s although the peer skips most heartbeats', (_, arrivals) => {
+    const phi = heard(...arrivals)
+    for (let at = 4_200; at <= 7_200; at += 1_000) phi.heartbeat(at, 4)
+    expect(phi.phi(7_200 + 400)).toBeCloseTo(heard(...regular).phi(last + 400), 5)
+  })
+
+  test('[MS60] a delay that skipped heartbeats cannot explain is a sample', () => {
+    const phi = heard(0)
+    phi.heartbeat(2_000, 4)
+    expect(phi.phi(3_000)).toBeCloseTo(heard(0, 200, 400, 600, 800, 2_000).phi(3_000), 5)
+  })
+
   test('[PH1] forgets what is older than its window', () => {
     const slowThenFast = heard(0, 5_000, 10_000, ...regular.map(at => 20_000 + at))
     expect(slowThenFast.phi(20_000 + last + 200)).toBeCloseTo(-Math.log10(0.5), 5)

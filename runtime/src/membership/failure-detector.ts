@@ -30,8 +30,17 @@ export class FailureDetector {
     this.#options = options
   }
 
-  heartbeat(nowMs: number): void {
-    if (this.#lastHeartbeatAt !== undefined) this.#record(nowMs - this.#lastHeartbeatAt)
+  /** The peer has skipped up to `maxSkipped` heartbeats before this one. They count as punctual, so that old samples expire. */
+  heartbeat(nowMs: number, maxSkipped = 0): void {
+    if (this.#lastHeartbeatAt !== undefined) {
+      const { intervalMs } = this.#options
+      let elapsedMs = nowMs - this.#lastHeartbeatAt
+      for (let skipped = 0; skipped < maxSkipped && elapsedMs > 1.5 * intervalMs; skipped++) {
+        this.#record(intervalMs)
+        elapsedMs -= intervalMs
+      }
+      this.#record(elapsedMs)
+    }
     this.#lastHeartbeatAt = nowMs
     this.#lastActivityAt = nowMs
   }

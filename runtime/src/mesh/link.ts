@@ -48,7 +48,7 @@ const closingMs = 1_000
 /** A link that carries more between two heartbeats may be congested, which only pings can measure (MS50). */
 const maxQuietBytes = 4 << 10
 /** Round trips and clock offsets are still measured once a second. */
-const maxSkippedBeats = 4
+export const maxSkippedBeats = 4
 
 export class Link {
   readonly peer: NodeId

@@ -11,7 +11,7 @@ import { type CloseCause, closeCodes, closeName, isRoutine, Refusal } from './cl
 import { Dialling } from './dialling.ts'
 import type { MeshFrame } from './frame.ts'
 import { Handshake, type Met, type Party } from './handshake.ts'
-import { Link, type Traffic } from './link.ts'
+import { Link, maxSkippedBeats, type Traffic } from './link.ts'
 import type { LinkStatus, MeshLimits, MeshPorts, PeerAddress } from './options.ts'
 
 export const meshPath = '/mesh'
@@ -257,10 +257,8 @@ export class Peer {
     switch (frame.kind) {
       case 'ping':
         if (frame.purpose !== 'probe') {
-          const isRegular =
-            frame.purpose !== 'resumed' && !link.delay.delaysHeartbeats(nowMs, this.#limits.heartbeatMs)
-          if (isRegular) this.#phi.heartbeat(nowMs)
-          else this.#phi.delayedHeartbeat(nowMs)
+          if (link.delay.delaysHeartbeats(nowMs, this.#limits.heartbeatMs)) this.#phi.delayedHeartbeat(nowMs)
+          else this.#phi.heartbeat(nowMs, frame.purpose === 'resumed' ? maxSkippedBeats : 0)
           link.delay.onHeartbeat(frame.purpose === 'heartbeat' || frame.purpose === 'resumed')
         }
         link.pong(frame.stampMs)
