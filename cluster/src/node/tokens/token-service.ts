@@ -64,6 +64,8 @@ export class TokenService {
   #node: StartedNode | undefined
   #sync: TokenSync | undefined
   #timer: NodeJS.Timeout | undefined
+  /** Ends the long wait of a settled node. Undefined at other times. */
+  #wake: (() => void) | undefined
 
   constructor(verifier: TokenVerifier, { folder, isNew, timeline }: DataFolder, log: Log) {
     this.#verifier = verifier
@@ -107,6 +109,8 @@ export class TokenService {
     const warnings = new ExpiryWarnings(this.#log)
     // The ticks of a settled node have almost nothing to do, so they share one wakeup.
     const schedule = (ticks: number): void => {
+      clearTimeout(this.#timer)
+      this.#wake = ticks > 1 ? () => schedule(1) : undefined
       this.#timer = setTimeout(() => {
         warnings.check(this.#verifier.table, Date.now())
         for (let count = 0; count < ticks && running.ready(); count++) void sync.tick()
@@ -121,6 +125,7 @@ export class TokenService {
   }
 
   stop(): void {
+    this.#wake = undefined
     clearTimeout(this.#timer)
   }
 
@@ -144,6 +149,7 @@ export class TokenService {
     if (table === undefined || table.version <= version) return version
     // A revocation takes effect even if the disk is full.
     this.#verifier.replace(table)
+    this.#wake?.()
     try {
       writeDurably(
         this.#path,

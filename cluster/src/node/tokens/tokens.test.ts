@@ -1,12 +1,16 @@
 /** The token table: the directory's state machine and three nodes' copies, over a network that the test controls. */
 
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { directoryMachine, type TokenTable, tokensOf } from '@synod/actors'
 import { nodeOf } from '@synod/runtime/protocol'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { generateToken, hashToken, TokenVerifier } from '../http/auth/token-verifier.ts'
 import { createToken, enableTokens, listTokens, maxTokens, revokeToken } from './routes.ts'
 import { ExpiryWarnings, tokenMetrics } from './token-monitor.ts'
-import { TokenSync } from './token-sync.ts'
+import { TokenService } from './token-service.ts'
+import { TokenSync, tickMs } from './token-sync.ts'
 
 function cluster() {
   const ids = ['n1', 'n2', 'n3']
@@ -195,4 +199,31 @@ test.each([
   expect(lines).toEqual([...Array(notice).fill('token web expires'), 'token web expired'])
   const expiring = (day: number) => tokenMetrics(table, day * dayMs)[1]?.samples.map(({ value }) => value)
   expect([0, days - notice, days, days + 1].flatMap(expiring)).toEqual([0, 1, 1, 0])
+})
+
+test('[TK6] an idle node passes on a new table within three ticks, and only once', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'synod-tokens-'))
+  vi.useFakeTimers()
+  onTestFinished(() => {
+    vi.useRealTimers()
+    rmSync(folder, { recursive: true })
+  })
+  const verifier = new TokenVerifier()
+  verifier.isConfirmed = true
+  const service = new TokenService(verifier, { folder, isNew: true, timeline: undefined }, () => undefined)
+  const ask = vi.fn(async () => ({ outcome: 'answered', result: 1 }))
+  service.start({
+    running: { node: 'n1', ask, ready: () => true },
+    present: { nodes: () => [{ id: 'n2' }] },
+    timeline: () => undefined,
+  } as never)
+  await vi.advanceTimersByTimeAsync(tickMs)
+  service.placement.config({ version: 1, tokens: [] })
+  for (const ticks of [3, 20]) {
+    await vi.advanceTimersByTimeAsync(ticks * tickMs)
+    expect(ask).toHaveBeenCalledTimes(1)
+  }
+  service.stop()
+  service.placement.config({ version: 2, tokens: [] })
+  expect(vi.getTimerCount()).toBe(0)
 })
