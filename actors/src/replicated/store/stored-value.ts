@@ -51,8 +51,11 @@ export function heapSizeOf(value: unknown): number {
     bytes += nameBytes(name) + heapSizeOf((value as Record<string, unknown>)[name])
     count++
   }
-  return bytes + objectBytes(count)
+  return count === 0 && 'getTime' in value ? dateBytes : bytes + objectBytes(count)
 }
+
+/** V8 caches the calendar fields in each date. */
+const dateBytes = 112
 
 function stringBytes(text: string): number {
   return text.length < minSliceLength ? 32 : 56 + (twoByteUnit.test(text) ? 2 : 1) * text.length

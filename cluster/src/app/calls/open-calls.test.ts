@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { type CallCost, OpenCalls } from './open-calls.ts'
+import { argumentBytesOf, type CallCost, OpenCalls } from './open-calls.ts'
 
 /** By default, two calls fill the reserve, and each tick may start one more. */
 function setUp(limitBytes = 256 << 10) {
@@ -131,4 +131,9 @@ test('[CQ4] long sagas do not starve later ones that fit into the heap', async (
   for (const name of 'cde') void call(name, { kind: 'saga' })
   await tick()
   expect(started()).toBe('ab')
+})
+
+test('[CQ1, CQ2] dates and bigints in arguments count with their heap size', () => {
+  expect(argumentBytesOf(Array(100).fill(new Date(0)))).toBeGreaterThan(100 * 96)
+  expect(argumentBytesOf({ amount: 256n ** 1_000n })).toBeGreaterThan(1_000)
 })

@@ -5,6 +5,7 @@
  * separate lane, because they may depend on later calls. A shutdown waits here until all calls have ended.
  */
 
+import { heapSizeOf } from '@synod/actors'
 import { Unavailable } from '../../client/errors.ts'
 import { Semaphore } from '../budget/semaphore.ts'
 import type { Environment } from '../model/environment.ts'
@@ -28,7 +29,9 @@ export interface CallCost {
 /** Arguments that could not be stored count as empty. */
 export function argumentBytesOf(args: unknown): number {
   const captured = tryCapture(args)
-  return captured instanceof Unstorable ? 0 : captured.bytes
+  if (captured instanceof Unstorable) return 0
+  // The pass does not measure dates and bigints, and each waiting call holds its own copy of every date.
+  return captured.hasTags ? heapSizeOf(captured.value) : captured.bytes
 }
 
 /** Estimates for a running call: a method call takes about 7 kB, and its arguments are copied into drafts and messages. */
