@@ -47,6 +47,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/join/single-founder.test.ts',
   'cluster/src/app/join/timelines.test.ts',
   'cluster/src/app/transactions/serializable-simulated.test.ts',
+  'cluster/src/app/calls/call-path.test.ts',
   'cluster/src/app/calls/validated-simulated.test.ts',
   'cluster/src/backup/head/model.test.ts',
   'cluster/src/backup/head/prefix.test.ts',
