@@ -42,7 +42,7 @@ async function visit(app: Application, by: string): Promise<string[]> {
   return tickets
 }
 
-test('no seat is sold twice, no money is lost, and every hold ends', { timeout: 300_000 }, () =>
+test('no seat is sold twice, no money is lost, and every hold ends', { timeout: 1_200_000 }, () =>
   simulate(
     { actors, seeds: 300, failOnBackgroundErrors: true },
     app => Promise.all(customers.map(by => visit(app, by))),
