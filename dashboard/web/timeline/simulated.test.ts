@@ -58,7 +58,8 @@ describe('the pictures of a simulated run', () => {
     expect(surplus(notLost, known)).toEqual([])
     // Of messages that were sent long before, the view reads only the arrival.
     const early = then.filter(({ sentMs, arrivedMs = sentMs }) => {
-      return sentMs < short.fromMs - 500 && arrivedMs <= short.toMs
+      const isShownAsLost = shown.some(one => one.lost !== undefined && one.sentMs === arrivedMs)
+      return sentMs < short.fromMs - 500 && arrivedMs <= short.toMs && !isShownAsLost
     })
     expect(near.unsent).toBe(early.length)
     expect(wrongMarks(near, past, short)).toEqual([])
