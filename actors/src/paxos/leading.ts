@@ -47,7 +47,7 @@ export function beginLeading(
     bytesInFlight: 0,
     spares: [],
     unsent: [],
-    sinceBeat: { accept: 0, chosen },
+    sinceBeat: { accept: 0, confirm: 0, chosen },
     waiting: [],
     timeMs: 0,
     tokens: [],
@@ -155,7 +155,7 @@ export function beat(state: ProposerState, phase: Leading, out: Outbox): void {
   const { ballot, chosen } = phase
   sendToSpares(phase, out)
   phase.idleSinceMs = undefined
-  phase.sinceBeat = { accept: 0, chosen }
+  phase.sinceBeat = { accept: 0, confirm: 0, chosen }
   toAcceptors(state, { type: 'heartbeat', ballot, round: ++phase.confirmRound, chosen }, out)
   out.setTimer('tick', state.place.tuning.heartbeatMs)
 }

@@ -57,10 +57,11 @@ export function onHedgeTimer({ place }: ProposerState, phase: Leading, out: Outb
 }
 
 function requestConfirmation(
-  { ballot, confirmRound }: Leading,
+  { ballot, confirmRound, sinceBeat }: Leading,
   members: readonly PaxosMember[],
   out: Outbox,
 ): void {
+  sinceBeat.confirm++
   const request: AcceptorMessage = { type: 'confirm', ballot, round: confirmRound }
   for (const { acceptor } of members) out.send(acceptor, request)
 }
