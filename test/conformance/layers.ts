@@ -52,6 +52,7 @@ const library: Readonly<Record<string, string>> = {
   queues: 'admission of queued steps',
   sagas: 'the saga engine and its workers',
   workflows: 'the planner that replays a workflow',
+  jobs: 'handles of runs, schedules, and commands for queues',
   erasure: 'erasure of a tenant',
   inspection: 'reads without definitions, calls by name, and losses of raw writes',
   application: 'the API, and the wiring of the layers',

@@ -40,6 +40,7 @@ import type { EntryRow, Marker } from '../../cluster/src/app/model/collections/f
 import type { LegacyJournal } from '../../cluster/src/app/model/compat/legacy-journal.ts'
 import type { ErasureRow } from '../../cluster/src/app/model/erasure/marker-format.ts'
 import type { OnceRecord } from '../../cluster/src/app/model/idempotency/once.ts'
+import type { DedupeState, ScheduleState } from '../../cluster/src/app/model/jobs/rows.ts'
 import type { QueueState } from '../../cluster/src/app/model/queues/queue-actor.ts'
 import type { StoredJournal } from '../../cluster/src/app/model/sagas/journal-format.ts'
 import type { HistoryEntry, StreamEntry } from '../../cluster/src/app/model/workflows/state.ts'
@@ -145,6 +146,8 @@ export interface DeclaredTypes {
   'library workflow history entry': HistoryEntry
   'library workflow stream entry': StreamEntry
   'library queue': QueueState
+  'library deduplication ID': DedupeState
+  'library schedule': ScheduleState
   'library saga journal of 0.2.0': LegacyJournal
   'log batch': Batch
   'machine shard table "e"': ShardRow<'escrow'>

@@ -14,6 +14,9 @@ export type { Logger, PinoLogger } from './application/logger.ts'
 export { type Connected, type ConnectionOptions, connect } from './connect/connect.ts'
 export type { EraseOptions, EraseResult } from './erasure/erase.ts'
 export type { RunSummary } from './groups/remote/run-queries.ts'
+export type { RunHandle } from './jobs/handle.ts'
+export type { DrainResult, QueueControl } from './jobs/queue-control.ts'
+export type { ScheduleControl, ScheduleOptions, ScheduleStatus } from './jobs/schedules.ts'
 export type { BackupOptions } from './join/backup-options.ts'
 export { optionsFromEnvironment } from './join/environment-options.ts'
 export { join } from './join/join.ts'
@@ -46,6 +49,16 @@ export { type Collection, collection } from './model/collections/collection.ts'
 export { ErasureBlocked, ErasureIncomplete, KeyErased } from './model/erasure/errors.ts'
 export { CapacityExceeded, type IdempotencyOptions, ResultExpired } from './model/idempotency/records.ts'
 export type { IndexKey, IndexResult } from './model/indexes/encoding.ts'
+export {
+  type Job,
+  type JobContext,
+  type JobDefinition,
+  job,
+  type RunResult,
+  type StartInput,
+  type StartOptions,
+  type WithArgs,
+} from './model/jobs/definition.ts'
 export { type Queue, type QueueDefinition, type QueueLimits, queue } from './model/queues/definition.ts'
 export {
   type ArgsOf,
@@ -71,7 +84,7 @@ export {
   StepFailed,
   Undone,
 } from './model/sagas/errors.ts'
-export type { SagaFailure, SagaState, StepState } from './model/sagas/journal.ts'
+export type { RunRetention, SagaFailure, SagaState, StepState } from './model/sagas/journal.ts'
 export type { SagaStatus, StepStatus } from './model/sagas/status.ts'
 export type { SignalOutcome } from './model/sagas/waits.ts'
 export type { TimerDue } from './model/schedules/agenda.ts'

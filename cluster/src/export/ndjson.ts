@@ -4,8 +4,7 @@ import { actorIn, keyspace as actorKeyspace, rowKey } from '../app/model/actors/
 import { isRow } from '../app/model/actors/row.ts'
 import { isMarkerKey, parseEntryKey } from '../app/model/collections/format.ts'
 import { isErasureKey } from '../app/model/erasure/marker-format.ts'
-import { onceType } from '../app/model/idempotency/once.ts'
-import { queueType } from '../app/model/queues/queue-actor.ts'
+import { internalTypes } from '../app/model/internal-types.ts'
 import { isJournalState } from '../app/model/sagas/journal-format.ts'
 import { salvageWarnings, timelineName } from '../backup/format.ts'
 import type { GroupStates } from '../backup/group-states.ts'
@@ -139,7 +138,7 @@ function actorNameOf(row: string): ActorName | undefined {
 
 function isLibraryRecord({ type, key }: ActorName, value: unknown): boolean {
   // Actor keys cannot start with a slash, so the library keeps its metadata there.
-  return key.startsWith('/') || type === onceType || type === queueType || isJournal(value)
+  return key.startsWith('/') || internalTypes.includes(type ?? '') || isJournal(value)
 }
 
 function isJournal(value: unknown): boolean {

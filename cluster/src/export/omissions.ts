@@ -1,8 +1,10 @@
 /** [XP7] Counts what an export leaves out, and warns of the work that an import of it would not continue. */
+
 import { actorIn, keyspace as actorKeyspace } from '../app/model/actors/keys.ts'
 import { isRow } from '../app/model/actors/row.ts'
 import { isErasureKey, isPurgeNotice } from '../app/model/erasure/marker-format.ts'
 import { onceType } from '../app/model/idempotency/once.ts'
+import { scheduleType } from '../app/model/jobs/rows.ts'
 import { queueType } from '../app/model/queues/queue-actor.ts'
 import { isDeletable } from '../app/model/sagas/journal.ts'
 import { bufferedSignals, decodeJournal } from '../app/model/sagas/journal-format.ts'
@@ -19,6 +21,7 @@ const nouns = {
   completedRuns: 'completed run',
   idempotencyRecords: 'idempotency record',
   queues: 'queue',
+  schedules: 'schedule',
   tokens: 'token',
 } as const
 
@@ -54,6 +57,7 @@ function kindOf(key: string, type: string, state: object): Kind | undefined {
   if (isErasureKey(key)) return isPurgeNotice(key) ? undefined : 'unfinishedErasures'
   if (type === onceType) return 'idempotencyRecords'
   if (type === queueType) return 'queues'
+  if (type === scheduleType) return 'schedules'
   const journal = decodeJournal(state)
   if (journal === undefined) return undefined
   // A row that was written as a plain key can have any shape (AP37).

@@ -1,9 +1,14 @@
 /** The API that `join`, `connect` and `simulate` return. `wiring.ts` builds the components behind it. */
+import { usageError } from '@synod/runtime/protocol'
 import type { ReadOptions } from '../../client/read-options.ts'
 import { withCallSite } from '../calls/call-site.ts'
 import { refuseInBody } from '../calls/nested-calls.ts'
 import { argumentBytesOf } from '../calls/open-calls.ts'
 import { type EraseOptions, type EraseResult, erase } from '../erasure/erase.ts'
+import { type RunHandle, runHandle } from '../jobs/handle.ts'
+import { type QueueControl, queueControl } from '../jobs/queue-control.ts'
+import { type ScheduleControl, scheduleControl } from '../jobs/schedules.ts'
+import { copyOf } from '../model/actors/copy.ts'
 import type {
   Actor,
   CollectionOf,
@@ -17,6 +22,7 @@ import { checkKey } from '../model/actors/keys.ts'
 import { refTo } from '../model/actors/ref.ts'
 import type { Caller } from '../model/environment.ts'
 import { runOnce } from '../model/idempotency/once.ts'
+import type { RunResult, StartInput, StartOptions, WithArgs } from '../model/jobs/definition.ts'
 import type { ResultsOf, RunInput, RunOptions, Saga, Steps } from '../model/sagas/definition.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { WorkflowTypes } from '../model/workflows/definition.ts'
@@ -32,7 +38,7 @@ import {
 } from '../queries/list.ts'
 import { findQuery, type IndexRange, listQuery } from '../queries/query.ts'
 import { type ReadResult, readState } from '../queries/read.ts'
-import { type SagaControl, sagaControl } from '../sagas/control.ts'
+import { type RunCall, type SagaControl, sagaControl } from '../sagas/control.ts'
 import type { Update, WatchOptions } from '../watch/watch.ts'
 import type { Emitted, StreamOptions } from '../workflows/histories.ts'
 import { type ApplicationPorts, Wiring } from './wiring.ts'
@@ -40,14 +46,19 @@ import { type ApplicationPorts, Wiring } from './wiring.ts'
 export class Application {
   /** Inspects, cancels and retries the sagas of all processes. */
   readonly sagas: SagaControl
+  /** Pauses, resumes and drains queues, and changes their limits. */
+  readonly queues: QueueControl
+  /** Starts runs on cron schedules. */
+  readonly schedules: ScheduleControl
   readonly #wiring: Wiring
 
   /** @internal */
   constructor(ports: ApplicationPorts) {
     this.#wiring = new Wiring(ports)
-    this.sagas = sagaControl(this.#wiring, (name, key, call) =>
-      withCallSite(() => this.#wiring.calls.run(name, key, call)),
-    )
+    const run: RunCall = (name, key, call) => withCallSite(() => this.#wiring.calls.run(name, key, call))
+    this.sagas = sagaControl(this.#wiring, run)
+    this.queues = queueControl(this.#wiring, run)
+    this.schedules = scheduleControl(this.#wiring, run)
   }
 
   /** For the host of the application. @internal */
@@ -103,6 +114,46 @@ export class Application {
       this.#wiring.sagaRequests.run(caller, saga, key, args, options) as Promise<ResultsOf<Saga<Of>>>
     const cost = { argumentBytes: argumentBytesOf(args), kind: 'saga' } as const
     return withCallSite(() => this.#wiring.calls.run(saga.type, key, run, cost, `${saga.type} run`))
+  }
+
+  /**
+   * Starts a job, saga or workflow, and resolves to its handle once the start is durable. After an `IndefiniteError`, the
+   * run may have started: retry only with the option `key`.
+   */
+  async start<Of extends Steps>(type: Saga<Of>, ...input: StartInput<Of>): Promise<RunHandle<RunResult<Of>>> {
+    const [key] = await this.#startAll(type, [input])
+    return this.handle(type, key as string)
+  }
+
+  /** Starts several runs in one transaction: all of them, or none. It holds 1,000 runs, or 300 with `dedupe` or `debounce`. */
+  async startMany<Of extends Steps>(
+    type: Saga<Of>,
+    runs: readonly (StartOptions & WithArgs<Of>)[],
+  ): Promise<RunHandle<RunResult<Of>>[]> {
+    if (!Array.isArray(runs)) throw usageError('startMany needs an array, like [{ args, delayMs }]')
+    const keys = await this.#startAll(
+      type,
+      runs.map(({ args, ...options }) => [args, options] as StartInput<Of>),
+    )
+    return keys.map(key => this.handle(type, key))
+  }
+
+  #startAll<Of extends Steps>(type: Saga<Of>, given: readonly StartInput<Of>[]): Promise<string[]> {
+    // The transaction runs later. Until then, the caller may change its objects.
+    const inputs = copyOf(given)
+    const start = this.#wiring.transact(tx => Promise.all(inputs.map(input => tx.start(type, ...input))))
+    const cost = { argumentBytes: argumentBytesOf(inputs), kind: 'transaction' } as const
+    return withCallSite(() => this.#wiring.calls.run(`${type.type} start`, '', start, cost))
+  }
+
+  /** Returns the handle of the run with this key, without checking that it exists. */
+  handle<Of extends Steps>(definition: Saga<Of>, key: string): RunHandle<RunResult<Of>> {
+    const { type } = definition
+    const { calls, sagaRequests } = this.#wiring
+    const wait = (): Promise<RunResult<Of>> => sagaRequests.result({ type, key }) as Promise<RunResult<Of>>
+    return runHandle({ type, key }, this.sagas, () =>
+      withCallSite(() => calls.run(`${type} result`, key, wait, { kind: 'saga' })),
+    )
   }
 
   /**
@@ -279,4 +330,9 @@ export interface App
     | 'stream'
     | 'erase'
     | 'sagas'
+    | 'start'
+    | 'startMany'
+    | 'handle'
+    | 'queues'
+    | 'schedules'
   > {}

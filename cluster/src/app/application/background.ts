@@ -1,4 +1,5 @@
 /** Starts and dispatches background work: due timers, resumed sagas and erasures, and garbage collection. */
+
 import { usageError } from '@synod/runtime/protocol'
 import { currentContext } from '../../client/async-context.ts'
 import { detached, inSpan } from '../../client/tracing.ts'
@@ -14,6 +15,7 @@ import { nowhereIn } from '../groups/catch-up.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
 import type { Retention } from '../idempotency/retention.ts'
+import { startDueRun } from '../jobs/schedules.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
@@ -22,6 +24,8 @@ import { isMarkerKey } from '../model/collections/format.ts'
 import type { Caller, SessionNode } from '../model/environment.ts'
 import { isErasureKey } from '../model/erasure/marker-format.ts'
 import { type OnceActor, onceType } from '../model/idempotency/once.ts'
+import { internalTypes } from '../model/internal-types.ts'
+import { dedupeType, parseScheduleKey, scheduleType } from '../model/jobs/rows.ts'
 import { queueActor, queueType } from '../model/queues/queue-actor.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 import { timerNames } from '../model/sagas/journal-format.ts'
@@ -31,7 +35,9 @@ import { dueTimers } from '../model/schedules/timers.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { QueueDispatcher } from '../queues/dispatcher.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
+import { removeIfUnused } from '../sagas/dedupe.ts'
 import type { SagaEngine } from '../sagas/engine.ts'
+import type { JournalStore } from '../sagas/journal-store.ts'
 import type { Store } from '../store/store.ts'
 import { isCodeError } from '../timers/code-errors.ts'
 import { MemberWorkers } from '../timers/member-workers.ts'
@@ -50,6 +56,7 @@ export interface BackgroundPorts {
   readonly fence: FenceGuard
   readonly actorCalls: ActorCalls
   readonly engine: SagaEngine
+  readonly journals: JournalStore
   readonly retention: Retention
   readonly once: OnceActor
   readonly queues: QueueStore
@@ -206,12 +213,7 @@ export class BackgroundWork {
 
   #runs(type: string): boolean {
     const { isWorker, registry } = this.#ports
-    return (
-      type === onceType ||
-      type === queueType ||
-      registry.actors.has(type) ||
-      (isWorker && registry.sagas.has(type))
-    )
+    return internalTypes.includes(type) || registry.actors.has(type) || (isWorker && registry.sagas.has(type))
   }
 
   #poll(group: Group, types: WorkPollPorts['types']): void {
@@ -240,7 +242,7 @@ export class BackgroundWork {
   /** [BW2, BW5] A large row stays due while it waits for a worker or for space, and is not loaded for each retry. */
   #skips(group: Group, row: string, due: readonly string[], overdueMs: number): boolean {
     const { engine, budget, registry } = this.#ports
-    const { type = '' } = actorIn(row) ?? {}
+    const type = codeTypeOf(row)
     const needsCode = !due.some(name => timersWithoutCode.includes(name))
     if (needsCode && !this.#runs(type) && group.offers.has(type, row)) return true
     if (overdueMs <= offerAfterMs || due.length !== 1 || due[0] !== timerNames.wake) return false
@@ -252,7 +254,7 @@ export class BackgroundWork {
 
   /** [CN6] A row that stays due is offered too, because a client may have newer code or free capacity. */
   async #fireOrOffer(group: Group, row: string, unattended?: Row): Promise<TimerFailure | undefined> {
-    const { type = '' } = actorIn(row) ?? {}
+    const type = codeTypeOf(row)
     const stored = unattended ?? group.feed.kept(row)?.row
     const isSagaDue = (): boolean =>
       group.journals.isJournal(row, stored) &&
@@ -279,11 +281,22 @@ export class BackgroundWork {
     return needsNoCode ? await this.#fire(row) : undefined
   }
 
+  /** These timers depend on a run, so they fire in a transaction that reads its journal. */
+  async #fireWithJournal(type: string, key: string): Promise<undefined> {
+    const { calls, transact, journals, log } = this.#ports
+    const fire = transact<unknown>(tx =>
+      type === scheduleType ? startDueRun(this.#ports, tx, key) : removeIfUnused(tx, journals, key),
+    )
+    const warning = await calls.admit(`${type} timer`, key, fire)
+    if (typeof warning === 'string') log('warn', warning)
+  }
+
   /** `offered`: the row, in a client. */
   async #fire(row: string, offered?: Row): Promise<TimerFailure | undefined> {
     const { groups, registry, engine, calls, actorCalls, once, log, transact, onTimerError } = this.#ports
     const { type = '', key = '' } = actorIn(row) ?? {}
     if (await engine.onTimer({ type, key }, offered)) return undefined
+    if (type === scheduleType || type === dedupeType) return this.#fireWithJournal(type, key)
     const actor = type === onceType ? once : type === queueType ? queueActor : registry.actors.get(type)
     if (actor === undefined)
       throw usageError(`this process does not define ${type}: add it to \`actors\` of \`join\``)
@@ -312,4 +325,10 @@ export class BackgroundWork {
     onTimerError?.(type, key, thrown)
     return thrown
   }
+}
+
+/** The type that a process must define to fire the timers of this row. */
+function codeTypeOf(row: string): string {
+  const { type = '', key = '' } = actorIn(row) ?? {}
+  return type === scheduleType ? parseScheduleKey(key).type : type
 }

@@ -1,5 +1,9 @@
 /** [AP114] `next build` evaluates server modules in several processes, often on a machine with production data. */
+
 import { warnOnce } from '../../config/warnings.ts'
+import { runHandle } from '../jobs/handle.ts'
+import { queueMethods } from '../jobs/queue-control.ts'
+import { scheduleMethods } from '../jobs/schedules.ts'
 import type { Methods, Ref } from '../model/actors/definition.ts'
 import { refTo } from '../model/actors/ref.ts'
 import { controlMethods } from '../sagas/control.ts'
@@ -34,7 +38,17 @@ export function deferredMethod<Target, Name extends keyof Target>(
 
 /** An application that calls `open` only when it is used. */
 export function deferredApp(open: () => Promise<App>): App {
-  const sagas = async (): Promise<App['sagas']> => (await open()).sagas
+  const control = <Part extends 'sagas' | 'queues' | 'schedules'>(
+    part: Part,
+    names: readonly (keyof App[Part])[],
+  ): App[Part] =>
+    Object.fromEntries(
+      names.map(name => [
+        name,
+        deferredMethod<App[Part], typeof name>(async () => (await open())[part], name),
+      ]),
+    ) as never
+  const sagas = control('sagas', controlMethods)
   return {
     get: (actor, key) =>
       refTo(actor, async ({ name, args }) => {
@@ -56,8 +70,14 @@ export function deferredApp(open: () => Promise<App>): App {
     async *stream(workflow, key, options) {
       yield* (await open()).stream(workflow, key, options)
     },
-    sagas: Object.fromEntries(
-      controlMethods.map(name => [name, deferredMethod(sagas, name)]),
-    ) as unknown as App['sagas'],
+    start: deferredMethod(open, 'start'),
+    startMany: deferredMethod(open, 'startMany'),
+    handle: (definition, key) =>
+      runHandle({ type: definition.type, key }, sagas, async () =>
+        (await open()).handle(definition, key).result(),
+      ),
+    sagas,
+    queues: control('queues', queueMethods),
+    schedules: control('schedules', scheduleMethods),
   }
 }

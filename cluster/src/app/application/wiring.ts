@@ -1,4 +1,5 @@
 /** Builds the components of an application, and connects its layers (../README.md). */
+
 import { getHeapStatistics } from 'node:v8'
 import type { Attributes } from '@opentelemetry/api'
 import { newestClusterVersion } from '@synod/runtime/host'
@@ -36,7 +37,8 @@ import {
   type IdempotencyOptions,
   idempotencyLimits,
 } from '../model/idempotency/records.ts'
-import { queueActor, queueType } from '../model/queues/queue-actor.ts'
+import { internalTypes } from '../model/internal-types.ts'
+import { queueActor, queueKey } from '../model/queues/queue-actor.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import type { DropReport } from '../model/schedules/timer-pass.ts'
 import type { Transaction } from '../model/transaction.ts'
@@ -230,6 +232,10 @@ export class Wiring {
       isNodeFenced: () => this.fence.reason !== undefined,
       expectsHandover: ports.expectsHandover,
       queues: this.queues,
+      throttle: async (queue, delayMs) => {
+        await this.sagaRequests.requireExtendedJournals('pauseQueue')
+        await this.#internalRef(queueActor, queueKey(queue)).throttle(delayMs)
+      },
       drainMs: ports.drainMs,
       leaseMs: ports.leaseMs,
       workflowPlanner: (workflow, key, client) => new WorkflowPlanner(workflow, key, client, planning),
@@ -281,6 +287,7 @@ export class Wiring {
       remote: this.remote,
       calls,
       engine: this.engine,
+      journals,
       retention,
       once: this.once,
       queues: this.queues,
@@ -303,7 +310,7 @@ export class Wiring {
 
   /** [AP91] Adds or replaces definitions. */
   define(actors: readonly Actor[], sagas: readonly Saga[] = []): void {
-    byType([...actors, ...sagas, { type: onceType }, { type: queueType }])
+    byType([...actors, ...sagas, ...internalTypes.map(type => ({ type }))])
     this.registry.register([...actors, ...sagas])
   }
 

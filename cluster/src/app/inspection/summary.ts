@@ -1,4 +1,5 @@
 /** Describes a stored row without the definition of its type. A raw write may have stored any value in it. Pure. */
+
 import type { Json } from '@synod/runtime/protocol'
 import type { ActorName, ActorSummary, TimerSummary } from '../../node/routes/actor-messages.ts'
 import { typeForm } from '../model/actors/definition.ts'
@@ -6,12 +7,11 @@ import { isFields, isRow, type Row } from '../model/actors/row.ts'
 import { stateVersionOf } from '../model/actors/row-encoding.ts'
 import type { Head } from '../model/collections/format.ts'
 import type { ClusterTime } from '../model/environment.ts'
-import { onceType } from '../model/idempotency/records.ts'
-import { queueType } from '../model/queues/queue-actor.ts'
+import { internalTypes } from '../model/internal-types.ts'
 
 /** Whether it can be the type of an actor or a saga, unlike those of the library's own rows. */
 export function isApplicationType(type: string): boolean {
-  return typeForm.test(type) && type !== onceType && type !== queueType
+  return typeForm.test(type) && !internalTypes.includes(type)
 }
 
 export function storedHeads({ collections }: Row): readonly (readonly [field: string, head: Head])[] {

@@ -1,5 +1,7 @@
 /** The public interface of a transaction. ../transactions/drafts.ts implements it. */
+
 import type { Actor, IndexOf, Methods, Ref, Taken, ValueOf } from './actors/definition.ts'
+import type { StartInput } from './jobs/definition.ts'
 import type { RescheduleOptions, RunInput, Saga, SignalInput, SignalName, Steps } from './sagas/definition.ts'
 import type { SignalOutcome } from './sagas/waits.ts'
 
@@ -40,6 +42,8 @@ export interface Transaction {
    * the saga has finished. Throws a `TypeError` if the key was used with other arguments.
    */
   run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<void>
+  /** Like `app.start`, but the run starts only if this transaction commits. Resolves to its key. */
+  start<Of extends Steps>(type: Saga<Of>, ...input: StartInput<Of>): Promise<string>
   /**
    * Sends a signal to the `wait` step of a saga if this transaction commits. An early signal is stored, even before the
    * saga starts. Check the outcome: a `late` signal has no effect. The value may have up to 32 KiB; default `true`.

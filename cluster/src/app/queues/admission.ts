@@ -1,6 +1,6 @@
 /** Decides which waiting steps of a queue get a slot. It only reads, so a model can drive it. */
 import type { ClusterTime } from '../model/environment.ts'
-import { currentLog, type QueueState, type QueueUpdate } from '../model/queues/queue-actor.ts'
+import { currentLog, limitsOf, type QueueState, type QueueUpdate } from '../model/queues/queue-actor.ts'
 import {
   afterFlow,
   type FlowHead,
@@ -47,9 +47,10 @@ export async function planAdmission(
   hasTimer: boolean,
   ports: AdmissionPorts,
 ): Promise<Admission | undefined> {
-  const { limits, sequence } = state
-  if (limits === null) return undefined
-  const { concurrency = Number.POSITIVE_INFINITY, rate, perKey } = limits
+  const { limits, sequence, isPaused, throttledUntilMs } = state
+  if (limits === null || isPaused) return undefined
+  if (throttledUntilMs !== undefined && ports.now().wallMs < throttledUntilMs) return undefined
+  const { concurrency = Number.POSITIVE_INFINITY, rate, perKey } = limitsOf(state)
   const counts = await Promise.all(ports.sources.map(source => source.counts()))
   const total = (status: 'waiting' | 'admitted' | 'running'): number =>
     counts.reduce((sum, one) => sum + one[status], 0)

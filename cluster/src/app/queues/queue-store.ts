@@ -6,7 +6,7 @@ import { actorIn, keyspace } from '../model/actors/keys.ts'
 import { isRow, type Row } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import type { Queue, QueueLimits } from '../model/queues/definition.ts'
-import { type QueueState, queueActor, queueKey, queueRow } from '../model/queues/queue-actor.ts'
+import { limitsOf, type QueueState, queueActor, queueKey, queueRow } from '../model/queues/queue-actor.ts'
 import { Fenced } from '../model/sagas/errors.ts'
 import type { JournalActor } from '../model/sagas/journal-actor.ts'
 import type { Transaction } from '../model/transaction.ts'
@@ -20,6 +20,12 @@ export interface QueueStatus {
   readonly name: string
   /** The limits that are in effect. */
   readonly limits: QueueLimits
+  /** Those among them that `setLimits` has set. */
+  readonly overrides?: QueueLimits
+  /** Present after `pause`. */
+  readonly isPaused?: true
+  /** The end of a pause that `RetryAfter` has requested, in Unix milliseconds. */
+  readonly throttledUntil?: number
   /** The steps that wait for a slot. */
   readonly depth: number
   /** The steps that have a slot, and wait for a worker. */
@@ -173,18 +179,22 @@ export function stateOf(row: Row): QueueState {
 
 function queueStatus(
   name: string,
-  { limits, admitted }: QueueState,
+  state: QueueState,
   counts: readonly QueueCounts[],
   wallMs: number,
 ): QueueStatus {
   const total = (status: 'waiting' | 'admitted' | 'running' | 'paused'): number =>
     counts.reduce((sum, one) => sum + one[status], 0)
+  const { admitted, overrides, isPaused, throttledUntilMs = 0 } = state
   const oldestAgeMs = Math.round(
     Math.max(0, ...counts.map(({ oldestMs }) => (oldestMs === null ? 0 : wallMs - oldestMs))),
   )
   return {
     name,
-    limits: structuredClone(limits ?? {}),
+    limits: structuredClone(limitsOf(state)),
+    ...(overrides && { overrides: structuredClone(overrides) }),
+    ...(isPaused && { isPaused }),
+    ...(throttledUntilMs > 0 && throttledUntilMs > wallMs && { throttledUntil: throttledUntilMs }),
     depth: total('waiting'),
     ready: total('admitted'),
     running: total('running'),

@@ -41,7 +41,7 @@ function entriesOf(row: string, stored: Row): ReturnType<NonNullable<IndexDefini
   const tickets = ticketsOf(journal)
   if (ready !== undefined) {
     const lane = `r/${ready.lane}@${ready.version}`
-    const priority = tickets.find(({ status }) => status === 'admitted')?.ticket.priority
+    const priority = tickets.find(({ status }) => status === 'admitted')?.ticket.priority ?? journal.priority
     positions.push(`${lane}/${priorityText(priority)}${sortable(journal.readyAt ?? 0)}${row}`)
     counters.push(lane)
   }
@@ -169,6 +169,11 @@ export class RunIndex {
       ),
       oldestMs: oldest === undefined ? null : Math.floor(leadingNumber(oldest) / 1_000),
     }
+  }
+
+  /** The waiting steps, the newest first. A position is the time of a ticket and a row. */
+  tickets(queue: string, before: string, limit: number): string[] {
+    return [...this.#scan(`a/${queue}/`, limit, '', before, true)]
   }
 
   /** The flows with waiting steps in a range of positions. It costs one seek for each. */

@@ -33,6 +33,7 @@ export interface AttemptPorts {
   /** Whether the cluster version allows dates and bigints in results. */
   supportsTags(): boolean
   readonly awaitVersion: VersionWait
+  throttle(queue: string, delayMs: number): Promise<void>
   /** Records a call in the node's traces. */
   traced<Result>(name: string, span: CallSpan | undefined, run: () => Promise<Result>): Promise<Result>
   startSpan(task: Task): CallSpan | undefined
@@ -87,7 +88,13 @@ export class Attempts {
     const attempt = 1 + ((task.type === 'execute' ? step.failures : step.undoFailures) ?? 0)
     const span = startSpan(task)
     const call = new Invocation(client, ({ signal }) =>
-      traced(this.label(task), span, async () => run({ signal, attempt })),
+      traced(this.label(task), span, async () =>
+        run({
+          signal,
+          attempt,
+          ...(step.isJob && { progress: (value: unknown) => client.setProgress(fence, value) }),
+        }),
+      ),
     )
     const timeoutMs = options.timeoutMs ?? defaultTimeoutMs(step)
     const timeoutAtMs = environment.nowMs() + timeoutMs
@@ -110,7 +117,16 @@ export class Attempts {
     span?.end()
     const result = task.type === 'execute' && call.end && 'value' in call.end ? call.end.value : undefined
     if (!this.ports.supportsTags() && !isJsonResult(result)) await this.#awaitVersion(fence)
+    if (call.error instanceof RetryAfter && call.error.pauseQueue && step.queue !== undefined)
+      await this.#pauseQueue(step.queue.name, call.error.delayMs, fence)
     return call
+  }
+
+  /** It precedes the outcome, whose free slot would start the next step at once (QU13). */
+  async #pauseQueue(queue: string, delayMs: number, fence: Fence): Promise<void> {
+    const pause = new Invocation(this.#client, () => this.ports.throttle(queue, delayMs))
+    while (pause.end === undefined) await this.#client.waitRenewing(fence, never)
+    if (!pause.hasSucceeded) this.warn(`queue ${queue} could not be paused: ${messageOf(pause.error)}`)
   }
 
   /** A new member learns the cluster version within seconds. It must not discard a result meanwhile (VL4). */
@@ -148,7 +164,8 @@ export class Attempts {
   failed({ task, step, options }: Attempt, kind: Failed['kind'], error: unknown): Failed {
     const isForward = task.type === 'execute'
     const failed = { type: 'failed', steps: task.steps, kind, message: messageOf(error) } as const
-    if (error instanceof RetryAfter) return { ...failed, backoffMs: error.delayMs }
+    if (error instanceof RetryAfter)
+      return { ...failed, backoffMs: error.delayMs, isThrottled: error.pauseQueue }
     const stack = kind === 'interrupted' ? undefined : stackOf(error)
     if (!(error instanceof Fenced)) {
       this.ports.count('failedAttempt')

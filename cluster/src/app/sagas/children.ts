@@ -28,8 +28,13 @@ export function notifyParent(
 
 function outcomeOf(child: StoredJournal): Omit<ChildEnded, 'type' | 'suffix'> {
   if (child.failure !== null) return { isCompleted: false, error: child.failure.message }
+  const { isJob, resultError } = child.steps[0] ?? {}
+  if (isJob && resultError !== undefined)
+    return { isCompleted: true, error: `the child completed, but ${resultError}` }
   const result =
-    child.workflow === undefined ? (copyValue({ ...resultsOf(child) }) as Json) : child.steps[0]?.result
+    child.workflow === undefined && !isJob
+      ? (copyValue({ ...resultsOf(child) }) as Json)
+      : child.steps[0]?.result
   if (storedSizeOf(result ?? null) <= workflowLimits.payloadBytes) return { isCompleted: true, result }
   return {
     isCompleted: true,

@@ -112,7 +112,7 @@ export const controlMethods = [
 ] as const
 
 /** Runs an API call. `name`: for its trace. */
-type RunCall = <Result>(
+export type RunCall = <Result>(
   name: string,
   key: string,
   call: (caller: Caller) => Promise<Result>,

@@ -37,6 +37,7 @@ export interface SagaEnginePorts extends WorkerOptions {
   readonly store: JournalStore
   readonly environment: Environment
   readonly queues: Pick<QueueStore, 'publish'>
+  throttle(queue: string, delayMs: number): Promise<void>
   workflowPlanner(workflow: Saga, key: string, client: JournalClient): Planner
   readonly budget: Pick<ApplicationBudget, 'sagas' | 'storage'>
   readonly log: Log
@@ -289,6 +290,7 @@ export class SagaEngine {
       claim: isOverdue => this.claimFor(saga, owner, isOverdue),
       supportsTags: () => store.supportsExtendedJournals(),
       awaitVersion: this.#awaitVersion,
+      throttle: this.#ports.throttle,
       usesLanes: () => store.supportsWorkflows(),
       notify: (tx, child) => notifyParent(store, tx, key, child),
       shutdownMs: () => this.#shutdownMs,

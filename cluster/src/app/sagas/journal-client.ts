@@ -1,16 +1,19 @@
 /** A worker's access to its journal: the latest copy that it has seen, its lease, and commits that survive outages. */
+
 import { heapSizeOf } from '@synod/actors'
+import { type Json, usageError } from '@synod/runtime/protocol'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import { isStorageFull, type StoragePause } from '../budget/storage-pause.ts'
 import type { Environment } from '../model/environment.ts'
 import { Fenced } from '../model/sagas/errors.ts'
 import type { Fence, SagaEvent } from '../model/sagas/events.ts'
-import { isTerminal } from '../model/sagas/journal.ts'
+import { isTerminal, sagaLimits } from '../model/sagas/journal.ts'
 import type { Applied, EventBatch } from '../model/sagas/journal-actor.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { holdsLease, preview } from '../model/sagas/transitions.ts'
 import type { Transaction } from '../model/transaction.ts'
+import { capture } from '../model/values/value.ts'
 import { lacksArgs, withArgsFrom } from '../model/workflows/moved-args.ts'
 import type { DeferredStart } from './deferred-start.ts'
 
@@ -50,6 +53,7 @@ type Deferred = { flushed?: Promise<void> } & (
 export const maxDeferralMs = 250
 /** [SG6] A client learns of a cancellation when it renews its lease. */
 const maxRenewIntervalMs = 3_000
+const progressIntervalMs = 500
 const commitRetryMs = 200
 const maxFullRetryMs = 5_000
 
@@ -64,6 +68,8 @@ export class JournalClient {
   /** When the last acknowledged claim or renewal was sent. The lease cannot have started earlier. */
   #leaseFromMs: number
   #isRenewing = false
+  /** The progress that the next renewal of this attempt stores. */
+  #progress: { readonly attempt: number; readonly value: Json } | undefined
   /** The latest copy without a payload, and the size of that payload. */
   #unloaded: { readonly journal: StoredJournal; readonly bytes: number } | undefined
   readonly #waiters = new Set<() => void>()
@@ -215,18 +221,34 @@ export class JournalClient {
     cancel?.()
   }
 
+  setProgress(fence: Fence, given: unknown): void {
+    const { value = null, bytes } = capture(given as Json | undefined, 'the progress', 16)
+    if (bytes > sagaLimits.maxProgressBytes)
+      throw usageError(`the progress must have at most ${sagaLimits.maxProgressBytes} bytes`)
+    if (!this.holds(fence)) return
+    if (this.#progress?.attempt !== fence.attempt) this.wake()
+    this.#progress = { attempt: fence.attempt, value }
+  }
+
   /** Like `wait`, but renews the lease meanwhile. It may resolve early. */
   waitRenewing(fence: Fence, untilMs: number): Promise<void> {
     if (this.#isRenewing || !this.holds(fence)) return this.wait(untilMs)
     // [SG37] A renewal first commits the deferred write.
     const flushAtMs = this.#deferred?.start?.flushAtMs ?? Number.POSITIVE_INFINITY
-    const renewMs = Math.min(this.#leaseFromMs + this.renewIntervalMs, flushAtMs)
+    const progress =
+      this.#progress?.attempt === fence.attempt ? { progress: this.#progress.value } : undefined
+    const intervalMs = Math.min(
+      this.renewIntervalMs,
+      progress ? progressIntervalMs : Number.POSITIVE_INFINITY,
+    )
+    const renewMs = Math.min(this.#leaseFromMs + intervalMs, flushAtMs)
     // A lease never gets shorter, because the worker could miss the response and rely on the longer one.
     const leaseMs = this.#ports.handoverLeaseMs?.() ?? 0
     const isTooShort = leaseMs > this.#leaseMs
     if (!isTooShort && this.#ports.environment.nowMs() < renewMs) return this.wait(Math.min(untilMs, renewMs))
     this.#isRenewing = true
-    this.commit([{ type: 'renew', ...fence, ...(isTooShort && { leaseMs }) }]).then(
+    this.#progress = undefined
+    this.commit([{ type: 'renew', ...fence, ...progress, ...(isTooShort && { leaseMs }) }]).then(
       () => {
         this.#isRenewing = false
         this.wake()

@@ -53,6 +53,7 @@ export class Outcomes {
       throw new SagaParked(`${saga} is parked until it is retried or cancelled (${waitingFor(journal)})`)
     }
     if (journal.argsDigest !== undefined) throw new ResultExpired(saga)
+    if (journal.steps[0]?.isJob) return resultsOf(journal)[journal.steps[0].name]
     return journal.workflow === undefined ? resultsOf(journal) : copyValue(journal.steps[0]?.result)
   }
 

@@ -1,5 +1,6 @@
 /** Starts, signals and reschedules sagas, and passes those that need a worker to the engine. */
 
+import { usageError } from '@synod/runtime/protocol'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import { checkKey } from '../model/actors/keys.ts'
@@ -7,6 +8,8 @@ import type { Registry } from '../model/actors/registry.ts'
 import type { Caller } from '../model/environment.ts'
 import { requireSagaNotErased } from '../model/erasure/tombstones.ts'
 import type { OnceActor } from '../model/idempotency/once.ts'
+import type { StartOptions } from '../model/jobs/definition.ts'
+import { requireKnownOptions } from '../model/queues/definition.ts'
 import {
   type RescheduleOptions,
   type RunOptions,
@@ -14,9 +17,11 @@ import {
   type SignalOptions,
   workOf,
 } from '../model/sagas/definition.ts'
+import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import type { Start } from '../model/sagas/events.ts'
 import type { Parent, Task } from '../model/sagas/journal.ts'
 import {
+  extendedFeatureOf,
   needsLibraryRecords,
   needsWorkflows,
   newJournal,
@@ -32,9 +37,11 @@ import type { QueueStore } from '../queues/queue-store.ts'
 import { type VersionWait, versionWait } from '../store/version-gate.ts'
 import type { SagaCommands, SagaTarget } from '../transactions/drafts.ts'
 import type { AwaitingCaller } from './caller-contexts.ts'
+import { deduplicated } from './dedupe.ts'
 import { DeferredStart, type StartPorts } from './deferred-start.ts'
 import type { Assignment, SagaEngine } from './engine.ts'
 import { maxDeferralMs } from './journal-client.ts'
+import type { SagaName } from './journal-store.ts'
 import { reschedule, sendSignal, sendSignalOnce } from './signals.ts'
 import { checkedStart, firstTask, isDeferrable, queuesOf } from './start-request.ts'
 
@@ -42,6 +49,9 @@ export interface SagaRequestPorts extends StartPorts {
   readonly once: OnceActor
   readonly queues: Pick<QueueStore, 'publish'>
 }
+
+/** Whether a start may claim its first step, must leave it waiting, or replaces a waiting run. */
+type StartMode = 'claim' | 'wait' | 'replace'
 
 /** [SG39] */
 const maxFollowDelayMs = 500
@@ -71,7 +81,7 @@ export class SagaRequests implements SagaCommands {
     const saga = this.#registry.require(requested)
     const start = checkedStart(saga, key, args, options)
     checkKey(saga.type, key)
-    if (needsWorkflows(start)) await this.#prepare(saga)
+    if (needsWorkflows(start) || extendedFeatureOf(saga.type, start)) await this.#prepare(saga, start)
     const name = { type: saga.type, key }
     const { row } = store.locate(name)
     const awaiting = this.#engine.callers.register()
@@ -162,7 +172,7 @@ export class SagaRequests implements SagaCommands {
   ): Promise<void> {
     const saga = this.#registry.require(target.saga)
     const start = checkedStart(saga, target.key, args, options)
-    if (needsWorkflows(start)) await this.#prepare(saga)
+    if (needsWorkflows(start) || extendedFeatureOf(saga.type, start)) await this.#prepare(saga, start)
     const started = await this.#startIn(
       target.tx,
       saga,
@@ -175,23 +185,82 @@ export class SagaRequests implements SagaCommands {
     target.afterCommit(() => this.#engine.assign(started))
   }
 
+  /** Implements `tx.start`, and resolves to the key of the run. */
+  async enqueue(
+    { tx, saga: requested, afterCommit }: Omit<SagaTarget, 'key'>,
+    args?: object,
+    options: StartOptions = {},
+    span?: CallSpan,
+  ): Promise<string> {
+    const { environment, store } = this.#ports
+    const saga = this.#registry.require(requested)
+    const { type } = saga
+    requireKnownOptions('start', options, [
+      'key',
+      'delayMs',
+      'at',
+      'withinMs',
+      'priority',
+      'dedupe',
+      'debounce',
+    ])
+    const { key: given, priority, dedupe, debounce, ...timing } = options
+    const names = Object.entries({ key: given, dedupe, debounce }).filter(([, name]) => name !== undefined)
+    if (names.length > 1) throw usageError(`the start of ${type}: use only one of key, dedupe and debounce`)
+    for (const [option, name] of names) checkKey(type, name, `the option ${option} of start`)
+    const startAs = async (key: string, start: Start, mode: StartMode): Promise<string> => {
+      await this.#prepare(saga, start)
+      const started = await this.#startIn(tx, saga, key, start, span, mode)
+      afterCommit(() => this.#engine.assign(started))
+      return key
+    }
+    const id = dedupe ?? debounce
+    // The prefix keeps a command line from taking a generated key for an option.
+    const key = given ?? `${id === undefined ? '' : `${id}/`}r${environment.unique()}`
+    const start = checkedStart(saga, key, args, timing, priority)
+    if (id === undefined) return startAs(key, start, 'claim')
+    await this.requireExtendedJournals(`the option ${names[0]?.[0]} of start`)
+    return deduplicated(tx, store, { type, id }, async waitingKey => {
+      if (waitingKey === undefined) return startAs(key, start, 'wait')
+      if (debounce === undefined) return waitingKey
+      return startAs(
+        waitingKey,
+        checkedStart(saga, waitingKey, start.args as object, timing, priority),
+        'replace',
+      )
+    })
+  }
+
+  /** Waits for the outcome of a run that any process has started. */
+  async result(name: SagaName): Promise<unknown> {
+    const journal = await this.#ports.store.read(name)
+    if (journal !== undefined) return this.#engine.outcomes.of(name, journal)
+    throw new SagaCommandRejected(
+      `there is no run ${name.type} ${name.key}: it has not started, or its key has expired`,
+    )
+  }
+
   async #startIn(
     tx: Transaction,
     saga: Saga,
     key: string,
     start: Start,
     span?: CallSpan,
+    mode: StartMode = 'claim',
   ): Promise<Assignment> {
     const { environment, store } = this.#ports
     if (needsLibraryRecords(start)) await this.#awaitVersion(() => !store.writesLegacyFormat)
     const [owner, sinceMs] = [environment.unique(), environment.nowMs()]
     const claim =
-      start.parent === undefined && this.#canStartAtOnce(saga)
+      mode === 'claim' && start.parent === undefined && this.#canStartAtOnce(saga)
         ? this.#engine.claimFor(saga, owner)
         : undefined
     const request = { ...start, id: owner, claim, trace: span && storedTraceOf(span) }
     await requireSagaNotErased(tx, store.actor(saga.type), key)
-    const journal = linked(span, await tx.get(store.actor(saga.type), key).start(request))
+    const journal = linked(
+      span,
+      await tx.get(store.actor(saga.type), key)[mode === 'replace' ? 'replace' : 'start'](request),
+    )
     return { saga, key, owner, sinceMs, journal, context: journal.id === owner ? span?.context : undefined }
   }
 
@@ -239,11 +308,11 @@ export class SagaRequests implements SagaCommands {
     )
   }
 
-  /** [QU6] */
-  async #prepare(saga: Saga): Promise<void> {
-    await this.requireWorkflows(saga.type)
-    if (saga.specs[0]?.unwindOnCancel)
-      await this.requireExtendedJournals(`unwindOnCancel of workflow ${saga.type}`)
+  /** Checks the cluster version, and publishes the limits of the saga's queues (QU6). */
+  async #prepare(saga: Saga, start: Start): Promise<void> {
+    if (needsWorkflows(start)) await this.requireWorkflows(saga.type)
+    const feature = extendedFeatureOf(saga.type, start)
+    if (feature !== undefined) await this.requireExtendedJournals(feature)
     try {
       for (const queue of queuesOf(saga)) await this.#ports.queues.publish(queue)
     } catch (error) {

@@ -3,7 +3,7 @@ import { heapSizeOf } from '@synod/actors'
 import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
-import { type Queue, ticketFor } from '../model/queues/definition.ts'
+import { checkPriority, type Queue, ticketFor } from '../model/queues/definition.ts'
 import type { RunOptions, Saga, Step } from '../model/sagas/definition.ts'
 import { unixMsOf } from '../model/sagas/evaluation.ts'
 import type { Start } from '../model/sagas/events.ts'
@@ -16,8 +16,15 @@ import { workflowLimits } from '../model/workflows/state.ts'
 import { maxDeferralMs } from './journal-client.ts'
 
 /** Throws a `TypeError` for invalid parameters, and `Refused` if the arguments are too large. */
-export function checkedStart(saga: Saga, key: string, given: object = {}, options: RunOptions = {}): Start {
-  const { type, specs } = saga
+export function checkedStart(
+  saga: Saga,
+  key: string,
+  given: object = {},
+  options: RunOptions = {},
+  priority?: number,
+): Start {
+  const { type, specs, retention } = saga
+  if (priority !== undefined) checkPriority(`the start of ${type}`, priority)
   checkRunOptions(options)
   const { delayMs, withinMs, at } = options
   if (delayMs !== undefined) milliseconds('delayMs', delayMs, { least: 0 })
@@ -35,16 +42,31 @@ export function checkedStart(saga: Saga, key: string, given: object = {}, option
     )
   }
   const definition = specs.some(({ queue }) => queue)
-    ? specs.map(spec => withTicket(saga, spec, key, args))
+    ? specs.map(spec => withTicket(saga, spec, key, args, priority))
     : specs
-  return { args, definition, hasOnFailure: saga.onFailure !== undefined, delayMs, withinMs, atMs }
+  return {
+    args,
+    definition,
+    hasOnFailure: saga.onFailure !== undefined,
+    delayMs,
+    withinMs,
+    atMs,
+    retention,
+    priority,
+  }
 }
 
-function withTicket({ type, steps }: Saga, spec: StepSpec, key: string, args: Json): StepSpec {
+function withTicket(
+  { type, steps }: Saga,
+  spec: StepSpec,
+  key: string,
+  args: Json,
+  override?: number,
+): StepSpec {
   if (spec.queue === undefined || spec.retired) return spec
   const { queue, queueKey, priority } = steps[spec.name] as Step
   const input = copyValue(args) as never
-  const given = typeof priority === 'function' ? priority(input, key) : priority
+  const given = override ?? (typeof priority === 'function' ? priority(input, key) : priority)
   return {
     ...spec,
     queue: ticketFor(`saga ${type}, step ${spec.name}`, queue as Queue, queueKey?.(input, key), given),

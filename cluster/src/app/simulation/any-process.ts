@@ -1,7 +1,11 @@
 /** An application's way to its actors through several processes: each call goes through one that is up. */
+
 import type { Random } from '@synod/runtime/simulation'
 import type { ReadOptions } from '../../client/read-options.ts'
 import type { App } from '../application/application.ts'
+import { runHandle } from '../jobs/handle.ts'
+import { queueMethods } from '../jobs/queue-control.ts'
+import { scheduleMethods } from '../jobs/schedules.ts'
 import type { Actor, IndexOf, Methods, Ref, ValueOf } from '../model/actors/definition.ts'
 import { refTo } from '../model/actors/ref.ts'
 import type { ResultsOf, RunInput, Saga, Steps } from '../model/sagas/definition.ts'
@@ -23,13 +27,20 @@ export class AnyProcess implements App {
   readonly #random: Random
   readonly entries: App['entries'] = (...args) =>
     this.#program.calling(this.#one().application.entries(...args))
-  readonly sagas = Object.fromEntries(
-    controlMethods.map(name => [
-      name,
-      (...args: unknown[]) =>
-        this.#program.calling(Reflect.apply(this.#one().application.sagas[name], undefined, args)),
-    ]),
-  ) as unknown as App['sagas']
+  readonly sagas: App['sagas'] = this.#control('sagas', controlMethods)
+  readonly queues: App['queues'] = this.#control('queues', queueMethods)
+  readonly schedules: App['schedules'] = this.#control('schedules', scheduleMethods)
+  readonly start: App['start'] = async (type, ...input) =>
+    this.handle(type, (await this.#program.calling(this.#one().application.start(type, ...input))).key)
+  readonly startMany: App['startMany'] = async (type, runs) =>
+    (await this.#program.calling(this.#one().application.startMany(type, runs))).map(({ key }) =>
+      this.handle(type, key),
+    )
+  /** It is bound to no process, so it outlasts a crash of the one that started its run. */
+  readonly handle: App['handle'] = (definition, key) =>
+    runHandle({ type: definition.type, key }, this.sagas, () =>
+      this.#program.watching(this.#one().application.handle(definition, key).result()),
+    )
   readonly stream: App['stream'] = (...args) => {
     const values = this.#one().application.stream<never>(...args)
     const { next } = values
@@ -104,6 +115,17 @@ export class AnyProcess implements App {
 
   erase(...args: Parameters<App['erase']>): ReturnType<App['erase']> {
     return this.#program.calling(this.#one().application.erase(...args))
+  }
+
+  #control<Part extends 'sagas' | 'queues' | 'schedules'>(
+    part: Part,
+    names: readonly (keyof App[Part])[],
+  ): App[Part] {
+    const call = (name: keyof App[Part], ...args: unknown[]): Promise<unknown> =>
+      this.#program.calling(
+        Reflect.apply((this.#one().application as App)[part][name] as () => unknown, undefined, args),
+      )
+    return Object.fromEntries(names.map(name => [name, call.bind(undefined, name)])) as never
   }
 
   #one(): Pick<Process, 'application' | 'isUp'> {

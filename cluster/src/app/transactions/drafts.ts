@@ -19,6 +19,7 @@ import type { Caller } from '../model/environment.ts'
 import { foldTombstoneChecks } from '../model/erasure/tombstones.ts'
 import { encode, type IndexResult, sameValue } from '../model/indexes/encoding.ts'
 import { checkIndex, positionIn } from '../model/indexes/index-values.ts'
+import type { StartInput, StartOptions } from '../model/jobs/definition.ts'
 import type {
   RescheduleOptions,
   RunInput,
@@ -54,6 +55,12 @@ export interface SagaTarget {
 /** The saga engine implements the saga methods of `Transaction`. */
 export interface SagaCommands {
   start(target: SagaTarget, args?: object, options?: RunOptions, span?: CallSpan): Promise<void>
+  enqueue(
+    target: Omit<SagaTarget, 'key'>,
+    args?: object,
+    options?: StartOptions,
+    span?: CallSpan,
+  ): Promise<string>
   signal(target: SagaTarget, name: string, value: unknown, options?: SignalOptions): Promise<SignalOutcome>
   reschedule(target: SagaTarget, options: RescheduleOptions): Promise<void>
 }
@@ -222,6 +229,11 @@ export class Drafts implements Transaction {
     const [args, options] = input as [args?: object, options?: RunOptions]
     const { sagas, caller } = this.#ports
     await sagas.start(this.target(saga, key), args, options, caller.spans?.[0])
+  }
+
+  start<Of extends Steps>(saga: Saga<Of>, ...[args, options]: StartInput<Of>): Promise<string> {
+    const { sagas, caller } = this.#ports
+    return sagas.enqueue(this.target(saga, ''), args as object | undefined, options, caller.spans?.[0])
   }
 
   signal(saga: Saga, key: string, name: string, ...[value, options]: unknown[]): Promise<SignalOutcome> {

@@ -63,6 +63,8 @@ export interface ContextPorts {
   readonly saga: Saga
   readonly run: RunIdentity
   readonly version: number
+  /** That of the start replaces those of the steps. */
+  readonly priority?: number | undefined
   /** [WF4] Throws unless the function itself is running. */
   enter(method: string): void
   request(name: string, request: Request): { readonly name: string; readonly promise: Promise<never> }
@@ -137,7 +139,7 @@ export function contextFor(ports: ContextPorts): Context {
       const ticket =
         (queue ?? queueKey ?? priority) === undefined
           ? undefined
-          : ticketFor(where, queue as never, queueKey, priority)
+          : ticketFor(where, queue as never, queueKey, ports.priority ?? priority)
       return undoable(name, {
         kind: 'call',
         id: checkedId(where, options.id),

@@ -158,12 +158,13 @@ export class Replay {
     )
   }
 
-  async #run(key: string, { id, args, steps: [body], workflow: { epoch } }: Run): Promise<void> {
+  async #run(key: string, { id, args, priority, steps: [body], workflow: { epoch } }: Run): Promise<void> {
     let uuids = 0
     const { ctx, undoing } = contextFor({
       saga: this.saga,
       run: { key, id, epoch },
       version: body?.version as number,
+      priority,
       enter: method => this.#enter(method),
       request: (name, request) => this.#request(name, request),
       compensable: name => this.compensable.get(name)?.entry,

@@ -31,6 +31,7 @@ export interface RunSummary {
 export type RunQuery = { readonly point: number } & (
   | { readonly type: 'runs'; readonly filter: RunFilter; readonly limit: number }
   | { readonly type: 'queueCounts'; readonly queues: readonly string[]; readonly withAge: boolean }
+  | { readonly type: 'queueTickets'; readonly queue: string; readonly before: string; readonly limit: number }
   | {
       readonly type: 'queueFlows'
       readonly queue: string
@@ -54,6 +55,7 @@ export interface RunResponses {
     readonly more: boolean
   }
   readonly queueCounts: { readonly items: readonly QueueCounts[] }
+  readonly queueTickets: { readonly items: readonly string[] }
   readonly queueFlows: { readonly items: readonly string[] }
   readonly queueHeads: { readonly items: readonly FlowHead[] }
 }
@@ -65,6 +67,7 @@ const maxListedBytes = 8 << 20
 const queryTypes: readonly string[] = [
   'runs',
   'queueCounts',
+  'queueTickets',
   'queueFlows',
   'queueHeads',
 ] satisfies RunQuery['type'][]
@@ -79,6 +82,8 @@ export function readRuns(group: Group, index: RunIndex, query: RunQuery): RunRes
       return listRuns(group, index, query.filter, Math.min(query.limit, maxRunItems))
     case 'queueCounts':
       return { items: query.queues.slice(0, maxRunItems).map(queue => index.counts(queue, query.withAge)) }
+    case 'queueTickets':
+      return { items: index.tickets(query.queue, query.before, Math.min(query.limit, maxRunItems)) }
     case 'queueFlows':
       return { items: index.flows(query.queue, query.from, query.to, Math.min(query.limit, maxHeads)) }
     case 'queueHeads':

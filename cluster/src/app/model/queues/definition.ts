@@ -79,10 +79,15 @@ export function ticketFor(where: string, given: Queue, key: unknown, priority: u
   if (!isQueue(given)) throw usageError(`${where}: queue is ${inspect(given)}: use the result of queue()`)
   if (key === undefined ? given.limits.perKey !== undefined : typeof key !== 'string')
     throw usageError(`${where}: queueKey is ${inspect(key)}: queue ${given.name} needs a string`)
+  checkPriority(where, priority)
+  const digest = typeof key === 'string' ? createHash('sha256').update(key).digest('hex').slice(0, 16) : ''
+  return { name: given.name, key: digest, priority: priority + 0 }
+}
+
+/** @internal */
+export function checkPriority(where: string, priority: unknown): asserts priority is number {
   if (typeof priority !== 'number' || !Number.isInteger(priority) || Math.abs(priority) > maxPriority)
     throw usageError(
       `${where}: priority is ${inspect(priority)}: use an integer from -${maxPriority} to ${maxPriority}`,
     )
-  const digest = typeof key === 'string' ? createHash('sha256').update(key).digest('hex').slice(0, 16) : ''
-  return { name: given.name, key: digest, priority: priority + 0 }
 }

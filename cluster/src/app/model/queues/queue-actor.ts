@@ -20,6 +20,11 @@ export type RateLog = readonly (readonly [atMs: number, count: number])[]
 export interface QueueState {
   /** [QU6] Null until a process has published them. */
   limits: QueueLimits | null
+  /** An operator's limits. They are separate, because any process, also of 0.4.0, can replace `limits`. */
+  overrides?: QueueLimits | undefined
+  isPaused?: true | undefined
+  /** The end of the pause that a step has requested, in Unix milliseconds. */
+  throttledUntilMs?: number | undefined
   /** [QU1] */
   sequence: number
   /** All admissions so far. */
@@ -32,13 +37,27 @@ export interface QueueState {
   cursors: Readonly<Record<string, string>>
 }
 
-export interface QueueUpdate extends Omit<QueueState, 'limits'> {
+/** Missing fields stay as they are. */
+export interface QueueSettings {
+  readonly isPaused?: boolean
+  readonly overrides?: QueueLimits | null
+}
+
+export function limitsOf({ limits, overrides }: QueueState): QueueLimits {
+  return { ...limits, ...overrides }
+}
+
+export interface QueueUpdate
+  extends Omit<QueueState, 'limits' | 'overrides' | 'isPaused' | 'throttledUntilMs'> {
   /** When the rate limit permits more. */
   readonly refillMs: number | undefined
 }
 
 export const queueActor: Actor<{
   publish(state: QueueState, limits: QueueLimits): void
+  /** Returns false if no process has published the queue. */
+  configure(state: QueueState, settings: QueueSettings): boolean
+  throttle(state: QueueState, delayMs: number): void
   /** Returns false if the row has changed since `sequence`. */
   update(state: QueueState, update: QueueUpdate): boolean
 }> = {
@@ -54,6 +73,21 @@ export const queueActor: Actor<{
         if (JSON.stringify(limits) !== JSON.stringify(state.limits))
           Object.assign(state, { limits, sequence: state.sequence + 1 })
       },
+      configure(state, { isPaused, overrides }: QueueSettings): boolean {
+        if (state.limits === null) return false
+        if (isPaused !== undefined) state.isPaused = isPaused || undefined
+        if (isPaused === false) state.throttledUntilMs = undefined
+        if (overrides !== undefined)
+          state.overrides = overrides === null ? undefined : { ...state.overrides, ...overrides }
+        // An admission that was planned under the earlier settings must not commit.
+        state.sequence += 1
+        return true
+      },
+      throttle(state, delayMs: number, { now, timer }: Context): void {
+        if (now() + delayMs <= (state.throttledUntilMs ?? 0)) return
+        Object.assign(state, { throttledUntilMs: now() + delayMs, sequence: state.sequence + 1 })
+        timer('refill', delayMs)
+      },
       update(state, { refillMs, ...next }: QueueUpdate, { timer }: Context): boolean {
         if (next.sequence !== state.sequence) return false
         Object.assign(state, next, { sequence: state.sequence + 1 })
@@ -68,13 +102,10 @@ export const queueActor: Actor<{
 const logEntries = 64
 
 /** [QU3] The log without expired entries, and with the steps that have been claimed since it was written. */
-export function currentLog(
-  { limits, log, unclaimed }: QueueState,
-  stillUnclaimed: number,
-  now: ClusterTime,
-): RateLog {
-  if (limits?.rate === undefined) return []
-  const { perMs } = limits.rate
+export function currentLog(state: QueueState, stillUnclaimed: number, now: ClusterTime): RateLog {
+  const { log, unclaimed } = state
+  const perMs = limitsOf(state).rate?.perMs
+  if (perMs === undefined) return []
   const nowMs = Math.ceil(now.latestMs)
   // The group's clock goes back after a restore.
   const entries = log

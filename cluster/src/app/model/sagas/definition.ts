@@ -1,13 +1,20 @@
 /** Defines sagas: steps that change actors and call external services, and that all happen or are compensated. */
 
 import { inspect } from 'node:util'
-import { usageError } from '@synod/runtime/protocol'
+import { milliseconds, usageError } from '@synod/runtime/protocol'
 import { warnOnce } from '../../../config/warnings.ts'
 import { checkType } from '../actors/definition.ts'
-import { isQueue, type Queue } from '../queues/definition.ts'
+import { isQueue, type Queue, requireKnownOptions } from '../queues/definition.ts'
 import type { Transaction } from '../transaction.ts'
 import type { WorkflowCode, WorkflowStep, WorkflowTypes } from '../workflows/definition.ts'
-import { type StepRecord, type StepSpec, sagaLimits, type Task, type WorkKind } from './journal.ts'
+import {
+  type RunRetention,
+  type StepRecord,
+  type StepSpec,
+  sagaLimits,
+  type Task,
+  type WorkKind,
+} from './journal.ts'
 import { checkSagaOptions, checkStepOptions, checkUndoOptions } from './option-names.ts'
 import type { SagaStatus } from './status.ts'
 
@@ -243,6 +250,8 @@ export interface SagaDefinition<Of extends Steps = Steps> {
   readonly steps: Of
   /** Called at least once, on any process, when a saga has failed or was parked. Its errors are logged. */
   readonly onFailure?: ((saga: SagaStatus) => unknown) | undefined
+  /** How long its finished runs are kept, by outcome. */
+  readonly retention?: RunRetention | undefined
 }
 
 declare const steps: unique symbol
@@ -258,6 +267,8 @@ export interface Saga<Of extends Steps = Steps> {
   readonly onFailure?: SagaDefinition['onFailure']
   /** @internal */
   readonly workflow?: WorkflowCode
+  /** @internal */
+  readonly retention?: RunRetention | undefined
   /** For the compiler only. */
   readonly [steps]?: Of
 }
@@ -295,7 +306,28 @@ export function saga<const Of extends Steps>(
   if (onFailure !== undefined && typeof onFailure !== 'function') {
     throw usageError(`saga ${type}: onFailure is not a function`)
   }
+  const { retention } = definition
+  if ((retention?.completedMs ?? retention?.failedMs) !== undefined)
+    return { type, steps, specs, onFailure, retention: checkedRetention(`saga ${type}`, retention) }
+  // Earlier releases ignored this name.
+  if (retention !== undefined)
+    warnOnce(
+      'SYNOD_UNKNOWN_OPTION',
+      `saga ${type}: retention is ignored unless it has completedMs or failedMs`,
+    )
   return { type, steps, specs, onFailure }
+}
+
+/** Returns a copy. @internal */
+export function checkedRetention(
+  where: string,
+  retention: RunRetention | undefined,
+): RunRetention | undefined {
+  requireKnownOptions(`${where}, retention`, retention, ['completedMs', 'failedMs'])
+  const given = Object.entries(retention ?? {}).filter(([, ms]) => ms !== undefined)
+  // A caller on another process needs time to read the outcome.
+  for (const [name, ms] of given) milliseconds(`${where}: retention.${name}`, ms, { least: 1_000 })
+  return given.length === 0 ? undefined : Object.fromEntries(given)
 }
 
 function specOf(type: string, name: string, step: Step | WaitStep): StepSpec {

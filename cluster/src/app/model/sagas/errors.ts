@@ -52,16 +52,19 @@ export class SagaCommandRejected extends DefiniteError {
   override readonly name = 'SagaCommandRejected'
 }
 
-/** Throw it from a call to retry after this delay, instead of the backoff. It counts towards `maxAttempts`, and is not logged. */
+/** Throw it from a call to retry after this delay, instead of the backoff. It is not logged. Without `pauseQueue`, it counts towards `maxAttempts`. */
 export class RetryAfter extends SynodError {
   static override readonly code: string = 'SYNOD_RETRY_AFTER'
   override readonly name = 'RetryAfter'
   /** The delay before the next attempt. */
   readonly delayMs: number
+  /** Whether the step's queue starts nothing else during the delay. Use it for a service's rate limit. */
+  readonly pauseQueue: boolean
 
-  constructor(delayMs: number) {
+  constructor(delayMs: number, options?: { readonly pauseQueue?: boolean | undefined }) {
     super(`it asked for a retry after ${delayMs} ms`)
     this.delayMs = Math.ceil(milliseconds('the delay of RetryAfter', delayMs, { least: 0 }))
+    this.pauseQueue = options?.pauseQueue === true
   }
 }
 

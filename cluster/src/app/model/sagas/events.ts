@@ -1,13 +1,15 @@
 /** The inputs and effects of the saga state machine (transitions.ts). */
 import type { Json } from '@synod/runtime/protocol'
 import type { Advance, ChildEnded, HistoryEntry, StreamEntry } from '../workflows/state.ts'
-import type { Parent, Signal, StepSpec, Task } from './journal.ts'
+import type { Parent, RunRetention, Signal, StepSpec, Task } from './journal.ts'
 
 export interface Start {
   readonly parent?: Parent | undefined
   readonly args: Json
   readonly definition: readonly StepSpec[]
   readonly hasOnFailure?: boolean | undefined
+  readonly retention?: RunRetention | undefined
+  readonly priority?: number | undefined
   readonly delayMs?: number | undefined
   readonly withinMs?: number | undefined
   readonly atMs?: number | undefined
@@ -46,6 +48,8 @@ export interface Failed {
   readonly backoffMs: number
   /** [SG40] */
   readonly isShutdown?: boolean | undefined
+  /** The service has rejected the call because of its rate limit, so it does not count as an attempt (QU13). */
+  readonly isThrottled?: boolean | undefined
   /**
    * `interrupted`: the cluster did not commit a change. `permanent`: a retry with the same code cannot succeed.
    * `abandoned`: the call is still running.
@@ -118,7 +122,7 @@ export type SagaCommand = Cancel | { readonly type: 'retry' } | { readonly type:
 
 export type SagaEvent =
   | Claim
-  | (Fence & (TaskOutcome | { readonly type: 'renew'; readonly leaseMs?: number }))
+  | (Fence & (TaskOutcome | { readonly type: 'renew'; readonly leaseMs?: number; readonly progress?: Json }))
   /** Worker: an abandoned attempt has returned. */
   | { readonly type: 'returned'; readonly attempt: number; readonly step?: string }
   /** [QU1] Dispatcher: gives a slot to the step with this ticket. */
@@ -137,7 +141,7 @@ export interface SagaEffects {
   setTimer(name: SagaTimer, due: number | { readonly at: number }): void
   cancelTimer(name: SagaTimer | 'expire'): void
   /** Starts the retention period of the saga's key. */
-  retain(): void
+  retain(durationMs?: number): void
   /** The cluster's wall clock. Previews and models have none. */
   readonly wallMs?: number | undefined
   /** The same in microseconds. Each call in a process returns a higher number. */

@@ -16,6 +16,7 @@ import {
   isFinished,
   isPlain,
   isTerminal,
+  isUnstarted,
   type Journal,
   type Signal,
   sagaLimits,
@@ -69,6 +70,8 @@ type Collections = Pick<SagaEffects, 'history' | 'stream'> & { readonly input?: 
 
 export type JournalActor = Actor<{
   start(state: object, request: StartRequest): StoredJournal
+  /** Starts a run that no worker has claimed again, with the same ID (JB6). */
+  replace(state: object, request: StartRequest): StoredJournal
   apply(state: object, batch: EventBatch): Applied
   signal(state: object, signal: Signal): Signalled
   /** [QU1] Returns whether the step was waiting. */
@@ -114,7 +117,7 @@ export function journalActor(
     return {
       setTimer: (name, due) => timer(timerNames[name], due),
       cancelTimer: name => cancelTimer(timerNames[name]),
-      retain: () => timer(timerNames.expire, settings.retentionMs),
+      retain: (durationMs = settings.retentionMs) => timer(timerNames.expire, durationMs),
       wallMs,
       order: () => settings.order(wallMs ?? 0),
       supportsExtendedJournals: () => settings.supportsExtendedJournals(),
@@ -156,11 +159,16 @@ export function journalActor(
     save(state, journal, out)
     return isAccepted
   }
-  const create = (state: object, request: StartRequest, context: Context): StoredJournal => {
+  const create = (
+    state: object,
+    request: StartRequest,
+    context: Context,
+    replaced?: Journal,
+  ): StoredJournal => {
     if (needsLibraryRecords(request)) requireVersion(type, settings)
     if (needsWorkflows(request)) requireWorkflows(type, settings)
-    const signals = bufferedSignals(state)
-    if (signals === undefined) settings.requireCapacity(type, context.key)
+    const signals = replaced?.signals ?? bufferedSignals(state)
+    if (signals === undefined && replaced === undefined) settings.requireCapacity(type, context.key)
     else context.cancelTimer(timerNames.expire)
     const journal = newJournal(request, effectsOn(state, context), signals)
     journal.progressMs = settings.nowMs(type, context.key) + (request.delayMs ?? 0)
@@ -196,6 +204,15 @@ export function journalActor(
           throw withCode(new TypeError(message), 'SYNOD_KEY_REUSED')
         }
         const journal = create(state, request, context)
+        save(state, journal, effectsOn(state, context))
+        return journal
+      },
+      replace(state, request: StartRequest, context: Context): StoredJournal {
+        const earlier = decodeJournal(state)
+        assert(earlier !== undefined && isUnstarted(earlier), 'only a run that has not started is replaced')
+        for (const timer of Object.values(timerNames)) context.cancelTimer(timer)
+        const journal = create(state, { ...request, id: earlier.id }, context, earlier)
+        journal.revision = earlier.revision
         save(state, journal, effectsOn(state, context))
         return journal
       },
@@ -314,6 +331,17 @@ export function needsWorkflows({ definition }: Start): boolean {
   return definition.some(
     ({ kind, queue, retired }) => kind === 'workflow' || (queue !== undefined && !retired),
   )
+}
+
+/** The feature for which a start needs cluster version 5, if any. */
+export function extendedFeatureOf(
+  type: string,
+  { definition: [first], retention, priority }: Start,
+): string | undefined {
+  if (first?.isJob) return `job ${type}`
+  if (first?.unwindOnCancel) return `unwindOnCancel of workflow ${type}`
+  if (retention !== undefined) return `the retention of ${type}`
+  return priority === undefined ? undefined : 'the option priority of start'
 }
 
 /** [SG46] Retryable, like `requireVersion`. */

@@ -67,6 +67,8 @@ export function decodeJournal(state: object): StoredJournal | undefined {
 export function journalVersion(state: object): number | undefined {
   const journal = (state as { readonly $saga?: StoredJournal }).$saga
   if (journal?.steps?.[0]?.unwindOnCancel || journal?.workflow?.movedArgs !== undefined) return 3
+  // A worker of 0.4.0 would delete the run after the default retention.
+  if (journal?.retention !== undefined) return 3
   if (journal?.workflow?.hasUnstoredResult || journal?.steps?.some?.(step => step?.isUnconfirmed)) return 3
   if (journal?.restarts === undefined || journal.endedAtMs !== undefined) return undefined
   const { retried, discarded, unorderedFrom } = restartRecordOf(journal) ?? {}

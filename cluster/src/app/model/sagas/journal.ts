@@ -16,6 +16,7 @@ export const sagaLimits = {
   /** [SG24] Per saga. */
   maxSignals: 16,
   maxSignalBytes: 32_768,
+  maxProgressBytes: 1_024,
 } as const
 
 export type WorkKind = 'change' | 'call'
@@ -36,6 +37,8 @@ export interface StepSpec {
   /** [WF5] Of a body. */
   version?: number | undefined
   readonly unwindOnCancel?: true | undefined
+  /** The only step of a job. Its result is that of the run. */
+  readonly isJob?: true | undefined
   readonly queue?: Ticket | undefined
   /** [SG22] The name of the signal. A wait without one waits for its date. */
   readonly signal?: string | undefined
@@ -135,6 +138,7 @@ export interface Lease {
   readonly durationMs?: number
   /** The task must be repeated: a compensation during an abandoned attempt (SG7), or a report without `onFailure` (SG33). */
   readonly isProvisional?: true
+  readonly progress?: Json
 }
 
 export interface Signal {
@@ -159,7 +163,18 @@ export interface Parent {
   readonly failures?: number
 }
 
+/** How long a finished run and its key are kept. Each defaults to `idempotency.retentionMs`, and is at least 1,000. */
+export interface RunRetention {
+  /** For a run that has completed. */
+  readonly completedMs?: number | undefined
+  /** For a run that has failed or was cancelled. */
+  readonly failedMs?: number | undefined
+}
+
 export interface Journal {
+  retention?: RunRetention | undefined
+  /** From the options of `start`. */
+  priority?: number | undefined
   workflow?: WorkflowState | undefined
   parent?: Parent | undefined
   /** [SG45] */
@@ -252,6 +267,15 @@ export function sagaState(journal: Journal): SagaState {
   // A call that keeps failing must count as stuck.
   if (journal.workflow?.open.some(({ backoffMs }) => backoffMs !== undefined)) return 'running'
   return isWaiting(journal) || isQueued(journal, steps[0] as StepRecord) ? 'waiting' : 'running'
+}
+
+/** Whether no worker has seen the arguments yet, and one still will (JB5). */
+export function isUnstarted({ attempt, failure, steps }: Journal): boolean {
+  return (
+    attempt === 0 &&
+    failure === null &&
+    steps.every(({ state }) => state === 'pending' || state === 'waiting')
+  )
 }
 
 export function isTerminal(journal: Journal): boolean {

@@ -19,7 +19,7 @@ const workSynonyms = {
 
 export const checkSagaOptions: OptionCheck = warnOnUnknownOptions<SagaDefinition>(
   'saga',
-  { type: true, steps: true, onFailure: true },
+  { type: true, steps: true, onFailure: true, retention: true },
   { onError: 'onFailure' },
 )
 

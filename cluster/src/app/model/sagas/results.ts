@@ -69,7 +69,7 @@ export function requireResult(
 ): Json | undefined {
   if (value === undefined) return undefined
   const what = `the result of step ${step} of ${type}`
-  if (Object.hasOwn(Object(journal.args), step)) {
+  if (!journal.steps[0]?.isJob && Object.hasOwn(Object(journal.args), step)) {
     throw usageError(`${what} would replace the argument ${step}: rename one, or return nothing`)
   }
   const result = requireStorable(value, what) as Json

@@ -79,6 +79,8 @@ export interface SagaStatus {
   readonly startedAt?: number
   /** When it reached its final state. */
   readonly endedAt?: number
+  /** What the running attempt of a job last passed to `progress`. */
+  readonly progress?: Json
   /** How often it was restarted. */
   readonly restarts?: number
   /** The workflow that started it. */
@@ -137,6 +139,7 @@ export function statusOf(type: string, key: string, journal: StoredJournal): Sag
     stack: journal.stack,
     startedAt: journal.startedAtMs,
     endedAt: journal.endedAtMs,
+    progress: journal.lease?.progress,
     restarts: journal.restarts,
     parent: parent && { type: parent.type, key: parent.key },
     workflow: workflow && {

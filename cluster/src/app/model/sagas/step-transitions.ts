@@ -105,13 +105,13 @@ export function endUndo(step: StepRecord, wallMs: number | undefined): void {
 /** [SG4, SG7, SG40] `attempt` identifies it if it was abandoned. */
 export function countFailure(
   step: StepRecord,
-  { kind, isShutdown }: Failed,
+  { kind, isShutdown, isThrottled }: Failed,
   isForward: boolean,
   attempt: number,
 ): void {
   const isFree =
     kind === 'interrupted' || (isShutdown && (isForward ? step.maxAttempts : step.maxUndoAttempts) !== 1)
-  increment(step, isFree ? 'interruptions' : isForward ? 'failures' : 'undoFailures')
+  if (!isThrottled) increment(step, isFree ? 'interruptions' : isForward ? 'failures' : 'undoFailures')
   if (!isShutdown && (kind === 'timeout' || kind === 'abandoned')) increment(step, 'timeouts')
   if (kind === 'abandoned' && isForward) step.abandoned = [...(step.abandoned ?? []), attempt]
   delete step.crashes

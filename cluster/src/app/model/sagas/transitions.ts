@@ -76,7 +76,7 @@ import { issueUndoTickets } from './undo-tickets.ts'
 import { advanceWaits, onReschedule, signalOutcome } from './waits.ts'
 
 export function startSaga(
-  { args, definition, hasOnFailure, delayMs, withinMs, atMs, signals, parent }: Start,
+  { args, definition, hasOnFailure, delayMs, withinMs, atMs, signals, parent, retention, priority }: Start,
   out: SagaEffects,
 ): Journal {
   out.setTimer('wake', delayMs ?? 0)
@@ -97,6 +97,8 @@ export function startSaga(
   if (signals !== undefined) journal.signals = signals
   if (withinMs !== undefined) journal.withinMs = withinMs
   if (parent !== undefined) journal.parent = parent
+  if (retention !== undefined) journal.retention = retention
+  if (priority !== undefined) journal.priority = priority
   if (journal.steps[0]?.kind === 'workflow') {
     journal.workflow = newWorkflow()
     setArgs(journal, args)
@@ -148,6 +150,7 @@ export function transition(journal: Journal, event: SagaEvent, out: SagaEffects)
     case 'renew':
       if (!holdsLease(journal, event)) return false
       if (event.leaseMs !== undefined) journal.lease = { ...journal.lease, durationMs: event.leaseMs }
+      if (event.progress !== undefined) journal.lease = { ...journal.lease, progress: event.progress }
       return extendLease(journal, out)
     case 'evaluated':
     case 'succeeded':
@@ -544,7 +547,8 @@ function schedule(journal: Journal, out: SagaEffects): true {
   if (journal.lease === null) enforceMaxAttempts(journal)
   const steps = outstanding(journal)
   if (journal.failure !== null || steps.length === 0) out.cancelTimer('deadline')
-  if (steps.length === 0) out.retain()
+  if (steps.length === 0)
+    out.retain(journal.retention?.[journal.failure === null ? 'completedMs' : 'failedMs'])
   // [QU2] A deployment can add `byKey`, so that an admitted call is not repeated after all.
   for (const step of steps) if (step.slot === 'admitted' && !usesQueue(journal, step)) delete step.slot
   for (const step of steps) if (usesQueue(journal, step) && !isWaiting(journal)) enqueue(journal, step, out)

@@ -1,4 +1,5 @@
 /** Defines workflows: async functions that survive crashes, because their operations are recorded and replayed. */
+
 import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
 import { checkType } from '../actors/definition.ts'
@@ -14,6 +15,7 @@ import type {
   StepOptions,
   Steps,
 } from '../sagas/definition.ts'
+import { checkedRetention } from '../sagas/definition.ts'
 import type { Transaction } from '../transaction.ts'
 import type { MustReturnStorableData } from '../values/storable.ts'
 import { bodyName } from './state.ts'
@@ -219,6 +221,7 @@ export function workflow<
     'unwindOnCancel',
     'run',
     'onFailure',
+    'retention',
   ])
   if (!Array.isArray(queues) || !queues.every(isQueue))
     throw usageError(`${where}: queues must be an array of results of queue()`)
@@ -239,6 +242,7 @@ export function workflow<
     steps: { [bodyName]: { call: run as never, concurrency } },
     specs: [{ name: bodyName, kind: 'workflow', version, ...(unwindOnCancel && { unwindOnCancel }) }],
     onFailure,
+    retention: checkedRetention(where, definition.retention),
     workflow: { version, run, signals, queues },
   }
   return defined as never

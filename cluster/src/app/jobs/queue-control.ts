@@ -1,0 +1,140 @@
+/** Operates queues without a deployment (../queues/SPEC.md, QU10 to QU12). */
+import { usageError } from '@synod/runtime/protocol'
+import { actorIn } from '../model/actors/keys.ts'
+import type { Caller } from '../model/environment.ts'
+import {
+  isQueue,
+  type Queue,
+  type QueueLimits,
+  queue,
+  requireKnownOptions,
+} from '../model/queues/definition.ts'
+import { type QueueSettings, queueActor, queueKey } from '../model/queues/queue-actor.ts'
+import { SagaCommandRejected } from '../model/sagas/errors.ts'
+import { ticketsOf } from '../model/sagas/lanes.ts'
+import type { Transaction } from '../model/transaction.ts'
+import type { QueueStatus, QueueStore } from '../queues/queue-store.ts'
+import { leadingNumber, sortableLength } from '../replica/timer-index.ts'
+import type { ControlPorts, RunCall } from '../sagas/control.ts'
+
+/** The result of `queues.drain`. */
+export interface DrainResult {
+  /** How many runs it has cancelled. */
+  readonly cancelled: number
+}
+
+/**
+ * Commands take a queue or its name, and outlast deployments. They throw `SagaCommandRejected` for a name that no process
+ * has used.
+ */
+export interface QueueControl {
+  /** Resolves to the state of all queues. */
+  list(): Promise<readonly QueueStatus[]>
+  /** Gives no further slots. Steps that have one continue, and new ones wait. */
+  pause(queue: Queue | string): Promise<void>
+  /** Ends a pause, including one that `RetryAfter` has requested. */
+  resume(queue: Queue | string): Promise<void>
+  /** Overrides these limits of the code, and keeps other overrides. With null, the limits of the code apply again. */
+  setLimits(queue: Queue | string, limits: QueueLimits | null): Promise<void>
+  /** Cancels the runs that are waiting for a slot now. After an error, call it again. */
+  drain(queue: Queue | string): Promise<DrainResult>
+}
+
+export const queueMethods = ['list', 'pause', 'resume', 'setLimits', 'drain'] as const
+
+export interface QueueControlPorts extends ControlPorts {
+  readonly queues: Pick<QueueStore, 'statuses' | 'publish'>
+  transact<Result>(body: (tx: Transaction) => Promise<Result>): (caller: Caller) => Promise<Result>
+}
+
+const drainPageSize = 64
+
+export function queueControl(ports: QueueControlPorts, run: RunCall): QueueControl {
+  const configure = async (
+    command: string,
+    given: Queue | string,
+    settings: QueueSettings,
+  ): Promise<void> => {
+    const name = nameOf(given)
+    await ports.sagaRequests.requireExtendedJournals(`${command} of queue ${name}`)
+    const apply = (): Promise<boolean> =>
+      run(
+        `queues ${command}`,
+        name,
+        ports.transact(tx => tx.get(queueActor, queueKey(name)).configure(settings)),
+      )
+    if (await apply()) return
+    // Only a new queue gets the limits of this process, which may be an operator's outdated script.
+    if (isQueue(given)) await ports.queues.publish(given)
+    if (!isQueue(given) || !(await apply()))
+      throw new SagaCommandRejected(`there is no queue ${name}; no changes were applied`)
+  }
+  return {
+    list: () =>
+      run('queues list', '', async caller => ports.queues.statuses(await ports.points(caller), caller)),
+    pause: given => configure('pause', given, { isPaused: true }),
+    resume: given => configure('resume', given, { isPaused: false }),
+    async setLimits(given, limits) {
+      if (limits === undefined) throw usageError('setLimits needs limits, or null to remove the overrides')
+      requireKnownOptions('setLimits', limits ?? undefined, ['concurrency', 'rate', 'perKey'])
+      await configure('setLimits', given, {
+        overrides: limits && queue({ ...limits, name: nameOf(given) }).limits,
+      })
+    },
+    async drain(given) {
+      await configure('drain', given, {})
+      return drain(ports, run, nameOf(given))
+    },
+  }
+}
+
+/** Throws a `TypeError` if the name is invalid. */
+function nameOf(given: Queue | string): string {
+  return isQueue(given) ? given.name : queue({ name: given }).name
+}
+
+/** It goes from the newest ticket to the oldest, so that it ends although producers keep adding tickets. */
+async function drain(ports: QueueControlPorts, run: RunCall, queue: string): Promise<DrainResult> {
+  let cancelled = 0
+  const points = await run('queues drain', queue, ports.points)
+  const drains = Array.from(points, async ([group, point]) => {
+    const ticketsBefore = async (before: string): Promise<readonly string[]> => {
+      const query = { type: 'queueTickets', point, queue, before, limit: drainPageSize } as const
+      return (await run('queues drain', queue, caller => ports.remote.ask(group, query, caller))).items
+    }
+    for (let before: string | undefined = '~'; before !== undefined; ) {
+      const items: readonly string[] = await ticketsBefore(before)
+      const outcomes = await Promise.all(
+        items.map(position =>
+          run(
+            'queues drain',
+            queue,
+            ports.transact(tx => cancelIfWaiting(ports, tx, queue, position)),
+          ),
+        ),
+      )
+      cancelled += outcomes.filter(Boolean).length
+      before = items.at(-1)
+    }
+  })
+  await Promise.all(drains)
+  return { cancelled }
+}
+
+async function cancelIfWaiting(
+  { journals }: QueueControlPorts,
+  tx: Transaction,
+  queue: string,
+  position: string,
+): Promise<boolean> {
+  const { type = '', key = '' } = actorIn(position.slice(sortableLength)) ?? {}
+  const journal = await tx.get(journals.actor(type), key).read()
+  const queuedAt = leadingNumber(position)
+  if (
+    !journal ||
+    !ticketsOf(journal).some(({ step, status }) => status === 'waiting' && step.queuedAt === queuedAt)
+  )
+    return false
+  const cancel = { type: 'cancel', message: `queue ${queue} was drained`, isAutomatic: true } as const
+  return (await journals.apply({ type, key }, { id: journal.id, events: [cancel] }, tx)).isAccepted
+}

@@ -1,0 +1,158 @@
+/** Starts runs on a cron schedule (JB8, JB9). A schedule is a row with an ordinary cron timer. */
+import { inspect } from 'node:util'
+import { usageError } from '@synod/runtime/protocol'
+import { checkType } from '../model/actors/definition.ts'
+import { actorIn, rowKey } from '../model/actors/keys.ts'
+import type { Registry } from '../model/actors/registry.ts'
+import { isRow } from '../model/actors/row.ts'
+import type { Caller } from '../model/environment.ts'
+import type { WithArgs } from '../model/jobs/definition.ts'
+import {
+  parseScheduleKey,
+  type ScheduleState,
+  scheduleActor,
+  scheduleKey,
+  scheduleType,
+} from '../model/jobs/rows.ts'
+import { requireKnownOptions } from '../model/queues/definition.ts'
+import type { Saga, Steps } from '../model/sagas/definition.ts'
+import { isTerminal } from '../model/sagas/journal.ts'
+import { scheduleOf } from '../model/schedules/cron.ts'
+import type { Transaction } from '../model/transaction.ts'
+import type { ControlPorts, RunCall } from '../sagas/control.ts'
+import { checkedStart } from '../sagas/start-request.ts'
+import type { Store } from '../store/store.ts'
+
+/** The options of `schedules.set`, besides `args`. */
+export interface ScheduleOptions {
+  /** Five fields, or six with leading seconds: `0 6 * * MON-FRI`. */
+  readonly cron: string
+  /** An IANA time zone, such as `Europe/Berlin`. Default: `UTC`. */
+  readonly timeZone?: string | undefined
+  /** If the previous run is unfinished: `skip` (default) drops the new one, `wait` starts it afterwards, and `allow` starts it anyway. */
+  readonly overlap?: 'skip' | 'wait' | 'allow' | undefined
+  /** Distinguishes several schedules of one type: 1 to 63 letters, digits, `.`, `_` or `-`. Default: `schedule`. */
+  readonly name?: string | undefined
+}
+
+/** An entry of `schedules.list`. */
+export interface ScheduleStatus extends ScheduleOptions {
+  /** The type that it starts. */
+  readonly type: string
+  /** Its next date, in Unix milliseconds. */
+  readonly nextAt: number | undefined
+  /** The key of its latest run. */
+  readonly lastKey: string | undefined
+}
+
+/** Schedules are stored in the cluster, and outlast deployments. */
+export interface ScheduleControl {
+  /** Creates or replaces a schedule. Every process may call it at startup. */
+  set<Of extends Steps>(type: Saga<Of>, options: ScheduleOptions & WithArgs<Of>): Promise<void>
+  /** Resolves to whether the schedule existed. Its runs continue. */
+  remove(type: { readonly type: string }, name?: string): Promise<boolean>
+  /** Resolves to all schedules, by type and name. */
+  list(): Promise<readonly ScheduleStatus[]>
+}
+
+export const scheduleMethods = ['set', 'remove', 'list'] as const
+
+export interface SchedulePorts extends Pick<ControlPorts, 'journals' | 'sagaRequests'> {
+  readonly store: Store
+  readonly registry: Registry
+  transact<Result>(body: (tx: Transaction) => Promise<Result>): (caller: Caller) => Promise<Result>
+}
+
+const defaultName = 'schedule'
+
+export function scheduleControl(ports: SchedulePorts, run: RunCall): ScheduleControl {
+  return {
+    async set(given, options) {
+      const saga = ports.registry.require(given)
+      const where = `the schedule of ${saga.type}`
+      requireKnownOptions(where, options ?? null, ['cron', 'timeZone', 'overlap', 'name', 'args'])
+      const { cron, timeZone = 'UTC', overlap = 'skip', name = defaultName } = options
+      const key = checkedKey(saga.type, name)
+      if (!['skip', 'wait', 'allow'].includes(overlap))
+        throw usageError(`${where}: overlap is ${inspect(overlap)}: use 'skip', 'wait' or 'allow'`)
+      scheduleOf(`of ${where}`, { cron, timeZone })
+      const args = checkedStart(saga, name, options.args as object | undefined).args as object
+      await ports.sagaRequests.requireExtendedJournals(where)
+      await run(
+        `${saga.type} schedule`,
+        name,
+        ports.transact(tx => tx.get(scheduleActor, key).set({ cron, timeZone, overlap, args })),
+      )
+    },
+    async remove({ type }, name = defaultName) {
+      const key = checkedKey(type, name)
+      return run(
+        `${type} unschedule`,
+        name,
+        ports.transact(tx => tx.get(scheduleActor, key).remove()),
+      )
+    },
+    list: () => run('schedules list', '', caller => listSchedules(ports.store, caller)),
+  }
+}
+
+function checkedKey(type: string, name: string): string {
+  checkType(type)
+  if (typeof name === 'string' && /^[\w.-]{1,63}$/.test(name)) return scheduleKey(type, name)
+  throw usageError(`the name of a schedule is ${inspect(name)}: use 1 to 63 letters, digits, '.', '_' or '-'`)
+}
+
+async function listSchedules(store: Store, caller: Caller): Promise<ScheduleStatus[]> {
+  const statuses: ScheduleStatus[] = []
+  for (let after: string | undefined, more = true; more; ) {
+    const page = await store.scan(rowKey(scheduleType, `${scheduleType}/`), after, caller)
+    for (const { key, value } of page.entries) {
+      const row: unknown = value
+      if (!isRow(row)) continue
+      const { schedule, lastKey } = row.state as unknown as ScheduleState
+      if (!schedule) continue
+      const { args: _, ...options } = schedule
+      const [next] = Object.values(row.dates ?? {})
+      statuses.push({
+        ...parseScheduleKey(actorIn(key)?.key ?? ''),
+        ...options,
+        nextAt: next?.atMs,
+        lastKey: lastKey ?? undefined,
+      })
+    }
+    after = page.entries.at(-1)?.key
+    more = page.more
+  }
+  return statuses
+}
+
+/** Fires the timers of a schedule, and starts its due run. Resolves to a warning if it has skipped that run. */
+export async function startDueRun(
+  { registry, journals }: Pick<SchedulePorts, 'registry' | 'journals'>,
+  tx: Transaction,
+  key: string,
+): Promise<string | undefined> {
+  const { type, name } = parseScheduleKey(key)
+  const saga = registry.sagas.get(type)
+  if (saga === undefined)
+    throw usageError(
+      `${type} has a schedule, but this process does not define it: add it to \`sagas\`, or call schedules.remove`,
+    )
+  const row = tx.get(scheduleActor, key)
+  const { schedule, dueAtMs, lastKey } = await row.read()
+  if (schedule === null || dueAtMs === null) return undefined
+  const runKey = `${name}-${new Date(dueAtMs).toISOString()}`
+  if (schedule.overlap !== 'allow' && lastKey !== null) {
+    const previous = await tx.get(journals.actor(type), lastKey).read()
+    if (previous !== undefined && !isTerminal(previous)) {
+      if (schedule.overlap === 'wait') return undefined
+      await row.conclude(lastKey)
+      return `${type} ${runKey} was skipped, because ${lastKey} has not finished`
+    }
+  }
+  // An application may have used the key, with other arguments.
+  if ((await tx.get(journals.actor(type), runKey).read()) === undefined)
+    await tx.run(saga, runKey, schedule.args as never)
+  await row.conclude(runKey)
+  return undefined
+}

@@ -1,0 +1,112 @@
+/** Defines jobs, and the options with which any run starts. */
+import { usageError } from '@synod/runtime/protocol'
+import { checkType } from '../actors/definition.ts'
+import { isQueue, type Queue, requireKnownOptions } from '../queues/definition.ts'
+import {
+  checkedRetention,
+  checkWork,
+  type ResultsOf,
+  type RunInput,
+  type RunOptions,
+  type Saga,
+  type SagaDefinition,
+  type StepContext,
+  type StepOptions,
+  type Steps,
+  saga,
+} from '../sagas/definition.ts'
+import type { Workflow, WorkflowStep } from '../workflows/definition.ts'
+
+/** The second parameter of a job's function. */
+export interface JobContext extends StepContext {
+  /** The same for every attempt. Pass it to an external service as the idempotency key. */
+  readonly key: string
+  /** Publishes the progress of this attempt: a value of up to 1 KiB. The latest value is stored at most twice a second. */
+  progress(value: unknown): void
+}
+
+/** The argument of `job`. */
+export interface JobDefinition<Args = never, Result = unknown>
+  extends Omit<SagaDefinition, 'steps'>,
+    StepOptions {
+  /** Each attempt first waits for a slot in this queue. */
+  readonly queue?: Queue | undefined
+  /** Jobs with different keys take turns in the queue. */
+  readonly queueKey?: ((args: NoInfer<Args>) => string) | undefined
+  /** Does the work. It is retried after any error except `Impossible`. */
+  run(args: Args, context: JobContext): Result
+}
+
+/** A job type, as returned by `job`. It is accepted wherever a saga is. */
+export type Job<Args = object, Result = unknown> = Workflow<Args, Result, Record<never, never>>
+
+/** The options of `start`. */
+export interface StartOptions extends RunOptions {
+  /** The same key again starts nothing, so a caller can safely retry. Default: a generated key. */
+  readonly key?: string | undefined
+  /** From -100 to 100; higher goes first. It replaces the priorities of the run's steps. */
+  readonly priority?: number | undefined
+  /** Instead of `key`: if a run with this ID is still waiting for its first attempt, the result is that run. */
+  readonly dedupe?: string | undefined
+  /** Like `dedupe`, but the waiting run takes the new arguments and options, and its delay starts again. */
+  readonly debounce?: string | undefined
+}
+
+/** The last parameters of `start`: the arguments (optional if none are needed), and `StartOptions`. */
+export type StartInput<Of extends Steps> = undefined extends RunInput<Of>[0]
+  ? [args?: RunInput<Of>[0], options?: StartOptions]
+  : [args: RunInput<Of>[0], options?: StartOptions]
+
+/** The result of a job or workflow, or the results of a saga's steps. */
+export type RunResult<Of extends Steps> = Of extends {
+  readonly $workflow: WorkflowStep<never, infer Result, unknown>
+}
+  ? Result
+  : ResultsOf<Saga<Of>>
+
+/** The field `args`, which is optional if the type needs no arguments. */
+export type WithArgs<Of extends Steps> = undefined extends RunInput<Of>[0]
+  ? { readonly args?: RunInput<Of>[0] }
+  : { readonly args: RunInput<Of>[0] }
+
+const optionNames = [
+  'type',
+  'run',
+  'queue',
+  'queueKey',
+  'timeoutMs',
+  'maxAttempts',
+  'backoff',
+  'concurrency',
+  'retention',
+  'onFailure',
+] satisfies (keyof JobDefinition)[]
+
+/**
+ * Defines a background job. List it in `sagas`, and start it with `start`. Throws a `TypeError` if the definition is invalid.
+ *
+ * @example
+ * const Mail = job({ type: 'mails', maxAttempts: 5, run: ({ to }: { to: string }, { key }) => mail.send(to, 'Welcome', key) })
+ */
+export function job<Args extends object, Result>(
+  definition: JobDefinition<Args, Result>,
+): Job<Args, Awaited<Result>> {
+  const { type, run, onFailure, retention, ...options } = Object(definition) as JobDefinition
+  checkType(type)
+  const where = `job ${type}`
+  requireKnownOptions(where, definition, optionNames)
+  if (typeof run !== 'function') throw usageError(`${where}: run is not a function`)
+  if ((options.queue ?? options.queueKey) !== undefined && !isQueue(options.queue))
+    throw usageError(`${where}: queue must be the result of queue()`)
+  // The worker adds `progress` for a step with `isJob`.
+  const call = (args: never, key: string, context: StepContext): unknown =>
+    run(args, { ...context, key } as JobContext)
+  checkWork(where, { ...options, call })
+  const defined: Saga = saga({
+    type,
+    onFailure,
+    retention: checkedRetention(where, retention),
+    steps: { run: { ...options, call } } as never,
+  })
+  return { ...defined, specs: defined.specs.map(spec => ({ ...spec, isJob: true })) } as never
+}

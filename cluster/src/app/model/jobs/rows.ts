@@ -1,0 +1,106 @@
+/** The rows that start runs: deduplication IDs and schedules (../../jobs/SPEC.md). */
+import { type Actor, actor, type Context } from '../actors/definition.ts'
+
+export const dedupeType = 'synod.dedupe'
+export const scheduleType = 'synod.schedule'
+
+export interface DedupeState {
+  /** The latest run with this ID. */
+  run: { readonly type: string; readonly key: string } | null
+  checkIntervalMs: number
+}
+
+const checkIntervalMs = { first: 60_000, max: 86_400_000 } as const
+
+export const dedupeActor: Actor<{
+  latest(state: DedupeState): DedupeState['run']
+  set(state: DedupeState, run: DedupeState['run']): void
+  remove(state: DedupeState): void
+}> = {
+  type: dedupeType,
+  isInternal: true,
+  definition: actor({
+    type: dedupeType,
+    state: (): DedupeState => ({ run: null, checkIntervalMs: 0 }),
+    timers: {
+      // A timer cannot read the journal, so the transaction that fires it does the check.
+      check(state, { timer }: Context): void {
+        state.checkIntervalMs = Math.min(2 * state.checkIntervalMs, checkIntervalMs.max)
+        timer('check', state.checkIntervalMs)
+      },
+    },
+    on: {
+      latest: state => state.run,
+      set(state, run: DedupeState['run'], { timer }: Context): void {
+        Object.assign(state, { run, checkIntervalMs: checkIntervalMs.first })
+        timer('check', state.checkIntervalMs)
+      },
+      remove: (_state, _, { deleteActor }: Context): void => deleteActor(),
+    },
+  }).definition,
+}
+
+export interface StoredSchedule {
+  readonly cron: string
+  readonly timeZone: string
+  readonly overlap: 'skip' | 'wait' | 'allow'
+  readonly args: object
+}
+
+export interface ScheduleState {
+  schedule: StoredSchedule | null
+  /** The date whose run has yet to start. */
+  dueAtMs: number | null
+  lastKey: string | null
+}
+
+/** How often a date that waits for the previous run is tried again. */
+const retryMs = 5_000
+
+export const scheduleActor: Actor<{
+  read(state: ScheduleState): ScheduleState
+  set(state: ScheduleState, schedule: StoredSchedule): void
+  /** The due date has started the run with this key, or was skipped because of it. */
+  conclude(state: ScheduleState, lastKey: string): void
+  remove(state: ScheduleState): boolean
+}> = {
+  type: scheduleType,
+  isInternal: true,
+  definition: actor({
+    type: scheduleType,
+    state: (): ScheduleState => ({ schedule: null, dueAtMs: null, lastKey: null }),
+    timers: {
+      // Any call can fire this timer, so the date stays in the row until a transaction starts its run.
+      date(state, { scheduledAtMs, timer }): void {
+        state.dueAtMs = scheduledAtMs
+        timer('retry', retryMs)
+      },
+      retry: (_state, { timer }): void => timer('retry', retryMs),
+    },
+    on: {
+      read: state => state,
+      set(state, schedule: StoredSchedule, { timer }: Context): void {
+        state.schedule = schedule
+        timer('date', { cron: schedule.cron, timeZone: schedule.timeZone })
+      },
+      conclude(state, lastKey: string, { cancelTimer }: Context): void {
+        Object.assign(state, { dueAtMs: null, lastKey })
+        cancelTimer('retry')
+      },
+      remove(state, _, { deleteActor }: Context): boolean {
+        deleteActor()
+        return state.schedule !== null
+      },
+    },
+  }).definition,
+}
+
+/** All schedules share a partition. */
+export function scheduleKey(type: string, name: string): string {
+  return `${scheduleType}/${type}/${name}`
+}
+
+export function parseScheduleKey(key: string): { readonly type: string; readonly name: string } {
+  const [, type = '', name = ''] = key.split('/')
+  return { type, name }
+}
