@@ -22,7 +22,15 @@ import { checkKey } from '../model/actors/keys.ts'
 import { refTo } from '../model/actors/ref.ts'
 import type { Caller } from '../model/environment.ts'
 import { runOnce } from '../model/idempotency/once.ts'
-import type { RunResult, StartInput, StartOptions, WithArgs } from '../model/jobs/definition.ts'
+import {
+  type RunResult,
+  type StartInput,
+  type StartOptions,
+  startOptionNames,
+  typeOf,
+  type WithArgs,
+} from '../model/jobs/definition.ts'
+import { requireKnownOptions } from '../model/queues/definition.ts'
 import type { ResultsOf, RunInput, RunOptions, Saga, Steps } from '../model/sagas/definition.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { WorkflowTypes } from '../model/workflows/definition.ts'
@@ -131,6 +139,9 @@ export class Application {
     runs: readonly (StartOptions & WithArgs<Of>)[],
   ): Promise<RunHandle<RunResult<Of>>[]> {
     if (!Array.isArray(runs)) throw usageError('startMany needs an array, like [{ args, delayMs }]')
+    const names = ['args', ...startOptionNames]
+    for (const [at, run] of runs.entries())
+      requireKnownOptions(`entry ${at} of startMany`, run ?? null, names)
     const keys = await this.#startAll(
       type,
       runs.map(({ args, ...options }) => [args, options] as StartInput<Of>),
@@ -143,12 +154,12 @@ export class Application {
     const inputs = copyOf(given)
     const start = this.#wiring.transact(tx => Promise.all(inputs.map(input => tx.start(type, ...input))))
     const cost = { argumentBytes: argumentBytesOf(inputs), kind: 'transaction' } as const
-    return withCallSite(() => this.#wiring.calls.run(`${type.type} start`, '', start, cost))
+    return withCallSite(() => this.#wiring.calls.run(`${typeOf('start', type)} start`, '', start, cost))
   }
 
   /** Returns the handle of the run with this key, without checking that it exists. */
   handle<Of extends Steps>(definition: Saga<Of>, key: string): RunHandle<RunResult<Of>> {
-    const { type } = definition
+    const type = typeOf('handle', definition)
     const { calls, sagaRequests } = this.#wiring
     const wait = (): Promise<RunResult<Of>> => sagaRequests.result({ type, key }) as Promise<RunResult<Of>>
     return runHandle({ type, key }, this.sagas, () =>

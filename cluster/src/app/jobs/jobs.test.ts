@@ -46,6 +46,42 @@ test('[JB2, JB3] a bulk starts whole or not at all, and runs by priority', () =>
     expect(seen).toEqual([9, 5, 0, -1])
   }))
 
+test('[JB1] a job receives arguments of any shape as they are', () =>
+  withCluster(async cluster => {
+    const Echo = job({ type: 'echoes', run: (args: object) => args })
+    cluster.deploy(Echo)
+    for (const args of [[1, 2], new Date(5)])
+      expect(await (await cluster.app.start(Echo, args)).result()).toEqual(args)
+  }))
+
+test('[JB2] the runs of a bulk enter their queue in order, however long their reads take', () =>
+  withCluster(async cluster => {
+    const { seen, Job } = recorder({ queue: Single })
+    cluster.deploy(Job)
+    const runs = range(8).map(n => ({ args: { n }, ...[{ dedupe: `${n}` }, { key: `${n}/a` }][n % 4] }))
+    await cluster.app.queues.pause(Single)
+    await cluster.connect().startMany(Job, runs)
+    await cluster.app.queues.resume(Single)
+    await cluster.until(() => seen.length === 8)
+    expect(seen).toEqual(range(8))
+  }))
+
+test('[JB2] an invalid call names its mistake', () =>
+  withCluster(async cluster => {
+    const { Job } = recorder()
+    cluster.deploy(Job)
+    const { app } = cluster
+    for (const entry of [1, null, { n: 1 }])
+      await expect(app.startMany(Job, [entry as never])).rejects.toThrow(/entry 0 of startMany.* args, key/)
+    await expect(app.start(Job, { n: 1 }, { dedupe: 'x'.repeat(899) })).rejects.toThrow(
+      'dedupe of start must have at most 800',
+    )
+    const name = 'jobs' as unknown as typeof Job
+    await expect(app.start(name, { n: 1 })).rejects.toThrow('start needs the result of job()')
+    await expect(app.schedules.remove(name)).rejects.toThrow('remove needs the result of job()')
+    expect(() => app.handle(name, 'a')).toThrow('handle needs the result of job()')
+  }))
+
 test('[JB4] a handle reports the latest progress, and cancels the job', () =>
   withCluster(async cluster => {
     const Job = job({
@@ -116,6 +152,17 @@ test.each([1, 2, 3])('[JB5, JB6] no request joins a run that has begun (seed %d)
   }),
 )
 
+test('[JB6] a debounced workflow keeps its signals', () =>
+  withCluster(async cluster => {
+    const Flow = flow(async (ctx, { n }: { n: number }) => [n, await ctx.receive('go')])
+    cluster.deploy(Flow)
+    const start = (n: number) => cluster.app.start(Flow, { n }, { debounce: 'a', delayMs: 300 })
+    const { key, result } = await start(1)
+    await cluster.signal('go', 'early', { key })
+    await start(2)
+    expect(await result()).toEqual([2, 'early'])
+  }))
+
 test('[JB7] the row of an ID lasts as long as its run waits, and is erased with its tenant', () =>
   withCluster(async cluster => {
     const { Job } = recorder()
@@ -171,6 +218,34 @@ test('[JB10] successes can expire before failures', () =>
       await cluster.sleep(2_500)
       expect(await Promise.all(runs.map(async run => (await run.status())?.state))).toEqual(states)
     }
+  }))
+
+test.each(['member', 'client'])('[JB10] a %s stops waiting for a run that has expired unseen', kind =>
+  withCluster(async cluster => {
+    const { Job } = recorder({ retention: { completedMs: 1_000 } })
+    cluster.deploy(Job)
+    const app = kind === 'member' ? cluster.follower : cluster.connect({ worker: false })
+    const run = await app.start(Job, { n: 1 }, { delayMs: 200 })
+    const { journals } = app.wiring
+    const waiting = await journals.read(run)
+    vi.spyOn(journals, 'read').mockImplementationOnce(() => cluster.sleep(2_500).then(() => waiting))
+    await expect(run.result()).rejects.toThrow('its key expired before the outcome was read')
+  }),
+)
+
+test('[QU10, QU13] the end of a rate limit does not resume a paused queue', () =>
+  withCluster(async cluster => {
+    const run = vi.fn(async () => {
+      await cluster.sleep(300)
+      throw new RetryAfter(0, { pauseQueue: true })
+    })
+    const Job = job({ type: 'jobs', queue: Single, run })
+    cluster.deploy(Job)
+    await cluster.app.start(Job)
+    await cluster.until(() => run.mock.calls.length)
+    await cluster.app.queues.pause(Single)
+    await cluster.sleep(1_500)
+    expect([run.mock.calls.length, await cluster.app.queues.drain(Single)]).toEqual([1, { cancelled: 1 }])
   }))
 
 test('[QU10, QU12] a paused queue outlasts a deployment, and a drain cancels only what waits', () =>

@@ -6,7 +6,7 @@ import { actorIn, rowKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import { isRow } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
-import type { WithArgs } from '../model/jobs/definition.ts'
+import { typeOf, type WithArgs } from '../model/jobs/definition.ts'
 import {
   parseScheduleKey,
   type ScheduleState,
@@ -68,8 +68,8 @@ const defaultName = 'schedule'
 export function scheduleControl(ports: SchedulePorts, run: RunCall): ScheduleControl {
   return {
     async set(given, options) {
+      const where = `the schedule of ${typeOf('schedules.set', given)}`
       const saga = ports.registry.require(given)
-      const where = `the schedule of ${saga.type}`
       requireKnownOptions(where, options ?? null, ['cron', 'timeZone', 'overlap', 'name', 'args'])
       const { cron, timeZone = 'UTC', overlap = 'skip', name = defaultName } = options
       const key = checkedKey(saga.type, name)
@@ -84,7 +84,8 @@ export function scheduleControl(ports: SchedulePorts, run: RunCall): ScheduleCon
         ports.transact(tx => tx.get(scheduleActor, key).set({ cron, timeZone, overlap, args })),
       )
     },
-    async remove({ type }, name = defaultName) {
+    async remove(given, name = defaultName) {
+      const type = typeOf('schedules.remove', given)
       const key = checkedKey(type, name)
       return run(
         `${type} unschedule`,

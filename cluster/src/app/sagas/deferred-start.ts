@@ -96,7 +96,8 @@ export class DeferredStart {
     const { store, environment, transact } = this.#ports
     // A change that blocks or pauses the process must not use up the time that was left for this commit.
     const timeoutMs = this.#caller.dueAt - Math.min(environment.nowMs(), this.flushAtMs)
-    const expiresMs = (this.#shared?.sinceMs ?? Number.POSITIVE_INFINITY) + store.retentionMs
+    const { completedMs = store.retentionMs, failedMs = store.retentionMs } = this.#request.retention ?? {}
+    const expiresMs = (this.#shared?.sinceMs ?? Number.POSITIVE_INFINITY) + Math.min(completedMs, failedMs)
     const earlier = environment.nowMs() + timeoutMs >= expiresMs ? await this.#awaitShared() : undefined
     if (earlier !== undefined) return earlier
     const actor = store.actor(this.#name.type)

@@ -1,8 +1,11 @@
 /** Failures while the start of a saga, or the result of a call, waits for the commit of a change. */
+
 import { afterEach, expect, test, vi } from 'vitest'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Step, Steps } from '../model/sagas/definition.ts'
+import { saga } from '../model/sagas/definition.ts'
 import { Store } from '../store/store.ts'
+import { withCluster } from '../workflows/workflows.fixture.ts'
 import { JournalStore } from './journal-store.ts'
 import { append, hang, Ledger, type Service, withService } from './sagas.fixture.ts'
 
@@ -101,6 +104,22 @@ test('[SG38] a saga does not start again if its key expires before its first com
       expect(await service.ledger()).toEqual(['debited'])
     },
     { idempotency: { retentionMs: 1_000 } },
+  ))
+
+test('[SG38, JB10] a saga does not start again if its own retention ends before that acknowledgement', () =>
+  withCluster(
+    async cluster => {
+      cluster.deploy(saga({ type: 'orders', retention: { completedMs: 1_000 }, steps: { debit } }))
+      injectFaults(commit =>
+        commit()
+          .then(() => cluster.sleep(5_000))
+          .then(lostRequest),
+      )
+      const outcome = await cluster.run()
+      await cluster.sleep(2_000)
+      expect([await cluster.ledger(), outcome]).toMatchObject([['debited'], { name: 'IndefiniteError' }])
+    },
+    { leaseMs: 10_000 },
   ))
 
 test('[SG38] a worker continues a saga whose start was in doubt, without losing an attempt', () =>

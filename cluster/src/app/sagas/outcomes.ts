@@ -18,6 +18,9 @@ export interface LocalWorker {
   readonly followAfterMs: number
 }
 
+/** How long a caller waits for the local replica to show its run, before it asks the leader. */
+const unseenCheckMs = { first: 1_000, max: 30_000 } as const
+
 export class Outcomes {
   readonly #store: JournalStore
   readonly #environment: Environment
@@ -84,7 +87,9 @@ export class Outcomes {
       waiter.reject(
         unknownOutcome(error instanceof Unavailable ? 'the cluster is unavailable' : messageOf(error)),
       )
+    let isSeen = false
     const onJournal = (journal: StoredJournal | undefined): void => {
+      isSeen = true
       if (journal?.id !== started.id) confirm().catch(giveUp)
       else if (journal.revision >= started.revision && hasOutcome(journal)) waiter.resolve(journal)
     }
@@ -99,6 +104,21 @@ export class Outcomes {
     }
     this.#waiters.add(waiter)
     const stops = [this.#store.subscribe(name, onJournal)]
+    if (started.retention !== undefined && !this.#store.needsFollowing) {
+      // If the run has already expired, the replica will never report it.
+      let cancel: (() => void) | undefined
+      stops.push(() => cancel?.())
+      const check = (delayMs: number): void => {
+        if (isSeen || !this.#waiters.has(waiter)) return
+        cancel = this.#environment.schedule(delayMs, () => {
+          if (isSeen) return
+          confirm().catch((error: unknown) =>
+            error instanceof Unavailable ? check(Math.min(2 * delayMs, unseenCheckMs.max)) : giveUp(error),
+          )
+        })
+      }
+      check(unseenCheckMs.first)
+    }
     try {
       if (worker !== undefined && this.#store.needsFollowing) {
         const timeout = Promise.withResolvers<void>()

@@ -6,9 +6,10 @@ import type { CallSpan } from '../../client/tracing.ts'
 import { checkKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import type { Caller } from '../model/environment.ts'
-import { requireSagaNotErased } from '../model/erasure/tombstones.ts'
+import { requireNotErased, requireSagaNotErased } from '../model/erasure/tombstones.ts'
 import type { OnceActor } from '../model/idempotency/once.ts'
-import type { StartOptions } from '../model/jobs/definition.ts'
+import { type StartOptions, startOptionNames, typeOf } from '../model/jobs/definition.ts'
+import { dedupeActor } from '../model/jobs/rows.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import {
   type RescheduleOptions,
@@ -37,12 +38,13 @@ import type { QueueStore } from '../queues/queue-store.ts'
 import { type VersionWait, versionWait } from '../store/version-gate.ts'
 import type { SagaCommands, SagaTarget } from '../transactions/drafts.ts'
 import type { AwaitingCaller } from './caller-contexts.ts'
-import { deduplicated } from './dedupe.ts'
+import { dedupeKey, maxDedupeIdLength, waitingRunOf } from './dedupe.ts'
 import { DeferredStart, type StartPorts } from './deferred-start.ts'
 import type { Assignment, SagaEngine } from './engine.ts'
 import { maxDeferralMs } from './journal-client.ts'
 import type { SagaName } from './journal-store.ts'
 import { reschedule, sendSignal, sendSignalOnce } from './signals.ts'
+import { inCallOrder } from './start-order.ts'
 import { checkedStart, firstTask, isDeferrable, queuesOf } from './start-request.ts'
 
 export interface SagaRequestPorts extends StartPorts {
@@ -193,23 +195,14 @@ export class SagaRequests implements SagaCommands {
     span?: CallSpan,
   ): Promise<string> {
     const { environment, store } = this.#ports
+    const type = typeOf('start', requested)
     const saga = this.#registry.require(requested)
-    const { type } = saga
-    requireKnownOptions('start', options, [
-      'key',
-      'delayMs',
-      'at',
-      'withinMs',
-      'priority',
-      'dedupe',
-      'debounce',
-    ])
+    requireKnownOptions('start', options, startOptionNames)
     const { key: given, priority, dedupe, debounce, ...timing } = options
     const names = Object.entries({ key: given, dedupe, debounce }).filter(([, name]) => name !== undefined)
     if (names.length > 1) throw usageError(`the start of ${type}: use only one of key, dedupe and debounce`)
     for (const [option, name] of names) checkKey(type, name, `the option ${option} of start`)
     const startAs = async (key: string, start: Start, mode: StartMode): Promise<string> => {
-      await this.#prepare(saga, start)
       const started = await this.#startIn(tx, saga, key, start, span, mode)
       afterCommit(() => this.#engine.assign(started))
       return key
@@ -218,16 +211,36 @@ export class SagaRequests implements SagaCommands {
     // The prefix keeps a command line from taking a generated key for an option.
     const key = given ?? `${id === undefined ? '' : `${id}/`}r${environment.unique()}`
     const start = checkedStart(saga, key, args, timing, priority)
-    if (id === undefined) return startAs(key, start, 'claim')
-    await this.requireExtendedJournals(`the option ${names[0]?.[0]} of start`)
-    return deduplicated(tx, store, { type, id }, async waitingKey => {
-      if (waitingKey === undefined) return startAs(key, start, 'wait')
-      if (debounce === undefined) return waitingKey
-      return startAs(
-        waitingKey,
-        checkedStart(saga, waitingKey, start.args as object, timing, priority),
-        'replace',
-      )
+    const read = async (one: string): Promise<void> => {
+      await Promise.all([requireNotErased(tx, type, one), tx.get(store.actor(type), one).read()])
+    }
+    if (id === undefined) {
+      return inCallOrder(tx, {
+        name: `${type} ${key}`,
+        prepared: this.#prepare(saga, start),
+        prefetch: () => read(key),
+        apply: () => startAs(key, start, 'claim'),
+      })
+    }
+    const option = `the option ${names[0]?.[0]} of start`
+    if (id.length > maxDedupeIdLength)
+      throw usageError(`${option} must have at most ${maxDedupeIdLength} characters, but has ${id.length}`)
+    const name = dedupeKey(type, id)
+    return inCallOrder(tx, {
+      name,
+      prepared: this.requireExtendedJournals(option).then(() => this.#prepare(saga, start)),
+      prefetch: async () => read((await waitingRunOf(tx, store, name)) ?? key),
+      async apply() {
+        const waitingKey = await waitingRunOf(tx, store, name)
+        if (waitingKey === undefined) {
+          await startAs(key, start, 'wait')
+          await tx.get(dedupeActor, name).set({ type, key })
+        } else if (debounce !== undefined) {
+          const replacement = checkedStart(saga, waitingKey, start.args as object, timing, priority)
+          await startAs(waitingKey, replacement, 'replace')
+        }
+        return waitingKey ?? key
+      },
     })
   }
 

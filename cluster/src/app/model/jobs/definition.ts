@@ -1,4 +1,5 @@
 /** Defines jobs, and the options with which any run starts. */
+import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
 import { checkType } from '../actors/definition.ts'
 import { isQueue, type Queue, requireKnownOptions } from '../queues/definition.ts'
@@ -50,6 +51,25 @@ export interface StartOptions extends RunOptions {
   readonly dedupe?: string | undefined
   /** Like `dedupe`, but the waiting run takes the new arguments and options, and its delay starts again. */
   readonly debounce?: string | undefined
+}
+
+/** @internal */
+export const startOptionNames: readonly (keyof StartOptions)[] = [
+  'key',
+  'delayMs',
+  'at',
+  'withinMs',
+  'priority',
+  'dedupe',
+  'debounce',
+]
+
+/** Other queue libraries take a name in place of the definition, so that mistake gets its own error. @internal */
+export function typeOf(method: string, definition: { readonly type: string }): string {
+  if (typeof definition?.type === 'string') return definition.type
+  throw usageError(
+    `${method} needs the result of job(), saga() or workflow(), not ${inspect(definition, { depth: 0 })}`,
+  )
 }
 
 /** The last parameters of `start`: the arguments (optional if none are needed), and `StartOptions`. */

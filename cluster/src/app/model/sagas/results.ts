@@ -141,8 +141,9 @@ export function inputFor(
   step: string,
   unstored: ReadonlyMap<string, unknown>,
 ): never {
-  const input = resultsOf(journal)
   const own = stepNamed(journal, step)
+  if (own.isJob) return copyValue(journal.args) as never
+  const input = resultsOf(journal)
   const ownResult = own.resultError && (unstored.get(step) ?? copyValue(own.result))
   // [SG5] The current code expects the results of all steps that it lists earlier.
   for (const { name } of specs) {
