@@ -14,7 +14,16 @@ import { RequestRecorder } from '../../node/gateway/request-recorder.ts'
 import { adminToken } from '../../node/http/auth/access.ts'
 import { next } from '../app.fixture.ts'
 import type { ClientRequest } from '../groups/remote/client-protocol.ts'
-import { AccessDenied, type ConnectionOptions, connect, type Joined, join, Unavailable } from '../index.ts'
+import {
+  AccessDenied,
+  type ConnectionOptions,
+  connect,
+  type Joined,
+  job,
+  join,
+  queue,
+  Unavailable,
+} from '../index.ts'
 import { SocketLink } from './socket-link.ts'
 import { topUp, Wallet } from './wallets.fixture.ts'
 
@@ -91,6 +100,48 @@ test('[CN1] long keys, large results, claims and sagas pass the socket', async (
   expect((await next(app.watch(Wallet, 'large/'))).actors).toHaveLength(5)
   await app.erase('large/')
   expect(await app.list(Wallet, 'large/')).toEqual([])
+})
+
+test('[CN36] a client reports its own calls and steps, also without a connection', async () => {
+  const Job = job({
+    type: 'measured',
+    backoff: { initialMs: 1 },
+    run: (_, { attempt }): Promise<string> | string =>
+      attempt === 1 ? Promise.reject(new Error('busy')) : worker.metrics(),
+  })
+  const app = await open({ sagas: [Job], worker: false })
+  const worker = await open({ sagas: [Job] })
+  const during = await (await app.start(Job)).result()
+  expect(during).toContain('synod_client_connections 1\n')
+  expect(during).toContain('synod_client_active_runs 1\n')
+  await worker.close()
+  expect(worker.metrics().split('\n')).toEqual(
+    expect.arrayContaining([
+      'synod_client_connections 0',
+      'synod_client_active_runs 0',
+      'synod_sagas_completed_total{type="measured"} 1',
+      'synod_sagas_failed_attempts_total{type="measured"} 1',
+      'synod_call_duration_seconds_count{call="measured.run",outcome="ok"} 1',
+      'synod_call_duration_seconds_count{call="measured.run",outcome="refused"} 1',
+    ]),
+  )
+  expect(app.metrics()).toContain('synod_sagas_completed_total{type="measured"} 0')
+  expect(app.metrics()).toContain('_count{call="measured start",outcome="ok"} 1')
+})
+
+test('[CN5] a read-only token follows runs, queues and schedules, but changes none', async () => {
+  const Job = job({ type: 'followed', queue: queue({ name: 'followed' }), run: () => 7 })
+  const { key } = await (await open({ sagas: [Job] })).start(Job)
+  const app = await open({ sagas: [Job], token: await tokens('PUT', 'follower', { read: ['app'] }) })
+  expect(await app.handle(Job, key).result()).toBe(7)
+  expect([await app.queues.list(), await app.schedules.list()]).toMatchObject([[{ name: 'followed' }], []])
+  const changes = [
+    app.start(Job, {}, { debounce: 'a' }),
+    app.queues.pause('followed'),
+    app.queues.drain('followed'),
+    app.schedules.set(Job, { cron: '* * * * *' }),
+  ]
+  await Promise.all(changes.map(change => expect(change).rejects.toThrow(AccessDenied)))
 })
 
 test('[CN2] calls and subscriptions survive a restart of the member', async () => {

@@ -10,12 +10,14 @@ import { startBackgroundWork } from '../application/build-phase.ts'
 import { checkLogger, type Logger, type PinoLogger, warningsTo, withLogger } from '../application/logger.ts'
 import { releasableTimers, environment as system } from '../application/releasable-timers.ts'
 import { runStartupCheck } from '../application/startup-check.ts'
+import type { CallLog } from '../calls/call-log.ts'
 import { checkWorker, path } from '../join/join-options.ts'
 import { type Actor, byType } from '../model/actors/definition.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { type WorkerOptions, workerSettings } from '../sagas/worker-options.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { MemberPool } from './member-pool.ts'
+import { CallTimer, clientMetrics } from './metrics.ts'
 import { clientPorts, readOnly } from './remote-node.ts'
 import { SocketLink } from './socket-link.ts'
 
@@ -50,6 +52,8 @@ export interface ConnectionOptions extends WorkerOptions {
 
 /** The result of `connect`. */
 export interface Connected extends App {
+  /** Returns the metrics of this process's calls and workers, in the Prometheus text format. It sends no request. */
+  metrics(): string
   /**
    * Waits for calls in progress, rejects new ones with `Unavailable`, ends subscriptions, hands unfinished sagas over to
    * other processes, and closes the connections.
@@ -101,6 +105,7 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
     const info = await pool.ready(deadlineMs)
     if (worker === true && !info.canWrite) throw new AccessDenied(readOnly)
     const warn = warningsTo(toLogger, () => logger !== undefined)
+    const calls = new CallTimer(environment)
     const app = new Application({
       ...clientPorts(pool, info, environment),
       actors,
@@ -110,6 +115,7 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
       drainMs: options.drainMs,
       leaseMs: options.leaseMs,
       spanAttributes: {},
+      log: calls as Pick<CallLog, 'run'> as CallLog,
       logger: log,
       warn,
       started: new Promise(resolve => startBackgroundWork(resolve)),
@@ -122,7 +128,7 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
     // The check runs in the background, because a client can connect while the cluster has no quorum.
     const check = (): Promise<void> => app.wiring.checkLegacyCounters({ isMember: false, warn })
     void runStartupCheck(check, warn, () => closing !== undefined, environment)
-    return Object.assign(app, { close })
+    return Object.assign(app, { close, metrics: () => clientMetrics(app.wiring, pool, calls) })
   } catch (error) {
     release()
     throw error

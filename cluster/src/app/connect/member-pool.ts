@@ -116,6 +116,11 @@ export class MemberPool {
     return this.#level
   }
 
+  /** Those that have passed their handshake, and are still open. */
+  get connectionCount(): number {
+    return this.#endpoints.filter(({ member }) => member?.link.isClosed === false).length
+  }
+
   get isClosed(): boolean {
     return this.#isClosed
   }

@@ -24,8 +24,6 @@ export function applicationMetrics({ drops, engine, retention, groups }: Applica
       labels: { type, ...labels },
       value: byType.get(type)?.reduce((sum, one) => sum + amount(one), 0) ?? 0,
     }))
-  const events = (name: keyof SagaCounters): Sample[] =>
-    Array.from(engine.counters, ([type, counters]) => ({ labels: { type }, value: counters[name] }))
   const perGroup = (read: (group: Group) => number): Sample[] =>
     local
       .filter(({ records }) => records.isReady)
@@ -41,14 +39,7 @@ export function applicationMetrics({ drops, engine, retention, groups }: Applica
       'Sagas with a parked step, or without progress for a minute',
       count(({ stuck }) => stuck),
     ),
-    counter('synod_sagas_completed_total', 'Sagas that completed', events('completed')),
-    counter('synod_sagas_failed_total', 'Sagas that failed or were cancelled', events('failed')),
-    counter('synod_sagas_parked_total', 'Times that a saga was parked', events('parked')),
-    counter(
-      'synod_sagas_failed_attempts_total',
-      'Failed attempts of steps and compensations',
-      events('failedAttempt'),
-    ),
+    ...workerMetrics({ engine, retention }),
     ...queueMetrics(local),
     drops.metric,
     scanMetric(groups.all),
@@ -68,14 +59,33 @@ export function applicationMetrics({ drops, engine, retention, groups }: Applica
       perGroup(group => group.records.resultBytes),
     ),
     counter(
-      'synod_app_idempotency_rejections_total',
-      'New keys rejected at capacity',
-      retention.counters.rejectedKeys,
-    ),
-    counter(
       'synod_app_idempotency_expired_results_total',
       'Large results that expired before their keys',
       retention.counters.expiredResults,
+    ),
+  ]
+}
+
+/** The counters of this process's own work. They need no replica, so a client has them too. */
+export function workerMetrics({
+  engine,
+  retention,
+}: Pick<Application['wiring'], 'engine' | 'retention'>): Metric[] {
+  const events = (name: keyof SagaCounters): Sample[] =>
+    Array.from(engine.counters, ([type, counters]) => ({ labels: { type }, value: counters[name] }))
+  return [
+    counter('synod_sagas_completed_total', 'Sagas that completed', events('completed')),
+    counter('synod_sagas_failed_total', 'Sagas that failed or were cancelled', events('failed')),
+    counter('synod_sagas_parked_total', 'Times that a saga was parked', events('parked')),
+    counter(
+      'synod_sagas_failed_attempts_total',
+      'Failed attempts of steps and compensations',
+      events('failedAttempt'),
+    ),
+    counter(
+      'synod_app_idempotency_rejections_total',
+      'New keys rejected at capacity',
+      retention.counters.rejectedKeys,
     ),
   ]
 }
