@@ -26,6 +26,8 @@ const actions = [
   ['POST', '/api/sagas/skip'],
   ['POST', '/api/sagas/restart'],
   ['POST', '/api/sagas/signal'],
+  ['POST', '/api/queues/pause'],
+  ['POST', '/api/queues/drain'],
   ['POST', '/api/faults'],
   ['DELETE', '/api/faults'],
   ['POST', '/v1/traces'],

@@ -73,7 +73,8 @@ test('[DB17] the Workflows page shows queues and runs, and an operator repairs r
   const dialog = page.getByRole('alertdialog')
   const button = (name: string): Locator => report.getByRole('button', { name })
   const link = (name: string): Locator => page.getByRole('link', { name, exact: true })
-  const cells = (name: string): Locator => page.getByRole('row', { name }).getByRole('cell')
+  const cells = (name: string): Locator =>
+    page.getByRole('table', { name: 'Queues' }).getByRole('row', { name }).getByRole('cell')
   const find = async (text: string): Promise<void> => {
     await list.getByLabel('Type, or type/key').fill(text)
     await page.keyboard.press('Enter')
@@ -94,8 +95,8 @@ test('[DB17] the Workflows page shows queues and runs, and an operator repairs r
       Array.from({ length: 52 }, (_, at) => app.transaction(tx => tx.run(Mail, String(at), {}))),
     )
     await app.transaction(tx => tx.run(Import, '7', {}))
-    await expect(cells('mail').nth(2)).toHaveText('50')
-    await expect(cells('mail').nth(7)).toHaveText(/[1-9].*\/s/)
+    await expect(cells('mail').nth(3)).toHaveText('50')
+    await expect(cells('mail').nth(8)).toHaveText(/[1-9].*\/s/)
     await find('mails')
     await expect(list.getByRole('listitem').filter({ hasText: 'mails' })).toHaveCount(50)
     await link('Older runs').click()
@@ -112,6 +113,7 @@ test('[DB17] the Workflows page shows queues and runs, and an operator repairs r
     await link('Earlier').click()
     await expect(report).toContainText('1 to 100 of 105')
     for (const name of ['Cancel workflow', 'Send signal']) await expect(button(name)).toBeDisabled()
+    await expect(page.getByRole('button', { name: 'Pause: mail' })).toBeDisabled()
   })
 
   await test.step('cancel and signal', async () => {
@@ -173,5 +175,26 @@ test('[DB17] the Workflows page shows queues and runs, and an operator repairs r
     await confirm('Restart')
     await expect(report).toContainText('completed')
     expect(await app.sagas.status(Purchase, 'eu/7 & ?#')).toMatchObject({ state: 'completed', restarts: 1 })
+  })
+
+  await test.step('[RT11] pause, limit, drain and resume a queue', async () => {
+    const command = (name: string): Promise<void> =>
+      page.getByRole('button', { name: `${name}: mail` }).click()
+    await command('Pause')
+    await expect(cells('mail').nth(1)).toHaveText('paused')
+    await command('Limits')
+    await dialog.getByLabel('Steps at once').fill('3')
+    await checkAppearance(page, 'workflows-limits')
+    await dialog.getByRole('button', { name: 'Save' }).click()
+    await expect(cells('mail').nth(2)).toHaveText(/^3 at once \(override\), 2 per [^(]+$/)
+    await command('Drain')
+    await expect(dialog).toContainText('50 steps are waiting')
+    await dialog.getByRole('button', { name: 'Drain' }).click()
+    await expect(cells('mail').last()).toContainText('50 runs cancelled')
+    await command('Limits')
+    await dialog.getByRole('button', { name: 'Remove overrides' }).click()
+    await command('Resume')
+    await expect(cells('mail').nth(1)).toHaveText('active')
+    await expect(cells('mail').nth(2)).not.toContainText('override')
   })
 })

@@ -4,7 +4,8 @@ import {
   type HistoryPage,
   type HistoryQuery,
   type NodeSagas,
-  type QueueList,
+  type QueueCommandBody,
+  type QueueCommandName,
   type ReplicaSagas,
   type RunList,
   type RunQuery,
@@ -37,7 +38,7 @@ interface NodeProblem {
   readonly problem: string
 }
 
-const operationTimeoutMs = 30_000
+export const operationTimeoutMs = 30_000
 const concurrentRestarts = 16
 const noSuchRoute = '"urn:synod:problem:no-such-route"'
 
@@ -95,11 +96,6 @@ export async function listRuns(found: FoundCluster, query: RunQuery): Promise<Ru
 /** One page of the finished operations of a workflow. Throws as `readSaga` does. */
 export async function readHistory(found: FoundCluster, query: HistoryQuery): Promise<HistoryPage> {
   return (await readFromAny<HistoryPage>(found, `/history?${queryString(query)}`)).body
-}
-
-/** Throws `Failure` if no node can read the queues. */
-export async function listQueues(found: FoundCluster): Promise<QueueList> {
-  return (await readFromAny<QueueList>(found, '/queues')).body
 }
 
 /**
@@ -172,13 +168,15 @@ export async function* restartRuns(
 /** The run does not exist, or its state does not permit the command. */
 class NotApplicable extends Failure {}
 
-async function post<Result>(
+/** Sends a command once. */
+export async function post<Result>(
   found: FoundCluster,
   node: NodeAt,
-  command: SagaCommandName | 'signal',
-  body: SagaCommandBody | SignalBody,
+  command: SagaCommandName | 'signal' | QueueCommandName | 'drain',
+  body: SagaCommandBody | SignalBody | QueueCommandBody,
+  subject: 'saga' | 'queue' = 'saga',
 ): Promise<Result> {
-  const url = `${node.url}/admin/sagas/${command}`
+  const url = `${node.url}/admin/sagas/${subject === 'queue' ? 'queues/' : ''}${command}`
   let status: number | undefined
   try {
     const response = await request(url, {
@@ -189,7 +187,9 @@ async function post<Result>(
     })
     status = response.status
     if (status === 404 && (await response.clone().text()).includes(noSuchRoute))
-      throw new Failure(`${node.id}: its release has no saga ${command}; upgrade it. No changes were applied`)
+      throw new Failure(
+        `${node.id}: its release has no ${subject} ${command}; upgrade it. No changes were applied`,
+      )
     return (await answerOf(response, url)) as Result
   } catch (error) {
     if (status === 404 || status === 409) throw new NotApplicable((error as Error).message)
@@ -201,13 +201,13 @@ async function post<Result>(
         error.exitCode,
       )
     if (status !== undefined && (isClientError(status) || status === 503)) throw error
-    const message = `${(error as Error).message}; the command may have taken effect: check the status of the saga`
+    const message = `${(error as Error).message}; the command may have taken effect: check the status of the ${subject}`
     throw new Failure(message, outcomeUnknownExitCode)
   }
 }
 
 /** Tries the nodes in order, for a route that covers the whole cluster. */
-async function readFromAny<Body extends object>(
+export async function readFromAny<Body extends object>(
   found: FoundCluster,
   path: string,
 ): Promise<{ readonly node: NodeAt; readonly body: Body }> {

@@ -5,12 +5,18 @@ export { answered, askAll, askAny, askOne, type NodeAnswer, type Told } from '..
 export { callAny } from '../admin-client/call-node.ts'
 export type { FoundCluster } from '../admin-client/find-cluster.ts'
 export { dataOption } from '../admin-client/paths.ts'
+export {
+  commandQueue,
+  listQueues,
+  pollQueueDrain,
+  type QueueDrain,
+  startQueueDrain,
+} from '../admin-client/queues.ts'
 export { type Recorded, RecordedCluster } from '../admin-client/recorded.ts'
 export { savedBlocks } from '../admin-client/recorded-file.ts'
 export { recordedName } from '../admin-client/request-id.ts'
 export {
   commandSaga,
-  listQueues,
   listRuns,
   listSagas,
   outcomeUnknownExitCode,
@@ -27,8 +33,10 @@ export {
   type HistoryQuery,
   historyLimits,
   listLimits,
+  type QueueLimits,
   type QueueList,
   type QueueStatus,
+  queueCommands,
   type RunList,
   type RunQuery,
   type RunSummary,

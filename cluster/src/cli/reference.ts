@@ -23,6 +23,7 @@ const exitCodes = `## Exit codes
 - \`${exitCode.failed}\`: the command failed. This includes a \`kv cas\` that did not swap, a \`verify\` that found a violation or was inconclusive, and a write whose outcome is unknown: read the error before you retry.
 - \`${exitCode.usage}\`: invalid arguments, configuration or credentials.
 - \`${outcomeUnknownExitCode}\`: the outcome of \`saga cancel\`, \`retry\`, \`skip\`, \`restart\` or \`signal\` is unknown. Check \`saga status\`.
+  After a \`queue\` command, check \`queue list\`.
 - \`${exitCode.fatal}\`: a node stopped after a fatal error. See its log.
 - \`${exitCode.stopped}\`: the command was interrupted.
 

@@ -128,6 +128,43 @@ describe.each([
     expect(rows.map(row => JSON.parse(row).actor.type)).toEqual(['accounts', 'accounts'])
   })
 
+  test('[RT11] an operator pauses, limits, drains and resumes a queue, and each command is audited', async () => {
+    const operate = (line: string) => cluster('queue', ...line.split(' '), ...where())
+    await operate('pause daily')
+    await operate('limit daily --rate 5/200ms')
+    await operate('limit daily --concurrency 2')
+    expect((await operate('list')).out).toMatch(
+      /concurrency 2 \(override\), 5 per 0.2 s \(override\) +paused/,
+    )
+    expect(await operate('drain daily')).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('depth of 1'),
+    })
+    expect((await operate('drain daily --confirm')).out).toContain('1 cancelled')
+    await operate('limit daily --reset')
+    await operate('resume daily')
+    expect((await operate('list')).out).toMatch(/daily +0 .* 1 per 86400 s +active/)
+    expect(await operate('pause dayly')).toMatchObject({ code: 1, err: expect.stringContaining('no queue') })
+    await expect
+      .poll(() => readFileSync(join(member.folder, 'n1', 'node.log'), 'utf8'))
+      .toMatch(/queues\/pause.*queues\/limit.*queues\/drain.*queues\/resume/s)
+  })
+
+  test.each([
+    ['pause', { name: 'a b' }, 400],
+    ['drain', { name: 'none' }, 409],
+    ['limit', { name: 'daily' }, 400],
+    ['limit', { name: 'daily', limits: {} }, 400],
+    ['limit', { name: 'daily', limits: { concurrency: 0 } }, 400],
+  ])('queue %s rejects %j', async (command, body, status) => {
+    const response = await fetch(`${member.url}/admin/sagas/queues/${command}`, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${member.token}`, 'content-type': 'application/json' },
+      body: JSON.stringify(body),
+    })
+    expect(response.status).toBe(status)
+  })
+
   test('invalid requests are rejected', async () => {
     for (const query of ['since=', 'until=x', 'limit=0', 'after=x', 'type=a/b', 'state=stuck'])
       expect((await get(`/admin/sagas/runs?${query}`)).status, query).toBe(400)

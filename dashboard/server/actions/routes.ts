@@ -1,11 +1,15 @@
 /** Requests that do something on the cluster. Each one has a command that does the same. */
 import {
+  commandQueue,
   commandSaga,
   Failure,
   outcomeUnknownExitCode,
+  type QueueLimits,
+  queueCommands,
   type SignalBody,
   sagaCommands,
   signalSaga,
+  startQueueDrain,
 } from '@synod/cluster/cli'
 import { clientNodes, HttpProblem, jsonBody, parse } from '@synod/cluster/edge'
 import { orderFrom } from '@synod/cluster/workloads'
@@ -22,6 +26,7 @@ export const actionPaths: readonly string[] = [
   '/api/stories',
   '/api/leads',
   '/api/sagas',
+  '/api/queues',
 ]
 
 /** A person clicks now and then. More orders are a load. */
@@ -42,6 +47,9 @@ const signalSchema = sagaIdSchema.extend({
   value: z.custom<SignalBody['value']>().optional(),
   id: z.string().optional(),
 })
+const queueNameSchema = z.strictObject({ name: z.string() })
+/** The member validates the limits. */
+const queueSchema = queueNameSchema.extend({ limits: z.custom<QueueLimits | null>().optional() })
 
 export function actionRoutes({ cluster, load, scenarios }: Sources): Hono {
   let orders = 0
@@ -85,6 +93,16 @@ export function actionRoutes({ cluster, load, scenarios }: Sources): Hono {
       const { command } = parse(z.object({ command: z.enum(sagaCommands) }), c.req.param())
       const body = parse(sagaSchema, await jsonBody(c))
       return c.json<object>(await commandSaga(await cluster.running(), command, body).catch(throwAsProblem))
+    })
+    .post('/api/queues/drain', async c => {
+      const { name } = parse(queueNameSchema, await jsonBody(c))
+      return c.json(await startQueueDrain(await cluster.running(), name).catch(throwAsProblem))
+    })
+    .post('/api/queues/:command', async c => {
+      const { command } = parse(z.object({ command: z.enum(queueCommands) }), c.req.param())
+      const body = parse(queueSchema, await jsonBody(c))
+      await commandQueue(await cluster.running(), command, body).catch(throwAsProblem)
+      return c.body(null, 204)
     })
     .post('/api/leads', async c => {
       const node = (await cluster.view()).nodes.find(({ state }) => state === 'ready')

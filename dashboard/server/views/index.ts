@@ -27,7 +27,7 @@ import { requests } from '../requests/requests.view.ts'
 import { trace } from '../requests/trace.view.ts'
 import { search } from '../search/search.view.ts'
 import { transactions } from '../transactions/transactions.view.ts'
-import { queues, run, runs } from '../workflows/workflows.view.ts'
+import { queueDrain, queues, run, runs } from '../workflows/workflows.view.ts'
 import type { View } from './view.ts'
 
 export const views = {
@@ -54,6 +54,7 @@ export const views = {
   overview,
   past,
   queues,
+  queueDrain,
   requests,
   run,
   runs,

@@ -3,6 +3,8 @@ import {
   historyLimits,
   listQueues,
   listRuns,
+  pollQueueDrain,
+  type QueueDrain,
   type QueueStatus,
   readHistory,
   readSaga,
@@ -43,6 +45,14 @@ export const queues = view({
     const { windowMs, perSecond } = throughput.sample(queues, performance.now())
     return { queues: queues.map(queue => ({ ...queue, perSecond: perSecond.get(queue.name) })), windowMs }
   },
+})
+
+export const queueDrain = view({
+  query: z.strictObject({ node: z.string().max(100), id: z.string().max(100) }),
+  everyMs: 2_000,
+  isFinal: ({ cancelled }: QueueDrain) => cancelled !== undefined,
+  read: async (drain, { cluster }): Promise<QueueDrain> =>
+    pollQueueDrain(await cluster.running(), drain).catch(unreadable),
 })
 
 export const runs = view({

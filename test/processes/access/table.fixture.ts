@@ -55,6 +55,8 @@ export const ofNodes = {
     GET /admin/sagas      GET /admin/sagas/status
     GET /admin/sagas/runs                    GET /admin/sagas/history                GET /admin/sagas/queues
     POST /admin/sagas/restart                POST /admin/sagas/signal
+    POST /admin/sagas/queues/pause           POST /admin/sagas/queues/resume         POST /admin/sagas/queues/limit
+    POST /admin/sagas/queues/drain           GET /admin/sagas/queues/drain
     POST /admin/sagas/cancel                 POST /admin/sagas/retry                 POST /admin/sagas/skip`,
 }
 export const ofDashboards = {
@@ -74,7 +76,7 @@ export const ofDashboards = {
     POST /api/order       GET /api/load      POST /api/load    DELETE /api/load      POST /api/stories/:name
     DELETE /api/stories   POST /api/leads    GET /assets/*     GET /*                ALL /api/faults
     ALL /api/cluster      ALL /api/events    ALL /api/recording                      POST /api/sagas/:command
-    POST /api/sagas/signal`,
+    POST /api/sagas/signal                   POST /api/queues/drain                  POST /api/queues/:command`,
 }
 /** All of them are for admins. */
 export const ofLaunchers = `

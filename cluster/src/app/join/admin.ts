@@ -19,6 +19,7 @@ import type { Group } from '../groups/groups.ts'
 import { callMethod } from '../inspection/call.ts'
 import { rawWriteGuard } from '../inspection/loss.ts'
 import { countTypes, listActors, readActor } from '../inspection/reads.ts'
+import type { DrainResult } from '../jobs/queue-control.ts'
 import { checkType } from '../model/actors/definition.ts'
 import { checkKey, keyspace } from '../model/actors/keys.ts'
 import { Invalid } from '../model/actors/schema.ts'
@@ -75,9 +76,24 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
       runs: query => withHttpErrors('read', () => unrecorded.list(query)),
       history: ({ after, limit, ...id }) =>
         forRun(id, 'read', () => unrecorded.history(id, id.key, { after, limit })).then(withTags),
-      queues: () => withHttpErrors('read', () => unrecorded.queues()),
+      queues: {
+        list: () => withHttpErrors('read', () => unrecorded.queues()),
+        pause: name => withHttpErrors('write', () => app.queues.pause(name)),
+        resume: name => withHttpErrors('write', () => app.queues.resume(name)),
+        setLimits: (name, limits) => withHttpErrors('write', () => app.queues.setLimits(name, limits)),
+        drain: name => withHttpErrors('write', () => drain(app, name)),
+      },
       signal: body => forRun(body, 'write', () => signal(app, body)),
     },
+  })
+}
+
+/** A drain has many transactions, so the definite failure of one does not mean that nothing has changed. */
+async function drain(app: Application, name: string): Promise<DrainResult> {
+  await app.wiring.sagaRequests.requireExtendedJournals(`drain of queue ${name}`)
+  return app.queues.drain(name).catch((error: unknown) => {
+    if (error instanceof SagaCommandRejected || !(error instanceof DefiniteError)) throw error
+    throw new HttpProblem(`the drain stopped at a failed request (${error.message})`, 504, 'outcome-unknown')
   })
 }
 

@@ -134,8 +134,14 @@ export const commands: readonly ListedCommand[] = [
   {
     name: 'saga',
     chapter: 'Administration',
-    summary: 'inspect and control sagas, workflows and queues',
+    summary: 'inspect and control jobs, sagas and workflows',
     load: async () => (await import('./saga.ts')).saga,
+  },
+  {
+    name: 'queue',
+    chapter: 'Administration',
+    summary: 'list, pause, resume, drain or limit queues',
+    load: async () => (await import('./queue.ts')).queue,
   },
   {
     name: 'status',

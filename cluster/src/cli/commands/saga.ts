@@ -4,7 +4,6 @@ import { type Command, Option } from 'commander'
 import { findCluster, sameCluster, whereOptions } from '../../admin-client/find-cluster.ts'
 import {
   commandSaga,
-  listQueues,
   listRuns,
   listSagas,
   outcomeUnknownExitCode,
@@ -31,16 +30,10 @@ import {
 import { exitCode, Failure } from '../../process/failure.ts'
 import { timeOrAge, within } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
-import {
-  detailLines,
-  queueTable,
-  runTable,
-  stackText,
-  stepTable,
-  unfinishedTable,
-} from '../format/saga-lines.ts'
+import { detailLines, runTable, stackText, stepTable, unfinishedTable } from '../format/saga-lines.ts'
 import { print, printable, printJson, shellWord } from '../output.ts'
 import type { QueryCommandOptions } from '../query-command.ts'
+import { printQueues } from './queue.ts'
 
 const listStates = [...stateFilters, 'completed', 'compensated', 'failed', 'all'] as const
 
@@ -161,11 +154,7 @@ export const saga: CommandDefinition = {
     )
       .option('--id <id>', 'for a workflow: a repeated signal with this ID is ignored')
       .option('--tagged', 'read {"$date":"…"} and {"$bigint":"…"} as a Date and a bigint')
-    subcommand(command, 'queues', 'show the backlog and limits of each queue', async options => {
-      const result = await listQueues(await findCluster(options))
-      if (options.json === true) printJson(result)
-      else print(result.queues.length === 0 ? 'no queues found' : queueTable(result.queues))
-    })
+    subcommand(command, 'queues', 'the same as queue list', printQueues)
   },
 }
 

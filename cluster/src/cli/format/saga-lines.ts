@@ -1,5 +1,6 @@
 /** Formats runs, their steps and queues for `synod saga`. */
 import type {
+  QueueLimits,
   QueueStatus,
   RunSummary,
   SagaDetails,
@@ -94,15 +95,22 @@ export function queueTable(queues: readonly QueueStatus[]): string {
       value: (queue: QueueStatus): number => queue[title],
     })),
     { title: 'oldest', right: true, value: queue => (queue.depth === 0 ? '' : duration(queue.oldestAgeMs)) },
-    { title: 'limits', value: queue => limitsText(queue.limits) },
+    { title: 'limits', value: queue => limitsText(queue.limits, queue.overrides) },
+    { title: 'state', value: queueStateText },
   ])
 }
 
-function limitsText({ concurrency, perKey, rate }: QueueStatus['limits']): string {
+function queueStateText({ isPaused, throttledUntil }: QueueStatus): string {
+  if (isPaused) return 'paused'
+  return throttledUntil === undefined ? 'active' : `throttled until ${timeText(throttledUntil)}`
+}
+
+export function limitsText({ concurrency, perKey, rate }: QueueLimits, overrides: QueueLimits = {}): string {
+  const mark = (name: keyof QueueLimits): string => (overrides[name] === undefined ? '' : ' (override)')
   const parts = [
-    concurrency === undefined ? undefined : `concurrency ${concurrency}`,
-    perKey && `${perKey.concurrency} per key`,
-    rate && `${rate.count} per ${rate.perMs / 1_000} s`,
+    concurrency === undefined ? undefined : `concurrency ${concurrency}${mark('concurrency')}`,
+    perKey && `${perKey.concurrency} per key${mark('perKey')}`,
+    rate && `${rate.count} per ${rate.perMs / 1_000} s${mark('rate')}`,
   ]
   return parts.filter(part => part !== undefined).join(', ') || 'none'
 }

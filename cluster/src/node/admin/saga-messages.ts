@@ -163,14 +163,19 @@ export interface HistoryPage {
   readonly next?: number | undefined
 }
 
+export interface QueueLimits {
+  readonly concurrency?: number | undefined
+  readonly rate?: { readonly count: number; readonly perMs: number } | undefined
+  readonly perKey?: { readonly concurrency: number } | undefined
+}
+
 /** The library's `QueueStatus`. */
 export interface QueueStatus {
   readonly name: string
-  readonly limits: {
-    readonly concurrency?: number | undefined
-    readonly rate?: { readonly count: number; readonly perMs: number } | undefined
-    readonly perKey?: { readonly concurrency: number } | undefined
-  }
+  readonly limits: QueueLimits
+  readonly overrides?: QueueLimits
+  readonly isPaused?: true
+  readonly throttledUntil?: number
   readonly depth: number
   readonly ready: number
   readonly running: number
@@ -181,6 +186,22 @@ export interface QueueStatus {
 
 export interface QueueList {
   readonly queues: readonly QueueStatus[]
+}
+
+export const queueCommands = ['pause', 'resume', 'limit'] as const
+export type QueueCommandName = (typeof queueCommands)[number]
+
+export interface QueueCommandBody {
+  readonly name: string
+  /** For `limit` only. Null removes all overrides. */
+  readonly limits?: QueueLimits | null | undefined
+}
+
+export interface DrainStatus {
+  /** Only the member that runs the drain knows this ID. */
+  readonly id: string
+  /** The number of cancelled runs. Missing until the drain has finished. */
+  readonly cancelled?: number
 }
 
 /** Parked sagas first, then other stuck ones; within each, the longest without progress first. */

@@ -6,13 +6,13 @@ import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
 import { HttpProblem } from '../gateway/problem.ts'
 import type { Log } from '../logging/log.ts'
+import { type QueueAdmin, queueRoutes } from './queues.ts'
 import {
   type HistoryPage,
   type HistoryQuery,
   historyLimits,
   listLimits,
   type NodeSagas,
-  type QueueStatus,
   type RunList,
   type RunQuery,
   runStateFilters,
@@ -34,7 +34,7 @@ export interface SagaAdmin {
   execute(command: SagaCommandName, body: SagaCommandBody): Promise<SagaDetails>
   runs(query: RunQuery): Promise<RunList>
   history(query: HistoryQuery): Promise<HistoryPage>
-  queues(): Promise<readonly QueueStatus[]>
+  readonly queues: QueueAdmin
   signal(body: SignalBody): Promise<SignalResult['outcome']>
 }
 
@@ -108,7 +108,10 @@ export function sagaRoutes({ sagas, log }: SagaRoutePorts): Hono {
   app.get('/', c => c.json(admin().list(parse(querySchema, c.req.query()))))
   app.get('/status', async c => c.json<object>(await status(parse(idSchema, c.req.query()))))
   app.get('/runs', async c => c.json<object>(await admin().runs(parse(runsSchema, c.req.query()))))
-  app.get('/queues', async c => c.json<object>({ queues: await admin().queues() }))
+  app.route(
+    '/queues',
+    queueRoutes(() => admin().queues, log),
+  )
   app.get('/history', async c => {
     const query = parse(historySchema, c.req.query())
     const page = await admin().history(query)

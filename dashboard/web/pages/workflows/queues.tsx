@@ -1,11 +1,12 @@
 /** The backlog, throughput and limits of each queue. */
 import type { ReactNode } from 'react'
 import type { QueueRow } from '../../../server/workflows/workflows.view.ts'
-import { digits, durationText } from '../../components/numbers.ts'
+import { dateTime, digits, durationText } from '../../components/numbers.ts'
 import { Empty, Head } from '../../components/panel.tsx'
 import { type Column, Table } from '../../components/table.tsx'
 import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
+import { QueueCommands } from './queue-commands.tsx'
 
 function numeric(head: string, by: (row: QueueRow) => number): Column<QueueRow> {
   return { head, by, cell: row => digits(by(row)), align: 'right', className: 'whitespace-nowrap' }
@@ -17,6 +18,7 @@ const columns: readonly Column<QueueRow>[] = [
     cell: ({ name }) => <span className="font-semibold">{name}</span>,
     by: ({ name }) => name,
   },
+  { head: 'state', cell: stateCell },
   {
     head: 'limits',
     cell: row => <span className="text-ink2">{limitsText(row)}</span>,
@@ -29,19 +31,26 @@ const columns: readonly Column<QueueRow>[] = [
   },
   numeric('ready', ({ ready }) => ready),
   numeric('running', ({ running }) => running),
-  numeric('paused', ({ paused }) => paused),
+  numeric('paused steps', ({ paused }) => paused),
   {
     ...numeric('throughput', ({ perSecond = 0 }) => perSecond),
     cell: ({ perSecond }) => (perSecond === undefined ? '–' : `${digits(perSecond)}/s`),
   },
   numeric('admitted', ({ admitted }) => admitted),
+  { head: 'commands', cell: row => <QueueCommands queue={row} />, align: 'right' },
 ]
 
-function limitsText({ limits: { concurrency, rate, perKey } }: QueueRow): string {
+function stateCell({ isPaused, throttledUntil }: QueueRow): ReactNode {
+  const text = isPaused ? 'paused' : throttledUntil && `throttled until ${dateTime(throttledUntil)}`
+  return text ? <span className="font-semibold text-warntext">{text}</span> : 'active'
+}
+
+function limitsText({ limits: { concurrency, rate, perKey }, overrides = {} }: QueueRow): string {
+  const mark = (name: keyof typeof overrides): string => (overrides[name] === undefined ? '' : ' (override)')
   const parts = [
-    concurrency && `${digits(concurrency)} at once`,
-    perKey && `${digits(perKey.concurrency)} per key`,
-    rate && `${digits(rate.count)} per ${durationText(rate.perMs)}`,
+    concurrency && `${digits(concurrency)} at once${mark('concurrency')}`,
+    perKey && `${digits(perKey.concurrency)} per key${mark('perKey')}`,
+    rate && `${digits(rate.count)} per ${durationText(rate.perMs)}${mark('rate')}`,
   ]
   return parts.filter(Boolean).join(', ') || 'none'
 }
@@ -50,7 +59,7 @@ export function Queues(): ReactNode {
   const news = useView('queues')
   const { windowMs = 0 } = news.value ?? {}
   return (
-    <section aria-label="Queues">
+    <section aria-label="Queues" className="overflow-x-auto">
       <Head
         title="Queues"
         aside={windowMs > 0 && `throughput of the last ${Math.round(windowMs / 1_000)} s`}

@@ -4,7 +4,7 @@ import { Button } from '../../components/button.tsx'
 import { useReport } from '../../components/report.tsx'
 import { useWhyNot } from '../../feed/access.ts'
 import { act } from '../../feed/index.ts'
-import { RunDialog } from './run-dialog.tsx'
+import { CommandDialog } from './command-dialog.tsx'
 import { SignalDialog } from './signal-dialog.tsx'
 
 type Command = SagaView['commands'][number]
@@ -109,8 +109,8 @@ function Confirmation({ saga, command, confirm, close }: ConfirmationProps): Rea
     .filter(line => line !== '')
   const label = labelOf(command, saga)
   return (
-    <RunDialog
-      run={saga}
+    <CommandDialog
+      subject={`${saga.type} ${saga.key}`}
       title={`${label}?`}
       description={`${consequenceOf(command, saga)} This cannot be undone.`}
       close={close}
@@ -148,6 +148,6 @@ function Confirmation({ saga, command, confirm, close }: ConfirmationProps): Rea
           />
         </label>
       )}
-    </RunDialog>
+    </CommandDialog>
   )
 }

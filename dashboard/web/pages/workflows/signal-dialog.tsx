@@ -5,7 +5,7 @@ import type { SagaView } from '../../../server/actors/saga.ts'
 import { Button } from '../../components/button.tsx'
 import { Problem } from '../../components/panel.tsx'
 import { act } from '../../feed/index.ts'
-import { RunDialog } from './run-dialog.tsx'
+import { CommandDialog } from './command-dialog.tsx'
 
 interface Props {
   readonly saga: SagaView
@@ -46,8 +46,8 @@ export function SignalDialog({ saga, sent, close }: Props): ReactNode {
     }
   }
   return (
-    <RunDialog
-      run={saga}
+    <CommandDialog
+      subject={`${saga.type} ${saga.key}`}
       title="Send signal"
       description="The run receives it like a signal from the application. This cannot be undone."
       close={close}
@@ -82,7 +82,7 @@ export function SignalDialog({ saga, sent, close }: Props): ReactNode {
         />
       </label>
       {problem !== undefined && <Problem title={problem} />}
-    </RunDialog>
+    </CommandDialog>
   )
 }
 

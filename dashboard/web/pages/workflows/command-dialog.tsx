@@ -1,32 +1,29 @@
-/** The frame of a dialog that changes a run. */
+/** The frame of a dialog that changes runs or a queue. */
 import { AlertDialog } from '@base-ui/react/alert-dialog'
 import type { ReactNode } from 'react'
 import { Button } from '../../components/button.tsx'
-import type { RunName } from './run-parts.tsx'
 
 interface Props {
-  readonly run: RunName
+  readonly subject: string
   readonly title: string
   readonly description: string
   /** The button that confirms. */
   readonly action: ReactNode
-  readonly children: ReactNode
+  readonly children?: ReactNode
   close(): void
 }
 
-export function RunDialog({ run, title, description, action, children, close }: Props): ReactNode {
+export function CommandDialog({ subject, title, description, action, children, close }: Props): ReactNode {
   return (
     <AlertDialog.Root open onOpenChange={isOpen => isOpen || close()}>
       <AlertDialog.Portal>
         <AlertDialog.Backdrop className="fixed inset-0 z-10 bg-paper opacity-70" />
         <AlertDialog.Popup className="wrap-anywhere fixed top-16 left-1/2 z-20 max-h-[80%] w-[440px] max-w-full -translate-x-1/2 overflow-y-auto rounded-node border border-edge bg-paper p-6">
           <AlertDialog.Title className="text-title">{title}</AlertDialog.Title>
-          <p className="mt-2 font-code">
-            {run.type} {run.key}
-          </p>
+          <p className="mt-2 font-code">{subject}</p>
           <AlertDialog.Description className="mt-2 text-ink2">{description}</AlertDialog.Description>
           {children}
-          <div className="mt-4 flex justify-end gap-2">
+          <div className="mt-4 flex flex-wrap justify-end gap-2">
             <Button onClick={close}>Back</Button>
             {action}
           </div>

@@ -1,0 +1,121 @@
+/** `synod queue`: inspects and operates the queues of an application. */
+import { type Command, InvalidArgumentError } from 'commander'
+import { findCluster, whereOptions } from '../../admin-client/find-cluster.ts'
+import {
+  commandQueue,
+  listQueues,
+  pollQueueDrain,
+  readQueue,
+  startQueueDrain,
+} from '../../admin-client/queues.ts'
+import type { QueueLimits } from '../../node/admin/saga-messages.ts'
+import { exitCode, Failure } from '../../process/failure.ts'
+import { past, within } from '../arguments.ts'
+import type { CommandDefinition } from '../command.ts'
+import { limitsText, queueTable } from '../format/saga-lines.ts'
+import { print, printJson } from '../output.ts'
+import type { QueryCommandOptions } from '../query-command.ts'
+
+interface Options extends QueryCommandOptions, Pick<QueueLimits, 'concurrency' | 'rate'> {
+  readonly perKey?: number
+  readonly reset?: true
+  readonly confirm?: true
+}
+
+const positive = within(1, Number.MAX_SAFE_INTEGER)
+
+export const queue: CommandDefinition = {
+  examples: [
+    'queue list --url 3001/_synod',
+    'queue pause mail --url 3001/_synod',
+    'queue limit mail --concurrency 2 --rate 100/1m --url 3001/_synod',
+    'queue limit mail --reset --url 3001/_synod',
+    'queue drain mail --confirm --url 3001/_synod',
+  ],
+  define(command) {
+    subcommand(command, 'list', 'show the backlog, limits and state of each queue', printQueues)
+    subcommand(
+      command,
+      'pause <name>',
+      'give no further slots; steps that have one continue',
+      async (options, name) => {
+        await commandQueue(await findCluster(options), 'pause', { name })
+        report(options, { name, isPaused: true }, `paused queue ${name}; steps that have a slot continue`)
+      },
+    )
+    subcommand(
+      command,
+      'resume <name>',
+      'end a pause, including one that RetryAfter requested',
+      async (options, name) => {
+        await commandQueue(await findCluster(options), 'resume', { name })
+        report(options, { name, isPaused: false }, `resumed queue ${name}`)
+      },
+    )
+    subcommand(command, 'limit <name>', 'override limits of the code, and keep other overrides', limit)
+      .option('--concurrency <n>', 'steps that run at once', positive)
+      .option('--per-key <n>', 'steps in progress with the same queue key', positive)
+      .option('--rate <count/period>', 'attempts per period, such as 100/1m or 5/200ms', parseRate)
+      .option('--reset', 'remove all overrides')
+    subcommand(command, 'drain <name>', 'cancel the runs that wait for a slot', drain).option(
+      '--confirm',
+      'required; without it, the command only reports the backlog',
+    )
+  },
+}
+
+function subcommand(
+  parent: Command,
+  usage: string,
+  summary: string,
+  action: (options: Options, name: string) => Promise<void>,
+): Command {
+  const command = parent.command(usage).description(summary).helpOption('-h, --help', 'show this help')
+  whereOptions(command).option('--json', 'print JSON')
+  return command.action(() => action(command.opts<Options>(), command.processedArgs[0]))
+}
+
+function report({ json }: QueryCommandOptions, result: object, text: string): void {
+  if (json === true) printJson(result)
+  else print(text)
+}
+
+export async function printQueues(options: QueryCommandOptions): Promise<void> {
+  const result = await listQueues(await findCluster(options))
+  report(options, result, result.queues.length === 0 ? 'no queues found' : queueTable(result.queues))
+}
+
+function parseRate(text: string): QueueLimits['rate'] {
+  const [, count, length = '1', unit] = /^(\d+)\/([1-9]\d{0,5})?(ms|[smhd])$/.exec(text) ?? []
+  if (count === undefined) throw new InvalidArgumentError('It must be a count and a period, such as 100/1m.')
+  return { count: positive(count), perMs: unit === 'ms' ? Number(length) : past(length + unit) }
+}
+
+async function limit(options: Options, name: string): Promise<void> {
+  const { concurrency, rate, perKey, reset = false } = options
+  if (reset === ((concurrency ?? rate ?? perKey) !== undefined))
+    throw new Failure('give either --reset, or any of --concurrency, --per-key and --rate', exitCode.usage)
+  const limits = reset
+    ? null
+    : { concurrency, rate, ...(perKey !== undefined && { perKey: { concurrency: perKey } }) }
+  await commandQueue(await findCluster(options), 'limit', { name, limits })
+  const text = limits === null ? 'the limits of the code apply again' : limitsText(limits, limits)
+  report(options, { name, limits }, `queue ${name}: ${text}`)
+}
+
+async function drain(options: Options, name: string): Promise<void> {
+  const found = await findCluster(options)
+  if (options.confirm !== true) {
+    const { depth } = (await readQueue(found, name)).queue
+    throw new Failure(
+      `queue ${name} has a depth of ${depth}. To cancel the waiting runs, add --confirm; no changes were applied`,
+      exitCode.usage,
+    )
+  }
+  let status = await startQueueDrain(found, name)
+  if (status.cancelled === undefined && options.json !== true)
+    print(`${status.node} is draining queue ${name}, and continues if you interrupt this command`)
+  while (status.cancelled === undefined) status = await pollQueueDrain(found, status)
+  const { cancelled } = status
+  report(options, { name, cancelled }, `drained queue ${name}: ${cancelled} cancelled`)
+}

@@ -1,0 +1,44 @@
+import { expect, onTestFinished, test } from 'vitest'
+import { cluster, fakeNode } from './program.fixture.ts'
+
+const mail = { name: 'mail', limits: {}, depth: 0, ready: 0, running: 0, paused: 0, throttledUntil: 1_000 }
+
+async function run(line: string, routes: Parameters<typeof fakeNode>[0] = {}) {
+  const node = await fakeNode({ 'GET /admin/sagas/queues': { queues: [mail] }, ...routes })
+  onTestFinished(() => void node.close())
+  const result = await cluster('queue', ...line.split(' '), '--url', node.url)
+  return { ...result, posts: node.asked.filter(request => request.startsWith('POST')).length }
+}
+
+test.each([
+  'limit mail',
+  'limit mail --reset --per-key 1',
+  'limit mail --rate 5',
+  'limit mail --rate 5/0s',
+  'drain mail',
+])('[RT11] queue %s sends no command', async line => {
+  expect(await run(line)).toMatchObject({ code: 2, posts: 0 })
+})
+
+test('the list shows the end of a throttle', async () => {
+  expect((await run('list')).out).toContain('throttled until 1970-01-01T00:00:01')
+})
+
+test.each([
+  [
+    { id: 'x', cancelled: 7 },
+    { code: 0, out: expect.stringContaining('7 cancelled') },
+  ],
+  ['hang up', { code: 3, err: expect.stringContaining('may be incomplete') }],
+])('[RT12] a long drain is polled, and never sent again: %j', async (response, expected) => {
+  const routes = { 'POST /admin/sagas/queues/drain': { id: 'x' }, 'GET /admin/sagas/queues/drain': response }
+  expect(await run('drain mail --confirm', routes)).toMatchObject({ ...expected, posts: 1 })
+})
+
+test('a member of an earlier release is reported', async () => {
+  const missing = { type: 'urn:synod:problem:no-such-route', status: 404, detail: 'no route' }
+  expect(await run('pause mail', { 'POST /admin/sagas/queues/pause': missing })).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('has no queue pause; upgrade it'),
+  })
+})
