@@ -81,8 +81,8 @@ test('[DB15] a viewer sees parked sagas, and an operator skips, retries and canc
   await dialog.getByLabel('Reason').fill('ordered twice')
   await dialog.getByRole('button', { name: 'Cancel saga' }).click()
   await expect(page.getByText('No unfinished sagas found.')).toBeVisible()
-  await page.getByRole('link', { name: 'Application actors' }).click()
-  await page.getByRole('table', { name: 'Application actors' }).getByRole('link', { name: 'orders' }).click()
+  await page.getByRole('link', { name: 'Data', exact: true }).click()
+  await page.getByRole('region', { name: 'Runs' }).getByRole('link', { name: 'orders' }).click()
   await expect(page.getByRole('region', { name: 'Keys', exact: true })).toContainText(
     'compensated: ordered twice',
   )

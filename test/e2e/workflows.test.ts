@@ -1,7 +1,8 @@
 /** An operator inspects and repairs the workflows of a real application. */
-import { test as base, expect, type Locator } from '@playwright/test'
-import { Impossible, queue, saga, workflow } from '../../cluster/src/app/index.ts'
+import { test as base, expect, type Locator, type Page } from '@playwright/test'
+import { Impossible, job, queue, saga, workflow } from '../../cluster/src/app/index.ts'
 import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
+import { withTracer } from '../../cluster/src/app/join/tracer.fixture.ts'
 import { loginLink } from '../../cluster/src/node/http/auth/signed-sessions.ts'
 import { checkAppearance } from './appearance.ts'
 import { withDashboard } from './standalone.ts'
@@ -49,12 +50,35 @@ const Import = workflow({
   },
 })
 
+const exporter = { isBroken: true, finish: Promise.withResolvers<void>() }
+const Export = job({
+  type: 'exports',
+  async run({ isSlow }: { isSlow?: boolean }, { progress }) {
+    if (exporter.isBroken) throw new Impossible('the bucket does not exist')
+    if (!isSlow) return
+    progress({ percent: 40 })
+    await exporter.finish.promise
+  },
+})
+
+const Delivery = workflow({
+  type: 'deliveries',
+  async run(ctx) {
+    await ctx.step('pack', () => 'packed')
+    await ctx.sleep(2_500)
+    await ctx.child('summary', Summary, {})
+    await ctx.step('ship', () => 'shipped')
+  },
+})
+
 const test = base.extend<{ site: Awaited<ReturnType<typeof startOrders>> & { dashboard: string } }>({
   site: [
     async ({ page }, use) => {
       const errors: Error[] = []
       page.on('pageerror', error => errors.push(error))
-      const site = await startOrders(1, { sagas: [Mail, Summary, Report, Purchase, Import] })
+      const site = await startOrders(1, {
+        sagas: [Mail, Summary, Report, Purchase, Import, Export, Delivery],
+      })
       await withDashboard(site, dashboard => use({ ...site, dashboard })).finally(site.stop)
       expect(errors).toEqual([])
     },
@@ -62,12 +86,9 @@ const test = base.extend<{ site: Awaited<ReturnType<typeof startOrders>> & { das
   ],
 })
 
-test('[DB17] the Workflows page shows queues and runs, and an operator repairs runs', async ({
-  page,
-  site,
-}) => {
-  const { app } = site
+function partsOf(page: Page, site: { readonly dashboard: string; readonly token: string }) {
   const list = page.getByRole('region', { name: 'Runs' })
+  const rows = list.locator('tbody tr')
   const report = page.getByRole('region', { name: 'Run report' })
   const steps = report.getByRole('listitem')
   const dialog = page.getByRole('alertdialog')
@@ -87,6 +108,15 @@ test('[DB17] the Workflows page shows queues and runs, and an operator repairs r
     await page.goto(loginLink(site.dashboard, site.token, role))
     await link('Workflows').click()
   }
+  return { list, rows, report, steps, dialog, button, link, cells, find, confirm, enter }
+}
+
+test('[DB17] the Workflows page shows queues and runs, and an operator repairs runs', async ({
+  page,
+  site,
+}) => {
+  const { app } = site
+  const { list, rows, report, steps, dialog, button, link, cells, find, confirm, enter } = partsOf(page, site)
 
   await test.step('a viewer sees queues, and pages through runs and a history', async () => {
     await enter('viewer')
@@ -98,14 +128,13 @@ test('[DB17] the Workflows page shows queues and runs, and an operator repairs r
     await expect(cells('mail').nth(3)).toHaveText('50')
     await expect(cells('mail').nth(8)).toHaveText(/[1-9].*\/s/)
     await find('mails')
-    await expect(list.getByRole('listitem').filter({ hasText: 'mails' })).toHaveCount(50)
+    await expect(rows.filter({ hasText: 'mails' })).toHaveCount(50)
     await link('Older runs').click()
-    await expect(list.getByRole('listitem')).toHaveCount(2)
+    await expect(rows).toHaveCount(2)
     await list.getByLabel('Time range').click()
     await page.getByRole('option', { name: 'the last hour' }).click()
-    await list.getByLabel('State').click()
-    await page.getByRole('option', { name: 'completed' }).click()
-    await expect(list.getByRole('listitem')).toHaveText([/completed/, /completed/])
+    await list.getByRole('button', { name: 'completed 2' }).click()
+    await expect(rows).toHaveText([/completed/, /completed/])
     await find('imports/8')
     await expect(report).toContainText('there is no saga imports 8')
     await find('imports/7')
@@ -145,7 +174,7 @@ test('[DB17] the Workflows page shows queues and runs, and an operator repairs r
     await link('open child').first().click()
     await button('write').click()
     await expect(report).toContainText('three findings')
-    await link('reports q4').click()
+    await report.getByRole('link', { name: 'reports q4' }).click()
     await expect(button('draft')).toBeVisible()
     await link('Find traces').click()
     await expect(page.getByRole('table', { name: 'Requests' })).toContainText('reports.draft q4')
@@ -157,6 +186,7 @@ test('[DB17] the Workflows page shows queues and runs, and an operator repairs r
     await app.transaction(tx => tx.run(Purchase, 'eu/7 & ?#', {}))
     await list.getByRole('link', { name: 'eu/7 & ?#' }).click()
     await expect(report).toContainText('refund 1 was declined')
+    await expect(page.getByText('1 workflow is parked')).toBeVisible()
     await button('ship').click()
     await expect(steps.filter({ hasText: markup })).toContainText('workflows.test.ts:')
     await expect(page.locator('main img')).toHaveCount(0)
@@ -196,5 +226,63 @@ test('[DB17] the Workflows page shows queues and runs, and an operator repairs r
     await command('Resume')
     await expect(cells('mail').nth(1)).toHaveText('active')
     await expect(cells('mail').nth(2)).not.toContainText('override')
+  })
+})
+
+test('[DB21, DB22] an operator finds, repairs and traces runs', async ({ page, site }) => {
+  const { app } = site
+  const { list, rows, report, dialog, button, link, find, enter } = partsOf(page, site)
+  await enter('operator')
+
+  await test.step('[DB21] search by prefix, and bulk commands', async () => {
+    const bulk = async (name: string): Promise<void> => {
+      await list.getByRole('button', { name: `${name} selected` }).click()
+      await dialog.getByRole('button', { name: `${name} runs` }).click()
+    }
+    const keys = ['other', ...Array.from({ length: 55 }, (_, at) => `acme/${at}`)]
+    await Promise.all(keys.map(key => app.start(Export, {}, { key })))
+    for (const key of ['acme/x', 'acme/y']) await app.start(Export, {}, { key, delayMs: 3_600_000 })
+    await find('exports')
+    await expect(list.getByRole('button', { name: 'compensated 56' })).toBeVisible()
+    await list.getByLabel('Key prefix').fill('acme/')
+    await page.keyboard.press('Enter')
+    await expect(rows.first()).toContainText('acme/0')
+    await checkAppearance(page, 'workflows-table')
+    await link('Next page').click()
+    await list.getByLabel('Select exports acme/x').check()
+    await bulk('Cancel')
+    await expect(list).toContainText('Finished: 1 cancelled, 0 omitted, 0 errors')
+    exporter.isBroken = false
+    await list.getByLabel('All matching runs').check()
+    await bulk('Restart')
+    await expect(list).toContainText('Finished: 55 restarted, 2 omitted, 0 errors')
+    await expect(list.getByRole('button', { name: 'completed 55' })).toBeVisible()
+  })
+
+  await test.step('the progress of a job', async () => {
+    await app.start(Export, { isSlow: true }, { key: 'acme/slow' })
+    await find('exports/acme/slow')
+    await expect(report).toContainText('{"percent":40}')
+    await expect(button('Cancel job')).toBeVisible()
+    exporter.finish.resolve()
+    await link('Close').click()
+    await expect(report).toBeHidden()
+  })
+
+  await test.step('[DB22] a trace shows the whole run', async () => {
+    await withTracer(async () => (await app.start(Delivery, {}, { key: 'd1' })).result())
+    await find('deliveries/d1')
+    await link('Open trace').click()
+    await expect(page.getByRole('region', { name: 'Trace', exact: true })).toContainText(
+      /deliveries.pack.*summaries.write.*deliveries.ship/,
+    )
+    await checkAppearance(page, 'workflows-trace')
+  })
+
+  await test.step('[DB19] the Data page does not count runs as actors', async () => {
+    await link('Data').click()
+    await expect(page.getByRole('region', { name: 'Types' })).toContainText('No actors are stored.')
+    await expect(list).toContainText('exports 59')
+    await checkAppearance(page, 'workflows-data')
   })
 })

@@ -37,6 +37,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/workflows/random-programs.test.ts',
   'cluster/src/app/workflows/workflows-simulated.test.ts',
   'cluster/src/app/transactions/take-simulated.test.ts',
+  'cluster/src/app/join/run-search.test.ts',
   'cluster/src/app/sagas/waits-downtime.test.ts',
   'cluster/src/app/sagas/waits-simulated.test.ts',
   'cluster/src/app/timers/dates-simulated.test.ts',

@@ -7,6 +7,7 @@ import {
   type QueueCommandBody,
   type QueueCommandName,
   type ReplicaSagas,
+  type RunCounts,
   type RunList,
   type RunQuery,
   type RunSummary,
@@ -90,7 +91,14 @@ export async function readSaga(
 
 /** One page of the runs of all groups, including finished ones. Throws `Failure` if no node can read it. */
 export async function listRuns(found: FoundCluster, query: RunQuery): Promise<RunList> {
-  return (await readFromAny<RunList>(found, `/runs?${queryString(query)}`)).body
+  // An earlier release would reject the prefix as invalid. A node that has the route for counts can also search.
+  const nodes = query.prefix === undefined ? found.nodes : [(await readFromAny(found, '/counts')).node]
+  return (await readFromAny<RunList>({ ...found, nodes }, `/runs?${queryString(query)}`)).body
+}
+
+/** Throws `Failure` if no node can count the runs. */
+export async function countRuns(found: FoundCluster): Promise<RunCounts> {
+  return (await readFromAny<RunCounts>(found, '/counts')).body
 }
 
 /** One page of the finished operations of a workflow. Throws as `readSaga` does. */
@@ -234,6 +242,8 @@ async function read<Body>(
     const response = await request(url, { token, timeoutMs })
     const text = response.status === 404 ? await response.clone().text() : ''
     if (text.includes(noSuchRoute)) {
+      if (path === '/counts')
+        return { problem: `${node.id}: its release cannot count or search runs; upgrade it` }
       if (/^\/(runs|history|queues)/.test(path))
         return { problem: `${node.id}: its release has no run lists, workflows or queues; upgrade it` }
       return { problem: `${node.id}: its release has no saga administration; upgrade it to 0.3.0 or later` }

@@ -17,6 +17,7 @@ export { savedBlocks } from '../admin-client/recorded-file.ts'
 export { recordedName } from '../admin-client/request-id.ts'
 export {
   commandSaga,
+  countRuns,
   listRuns,
   listSagas,
   outcomeUnknownExitCode,
@@ -37,9 +38,12 @@ export {
   type QueueList,
   type QueueStatus,
   queueCommands,
+  type RunCounts,
+  type RunKind,
   type RunList,
   type RunQuery,
   type RunSummary,
+  runKind,
   runStateFilters,
   type SagaCommandName,
   type SagaDetails,

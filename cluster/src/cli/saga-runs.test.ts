@@ -66,6 +66,25 @@ describe.each([
     expect(await json('list', '--state', 'all', '--until', '1h')).toEqual({ runs: [] })
   })
 
+  test('[DA9] runs are counted by type and state', async () => {
+    expect(await (await get('/admin/sagas/counts')).json()).toEqual({
+      counts: [
+        { type: 'renewals', state: 'compensated', count: 4 },
+        { type: 'reviews', state: 'compensated', count: 1 },
+      ],
+    })
+  })
+
+  test('[DA10] runs are found by key prefix', async () => {
+    const filter = ['--prefix', 'r', '--state', 'failed', '--limit', '1']
+    const { runs, next } = await json('list', ...filter)
+    expect(runs).toMatchObject([{ type: 'renewals', isChild: true }])
+    expect(await json('list', ...filter, '--after', next)).toMatchObject({ runs: [{ key: 'r' }] })
+    expect(await json('list', '--prefix', 'r', '--until', '1h')).toEqual({ runs: [] })
+    for (const query of ['prefix=', 'prefix=r&after=x', 'prefix=r&type=a/b'])
+      expect((await get(`/admin/sagas/runs?${query}`)).status, query).toBe(400)
+  })
+
   test('a run is shown with its history, stack and parent', async () => {
     expect((await run('show', 'reviews', 'r')).out).toMatch(/History:.*draft.*renewals.*Stack:/s)
     const parent = await json('status', 'reviews', 'r', '--limit', '1')

@@ -1,6 +1,8 @@
 /** A saga or a `once` record as the pages show it. */
 import {
   applicableCommands,
+  type RunKind,
+  runKind,
   type SagaCommandName,
   type SagaDetails,
   type StepDetails,
@@ -13,7 +15,9 @@ export interface SagaStep extends Omit<StepDetails, 'result'> {
 }
 
 /** Values are JSON text, because the feed cannot carry `null`. */
-export interface SagaView extends Omit<SagaDetails, 'steps' | 'args' | 'unusedSignals'> {
+export interface SagaView extends Omit<SagaDetails, 'steps' | 'args' | 'unusedSignals' | 'progress'> {
+  readonly kind: RunKind
+  readonly progress?: string
   /** Like `parked at charge: connection refused`. */
   readonly summary: string
   readonly steps: readonly SagaStep[]
@@ -35,7 +39,7 @@ export function sagaIn(type: string, key: string, state: unknown): SagaView | un
 }
 
 export function sagaView(details: SagaDetails): SagaView {
-  const { args, unusedSignals, steps, ...rest } = details
+  const { args, unusedSignals, steps, progress, ...rest } = details
   const { state, waitingFor, failure, workflow } = details
   const outcome = failure === undefined ? state : `${state}: ${failure.message}`
   const signals = steps
@@ -45,6 +49,8 @@ export function sagaView(details: SagaDetails): SagaView {
     state !== 'completed' && failure === undefined && (workflow !== undefined || signals.length > 0)
   return {
     ...rest,
+    kind: runKind(details),
+    ...(progress !== undefined && { progress: JSON.stringify(progress) }),
     summary: waitingFor === undefined ? outcome : `${state} at ${waitingFor}`,
     steps: steps.map(stepView),
     commands: applicableCommands(details),

@@ -7,6 +7,7 @@ import { sagaView } from './saga.ts'
 export const sagas = view({
   /** With a limit of 0, only the counts. */
   query: z.strictObject({
+    state: z.literal('stuck').optional(),
     limit: z.coerce.number().int().min(0).max(listLimits.max).default(listLimits.default),
   }),
   everyMs: 2_000,

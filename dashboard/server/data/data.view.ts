@@ -4,11 +4,14 @@ import {
   type ActorSummary,
   askAny,
   callAny,
+  countRuns,
+  Failure,
   type FoundCluster,
   keyspacesOf,
   listActors,
   listActorTypes,
   listEntries,
+  type RunCounts,
   readActor,
   shellWord,
 } from '@synod/cluster/cli'
@@ -56,7 +59,23 @@ const paging = { prefix: key.default(''), after: key.optional() }
 export const actorTypes = view({
   query: z.strictObject({}),
   everyMs,
-  read: async (_, { cluster }) => listActorTypes(await cluster.running()).catch(unreadable),
+  async read(_, { cluster }) {
+    const found = await cluster.running()
+    const [{ types, more }, { counts = [] }] = await Promise.all([
+      listActorTypes(found).catch(unreadable),
+      // Members of 0.4.0 cannot count runs, and their data must stay visible.
+      countRuns(found).catch((error: unknown): RunCounts => {
+        if (error instanceof Failure) return {}
+        throw error
+      }),
+    ])
+    const withRuns = new Set(counts.map(({ type }) => type))
+    return {
+      types: types.filter(({ type }) => !withRuns.has(type)),
+      runTypes: types.filter(({ type }) => withRuns.has(type)),
+      more,
+    }
+  },
 })
 
 export const keyspaces = view({

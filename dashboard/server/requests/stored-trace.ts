@@ -4,9 +4,9 @@ import { type KeyValue, type OtlpSpan, placedSpans, type ResourceSpans } from '.
 
 const errorCode = 2
 
-/** The root first, then in the order of time. What the caller waited for is not stored, so all counts. */
-export function spansOf(resourceSpans: readonly ResourceSpans[]): readonly Span[] {
-  const spans = placedSpans(resourceSpans).map(({ service, resource, span }): Span => {
+/** The store has no critical path, so every span counts as critical. */
+export function storedSpans(resourceSpans: readonly ResourceSpans[]): readonly Span[] {
+  return placedSpans(resourceSpans).map(({ service, resource, span }): Span => {
     const { parentSpanId, status } = span
     const instance = textIn(resource.resource.attributes, 'service.instance.id')
     return {
@@ -26,6 +26,11 @@ export function spansOf(resourceSpans: readonly ResourceSpans[]): readonly Span[
       isCritical: true,
     }
   })
+}
+
+/** The root first, then in the order of time. */
+export function spansOf(resourceSpans: readonly ResourceSpans[]): readonly Span[] {
+  const spans = storedSpans(resourceSpans)
   const ids = new Set(spans.map(({ spanId }) => spanId))
   const isRoot = ({ parentId }: Span) => parentId === undefined || !ids.has(parentId)
   const byTime = spans.toSorted((one, other) => one.startMs - other.startMs)

@@ -24,10 +24,11 @@ import { beside } from '../requests/beside.view.ts'
 import { dots } from '../requests/dots.view.ts'
 import { story } from '../requests/request-trace.view.ts'
 import { requests } from '../requests/requests.view.ts'
+import { runTrace } from '../requests/run-trace.view.ts'
 import { trace } from '../requests/trace.view.ts'
 import { search } from '../search/search.view.ts'
 import { transactions } from '../transactions/transactions.view.ts'
-import { queueDrain, queues, run, runs } from '../workflows/workflows.view.ts'
+import { queueDrain, queues, run, runCounts, runs } from '../workflows/workflows.view.ts'
 import type { View } from './view.ts'
 
 export const views = {
@@ -55,6 +56,8 @@ export const views = {
   past,
   queues,
   queueDrain,
+  runCounts,
+  runTrace,
   requests,
   run,
   runs,

@@ -1,5 +1,6 @@
 /** [DB17] The queues of an application, its runs, and one run with a page of its history. */
 import {
+  countRuns,
   historyLimits,
   listQueues,
   listRuns,
@@ -59,6 +60,7 @@ export const runs = view({
   query: z.strictObject({
     type: z.string().max(100).optional(),
     state: z.enum(runStateFilters).optional(),
+    prefix: z.string().min(1).max(1_000).optional(),
     lastMs: z.coerce.number().int().positive().optional(),
     /** `next` of the previous page. */
     after: z.string().max(4_000).optional(),
@@ -66,8 +68,17 @@ export const runs = view({
   everyMs: 2_000,
   async read({ lastMs, ...filter }, { cluster }) {
     const since = lastMs && Math.max(0, cluster.nowMs - lastMs)
-    return listRuns(await cluster.running(), { ...filter, since, limit: runsPerPage }).catch(unreadable)
+    const page = await listRuns(await cluster.running(), { ...filter, since, limit: runsPerPage }).catch(
+      unreadable,
+    )
+    return { ...page, nowMs: cluster.nowMs }
   },
+})
+
+export const runCounts = view({
+  query: z.strictObject({}),
+  everyMs: 2_000,
+  read: async (_, { cluster }) => countRuns(await cluster.running()).catch(unreadable),
 })
 
 export const run = view({

@@ -46,7 +46,9 @@ export async function readView<Name extends ViewName>(
   name: Name,
   query: Partial<QueryOf<Name>>,
 ): Promise<ValueOf<Name>> {
-  const values = Object.entries(query).map(([key, value]) => [key, String(value)])
+  const values = Object.entries(query)
+    .filter(([, value]) => value !== undefined)
+    .map(([key, value]) => [key, String(value)])
   return answerOf(await fetch(addressOf(`/api/views/${name}?${new URLSearchParams(values)}`)))
 }
 

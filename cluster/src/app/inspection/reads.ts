@@ -39,7 +39,12 @@ export async function countTypes(ports: TargetPorts, caller: Caller): Promise<Ty
   }
 }
 
-export async function listActors(ports: TargetPorts, query: ActorQuery, caller: Caller): Promise<ActorList> {
+/** One page of a type in key order. Each value is a stored row, or null if the actor has only counters. */
+export async function seekRows(
+  ports: TargetPorts,
+  query: ActorQuery,
+  caller: Caller,
+): Promise<ReturnType<typeof mergePages>> {
   const { type, prefix = '', after, limit = pageLimits.default } = query
   checkType(type)
   const targets = await targetsOf(ports, prefix.includes('/') ? rowKey(type, prefix) : '', caller)
@@ -64,7 +69,12 @@ export async function listActors(ports: TargetPorts, query: ActorQuery, caller: 
       return { entries, more: more && entries.length === items.length }
     }),
   )
-  const page = mergePages(pages, limit)
+  return mergePages(pages, limit)
+}
+
+export async function listActors(ports: TargetPorts, query: ActorQuery, caller: Caller): Promise<ActorList> {
+  const { type } = query
+  const page = await seekRows(ports, query, caller)
   const keys = page.entries.map(({ key }) => key)
   if (keys.length === 0) return { actors: [] }
   // The index has no row versions.

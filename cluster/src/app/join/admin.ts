@@ -5,6 +5,9 @@ import type { StuckSaga } from '../../node/admin/admin.ts'
 import {
   byUrgency,
   type ReplicaSagas,
+  type RunKind,
+  runKind,
+  type SagaDetails,
   type SagaId,
   type SagaQuery,
   type SagaSummary,
@@ -19,25 +22,30 @@ import type { Group } from '../groups/groups.ts'
 import { callMethod } from '../inspection/call.ts'
 import { rawWriteGuard } from '../inspection/loss.ts'
 import { countTypes, listActors, readActor } from '../inspection/reads.ts'
+import { searchRuns } from '../inspection/run-search.ts'
 import type { DrainResult } from '../jobs/queue-control.ts'
 import { checkType } from '../model/actors/definition.ts'
-import { checkKey, keyspace } from '../model/actors/keys.ts'
+import { checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
 import { Invalid } from '../model/actors/schema.ts'
 import type { Caller } from '../model/environment.ts'
 import { KeyErased } from '../model/erasure/errors.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
+import type { StoredJournal } from '../model/sagas/journal-format.ts'
+import { statusOf } from '../model/sagas/status.ts'
 import type { SignalOutcome } from '../model/sagas/waits.ts'
 import { asJson, untag } from '../model/values/tags.ts'
 import { readStoredEntries } from '../queries/entries.ts'
 import type { OpenSaga } from '../replica/journal-index.ts'
 import { tryRead } from '../replica/try-read.ts'
 import { sagaControl } from '../sagas/control.ts'
+import { countRuns } from '../sagas/run-list.ts'
 import { sendSignal, sendSignalOnce } from '../sagas/signals.ts'
 import { applicationMetrics } from './metrics.ts'
 
 export function attachAdmin(calls: Served['calls'], app: Application): void {
-  const { groups } = app.wiring
+  const { groups, store, remote, points } = app.wiring
+  const ports = { groups, store, remote, points, members: remote }
   // The polls of a dashboard must not displace the application's own calls from the traces.
   const unrecorded = sagaControl(app.wiring, (_name, _key, call) => app.wiring.calls.unrecorded(call))
   const replicas = (query: SagaQuery): ReplicaSagas[] =>
@@ -64,7 +72,7 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
         groups: groups.all.map(({ name }) => name),
         replicas: replicas(query),
       }),
-      status: id => forRun(id, 'read', () => unrecorded.status(id, id.key)).then(withTags),
+      status: id => forRun(id, 'read', () => readStatus(app, id)).then(withTags),
       execute: (command, body) =>
         forRun(body, 'write', () => {
           const { key, reason, force, from } = body
@@ -73,7 +81,11 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
             ? app.sagas.restart(body, key, { from })
             : app.sagas[command](body, key)
         }).then(withTags),
-      runs: query => withHttpErrors('read', () => unrecorded.list(query)),
+      runs: query =>
+        query.prefix === undefined
+          ? withHttpErrors('read', () => unrecorded.list(query))
+          : read(app, caller => searchRuns(ports, query, caller)),
+      counts: () => read(app, caller => countRuns(ports, caller)),
       history: ({ after, limit, ...id }) =>
         forRun(id, 'read', () => unrecorded.history(id, id.key, { after, limit })).then(withTags),
       queues: {
@@ -86,6 +98,21 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
       signal: body => forRun(body, 'write', () => signal(app, body)),
     },
   })
+}
+
+function read<Result>(app: Application, call: (caller: Caller) => Promise<Result>): Promise<Result> {
+  return withHttpErrors('read', () => app.wiring.calls.unrecorded(call))
+}
+
+async function readStatus({ wiring }: Application, id: SagaId): Promise<SagaDetails | undefined> {
+  const journal = await wiring.calls.unrecorded(() => wiring.journals.readWithArgs(id))
+  return (
+    journal && { ...statusOf(id.type, id.key, journal), ...(kindOf(journal) === 'job' && { isJob: true }) }
+  )
+}
+
+function kindOf(journal: StoredJournal | undefined): RunKind {
+  return runKind({ isJob: journal?.steps[0]?.isJob, workflow: journal?.workflow })
 }
 
 /** A drain has many transactions, so the definite failure of one does not mean that nothing has changed. */
@@ -103,22 +130,20 @@ function withTags<Body>(body: Body): Body {
 }
 
 function actorService(app: Application): ActorService {
-  const { store, groups, remote, calls, registry } = app.wiring
+  const { store, groups, remote, registry } = app.wiring
   const ports = { store, groups, members: remote }
-  const read = <Result>(call: (caller: Caller) => Promise<Result>): Promise<Result> =>
-    withHttpErrors('read', () => calls.unrecorded(call))
   return {
     keyspace,
-    types: () => read(caller => countTypes(ports, caller)),
-    list: query => read(caller => listActors(ports, query, caller)),
+    types: () => read(app, caller => countTypes(ports, caller)),
+    list: query => read(app, caller => listActors(ports, query, caller)),
     async get(name) {
-      const actor = await read(caller => readActor(ports, name, caller))
+      const actor = await read(app, caller => readActor(ports, name, caller))
       if (actor !== undefined) return actor
       const detail = `${name.type} ${name.key} is not stored: the actor has its initial state, or the type or key is misspelled`
       throw new HttpProblem(detail, 404, 'not-found')
     },
     entries: ({ type, key, collection: field, after, ...options }) =>
-      read(async caller => {
+      read(app, async caller => {
         checkType(type)
         checkKey(type, key)
         const start = after !== undefined && /^\d+$/.test(after) ? Number(after) : after
@@ -197,7 +222,7 @@ function matching(
     group: name,
     isLeader: replica.leads,
     position: feed.point,
-    sagas,
+    sagas: sagas.map(saga => ({ ...saga, kind: kindOf(journals.current(rowKey(saga.type, saga.key))) })),
     total: state === 'stuck' ? stuck : sum(classes.map(({ count }) => count)),
     parked: sum(classes.map(one => (one.state === 'parked' ? one.count : 0))),
     stuck,

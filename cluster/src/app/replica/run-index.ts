@@ -81,6 +81,12 @@ export interface RunFilter {
   readonly before?: string | undefined
 }
 
+export interface RunCount {
+  readonly type: string
+  readonly state: SagaState
+  readonly count: number
+}
+
 export interface ReadyLane {
   /** With the version. */
   readonly id: string
@@ -131,6 +137,13 @@ export class RunIndex {
       positions.push(...this.#scan(`${counter}/`, limit, sortable(sinceMs), end, true))
     }
     return positions.sort().reverse().slice(0, limit)
+  }
+
+  runCounts(isSagaType: (type: string) => boolean): RunCount[] {
+    return Array.from(this.#index.counters('l/'), ([counter, count]) => {
+      const [, type = '', state] = counter.split('/')
+      return { type, state: state as SagaState, count }
+    }).filter(({ type }) => isSagaType(type))
   }
 
   lanes(): ReadyLane[] {

@@ -9,7 +9,7 @@ import type { Caller } from '../model/environment.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import { unixMsOf } from '../model/sagas/evaluation.ts'
 import type { SagaState } from '../model/sagas/journal.ts'
-import type { RunFilter } from '../replica/run-index.ts'
+import type { RunCount, RunFilter } from '../replica/run-index.ts'
 
 /** A range of the time at which a run ended, or started if it has not ended. */
 export interface TimeRange {
@@ -81,6 +81,27 @@ export async function listRuns(
     runs: page.map(({ run }) => run),
     next: end !== undefined || all.length > limit ? page.at(-1)?.position : undefined,
   }
+}
+
+/** [DA9] By type and state. Undefined if a member of 0.4.0 has responded for a group. @internal */
+export async function countRuns(
+  { remote, points }: RunListPorts,
+  caller: Caller,
+): Promise<RunCount[] | undefined> {
+  const pages = await Promise.all(
+    Array.from(await points(caller), ([group, point]) =>
+      remote.ask(group, { type: 'runs', point, filter: {}, limit: 0, withCounts: true }, caller),
+    ),
+  )
+  const totals = new Map<string, RunCount>()
+  for (const { counts } of pages) {
+    if (counts === undefined) return undefined
+    for (const { type, state, count } of counts) {
+      const id = `${type}/${state}`
+      totals.set(id, { type, state, count: count + (totals.get(id)?.count ?? 0) })
+    }
+  }
+  return [...totals.values()]
 }
 
 function filterOf(options: RunListOptions): RunFilter {

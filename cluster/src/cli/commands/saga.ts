@@ -37,7 +37,9 @@ import { printQueues } from './queue.ts'
 
 const listStates = [...stateFilters, 'completed', 'compensated', 'failed', 'all'] as const
 
-interface Options extends QueryCommandOptions, Pick<RunQuery, 'type' | 'since' | 'until' | 'after'> {
+interface Options
+  extends QueryCommandOptions,
+    Pick<RunQuery, 'type' | 'prefix' | 'since' | 'until' | 'after'> {
   readonly state?: (typeof listStates)[number]
   readonly limit: number
   readonly force?: true
@@ -91,6 +93,10 @@ export const saga: CommandDefinition = {
     command.addHelpText('after', exitCodes)
     subcommand(command, 'list', 'list runs; by default the unfinished ones, parked first', list)
       .option('--type <type>', 'only sagas of this type')
+      .option(
+        '--prefix <text>',
+        'only keys that start with this text, in key order; the default state is all',
+      )
       .addOption(new Option('--state <state>', 'only sagas in this state').choices(listStates))
       .option(
         '--since <time>',
@@ -172,18 +178,22 @@ function subcommand<Own>(parent: Command, usage: string, summary: string, action
 }
 
 async function list(options: Options): Promise<void> {
-  const { type, state, since, until, after, limit } = options
+  const { type, state, since, until, after, limit, prefix } = options
   const unfinished = stateFilters.find(filter => filter === state)
-  if (unfinished === state && (since ?? until ?? after) === undefined)
+  if (unfinished === state && (since ?? until ?? after ?? prefix) === undefined)
     return listUnfinished(options, unfinished)
   if (state === 'stuck')
-    throw new Failure('--state stuck cannot be used with --since, --until or --after', exitCode.usage)
+    throw new Failure(
+      '--state stuck cannot be used with --prefix, --since, --until or --after',
+      exitCode.usage,
+    )
   checkRange(options)
-  const query = { type, state: state === 'all' ? undefined : state, since, until, after, limit }
+  const query = { type, state: state === 'all' ? undefined : state, since, until, after, limit, prefix }
   const page = await listRuns(await findCluster(options), query)
   if (options.json === true) return printJson(page)
   print(page.runs.length === 0 ? 'no runs found' : runTable(page.runs))
-  if (page.next !== undefined) print(`\nfor older runs, add: --after ${shellWord(page.next)}`)
+  if (page.next !== undefined)
+    print(`\nfor ${prefix === undefined ? 'older' : 'further'} runs, add: --after ${shellWord(page.next)}`)
 }
 
 function checkRange({ since, until }: Options): void {

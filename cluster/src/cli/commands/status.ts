@@ -186,7 +186,7 @@ export const status = queryCommand<QueryCommandOptions & { readonly check?: true
       ...(seen.canRollBack
         ? [`upgrade  not finalized; see: ${clusterLine('upgrade', ...sameCluster(options))}`]
         : []),
-      ...seen.sagas.map(text => `saga     ${text}`),
+      ...seen.sagas.map(text => `run      ${text}`),
       ...(seen.unlisted && seen.unlisted.remedy !== verdict.requests
         ? [`config   ${seen.unlisted.remedy}`]
         : []),

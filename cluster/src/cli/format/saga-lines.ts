@@ -8,6 +8,7 @@ import type {
   SagaSummary,
   StepDetails,
 } from '../../node/admin/saga-messages.ts'
+import { runKind } from '../../node/admin/saga-messages.ts'
 import { duration } from '../../text/format.ts'
 import { printable, shellWord, table } from '../output.ts'
 
@@ -39,12 +40,13 @@ export function runTable(runs: readonly RunSummary[]): string {
 }
 
 export function detailLines(details: SagaDetails): string[] {
-  const { args, unusedSignals, workflow, parent } = details
+  const { args, unusedSignals, workflow, parent, progress } = details
   const fields = {
-    [workflow === undefined ? 'saga' : 'workflow']: runName(details),
+    [runKind(details)]: runName(details),
     version: workflow?.version,
     parent: parent && runName(parent),
     state: details.state,
+    progress: progress === undefined ? undefined : abbreviated(JSON.stringify(progress)),
     started: timeText(details.startedAt),
     ended: timeText(details.endedAt),
     restarts: details.restarts,

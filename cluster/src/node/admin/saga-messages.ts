@@ -47,7 +47,11 @@ export interface SagaQuery {
   readonly limit: number
 }
 
+export type RunKind = 'job' | 'saga' | 'workflow'
+
 export interface SagaSummary extends SagaId {
+  /** Missing in the responses of earlier releases. */
+  readonly kind?: RunKind
   readonly state: string
   readonly waitingFor: string
   /** The time since its last progress. */
@@ -115,6 +119,9 @@ interface RunProgress extends SagaId {
 
 /** The library's `SagaStatus`. */
 export interface SagaDetails extends RunProgress {
+  /** Added by the admin routes. */
+  readonly isJob?: true
+  readonly progress?: Json
   readonly needsConfirmation?: boolean
   readonly at?: number
   readonly args?: Json
@@ -128,6 +135,8 @@ export interface SagaDetails extends RunProgress {
 }
 
 export interface RunQuery {
+  /** Of the key. The runs are then ordered by type and key, and a page before the last may be empty. */
+  readonly prefix?: string | undefined
   readonly type?: string | undefined
   readonly state?: (typeof runStateFilters)[number] | undefined
   /** Included. The time of a run is its end, or its start if it has not ended, in Unix milliseconds. */
@@ -148,6 +157,11 @@ export interface RunList {
   readonly runs: readonly RunSummary[]
   /** Missing on the last page. */
   readonly next?: string | undefined
+}
+
+export interface RunCounts {
+  /** Missing while a member of 0.4.0 serves a group. */
+  readonly counts?: readonly (Pick<RunProgress, 'type' | 'state'> & { readonly count: number })[] | undefined
 }
 
 export interface HistoryQuery extends SagaId {
@@ -202,6 +216,17 @@ export interface DrainStatus {
   readonly id: string
   /** The number of cancelled runs. Missing until the drain has finished. */
   readonly cancelled?: number
+}
+
+export function runKind({
+  isJob,
+  workflow,
+}: {
+  readonly isJob?: true | undefined
+  readonly workflow?: object | undefined
+}): RunKind {
+  if (workflow !== undefined) return 'workflow'
+  return isJob ? 'job' : 'saga'
 }
 
 /** Parked sagas first, then other stuck ones; within each, the longest without progress first. */

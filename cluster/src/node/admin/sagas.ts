@@ -13,6 +13,7 @@ import {
   historyLimits,
   listLimits,
   type NodeSagas,
+  type RunCounts,
   type RunList,
   type RunQuery,
   runStateFilters,
@@ -33,6 +34,7 @@ export interface SagaAdmin {
   status(id: SagaId): Promise<SagaDetails | undefined>
   execute(command: SagaCommandName, body: SagaCommandBody): Promise<SagaDetails>
   runs(query: RunQuery): Promise<RunList>
+  counts(): Promise<RunCounts['counts']>
   history(query: HistoryQuery): Promise<HistoryPage>
   readonly queues: QueueAdmin
   signal(body: SignalBody): Promise<SignalResult['outcome']>
@@ -70,6 +72,7 @@ const signalSchema = idSchema.extend({
 /** The latest time that a `Date` can represent. */
 const maxUnixMs = 8.64e15
 const runsSchema = z.strictObject({
+  prefix: z.string().min(1).max(1_000).optional(),
   type: z.string().optional(),
   state: z.enum(runStateFilters).optional(),
   since: integer(0, maxUnixMs).optional(),
@@ -112,6 +115,7 @@ export function sagaRoutes({ sagas, log }: SagaRoutePorts): Hono {
     '/queues',
     queueRoutes(() => admin().queues, log),
   )
+  app.get('/counts', async c => c.json<object>({ counts: await admin().counts() }))
   app.get('/history', async c => {
     const query = parse(historySchema, c.req.query())
     const page = await admin().history(query)
@@ -134,7 +138,7 @@ export function sagaRoutes({ sagas, log }: SagaRoutePorts): Hono {
   for (const command of sagaCommands) {
     app.post(`/${command}`, async c => {
       const body = parse(commandSchemas[command], await jsonBody(c))
-      const { state } = await status(body)
+      const { state, isJob } = await status(body)
       // Logged first: the command may take effect even if this process never learns its outcome.
       log('info', `an operator requested saga ${command}`, {
         saga: body.type,
@@ -144,7 +148,7 @@ export function sagaRoutes({ sagas, log }: SagaRoutePorts): Hono {
         force: body.force,
         from: body.from,
       })
-      return c.json<object>(await admin().execute(command, body))
+      return c.json<object>({ ...(await admin().execute(command, body)), isJob })
     })
   }
   return app

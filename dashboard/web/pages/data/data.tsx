@@ -1,6 +1,7 @@
 /** [DB19] Actor types and keyspaces, the keys of the selected one, and the data of the selected key. */
 import { isApplication } from '@synod/cluster/overview'
 import { memo, type ReactNode, useEffect } from 'react'
+import type { ValueOf } from '../../../server/views/index.ts'
 import { LiveOnly } from '../../components/live-only.tsx'
 import { digits } from '../../components/numbers.ts'
 import { Empty, Head } from '../../components/panel.tsx'
@@ -75,34 +76,40 @@ function Types({ source }: SourcesProps): ReactNode {
   const news = useView('actorTypes')
   const [largest] = news.value?.types.toSorted((one, other) => other.count - one.count) ?? []
   useDefault('type', source === undefined ? largest?.type : undefined)
+  const { runTypes = [] } = news.value ?? {}
+  const item = ({ type, count, isLowerBound }: ValueOf<'actorTypes'>['types'][number]): ReactNode => (
+    <ListItem key={type} select={{ type }} isSelected={source?.of === 'type' && source.name === type}>
+      <span>{type}</span>{' '}
+      <span className="shrink-0 text-ink2">
+        {digits(count)}
+        {isLowerBound && '+'}
+      </span>
+    </ListItem>
+  )
   return (
-    <section aria-label="Types">
-      <Head title="Types" aside="actors" />
-      <ViewBoundary news={news} reading="Loading types">
-        {({ types, more }) =>
-          types.length === 0 ? (
-            <Empty title="No actors are stored.">An actor is listed after its first write.</Empty>
-          ) : (
-            <ul className={sourceList}>
-              {types.map(({ type, count, isLowerBound }) => (
-                <ListItem
-                  key={type}
-                  select={{ type }}
-                  isSelected={source?.of === 'type' && source.name === type}
-                >
-                  <span>{type}</span>{' '}
-                  <span className="shrink-0 text-ink2">
-                    {digits(count)}
-                    {isLowerBound && '+'}
-                  </span>
-                </ListItem>
-              ))}
-              {more && <li className="p-2 text-ink2">Further types are omitted.</li>}
-            </ul>
-          )
-        }
-      </ViewBoundary>
-    </section>
+    <>
+      <section aria-label="Types">
+        <Head title="Types" aside="actors" />
+        <ViewBoundary news={news} reading="Loading types">
+          {({ types, more }) =>
+            types.length === 0 ? (
+              <Empty title="No actors are stored.">An actor is listed after its first write.</Empty>
+            ) : (
+              <ul className={sourceList}>
+                {types.map(item)}
+                {more && <li className="p-2 text-ink2">Further types are omitted.</li>}
+              </ul>
+            )
+          }
+        </ViewBoundary>
+      </section>
+      {runTypes.length > 0 && (
+        <section aria-label="Runs">
+          <Head title="Runs" />
+          <ul className={sourceList}>{runTypes.map(item)}</ul>
+        </section>
+      )}
+    </>
   )
 }
 

@@ -95,7 +95,7 @@ export function RequestList({ view: { requests, found, missing }, chosen, opened
           void navigate({
             to: '/traces/{-$trace}',
             params: { trace },
-            search: before => before,
+            search: before => ({ ...before, scope: undefined }),
             replace: true,
           })
         }

@@ -10,7 +10,7 @@ import { useFilters } from '../../hooks/filters.ts'
 import { maxWindowMs, useTimeSelection } from '../../time-selection/selection.ts'
 import { RequestDots } from './request-dots.tsx'
 import { RequestList } from './request-list.tsx'
-import { Waterfall } from './waterfall.tsx'
+import { RunWaterfall, Waterfall } from './waterfall.tsx'
 
 const kinds = [
   { value: 'all', words: 'All requests' },
@@ -30,8 +30,8 @@ function numberOf(text: string | undefined, known: readonly number[], fallback: 
 export function Traces(): ReactNode {
   const { trace } = useParams({ strict: false })
   const { isLive, query, from, to } = useTimeSelection()
-  const [{ only, last, over, near, about, type }, choose] = useFilters<
-    'only' | 'last' | 'over' | 'near' | 'about' | 'type'
+  const [{ only, last, over, near, about, type, scope }, choose] = useFilters<
+    'only' | 'last' | 'over' | 'near' | 'about' | 'type' | 'scope'
   >()
   const key = String(about ?? '')
   const isFailed = only === 'failed'
@@ -48,6 +48,7 @@ export function Traces(): ReactNode {
     ...(key !== '' && { about: key, type: String(type ?? '') || undefined }),
   })
   const rows = Object.values(news.value?.requests ?? {}).sort((one, other) => other.tookMs - one.tookMs)
+  const isRun = trace !== undefined && scope === 'run'
   const shown = trace ?? rows[0]?.trace
   return (
     <div className="px-6 pt-3 pb-4">
@@ -107,7 +108,8 @@ export function Traces(): ReactNode {
           </ViewBoundary>
         </div>
         <div className="min-w-0 border-rule min-[1100px]:-ml-5 min-[1100px]:border-l min-[1100px]:pl-5">
-          {shown !== undefined && (
+          {isRun && <RunWaterfall id={trace} />}
+          {shown !== undefined && !isRun && (
             <Waterfall
               key={shown}
               id={shown}

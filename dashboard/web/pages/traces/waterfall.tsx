@@ -36,10 +36,28 @@ export function Waterfall({ id, near }: Props): ReactNode {
   )
 }
 
+export function RunWaterfall({ id }: Pick<Props, 'id'>): ReactNode {
+  const news = useView('runTrace', { id })
+  return (
+    <section aria-label="Trace">
+      <ViewBoundary news={news} reading="Loading the trace" lines={8}>
+        {trace => (
+          <>
+            <Head trace={trace} isRun />
+            <div className="overflow-x-auto">
+              <Lines trace={trace} />
+            </div>
+          </>
+        )}
+      </ViewBoundary>
+    </section>
+  )
+}
+
 const likeButton =
   'flex h-[26px] shrink-0 items-center rounded-control border border-edge px-2.5 font-medium hover:border-ink'
 
-function Head({ trace }: { readonly trace: TraceView }): ReactNode {
+function Head({ trace, isRun }: { readonly trace: TraceView; readonly isRun?: true }): ReactNode {
   const { title, explanation, missing, isStored, jaeger } = trace
   return (
     <>
@@ -47,7 +65,7 @@ function Head({ trace }: { readonly trace: TraceView }): ReactNode {
         <h2 className="min-w-0 flex-1 truncate font-semibold text-sentence" title={title}>
           {title}
         </h2>
-        {!isStored && (
+        {!isStored && !isRun && (
           <Link
             to="/transactions/$id"
             params={{ id: trace.trace }}

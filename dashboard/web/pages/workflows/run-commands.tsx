@@ -14,11 +14,11 @@ interface CommandOptions {
   readonly from?: readonly string[] | undefined
 }
 
-function labelOf(command: Command, { workflow, failure, needsConfirmation }: SagaView): string {
+function labelOf(command: Command, { kind, failure, needsConfirmation }: SagaView): string {
   const labels: Readonly<Record<Command, string>> = {
     retry: 'Retry now',
     restart: 'Restart',
-    cancel: workflow === undefined ? 'Cancel saga' : 'Cancel workflow',
+    cancel: `Cancel ${kind}`,
     skip: failure === undefined || needsConfirmation ? 'Confirm step' : 'Skip compensation',
   }
   return labels[command]

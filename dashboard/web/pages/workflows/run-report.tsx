@@ -18,12 +18,20 @@ export function RunReport({ id }: { readonly id: string }): ReactNode {
   const from = Number(history)
   const news = useView('run', { ...name, ...(Number.isSafeInteger(from) && from >= 0 && { from }) })
   return (
-    <section aria-label="Run report" className="min-w-0">
+    <section aria-label="Run report" className="wrap-anywhere min-w-0">
       <div className="flex flex-wrap items-baseline gap-x-5 gap-y-1">
         <h2 className="mr-auto font-semibold text-sentence">
           {name.type} <span className="font-normal">{name.key}</span>
         </h2>
         {news.value !== undefined && <TraceLink run={news.value} />}
+        <Link
+          to="/workflows"
+          search={before => ({ ...before, run: undefined, history: undefined })}
+          resetScroll={false}
+          className={link}
+        >
+          Close
+        </Link>
       </div>
       <ViewBoundary news={news} reading="Loading the run">
         {run => (
@@ -47,7 +55,14 @@ function TraceLink({ run: { type, key, traceId, startedAt } }: { readonly run: R
     <Link
       to="/traces/{-$trace}"
       params={{ trace: traceId }}
-      search={({ win }) => ({ win, type, about: key, last: maxWindowMs, near: startedAt })}
+      search={({ win }) => ({
+        win,
+        type,
+        about: key,
+        last: maxWindowMs,
+        near: startedAt,
+        scope: traceId && 'run',
+      })}
       className={link}
     >
       {traceId === undefined ? 'Find traces' : 'Open trace'}
@@ -82,6 +97,11 @@ function Facts({ run }: { readonly run: RunView }): ReactNode {
   const result = run.steps.find(({ kind }) => kind === 'workflow')?.result
   return (
     <dl>
+      {run.progress !== undefined && (
+        <Fact name="Progress">
+          <JsonText text={run.progress} />
+        </Fact>
+      )}
       {parent !== undefined && (
         <Fact name="Parent">
           <RunLink run={parent} />

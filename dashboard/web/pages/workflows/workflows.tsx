@@ -46,7 +46,9 @@ const Application = memo((): ReactNode => {
   return (
     <>
       <Queues />
-      <div className="wrap-anywhere mt-6 grid grid-cols-1 gap-x-11 gap-y-6 min-[900px]:grid-cols-[360px_minmax(0,1fr)]">
+      <div
+        className={`mt-6 grid grid-cols-1 gap-x-9 gap-y-6 ${run === undefined ? '' : 'min-[1100px]:grid-cols-[520px_minmax(0,1fr)]'}`}
+      >
         <RunList />
         {run !== undefined && <RunReport key={run} id={String(run)} />}
       </div>

@@ -3,8 +3,9 @@ import { heapSizeOf } from '@synod/actors'
 import { withoutUndefined } from '@synod/runtime/protocol'
 import { actorIn } from '../../model/actors/keys.ts'
 import { type SagaFailure, type SagaState, sagaState } from '../../model/sagas/journal.ts'
+import type { StoredJournal } from '../../model/sagas/journal-format.ts'
 import { waitingFor } from '../../model/sagas/status.ts'
-import type { FlowHead, QueueCounts, RunFilter, RunIndex } from '../../replica/run-index.ts'
+import type { FlowHead, QueueCounts, RunCount, RunFilter, RunIndex } from '../../replica/run-index.ts'
 import { sortableLength } from '../../replica/timer-index.ts'
 import type { Group } from '../groups.ts'
 
@@ -29,7 +30,7 @@ export interface RunSummary {
 }
 
 export type RunQuery = { readonly point: number } & (
-  | { readonly type: 'runs'; readonly filter: RunFilter; readonly limit: number }
+  | { readonly type: 'runs'; readonly filter: RunFilter; readonly limit: number; readonly withCounts?: true }
   | { readonly type: 'queueCounts'; readonly queues: readonly string[]; readonly withAge: boolean }
   | { readonly type: 'queueTickets'; readonly queue: string; readonly before: string; readonly limit: number }
   | {
@@ -53,6 +54,8 @@ export interface RunResponses {
   readonly runs: {
     readonly items: readonly { readonly position: string; readonly run: RunSummary }[]
     readonly more: boolean
+    /** Of all runs, whatever the filter is. A member of 0.4.0 ignores `withCounts`. */
+    readonly counts?: readonly RunCount[]
   }
   readonly queueCounts: { readonly items: readonly QueueCounts[] }
   readonly queueTickets: { readonly items: readonly string[] }
@@ -79,7 +82,10 @@ export function isRunQuery(query: { readonly type: string }): query is RunQuery 
 export function readRuns(group: Group, index: RunIndex, query: RunQuery): RunResponses[RunQuery['type']] {
   switch (query.type) {
     case 'runs':
-      return listRuns(group, index, query.filter, Math.min(query.limit, maxRunItems))
+      return {
+        ...listRuns(group, index, query.filter, Math.min(query.limit, maxRunItems)),
+        ...(query.withCounts && { counts: index.runCounts(group.journals.isSagaType) }),
+      }
     case 'queueCounts':
       return { items: query.queues.slice(0, maxRunItems).map(queue => index.counts(queue, query.withAge)) }
     case 'queueTickets':
@@ -109,16 +115,20 @@ function listRuns(
     const journal = journals.decode(row, feed.read(row).kept)
     if (journal === undefined) continue
     bytes += heapSizeOf(journal)
-    const run = withoutUndefined({
-      ...actorIn(row),
-      state: sagaState(journal),
-      startedAt: journal.startedAtMs,
-      endedAt: journal.endedAtMs,
-      waitingFor: waitingFor(journal),
-      failure: journal.failure ?? undefined,
-      isChild: journal.parent !== undefined,
-    })
-    items.push({ position, run: run as RunSummary })
+    items.push({ position, run: runSummary(row, journal) })
   }
   return { items, more: false }
+}
+
+/** @internal */
+export function runSummary(row: string, journal: StoredJournal): RunSummary {
+  return withoutUndefined({
+    ...actorIn(row),
+    state: sagaState(journal),
+    startedAt: journal.startedAtMs,
+    endedAt: journal.endedAtMs,
+    waitingFor: waitingFor(journal),
+    failure: journal.failure ?? undefined,
+    isChild: journal.parent !== undefined,
+  }) as RunSummary
 }
