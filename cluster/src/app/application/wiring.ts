@@ -90,7 +90,7 @@ export interface ApplicationPorts extends WorkerOptions {
   /** That of the node, if this process has one. */
   readonly budget?: Budget | undefined
   /** Records the calls. */
-  readonly log?: CallLog | undefined
+  readonly log?: Pick<CallLog, 'run'> | undefined
   /** The attributes of all spans. Without them it creates no spans, as in a simulation (OT9). */
   readonly spanAttributes?: Attributes | undefined
   /** Writes to the log of the process. */

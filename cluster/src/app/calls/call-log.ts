@@ -58,7 +58,7 @@ function traced(error: unknown, seen: Traced): unknown {
 }
 
 /** An error of the application's own code refuses the call: nothing has changed. */
-function outcomeOf(error: unknown): RequestOutcome {
+export function outcomeOf(error: unknown): RequestOutcome {
   if (error instanceof IndefiniteError) return 'unknown'
   return error instanceof Unavailable ? 'unavailable' : 'refused'
 }

@@ -10,7 +10,7 @@ import { type CallCost, OpenCalls, type OpenCallsPorts } from './open-calls.ts'
 
 export interface CallRunnerPorts extends OpenCallsPorts {
   readonly cluster: object
-  readonly log: CallLog | undefined
+  readonly log: Pick<CallLog, 'run'> | undefined
   /** Undefined if the application creates no spans. */
   readonly spanAttributes: Attributes | undefined
   /** Resolves to the deadline of a call, once it can start. */

@@ -10,7 +10,6 @@ import { startBackgroundWork } from '../application/build-phase.ts'
 import { checkLogger, type Logger, type PinoLogger, warningsTo, withLogger } from '../application/logger.ts'
 import { releasableTimers, environment as system } from '../application/releasable-timers.ts'
 import { runStartupCheck } from '../application/startup-check.ts'
-import type { CallLog } from '../calls/call-log.ts'
 import { checkWorker, path } from '../join/join-options.ts'
 import { type Actor, byType } from '../model/actors/definition.ts'
 import type { Saga } from '../model/sagas/definition.ts'
@@ -115,7 +114,7 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
       drainMs: options.drainMs,
       leaseMs: options.leaseMs,
       spanAttributes: {},
-      log: calls as Pick<CallLog, 'run'> as CallLog,
+      log: calls,
       logger: log,
       warn,
       started: new Promise(resolve => startBackgroundWork(resolve)),

@@ -204,7 +204,7 @@ export class Process {
         }
       }),
       mayLead,
-      log: (pausable ?? errors) && ({ run } as Pick<CallLog, 'run'> as CallLog),
+      log: (pausable ?? errors) && ({ run } as Pick<CallLog, 'run'>),
       onTimerError: (...failure) => errors?.onTimerError(...failure),
       cluster: sim,
     }

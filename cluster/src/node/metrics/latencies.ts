@@ -9,6 +9,9 @@ import type { Metric } from './metric.ts'
  */
 export type RequestOutcome = 'ok' | 'refused' | 'unavailable' | 'unknown' | 'gone'
 
+/** Each kind has its own time series, and a workflow can compute the names of its steps. */
+const maxKinds = 1_000
+
 export class Latencies {
   /** Kind → outcome → durations. */
   readonly #kinds = new Map<string, Map<RequestOutcome, Histogram>>()
@@ -18,16 +21,17 @@ export class Latencies {
   #outcome: RequestOutcome = 'ok'
   #histogram = new Histogram()
 
-  /** There is a time series for each kind, so there must be few of them. */
+  /** Kinds beyond the limit are recorded as `other`. */
   record(kind: string, outcome: RequestOutcome, ms: number): void {
     if (kind !== this.#kind || outcome !== this.#outcome) this.#turnTo(kind, outcome)
     this.#histogram.record(ms)
   }
 
   #turnTo(kind: string, outcome: RequestOutcome): void {
-    const outcomes = this.#kinds.get(kind) ?? new Map<RequestOutcome, Histogram>()
+    const label = this.#kinds.size < maxKinds || this.#kinds.has(kind) ? kind : 'other'
+    const outcomes = this.#kinds.get(label) ?? new Map<RequestOutcome, Histogram>()
     const histogram = outcomes.get(outcome) ?? new Histogram()
-    this.#kinds.set(kind, outcomes.set(outcome, histogram))
+    this.#kinds.set(label, outcomes.set(outcome, histogram))
     this.#kind = kind
     this.#outcome = outcome
     this.#histogram = histogram
