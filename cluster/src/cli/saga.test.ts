@@ -46,7 +46,7 @@ describe('with a real application', () => {
   test('[OV29] parked sagas degrade the health status', async () => {
     expect(await run('status', '--check')).toMatchObject({
       code: 4,
-      out: expect.stringContaining('Sagas are parked.'),
+      out: expect.stringContaining('Runs are parked.'),
     })
     await expect
       .poll(async () => (await get('/admin/now')).json())

@@ -84,13 +84,13 @@ const warnings: Readonly<Record<Warning, Describe>> = {
     'Revoke those that you no longer trust, and enable the others (synod token enable --all).',
   ],
   SagaParked: (_, types) => [
-    'Sagas are parked.',
-    `Sagas of type ${types} are waiting for an operator.`,
+    'Runs are parked.',
+    `Runs of type ${types} are waiting for an operator.`,
     'List them (synod saga list), fix the cause, and retry them.',
   ],
   SagaStuck: (_, types) => [
-    'Sagas are stuck.',
-    `Sagas of type ${types} have been stuck for over ${SagaStuck.forSeconds / 60} minutes.`,
+    'Runs are stuck.',
+    `Runs of type ${types} have been stuck for over ${SagaStuck.forSeconds / 60} minutes.`,
     'List them (synod saga list), and check the services that they call.',
   ],
   QueueBacklogOld: (_, queues) => [
