@@ -259,11 +259,8 @@ export function onConfigAnnounced(
     // [RR5] A promoted read replica pulls the rest, which saves a snapshot.
     const isPulling = state.upstream !== undefined && next.isMember && state.calls < maxAnnouncements
     // [RP24] The missing slots may already be waiting here.
-    if (!isPulling && state.pending === undefined && (isOver || !mayWait)) {
+    if (!isPulling && state.pending === undefined && (isOver || !mayWait))
       switchConfig(state, machine, group, after, out)
-      if (next.isMember)
-        onNeedSnapshot(state, machine, { type: 'log.needSnapshot', node: sender, slot: after.slot }, out)
-    }
   }
   const { succession, place, incoming } = state
   // The snapshot's source may have none, and may be the only peer that this replica knows.
@@ -271,6 +268,11 @@ export function onConfigAnnounced(
   const known = successionOf(place.config)
   if (announced < known && succession !== undefined) announceTo(state, succession, sender, out)
   if (announced !== known) return
+  // A transfer that was already running may have brought an older state, and the new log has no leader to notice that.
+  const slot = succession?.after.slot ?? 0
+  const isWaiting = incoming !== undefined || state.rebuild !== undefined
+  if (place.isMember && (known > before || (state.host.applied < slot && !isWaiting)))
+    onNeedSnapshot(state, machine, { type: 'log.needSnapshot', node: sender, slot }, out)
   if (isOver) end(state, machine, out)
   const progress = { isDone: isDone(state), isOver: state.succession?.isOver === true }
   toOtherReplica(state, sender, { type: 'replica.succeeded', succession: known, ...progress }, out)

@@ -563,6 +563,20 @@ test.each(['n3', 'n5'])('[RP31] %s, which keeps announcing a reconfiguration, is
   expect(new Set(targets)).toEqual(new Set(['n2', 'n3', node].map(one => at(one, 'learner'))))
 })
 
+test('[RP13] a member whose snapshot was overtaken by a reconfiguration requests another', () => {
+  const replica = list()
+  const group = { ...groupOf(3).group, members: ['n1'], former: ['n2', 'n3'], succession: 2 }
+  const announcement = { type: 'replica.succeeds', group, after: { slot: 5, term: '0' }, isOnDisk: true }
+  const announce = () => sent(tell(replica, announcement, at('n2', 'learner')), 'replica.snapshotAsked')
+  pull(replica, server(), chunks => {
+    if (chunks === 1) expect(announce()).toEqual([])
+    return false
+  })
+  expect(replica.state).toMatchObject({ host: { applied: 2 }, succession: { after: { slot: 5 } } })
+  expect(announce()).toMatchObject([{ to: 'n2/learner/g', message: { slot: 5 } }])
+  expect(announce()).toEqual([])
+})
+
 test('[RP31] the requests end once the log has supplied the slot', () => {
   const replica = list({ flushSlots: 1 })
   tell(replica, { type: 'log.needSnapshot', node: 'n2', slot: 1 })
