@@ -62,6 +62,15 @@ test('[DB19, DB20] a viewer finds an actor, and pages through its collection', a
     await expect(entries).toHaveCount(5)
   })
 
+  await test.step('dates and bigints are shown as tags', async () => {
+    await site.app.get(Note, 'typed').write([new Date(0), 7n] as never)
+    const previous = page.url()
+    await page.goto(`${site.dashboard}/data?type=notes&key=typed`)
+    for (const text of ['"$date": "1970-01-01T00:00:00.000Z"', '"$bigint": "7"'])
+      await expect(details).toContainText(text)
+    await page.goto(previous)
+  })
+
   await test.step('stored text stays text, and large values are truncated', async () => {
     await site.app.get(Wallet, oddText).deposit({ amount: 1, note: oddText + 'x'.repeat(5_000) })
     await site.app.get(Note, '-7').write(oddText + 'x'.repeat(500_000))
