@@ -577,6 +577,19 @@ test('[RP13] a member whose snapshot was overtaken by a reconfiguration requests
   expect(announce()).toEqual([])
 })
 
+test('[RP7] a member returns to its former log if nobody sends the announced state', () => {
+  const replica = list({ flushSlots: 1 })
+  decided(replica, 1, [slot('a')])
+  const group = { ...groupOf(3).group, succession: 2 }
+  const announcement = { type: 'replica.succeeds', group, after: { slot: 2, term: '0' }, isOnDisk: true }
+  tell(replica, announcement, at('n2', 'learner'))
+  for (let timeouts = 0; timeouts < 11; timeouts++) replica.timer('snapshot')
+  expect(() => replica.timer('snapshot')).toThrow(Restart)
+  replica.restart()
+  decided(replica, 2, [slot('b')])
+  expect(items(replica)).toEqual(['a', 'b'])
+})
+
 test('[RP31] the requests end once the log has supplied the slot', () => {
   const replica = list({ flushSlots: 1 })
   tell(replica, { type: 'log.needSnapshot', node: 'n2', slot: 1 })

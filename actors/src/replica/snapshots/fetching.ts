@@ -41,7 +41,7 @@ export interface Incoming {
   /** Timeouts since the last progress, and their sum. A pause of this process thus counts as only one. */
   tries: number
   silentMs: number
-  /** How many members have timed out since the last chunk. Undefined before the first. */
+  /** How many members have timed out since the last chunk. Undefined while the first may still come. */
   silent: number | undefined
   /** When the last request was sent, by the monotonic clock. */
   requestedMs: number
@@ -55,6 +55,8 @@ export interface Incoming {
 const maxSilenceMs = { reachable: 10_000, unreachable: 60_000 }
 /** In retry intervals. */
 const maxBackoff = 16
+/** [RP7] A sender may have to write a checkpoint before its first chunk. */
+const firstChunkTries = 8
 
 export function onNeedSnapshot(
   state: ReplicaState,
@@ -189,7 +191,9 @@ function askNextMember(state: ReplicaState, incoming: Incoming, out: Outbox): vo
   }
   if (++incoming.tries > 1) {
     incoming.node = nextSource(state, incoming)
-    // [RP7]
+    // The announcer of a reconfiguration may have lost its state before the first chunk. Only a restart returns to the former log.
+    const hasLeftLog = applied < (state.succession?.after.slot ?? 0)
+    if (hasLeftLog && incoming.tries >= firstChunkTries) incoming.silent ??= 0
     if (incoming.silent !== undefined && ++incoming.silent > 2 * sourcesOf(state).length && applied > 0)
       throw new Restart(`no other member sends the state of slot ${incoming.slot}`)
   }
