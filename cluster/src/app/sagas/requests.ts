@@ -219,7 +219,7 @@ export class SagaRequests implements SagaCommands {
         name: `${type} ${key}`,
         prepared: this.#prepare(saga, start),
         prefetch: () => read(key),
-        apply: () => startAs(key, start, 'claim'),
+        write: () => startAs(key, start, 'claim'),
       })
     }
     const option = `the option ${names[0]?.[0]} of start`
@@ -230,7 +230,7 @@ export class SagaRequests implements SagaCommands {
       name,
       prepared: this.requireExtendedJournals(option).then(() => this.#prepare(saga, start)),
       prefetch: async () => read((await waitingRunOf(tx, store, name)) ?? key),
-      async apply() {
+      async write() {
         const waitingKey = await waitingRunOf(tx, store, name)
         if (waitingKey === undefined) {
           await startAs(key, start, 'wait')

@@ -4,11 +4,11 @@ import type { Transaction } from '../model/transaction.ts'
 export interface OrderedStart {
   /** Starts with the same name use the same rows, so only the first of them prefetches. */
   readonly name: string
-  /** What must precede `apply`, in any order. */
+  /** What must precede `write`, in any order. */
   readonly prepared: Promise<void>
-  /** Reads the rows of `apply`, so that a bulk does not take a round trip for each run. */
+  /** Reads the rows of `write`, so that a bulk does not take a round trip for each run. */
   prefetch(): Promise<void>
-  apply(): Promise<string>
+  write(): Promise<string>
 }
 
 const starts = new WeakMap<Transaction, { readonly last: Promise<unknown>; readonly names: Set<string> }>()
@@ -19,11 +19,11 @@ const starts = new WeakMap<Transaction, { readonly last: Promise<unknown>; reado
  */
 export function inCallOrder(
   tx: Transaction,
-  { name, prepared, prefetch, apply }: OrderedStart,
+  { name, prepared, prefetch, write }: OrderedStart,
 ): Promise<string> {
   const { last, names = new Set<string>() } = starts.get(tx) ?? {}
   const result = Promise.all([prepared, last, last !== undefined && !names.has(name) && prefetch()]).then(
-    apply,
+    write,
   )
   starts.set(tx, { last: Promise.allSettled([last, result]), names: names.add(name) })
   return result
