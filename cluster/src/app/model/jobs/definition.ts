@@ -106,9 +106,13 @@ const optionNames = [
  * Defines a background job. List it in `sagas`, and start it with `start`. Throws a `TypeError` if the definition is invalid.
  *
  * @example
- * const Mail = job({ type: 'mails', maxAttempts: 5, run: ({ to }: { to: string }, { key }) => mail.send(to, 'Welcome', key) })
+ * const Mail = job({
+ *   type: 'mails',
+ *   maxAttempts: 5,
+ *   run: ({ to }: { to: string }, { key }) => mail.send(to, 'Welcome', key),
+ * })
  */
-export function job<Args extends object, Result>(
+export function job<Args extends object, Result = unknown>(
   definition: JobDefinition<Args, Result>,
 ): Job<Args, Awaited<Result>> {
   const { type, run, onFailure, retention, ...options } = Object(definition) as JobDefinition
