@@ -48,10 +48,10 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
   const ports = { groups, store, remote, points, members: remote }
   // The polls of a dashboard must not displace the application's own calls from the traces.
   const unrecorded = sagaControl(app.wiring, (_name, _key, call) => app.wiring.calls.unrecorded(call))
-  const replicas = (query: SagaQuery): ReplicaSagas[] =>
+  const replicas = (query: SagaQuery, select = matching): ReplicaSagas[] =>
     groups.all
       .filter(({ isHere, journals }) => isHere && journals.isReady)
-      .flatMap(group => tryRead(() => matching(group, query)) ?? [])
+      .flatMap(group => tryRead(() => select(group, query)) ?? [])
   calls.attach({
     stuck(limit) {
       const found = replicas({ state: 'stuck', limit })
@@ -70,7 +70,7 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
     sagas: {
       list: query => ({
         groups: groups.all.map(({ name }) => name),
-        replicas: replicas(query),
+        replicas: replicas(query, matchingWithKinds),
       }),
       status: id => forRun(id, 'read', () => readStatus(app, id)).then(withTags),
       execute: (command, body) =>
@@ -191,6 +191,13 @@ async function definitionFromJournal(app: Application, { type, key }: SagaId): P
   }
 }
 
+/** A kind costs one more read, which the periodic health check does not need. */
+function matchingWithKinds(group: Group, query: SagaQuery): ReplicaSagas {
+  const found = matching(group, query)
+  const kind = ({ type, key }: SagaId): RunKind => kindOf(group.journals.current(rowKey(type, key)))
+  return { ...found, sagas: found.sagas.map(saga => ({ ...saga, kind: kind(saga) })) }
+}
+
 /** [SG30] Merges the classes that match, each of which is ordered by urgency. */
 function matching(
   { name, replica, feed, journals, now }: Group,
@@ -222,7 +229,7 @@ function matching(
     group: name,
     isLeader: replica.leads,
     position: feed.point,
-    sagas: sagas.map(saga => ({ ...saga, kind: kindOf(journals.current(rowKey(saga.type, saga.key))) })),
+    sagas,
     total: state === 'stuck' ? stuck : sum(classes.map(({ count }) => count)),
     parked: sum(classes.map(one => (one.state === 'parked' ? one.count : 0))),
     stuck,
