@@ -5,7 +5,7 @@ import { isRow } from '../app/model/actors/row.ts'
 import { isErasureKey, isPurgeNotice } from '../app/model/erasure/marker-format.ts'
 import { onceType } from '../app/model/idempotency/once.ts'
 import { scheduleType } from '../app/model/jobs/rows.ts'
-import { queueType } from '../app/model/queues/queue-actor.ts'
+import { queueRow, queueType } from '../app/model/queues/queue-actor.ts'
 import { isDeletable } from '../app/model/sagas/journal.ts'
 import { bufferedSignals, decodeJournal } from '../app/model/sagas/journal-format.ts'
 import type { GroupStates } from '../backup/group-states.ts'
@@ -56,7 +56,7 @@ export function findOmissions(
 function kindOf(key: string, type: string, state: object): Kind | undefined {
   if (isErasureKey(key)) return isPurgeNotice(key) ? undefined : 'unfinishedErasures'
   if (type === onceType) return 'idempotencyRecords'
-  if (type === queueType) return 'queues'
+  if (type === queueType) return key.startsWith(queueRow('')) ? 'queues' : undefined
   if (type === scheduleType) return 'schedules'
   const journal = decodeJournal(state)
   if (journal === undefined) return undefined

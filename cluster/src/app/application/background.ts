@@ -33,11 +33,13 @@ import { restoredSpan } from '../model/sagas/step-spans.ts'
 import { OutboxFull } from '../model/schedules/agenda.ts'
 import { dueTimers } from '../model/schedules/timers.ts'
 import type { Transaction } from '../model/transaction.ts'
-import { QueueDispatcher } from '../queues/dispatcher.ts'
+import { QueueExchange } from '../queues/exchange.ts'
+import { holdsIdleSlot } from '../queues/idle-slots.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
 import { removeIfUnused } from '../sagas/dedupe.ts'
 import type { SagaEngine } from '../sagas/engine.ts'
 import type { JournalStore } from '../sagas/journal-store.ts'
+import type { LeasedJobs } from '../sagas/leased-jobs.ts'
 import type { Store } from '../store/store.ts'
 import { isCodeError } from '../timers/code-errors.ts'
 import { MemberWorkers } from '../timers/member-workers.ts'
@@ -60,6 +62,7 @@ export interface BackgroundPorts {
   readonly retention: Retention
   readonly once: OnceActor
   readonly queues: QueueStore
+  readonly leases: LeasedJobs
   readonly erasure: Omit<ErasurePorts, 'call'>
   readonly log: Log
   /** [AP141] Receives the timer failures that the application's code has caused. */
@@ -154,7 +157,7 @@ export class BackgroundWork {
 
   /** [SG41, SG42, QU1] Finds workers and slots for the sagas that have no timer. Call the result about once a second. */
   #dispatch(group: Group, leads: () => boolean): () => void {
-    const { store, queues, budget, log } = this.#ports
+    const { store, groups, queues, budget, log } = this.#ports
     const { environment } = store
     const { feed, ready, offers } = group
     const summon = (type: string): void => {
@@ -173,19 +176,23 @@ export class BackgroundWork {
         if (!(isAttended && isIndexed) && !budget.storage.isFull) offers.offer(type, row)
       })
     }
-    const dispatcher = new QueueDispatcher({
-      feed,
+    const exchange = new QueueExchange({
+      group,
+      groups,
+      queues,
+      summon,
       environment,
       log,
       isActive: () => leads() && !budget.storage.isFull,
-      admit: async name => detached(async () => queues.admit(name, { dueAt: await this.#ports.begin() })),
+      call: async body => detached(async () => body({ dueAt: await this.#ports.begin() })),
     })
+    offers.exchange = exchange
     let sweptMs = Number.NEGATIVE_INFINITY
     return () => {
       if (environment.nowMs() < sweptMs + 0.9 * sweepIntervalMs || !Number.isFinite(group.now().earliestMs))
         return
       sweptMs = environment.nowMs()
-      dispatcher.tick()
+      exchange.tick()
       // A member polls only while there is ready work, which a blocked queue may never produce.
       if (this.#ports.isWorker && feed.runs?.queues().length) this.#ports.engine.publishQueues()
       const lanes = (leads() && feed.runs?.lanes()) || []
@@ -226,6 +233,7 @@ export class BackgroundWork {
         engine.publishQueues()
         return types()
       },
+      leases: this.#ports.leases,
       lanes: () => engine.lanes(),
       isPaused: () => this.#isFenced,
       onFreeSlot: listener => engine.limiter.onFreeSlot(listener),
@@ -267,6 +275,8 @@ export class BackgroundWork {
       this.#ports.engine.wakesWithoutWorker(type, group.journals.decode(row, stored))
     )
       return await this.#fire(row)
+    if (!this.#ports.engine.hasWorker(row) && holdsIdleSlot(group, row, stored))
+      return this.#releaseSlots(group, row, stored)
     const runsHere = this.#runs(type)
     const isOverdue = group.now().earliestMs - firstDue(stored, group.now()) > offerAfterMs
     const needsCode = (): boolean =>
@@ -279,6 +289,12 @@ export class BackgroundWork {
       group.journals.isJournal(row, stored) &&
       dueTimers(stored, group.now).some(name => name !== timerNames.wake)
     return needsNoCode ? await this.#fire(row) : undefined
+  }
+
+  async #releaseSlots(group: Group, row: string, stored: Row | undefined): Promise<undefined> {
+    const { type = '', key = '' } = actorIn(row) ?? {}
+    const id = group.journals.decode(row, stored)?.id ?? ''
+    await this.#ports.journals.apply({ type, key }, { id, events: [{ type: 'release' }] })
   }
 
   /** These timers depend on a run, so they fire in a transaction that reads its journal. */

@@ -38,7 +38,7 @@ import {
   idempotencyLimits,
 } from '../model/idempotency/records.ts'
 import { internalTypes } from '../model/internal-types.ts'
-import { queueActor, queueKey } from '../model/queues/queue-actor.ts'
+import { queueActor } from '../model/queues/queue-actor.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import type { DropReport } from '../model/schedules/timer-pass.ts'
 import type { Transaction } from '../model/transaction.ts'
@@ -49,6 +49,7 @@ import type { Replica } from '../replica/replicas.ts'
 import { RetainedChanges } from '../replica/retained-changes.ts'
 import { SagaEngine } from '../sagas/engine.ts'
 import { JournalStore } from '../sagas/journal-store.ts'
+import { LeasedJobs } from '../sagas/leased-jobs.ts'
 import { SagaRequests } from '../sagas/requests.ts'
 import type { WorkerOptions } from '../sagas/worker-options.ts'
 import { AccessDenied, whileAllowed } from '../store/access-errors.ts'
@@ -137,6 +138,7 @@ export class Wiring {
   readonly erasure: Omit<ErasurePorts, 'call'>
   readonly #ports: ApplicationPorts
   readonly remote: RemoteClient
+  readonly #leases: LeasedJobs
   readonly #responder: ResponderPorts
   readonly #transactions: TransactionPorts
   readonly #backlogs = new RetainedChanges()
@@ -225,6 +227,8 @@ export class Wiring {
       groups,
       remote: this.remote,
       journals: type => journals.actor(type),
+      supportsLeases: () => retention.supportsExtendedJournals(),
+      read: row => this.#readRow(row),
       publish: (key, limits) => this.#internalRef(queueActor, key).publish(limits),
       transact: (body, caller) => this.transact(body)(caller),
     })
@@ -234,7 +238,7 @@ export class Wiring {
       queues: this.queues,
       throttle: async (queue, delayMs) => {
         await this.sagaRequests.requireExtendedJournals('pauseQueue')
-        await this.#internalRef(queueActor, queueKey(queue)).throttle(delayMs)
+        await this.#transactInternally(async tx => (await this.queues.slots(tx, queue)).throttle(delayMs))
       },
       drainMs: ports.drainMs,
       leaseMs: ports.leaseMs,
@@ -248,6 +252,14 @@ export class Wiring {
       traced: (name, key, run, span) => (callLog === undefined ? run() : callLog.run(name, key, run, span)),
       transaction: (name, key, body, span) =>
         calls.record(name, key, this.transact(body, { hasFastReads: true }), span),
+    })
+    this.#leases = new LeasedJobs({
+      engine: this.engine,
+      registry,
+      journals,
+      queues: this.queues,
+      environment,
+      log,
     })
     this.sagaRequests = new SagaRequests(registry, this.engine, {
       once: this.once,
@@ -291,6 +303,7 @@ export class Wiring {
       retention,
       once: this.once,
       queues: this.queues,
+      leases: this.#leases,
       erasure: this.erasure,
       onTimerError: ports.onTimerError,
       log,
@@ -367,14 +380,21 @@ export class Wiring {
       actorCalls: this.actorCalls,
       definitionOf: type => this.registry.sagas.get(type)?.specs,
       get: (actor, key) => this.#internalRef(actor, key),
-      read: async key => {
-        const [found] = await this.store.readRows([{ keyspace, key }], { dueAt: await this.#begin() })
-        return (found?.value ?? undefined) as Row | undefined
-      },
+      read: row => this.#readRow(row),
+      transact: body => this.#transactInternally(body),
       watch:
         remoteClient &&
         ((journal, key, signal) => this.#watchGroups(remoteClient, journal, key, { signal, lasts: true })),
     })
+  }
+
+  async #readRow(key: string): Promise<Row | undefined> {
+    const [found] = await this.store.readRows([{ keyspace, key }], { dueAt: await this.#begin() })
+    return (found?.value ?? undefined) as Row | undefined
+  }
+
+  async #transactInternally<Result>(body: (tx: Transaction) => Promise<Result>): Promise<Result> {
+    return this.transact(body)({ dueAt: await this.#begin() })
   }
 
   /** Like `get`, but its calls are not traced, and work while the process leaves. */
@@ -468,7 +488,7 @@ export class Wiring {
     if (drained !== undefined) await drained
     for (const { feed } of this.groups.all) feed.end()
     const ended = this.calls.end()
-    await this.engine.leave()
+    await Promise.all([this.#leases.leave(), this.engine.leave()])
     await ended
     await this.drops.end()
   }

@@ -232,7 +232,8 @@ export class Erasure {
   async #cancel({ type, key, journal }: TenantRow): Promise<void> {
     this.#hasCancelled = true
     const events = [{ type: 'cancel', message: 'its tenant is being erased', isAutomatic: true }] as const
-    await this.#ports.call(() => this.#ports.journals.apply({ type, key }, { id: journal?.id ?? '', events }))
+    if (journal)
+      await this.#ports.call(() => this.#ports.journals.command({ type, key }, journal, { events }))
   }
 
   /** [ER2] */

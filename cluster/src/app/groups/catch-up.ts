@@ -26,18 +26,26 @@ export async function mark(store: Store, groups: Groups, group: Group, caller: C
 export async function catchUp(store: Store, groups: Groups, caller: Caller, prefix = ''): Promise<Points> {
   // [AP71] A confirmed transaction may still be prepared in some of its groups. A scan waits until they have finished it.
   if (groups.all.length > 1) await store.scan(prefix, `${prefix}\uffff`, caller, 1)
-  const pointOf = async (group: Group) => {
-    const point = await mark(store, groups, group, caller)
-    // A replica learns of a command with the next one, or a tenth of a second later.
-    if (group.feed.point < point) await mark(store, groups, group, caller)
-    while (groups.remoteClient === undefined && group.feed.point < point) {
-      if (store.environment.nowMs() > caller.dueAt) {
-        throw new Unavailable('the replica in this process is lagging: retry later, or on another process')
-      }
-      await store.environment.sleep(catchUpMs)
-    }
-    return [group, point] as const
-  }
+  const pointOf = async (group: Group) => [group, await catchUpGroup(store, groups, group, caller)] as const
   const needed = prefix === '' ? groups.all : [groups.of(prefix)]
   return new Map(await Promise.all(needed.map(pointOf)))
+}
+
+/** Like `catchUp` for one group, but it does not wait for transactions that are still prepared there. */
+export async function catchUpGroup(
+  store: Store,
+  groups: Groups,
+  group: Group,
+  caller: Caller,
+): Promise<number> {
+  const point = await mark(store, groups, group, caller)
+  // A replica learns of a command with the next one, or a tenth of a second later.
+  if (group.feed.point < point) await mark(store, groups, group, caller)
+  while (groups.remoteClient === undefined && group.feed.point < point) {
+    if (store.environment.nowMs() > caller.dueAt) {
+      throw new Unavailable('the replica in this process is lagging: retry later, or on another process')
+    }
+    await store.environment.sleep(catchUpMs)
+  }
+  return point
 }

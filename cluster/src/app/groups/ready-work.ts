@@ -79,7 +79,7 @@ export class ReadyWork {
   }
 
   /** Records the poll, and lends the first sagas of each lane that fit. */
-  take(capacities: readonly LaneCapacity[]): Required<WorkResponse> {
+  take(capacities: readonly LaneCapacity[]): Required<Omit<WorkResponse, 'leases'>> {
     const nowMs = this.#environment.nowMs()
     if (this.#polled.size > limits.lanes) this.#polled.clear()
     if (this.#lent.size > limits.lent) this.#lent.clear()

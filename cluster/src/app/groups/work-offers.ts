@@ -28,8 +28,16 @@ interface Queue {
   readonly polls: Set<() => void>
 }
 
+/** ../queues/exchange.ts implements it. */
+export interface Exchange {
+  request(queue: string): void
+  onPoll(poll: WorkQuery & { readonly worker: string }): void
+  leasesFor(poll: WorkQuery & { readonly worker: string }): Required<Pick<WorkResponse, 'items' | 'leases'>>
+}
+
 /** The offers of one group on a member. */
 export class WorkOffers {
+  exchange: Exchange | undefined
   readonly #feed: Pick<ChangeFeed, 'kept'>
   readonly #environment: Environment
   /** By type, for the types that clients poll. */
@@ -74,7 +82,8 @@ export class WorkOffers {
     for (const pull of [...pulls.slice(first), ...pulls.slice(0, first)]) pull.wake()
   }
 
-  async poll({ types, limit, lanes, worker }: WorkQuery): Promise<WorkResponse> {
+  async poll(query: WorkQuery): Promise<WorkResponse> {
+    const { types, limit, lanes, worker } = query
     const announced = types.flatMap(type => this.#queueOf(type) ?? [])
     const queues = limit > 0 ? announced : []
     const pull = { isOver: false, wake: (): void => undefined }
@@ -86,6 +95,7 @@ export class WorkOffers {
     if (worker !== undefined) {
       this.#pulls.get(worker)?.wake()
       this.#pulls.set(worker, pull)
+      this.exchange?.onPoll({ ...query, worker })
     }
     for (const { polls } of queues) polls.add(resolve)
     let cancel: (() => void) | undefined
@@ -98,6 +108,8 @@ export class WorkOffers {
           this.#take(queue, share, workLimits.batchBytes / waiting.length, lanes === undefined),
         )
         const items = [...(ready?.items ?? []), ...due]
+        const leased = worker === undefined ? undefined : this.exchange?.leasesFor({ ...query, worker })
+        if (leased?.leases.length) return { ...ready, ...leased, items: [...items, ...leased.items] }
         if (items.length > 0 || pull.isOver) return { ...ready, items }
         cancel ??= this.#environment.schedule(maxQueryWaitMs, resolve)
         await new Promise<void>(resume => {

@@ -9,7 +9,7 @@ import {
   queue,
   requireKnownOptions,
 } from '../model/queues/definition.ts'
-import { type QueueSettings, queueActor, queueKey } from '../model/queues/queue-actor.ts'
+import type { QueueSettings } from '../model/queues/queue-actor.ts'
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import { ticketsOf } from '../model/sagas/lanes.ts'
 import type { Transaction } from '../model/transaction.ts'
@@ -43,7 +43,7 @@ export interface QueueControl {
 export const queueMethods = ['list', 'pause', 'resume', 'setLimits', 'drain'] as const
 
 export interface QueueControlPorts extends ControlPorts {
-  readonly queues: Pick<QueueStore, 'statuses' | 'publish'>
+  readonly queues: Pick<QueueStore, 'statuses' | 'publish' | 'slots'>
   transact<Result>(body: (tx: Transaction) => Promise<Result>): (caller: Caller) => Promise<Result>
 }
 
@@ -61,7 +61,7 @@ export function queueControl(ports: QueueControlPorts, run: RunCall): QueueContr
       run(
         `queues ${command}`,
         name,
-        ports.transact(tx => tx.get(queueActor, queueKey(name)).configure(settings)),
+        ports.transact(async tx => (await ports.queues.slots(tx, name)).configure(settings)),
       )
     if (await apply()) return
     // Only a new queue gets the limits of this process, which may be an operator's outdated script.
@@ -104,7 +104,7 @@ async function drain(ports: QueueControlPorts, run: RunCall, queue: string): Pro
     }
     for (let before: string | undefined = '~'; before !== undefined; ) {
       const items: readonly string[] = await ticketsBefore(before)
-      const outcomes = await Promise.all(
+      const outcomes = await allOrFirstError(
         items.map(position =>
           run(
             'queues drain',
@@ -117,8 +117,14 @@ async function drain(ports: QueueControlPorts, run: RunCall, queue: string): Pro
       before = items.at(-1)
     }
   })
-  await Promise.all(drains)
+  await allOrFirstError(drains)
   return { cancelled }
+}
+
+/** Unlike `Promise.all`, it leaves no cancellation running after the caller has received an error. */
+async function allOrFirstError<Value>(promises: readonly Promise<Value>[]): Promise<Value[]> {
+  await Promise.allSettled(promises)
+  return Promise.all(promises)
 }
 
 async function cancelIfWaiting(
@@ -132,7 +138,11 @@ async function cancelIfWaiting(
   const queuedAt = leadingNumber(position)
   if (
     !journal ||
-    !ticketsOf(journal).some(({ step, status }) => status === 'waiting' && step.queuedAt === queuedAt)
+    !ticketsOf(journal).some(
+      ({ step, ticket, status }) =>
+        status === 'waiting' && ticket.name === queue && step.queuedAt === queuedAt,
+    ) ||
+    (await journals.unrecordedClaim(tx, journal)) !== undefined
   )
     return false
   const cancel = { type: 'cancel', message: `queue ${queue} was drained`, isAutomatic: true } as const

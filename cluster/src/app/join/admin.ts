@@ -105,7 +105,7 @@ function read<Result>(app: Application, call: (caller: Caller) => Promise<Result
 }
 
 async function readStatus({ wiring }: Application, id: SagaId): Promise<SagaDetails | undefined> {
-  const journal = await wiring.calls.unrecorded(() => wiring.journals.readWithArgs(id))
+  const journal = await wiring.calls.unrecorded(() => wiring.journals.readForStatus(id))
   return (
     journal && { ...statusOf(id.type, id.key, journal), ...(kindOf(journal) === 'job' && { isJob: true }) }
   )

@@ -6,7 +6,10 @@ const flow = '100key'
 
 function groupWith(steps: readonly WaitingStep[]): TicketSource {
   return {
+    id: steps[0]?.row ?? '',
+    has: () => false,
     counts: async () => ({
+      unrecorded: [],
       waiting: steps.length,
       admitted: 0,
       running: 0,
@@ -34,11 +37,14 @@ test('[QU4] a step does not overtake a predecessor that a lagging group has not 
     cursors: {},
   }
   const ports = {
+    missing: [],
+    demand: () => 1,
+    hasExpired: () => false,
     sources: [groupWith(lagging), groupWith([second])],
     now: () => ({ earliestMs: 0, latestMs: 0, wallMs: 0 }),
     pause: async () => undefined,
     catchUp: async () => void lagging.splice(0, 1, first),
   }
-  expect(await planAdmission(state, false, ports)).toBeUndefined()
-  expect((await planAdmission(state, false, ports))?.steps).toEqual([first])
+  expect(await planAdmission(state, [], ports)).toBeUndefined()
+  expect((await planAdmission(state, [], ports))?.steps).toEqual([first])
 })

@@ -1,18 +1,35 @@
 /** Reads and updates the queues of an application, across its groups. */
-import { catchUp, type Points } from '../groups/catch-up.ts'
+
+import type { Found } from '../../client/optimistic-retry.ts'
+import type { Points } from '../groups/catch-up.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
-import { actorIn, keyspace } from '../model/actors/keys.ts'
-import { isRow, type Row } from '../model/actors/row.ts'
+import type { Actor, Ref } from '../model/actors/definition.ts'
+import { actorIn, keyspace, rowKey } from '../model/actors/keys.ts'
+import type { Row } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import type { Queue, QueueLimits } from '../model/queues/definition.ts'
-import { limitsOf, type QueueState, queueActor, queueKey, queueRow } from '../model/queues/queue-actor.ts'
+import type { QueueLease } from '../model/queues/leases.ts'
+import {
+  limitsOf,
+  type QueueState,
+  queueActor,
+  queueKey,
+  queueRow,
+  slotsKey,
+  slotsRow,
+  stateIn,
+} from '../model/queues/queue-actor.ts'
 import { Fenced } from '../model/sagas/errors.ts'
 import type { JournalActor } from '../model/sagas/journal-actor.ts'
 import type { Transaction } from '../model/transaction.ts'
+import { valuesEqual } from '../model/values/value.ts'
 import type { QueueCounts } from '../replica/run-index.ts'
 import type { Store } from '../store/store.ts'
-import { type Admission, planAdmission, type TicketSource } from './admission.ts'
+import { type Admission, type AdmissionPorts, planAdmission, sum } from './admission.ts'
+import { grant } from './grants.ts'
+import { sourceId, TicketSources } from './ticket-sources.ts'
+import type { LeaseState, Lessee } from './worker-polls.ts'
 
 /** The state of a queue in the whole cluster. */
 export interface QueueStatus {
@@ -45,22 +62,36 @@ export interface QueueStorePorts {
   readonly groups: Groups
   readonly remote: RemoteClient
   journals(type: string): JournalActor
+  /** Whether the cluster version allows `slotsRow`. */
+  supportsLeases(): boolean
+  /** A linearizable read, also from within a transaction. */
+  read(row: string): Promise<Row | undefined>
   /** Calls the row of a queue, also from within a transaction. */
   publish(key: string, limits: QueueLimits): Promise<void>
-  transact(body: (tx: Transaction) => Promise<void>, caller: Caller): Promise<void>
+  transact<Result>(body: (tx: Transaction) => Promise<Result>, caller: Caller): Promise<Result>
 }
+
+/** What a leader knows about the workers of a queue. */
+export interface Workers extends Pick<AdmissionPorts, 'demand' | 'hasExpired'> {
+  lessees(state: LeaseState): readonly Lessee[]
+}
+
+type RefOf<Type> = Type extends Actor<infer On> ? Ref<On> : never
 
 /** [QU6] */
 const publishIntervalMs = 60_000
 const pagePauseMs = 10
+const statusPageSize = 64
 
 export class QueueStore {
   readonly #ports: QueueStorePorts
+  readonly #sources: TicketSources
   /** By name and limits. `pending` is undefined once they are stored. */
   readonly #published = new Map<string, { readonly atMs: number; pending: Promise<void> | undefined }>()
 
   constructor(ports: QueueStorePorts) {
     this.#ports = ports
+    this.#sources = new TicketSources(ports)
   }
 
   /** [QU6] Undefined if the limits were published recently. */
@@ -71,7 +102,7 @@ export class QueueStore {
     if (known !== undefined && nowMs < known.atMs + publishIntervalMs) return known.pending
     for (const [other, { atMs }] of this.#published)
       if (nowMs >= atMs + publishIntervalMs) this.#published.delete(other)
-    const pending = this.#ports.publish(queueKey(name), limits).then(
+    const pending = this.#storeLimits(name, limits).then(
       () => void this.#published.set(id, { atMs: nowMs, pending: undefined }),
       (error: unknown) => {
         this.#published.delete(id)
@@ -82,99 +113,167 @@ export class QueueStore {
     return pending
   }
 
-  /** [QU1] One admission. Resolves to false if another dispatcher or a journal changed first. */
-  async admit(name: string, caller: Caller): Promise<boolean> {
-    const { store, groups, transact } = this.#ports
-    const key = queueRow(name)
-    const home = groups.of(key)
-    const isLocal = groups.all.length === 1 && home.isHere
-    const [found] = isLocal ? [home.feed.found(key)] : await store.readRows([{ keyspace, key }], caller)
-    const row: unknown = found?.value
-    if (!isRow(row)) return true
-    let points: Points = isLocal
-      ? new Map([[home, found?.version ?? 0]])
-      : await catchUp(store, groups, caller)
-    await home.timeFor(undefined, caller)
-    const advance = async (): Promise<void> => {
-      points = await catchUp(store, groups, caller)
+  /** Limits that are already in effect need not wait for the group that lists all queues (QU19). */
+  async #storeLimits(name: string, limits: QueueLimits): Promise<void> {
+    const { groups, publish, read } = this.#ports
+    const written = publish(queueKey(name), limits)
+    if (groups.all.length === 1) return written
+    const inEffect = read(slotsRow(name)).then(row =>
+      valuesEqual(stateIn(row)?.limits, limits) ? undefined : written,
+    )
+    await Promise.any([written, inEffect]).catch(() => written)
+  }
+
+  /** The row with the state of a queue. It needs cluster version 5, and moves the state on first use. */
+  async slots(tx: Transaction, name: string): Promise<RefOf<typeof queueActor>> {
+    const slots = tx.get(queueActor, slotsKey(name))
+    const moved = (await slots.sequence()) === 0 && (await tx.get(queueActor, queueKey(name)).moveOut())
+    if (!moved) return slots
+    const [from, to] = [this.#ports.groups.of(queueRow(name)), this.#ports.groups.of(slotsRow(name))]
+    // Each group has its own clock.
+    const aheadMs = from === to ? 0 : Math.ceil(to.now().latestMs - from.now().earliestMs)
+    await slots.moveIn({ ...moved, log: moved.log.map(([atMs, count]) => [atMs + aheadMs, count]) })
+    return slots
+  }
+
+  depart(name: string, worker: string, received: number, caller: Caller): Promise<void> {
+    return this.#ports.transact(tx => tx.get(queueActor, slotsKey(name)).depart({ worker, received }), caller)
+  }
+
+  /**
+   * One admission by the leader of `group` (QU1). Resolves to the new leases, or to undefined if it must be retried. From cluster
+   * version 5, the leaders of other groups only notify the one that has the queue's state.
+   */
+  async exchange(
+    name: string,
+    group: Group,
+    workers: Workers,
+    caller: Caller,
+  ): Promise<QueueLease[] | undefined> {
+    const { store, groups, remote, supportsLeases, transact } = this.#ports
+    const home = groups.of(slotsRow(name))
+    if (supportsLeases() && home !== group) {
+      await remote.ask(home, { type: 'work', types: [], limit: 0, changedQueue: name }, caller)
+      return []
     }
-    const admission = await planAdmission(stateOf(row), row.timers !== undefined, {
-      sources: Array.from(points.keys(), group =>
-        this.#source(group, () => points.get(group) as number, name, caller),
-      ),
-      catchUp: points.size > 1 ? advance : undefined,
-      now: home.now,
+    const { key, found } = await this.#load(name, caller)
+    const state = stateIn(found.value)
+    if (!state?.limits) return []
+    const clock = groups.of(rowKey(queueActor.type, key))
+    const sources = await this.#sources.open(name, state, found.version, caller)
+    await clock.timeFor(undefined, caller)
+    const admission = await planAdmission(state, Object.keys((found.value as unknown as Row).timers ?? {}), {
+      ...sources,
+      ...workers,
+      now: clock.now,
       pause: () => store.environment.sleep(pagePauseMs),
     })
+    if (admission === undefined) return []
+    // The rate log needs the time at which each attempt starts, which only a claim in the journal shows.
+    const mayLease = home === group && state.movedAt !== undefined && limitsOf(state).rate === undefined
+    const lessees = mayLease ? workers.lessees({ ...state, leases: admission.update.leases }) : []
     try {
-      if (admission !== undefined) await transact(tx => this.#apply(tx, name, admission), caller)
-      return true
+      return await transact(tx => this.#grant(tx, key, admission, lessees, clock.now().wallMs), caller)
     } catch (error) {
-      if (error instanceof Fenced) return false
+      if (error instanceof Fenced) return undefined
       throw error
     }
   }
 
-  async #apply(tx: Transaction, name: string, { steps, update }: Admission): Promise<void> {
-    const applied = await Promise.all([
-      tx.get(queueActor, queueKey(name)).update(update),
-      ...steps.map(({ row, queuedAt }) => {
-        const { type = '', key = '' } = actorIn(row) ?? {}
-        return tx.get(this.#ports.journals(type), key).admit(queuedAt)
-      }),
-    ])
-    if (applied.includes(false)) throw new Fenced('the queue changed during this admission')
+  /** Reads the row that has the state, after it has received the published limits. */
+  async #load(name: string, caller: Caller): Promise<{ key: string; found: Found }> {
+    const { store, groups, supportsLeases, transact } = this.#ports
+    const read = async (key: string): Promise<Found> =>
+      groups.all.length === 1 && groups.all[0].isHere
+        ? groups.all[0].feed.found(key)
+        : ((await store.readRows([{ keyspace, key }], caller))[0] as Found)
+    const listed = await this.#sources.ifAvailable(groups.of(queueRow(name)), () => read(queueRow(name)))
+    const published = stateIn(listed?.value)
+    if (listed && published?.movedAt === undefined && !supportsLeases())
+      return { key: queueKey(name), found: listed }
+    const found = await read(slotsRow(name))
+    const limits = published?.limits
+    if (!limits || valuesEqual(limits, stateIn(found.value)?.limits)) return { key: slotsKey(name), found }
+    await transact(async tx => {
+      const slots = await this.slots(tx, name)
+      // A deposed leader may have read outdated limits.
+      await slots.publish((await tx.get(queueActor, queueKey(name)).moveOut())?.limits ?? limits)
+    }, caller)
+    return { key: slotsKey(name), found: await read(slotsRow(name)) }
   }
 
-  #source(group: Group, point: () => number, queue: string, caller: Caller): TicketSource {
-    const { remote } = this.#ports
-    return {
-      counts: async () =>
-        (
-          await remote.ask(
-            group,
-            { type: 'queueCounts', point: point(), queues: [queue], withAge: false },
-            caller,
-          )
-        ).items[0] as QueueCounts,
-      flows: async (from, to, limit) =>
-        (await remote.ask(group, { type: 'queueFlows', point: point(), queue, from, to, limit }, caller))
-          .items,
-      heads: async (flows, depth, perKey) =>
-        (await remote.ask(group, { type: 'queueHeads', point: point(), queue, flows, depth, perKey }, caller))
-          .items,
+  async #grant(
+    tx: Transaction,
+    key: string,
+    admission: Admission,
+    lessees: readonly Lessee[],
+    wallMs: number,
+  ): Promise<QueueLease[]> {
+    const { groups, journals } = this.#ports
+    const queue = tx.get(queueActor, key)
+    const journal = (row: string): RefOf<JournalActor> => {
+      const { type = '', key: own = '' } = actorIn(row) ?? {}
+      return tx.get(journals(type), own)
     }
+    // The group of the first row coordinates the commit, so the failure of another group cannot leave this row locked.
+    const isCurrent = (await queue.sequence()) === admission.update.sequence
+    const leases =
+      isCurrent &&
+      (await grant(admission, lessees, wallMs, {
+        read: row => journal(row).read(),
+        apply: async (row, id, events) => (await journal(row).apply({ id, events })).isAccepted,
+        admit: ({ row, queuedAt }) => journal(row).admit(queuedAt),
+        update: update => queue.update(update),
+        sourceOf: row => sourceId(groups.of(row)),
+      }))
+    if (!leases) throw new Fenced('the queue changed during this admission')
+    return leases
   }
 
   /** All queues that were ever used, by name. */
   async statuses(points: Points, caller: Caller): Promise<QueueStatus[]> {
-    const { store, groups, remote } = this.#ports
     const prefix = queueRow('')
-    const home = groups.of(prefix)
     const statuses: QueueStatus[] = []
     for (let [after, more] = [undefined as string | undefined, true]; more; ) {
-      const page = await store.scan(prefix, after, caller)
-      const queues = page.entries.map(({ key }) => key.slice(prefix.length))
-      const responses = await Promise.all(
-        Array.from(points, ([group, point]) =>
-          remote.ask(group, { type: 'queueCounts', point, queues, withAge: true }, caller),
-        ),
-      )
-      await home.timeFor(undefined, caller)
-      for (const [at, { value }] of page.entries.entries()) {
-        const counts = responses.map(({ items }) => items[at] as QueueCounts)
-        if (isRow(value))
-          statuses.push(queueStatus(queues[at] as string, stateOf(value), counts, home.now().wallMs))
-      }
+      const page = await this.#ports.store.scan(prefix, after, caller, statusPageSize)
+      const requests = page.entries.flatMap(({ key, value }) => {
+        const listed = stateIn(value)
+        return listed === undefined ? [] : this.#status(key.slice(prefix.length), listed, points, caller)
+      })
+      statuses.push(...(await Promise.all(requests)))
       after = page.entries.at(-1)?.key
       more = page.more
     }
     return statuses
   }
+
+  async #status(name: string, listed: QueueState, points: Points, caller: Caller): Promise<QueueStatus> {
+    const { store, groups, remote } = this.#ports
+    const key = listed.movedAt === undefined ? queueRow(name) : slotsRow(name)
+    const [moved] = listed.movedAt === undefined ? [] : await store.readRows([{ keyspace, key }], caller)
+    const state = { ...(stateIn(moved?.value) ?? listed), limits: listed.limits }
+    const leased = state.leases?.flatMap(({ jobs }) => jobs) ?? []
+    const counts = await Promise.all(
+      Array.from(points, async ([group, point]) => {
+        const query = { type: 'queueCounts', point, queues: [name], withAge: true, leased } as const
+        const { items, unrecorded = [] } = await remote.ask(group, query, caller)
+        return withLeased(items[0] as QueueCounts, unrecorded.length)
+      }),
+    )
+    await groups.of(key).timeFor(undefined, caller)
+    return queueStatus(name, state, counts, groups.of(key).now().wallMs)
+  }
 }
 
-export function stateOf(row: Row): QueueState {
-  return row.state as unknown as QueueState
+/** The index counts a leased job as waiting. @internal */
+export function withLeased(counts: QueueCounts, leased: number): QueueCounts {
+  const waiting = Math.max(0, counts.waiting - leased)
+  return {
+    ...counts,
+    waiting,
+    running: counts.running + leased,
+    oldestMs: waiting > 0 ? counts.oldestMs : null,
+  }
 }
 
 function queueStatus(
@@ -183,8 +282,6 @@ function queueStatus(
   counts: readonly QueueCounts[],
   wallMs: number,
 ): QueueStatus {
-  const total = (status: 'waiting' | 'admitted' | 'running' | 'paused'): number =>
-    counts.reduce((sum, one) => sum + one[status], 0)
   const { admitted, overrides, isPaused, throttledUntilMs = 0 } = state
   const oldestAgeMs = Math.round(
     Math.max(0, ...counts.map(({ oldestMs }) => (oldestMs === null ? 0 : wallMs - oldestMs))),
@@ -195,10 +292,10 @@ function queueStatus(
     ...(overrides && { overrides: structuredClone(overrides) }),
     ...(isPaused && { isPaused }),
     ...(throttledUntilMs > 0 && throttledUntilMs > wallMs && { throttledUntil: throttledUntilMs }),
-    depth: total('waiting'),
-    ready: total('admitted'),
-    running: total('running'),
-    paused: total('paused'),
+    depth: sum(counts, 'waiting'),
+    ready: sum(counts, 'admitted'),
+    running: sum(counts, 'running'),
+    paused: sum(counts, 'paused'),
     oldestAgeMs,
     admitted,
   }

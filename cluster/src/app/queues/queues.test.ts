@@ -112,7 +112,7 @@ describe.each([
       await cluster.until(() => starts.length >= 2 && cluster.activeWorkers === 0)
       cluster.restart({ worker: false })
       await cluster.sleep(2_000)
-      expect(await statusOf(cluster)).toMatchObject({ ready: 2, running: 0 })
+      expect(await statusOf(cluster)).toMatchObject({ ready: 0, running: 0 })
       cluster.connect()
       await cluster.until(() => starts.length === 8)
       // A call starts one response after its claim.

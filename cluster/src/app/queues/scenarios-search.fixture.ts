@@ -45,9 +45,65 @@ export const smallScenarios = {
     faults: 1,
     goals: ['a retry blocks its key', 'a plan is stale'],
   },
+  lease: {
+    limits: { concurrency: 1 },
+    jobs: [a0],
+    arrived: 1,
+    faults: 1,
+    hasLeases: true,
+    goals: ['a lease has expired', 'a leased job is cancelled'],
+  },
+  leases: {
+    limits: { concurrency: 1 },
+    jobs: [a0, b1],
+    arrived: 2,
+    faults: 0,
+    hasLeases: true,
+    goals: ['a leased job runs'],
+  },
+  orphan: {
+    limits: { concurrency: 1 },
+    jobs: [{ ...a0, isOrphan: true }, a0],
+    arrived: 2,
+    faults: 0,
+    goals: ['the concurrency limit is reached'],
+  },
+  outage: {
+    limits: { concurrency: 1 },
+    jobs: [b1, a0],
+    arrived: 1,
+    faults: 0,
+    hasOutages: true,
+    goals: ['the concurrency limit is reached'],
+  },
 } as const satisfies Record<string, Scenario>
 
 export const largeScenarios = {
+  leasedKey: {
+    limits: { perKey },
+    jobs: [a0, a1],
+    arrived: 2,
+    faults: 1,
+    hasLeases: true,
+    goals: ['a retry blocks its key', 'a lease has expired'],
+  },
+  leasedOutage: {
+    limits: { concurrency: 1 },
+    jobs: [a1, { ...a0, key: 'b' }],
+    arrived: 2,
+    faults: 1,
+    hasLeases: true,
+    hasOutages: true,
+    goals: ['a lease has expired', 'a leased job is cancelled'],
+  },
+  expiredTwice: {
+    limits: { concurrency: 1 },
+    jobs: [a0],
+    arrived: 1,
+    faults: 2,
+    hasLeases: true,
+    goals: ['a lease has expired'],
+  },
   arrivals: {
     limits: { perKey },
     jobs: [a0, a1, a0],
@@ -80,8 +136,8 @@ export const largeScenarios = {
 
 function reading(change: (source: TicketSource) => Partial<TicketSource>): Partial<Implementation> {
   return {
-    plan: (state, hasTimer, ports) =>
-      planAdmission(state, hasTimer, {
+    plan: (state, timers, ports) =>
+      planAdmission(state, timers, {
         ...ports,
         sources: ports.sources.map(source => ({ ...source, ...change(source) })),
       }),
@@ -92,6 +148,24 @@ function reading(change: (source: TicketSource) => Partial<TicketSource>): Parti
 export const queueBugs: Readonly<
   Record<string, readonly [keyof typeof smallScenarios, string, Partial<Implementation>]>
 > = {
+  leasesForgotten: ['leases', 'QU1', reading(({ counts }) => ({ counts: () => counts([]) }))],
+  responseRepeated: ['lease', 'QU16', { unreceived: (_poll, _queue, leases) => [...leases] }],
+  expiryNotRecorded: [
+    'lease',
+    'QU16',
+    { grant: (admission, ...rest) => correct.grant({ ...admission, expired: [] }, ...rest) },
+  ],
+  cancelIgnoresLease: ['lease', 'QU18', { leaseOf: () => undefined }],
+  workersIgnored: [
+    'orphan',
+    'SG19',
+    { plan: (state, timers, ports) => planAdmission(state, timers, { ...ports, demand: () => 1 }) },
+  ],
+  outageFreesSlots: [
+    'outage',
+    'QU1',
+    { plan: (state, timers, ports) => planAdmission({ ...state, admitted: 0 }, timers, ports) },
+  ],
   sequenceIgnored: [
     'priority',
     'QU1',
@@ -100,7 +174,7 @@ export const queueBugs: Readonly<
   runningNotCounted: [
     'fairness',
     'QU1',
-    reading(({ counts }) => ({ counts: async () => ({ ...(await counts()), running: 0 }) })),
+    reading(({ counts }) => ({ counts: async leased => ({ ...(await counts(leased)), running: 0 }) })),
   ],
   claimsNotLogged: [
     'rate',
@@ -111,9 +185,9 @@ export const queueBugs: Readonly<
     'rate',
     'QU3',
     {
-      plan(state, hasTimer, ports) {
+      plan(state, timers, ports) {
         const now = ports.now()
-        return planAdmission(state, hasTimer, { ...ports, now: () => now })
+        return planAdmission(state, timers, { ...ports, now: () => now })
       },
     },
   ],
@@ -121,14 +195,16 @@ export const queueBugs: Readonly<
     'rate',
     'SG19',
     {
-      plan: (state, hasTimer, ports) =>
-        planAdmission(state, hasTimer, { ...ports, now: () => ({ ...ports.now(), earliestMs: -10 }) }),
+      plan: (state, timers, ports) =>
+        planAdmission(state, timers, { ...ports, now: () => ({ ...ports.now(), earliestMs: -10 }) }),
     },
   ],
   priorityIgnored: [
     'priority',
     'QU4 higher',
-    reading(({ counts }) => ({ counts: async () => ({ ...(await counts()), priorities: ['100'] }) })),
+    reading(({ counts }) => ({
+      counts: async leased => ({ ...(await counts(leased)), priorities: ['100'] }),
+    })),
   ],
   cursorLost: [
     'fairness',
@@ -139,14 +215,14 @@ export const queueBugs: Readonly<
     'order',
     'QU4 a key',
     {
-      plan: (state, hasTimer, ports) =>
-        planAdmission(state, hasTimer, { ...ports, sources: ports.sources.slice(1) }),
+      plan: (state, timers, ports) =>
+        planAdmission(state, timers, { ...ports, sources: ports.sources.slice(1) }),
     },
   ],
   headsNotConfirmed: [
     'arrivals',
     'QU4 a key',
-    { plan: (state, hasTimer, ports) => planAdmission(state, hasTimer, { ...ports, catchUp: undefined }) },
+    { plan: (state, timers, ports) => planAdmission(state, timers, { ...ports, catchUp: undefined }) },
   ],
   keyLimitPerGroup: [
     'order',

@@ -168,14 +168,19 @@ export class UndoModel implements Model<World> {
   async #admit(world: World): Promise<void> {
     const index = indexOver(world.runs.map(({ journal }, at) => [rowOf(at), journal]))
     const source: TicketSource = {
-      counts: async () => index.counts(queue, false),
+      id: '',
+      has: () => true,
+      counts: async () => ({ ...index.counts(queue, false), unrecorded: [] }),
       flows: async (...args) => index.flows(queue, ...args),
       heads: async (flows, depth, perKey) => flows.map(flow => index.head(queue, flow, depth, perKey)),
     }
     const admission = await planAdmission(
       { limits: this.#limits, sequence: 0, admitted: 0, unclaimed: 0, log: [], cursors: {} },
-      true,
+      [],
       {
+        missing: [],
+        demand: () => Number.POSITIVE_INFINITY,
+        hasExpired: () => false,
         sources: [source],
         now: () => ({ earliestMs: 0, latestMs: 0, wallMs: 0 }),
         pause: async () => undefined,

@@ -1,11 +1,12 @@
 /**
  * The index by which runs are listed (SG44), dispatched (SG41) and admitted (QU7).
  *
- *   entries                                            counters
- *   l/<type>/<state>/<time><row>                       l/<type>/<state>
- *   r/<lane>@<version>/<priority><order><row>          r/<lane>@<version>
- *   q/<queue>/<priority><key>/<order><size><row>       q/<queue>/<status>, p/<queue>/<priority>, k/<queue>/<key>
- *   a/<queue>/<order><row>
+ *   entries                                                   counters
+ *   l/<type>/<state>/<time><row>                              l/<type>/<state>
+ *   r/<lane>@<version>/<priority><order><row>                 r/<lane>@<version>
+ *   q/<queue>/<lane>@<version>/<priority><key>/<order><size><row>
+ *   a/<queue>/<order><row>                                    q/<queue>/<status>, k/<queue>/<key>,
+ *                                                             p/<queue>/<lane>@<version>/<priority>
  *
  * `q` and `a` have the waiting steps, and `k` counts all others. A priority and a key together are a _flow_.
  */
@@ -17,12 +18,14 @@ import { rowIndex } from '../model/indexes/row-index.ts'
 import { maxPriority } from '../model/queues/definition.ts'
 import { type SagaState, sagaState } from '../model/sagas/journal.ts'
 import { decodeJournal, isJournalState } from '../model/sagas/journal-format.ts'
-import { type QueuedStep, readinessOf, ticketsOf } from '../model/sagas/lanes.ts'
+import { laneAfterAdmission, type QueuedStep, readinessOf, ticketsOf } from '../model/sagas/lanes.ts'
 import { leadingNumber, sortable, sortableLength } from './timer-index.ts'
 
 export const priorityLength = 3
 /** The size of a row is one base-36 digit of this unit. */
 const sizeUnit = 64 << 10
+/** In place of the size of a job that may be leased, which is always small. */
+const leasableMark = '-'
 
 /** Higher priorities sort first. */
 function priorityText(priority = 0): string {
@@ -45,27 +48,31 @@ function entriesOf(row: string, stored: Row): ReturnType<NonNullable<IndexDefini
     positions.push(`${lane}/${priorityText(priority)}${sortable(journal.readyAt ?? 0)}${row}`)
     counters.push(lane)
   }
-  let size: string | undefined
+  let size = journal.isLeasable ? leasableMark : undefined
   for (const { step, ticket, status } of tickets) {
     const [queue, priority, order] = [
       ticket.name,
       priorityText(ticket.priority),
       sortable(step.queuedAt ?? 0),
     ]
+    const lane = status === 'waiting' ? laneAfterAdmission(type, journal, step) : ''
     counters.push(
       `q/${queue}/${status}`,
-      status === 'waiting' ? `p/${queue}/${priority}` : `k/${queue}/${ticket.key}`,
+      status === 'waiting' ? `p/${queue}/${lane}/${priority}` : `k/${queue}/${ticket.key}`,
     )
     if (status !== 'waiting') continue
     size ??= Math.min(35, Math.round(sizeOf(stored.state) / sizeUnit)).toString(36)
-    positions.push(`q/${queue}/${priority}${ticket.key}/${order}${size}${row}`, `a/${queue}/${order}${row}`)
+    positions.push(
+      `q/${queue}/${lane}/${priority}${ticket.key}/${order}${size}${row}`,
+      `a/${queue}/${order}${row}`,
+    )
   }
   return { positions, tally: counters.map(counter => [counter, 1]) }
 }
 
 export const runIndex: IndexDefinition = rowIndex({
   name: 'runs',
-  version: 1,
+  version: 2,
   isForBackgroundWork: true,
   entries: entriesOf,
 })
@@ -99,6 +106,16 @@ export interface QueueCounts extends Readonly<Record<QueuedStep['status'], numbe
   readonly priorities: readonly string[]
   /** When the oldest waiting step arrived, in Unix milliseconds. */
   readonly oldestMs: number | null
+  /** The lanes of the waiting steps, and how many runs are ready in each. A member of 0.4.0 omits them. */
+  readonly lanes?: readonly (readonly [lane: string, ready: number])[]
+}
+
+/** A member of 0.4.0 ignores it. */
+export interface TicketFilter {
+  /** The lanes for which no worker has a free slot. */
+  readonly starved: readonly string[]
+  /** The rows that are leased, although they look as if they wait. */
+  readonly leased: readonly string[]
 }
 
 export interface WaitingStep {
@@ -106,6 +123,9 @@ export interface WaitingStep {
   readonly queuedAt: number
   /** Of the row, roughly. */
   readonly bytes: number
+  /** With its version. A member of 0.4.0 omits it. */
+  readonly lane?: string
+  readonly isLeasable?: boolean
 }
 
 export interface FlowHead {
@@ -117,6 +137,7 @@ export interface FlowHead {
 /** Valid until the next event of the replica. */
 export class RunIndex {
   readonly #index: IndexReader
+  #waiting: { readonly queue: string; readonly lanes: readonly [string, string][] } | undefined
 
   constructor(index: IndexReader) {
     this.#index = index
@@ -172,14 +193,17 @@ export class RunIndex {
 
   counts(queue: string, withAge: boolean): QueueCounts {
     const [oldest] = withAge ? this.#scan(`a/${queue}/`, 1) : []
+    const waiting = this.#waitingIn(queue)
     return {
+      lanes: Array.from(new Set(waiting.map(([lane]) => lane)), lane => [
+        lane,
+        this.#index.count(`r/${lane}`),
+      ]),
       waiting: this.count(queue, 'waiting'),
       admitted: this.count(queue, 'admitted'),
       running: this.count(queue, 'running'),
       paused: this.count(queue, 'paused'),
-      priorities: Array.from(this.#index.counters(`p/${queue}/`), ([counter]) =>
-        counter.slice(-priorityLength),
-      ),
+      priorities: [...new Set(waiting.map(([, priority]) => priority))],
       oldestMs: oldest === undefined ? null : Math.floor(leadingNumber(oldest) / 1_000),
     }
   }
@@ -189,28 +213,63 @@ export class RunIndex {
     return [...this.#scan(`a/${queue}/`, limit, '', before, true)]
   }
 
-  /** The flows with waiting steps in a range of positions. It costs one seek for each. */
-  flows(queue: string, from: string, to: string, limit: number): string[] {
-    const flows: string[] = []
-    for (let start = from; flows.length < limit; start = afterFlow(flows.at(-1) as string)) {
-      const [position] = this.#scan(`q/${queue}/`, 1, start, to)
-      if (position === undefined) break
-      flows.push(position.slice(0, position.indexOf('/')))
+  /** The flows with waiting steps in a range of positions of one priority. It costs one seek for each flow and lane. */
+  flows(queue: string, from: string, to: string, limit: number, filter?: TicketFilter): string[] {
+    const leased = new Set(filter?.leased)
+    const flows = new Set<string>()
+    for (const lane of this.#lanesOf(queue, from, filter?.starved)) {
+      for (let [start, count] = [from, 0]; count < limit; count++) {
+        const [position] = this.#unleased(`q/${queue}/${lane}/`, start, to, 1, leased)
+        if (position === undefined) break
+        const flow = position.slice(0, position.indexOf('/'))
+        flows.add(flow)
+        start = afterFlow(flow)
+      }
     }
-    return flows
+    return [...flows].sort().slice(0, limit)
   }
 
-  /** `perKey`: the limit of steps in progress, if any. */
-  head(queue: string, flow: string, depth: number, perKey: number | null): FlowHead {
+  /** `perKey` is the limit of steps in progress, if any. It keeps the order of a key, so steps in starved lanes are included. */
+  head(queue: string, flow: string, depth: number, perKey: number | null, filter?: TicketFilter): FlowHead {
     const key = flow.slice(priorityLength)
     const held = this.#index.count(`k/${queue}/${key}`)
-    const limit = perKey === null || key === '' ? depth : Math.min(depth, perKey - held)
-    const steps = Array.from(this.#scan(`q/${queue}/${flow}/`, limit), position => ({
-      row: position.slice(sortableLength + 1),
-      queuedAt: leadingNumber(position),
-      bytes: Number.parseInt(position[sortableLength] as string, 36) * sizeUnit,
-    }))
-    return { held, steps }
+    const isOrdered = perKey !== null && key !== ''
+    const limit = isOrdered ? Math.min(depth, perKey - held) : depth
+    if (limit <= 0) return { held, steps: [] }
+    const leased = new Set(filter?.leased)
+    const steps = this.#lanesOf(queue, flow, isOrdered ? [] : filter?.starved).flatMap(lane =>
+      this.#unleased(`q/${queue}/${lane}/`, `${flow}/`, afterFlow(flow), limit, leased).map(position =>
+        stepAt(position.slice(flow.length + 1), lane),
+      ),
+    )
+    return { held, steps: steps.sort((a, b) => a.queuedAt - b.queuedAt).slice(0, limit) }
+  }
+
+  #waitingIn(queue: string): readonly [lane: string, priority: string][] {
+    if (this.#waiting?.queue !== queue) {
+      const counters = this.#index.counters(`p/${queue}/`)
+      this.#waiting = {
+        queue,
+        lanes: Array.from(counters, ([name]) => name.split('/').slice(2) as [string, string]),
+      }
+    }
+    return this.#waiting.lanes
+  }
+
+  /** The lanes that have steps with the priority of this flow. */
+  #lanesOf(queue: string, flow: string, excluded: readonly string[] = []): string[] {
+    return this.#waitingIn(queue).flatMap(([lane, priority]) =>
+      flow.startsWith(priority) && !excluded.includes(lane) ? lane : [],
+    )
+  }
+
+  #unleased(prefix: string, from: string, to: string, limit: number, leased: ReadonlySet<string>): string[] {
+    const positions: string[] = []
+    for (const position of this.#scan(prefix, Number.POSITIVE_INFINITY, from, to)) {
+      const row = position.slice(position.indexOf('/') + sortableLength + 2)
+      if (!leased.has(row) && positions.push(position) >= limit) break
+    }
+    return positions
   }
 
   /** The positions have no `prefix`. */
@@ -227,4 +286,17 @@ export class RunIndex {
 /** The first position after all steps of a flow. */
 export function afterFlow(flow: string): string {
   return `${flow}/~`
+}
+
+function stepAt(position: string, lane: string): WaitingStep {
+  const size = position[sortableLength] as string
+  const isLeasable = size === leasableMark
+  const bytes = isLeasable ? 0 : Number.parseInt(size, 36) * sizeUnit
+  return {
+    row: position.slice(sortableLength + 1),
+    queuedAt: leadingNumber(position),
+    bytes,
+    lane,
+    isLeasable,
+  }
 }

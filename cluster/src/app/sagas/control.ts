@@ -181,7 +181,7 @@ export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
     status: ({ type }, key) =>
       run(`${type} status`, key, async () => {
         checkKey(type, key)
-        const journal = await store.readWithArgs({ type, key })
+        const journal = await store.readForStatus({ type, key })
         return journal && statusOf(type, key, journal)
       }),
     cancel: async (saga, key, reason = 'it was cancelled', options = {}) => {
@@ -268,7 +268,7 @@ async function execute(store: JournalStore, name: SagaName, command: SagaCommand
   checkKey(type, key)
   const found = await store.readWithArgs(name)
   const args = found?.workflow?.movedArgs && found.args
-  const applied = found && (await store.apply(name, { id: found.id, events: [command], args }))
+  const applied = found && (await store.command(name, found, { events: [command], args }))
   if (applied?.journal === undefined) {
     throw new SagaCommandRejected(
       `there is no saga ${type} ${key}: it has not started, or its key has expired`,

@@ -10,8 +10,8 @@ import type { Row } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { messageOf } from '../model/sagas/errors.ts'
-import type { Claim } from '../model/sagas/events.ts'
-import { awaitsReporter, hasIncident, sagaLimits } from '../model/sagas/journal.ts'
+import type { Claim, SagaEvent } from '../model/sagas/events.ts'
+import { awaitsReporter, hasIncident, sagaLimits, type Task } from '../model/sagas/journal.ts'
 import { bufferedSignals, type StoredJournal, timerNames } from '../model/sagas/journal-format.ts'
 import { readinessOf } from '../model/sagas/lanes.ts'
 import { statusOf } from '../model/sagas/status.ts'
@@ -68,6 +68,8 @@ export interface Assignment extends StepOrigin {
   readonly sinceMs: number
   /** [SG36] Set if `journal` is only a preview. */
   readonly deferred?: DeferredStart
+  /** The events of a leased claim, of which `journal` is a preview (QU15). */
+  readonly unrecorded?: readonly SagaEvent[]
   /** [SG41] The leader has sent it. */
   readonly isPulled?: boolean
 }
@@ -121,6 +123,11 @@ export class SagaEngine {
 
   get #handoverLeaseMs(): number | undefined {
     return this.#ports.expectsHandover?.() ? Math.max(handoverLeaseMs, this.#settings.leaseMs) : undefined
+  }
+
+  /** The duration of a lease that starts now. */
+  get leaseMs(): number {
+    return this.#handoverLeaseMs ?? this.#settings.leaseMs
   }
 
   hasWorker(row: string): boolean {
@@ -179,8 +186,11 @@ export class SagaEngine {
 
   canRunFirstStep(saga: Saga): boolean {
     const task = firstTask(saga)
+    return task !== undefined && this.canRun(saga, task)
+  }
+
+  canRun(saga: Saga, task: Task): boolean {
     return (
-      task !== undefined &&
       this.#ports.isWorker !== false &&
       this.#shutdownMs === Number.POSITIVE_INFINITY &&
       this.limiter.hasFreeSlot(poolOf(saga, task))
@@ -278,6 +288,7 @@ export class SagaEngine {
       owner,
       sinceMs,
       deferred,
+      assignment.unrecorded,
     )
     const worker = new Worker(saga, key, client, {
       environment,

@@ -67,6 +67,8 @@ export class JournalClient {
   #deferred: Deferred | undefined
   /** When the last acknowledged claim or renewal was sent. The lease cannot have started earlier. */
   #leaseFromMs: number
+  /** The events of a leased claim, which precede every batch until one has committed, and when a renewal records them. */
+  #unrecorded: { readonly events: readonly SagaEvent[]; readonly recordAtMs: number } | undefined
   #isRenewing = false
   /** The progress that the next renewal of this attempt stores. */
   #progress: { readonly attempt: number; readonly value: Json } | undefined
@@ -74,14 +76,19 @@ export class JournalClient {
   #unloaded: { readonly journal: StoredJournal; readonly bytes: number } | undefined
   readonly #waiters = new Set<() => void>()
 
-  /** With `start`, the journal is a preview. */
+  /** With `start` or `unrecorded`, the journal is a preview. */
   constructor(
     ports: JournalPorts,
     journal: StoredJournal,
     owner: string,
     leaseFromMs: number,
     start?: DeferredStart,
+    unrecorded?: readonly SagaEvent[],
   ) {
+    this.#unrecorded = unrecorded && {
+      events: unrecorded,
+      recordAtMs: ports.environment.nowMs() + maxDeferralMs,
+    }
     this.#deferred = start && { start }
     this.#ports = ports
     this.#journal = journal
@@ -173,7 +180,7 @@ export class JournalClient {
   }
 
   #accept(stored: StoredJournal): void {
-    const events = this.#deferred?.events
+    const events = (this.#deferred ?? this.#unrecorded)?.events
     this.#journal = withArgsFrom((events && preview(stored, ...events)) ?? stored, this.#journal)
   }
 
@@ -234,7 +241,8 @@ export class JournalClient {
   waitRenewing(fence: Fence, untilMs: number): Promise<void> {
     if (this.#isRenewing || !this.holds(fence)) return this.wait(untilMs)
     // [SG37] A renewal first commits the deferred write.
-    const flushAtMs = this.#deferred?.start?.flushAtMs ?? Number.POSITIVE_INFINITY
+    const flushAtMs =
+      this.#deferred?.start?.flushAtMs ?? this.#unrecorded?.recordAtMs ?? Number.POSITIVE_INFINITY
     const progress =
       this.#progress?.attempt === fence.attempt ? { progress: this.#progress.value } : undefined
     const intervalMs = Math.min(
@@ -287,7 +295,9 @@ export class JournalClient {
     const journal = this.#journal
     const { id, args, workflow } = journal
     const after = workflow?.mayMoveArgs && !lacksArgs(journal) && preview(journal, ...events.slice(0, 1))
-    return after && isTerminal(after) ? { id, events, args } : { id, events }
+    return after && isTerminal(after)
+      ? { id, events, args }
+      : { id, events, deferred: this.#unrecorded?.events }
   }
 
   /** [BW5] */
@@ -332,6 +342,7 @@ export class JournalClient {
   }
 
   #onResponse({ journal, isAccepted }: Applied, events: readonly SagaEvent[], sentMs: number): void {
+    this.#unrecorded = undefined
     if (isAccepted && events.some(({ type }) => type === 'claim' || type === 'renew' || type === 'advance')) {
       this.#leaseFromMs = Math.max(this.#leaseFromMs, sentMs)
     }

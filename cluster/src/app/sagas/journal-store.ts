@@ -1,13 +1,17 @@
 /** Reads, updates and follows the journals of an application, in whichever group they are stored. */
+
 import type { ActorCalls } from '../calls/actor-calls.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { Retention } from '../idempotency/retention.ts'
 import type { Actor, Methods, Ref } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
-import type { Row } from '../model/actors/row.ts'
+import type { Row, StoredActor } from '../model/actors/row.ts'
 import { type EntryRow, entryKey, entryPrefix, headIn } from '../model/collections/format.ts'
 import type { Caller } from '../model/environment.ts'
 import { tombstoneRow } from '../model/erasure/tombstones.ts'
+import { claimEvents, leaseOf, mayBeLeased } from '../model/queues/leases.ts'
+import { queueActor, slotsKey, slotsRow, stateIn } from '../model/queues/queue-actor.ts'
+import type { SagaEvent } from '../model/sagas/events.ts'
 import type { StepSpec } from '../model/sagas/journal.ts'
 import {
   type Applied,
@@ -16,6 +20,7 @@ import {
   journalActor,
 } from '../model/sagas/journal-actor.ts'
 import { decodeJournal, type StoredJournal } from '../model/sagas/journal-format.ts'
+import { preview } from '../model/sagas/transitions.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { decodeRecord } from '../model/values/tags.ts'
 import { lacksArgs } from '../model/workflows/moved-args.ts'
@@ -35,6 +40,7 @@ export interface JournalStorePorts {
   /** The steps of a saga type in the code of this process. */
   definitionOf(type: string): readonly StepSpec[] | undefined
   get<On extends Methods>(actor: Actor<On>, key: string): Ref<On>
+  transact<Result>(body: (tx: Transaction) => Promise<Result>): Promise<Result>
   /** Linearizable. Fires no timers. */
   read(row: string): Promise<Row | undefined>
   /** Undefined if every process has a replica of every group. */
@@ -131,6 +137,41 @@ export class JournalStore {
     return (tx ?? this.#ports).get(this.actor(type, batch.args !== undefined), key).apply(batch)
   }
 
+  /** Like `apply`, for a command on the run that the caller has `found`. It first records a leased claim (QU18). */
+  command(name: SagaName, found: StoredJournal, command: Omit<EventBatch, 'id'>): Promise<Applied> {
+    const batch = { ...command, id: found.id }
+    if (!found.isLeasable) return this.apply(name, batch)
+    return this.#ports.transact(async tx => {
+      const journal = await tx.get(this.actor(name.type), name.key).read()
+      return this.apply(
+        name,
+        { ...batch, deferred: journal && (await this.unrecordedClaim(tx, journal)) },
+        tx,
+      )
+    })
+  }
+
+  /** Resolves to the events of a claim that only the queue of the job knows. */
+  async unrecordedClaim(tx: Transaction, journal: StoredJournal): Promise<SagaEvent[] | undefined> {
+    if (!mayBeLeased(journal)) return undefined
+    const lease = await tx.get(queueActor, slotsKey(queueOf(journal))).leaseOf(journal.id)
+    return lease && claimEvents(lease, journal)
+  }
+
+  /** Like `readWithArgs`, but a leased job appears as claimed. */
+  async readForStatus(name: SagaName): Promise<StoredJournal | undefined> {
+    const journal = await this.readWithArgs(name)
+    if (journal === undefined || !mayBeLeased(journal)) return journal
+    const lease = leaseOf(stateIn(await this.#ports.read(slotsRow(queueOf(journal))))?.leases, journal.id)
+    // The claim may have moved to the journal between the two reads.
+    return lease === undefined ? this.readWithArgs(name) : preview(journal, ...claimEvents(lease, journal))
+  }
+
+  /** Saves the next commit of a pinned row its read. */
+  remember(row: string, stored: StoredActor): void {
+    this.#ports.actorCalls.cache.pinned.update(row, () => stored)
+  }
+
   /** Reports the changes that reach this process anyway. Returns the function that unsubscribes. */
   subscribe(name: SagaName, listener: JournalListener): () => void {
     const { row, group } = this.locate(name)
@@ -159,4 +200,8 @@ export class JournalStore {
 function rowsOf({ type, key }: SagaName): string[] {
   const tombstone = tombstoneRow(type, key)
   return tombstone === undefined ? [rowKey(type, key)] : [rowKey(type, key), tombstone]
+}
+
+function queueOf({ steps }: StoredJournal): string {
+  return steps[0]?.queue?.name ?? ''
 }

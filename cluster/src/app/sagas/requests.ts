@@ -45,7 +45,7 @@ import { maxDeferralMs } from './journal-client.ts'
 import type { SagaName } from './journal-store.ts'
 import { reschedule, sendSignal, sendSignalOnce } from './signals.ts'
 import { inCallOrder } from './start-order.ts'
-import { checkedStart, firstTask, isDeferrable, queuesOf } from './start-request.ts'
+import { checkedStart, firstTask, isDeferrable, isSmallAndQueued, queuesOf } from './start-request.ts'
 
 export interface SagaRequestPorts extends StartPorts {
   readonly once: OnceActor
@@ -268,7 +268,9 @@ export class SagaRequests implements SagaCommands {
       mode === 'claim' && start.parent === undefined && this.#canStartAtOnce(saga)
         ? this.#engine.claimFor(saga, owner)
         : undefined
-    const request = { ...start, id: owner, claim, trace: span && storedTraceOf(span) }
+    // A later request must not be merged into a run that has read its arguments, so its journal must show the claim.
+    const allowsLease = mode === 'claim' && store.supportsExtendedJournals() && isSmallAndQueued(start)
+    const request = { ...start, id: owner, claim, allowsLease, trace: span && storedTraceOf(span) }
     await requireSagaNotErased(tx, store.actor(saga.type), key)
     const journal = linked(
       span,

@@ -1,7 +1,7 @@
 import type { Log } from '../../node/logging/log.ts'
 import type { Group } from '../groups/groups.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
-import type { LaneCapacity } from '../groups/remote/client-protocol.ts'
+import type { LaneCapacity, WorkQuery, WorkResponse } from '../groups/remote/client-protocol.ts'
 import { workLimits } from '../groups/work-offers.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import { actorIn } from '../model/actors/keys.ts'
@@ -18,6 +18,10 @@ export interface WorkPollPorts {
   readonly environment: Environment
   readonly log: Log
   types(): readonly string[]
+  readonly leases: {
+    request(): Pick<WorkQuery, 'worker' | 'leasing'>
+    receive(response: WorkResponse): Promise<void>
+  }
   activeSagas(): number
   isPaused?(): boolean
   lanes(): readonly LaneCapacity[]
@@ -45,7 +49,6 @@ export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<v
       key,
     })
   }
-  const worker = environment.unique()
   for (let announceAt = environment.nowMs(); !hasEnded; ) {
     if (ports.isPaused?.()) {
       await environment.sleep(pollPauseMs)
@@ -69,11 +72,13 @@ export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<v
         })
       : undefined
     const poll = async (): Promise<void> => {
-      const work = await remote.round(group, { type: 'work', types, limit, lanes, worker })
+      const work = await remote.round(group, { type: 'work', types, limit, lanes, ...ports.leases.request() })
       isOpen = false
       if (hasEnded) return
       if (work?.backlog !== undefined) ports.onBacklog(work.backlog)
-      await (work === undefined ? environment.sleep(pollPauseMs) : Promise.all(work.items.map(fire)))
+      if (work === undefined) return environment.sleep(pollPauseMs)
+      const due = work.items.filter(({ leasedVersion }) => leasedVersion === undefined)
+      await Promise.all([ports.leases.receive(work), ...due.map(fire)])
     }
     await Promise.race([poll(), next.promise]).finally(stop)
   }

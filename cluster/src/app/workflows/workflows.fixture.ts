@@ -55,11 +55,17 @@ export class Cluster {
   readonly members: Application[] = []
   readonly sleep: (ms: number) => Promise<void>
   readonly nowMs: () => number
+  readonly isolate: (nodes: Simulation['nodes']) => void
   readonly #processes: readonly Process[]
   readonly #pauses = new Map<Application, Promise<void>>()
   #definitions: readonly Definition[] = []
 
-  constructor(processes: readonly Process[], clock: Clock) {
+  constructor(processes: readonly Process[], clock: Clock, sim: Simulation) {
+    this.isolate = nodes =>
+      sim.partition(
+        nodes,
+        sim.nodes.filter(node => !nodes.includes(node)),
+      )
     this.#processes = processes
     this.sleep = ms => clock.sleep(ms)
     this.nowMs = () => clock.nowMs()
@@ -169,7 +175,7 @@ export function withCluster(
       const processes = sim.nodes.map(
         node => new Process({ sim, node, environment, asleepMs: () => 0 }, settings, false),
       )
-      const cluster = new Cluster(processes, environment)
+      const cluster = new Cluster(processes, environment, sim)
       await cluster.until(() => processes.some(({ replicas }) => replicas[0]?.leads))
       await program(cluster)
     },

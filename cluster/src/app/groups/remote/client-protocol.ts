@@ -1,10 +1,12 @@
 /** What a client sends on the client socket of a member, besides reads, scans and commits. */
+
 import type { SessionRequest, Shard } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import type { CallResponse } from '../../../client/responses.ts'
 import type { Denied } from '../../../client/retry-decision.ts'
 import type { Change } from '../../model/actors/row.ts'
 import type { IdempotencyLimits } from '../../model/idempotency/records.ts'
+import type { QueueLease } from '../../model/queues/leases.ts'
 import type { DropReport } from '../../model/schedules/timer-pass.ts'
 import type { ResponseChunk, ServerRequest } from './server.ts'
 
@@ -62,6 +64,16 @@ export interface WorkQuery {
   readonly lanes?: readonly LaneCapacity[]
   /** A poll replaces the previous one of the same worker. */
   readonly worker?: string
+  /** Present if the worker accepts leases (QU15). */
+  readonly leasing?: {
+    /** By the clock of the worker. */
+    readonly nowMs: number
+    readonly durationMs: number
+    /** The latest lease that it has received from each queue. */
+    readonly received: readonly (readonly [queue: string, sequence: number])[]
+  }
+  /** From the leader of another group: the steps of this queue have changed there. */
+  readonly changedQueue?: string
 }
 
 export interface LaneCapacity {
@@ -71,8 +83,15 @@ export interface LaneCapacity {
   readonly free: number
 }
 
+export interface WorkItem extends Change {
+  /** The version of the row, if it belongs to one of the `leases`. */
+  readonly leasedVersion?: number
+}
+
 export interface WorkResponse {
-  readonly items: readonly Change[]
+  readonly items: readonly WorkItem[]
+  /** Those of a queue are in order. */
+  readonly leases?: readonly { readonly queue: string; readonly lease: QueueLease }[]
   /** [SG43] The requested lanes in which more sagas wait. */
   readonly backlog?: readonly string[]
 }

@@ -43,6 +43,10 @@ async function responseTo(
     ports.drops?.receive(query.dropped)
     return { items: [] }
   }
+  if (replica.leads && query.changedQueue !== undefined) {
+    offers.exchange?.request(query.changedQueue)
+    return { items: [] }
+  }
   if (replica.leads && (query.limit > 0 || query.lanes !== undefined)) return await offers.poll(query)
   offers.announce(query.types)
   return undefined

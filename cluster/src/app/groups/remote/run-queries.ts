@@ -1,11 +1,21 @@
 /** Reads of the run index, which any member of a group serves. */
+
 import { heapSizeOf } from '@synod/actors'
 import { withoutUndefined } from '@synod/runtime/protocol'
 import { actorIn } from '../../model/actors/keys.ts'
+import { isUnrecorded, type LeasedJob } from '../../model/queues/leases.ts'
 import { type SagaFailure, type SagaState, sagaState } from '../../model/sagas/journal.ts'
 import type { StoredJournal } from '../../model/sagas/journal-format.ts'
+import { currentJournalIn } from '../../model/sagas/lanes.ts'
 import { waitingFor } from '../../model/sagas/status.ts'
-import type { FlowHead, QueueCounts, RunCount, RunFilter, RunIndex } from '../../replica/run-index.ts'
+import type {
+  FlowHead,
+  QueueCounts,
+  RunCount,
+  RunFilter,
+  RunIndex,
+  TicketFilter,
+} from '../../replica/run-index.ts'
 import { sortableLength } from '../../replica/timer-index.ts'
 import type { Group } from '../groups.ts'
 
@@ -31,7 +41,12 @@ export interface RunSummary {
 
 export type RunQuery = { readonly point: number } & (
   | { readonly type: 'runs'; readonly filter: RunFilter; readonly limit: number; readonly withCounts?: true }
-  | { readonly type: 'queueCounts'; readonly queues: readonly string[]; readonly withAge: boolean }
+  | {
+      readonly type: 'queueCounts'
+      readonly queues: readonly string[]
+      readonly withAge: boolean
+      readonly leased?: readonly LeasedJob[]
+    }
   | { readonly type: 'queueTickets'; readonly queue: string; readonly before: string; readonly limit: number }
   | {
       readonly type: 'queueFlows'
@@ -39,6 +54,7 @@ export type RunQuery = { readonly point: number } & (
       readonly from: string
       readonly to: string
       readonly limit: number
+      readonly filter?: TicketFilter
     }
   | {
       readonly type: 'queueHeads'
@@ -46,6 +62,7 @@ export type RunQuery = { readonly point: number } & (
       readonly flows: readonly string[]
       readonly depth: number
       readonly perKey: number | null
+      readonly filter?: TicketFilter
     }
 )
 
@@ -57,7 +74,13 @@ export interface RunResponses {
     /** Of all runs, whatever the filter is. A member of 0.4.0 ignores `withCounts`. */
     readonly counts?: readonly RunCount[]
   }
-  readonly queueCounts: { readonly items: readonly QueueCounts[] }
+  readonly queueCounts: {
+    readonly items: readonly QueueCounts[]
+    /** The journal IDs of those `leased` jobs that the counts include as waiting. */
+    readonly unrecorded?: readonly string[]
+    /** The log position of the replica. */
+    readonly readAt?: number
+  }
   readonly queueTickets: { readonly items: readonly string[] }
   readonly queueFlows: { readonly items: readonly string[] }
   readonly queueHeads: { readonly items: readonly FlowHead[] }
@@ -87,18 +110,31 @@ export function readRuns(group: Group, index: RunIndex, query: RunQuery): RunRes
         ...(query.withCounts && { counts: index.runCounts(group.journals.isSagaType) }),
       }
     case 'queueCounts':
-      return { items: query.queues.slice(0, maxRunItems).map(queue => index.counts(queue, query.withAge)) }
+      return {
+        items: query.queues.slice(0, maxRunItems).map(queue => index.counts(queue, query.withAge)),
+        unrecorded: unrecordedIn(group, query.leased ?? []),
+        readAt: group.feed.point,
+      }
     case 'queueTickets':
       return { items: index.tickets(query.queue, query.before, Math.min(query.limit, maxRunItems)) }
     case 'queueFlows':
-      return { items: index.flows(query.queue, query.from, query.to, Math.min(query.limit, maxHeads)) }
+      return {
+        items: index.flows(query.queue, query.from, query.to, Math.min(query.limit, maxHeads), query.filter),
+      }
     case 'queueHeads':
       return {
         items: query.flows
           .slice(0, maxHeads)
-          .map(flow => index.head(query.queue, flow, Math.min(query.depth, maxHeads), query.perKey)),
+          .map(flow =>
+            index.head(query.queue, flow, Math.min(query.depth, maxHeads), query.perKey, query.filter),
+          ),
       }
   }
+}
+
+/** @internal */
+export function unrecordedIn({ feed }: Group, leased: readonly LeasedJob[]): string[] {
+  return leased.filter(job => isUnrecorded(job, currentJournalIn(feed.read(job[0]).kept))).map(([, id]) => id)
 }
 
 function listRuns(

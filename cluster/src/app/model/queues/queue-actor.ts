@@ -1,18 +1,53 @@
-/** The row of a queue (../../queues/SPEC.md), and what its rate log permits. */
+/** The rows of a queue (../../queues/SPEC.md), and what its rate log permits. */
+
 import { type Actor, actor, type Context } from '../actors/definition.ts'
-import { rowKey } from '../actors/keys.ts'
+import { actorIn, rowKey } from '../actors/keys.ts'
+import { isRow } from '../actors/row.ts'
 import type { ClusterTime } from '../environment.ts'
 import type { QueueLimits } from './definition.ts'
+import { leaseLimits, leaseOf, type QueueLease } from './leases.ts'
 
 export const queueType = 'synod.queue'
 
-/** All queues share a partition. */
+/** The key of the row with the published limits. These rows share a partition, so that one scan lists all queues. */
 export function queueKey(name: string): string {
   return `${queueType}/${name}`
 }
 
 export function queueRow(name: string): string {
   return rowKey(queueType, queueKey(name))
+}
+
+/** From cluster version 5, the state of a queue has its own partition, so that queues depend on different groups (QU19). */
+export function slotsKey(name: string): string {
+  return `${queueType}.${name}`
+}
+
+export function slotsRow(name: string): string {
+  return rowKey(queueType, slotsKey(name))
+}
+
+/** The name of the queue, for either of its rows. */
+export function queueIn(row: string): string | undefined {
+  const found = row.startsWith(queueType) ? actorIn(row) : undefined
+  return found?.type === queueType ? found.key.slice(queueType.length + 1) : undefined
+}
+
+export function stateIn(row: unknown): QueueState | undefined {
+  return isRow(row) ? (row.state as unknown as QueueState) : undefined
+}
+
+/** Upper bounds for the slots that the journals of one group hold. */
+export interface GroupUsage {
+  readonly admitted: number
+  readonly running: number
+  /** A journal that the latest admission has written. */
+  readonly lastRow?: string
+}
+
+/** Undefined if no admission has recorded it. */
+export function usageOf({ usage, admitted, movedAt }: QueueState, group: string): GroupUsage | undefined {
+  return admitted === 0 && movedAt !== undefined ? { admitted: 0, running: 0 } : usage?.[group]
 }
 
 export type RateLog = readonly (readonly [atMs: number, count: number])[]
@@ -35,6 +70,14 @@ export interface QueueState {
   log: RateLog
   /** [QU4] By priority: the key that had the last turn. */
   cursors: Readonly<Record<string, string>>
+  /** In both rows: the sequence number at which the state moved to `slotsRow`. */
+  movedAt?: number | undefined
+  /** The oldest first. */
+  leases?: readonly QueueLease[] | undefined
+  /** The latest workers that have left. Their last polls may still be open. */
+  departed?: readonly string[] | undefined
+  /** By group, if there are several. */
+  usage?: Readonly<Record<string, GroupUsage>> | undefined
 }
 
 /** Missing fields stay as they are. */
@@ -48,12 +91,23 @@ export function limitsOf({ limits, overrides }: QueueState): QueueLimits {
 }
 
 export interface QueueUpdate
-  extends Omit<QueueState, 'limits' | 'overrides' | 'isPaused' | 'throttledUntilMs'> {
+  extends Pick<QueueState, 'sequence' | 'admitted' | 'unclaimed' | 'log' | 'cursors' | 'leases' | 'usage'> {
+  /** Whether to start the timer after which ended leases and outdated usage are removed. */
+  readonly schedulesCleanup: boolean
   /** When the rate limit permits more. */
   readonly refillMs: number | undefined
 }
 
+const cleanupDelayMs = 1_000
+
 export const queueActor: Actor<{
+  sequence(state: QueueState): number
+  leaseOf(state: QueueState, journalId: string): QueueLease | undefined
+  /** Returns the state for `moveIn`, or undefined if no process has published the queue. */
+  moveOut(state: QueueState): QueueState | undefined
+  moveIn(state: QueueState, moved: QueueState): void
+  /** The worker will start no lease above the sequence number `received`. */
+  depart(state: QueueState, departure: { readonly worker: string; readonly received: number }): void
   publish(state: QueueState, limits: QueueLimits): void
   /** Returns false if no process has published the queue. */
   configure(state: QueueState, settings: QueueSettings): boolean
@@ -66,9 +120,26 @@ export const queueActor: Actor<{
   definition: actor({
     type: queueType,
     state: (): QueueState => ({ limits: null, sequence: 0, admitted: 0, unclaimed: 0, log: [], cursors: {} }),
-    // The change of the row wakes the dispatcher.
-    timers: { refill(): void {} },
+    // The change of the row starts an admission.
+    timers: { refill(): void {}, cleanup(): void {} },
     on: {
+      sequence: ({ sequence }): number => sequence,
+      leaseOf: ({ leases }, journalId: string): QueueLease | undefined => leaseOf(leases, journalId),
+      moveOut(state): QueueState | undefined {
+        if (state.limits === null) return undefined
+        // The new number rejects the admissions that were planned on this row.
+        state.movedAt ??= ++state.sequence
+        return state
+      },
+      moveIn(state, moved: QueueState): void {
+        if (state.limits === null) Object.assign(state, moved)
+      },
+      depart(state, { worker, received }: { readonly worker: string; readonly received: number }): void {
+        if (state.limits === null) return
+        state.leases = state.leases?.filter(lease => lease.worker !== worker || lease.sequence <= received)
+        state.departed = [...(state.departed ?? []), worker].slice(-leaseLimits.departedWorkers)
+        state.sequence += 1
+      },
       publish(state, limits: QueueLimits): void {
         if (JSON.stringify(limits) !== JSON.stringify(state.limits))
           Object.assign(state, { limits, sequence: state.sequence + 1 })
@@ -88,10 +159,11 @@ export const queueActor: Actor<{
         Object.assign(state, { throttledUntilMs: now() + delayMs, sequence: state.sequence + 1 })
         timer('refill', delayMs)
       },
-      update(state, { refillMs, ...next }: QueueUpdate, { timer }: Context): boolean {
+      update(state, { refillMs, schedulesCleanup, ...next }: QueueUpdate, { timer }: Context): boolean {
         if (next.sequence !== state.sequence) return false
         Object.assign(state, next, { sequence: state.sequence + 1 })
         if (refillMs !== undefined) timer('refill', refillMs)
+        if (schedulesCleanup) timer('cleanup', cleanupDelayMs)
         return true
       },
     },

@@ -37,6 +37,8 @@ export interface Claim {
   readonly isLastResort?: boolean
   /** Default: `sagaLimits.leaseMs`. */
   readonly leaseMs?: number | undefined
+  /** When the attempt began, in Unix milliseconds, if the claim is recorded afterwards. */
+  readonly startedAtMs?: number
 }
 
 /** Worker: an attempt ended with an error that does not reject the step. */
@@ -125,8 +127,10 @@ export type SagaEvent =
   | (Fence & (TaskOutcome | { readonly type: 'renew'; readonly leaseMs?: number; readonly progress?: Json }))
   /** Worker: an abandoned attempt has returned. */
   | { readonly type: 'returned'; readonly attempt: number; readonly step?: string }
-  /** [QU1] Dispatcher: gives a slot to the step with this ticket. */
-  | { readonly type: 'admit'; readonly queuedAt: number }
+  /** Gives a slot to the step with this ticket (QU1). With `isLeased`, the slot comes from a lease of its queue. */
+  | { readonly type: 'admit'; readonly queuedAt: number; readonly isLeased?: true }
+  /** Leader: frees the slots of a run that no worker continues (QU14). */
+  | { readonly type: 'release' }
   | ChildEnded
   | (Abort & { readonly type: SagaTimer })
   | { readonly type: 'signal'; readonly signal: Signal }

@@ -3,6 +3,7 @@ import { Unavailable } from '../../../client/errors.ts'
 import { type Actor, actor, type Context } from '../actors/definition.ts'
 import { type Collection, collection } from '../collections/collection.ts'
 import { CapacityExceeded, type RecordSettings, replaceState } from '../idempotency/records.ts'
+import { isSimpleJob } from '../queues/leases.ts'
 import { storedSizeOf } from '../values/tags.ts'
 import { valuesEqual } from '../values/value.ts'
 import { hasInboxSpace } from '../workflows/inbox.ts'
@@ -41,6 +42,8 @@ export interface StartRequest extends Start {
   /** Saves the first step a commit. */
   readonly claim: Claim | undefined
   readonly trace?: StoredTrace | undefined
+  /** Whether the run may be leased if it is a simple job (QU15). */
+  readonly allowsLease?: boolean
 }
 
 export interface EventBatch {
@@ -287,6 +290,7 @@ export function newJournal(
   const started = startSaga(signals === undefined ? request : { ...request, signals }, out)
   const journal: StoredJournal = Object.assign(started, { id: request.id, revision: 0 })
   if (request.trace !== undefined) journal.trace = request.trace
+  if (request.allowsLease && isSimpleJob(journal)) journal.isLeasable = true
   if (request.claim !== undefined) transition(journal, request.claim, out)
   return journal
 }

@@ -172,6 +172,8 @@ export interface RunRetention {
 }
 
 export interface Journal {
+  /** Its first claim may be in the row of its queue (QU15). The first admission that reaches the journal removes this. */
+  isLeasable?: true | undefined
   retention?: RunRetention | undefined
   /** From the options of `start`. */
   priority?: number | undefined

@@ -1,6 +1,7 @@
 /** What a journal waits for: a worker in a lane (SG41), or a slot in a queue. Pure. */
 import { isFields, type Row } from '../actors/row.ts'
 import {
+  actionFor,
   allSteps,
   hasUndoTicket,
   isCompensated,
@@ -93,6 +94,12 @@ export function ticketsOf(journal: Journal): QueuedStep[] {
     if (status !== undefined) tickets.push({ step, ticket: step.queue, status })
   }
   return tickets
+}
+
+/** The lane, with its version, in which a waiting step will be ready once it has a slot. */
+export function laneAfterAdmission(type: string, journal: Journal, step: StepRecord): string {
+  const code = journal.workflow === undefined ? step : (journal.steps[0] as StepRecord)
+  return `${laneName(type, actionFor(journal, step), code)}@${code.version ?? 0}`
 }
 
 /** A paused call in doubt must not block the compensations of its own run (QU9). */

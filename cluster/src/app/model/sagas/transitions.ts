@@ -1,5 +1,6 @@
 /** The saga state machine (../../sagas/SPEC.md). Pure: time arrives as timer events, and user code runs elsewhere (../../sagas/worker.ts). */
 
+import { mayBeLeased } from '../queues/leases.ts'
 import { setArgs } from '../workflows/moved-args.ts'
 import { newWorkflow, replayDelayMs } from '../workflows/state.ts'
 import {
@@ -139,7 +140,9 @@ export function transition(journal: Journal, event: SagaEvent, out: SagaEffects)
     case 'returned':
       return onReturned(journal, event.attempt, event.step, out)
     case 'admit':
-      return onAdmit(journal, event.queuedAt, out)
+      return (!event.isLeased || mayBeLeased(journal)) && onAdmit(journal, event.queuedAt, out)
+    case 'release':
+      return onRelease(journal, out)
     case 'childEnded':
       return onChildEnded(journal, event, out) && resumeBody(journal, out)
     case 'advance':
@@ -245,7 +248,15 @@ function onAdmit(journal: Journal, queuedAt: number, out: SagaEffects): boolean 
   )
   if (found === undefined) return false
   found.step.slot = 'admitted'
+  if (journal.isLeasable) delete journal.isLeasable
   return journal.steps.includes(found.step) ? schedule(journal, out) : resumeBody(journal, out)
+}
+
+function onRelease(journal: Journal, out: SagaEffects): boolean {
+  if (!journal.isDue || ticketsOf(journal).every(({ step }) => step.slot === undefined)) return false
+  if (journal.lease !== null) revokeLease(journal, journal.lease, out)
+  for (const step of allSteps(journal)) if (step.slot === 'admitted') delete step.slot
+  return schedule(journal, out)
 }
 
 /** [WF9] */
@@ -403,7 +414,7 @@ function grantLease(journal: Journal, claim: Claim, task: Task, out: SagaEffects
   // [SG4]
   if (task.type === 'execute' && step?.kind === 'call') step.state = 'inDoubt'
   if (task.type === 'execute' && step !== undefined && step.kind !== 'workflow')
-    beginAttempt(step, out.wallMs)
+    beginAttempt(step, claim.startedAtMs ?? out.wallMs)
   if (task.type === 'compensate')
     for (const name of task.steps) beginUndo(stepNamed(journal, name), out.wallMs)
   if (task.type === 'compensate' && step?.slot !== undefined) step.slot = 'running'

@@ -1,0 +1,240 @@
+import { afterEach, expect, test, vi } from 'vitest'
+import { job, queue, saga, workflow } from '../index.ts'
+import { queueRow, slotsRow } from '../model/queues/queue-actor.ts'
+import { JournalClient } from '../sagas/journal-client.ts'
+import { LeasedJobs } from '../sagas/leased-jobs.ts'
+import { hang } from '../sagas/sagas.fixture.ts'
+import { aborted, type Cluster, range, withCluster } from '../workflows/workflows.fixture.ts'
+
+type Run = Parameters<typeof job>[0]['run']
+
+const Mail = queue({ name: 'mail', concurrency: 2 })
+const mails = (run: Run, options = {}) => job({ type: 'mails', queue: Mail, run, ...options })
+const digests = (run: Run) => job({ type: 'digests', queue: Mail, run })
+const statusOf = async ({ app }: Cluster) => (await app.queues.list())[0]
+
+afterEach(() => void vi.restoreAllMocks())
+
+/** Collects the rows of jobs that the log of the group writes. */
+function writesIn({ app }: Cluster): string[] {
+  const rows: string[] = []
+  app.wiring.groups.all[0].feed.follow({
+    changed: ({ changes }) => void rows.push(...changes.map(({ row }) => row)),
+    skipped() {},
+    ended() {},
+  })
+  return rows
+}
+
+test.each(['members', 'a client'])('[QU15] a job on %s writes its row twice', worker =>
+  withCluster(
+    async cluster => {
+      const run = vi.fn()
+      const Job = mails(run, { queue: queue({ name: 'mail', concurrency: 10 }) })
+      cluster.deploy(Job)
+      if (worker === 'a client') cluster.connect({ worker: true })
+      await cluster.run('warm-up')
+      const rows = writesIn(cluster)
+      const handles = await cluster.app.startMany(
+        Job,
+        range(20).map(n => ({ key: `k${n}` })),
+      )
+      await Promise.all(handles.map(handle => handle.result()))
+      await cluster.sleep(200)
+      expect(rows.filter(row => row.startsWith('k'))).toHaveLength(40)
+      expect(rows.filter(row => row === slotsRow('mail')).length).toBeLessThan(10)
+      expect(run).toHaveBeenCalledTimes(21)
+      await cluster.until(
+        () => !JSON.stringify(cluster.app.wiring.groups.all[0].feed.kept(slotsRow('mail'))).includes('mails'),
+      )
+    },
+    { worker: worker === 'members' },
+  ),
+)
+
+test.each([
+  ['one attempt', { maxAttempts: 1 }, {}],
+  ['a deduplication ID', {}, { dedupe: 'a' }],
+  ['a deadline', {}, { withinMs: 9_000 }],
+])('[QU15] a job with %s has its claim in the journal before it runs', (_, options, start) =>
+  withCluster(
+    async cluster => {
+      cluster.deploy(mails(hang))
+      const run: Run = async () => (await cluster.app.sagas.list()).runs[0]?.state
+      // Only the worker's code has the options.
+      cluster.connect({ worker: true, sagas: [mails(run, options)] })
+      expect(await (await cluster.app.start(mails(hang), {}, start)).result()).toBe('running')
+    },
+    { worker: false },
+  ),
+)
+
+test.each([4, 5])('[QU14] steps without a worker hold no slots (cluster version %i)', level =>
+  withCluster(
+    async cluster => {
+      const [Old, New] = ['old', 'new'].map(type =>
+        saga({ type, steps: { send: { queue: Mail, call: () => 1 } } }),
+      )
+      cluster.deploy(New as never, Old as never)
+      cluster.connect({ worker: true, sagas: [Old as never] })
+      for (const key of 'abc') await cluster.start(key)
+      expect(await cluster.app.run(Old as never, 'a')).toEqual({ send: 1 })
+      expect(await statusOf(cluster)).toMatchObject({ depth: 3, ready: 0, running: 0 })
+      cluster.connect({ worker: true })
+      await cluster.settles('completed', 'c')
+    },
+    { worker: false, level: () => level },
+  ),
+)
+
+test('[QU14] a busy worker takes no further slots', () =>
+  withCluster(
+    async cluster => {
+      const Digest = digests(() => 'sent')
+      cluster.deploy(mails(hang, { concurrency: 1 }), Digest)
+      cluster.connect({ worker: true })
+      for (const key of 'abc') await cluster.start(key)
+      expect(await cluster.app.run(Digest, 'a')).toBe('sent')
+      expect(await statusOf(cluster)).toMatchObject({ depth: 2, ready: 0, running: 1 })
+    },
+    { worker: false },
+  ))
+
+test.each(['job', 'workflow'])('[QU14] a rollback frees the slots of a %s whose code is gone', kind =>
+  withCluster(async cluster => {
+    const run = vi.fn(hang)
+    const Digest = digests(() => 'sent')
+    cluster.deploy(
+      kind === 'job'
+        ? mails(run)
+        : workflow({ type: 'mails', run: ctx => ctx.step('send', run, { queue: Mail }) }),
+    )
+    for (const key of 'abc') await cluster.start(key)
+    await cluster.until(() => run.mock.calls.length === 2)
+    cluster.deploy(Digest)
+    await cluster.start()
+    await cluster.settles('completed')
+    if (kind === 'workflow') return
+    await cluster.sleep(50_000)
+    await cluster.until(() =>
+      cluster.logs.join().includes('runs of mails are waiting in queue mail, but no worker'),
+    )
+  }),
+)
+
+test('[QU16] a job runs once although responses are lost and repeated', () =>
+  withCluster(async cluster => {
+    const { receive } = LeasedJobs.prototype
+    let count = 0
+    vi.spyOn(LeasedJobs.prototype, 'receive').mockImplementation(async function (this: LeasedJobs, response) {
+      if (!response.leases || count++ === 0) return
+      await receive.call(this, response)
+      void cluster.sleep(200).then(() => receive.call(this, response))
+    })
+    const run = vi.fn<Run>((_, { attempt }) => attempt)
+    cluster.deploy(mails(run))
+    expect(await cluster.run()).toBe(1)
+    await cluster.sleep(500)
+    expect([count, run.mock.calls.length]).toEqual([2, 1])
+  }))
+
+test('[QU16] a worker that leaves with an open poll costs no job an attempt', () =>
+  withCluster(
+    async cluster => {
+      cluster.deploy(mails((_, { attempt }) => attempt))
+      const client = cluster.connect({ worker: true })
+      await cluster.run('warm-up')
+      await Promise.all([cluster.start(), client.wiring.end()])
+      await cluster.start('b')
+      cluster.connect({ worker: true })
+      expect([await cluster.run(), await cluster.run('b')]).toEqual([1, 1])
+    },
+    { worker: false },
+  ))
+
+test('[QU17] a crash before the claim is in the journal counts an attempt', () =>
+  withCluster(async cluster => {
+    const run = vi
+      .fn<Run>((_, { attempt }) => attempt)
+      .mockImplementationOnce(() => {
+        cluster.restart()
+        return hang()
+      })
+    cluster.deploy(mails(run))
+    void cluster.start()
+    await cluster.until(() => run.mock.calls.length === 2)
+    expect(await cluster.run()).toBe(2)
+  }))
+
+test('[QU18] status, drain and cancel treat a leased job as running', () =>
+  withCluster(
+    async cluster => {
+      // Without renewals, the claim stays in the lease.
+      vi.spyOn(JournalClient.prototype, 'waitRenewing').mockImplementation(function (
+        this: JournalClient,
+        _,
+        untilMs,
+      ) {
+        return this.wait(untilMs)
+      })
+      const run = vi.fn<Run>((_, context) => aborted(context))
+      const Job = mails(run)
+      cluster.deploy(Job)
+      await cluster.start()
+      await cluster.until(() => run.mock.calls.length > 0)
+      expect(await cluster.status()).toMatchObject({ state: 'running' })
+      expect(await statusOf(cluster)).toMatchObject({ depth: 0, running: 1, oldestAgeMs: 0 })
+      expect(await cluster.app.queues.drain(Mail)).toEqual({ cancelled: 0 })
+      expect(await cluster.app.wiring.journals.read({ type: 'mails', key: 'a' })).toMatchObject({
+        attempt: 0,
+      })
+      expect(await cluster.app.sagas.cancel(Job, 'a')).toMatchObject({ steps: [{ state: 'inDoubt' }] })
+      await cluster.settles('compensated')
+      expect(run.mock.calls[0]?.[1].signal.reason.message).toContain('cancelled')
+      expect(await statusOf(cluster)).toMatchObject({ running: 0 })
+    },
+    { leaseMs: 10_000 },
+  ))
+
+test('[QU19] a queue continues while the group that lists all queues is unavailable', () =>
+  withCluster(
+    async cluster => {
+      cluster.deploy()
+      const { groups } = cluster.app.wiring
+      const lost = groups.of(queueRow('')).replica.members.slice(0, 2)
+      const isAvailable = (row: string) => !lost.every(node => groups.of(row).replica.members.includes(node))
+      const name = [...'abcdefgh'].find(one => isAvailable(slotsRow(one))) as string
+      const Job = mails(() => 'sent', { queue: queue({ name, concurrency: 1 }) })
+      cluster.deploy(Job)
+      await cluster.run('warm-up')
+      await cluster.sleep(2_000)
+      // The new processes have yet to publish their limits.
+      cluster.restart()
+      cluster.isolate(lost)
+      const app = cluster.members.find(({ wiring }) => !lost.includes(wiring.groups.all[0].replica.node))
+      const keys = [...'abcdefgh'].filter(key => isAvailable(`${key}/mails`))
+      expect(keys.length).toBeGreaterThan(1)
+      expect(await Promise.all(keys.map(key => cluster.run(key, {}, app)))).toEqual(keys.map(() => 'sent'))
+    },
+    { replicas: 3 },
+  ))
+
+test('[QU3, QU19] the rate log survives the move to cluster version 5', () => {
+  let level = 4
+  return withCluster(
+    async cluster => {
+      const starts: number[] = []
+      const slow = queue({ name: 'slow', rate: { count: 1, perMs: 3_000 } })
+      cluster.deploy(
+        saga({ type: 'mails', steps: { send: { queue: slow, call: () => starts.push(cluster.nowMs()) } } }),
+      )
+      await cluster.run()
+      await cluster.sleep(500)
+      level = 5
+      await cluster.run('b')
+      expect(Math.floor(((starts[1] as number) - (starts[0] as number) + 50) / 1_000)).toBe(3)
+      expect(await statusOf(cluster)).toMatchObject({ admitted: 2 })
+    },
+    { replicas: 3, level: () => level },
+  )
+})

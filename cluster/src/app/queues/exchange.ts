@@ -1,0 +1,222 @@
+/**
+ * Exchanges the free slots that workers report in their polls for the waiting steps of queues. It runs on the leader of a group,
+ * and decides when to admit. admission.ts decides what to admit.
+ */
+import type { Log } from '../../node/logging/log.ts'
+import type { Group, Groups } from '../groups/groups.ts'
+import type { WorkResponse } from '../groups/remote/client-protocol.ts'
+import type { Caller, Environment } from '../model/environment.ts'
+import type { QueueLease } from '../model/queues/leases.ts'
+import { queueIn, slotsRow, stateIn } from '../model/queues/queue-actor.ts'
+import { messageOf } from '../model/sagas/errors.ts'
+import { allSteps, sagaLimits } from '../model/sagas/journal.ts'
+import { currentJournalIn } from '../model/sagas/lanes.ts'
+import { tryRead } from '../replica/try-read.ts'
+import type { QueueStore, Workers } from './queue-store.ts'
+import { freeSlotsIn, type Poll, unreceived, WorkerPolls } from './worker-polls.ts'
+
+export interface ExchangePorts {
+  readonly group: Group
+  readonly groups: Groups
+  readonly queues: Pick<QueueStore, 'exchange'>
+  readonly environment: Environment
+  readonly log: Log
+  isActive(): boolean
+  /** Asks the members that run this type to poll. */
+  summon(type: string): void
+  call<Result>(body: (caller: Caller) => Promise<Result>): Promise<Result>
+}
+
+/** What the leader remembers of a queue between admissions. */
+interface Tracked {
+  /** Whether the queue has changed since its admission began. Undefined while none is in progress. */
+  hasChanged?: boolean | undefined
+  /** Its steps in progress. The journal of a workflow forgets a ticket when its slot becomes free. */
+  held: number
+  /** The lanes that wait for a worker's slot. For one without any worker, the value is the time of the next warning. */
+  starved: Map<string, number | undefined>
+  /** When this leader first saw each lease, by its sequence number. */
+  seenMs: Map<number, number>
+  onPoll?: (() => void) | undefined
+}
+
+const retryMs = { first: 5, max: 5_000 } as const
+/** While the workers have this many steps to claim, a delay makes the next admission larger and leaves none idle. */
+const batching = { minUnclaimed: 32, delayMs: 20 } as const
+/** How long an admission waits for the workers of the previous one to report their free slots again. */
+const receiptTimeoutMs = 100
+const warnIntervalMs = 600_000
+
+export class QueueExchange {
+  readonly #ports: ExchangePorts
+  readonly #polls = new WorkerPolls()
+  readonly #queues = new Map<string, Tracked>()
+  #isComparing = false
+  #hasEnded = false
+
+  constructor(ports: ExchangePorts) {
+    this.#ports = ports
+    ports.group.feed.follow({
+      changed: ({ changes }) => {
+        if (!ports.group.replica.leads) return
+        for (const { row, kept } of changes) {
+          const [name, journal] = [queueIn(row), currentJournalIn(kept)]
+          if (name !== undefined) this.request(name)
+          if (journal === undefined) continue
+          for (const { queue, queuedAt } of allSteps(journal))
+            if (queue !== undefined && queuedAt !== undefined) this.request(queue.name)
+          if (journal.workflow !== undefined && this.#queues.size > 0) void this.#compareHeld()
+        }
+      },
+      skipped: () => undefined,
+      ended: () => {
+        this.#hasEnded = true
+      },
+    })
+  }
+
+  /** Call it about once a second. It covers a change of leader, lost notifications, and the expiry of leases. */
+  tick(): void {
+    const { group, environment, isActive } = this.#ports
+    this.#polls.expire(environment.nowMs())
+    if (isActive()) for (const queue of group.feed.runs?.queues() ?? []) this.request(queue)
+    else
+      for (const [queue, { hasChanged }] of this.#queues)
+        if (hasChanged === undefined) this.#queues.delete(queue)
+  }
+
+  /** Starts an admission, or another one after the one in progress. */
+  request(queue: string): void {
+    const known = this.#queues.get(queue)
+    if (known?.hasChanged !== undefined) known.hasChanged = true
+    else if (this.#ports.isActive())
+      void this.#run(queue, known ?? { held: 0, starved: new Map(), seenMs: new Map() })
+  }
+
+  onPoll(poll: Poll): void {
+    this.#polls.record(poll, this.#ports.environment.nowMs())
+    for (const [queue, { starved, onPoll }] of this.#queues) {
+      onPoll?.()
+      if ([...starved.keys()].some(lane => freeSlotsIn(poll, lane))) this.request(queue)
+    }
+  }
+
+  /** The worker reads those rows itself of which this process has no replica. */
+  leasesFor(poll: Poll): Required<Pick<WorkResponse, 'items' | 'leases'>> {
+    const leases = [...this.#queues.keys()].flatMap(queue =>
+      unreceived(poll, queue, this.#leasesOf(queue)).map(lease => ({ queue, lease })),
+    )
+    const items = leases.flatMap(({ lease }) =>
+      lease.jobs.flatMap(([row]) => {
+        const found = this.#ports.groups.of(row).feed.kept(row)
+        return found?.row === undefined ? [] : { row, kept: found.row, leasedVersion: found.version }
+      }),
+    )
+    return { leases, items }
+  }
+
+  #leasesOf(queue: string): readonly QueueLease[] {
+    return stateIn(this.#ports.group.feed.kept(slotsRow(queue))?.row)?.leases ?? []
+  }
+
+  async #compareHeld(): Promise<void> {
+    if (this.#isComparing) return
+    this.#isComparing = true
+    // The index reflects a command only after the turn.
+    await undefined
+    this.#isComparing = false
+    for (const [queue, { held }] of this.#queues) if (this.#heldIn(queue) !== held) this.request(queue)
+  }
+
+  #heldIn(queue: string): number {
+    return this.#count(queue, 'admitted') + this.#count(queue, 'running') + this.#count(queue, 'paused')
+  }
+
+  #count(queue: string, status: 'admitted' | 'running' | 'paused'): number {
+    return tryRead(() => this.#ports.group.feed.runs?.count(queue, status)) ?? 0
+  }
+
+  async #run(queue: string, tracked: Tracked): Promise<void> {
+    const { environment, isActive } = this.#ports
+    this.#queues.set(queue, tracked)
+    tracked.hasChanged = true
+    await undefined
+    for (let failures = 0; tracked.hasChanged && isActive() && !this.#hasEnded; ) {
+      tracked.hasChanged = false
+      failures = (await this.#admit(queue, tracked)) ? 0 : failures + 1
+      if (failures === 0) continue
+      tracked.hasChanged = true
+      await environment.sleep(
+        Math.min(retryMs.first * 2 ** failures, retryMs.max) * (0.5 + environment.random() / 2),
+      )
+    }
+    tracked.hasChanged = undefined
+    if (tracked.held + tracked.starved.size + this.#leasesOf(queue).length === 0) this.#queues.delete(queue)
+  }
+
+  /** Resolves to false if it must be retried. */
+  async #admit(queue: string, tracked: Tracked): Promise<boolean> {
+    const { group, queues, environment, log, call } = this.#ports
+    const nowMs = environment.nowMs()
+    tracked.held = this.#heldIn(queue)
+    tracked.seenMs = new Map(
+      this.#leasesOf(queue).map(({ sequence }) => [sequence, tracked.seenMs.get(sequence) ?? nowMs]),
+    )
+    const workers = this.#workers(queue, tracked)
+    const leases = await call(caller => queues.exchange(queue, group, workers, caller)).catch(
+      (error: unknown) => {
+        if (!this.#hasEnded)
+          log('warn', `queue ${queue} could not admit steps, and will retry: ${messageOf(error)}`, { queue })
+        return undefined
+      },
+    )
+    if (leases === undefined) return false
+    if (leases.length > 0) await this.#deliver(queue, tracked, leases)
+    if (this.#count(queue, 'admitted') >= batching.minUnclaimed) await environment.sleep(batching.delayMs)
+    return true
+  }
+
+  /** Without the wait, these workers would seem to have no free slots, and lower priorities of other workers would overtake. */
+  async #deliver(queue: string, tracked: Tracked, leases: readonly QueueLease[]): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const cancel = this.#ports.environment.schedule(receiptTimeoutMs, resolve)
+    tracked.onPoll = () => {
+      if (leases.every(lease => this.#polls.isReceived(queue, lease))) resolve()
+    }
+    tracked.onPoll()
+    this.#ports.group.offers.wake()
+    await promise
+    tracked.onPoll = undefined
+    cancel()
+  }
+
+  #workers(queue: string, tracked: Tracked): Workers {
+    const { environment, summon } = this.#ports
+    const earlier = tracked.starved
+    tracked.starved = new Map()
+    return {
+      demand: (lane, ready, state) => {
+        summon(lane.slice(0, lane.indexOf(' ')))
+        const free = this.#polls.demand(queue, lane, state)
+        if (free === undefined) tracked.starved.set(lane, this.#warnIfDue(queue, lane, earlier.get(lane)))
+        else if (free <= ready) tracked.starved.set(lane, undefined)
+        return (free ?? 0) - ready
+      },
+      lessees: state => this.#polls.lessees(queue, state, environment.nowMs()),
+      hasExpired: ({ sequence, durationMs }) =>
+        environment.nowMs() >= (tracked.seenMs.get(sequence) ?? Number.POSITIVE_INFINITY) + durationMs,
+    }
+  }
+
+  /** Returns the time of the next warning. */
+  #warnIfDue(queue: string, lane: string, dueMs: number | undefined): number {
+    const nowMs = this.#ports.environment.nowMs()
+    if (dueMs === undefined || nowMs < dueMs) return dueMs ?? nowMs + sagaLimits.definitionWaitMs
+    const [name = '', version] = lane.split('@')
+    const [type, , , step] = name.split(' ')
+    const code = step === undefined ? `version ${version}` : `the step "${decodeURIComponent(step)}"`
+    const text = `runs of ${type} are waiting in queue ${queue}, but no worker defines ${code} of that type`
+    this.#ports.log('warn', `${text}: deploy such a worker, or cancel the runs`, { queue, saga: type })
+    return nowMs + warnIntervalMs
+  }
+}

@@ -1,0 +1,22 @@
+/** Finds the slots whose workers have disappeared since the admission (QU14). */
+import type { Group } from '../groups/groups.ts'
+import { actorIn } from '../model/actors/keys.ts'
+import type { Row } from '../model/actors/row.ts'
+import { timerNames } from '../model/sagas/journal-format.ts'
+import { currentJournalIn, laneAfterAdmission, ticketsOf } from '../model/sagas/lanes.ts'
+import { overdueMs } from '../model/schedules/timers.ts'
+
+/** Members need a few seconds to respond to an invitation, and clients to find a new leader. */
+const idleMs = 5_000
+
+/** For a row whose wake timer is due: no worker polls its lane, or none has taken over its expired lease. */
+export function holdsIdleSlot(group: Group, row: string, stored: Row | undefined): boolean {
+  const journal = currentJournalIn(stored)
+  if (!journal || !stored || !(overdueMs(stored, timerNames.wake, group.now()) > idleMs)) return false
+  return ticketsOf(journal).some(({ step, ticket }) => {
+    if (step.slot === undefined || journal.lease === null) return step.slot !== undefined
+    // The worker may only be disconnected. Its outcome stays acceptable unless other code needs the slot.
+    const own = laneAfterAdmission(actorIn(row)?.type ?? '', journal, step)
+    return group.feed.runs?.counts(ticket.name, false).lanes?.some(([lane]) => lane !== own)
+  })
+}

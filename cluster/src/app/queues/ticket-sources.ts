@@ -1,0 +1,130 @@
+/** Reads the tickets of a queue from those groups that are available (QU19). */
+import { IndefiniteError, Unavailable } from '../../client/errors.ts'
+import { catchUp, catchUpGroup } from '../groups/catch-up.ts'
+import type { Group, Groups } from '../groups/groups.ts'
+import type { RemoteClient } from '../groups/remote/client.ts'
+import { keyspace } from '../model/actors/keys.ts'
+import type { Caller } from '../model/environment.ts'
+import { type QueueState, usageOf } from '../model/queues/queue-actor.ts'
+import type { QueueCounts } from '../replica/run-index.ts'
+import type { Store } from '../store/store.ts'
+import type { AdmissionPorts, TicketSource } from './admission.ts'
+
+export interface TicketSourcePorts {
+  readonly store: Store
+  readonly groups: Groups
+  readonly remote: RemoteClient
+}
+
+/** It names the group's keys, because a restore can distribute them differently. */
+export function sourceId({ replica }: Group): string {
+  return replica.shards.map(({ from, to }) => `${from.toString(36)}-${to.toString(36)}`).join()
+}
+
+export class TicketSources {
+  readonly #ports: TicketSourcePorts
+  /** The groups whose last request timed out, and whether another one is in flight. */
+  readonly #unavailable = new Map<Group, boolean>()
+
+  constructor(ports: TicketSourcePorts) {
+    this.#ports = ports
+  }
+
+  /** Resolves to undefined if the group is unavailable. After one timeout, callers do not wait until it responds again. */
+  async ifAvailable<Result>(group: Group, request: () => Promise<Result>): Promise<Result | undefined> {
+    const isProbing = this.#unavailable.get(group)
+    if (isProbing === false) {
+      this.#unavailable.set(group, true)
+      // If it fails for another reason, the next caller waits for its own request, and gets that error.
+      request().then(
+        () => this.#unavailable.delete(group),
+        (error: unknown) =>
+          isTimeout(error) ? this.#unavailable.set(group, false) : this.#unavailable.delete(group),
+      )
+    }
+    if (isProbing !== undefined) return undefined
+    try {
+      return await request()
+    } catch (error) {
+      if (isTimeout(error)) this.#unavailable.set(group, false)
+      throw error
+    }
+  }
+
+  /** The sources reflect every admission up to `state`. With one group, `version` is that of the queue's row. */
+  async open(
+    queue: string,
+    state: QueueState,
+    version: number,
+    caller: Caller,
+  ): Promise<Pick<AdmissionPorts, 'sources' | 'missing' | 'catchUp'>> {
+    const { store, groups } = this.#ports
+    const points = new Map<Group, number>()
+    const catchUpAll = async (): Promise<void> => {
+      for (const [group, point] of await catchUp(store, groups, caller)) points.set(group, point)
+    }
+    const reach = async (group: Group): Promise<void> => {
+      const key = state.usage?.[sourceId(group)]?.lastRow
+      const point = await this.ifAvailable(group, async () => {
+        // The last admission may still be prepared there. A read of one of its rows waits for it.
+        if (key !== undefined) await store.readRows([{ keyspace, key }], caller)
+        return catchUpGroup(store, groups, group, caller)
+      })
+      if (point !== undefined) points.set(group, point)
+    }
+    if (groups.all.length === 1) points.set(groups.all[0], version)
+    else if (groups.all.every(group => usageOf(state, sourceId(group))))
+      await Promise.all(groups.all.map(reach))
+    else await catchUpAll()
+    const missing = groups.all.filter(group => !points.has(group)).map(sourceId)
+    return {
+      sources: groups.all
+        .filter(group => points.has(group))
+        .map(group => this.#source(group, points, queue, caller)),
+      missing,
+      catchUp: points.size > 1 && missing.length === 0 ? catchUpAll : undefined,
+    }
+  }
+
+  #source(group: Group, points: Map<Group, number>, queue: string, caller: Caller): TicketSource {
+    const { remote, groups } = this.#ports
+    const point = (): number => points.get(group) as number
+    return {
+      id: groups.all.length > 1 ? sourceId(group) : '',
+      has: row => groups.of(row) === group,
+      async counts(leased) {
+        const query = {
+          type: 'queueCounts',
+          point: point(),
+          queues: [queue],
+          withAge: false,
+          leased,
+        } as const
+        const { items, unrecorded = [], readAt = 0 } = await remote.ask(group, query, caller)
+        // An older replica would show a job as waiting although its lease has ended.
+        points.set(group, Math.max(point(), readAt))
+        return { ...(items[0] as QueueCounts), unrecorded }
+      },
+      flows: async (from, to, limit, filter) =>
+        (
+          await remote.ask(
+            group,
+            { type: 'queueFlows', point: point(), queue, from, to, limit, filter },
+            caller,
+          )
+        ).items,
+      heads: async (flows, depth, perKey, filter) =>
+        (
+          await remote.ask(
+            group,
+            { type: 'queueHeads', point: point(), queue, flows, depth, perKey, filter },
+            caller,
+          )
+        ).items,
+    }
+  }
+}
+
+function isTimeout(error: unknown): boolean {
+  return error instanceof Unavailable || error instanceof IndefiniteError
+}

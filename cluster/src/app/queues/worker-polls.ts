@@ -1,0 +1,96 @@
+/** What the latest polls say about the workers of a group's leader (QU14). Pure: the time is a parameter. */
+import type { LaneCapacity, WorkQuery } from '../groups/remote/client-protocol.ts'
+import { maxQueryWaitMs } from '../groups/remote/protocol.ts'
+import { leaseLimits, type QueueLease } from '../model/queues/leases.ts'
+import type { QueueState } from '../model/queues/queue-actor.ts'
+
+/** A worker that can take a lease now. */
+export interface Lessee extends Pick<QueueLease, 'worker' | 'sinceMs' | 'durationMs'> {
+  freeSlots(lane: string): number
+}
+
+export type Poll = Pick<WorkQuery, 'lanes' | 'leasing'> & { readonly worker: string }
+export type LeaseState = Pick<QueueState, 'sequence' | 'leases' | 'departed'>
+
+/** A worker is absent this long after its latest poll. */
+const presenceMs = 3 * maxQueryWaitMs
+
+export class WorkerPolls {
+  /** The oldest first. */
+  readonly #polls = new Map<string, Poll & { readonly atMs: number }>()
+
+  record(poll: Poll, nowMs: number): void {
+    this.#polls.delete(poll.worker)
+    this.#polls.set(poll.worker, { ...poll, atMs: nowMs })
+    this.expire(nowMs)
+  }
+
+  expire(nowMs: number): void {
+    for (const [worker, { atMs }] of this.#polls) {
+      if (nowMs < atMs + presenceMs) return
+      this.#polls.delete(worker)
+    }
+  }
+
+  /** How many steps of a lane the workers can start. Undefined if none has the code. */
+  demand(queue: string, lane: string, state: LeaseState): number | undefined {
+    let total: number | undefined
+    for (const poll of this.#polls.values()) {
+      const free = freeSlotsIn(poll, lane)
+      if (free !== undefined) total = (total ?? 0) + Math.min(free, allowanceOf(poll, queue, state))
+    }
+    return total
+  }
+
+  /** The worker that has waited longest is first. One whose poll has ended may have crashed, and would waste attempts. */
+  lessees(queue: string, state: LeaseState, nowMs: number): Lessee[] {
+    return [...this.#polls.values()].flatMap(poll => {
+      const { worker, leasing, atMs } = poll
+      // After a restore, the worker would take the lease for one that it has received.
+      if (!leasing || nowMs > atMs + maxQueryWaitMs || receivedBy(poll, queue) > state.sequence) return []
+      const allowance = allowanceOf(poll, queue, state)
+      return {
+        worker,
+        sinceMs: Math.floor(leasing.nowMs + nowMs - atMs),
+        durationMs: leasing.durationMs,
+        freeSlots: lane => Math.min(freeSlotsIn(poll, lane) ?? 0, allowance),
+      }
+    })
+  }
+
+  isReceived(queue: string, { worker, sequence }: QueueLease): boolean {
+    const poll = this.#polls.get(worker)
+    return poll !== undefined && receivedBy(poll, queue) >= sequence
+  }
+}
+
+/** Every response repeats these until the worker acknowledges them, because a response can be lost (QU16). */
+export function unreceived(poll: Poll, queue: string, leases: readonly QueueLease[]): QueueLease[] {
+  return leases.filter(({ worker, sequence }) => worker === poll.worker && sequence > receivedBy(poll, queue))
+}
+
+function receivedBy({ leasing }: Poll, queue: string): number {
+  return leasing?.received.find(([name]) => name === queue)?.[1] ?? 0
+}
+
+/** The free slots of a poll are outdated once its worker has a newer lease. */
+function allowanceOf(poll: Poll, queue: string, { leases = [], departed }: LeaseState): number {
+  if (departed?.includes(poll.worker) || unreceived(poll, queue, leases).length > 0) return 0
+  const own = leases.filter(({ worker }) => worker === poll.worker)
+  if (own.length === 0) return Number.POSITIVE_INFINITY
+  return Math.max(
+    0,
+    own.reduce((left, { jobs }) => left - jobs.length, leaseLimits.jobsPerWorker),
+  )
+}
+
+/** Undefined if the worker cannot run the steps of this lane, which includes its version. */
+export function freeSlotsIn({ lanes = [] }: Poll, lane: string): number | undefined {
+  const [name = '', version] = lane.split('@')
+  // A deployment can turn a waiting call into a change.
+  const renamed = name.replace(' execute call ', ' execute change ')
+  const own: LaneCapacity | undefined = lanes.find(one => one.name === name || one.name === renamed)
+  if (own === undefined || own.version < Number(version)) return undefined
+  // A workflow that is running needs no further slot of its worker.
+  return own.version > 0 ? Number.POSITIVE_INFINITY : own.free
+}
