@@ -16,7 +16,7 @@ import {
   stackOf,
 } from '../model/sagas/errors.ts'
 import type { Failed, Fence } from '../model/sagas/events.ts'
-import { type StepRecord, sagaLimits, type Task } from '../model/sagas/journal.ts'
+import { nounOf, type StepRecord, sagaLimits, type Task } from '../model/sagas/journal.ts'
 import { isJsonResult } from '../model/sagas/results.ts'
 import { withoutInstance } from '../model/workflows/operation-ids.ts'
 import { AccessDenied } from '../store/access-errors.ts'
@@ -178,7 +178,11 @@ export class Attempts {
 
   warn(text: string, stack?: string): void {
     const { type, key } = this.#name
-    this.ports.log('warn', `saga ${type} ${key}: ${text}`, { saga: type, key, ...(stack && { stack }) })
+    this.ports.log('warn', `${nounOf(this.#client.journal)} ${type} ${key}: ${text}`, {
+      saga: type,
+      key,
+      ...(stack && { stack }),
+    })
   }
 }
 

@@ -11,7 +11,7 @@ import type { Environment } from '../model/environment.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 import type { Claim, SagaEvent } from '../model/sagas/events.ts'
-import { awaitsReporter, hasIncident, sagaLimits, type Task } from '../model/sagas/journal.ts'
+import { awaitsReporter, hasIncident, nounOf, sagaLimits, type Task } from '../model/sagas/journal.ts'
 import { bufferedSignals, type StoredJournal, timerNames } from '../model/sagas/journal-format.ts'
 import { readinessOf } from '../model/sagas/lanes.ts'
 import { statusOf } from '../model/sagas/status.ts'
@@ -267,7 +267,7 @@ export class SagaEngine {
     }
     const onError = (error: unknown): void => {
       const text = `its journal could not be updated, and another worker will retry: ${messageOf(error)}`
-      log('warn', `saga ${saga.type} ${key}: ${text}`, { saga: saga.type, key })
+      log('warn', `${nounOf(client.journal)} ${saga.type} ${key}: ${text}`, { saga: saga.type, key })
     }
     const client = new JournalClient(
       {
@@ -401,12 +401,20 @@ export class SagaEngine {
         ? ['waits for a process that defines its onFailure']
         : []),
     ]
-    log(isParked ? 'error' : 'warn', `saga ${type} ${key} ${texts.join('; it ')}`, fields)
+    // A drain cancels a whole backlog, and its result has the count.
+    const [first] = journal.steps
+    const isDequeued =
+      failure?.cause === 'cancelled' && first?.queuedAt !== undefined && first.state === 'pending'
+    log(
+      isParked ? 'error' : isDequeued ? 'debug' : 'warn',
+      `${nounOf(journal)} ${type} ${key} ${texts.join('; it ')}`,
+      fields,
+    )
     try {
       await onFailure?.(status)
     } catch (error) {
       span?.fail(error)
-      log('error', `saga ${type} ${key}: onFailure threw: ${messageOf(error)}`, fields)
+      log('error', `${nounOf(journal)} ${type} ${key}: onFailure threw: ${messageOf(error)}`, fields)
     }
   }
 

@@ -280,6 +280,12 @@ export function isUnstarted({ attempt, failure, steps }: Journal): boolean {
   )
 }
 
+/** The word for this run in the log. */
+export function nounOf({ steps, workflow }: Journal): 'job' | 'saga' | 'workflow' {
+  if (workflow !== undefined) return 'workflow'
+  return steps[0]?.isJob ? 'job' : 'saga'
+}
+
 export function isTerminal(journal: Journal): boolean {
   return outstanding(journal).length === 0
 }
