@@ -45,7 +45,7 @@ const benches: Readonly<Record<string, Bench>> = {
   put: { run: benchPut },
   app: { run: benchApp },
   service: { run: benchService, seconds: serviceSeconds },
-  workflows: { run: benchWorkflows, parts: workflowParts },
+  workflows: { run: benchWorkflows, seconds: workflowDefaults.seconds, parts: workflowParts },
   checkout: { run: benchCheckout },
   contended: { run: benchContended },
   failover: { run: benchFailover },
@@ -134,7 +134,7 @@ await new Command('bench')
   .addOption(
     new Option(
       '--seconds <n>',
-      `measuring time of each line (default ${defaultSeconds}; service ${serviceSeconds}; scaling ${scalingSeconds}; size ${sizeSeconds})`,
+      `measuring time of each line (default ${defaultSeconds}; service ${serviceSeconds}; scaling ${scalingSeconds}; size ${sizeSeconds}; workflows ${workflowDefaults.seconds})`,
     ).argParser(positive),
   )
   .addOption(

@@ -1,10 +1,10 @@
 /** One library process of the workflows benchmark. */
 import { randomUUID } from 'node:crypto'
 import { createServer } from 'node:http'
-import { type JoinOptions, join, queue, saga, workflow } from '../../cluster/src/app/index.ts'
+import { type JoinOptions, job, join, queue, workflow } from '../../cluster/src/app/index.ts'
 import { saveProfile, startProfile } from '../harness/cpu-profile.ts'
 import { templateKey } from '../size/accounts.ts'
-import { type JobProcess, jobsPerProcess, payload, produce } from './job-load.ts'
+import { type JobProcess, jobsPerProcess, payload, produce, retentionSeconds } from './job-load.ts'
 import { processCount, serve } from './processes.ts'
 
 export interface MemberSettings extends Omit<JoinOptions, 'actors'> {
@@ -39,15 +39,15 @@ const Throttled = queue({ name: 'throttled', rate: { count: 1, perMs: 1_000 } })
 /** They keep the template waiting until it is backed up. */
 const jobsAhead = 100
 
-const Job = saga({
+const Job = job({
   type: 'jobs',
-  steps: { send: { queue: Jobs, concurrency: jobsPerProcess, call: (_: typeof payload) => void handled++ } },
+  queue: Jobs,
+  concurrency: jobsPerProcess,
+  retention: { completedMs: retentionSeconds * 1_000 },
+  run: (_: typeof payload) => void handled++,
 })
-const Bulk = saga({
-  type: 'bulk',
-  steps: { send: { queue: Throttled, call: (_: typeof payload) => undefined } },
-})
-const Probe = saga({ type: 'probes', steps: { startedMs: { queue: Jobs, call: nowMs } } })
+const Bulk = job({ type: 'bulk', queue: Throttled, run: (_: typeof payload) => undefined })
+const Probe = job({ type: 'probes', queue: Jobs, run: nowMs })
 const Loop = workflow({
   type: 'loops',
   async run(ctx, { steps, last }: LoopArgs) {
@@ -70,27 +70,23 @@ serve<MemberSettings, Member>(async ({ port, ...settings }) => {
   server.listen(port, '127.0.0.1')
   await app.ready
   return {
-    enqueue: seconds =>
-      produce(seconds, () => {
-        const key = randomUUID()
-        return app.transaction(tx => tx.run(Job, key, payload))
-      }),
+    enqueue: seconds => produce(seconds, () => app.start(Job, payload)),
     handled: async () => handled,
-    isDrained: async () =>
-      (await app.sagas.queues()).every(one => one.depth + one.ready + one.running + one.paused === 0),
+    isDrained: async () => (await app.sagas.list({ type: Job, limit: 1 })).runs.length === 0,
     async startDelayMs() {
       const enqueuedMs = nowMs()
-      return (await app.run(Probe, randomUUID())).startedMs - enqueuedMs
+      const probe = await app.start(Probe)
+      return (await probe.result()) - enqueuedMs
     },
     async writeTemplate(file) {
-      const enqueue = (key: string): Promise<unknown> => app.transaction(tx => tx.run(Bulk, key, payload))
+      const enqueue = (key: string): Promise<unknown> => app.start(Bulk, payload, { key })
       await Promise.all(Array.from({ length: jobsAhead }, (_, at) => enqueue(`first-${at}`)))
       await enqueue(templateKey)
       await app.backup(file)
     },
     async backlog() {
       const { depth = 0, admitted = 0 } =
-        (await app.sagas.queues()).find(({ name }) => name === Throttled.name) ?? {}
+        (await app.queues.list()).find(({ name }) => name === Throttled.name) ?? {}
       return depth + admitted
     },
     stepTimesMs: args => app.run(Loop, randomUUID(), args),

@@ -1,6 +1,13 @@
 /** A pg-boss process, configured for throughput. With its defaults, a worker fetches one job every two seconds. */
 import { loadPackage } from '../peers/packages.ts'
-import { type JobProcess, jobsPerProcess, payload, produce, producersPerProcess } from './job-load.ts'
+import {
+  type JobProcess,
+  jobsPerProcess,
+  payload,
+  produce,
+  producersPerProcess,
+  retentionSeconds,
+} from './job-load.ts'
 import { serve } from './processes.ts'
 
 interface Boss {
@@ -25,7 +32,9 @@ serve<string, JobProcess>(async connectionString => {
   const worker = await boss.work('jobs', options, async jobs => {
     handled += jobs.length
   })
-  const unfinished = "SELECT 1 FROM pgboss.job WHERE name = 'jobs' AND state <> 'completed' LIMIT 1"
+  // The maintenance of pg-boss also deletes in bulk, but a round must not wait for its next interval.
+  const expire = `DELETE FROM pgboss.job WHERE name = 'jobs' AND completed_on < now() - interval '${retentionSeconds}s'`
+  const remaining = "SELECT 1 FROM pgboss.job WHERE name = 'jobs' LIMIT 1"
   return {
     enqueue: seconds => produce(seconds, () => boss.send('jobs', payload)),
     async handled() {
@@ -33,6 +42,9 @@ serve<string, JobProcess>(async connectionString => {
       boss.notifyWorker(worker)
       return handled
     },
-    isDrained: async () => (await boss.getDb().executeSql(unfinished)).rows.length === 0,
+    async isDrained() {
+      await boss.getDb().executeSql(expire)
+      return (await boss.getDb().executeSql(remaining)).rows.length === 0
+    },
   }
 })

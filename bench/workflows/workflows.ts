@@ -7,7 +7,7 @@ import { benchSteps } from './steps.ts'
 
 const parts = { jobs: benchJobs, backlog: benchBacklog, steps: benchSteps }
 export const workflowParts: readonly string[] = Object.keys(parts)
-export const workflowDefaults = { warmUp: 30, waiting: 1_000_000, steps: 10_000 } as const
+export const workflowDefaults = { seconds: 20, warmUp: 30, waiting: 1_000_000, steps: 10_000 } as const
 
 export async function benchWorkflows(options: BenchOptions): Promise<BenchReport> {
   const results: Partial<BenchReport>[] = []
