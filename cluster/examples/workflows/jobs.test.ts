@@ -17,7 +17,7 @@ test('the examples start, debounce and schedule a mail', () =>
     expect((await run.status())?.state).toBe('completed')
     expect((await remind(app, 'a')).key).toBe((await remind(app, 'a')).key)
     await mailDaily(app)
-    expect(await app.schedules.list()).toMatchObject([{ type: 'mails', overlap: 'skip' }])
+    expect((await app.schedules.list()).schedules).toMatchObject([{ type: 'mails', overlap: 'skip' }])
   }))
 
 test('a 429 pauses the queue', () => {

@@ -16,7 +16,13 @@ export type { EraseOptions, EraseResult } from './erasure/erase.ts'
 export type { RunSummary } from './groups/remote/run-queries.ts'
 export type { RunHandle } from './jobs/handle.ts'
 export type { DrainResult, QueueControl } from './jobs/queue-control.ts'
-export type { ScheduleControl, ScheduleOptions, ScheduleStatus } from './jobs/schedules.ts'
+export type {
+  ScheduleControl,
+  ScheduleList,
+  ScheduleListOptions,
+  ScheduleOptions,
+  ScheduleStatus,
+} from './jobs/schedules.ts'
 export type { BackupOptions } from './join/backup-options.ts'
 export { optionsFromEnvironment } from './join/environment-options.ts'
 export { join } from './join/join.ts'

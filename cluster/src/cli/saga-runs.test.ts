@@ -135,6 +135,18 @@ describe.each([
     expect(metrics).toMatch(/synod_app_queue_oldest_age_seconds\{.*\} \d/)
   })
 
+  test('[QU10] the metrics show a paused queue', async () => {
+    const metrics = async () => (await get('/metrics')).text()
+    await app.queues.pause(Daily)
+    await expect.poll(metrics).toContain('synod_app_queue_suspended{queue="daily",cause="operator"} 1\n')
+    await app.queues.resume(Daily)
+    await expect.poll(metrics).toContain('synod_app_queue_suspended{queue="daily",cause="operator"} 0\n')
+  })
+
+  test('[DA1] the list of types counts runs separately from actors', async () => {
+    expect((await cluster('app', 'list', ...where())).out).toMatch(/actors.*\n\n\s*type +runs\n.*mails +2/is)
+  })
+
   test('[XP2, XP7] an export has the collections of actors, but no queues, histories or streams', async () => {
     await app.get(Account, 'ann').open()
     const file = join(member.folder, 'export.ndjson')

@@ -4,14 +4,11 @@ import {
   type ActorSummary,
   askAny,
   callAny,
-  countRuns,
-  Failure,
   type FoundCluster,
   keyspacesOf,
   listActors,
   listActorTypes,
   listEntries,
-  type RunCounts,
   readActor,
   shellWord,
 } from '@synod/cluster/cli'
@@ -60,19 +57,10 @@ export const actorTypes = view({
   query: z.strictObject({}),
   everyMs,
   async read(_, { cluster }) {
-    const found = await cluster.running()
-    const [{ types, more }, { counts = [] }] = await Promise.all([
-      listActorTypes(found).catch(unreadable),
-      // Members of 0.4.0 cannot count runs, and their data must stay visible.
-      countRuns(found).catch((error: unknown): RunCounts => {
-        if (error instanceof Failure) return {}
-        throw error
-      }),
-    ])
-    const withRuns = new Set(counts.map(({ type }) => type))
+    const { types, more } = await listActorTypes(await cluster.running()).catch(unreadable)
     return {
-      types: types.filter(({ type }) => !withRuns.has(type)),
-      runTypes: types.filter(({ type }) => withRuns.has(type)),
+      types: types.filter(({ hasRuns }) => !hasRuns),
+      runTypes: types.filter(({ hasRuns }) => hasRuns),
       more,
     }
   },

@@ -134,7 +134,10 @@ test('[CN5] a read-only token follows runs, queues and schedules, but changes no
   const { key } = await (await open({ sagas: [Job] })).start(Job)
   const app = await open({ sagas: [Job], token: await tokens('PUT', 'follower', { read: ['app'] }) })
   expect(await app.handle(Job, key).result()).toBe(7)
-  expect([await app.queues.list(), await app.schedules.list()]).toMatchObject([[{ name: 'followed' }], []])
+  expect([await app.queues.list(), await app.schedules.list()]).toMatchObject([
+    [{ name: 'followed' }],
+    { schedules: [] },
+  ])
   const changes = [
     app.start(Job, {}, { debounce: 'a' }),
     app.queues.pause('followed'),

@@ -1,7 +1,4 @@
 /** [DA1, DA2] Reads types and actors as they are stored. */
-import { mergePages } from '@synod/actors'
-import type { Json } from '@synod/runtime/protocol'
-import { Unavailable } from '../../client/errors.ts'
 import type { Found } from '../../client/optimistic-retry.ts'
 import {
   type ActorDetails,
@@ -12,14 +9,12 @@ import {
   pageLimits,
   type TypeList,
 } from '../../node/routes/actor-messages.ts'
-import { GroupReader, type ReadTarget } from '../groups/pages.ts'
 import { checkType } from '../model/actors/definition.ts'
 import { actorIn, checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
-import { keyOf } from '../model/indexes/index-values.ts'
-import { readTargets, type TargetPorts } from '../queries/read-targets.ts'
+import type { TargetPorts } from '../queries/read-targets.ts'
+import { seekRows, targetsOf } from '../queries/stored-rows.ts'
 import type { TypeCount } from '../replica/indexes.ts'
-import { batchBytes } from '../replica/seek.ts'
 import { isApplicationType, summarize } from './summary.ts'
 
 export async function countTypes(ports: TargetPorts, caller: Caller): Promise<TypeList> {
@@ -37,39 +32,6 @@ export async function countTypes(ports: TargetPorts, caller: Caller): Promise<Ty
     types: names.slice(0, pageLimits.max).map(type => counts.get(type) as TypeCount),
     more: names.length > pageLimits.max || responses.some(({ more }) => more),
   }
-}
-
-/** One page of a type in key order. Each value is a stored row, or null if the actor has only counters. */
-export async function seekRows(
-  ports: TargetPorts,
-  query: ActorQuery,
-  caller: Caller,
-): Promise<ReturnType<typeof mergePages>> {
-  const { type, prefix = '', after, limit = pageLimits.default } = query
-  checkType(type)
-  const targets = await targetsOf(ports, prefix.includes('/') ? rowKey(type, prefix) : '', caller)
-  const seek = {
-    from: after !== undefined && after >= prefix ? `${after}\0` : prefix,
-    // Members take an upper bound for the end of a prefix with a final slash.
-    to: undefined,
-    reverse: false,
-    index: undefined,
-    withCounters: true,
-    limit: limit + 1,
-    maxBytes: batchBytes / targets.length,
-  }
-  const pages = await Promise.all(
-    targets.map(async target => {
-      const { items, more } = await new GroupReader(ports.members, target, { type, keys: '' }, caller).seek(
-        seek,
-      )
-      const entries = items
-        .map(({ row, kept }) => ({ key: keyOf(row), value: (kept ?? null) as unknown as Json, version: 0 }))
-        .filter(({ key }) => key.startsWith(prefix))
-      return { entries, more: more && entries.length === items.length }
-    }),
-  )
-  return mergePages(pages, limit)
 }
 
 export async function listActors(ports: TargetPorts, query: ActorQuery, caller: Caller): Promise<ActorList> {
@@ -112,12 +74,6 @@ export async function readActor(
   )
   if (own === undefined || (own.version === 0 && counters.length === 0)) return undefined
   return { ...(await describe(ports, name, own, caller)), counters }
-}
-
-async function targetsOf(ports: TargetPorts, prefix: string, caller: Caller): Promise<readonly ReadTarget[]> {
-  const targets = await readTargets(ports, prefix, undefined, caller)
-  if (targets === undefined) throw new Unavailable('no replica is known to be up to date')
-  return targets
 }
 
 async function describe(

@@ -7,8 +7,9 @@ import { rowKey } from '../model/actors/keys.ts'
 import { isRow } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import type { TargetPorts } from '../queries/read-targets.ts'
+import { seekRows } from '../queries/stored-rows.ts'
 import { countRuns, type RunListPorts } from '../sagas/run-list.ts'
-import { countTypes, seekRows } from './reads.ts'
+import { countTypes } from './reads.ts'
 
 /** The work of one request. */
 const budget = { seeks: 32, rows: 1_000, bytes: 8 << 20 } as const

@@ -178,7 +178,7 @@ test('[JB7] the row of an ID lasts as long as its run waits, and is erased with 
 test.each([
   ['allow', [0, 2, 4]],
   ['skip', [0, 4]],
-  ['wait', [0, 4]],
+  ['wait', [0, 2]],
 ] as const)(
   '[JB8, JB9] a schedule with the overlap %s runs on the process that has its code',
   (overlap, seconds) =>
@@ -192,7 +192,7 @@ test.each([
       const { schedules } = cluster.connect({ sagas: [Job] })
       await schedules.set(Job, { cron: '*/2 * * * * *', overlap })
       await cluster.until(() => dates.length === seconds.length)
-      expect(await cluster.app.schedules.list()).toMatchObject([
+      expect((await cluster.app.schedules.list()).schedules).toMatchObject([
         { type: 'jobs', overlap, nextAt: Math.max(...dates) + 2_000 },
       ])
       expect([await schedules.remove(Job), await schedules.remove(Job)]).toEqual([true, false])

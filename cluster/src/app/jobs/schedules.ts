@@ -1,8 +1,9 @@
 /** Starts runs on a cron schedule (JB8, JB9). A schedule is a row with an ordinary cron timer. */
 import { inspect } from 'node:util'
-import { usageError } from '@synod/runtime/protocol'
+import { rangeError, usageError } from '@synod/runtime/protocol'
+import type { Groups } from '../groups/groups.ts'
 import { checkType } from '../model/actors/definition.ts'
-import { actorIn, rowKey } from '../model/actors/keys.ts'
+import { checkKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import { isRow } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
@@ -19,6 +20,7 @@ import type { Saga, Steps } from '../model/sagas/definition.ts'
 import { isTerminal } from '../model/sagas/journal.ts'
 import { scheduleOf } from '../model/schedules/cron.ts'
 import type { Transaction } from '../model/transaction.ts'
+import { seekRows } from '../queries/stored-rows.ts'
 import type { ControlPorts, RunCall } from '../sagas/control.ts'
 import { checkedStart } from '../sagas/start-request.ts'
 import type { Store } from '../store/store.ts'
@@ -31,7 +33,10 @@ export interface ScheduleOptions {
   readonly timeZone?: string | undefined
   /** If the previous run is unfinished: `skip` (default) drops the new one, `wait` starts it afterwards, and `allow` starts it anyway. */
   readonly overlap?: 'skip' | 'wait' | 'allow' | undefined
-  /** Distinguishes several schedules of one type: 1 to 63 letters, digits, `.`, `_` or `-`. Default: `schedule`. */
+  /**
+   * Distinguishes several schedules of one type: 1 to 63 letters, digits, `.`, `_` or `-`. With a tenant before it, as in
+   * `acme/daily`, `erase` removes the schedule and its runs. Default: `schedule`.
+   */
   readonly name?: string | undefined
 }
 
@@ -45,25 +50,43 @@ export interface ScheduleStatus extends ScheduleOptions {
   readonly lastKey: string | undefined
 }
 
+/** The options of `schedules.list`. */
+export interface ScheduleListOptions {
+  /** From 1 to 1,000. A page has fewer schedules if their arguments are large. Default: 100. */
+  readonly limit?: number | undefined
+  /** Continues after a page, given its `next`. */
+  readonly after?: string | undefined
+}
+
+/** The result of `schedules.list`. */
+export interface ScheduleList {
+  /** Ordered by tenant, type and name. */
+  readonly schedules: readonly ScheduleStatus[]
+  /** The cursor to pass as `after`. Undefined on the last page. */
+  readonly next: string | undefined
+}
+
 /** Schedules are stored in the cluster, and outlast deployments. */
 export interface ScheduleControl {
   /** Creates or replaces a schedule. Every process may call it at startup. */
   set<Of extends Steps>(type: Saga<Of>, options: ScheduleOptions & WithArgs<Of>): Promise<void>
   /** Resolves to whether the schedule existed. Its runs continue. */
   remove(type: { readonly type: string }, name?: string): Promise<boolean>
-  /** Resolves to all schedules, by type and name. */
-  list(): Promise<readonly ScheduleStatus[]>
+  /** Resolves to a page of schedules. */
+  list(options?: ScheduleListOptions): Promise<ScheduleList>
 }
 
 export const scheduleMethods = ['set', 'remove', 'list'] as const
 
-export interface SchedulePorts extends Pick<ControlPorts, 'journals' | 'sagaRequests'> {
+export interface SchedulePorts extends Pick<ControlPorts, 'journals' | 'sagaRequests' | 'remote'> {
+  readonly groups: Groups
   readonly store: Store
   readonly registry: Registry
   transact<Result>(body: (tx: Transaction) => Promise<Result>): (caller: Caller) => Promise<Result>
 }
 
 const defaultName = 'schedule'
+const maxPageSize = 1_000
 
 export function scheduleControl(ports: SchedulePorts, run: RunCall): ScheduleControl {
   return {
@@ -93,38 +116,57 @@ export function scheduleControl(ports: SchedulePorts, run: RunCall): ScheduleCon
         ports.transact(tx => tx.get(scheduleActor, key).remove()),
       )
     },
-    list: () => run('schedules list', '', caller => listSchedules(ports.store, caller)),
+    list: (options = {}) => run('schedules list', '', caller => listSchedules(ports, options, caller)),
   }
 }
 
 function checkedKey(type: string, name: string): string {
   checkType(type)
-  if (typeof name === 'string' && /^[\w.-]{1,63}$/.test(name)) return scheduleKey(type, name)
-  throw usageError(`the name of a schedule is ${inspect(name)}: use 1 to 63 letters, digits, '.', '_' or '-'`)
+  if (
+    typeof name !== 'string' ||
+    !/^([^/]+\/)?[\w.-]{1,63}$/.test(name) ||
+    name.startsWith(`${scheduleType}/`)
+  )
+    throw usageError(
+      `the name of a schedule is ${inspect(name)}: use 1 to 63 letters, digits, '.', '_' or '-', optionally after a tenant and a slash`,
+    )
+  checkKey(type, runKeyOf(name, 0), 'the name of a schedule, together with a date,')
+  return scheduleKey(type, name)
 }
 
-async function listSchedules(store: Store, caller: Caller): Promise<ScheduleStatus[]> {
-  const statuses: ScheduleStatus[] = []
-  for (let after: string | undefined, more = true; more; ) {
-    const page = await store.scan(rowKey(scheduleType, `${scheduleType}/`), after, caller)
-    for (const { key, value } of page.entries) {
-      const row: unknown = value
-      if (!isRow(row)) continue
-      const { schedule, lastKey } = row.state as unknown as ScheduleState
-      if (!schedule) continue
-      const { args: _, ...options } = schedule
-      const [next] = Object.values(row.dates ?? {})
-      statuses.push({
-        ...parseScheduleKey(actorIn(key)?.key ?? ''),
-        ...options,
-        nextAt: next?.atMs,
-        lastKey: lastKey ?? undefined,
-      })
-    }
-    after = page.entries.at(-1)?.key
-    more = page.more
+function runKeyOf(name: string, dateMs: number): string {
+  return `${name}-${new Date(dateMs).toISOString()}`
+}
+
+async function listSchedules(
+  { store, groups, remote }: SchedulePorts,
+  options: ScheduleListOptions,
+  caller: Caller,
+): Promise<ScheduleList> {
+  requireKnownOptions('schedules.list', options, ['limit', 'after'])
+  const { limit = 100, after } = options
+  if (!Number.isInteger(limit) || limit < 1 || limit > maxPageSize)
+    throw rangeError(`limit is ${inspect(limit)}: use an integer from 1 to ${maxPageSize}`)
+  if (after !== undefined && typeof after !== 'string')
+    throw usageError('after is not a cursor: use `next` of a page')
+  const { entries, more } = await seekRows(
+    { store, groups, members: remote },
+    { type: scheduleType, after, limit },
+    caller,
+  )
+  return {
+    schedules: entries.flatMap(({ key, value }) => statusOf(key, value) ?? []),
+    next: more ? entries.at(-1)?.key : undefined,
   }
-  return statuses
+}
+
+function statusOf(key: string, row: unknown): ScheduleStatus | undefined {
+  if (!isRow(row)) return undefined
+  const { schedule, lastKey } = row.state as unknown as ScheduleState
+  if (!schedule) return undefined
+  const { args: _, ...options } = schedule
+  const [next] = Object.values(row.dates ?? {})
+  return { ...parseScheduleKey(key), ...options, nextAt: next?.atMs, lastKey: lastKey ?? undefined }
 }
 
 /** Fires the timers of a schedule, and starts its due run. Resolves to a warning if it has skipped that run. */
@@ -142,7 +184,7 @@ export async function startDueRun(
   const row = tx.get(scheduleActor, key)
   const { schedule, dueAtMs, lastKey } = await row.read()
   if (schedule === null || dueAtMs === null) return undefined
-  const runKey = `${name}-${new Date(dueAtMs).toISOString()}`
+  const runKey = runKeyOf(name, dueAtMs)
   if (schedule.overlap !== 'allow' && lastKey !== null) {
     const previous = await tx.get(journals.actor(type), lastKey).read()
     if (previous !== undefined && !isTerminal(previous)) {

@@ -3,7 +3,11 @@ import { unfinishedStates } from '../../node/admin/saga-messages.ts'
 import { counter, gauge, type Metric, type Sample } from '../../node/metrics/metric.ts'
 import type { Application } from '../application/application.ts'
 import type { Group } from '../groups/groups.ts'
+import { isRow } from '../model/actors/row.ts'
+import { queueRow } from '../model/queues/queue-actor.ts'
+import { stateOf } from '../queues/queue-store.ts'
 import { scanMetric } from '../replica/scan-reports.ts'
+import { tryRead } from '../replica/try-read.ts'
 import type { SagaCounters } from '../sagas/engine.ts'
 
 export function applicationMetrics({ drops, engine, retention, groups }: Application['wiring']): Metric[] {
@@ -41,6 +45,11 @@ export function applicationMetrics({ drops, engine, retention, groups }: Applica
     ),
     ...workerMetrics({ engine, retention }),
     ...queueMetrics(local),
+    gauge(
+      'synod_app_queue_suspended',
+      'Whether the whole queue is paused',
+      local.flatMap(group => tryRead(() => suspensions(group)) ?? []),
+    ),
     drops.metric,
     scanMetric(groups.all),
     gauge(
@@ -88,6 +97,20 @@ export function workerMetrics({
       retention.counters.rejectedKeys,
     ),
   ]
+}
+
+/** The group that stores the row of a queue reports it, even if the queue is empty. */
+function suspensions({ feed, now }: Group): Sample[] {
+  const prefix = queueRow('')
+  return [...feed.rows(prefix)].flatMap(({ row, kept }) => {
+    if (!isRow(kept)) return []
+    const queue = row.slice(prefix.length)
+    const { isPaused, throttledUntilMs = 0 } = stateOf(kept)
+    return [
+      { labels: { queue, cause: 'operator' }, value: Number(isPaused === true) },
+      { labels: { queue, cause: 'retry_after' }, value: Number(throttledUntilMs > now().wallMs) },
+    ]
+  })
 }
 
 /** [QU7] A group has samples only for the queues in which it has steps. */

@@ -48,6 +48,7 @@ export interface TypeCount {
   readonly type: string
   readonly count: number
   readonly isLowerBound?: true
+  readonly hasRuns?: true
 }
 
 /** The number of rows of each counter of a type, by `<type>#<field>`. */

@@ -5,16 +5,18 @@ import { colour, printable, shellWord, table } from '../output.ts'
 const maxPreviewLength = 100
 
 export function typesText({ types, more }: TypeList): string {
-  if (types.length === 0) return 'no actors are stored'
-  const rows = table(types, [
+  const { actors, runs } = Object.groupBy(types, ({ hasRuns }) => (hasRuns ? 'runs' : 'actors'))
+  const lines = [actors ? countsText('actors', actors) : 'no actors are stored']
+  if (runs) lines.push('', countsText('runs', runs))
+  if (more) lines.push('further types are omitted')
+  return lines.join('\n')
+}
+
+function countsText(title: string, types: TypeList['types']): string {
+  return table(types, [
     { title: 'type', value: ({ type }) => type },
-    {
-      title: 'actors',
-      right: true,
-      value: ({ count, isLowerBound }) => (isLowerBound ? `${count}+` : count),
-    },
+    { title, right: true, value: ({ count, isLowerBound }) => (isLowerBound ? `${count}+` : count) },
   ])
-  return more ? `${rows}\nfurther types are omitted` : rows
 }
 
 export function actorListText({ actors, next }: ActorList): string {

@@ -17,6 +17,8 @@ export interface TypeList {
     readonly count: number
     /** [DA8] The type may have further actors that store only counters. */
     readonly isLowerBound?: true
+    /** It is a job, saga or workflow. A member of 0.4.0 does not report this. */
+    readonly hasRuns?: true
   }[]
   /** Whether types were omitted because of the limit. */
   readonly more: boolean

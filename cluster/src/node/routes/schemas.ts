@@ -91,7 +91,7 @@ const stateFields = { state: value, stateVersion: integer, isInvalid: boolean }
 
 export const actorResponses = {
   types: record({
-    types: listOf(record({ type: string, count: integer }, { isLowerBound: boolean })),
+    types: listOf(record({ type: string, count: integer }, { isLowerBound: boolean, hasRuns: boolean })),
     more: boolean,
   }),
   list: record({ actors: listOf(record(actorFields, stateFields)) }, { next }),

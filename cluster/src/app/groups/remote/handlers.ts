@@ -117,12 +117,18 @@ function read(group: Group, query: GroupQuery, ports: HandlerPorts): AnyResponse
     case 'page':
       return orderedPage(group, query, ports) ?? page(group, query, ports)
     case 'types':
-      return group.indexes.counts()
+      return types(group)
     case 'choice':
       return choice(group, query, ports)
     default:
       return undefined
   }
+}
+
+function types({ indexes, feed, journals }: Group): QueryResponses['types'] {
+  const { items, more } = indexes.counts()
+  const withRuns = new Set(feed.runs?.runCounts(journals.isSagaType).map(({ type }) => type))
+  return { items: items.map(item => (withRuns.has(item.type) ? { ...item, hasRuns: true } : item)), more }
 }
 
 function snapshot(group: Group, { range, maxBytes }: QueryOf<'snapshot'>): QueryResponses['snapshot'] {

@@ -1,5 +1,6 @@
 /** The rows that start runs: deduplication IDs and schedules (../../jobs/SPEC.md). */
 import { type Actor, actor, type Context } from '../actors/definition.ts'
+import { rowKey } from '../actors/keys.ts'
 
 export const dedupeType = 'synod.dedupe'
 export const scheduleType = 'synod.schedule'
@@ -52,10 +53,12 @@ export interface ScheduleState {
   /** The date whose run has yet to start. */
   dueAtMs: number | null
   lastKey: string | null
+  /** The current backoff of that start. */
+  retryMs: number
 }
 
-/** How often a date that waits for the previous run is tried again. */
-const retryMs = 5_000
+/** The backoff of a date that waits for the previous run. */
+const retryMs = { first: 1_000, max: 60_000 } as const
 
 export const scheduleActor: Actor<{
   read(state: ScheduleState): ScheduleState
@@ -68,14 +71,17 @@ export const scheduleActor: Actor<{
   isInternal: true,
   definition: actor({
     type: scheduleType,
-    state: (): ScheduleState => ({ schedule: null, dueAtMs: null, lastKey: null }),
+    state: (): ScheduleState => ({ schedule: null, dueAtMs: null, lastKey: null, retryMs: retryMs.first }),
     timers: {
       // Any call can fire this timer, so the date stays in the row until a transaction starts its run.
       date(state, { scheduledAtMs, timer }): void {
         state.dueAtMs = scheduledAtMs
-        timer('retry', retryMs)
+        timer('retry', state.retryMs)
       },
-      retry: (_state, { timer }): void => timer('retry', retryMs),
+      retry(state, { timer }): void {
+        state.retryMs = Math.min(2 * state.retryMs, retryMs.max)
+        timer('retry', state.retryMs)
+      },
     },
     on: {
       read: state => state,
@@ -84,7 +90,7 @@ export const scheduleActor: Actor<{
         timer('date', { cron: schedule.cron, timeZone: schedule.timeZone })
       },
       conclude(state, lastKey: string, { cancelTimer }: Context): void {
-        Object.assign(state, { dueAtMs: null, lastKey })
+        Object.assign(state, { dueAtMs: null, lastKey, retryMs: retryMs.first })
         cancelTimer('retry')
       },
       remove(state, _, { deleteActor }: Context): boolean {
@@ -95,12 +101,12 @@ export const scheduleActor: Actor<{
   }).definition,
 }
 
-/** All schedules share a partition. */
+/** A schedule is in the partition of its tenant, so that `erase` finds it. Those without a tenant share a partition. */
 export function scheduleKey(type: string, name: string): string {
-  return `${scheduleType}/${type}/${name}`
+  return rowKey(type, name.includes('/') ? name : `${scheduleType}/${name}`)
 }
 
 export function parseScheduleKey(key: string): { readonly type: string; readonly name: string } {
-  const [, type = '', name = ''] = key.split('/')
-  return { type, name }
+  const [tenant, type = '', name = ''] = key.split('/')
+  return { type, name: tenant === scheduleType ? name : `${tenant}/${name}` }
 }
