@@ -12,7 +12,7 @@ const handlers: Handlers = {
     handlers.backup = (file: string) => app.backup(file)
     await app.ready
   },
-  async work(version: number, urls: string[], token: string): Promise<void> {
+  async work(urls: string[], token: string, version: number): Promise<void> {
     const app = await connect({
       urls,
       token,

@@ -1,7 +1,6 @@
 /** Workflows and a queue on real processes, under kills, pauses, a rolling deployment and a restore. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Connected, connect, IndefiniteError, Unavailable, Undone } from '@synod/cluster/app'
 import { expect, onTestFinished, test } from 'vitest'
@@ -184,11 +183,6 @@ async function expectPaid({ service }: WorkflowCluster, app: Connected, orders: 
 test('[WF5, WF6, WF12, QU1, QU3, QU5] orders are paid once and within the limits, under faults, a deployment and a restore', async () => {
   const cluster = new WorkflowCluster(await freeBasePort())
   const { service, folder } = cluster
-  onTestFinished(async ({ task }) => {
-    await cluster.killAll()
-    if (task.result?.state === 'fail') console.error(`data and logs: ${folder}`)
-    else rmSync(folder, { recursive: true })
-  })
   await cluster.bootstrap()
   await Promise.all(workers.map(worker => cluster.startWorker(worker, 1)))
   const first = await connectCaller(cluster, Old)

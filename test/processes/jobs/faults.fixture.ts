@@ -1,0 +1,58 @@
+/** Kills, pauses and partitions of processes that are in the middle of a job. */
+import { expect } from 'vitest'
+import type { Topology } from '../hosts.fixture.ts'
+import { connectCaller, type JobCluster, startHost, startJobCluster } from './cluster.fixture.ts'
+import { JobLoad } from './load.fixture.ts'
+import { type JobType, jobTypes, kinds } from './model.fixture.ts'
+
+type Action = (cluster: JobCluster, name: string) => unknown
+
+const faults: Readonly<Record<'kill' | 'pause' | 'partition', { inject: Action; repair: Action }>> = {
+  kill: { inject: (cluster, name) => cluster.kill(name), repair: startHost },
+  pause: {
+    inject: (cluster, name) => cluster.host(name).child.kill('SIGSTOP'),
+    repair: (cluster, name) => cluster.host(name).child.kill('SIGCONT'),
+  },
+  partition: {
+    inject: (cluster, name) => cluster.host(name).request('isolate'),
+    repair: (cluster, name) => cluster.host(name).request('heal'),
+  },
+}
+
+/** Applies a fault to the next process that runs a job of this type, and to `others`, until that job has ended. */
+export async function interrupt(
+  cluster: JobCluster,
+  load: JobLoad,
+  fault: keyof typeof faults,
+  type: JobType,
+  ...others: readonly string[]
+): Promise<void> {
+  const { id, host, release } = await cluster.service.hold(type)
+  const victims = [host, ...others]
+  await Promise.all(victims.map(name => faults[fault].inject(cluster, name)))
+  // A worker that survives the fault reports this outcome after it has lost its lease.
+  release()
+  await load.untilEnded(id)
+  if (kinds[type].maxAttempts === 1)
+    expect(load.runs.get(id)?.outcome, `${id} after a ${fault}`).toBe('failed')
+  else expect(cluster.service.attemptsOf(id), `${id} after a ${fault}`).toBeGreaterThan(1)
+  await load.progress(`during a ${fault} of ${victims.join(' and ')}`)
+  await Promise.all(victims.map(name => faults[fault].repair(cluster, name)))
+}
+
+export async function expectJobsSurviveFaults(topology: Topology): Promise<void> {
+  const cluster = await startJobCluster(topology)
+  const load = new JobLoad(await connectCaller(cluster))
+  load.add(jobTypes)
+  await load.progress('without faults')
+  for (const [fault, onClient, onMember] of [
+    ['kill', 'charges', 'reports'],
+    ['pause', 'mails', 'payouts'],
+    ['partition', 'charges', 'reports'],
+  ] as const) {
+    await interrupt(cluster, load, fault, onClient, await cluster.leader())
+    await interrupt(cluster, load, fault, onMember)
+  }
+  await load.progress('after the faults')
+  await load.stopAndCheck(cluster)
+}

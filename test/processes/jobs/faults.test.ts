@@ -1,0 +1,5 @@
+import { test } from 'vitest'
+import { expectJobsSurviveFaults } from './faults.fixture.ts'
+
+test('[JB2, QU1, QU3, QU5] jobs end within their limits and attempts, under kills, pauses and partitions', () =>
+  expectJobsSurviveFaults({ members: 3 }))

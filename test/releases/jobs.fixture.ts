@@ -1,0 +1,52 @@
+/** A rolling deployment from 0.4.0 with full queues. The worker `w1` is never upgraded. */
+import { join } from 'node:path'
+import { newestClusterVersion } from '@synod/runtime/host'
+import { expect } from 'vitest'
+import { asOwner } from '../as-owner.fixture.ts'
+import { cli } from '../processes/cluster.fixture.ts'
+import type { Topology } from '../processes/hosts.fixture.ts'
+import { connectCaller, startHost, startJobCluster } from '../processes/jobs/cluster.fixture.ts'
+import { interrupt } from '../processes/jobs/faults.fixture.ts'
+import { JobLoad } from '../processes/jobs/load.fixture.ts'
+import { jobTypes, sagaTypes } from '../processes/jobs/model.fixture.ts'
+import { installationOf, releases } from './released.ts'
+
+export async function expectJobsSurviveDeployment(topology: Topology): Promise<void> {
+  const cluster = await startJobCluster(
+    topology,
+    join(await installationOf('6d6827d0'), 'cluster/src/app/index.ts'),
+  )
+  const expectClusterVersion = async (level: number): Promise<void> => {
+    for (const url of cluster.urls)
+      await expect.poll(async () => (await asOwner(`${url}/admin/level`)).json()).toMatchObject({ level })
+  }
+  const load = new JobLoad(await connectCaller(cluster))
+  load.add(sagaTypes)
+  await load.progress('on 0.4.0')
+
+  cluster.args = []
+  for (const name of ['n1', 'w2', ...cluster.members.slice(1)]) {
+    // One member crashes instead of shutting down.
+    if (name !== 'n2') await cluster.host(name).request('close')
+    await cluster.kill(name)
+    await startHost(cluster, name)
+    await load.progress(`after ${name} was upgraded`)
+  }
+  await cluster.startWorker('w3')
+  await expectClusterVersion(releases['6d6827d0'].clusterVersion)
+
+  // These calls occupy slots from before the finalization, so new jobs must not get those slots.
+  const first = await cluster.service.hold('faxes', 'large')
+  const second = await cluster.service.hold('cheques', 'small')
+  await expect
+    .poll(() => cli('upgrade', '--confirm', '--url', cluster.urls[0] as string))
+    .toMatchObject({ code: 0 })
+  await expectClusterVersion(newestClusterVersion)
+  load.add(jobTypes)
+  await load.progress('beside calls from before the finalization')
+  first.release()
+  second.release()
+
+  await interrupt(cluster, load, 'kill', 'charges', await cluster.leader())
+  await load.stopAndCheck(cluster)
+}
