@@ -31,7 +31,8 @@ jobs:
           - packages
           - chaos
           - browser
-    # A stage has a budget of 40 minutes. The margin is for the installation and for a slow runner.
+          - soak
+    # A stage has a budget of 40 minutes, and the soak takes 60. The margin is for the installation and for a slow runner.
     timeout-minutes: 75
     steps:
       - uses: actions/checkout@v6

@@ -11,7 +11,15 @@ import { root } from './stage.ts'
 /** `rest` is the CI suite without the quick suite. */
 export const suiteNames = ['quick', 'rest', 'ci', 'all'] as const
 export type SuiteName = (typeof suiteNames)[number]
-export type VitestStage = 'unit' | 'contract' | 'processes' | 'releases' | 'packages' | 'operators' | 'chaos'
+export type VitestStage =
+  | 'unit'
+  | 'contract'
+  | 'processes'
+  | 'releases'
+  | 'packages'
+  | 'operators'
+  | 'chaos'
+  | 'soak'
 
 /** Unit test files that only the full suite runs: searches over many seeds or states, and many cluster starts. */
 export const slowUnitFiles: readonly string[] = [
@@ -37,6 +45,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/workflows/random-programs.test.ts',
   'cluster/src/app/workflows/workflows-simulated.test.ts',
   'cluster/src/app/transactions/take-simulated.test.ts',
+  'cluster/src/app/jobs/schedules.test.ts',
   'cluster/src/app/join/run-search.test.ts',
   'cluster/src/app/sagas/waits-downtime.test.ts',
   'cluster/src/app/sagas/waits-simulated.test.ts',
@@ -162,6 +171,7 @@ const noFiles: Files = {
   packages: [],
   operators: [],
   chaos: [],
+  soak: [],
 }
 
 const quickFiles: Files = {
@@ -230,8 +240,9 @@ function findAllFiles(): Files {
     'jest',
   ])
   const chaos = named('processes', ['chaos', 'stories', 'bytes'])
+  const soak = named('processes', ['soak/application'])
   const operators = find(['test/processes/operators-*.test.ts'])
-  const processes = find(['test/processes/**/*.test.ts'], [...packages, ...operators, ...chaos])
+  const processes = find(['test/processes/**/*.test.ts'], [...packages, ...operators, ...chaos, ...soak])
   const contract = find(['test/contract/runs/*.test.ts'])
   return {
     unit,
@@ -241,6 +252,7 @@ function findAllFiles(): Files {
     packages,
     operators,
     chaos,
+    soak,
   }
 }
 

@@ -44,6 +44,7 @@ export function stagesOf(suite: SuiteName): readonly Stage[] {
         playwright(context, 'test/e2e/playwright.config.ts', browserArguments(suite)),
       ),
     },
+    ...vitestStages('soak', 'test/processes', []),
   ]
 }
 
