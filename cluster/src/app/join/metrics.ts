@@ -3,9 +3,7 @@ import { unfinishedStates } from '../../node/admin/saga-messages.ts'
 import { counter, gauge, type Metric, type Sample } from '../../node/metrics/metric.ts'
 import type { Application } from '../application/application.ts'
 import type { Group } from '../groups/groups.ts'
-import { isRow } from '../model/actors/row.ts'
-import { queueRow } from '../model/queues/queue-actor.ts'
-import { stateOf } from '../queues/queue-store.ts'
+import { queueIn, queueRow, queueType, stateIn } from '../model/queues/queue-actor.ts'
 import { scanMetric } from '../replica/scan-reports.ts'
 import { tryRead } from '../replica/try-read.ts'
 import type { SagaCounters } from '../sagas/engine.ts'
@@ -99,13 +97,12 @@ export function workerMetrics({
   ]
 }
 
-/** The group that stores the row of a queue reports it, even if the queue is empty. */
+/** The group that stores the state of a queue reports it, even if the queue is empty. */
 function suspensions({ feed, now }: Group): Sample[] {
-  const prefix = queueRow('')
-  return [...feed.rows(prefix)].flatMap(({ row, kept }) => {
-    if (!isRow(kept)) return []
-    const queue = row.slice(prefix.length)
-    const { isPaused, throttledUntilMs = 0 } = stateOf(kept)
+  return [...feed.rows(queueType)].flatMap(({ row, kept }) => {
+    const [queue, state] = [queueIn(row), stateIn(kept)]
+    if (queue === undefined || !state || (state.movedAt !== undefined && row === queueRow(queue))) return []
+    const { isPaused, throttledUntilMs = 0 } = state
     return [
       { labels: { queue, cause: 'operator' }, value: Number(isPaused === true) },
       { labels: { queue, cause: 'retry_after' }, value: Number(throttledUntilMs > now().wallMs) },
