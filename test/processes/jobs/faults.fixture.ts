@@ -40,18 +40,18 @@ export async function interrupt(
   await Promise.all(victims.map(name => faults[fault].repair(cluster, name)))
 }
 
-export async function expectJobsSurviveFaults(topology: Topology): Promise<void> {
+/** A fault of a client also hits a leader. */
+export async function expectJobsSurviveFaults(
+  topology: Topology,
+  steps: readonly (readonly [keyof typeof faults, JobType])[],
+): Promise<void> {
   const cluster = await startJobCluster(topology)
   const load = new JobLoad(await connectCaller(cluster))
   load.add(jobTypes)
   await load.progress('without faults')
-  for (const [fault, onClient, onMember] of [
-    ['kill', 'charges', 'reports'],
-    ['pause', 'mails', 'payouts'],
-    ['partition', 'charges', 'reports'],
-  ] as const) {
-    await interrupt(cluster, load, fault, onClient, await cluster.leader())
-    await interrupt(cluster, load, fault, onMember)
+  for (const [fault, type] of steps) {
+    const others = kinds[type].runsOn === 'client' ? [await cluster.leader()] : []
+    await interrupt(cluster, load, fault, type, ...others)
   }
   await load.progress('after the faults')
   await load.stopAndCheck(cluster)

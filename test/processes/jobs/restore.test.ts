@@ -50,6 +50,8 @@ test.each([{ members: 3 }, { members: 3, replicas: 3 }])(
     expect(await (await start('mails', 'completed')).result()).toBe(receipt)
     expect(['in-doubt', 'waiting', 'delayed'].map(id => service.attemptsOf(id))).toEqual([1, 1, 0])
 
+    // On a slow machine, the schedule would start runs faster than the erasure cancels them.
+    await app.schedules.set(pings, { name: 'acme/ping', cron: '0 0 1 1 *', args })
     await app.erase('acme/', { cancelSagas: true })
     expect((await app.schedules.list()).schedules).toEqual([])
     expect(cluster.crashes).toEqual([])
