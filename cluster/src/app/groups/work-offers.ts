@@ -31,6 +31,7 @@ interface Queue {
 /** ../queues/exchange.ts implements it. */
 export interface Exchange {
   request(queue: string): void
+  hasWorker(lane: string): boolean
   onPoll(poll: WorkQuery & { readonly worker: string }): void
   leasesFor(poll: WorkQuery & { readonly worker: string }): Required<Pick<WorkResponse, 'items' | 'leases'>>
 }

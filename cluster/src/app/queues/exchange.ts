@@ -12,6 +12,7 @@ import { messageOf } from '../model/sagas/errors.ts'
 import { allSteps, sagaLimits } from '../model/sagas/journal.ts'
 import { currentJournalIn } from '../model/sagas/lanes.ts'
 import { tryRead } from '../replica/try-read.ts'
+import { isCompensationLane } from './abandoned-compensations.ts'
 import type { QueueStore, Workers } from './queue-store.ts'
 import { freeSlotsIn, type Poll, unreceived, WorkerPolls } from './worker-polls.ts'
 
@@ -33,7 +34,7 @@ interface Tracked {
   hasChanged?: boolean | undefined
   /** Its steps in progress. The journal of a workflow forgets a ticket when its slot becomes free. */
   held: number
-  /** The lanes that wait for a worker's slot. For one without any worker, the value is the time of the next warning. */
+  /** The lanes that wait for a worker's slot. For one without any worker, the value is the time at which to warn or to park. */
   starved: Map<string, number | undefined>
   /** When this leader first saw each lease, by its sequence number. */
   seenMs: Map<number, number>
@@ -99,6 +100,10 @@ export class QueueExchange {
       onPoll?.()
       if ([...starved.keys()].some(lane => freeSlotsIn(poll, lane))) this.request(queue)
     }
+  }
+
+  hasWorker(lane: string): boolean {
+    return this.#polls.hasWorker(lane)
   }
 
   /** The worker reads those rows itself of which this process has no replica. */
@@ -202,6 +207,10 @@ export class QueueExchange {
         else if (free <= ready) tracked.starved.set(lane, undefined)
         return (free ?? 0) - ready
       },
+      abandoned: () =>
+        [...tracked.starved].flatMap(([lane, dueMs]) =>
+          isCompensationLane(lane) && dueMs !== undefined && environment.nowMs() >= dueMs ? lane : [],
+        ),
       lessees: state => this.#polls.lessees(queue, state, environment.nowMs()),
       hasExpired: ({ sequence, durationMs }) =>
         environment.nowMs() >= (tracked.seenMs.get(sequence) ?? Number.POSITIVE_INFINITY) + durationMs,
@@ -212,6 +221,8 @@ export class QueueExchange {
   #warnIfDue(queue: string, lane: string, dueMs: number | undefined): number {
     const nowMs = this.#ports.environment.nowMs()
     if (dueMs === undefined || nowMs < dueMs) return dueMs ?? nowMs + sagaLimits.definitionWaitMs
+    // Those steps are parked instead, which reports each of them.
+    if (isCompensationLane(lane)) return dueMs
     const [name = '', version] = lane.split('@')
     const [type, , , step] = name.split(' ')
     const code = step === undefined ? `version ${version}` : `the step "${decodeURIComponent(step)}"`

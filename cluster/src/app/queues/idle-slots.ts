@@ -14,9 +14,11 @@ export function holdsIdleSlot(group: Group, row: string, stored: Row | undefined
   const journal = currentJournalIn(stored)
   if (!journal || !stored || !(overdueMs(stored, timerNames.wake, group.now()) > idleMs)) return false
   return ticketsOf(journal).some(({ step, ticket }) => {
-    if (step.slot === undefined || journal.lease === null) return step.slot !== undefined
-    // The worker may only be disconnected. Its outcome stays acceptable unless other code needs the slot.
+    if (step.slot === undefined) return false
     const own = laneAfterAdmission(actorIn(row)?.type ?? '', journal, step)
+    // With a worker whose code is incompatible, the step would be admitted again and again, and never be parked (SG5).
+    if (journal.lease === null) return !group.offers.exchange?.hasWorker(own)
+    // The worker may only be disconnected. Its outcome stays acceptable unless other code needs the slot.
     return group.feed.runs?.counts(ticket.name, false).lanes?.some(([lane]) => lane !== own)
   })
 }

@@ -26,7 +26,8 @@ import type { Transaction } from '../model/transaction.ts'
 import { valuesEqual } from '../model/values/value.ts'
 import type { QueueCounts } from '../replica/run-index.ts'
 import type { Store } from '../store/store.ts'
-import { type Admission, type AdmissionPorts, planAdmission, sum } from './admission.ts'
+import { parkingEvents, stepsIn } from './abandoned-compensations.ts'
+import { type Admission, type AdmissionPorts, planAdmission, sum, type TicketSource } from './admission.ts'
 import { grant } from './grants.ts'
 import { sourceId, TicketSources } from './ticket-sources.ts'
 import type { LeaseState, Lessee } from './worker-polls.ts'
@@ -74,6 +75,8 @@ export interface QueueStorePorts {
 /** What a leader knows about the workers of a queue. */
 export interface Workers extends Pick<AdmissionPorts, 'demand' | 'hasExpired'> {
   lessees(state: LeaseState): readonly Lessee[]
+  /** After the calls of `demand`: the lanes of compensations that have had no worker for a minute. */
+  abandoned(): readonly string[]
 }
 
 type RefOf<Type> = Type extends Actor<infer On> ? Ref<On> : never
@@ -168,6 +171,9 @@ export class QueueStore {
       now: clock.now,
       pause: () => store.environment.sleep(pagePauseMs),
     })
+    const abandoned = workers.abandoned()
+    if (abandoned.length > 0)
+      await Promise.all(sources.sources.map(one => this.#park(one, abandoned, caller)))
     if (admission === undefined) return []
     // The rate log needs the time at which each attempt starts, which only a claim in the journal shows.
     const mayLease = home === group && state.movedAt !== undefined && limitsOf(state).rate === undefined
@@ -178,6 +184,22 @@ export class QueueStore {
       if (error instanceof Fenced) return undefined
       throw error
     }
+  }
+
+  async #park(source: TicketSource, lanes: readonly string[], caller: Caller): Promise<void> {
+    const requests = (await stepsIn(source, lanes)).map(({ row, queuedAt }) =>
+      this.#ports.transact(async tx => {
+        const ref = this.#journal(tx, row)
+        const journal = await ref.read()
+        if (journal) await ref.apply({ id: journal.id, events: parkingEvents(journal, queuedAt) })
+      }, caller),
+    )
+    await Promise.all(requests)
+  }
+
+  #journal(tx: Transaction, row: string): RefOf<JournalActor> {
+    const { type = '', key = '' } = actorIn(row) ?? {}
+    return tx.get(this.#ports.journals(type), key)
   }
 
   /** Reads the row that has the state, after it has received the published limits. */
@@ -209,12 +231,9 @@ export class QueueStore {
     lessees: readonly Lessee[],
     wallMs: number,
   ): Promise<QueueLease[]> {
-    const { groups, journals } = this.#ports
+    const { groups } = this.#ports
     const queue = tx.get(queueActor, key)
-    const journal = (row: string): RefOf<JournalActor> => {
-      const { type = '', key: own = '' } = actorIn(row) ?? {}
-      return tx.get(journals(type), own)
-    }
+    const journal = (row: string): RefOf<JournalActor> => this.#journal(tx, row)
     // The group of the first row coordinates the commit, so the failure of another group cannot leave this row locked.
     const isCurrent = (await queue.sequence()) === admission.update.sequence
     const leases =

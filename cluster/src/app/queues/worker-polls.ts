@@ -32,6 +32,10 @@ export class WorkerPolls {
     }
   }
 
+  hasWorker(lane: string): boolean {
+    return [...this.#polls.values()].some(poll => freeSlotsIn(poll, lane) !== undefined)
+  }
+
   /** How many steps of a lane the workers can start. Undefined if none has the code. */
   demand(queue: string, lane: string, state: LeaseState): number | undefined {
     let total: number | undefined
