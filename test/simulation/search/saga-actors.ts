@@ -246,7 +246,7 @@ function replay({ journal, timers, holder }: Store, code: Implementation): void 
   }
 }
 
-/** The dispatcher may have read the tickets at any earlier time, so the journal must reject those that are not waiting. */
+/** The leader may have read the tickets at any earlier time, so the journal must reject those that are not waiting. */
 function admit(store: Store, code: Implementation): void {
   for (const { queuedAt } of store.journal.steps)
     if (queuedAt !== undefined) apply(store, code, { type: 'admit', queuedAt })

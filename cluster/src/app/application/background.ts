@@ -38,6 +38,7 @@ import { holdsIdleSlot } from '../queues/idle-slots.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
 import { removeIfUnused } from '../sagas/dedupe.ts'
 import type { SagaEngine } from '../sagas/engine.ts'
+import { RunExpiry } from '../sagas/expiry.ts'
 import type { JournalStore } from '../sagas/journal-store.ts'
 import type { LeasedJobs } from '../sagas/leased-jobs.ts'
 import type { Store } from '../store/store.ts'
@@ -110,9 +111,14 @@ export class BackgroundWork {
       budget.cleanup,
     )
     const resumer = new ErasureResumer({ ...erasure, call: step => calls.admit('erase', '', step) })
+    const expiry = new RunExpiry(group, store, async () => ({ dueAt: await begin() }))
     const fire = (row: string): Promise<TimerFailure | undefined> => {
       if (isMarkerKey(row)) return garbage.collect(row, () => mayLead && replica.leads)
-      return isErasureKey(row) ? resumer.onTimer(row) : this.#fireOrOffer(group, row)
+      if (isErasureKey(row)) return resumer.onTimer(row)
+      const deletion = expiry
+        .delete(row)
+        ?.then(isDeleted => (isDeleted ? undefined : this.#fireOrOffer(group, row)))
+      return deletion ?? this.#fireOrOffer(group, row)
     }
     const leads = (): boolean => mayLead && replica.leads && !this.#isFenced
     const dispatch = this.#dispatch(group, leads)

@@ -1,0 +1,73 @@
+/** Deletes expired runs in bulk. A call of each journal's timer would cost almost as much as the job itself. */
+import { heapSizeOf, type Operation } from '@synod/actors'
+import { Refused } from '../../client/errors.ts'
+import { smallRowBytes } from '../budget/heap-allowance.ts'
+import type { Group } from '../groups/groups.ts'
+import { keyspace } from '../model/actors/keys.ts'
+import type { Caller } from '../model/environment.ts'
+import { isDeletable } from '../model/sagas/journal.ts'
+import { timerNames } from '../model/sagas/journal-format.ts'
+import { currentJournalIn } from '../model/sagas/lanes.ts'
+import { overdueMs } from '../model/schedules/timers.ts'
+import type { Store } from '../store/store.ts'
+
+/** The rows of a batch count as firing timers, so it must leave room for others (WT10). */
+const batchLimits = { rows: 64, delayMs: 50 } as const
+
+interface Batch {
+  readonly operations: Operation[]
+  readonly isDeleted: Promise<boolean>
+  send(): void
+}
+
+export class RunExpiry {
+  readonly #group: Group
+  readonly #store: Store
+  readonly #caller: () => Promise<Caller>
+  #batch: Batch | undefined
+
+  constructor(group: Group, store: Store, caller: () => Promise<Caller>) {
+    this.#group = group
+    this.#store = store
+    this.#caller = caller
+  }
+
+  /** Undefined unless the row is a small expired run without collections. Resolves to false if its timer must fire after all. */
+  delete(key: string): Promise<boolean> | undefined {
+    const { feed, journals, now } = this.#group
+    const { row, version = 0 } = feed.kept(key) ?? {}
+    const journal = currentJournalIn(row)
+    if (journal === undefined || !journals.isJournal(key, row) || row.collections !== undefined)
+      return undefined
+    if (!(overdueMs(row, timerNames.expire, now()) >= 0) || !isDeletable(journal)) return undefined
+    // Large rows fire a few at a time, so each would wait for the whole delay.
+    if (heapSizeOf(row) > smallRowBytes) return undefined
+    this.#batch ??= this.#open()
+    const batch = this.#batch
+    if (batch.operations.push({ op: 'delete', keyspace, key, version }) >= batchLimits.rows) batch.send()
+    return batch.isDeleted
+  }
+
+  #open(): Batch {
+    const { promise: isDeleted, resolve } = Promise.withResolvers<boolean>()
+    const operations: Operation[] = []
+    const send = (): void => {
+      cancel()
+      this.#batch = undefined
+      resolve(this.#commit(operations))
+    }
+    const cancel = this.#store.environment.schedule(batchLimits.delayMs, send)
+    return { operations, isDeleted, send }
+  }
+
+  async #commit(operations: readonly Operation[]): Promise<boolean> {
+    try {
+      await this.#store.commitAlone(operations, await this.#caller(), false)
+      return true
+    } catch (error) {
+      // One of the runs was restarted, or another member has deleted it.
+      if (error instanceof Refused) return false
+      throw error
+    }
+  }
+}
