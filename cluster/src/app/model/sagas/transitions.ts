@@ -2,7 +2,7 @@
 
 import { mayBeLeased } from '../queues/leases.ts'
 import { setArgs } from '../workflows/moved-args.ts'
-import { newWorkflow, replayDelayMs } from '../workflows/state.ts'
+import { newWorkflow } from '../workflows/state.ts'
 import {
   onAdvance,
   onChildEnded,
@@ -11,70 +11,35 @@ import {
   onWorkflowSignal,
   requestCancellation,
   retryOperations,
-  revokeOperations,
   unwindsOnCancel,
   wakeBody,
 } from '../workflows/transitions.ts'
-import { activeSteps, adopt } from './adoption.ts'
-import type {
-  Abort,
-  Cancel,
-  Claim,
-  Evaluated,
-  Failed,
-  Fence,
-  SagaEffects,
-  SagaEvent,
-  Start,
-  Succeeded,
-  TaskOutcome,
-} from './events.ts'
+import { activeSteps } from './adoption.ts'
+import { extendLease, onClaim, onRelease } from './claims.ts'
+import type { Abort, Cancel, Fence, SagaEffects, SagaEvent, Start } from './events.ts'
 import {
-  actionFor,
   allSteps,
   awaitsReporter,
   copyJournal,
-  hasIncident,
   irreversibleCall,
   isFinished,
   isRunnable,
-  isTerminal,
   isWaiting,
   type Journal,
   type Lease,
   needsSlot,
-  nextTask,
   outstanding,
-  pendingRollback,
   type SagaFailure,
   type Signal,
-  type StepRecord,
   sagaLimits,
-  stepNamed,
-  supports,
-  type Task,
-  usesQueue,
 } from './journal.ts'
 import { ticketsOf } from './lanes.ts'
-import { checkInput, resetForRestart, unconfirmedStep } from './restart.ts'
-import {
-  beginAttempt,
-  beginUndo,
-  clearErrors,
-  conclude,
-  countFailure,
-  endAttempt,
-  endUndo,
-  enqueue,
-  fail,
-  holdCompensations,
-  increment,
-  park,
-  recordStack,
-  resetReport,
-} from './step-transitions.ts'
+import { resetForRestart, unconfirmedStep } from './restart.ts'
+import { failureCounter, resume, schedule } from './scheduling.ts'
+import { clearErrors, conclude, fail, resetReport } from './step-transitions.ts'
+import { onOutcome } from './task-outcomes.ts'
 import { issueUndoTickets } from './undo-tickets.ts'
-import { advanceWaits, onReschedule, signalOutcome } from './waits.ts'
+import { onReschedule, signalOutcome } from './waits.ts'
 
 export function startSaga(
   { args, definition, hasOnFailure, delayMs, withinMs, atMs, signals, parent, retention, priority }: Start,
@@ -224,19 +189,6 @@ function onSignal(journal: Journal, signal: Signal, out: SagaEffects): boolean {
   return !isWaiting(journal) || resume(journal, out)
 }
 
-/** Continues outside a task. If that completes the saga, a worker must still count it, which the report task does. */
-function resume(journal: Journal, out: SagaEffects): true {
-  passSteps(journal, out)
-  if (journal.failure === null && isTerminal(journal)) journal.reportAttemptsLeft ||= 1
-  return schedule(journal, out)
-}
-
-/** Passes the steps that need no worker. */
-function passSteps(journal: Journal, out: SagaEffects): void {
-  do advanceWaits(journal, out)
-  while (checkInput(journal))
-}
-
 function resumeBody(journal: Journal, out: SagaEffects): true {
   return !wakeBody(journal) || schedule(journal, out)
 }
@@ -250,13 +202,6 @@ function onAdmit(journal: Journal, queuedAt: number, out: SagaEffects): boolean 
   found.step.slot = 'admitted'
   if (journal.isLeasable) delete journal.isLeasable
   return journal.steps.includes(found.step) ? schedule(journal, out) : resumeBody(journal, out)
-}
-
-function onRelease(journal: Journal, out: SagaEffects): boolean {
-  if (!journal.isDue || ticketsOf(journal).every(({ step }) => step.slot === undefined)) return false
-  if (journal.lease !== null) revokeLease(journal, journal.lease, out)
-  for (const step of allSteps(journal)) if (step.slot === 'admitted') delete step.slot
-  return schedule(journal, out)
 }
 
 /** [WF9] */
@@ -362,240 +307,4 @@ function onReturned(journal: Journal, attempt: number, name: string | undefined,
   if (step.parked !== 'abandoned') return true
   clearErrors(step)
   return schedule(journal, out)
-}
-
-function onClaim(stored: Journal, claim: Claim, out: SagaEffects): boolean {
-  if (!stored.isDue || stored.lease?.owner === claim.owner) return false
-  const journal = copyJournal(stored)
-  if (journal.lease !== null) revokeLease(journal, journal.lease, out)
-  if (claim.hasOnFailure) journal.hasOnFailure = true
-  if (!isTerminal(journal)) adopt(journal, claim.definition)
-  if (journal.failure !== null) holdCompensations(journal, stored)
-  enforceMaxAttempts(journal)
-  for (const step of outstanding(journal)) {
-    if (supports(claim.definition, journal, step)) {
-      if (step.parked !== 'definition') continue
-      // [SG8] Its crashes still count: they may be why it had no worker.
-      delete step.parked
-      delete step.error
-    } else if (claim.isLastResort === true && step.parked === undefined) {
-      park(journal, step, 'definition', 'the deployed code does not define this step as the saga recorded it')
-    }
-  }
-  issueUndoTickets(journal, out)
-  const task = nextTask(journal)
-  if (task?.steps.some(name => !supports(claim.definition, journal, stepNamed(journal, name)))) return false
-  if (task?.type === 'report' && journal.isReportDeferred && defersReport(journal, claim)) return false
-  // [SG5] The timer must stay due, or a leader without the code would hide the saga from a process that has it.
-  const needsOtherCode =
-    task === undefined && outstanding(journal).some(({ parked }) => parked === 'definition')
-  if (needsOtherCode && stored.lease === null && claim.isLastResort !== true) return false
-  Object.assign(stored, journal)
-  if (isTerminal(stored)) schedule(stored, out)
-  else resume(stored, out)
-  if (task !== undefined && (claim.only === undefined || isSameTask(task, claim.only))) {
-    grantLease(stored, claim, task, out)
-  }
-  return true
-}
-
-function isSameTask(task: Task, other: Task | null): boolean {
-  return task.type === other?.type && task.steps[0] === other.steps[0]
-}
-
-/** [SG33] */
-function defersReport(journal: Journal, { definition, hasOnFailure, isLastResort }: Claim): boolean {
-  if (hasOnFailure || !hasIncident(journal)) return false
-  return definition.length === 0 || (journal.hasOnFailure === true && !isLastResort)
-}
-
-function grantLease(journal: Journal, claim: Claim, task: Task, out: SagaEffects): void {
-  const step = task.steps.length === 0 ? undefined : stepNamed(journal, task.steps[0])
-  // [SG4]
-  if (task.type === 'execute' && step?.kind === 'call') step.state = 'inDoubt'
-  if (task.type === 'execute' && step !== undefined && step.kind !== 'workflow')
-    beginAttempt(step, claim.startedAtMs ?? out.wallMs)
-  if (task.type === 'compensate')
-    for (const name of task.steps) beginUndo(stepNamed(journal, name), out.wallMs)
-  if (task.type === 'compensate' && step?.slot !== undefined) step.slot = 'running'
-  const isProvisional =
-    task.type === 'report'
-      ? defersReport(journal, claim)
-      : task.type === 'compensate' && step?.undo === 'call' && step.abandoned !== undefined
-  journal.attempt += 1
-  journal.lease = {
-    owner: claim.owner,
-    task,
-    ...(isProvisional && { isProvisional }),
-    ...(claim.leaseMs && { durationMs: claim.leaseMs }),
-  }
-  extendLease(journal, out)
-}
-
-function extendLease(journal: Journal, out: SagaEffects): true {
-  journal.isDue = false
-  out.setTimer('wake', journal.lease?.durationMs ?? sagaLimits.leaseMs)
-  return true
-}
-
-/** [SG8] */
-function revokeLease(
-  journal: Journal,
-  { task: { type, steps }, isProvisional }: Lease,
-  out: SagaEffects,
-): void {
-  journal.lease = null
-  revokeOperations(journal, out)
-  for (const name of steps) endAttempt(stepNamed(journal, name), out.wallMs)
-  for (const name of steps) endUndo(stepNamed(journal, name), out.wallMs)
-  if (type === 'report' && !isProvisional) journal.reportAttemptsLeft -= 1
-  for (const step of outstanding(journal).filter(({ name }) => steps.includes(name))) {
-    const kind = type === 'execute' ? step.kind : step.undo
-    if (type === 'evaluate' || kind !== 'call') increment(step, 'interruptions')
-    else increment(step, type === 'execute' ? 'failures' : 'undoFailures')
-    step.error = 'its process crashed or stopped responding'
-    if (increment(step, 'crashes') >= sagaLimits.maxCrashes) {
-      park(journal, step, 'crashes', `${step.error} ${step.crashes} times in a row`)
-    }
-  }
-}
-
-function onOutcome(journal: Journal, lease: Lease, outcome: TaskOutcome, out: SagaEffects): boolean {
-  const { task } = lease
-  const names = 'steps' in outcome ? outcome.steps : task.steps
-  const steps = names.map(name => stepNamed(journal, name))
-  const [step] = steps as [StepRecord]
-  // [SG11] A worker rolls back changes while its call is still running. That does not end its task.
-  const endsTask = names.every(name => task.steps.includes(name))
-  if (!endsTask && !steps.every(one => pendingRollback(journal).includes(one))) return false
-  switch (outcome.type) {
-    case 'evaluated':
-      onEvaluated(journal, step, outcome)
-      break
-    case 'succeeded':
-      // Unlike a call, a change can still be prevented.
-      if (step.kind === 'change' && journal.failure !== null) return false
-      recordStack(journal, undefined)
-      onSucceeded(journal, step, outcome, out)
-      break
-    case 'rejected':
-      recordStack(journal, outcome.stack)
-      conclude(step, 'rejected')
-      fail(journal, step, 'rejected', outcome.message)
-      break
-    case 'failed':
-      recordStack(journal, outcome.stack)
-      for (const one of steps) onFailed(journal, one, outcome, endsTask && task.type === 'execute')
-      break
-    case 'compensated':
-      for (const one of steps) onCompensated(journal, one, endsTask && lease.isProvisional === true)
-      break
-    case 'reported':
-      if (lease.isProvisional) journal.isReportDeferred = true
-      else resetReport(journal, 0)
-      break
-  }
-  if (endsTask) journal.lease = null
-  if (endsTask && (task.type === 'execute' || task.type === 'compensate')) endAttempt(step, out.wallMs)
-  // A rollback beside a running call has no claim, so only its end is known.
-  if (!endsTask) for (const one of steps) beginUndo(one, out.wallMs)
-  if (journal.failure !== null)
-    for (const name of endsTask ? task.steps : names) endUndo(stepNamed(journal, name), out.wallMs)
-  return schedule(journal, out)
-}
-
-/** [SG26] */
-function onEvaluated(journal: Journal, step: StepRecord, { isOmitted, atMs, error }: Evaluated): void {
-  if (error !== undefined) {
-    park(journal, step, 'error', error)
-    return
-  }
-  conclude(step, isOmitted ? 'omitted' : 'pending')
-  step.isEvaluated = true
-  // [SG27] The date may have been moved meanwhile.
-  step.atMs ??= atMs
-}
-
-function onSucceeded(
-  journal: Journal,
-  step: StepRecord,
-  { result, resultError }: Succeeded,
-  out: SagaEffects,
-): void {
-  conclude(step, 'done')
-  Object.assign(step, { result, resultError })
-  if (resultError === undefined || step.undo === undefined || journal.failure !== null) return
-  // A later compensation would lack its input, so the saga stops here. 0.4.0 cannot keep such a step parked (SG13).
-  if (out.supportsExtendedJournals?.()) step.isUnconfirmed = true
-  else fail(journal, step, 'invalidResult', resultError)
-}
-
-function onFailed(journal: Journal, step: StepRecord, failed: Failed, isForward: boolean): void {
-  const { kind, message, backoffMs } = failed
-  if (!outstanding(journal).includes(step)) return
-  countFailure(step, failed, isForward, journal.attempt)
-  // With `byKey`, the errors of the call do not delay its compensation.
-  if (isForward && actionFor(journal, step) === 'compensate') return
-  Object.assign(step, { error: message, backoffMs })
-  if (kind === 'permanent') park(journal, step, 'error', message)
-  else if (isForward && (step.abandoned?.length ?? 0) >= sagaLimits.maxAbandoned) {
-    park(journal, step, 'abandoned', `${sagaLimits.maxAbandoned} attempts ignored their abort signal`)
-  }
-}
-
-/** [SG7] If the abandoned attempts returned during a provisional compensation, it is repeated at once. */
-function onCompensated(journal: Journal, step: StepRecord, isProvisional: boolean): void {
-  if (!isProvisional) conclude(step, 'compensated')
-  else if (step.abandoned !== undefined) {
-    const message = 'it was compensated, but an attempt that ignored its abort signal may still take effect'
-    park(journal, step, 'abandoned', message)
-  }
-}
-
-/** Arms the timer for whatever comes next. While there is a lease, the timer is that of the lease. */
-function schedule(journal: Journal, out: SagaEffects): true {
-  passSteps(journal, out)
-  if (journal.lease === null) enforceMaxAttempts(journal)
-  const steps = outstanding(journal)
-  if (journal.failure !== null || steps.length === 0) out.cancelTimer('deadline')
-  if (steps.length === 0)
-    out.retain(journal.retention?.[journal.failure === null ? 'completedMs' : 'failedMs'])
-  // [QU2] A deployment can add `byKey`, so that an admitted call is not repeated after all.
-  for (const step of steps) if (step.slot === 'admitted' && !usesQueue(journal, step)) delete step.slot
-  for (const step of steps) if (usesQueue(journal, step) && !isWaiting(journal)) enqueue(journal, step, out)
-  if (journal.lease !== null) return true
-  issueUndoTickets(journal, out)
-  const delays = steps.flatMap(({ backoffMs }) => backoffMs ?? [])
-  if (journal.parent?.backoffMs !== undefined) delays.push(journal.parent.backoffMs)
-  if (journal.workflow !== undefined && steps[0]?.parked === 'replay')
-    delays.push(replayDelayMs(journal.workflow))
-  journal.isDue = nextTask(journal) !== undefined
-  if (journal.isDue) out.setTimer('wake', 0)
-  else if (delays.length > 0) out.setTimer('wake', Math.max(...delays))
-  else if (steps.some(({ parked }) => parked === 'definition'))
-    out.setTimer('wake', sagaLimits.definitionWaitMs)
-  else out.cancelTimer('wake')
-  return true
-}
-
-/** [SG4, SG12] */
-function enforceMaxAttempts(journal: Journal): void {
-  if (journal.steps.every(step => step.failures === undefined && step.undoFailures === undefined)) return
-  const isExhausted = (step: StepRecord): boolean => {
-    const counter = failureCounter(journal, step)
-    const max = counter === 'failures' ? step.maxAttempts : step.maxUndoAttempts
-    return step.parked === undefined && max !== undefined && (step[counter] ?? 0) >= max
-  }
-  for (const step of outstanding(journal).filter(isExhausted)) {
-    if (irreversibleCall(journal) === undefined)
-      fail(journal, step, 'maxAttempts', `no attempts are left: ${step.error}`)
-  }
-  for (const step of outstanding(journal).filter(isExhausted)) {
-    const what = actionFor(journal, step) === 'execute' ? 'its outcome is unknown' : 'its compensation failed'
-    park(journal, step, 'maxAttempts', `${what}, and no attempts are left: ${step.error}`)
-  }
-}
-
-function failureCounter(journal: Journal, step: StepRecord): 'failures' | 'undoFailures' {
-  return actionFor(journal, step) === 'execute' ? 'failures' : 'undoFailures'
 }
