@@ -11,6 +11,7 @@ import {
   type JoinOptions,
   job,
   join,
+  type QueueDefinition,
   queue,
 } from '@synod/cluster/app'
 import { type Handlers, openChannel } from '../../contract/channel.ts'
@@ -29,28 +30,33 @@ const Visit = actor({
     },
   },
 })
-const Task = job({
-  type: 'tasks',
-  queue: queue({
-    name: 'tasks',
-    concurrency: 20,
-    perKey: { concurrency: 1 },
-    rate: { count: 1_000, perMs: 1_000 },
-  }),
-  queueKey: ({ round }) => `key${round}`,
-  retention: { completedMs: retentionMs, failedMs: retentionMs },
-  run({ round }: { round: number }): number {
-    if (fails(round)) throw new Impossible('the test fails this job')
-    return round
-  },
-})
+const taskIn = (definition: QueueDefinition) =>
+  job({
+    type: definition.name,
+    queue: queue({ ...definition, concurrency: 20, perKey: { concurrency: 1 } }),
+    queueKey: ({ round }) => `key${round}`,
+    retention: { completedMs: retentionMs, failedMs: retentionMs },
+    run({ round }: { round: number }): number {
+      if (fails(round)) throw new Impossible('the test fails this job')
+      return round
+    },
+  })
+/** Only a queue without a rate limit leases its jobs. */
+const [Task, Limited] = [
+  taskIn({ name: 'tasks' }),
+  taskIn({ name: 'limited', rate: { count: 1_000, perMs: 1_000 } }),
+]
 const fails = (round: number): boolean => round % 499 === 498
-const options = { actors: [Tally, Visit], sagas: [Task], worker: true, deadlineMs: pollTimeoutMs }
+const options = { actors: [Tally, Visit], sagas: [Task, Limited], worker: true, deadlineMs: pollTimeoutMs }
 
 /** Every round has new keys, so that anything which is kept for each key grows. */
 async function runRound(app: Application, round: number): Promise<void> {
   const key = `round${round}`
-  const run = await app.start(Task, { round }, round % 5 === 0 ? { dedupe: key } : {})
+  const run = await app.start(
+    round % 7 < 5 ? Task : Limited,
+    { round },
+    round % 5 === 0 ? { dedupe: key } : {},
+  )
   if (fails(round)) await assert.rejects(run.result(), /the test fails this job/)
   else assert.equal(await run.result(), round)
   if (round % 3 === 0) await app.once(key, tx => tx.get(Tally, 'rounds').add())

@@ -1,9 +1,12 @@
 /** The metrics of an application's sagas, queues and idempotency keys (docs/reference/metrics.md). */
+
 import { unfinishedStates } from '../../node/admin/saga-messages.ts'
 import { counter, gauge, type Metric, type Sample } from '../../node/metrics/metric.ts'
 import type { Application } from '../application/application.ts'
 import type { Group } from '../groups/groups.ts'
-import { queueIn, queueRow, queueType, stateIn } from '../model/queues/queue-actor.ts'
+import { unrecordedIn } from '../groups/remote/run-queries.ts'
+import { queueIn, queueRow, queueType, slotsRow, stateIn } from '../model/queues/queue-actor.ts'
+import { withLeased } from '../queues/queue-store.ts'
 import { scanMetric } from '../replica/scan-reports.ts'
 import { tryRead } from '../replica/try-read.ts'
 import type { SagaCounters } from '../sagas/engine.ts'
@@ -112,14 +115,25 @@ function suspensions({ feed, now }: Group): Sample[] {
 
 /** [QU7] A group has samples only for the queues in which it has steps. */
 function queueMetrics(groups: readonly Group[]): Metric[] {
-  const queues = groups.flatMap(
-    ({ name: group, feed: { runs }, now }) =>
+  const queues = groups.flatMap(own => {
+    const {
+      name: group,
+      feed: { runs },
+      now,
+    } = own
+    return (
       runs?.queues().map(queue => {
-        const counts = runs.counts(queue, true)
+        const leases = groups.flatMap(({ feed }) => stateIn(feed.kept(slotsRow(queue))?.row)?.leases ?? [])
+        const leased = unrecordedIn(
+          own,
+          leases.flatMap(({ jobs }) => jobs),
+        )
+        const counts = withLeased(runs.counts(queue, true), leased.length)
         const ageMs = counts.oldestMs === null ? 0 : Math.max(0, now().wallMs - counts.oldestMs)
         return { ...counts, ageSeconds: Math.round(ageMs) / 1_000, labels: { group, queue } }
-      }) ?? [],
-  )
+      }) ?? []
+    )
+  })
   const samples = (field: 'waiting' | 'admitted' | 'running' | 'paused' | 'ageSeconds'): Sample[] =>
     queues.map(queue => ({ labels: queue.labels, value: queue[field] }))
   return [

@@ -15,8 +15,10 @@ test('expired runs are deleted in bulk, and a key that was reused meanwhile stay
       ...rest
     ) {
       const deleted = operations.filter(({ op, key }) => op === 'delete' && key.endsWith('/mails'))
-      if (deleted.length > 0 && sizes.push(deleted.length) === 1)
+      if (deleted.length > 0 && sizes.push(deleted.length) === 1) {
         await cluster.app.start(Job, {}, { key: 'k0', delayMs: 60_000 })
+        await cluster.app.wiring.journals.apply({ type: 'mails', key: 'k1' }, { id: '', events: [] })
+      }
       return commitAlone.call(this, operations, ...rest)
     })
     onTestFinished(() => spy.mockRestore())
@@ -25,6 +27,7 @@ test('expired runs are deleted in bulk, and a key that was reused meanwhile stay
       range(20).map(n => ({ key: `k${n}` })),
     )
     await cluster.sleep(2_000)
+    expect(cluster.logs).toEqual([])
     expect(sizes[0]).toBe(20)
     expect((await cluster.app.sagas.list()).runs).toMatchObject([{ key: 'k0' }])
   }))

@@ -45,7 +45,7 @@ export class RunExpiry {
     this.#batch ??= this.#open()
     const batch = this.#batch
     if (batch.operations.push({ op: 'delete', keyspace, key, version }) >= batchLimits.rows) batch.send()
-    return batch.isDeleted
+    return batch.isDeleted.then(isDeleted => isDeleted || feed.kept(key)?.version !== version)
   }
 
   #open(): Batch {
@@ -65,7 +65,7 @@ export class RunExpiry {
       await this.#store.commitAlone(operations, await this.#caller(), false)
       return true
     } catch (error) {
-      // One of the runs was restarted, or another member has deleted it.
+      // One of the runs was restarted, or a transaction that read it has deleted it.
       if (error instanceof Refused) return false
       throw error
     }
