@@ -82,6 +82,7 @@ const shutdown = { finishMs: 1_000, commitMs: 1_000 } as const
 
 /** It covers the restore of the successor, and the time until clients can reach it (CN35). */
 const handoverLeaseMs = 120_000
+const publishCheckMs = 5_000
 
 export class SagaEngine {
   readonly outcomes: Outcomes
@@ -99,6 +100,7 @@ export class SagaEngine {
     { readonly client: JournalClient; readonly ended: Promise<void>; next?: Assignment }
   >()
   #shutdownMs = Number.POSITIVE_INFINITY
+  #publishAtMs = Number.NEGATIVE_INFINITY
   #isLeaving = false
   #hasStopped = false
 
@@ -140,10 +142,11 @@ export class SagaEngine {
 
   /** [QU6] For a worker that polls, so that a deployment changes the limits of a backlog. */
   publishQueues(): void {
-    const { store, queues, log } = this.#ports
-    for (const queue of store.supportsWorkflows()
-      ? [...this.#registry.sagas.values()].flatMap(queuesOf)
-      : []) {
+    const { store, queues, log, environment } = this.#ports
+    // Polls follow each other quickly, also while the cluster is unavailable.
+    if (!store.supportsWorkflows() || environment.nowMs() < this.#publishAtMs) return
+    this.#publishAtMs = environment.nowMs() + publishCheckMs
+    for (const queue of new Set([...this.#registry.sagas.values()].flatMap(queuesOf))) {
       queues.publish(queue)?.catch((error: unknown) => {
         if (!this.#hasStopped)
           log('warn', `the limits of queue ${queue.name} will be stored later: ${messageOf(error)}`)
