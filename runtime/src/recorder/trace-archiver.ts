@@ -35,10 +35,14 @@ export interface TraceArchiverPorts {
   tellOthers(message: KeepMessage): void
 }
 
+type Origin = 'local' | 'peer'
+
 /** The requests, or parts of requests, to archive from some time spans. */
 interface Batch {
   readonly selection: Selection
   readonly spans: TimeSpan[]
+  /** The parts of `spans` with local requests, and with the transactions of peers. */
+  readonly reported?: Readonly<Record<Origin, TimeSpan[]>>
 }
 
 /** A trace includes the work after the response, such as notifying participants, which scales with the request's latency. */
@@ -86,7 +90,7 @@ export class TraceArchiver {
       Math.max((endedMs - beganMs) * afterResponse.factor, afterResponse.leastMs),
       afterResponse.mostMs,
     )
-    this.#enqueue(kind, [{ fromMs: beganMs - 1, toMs: endedMs + afterMs }])?.events.add(event)
+    this.#enqueue(kind, 'local', [{ fromMs: beganMs - 1, toMs: endedMs + afterMs }])?.events.add(event)
   }
 
   /** Archives the local part of a peer's requests. `leastMs` and `mostMs` bound the delay of its message. */
@@ -94,6 +98,7 @@ export class TraceArchiver {
     const nowMs = this.#ports.monotonicMs()
     const selection = this.#enqueue(
       'asked',
+      transactions.length > 0 ? 'peer' : undefined,
       spans.map(({ fromAgoMs, toAgoMs }) => ({
         fromMs: nowMs - mostMs - fromAgoMs - marginMs,
         toMs: nowMs - leastMs - toAgoMs + marginMs,
@@ -151,14 +156,20 @@ export class TraceArchiver {
   }
 
   /** The selection that a trace joins, or undefined if the backlog is full. */
-  #enqueue(kind: RetentionReason, spans: readonly TimeSpan[]): Selection | undefined {
+  #enqueue(
+    kind: RetentionReason,
+    origin: Origin | undefined,
+    spans: readonly TimeSpan[],
+  ): Selection | undefined {
     if (this.#waiting >= maxWaiting || this.#closed.length >= maxBatches[kind]) {
       this.dropped++
       return undefined
     }
     this.#waiting++
-    this.#open ??= { selection: new Selection(), spans: [] }
+    this.#open ??= { selection: new Selection(), spans: [], reported: { local: [], peer: [] } }
     for (const { fromMs, toMs } of spans) addSpan(this.#open.spans, fromMs, toMs)
+    const reported = origin && this.#open.reported?.[origin]
+    if (reported) for (const { fromMs, toMs } of spans) addSpan(reported, fromMs, toMs)
     return this.#open.selection
   }
 
@@ -169,15 +180,23 @@ export class TraceArchiver {
       if (selection.events.size > 0) selection.follow(block, record)
       selection.findShared(block, record)
     })
-    const { news } = selection
-    if (news.transactions.size + news.calls.size + news.slots.size === 0) return
+    const { transactions, calls, slots } = selection.news
+    this.#report(batch.reported?.local, {
+      transactions: listed(transactions),
+      calls: listed(calls),
+      slots: listed(slots),
+    })
+    // A message without transactions gets no reply. Otherwise busy nodes would pass ever longer spans back and forth.
+    this.#report(batch.reported?.peer, { transactions: [], calls: [], slots: listed(slots) })
+  }
+
+  #report(spans: readonly TimeSpan[] | undefined, found: Omit<KeepMessage, 'type' | 'spans'>): void {
+    if (!spans?.length || Object.values(found).every(lists => lists.length === 0)) return
     const nowMs = this.#ports.monotonicMs()
     this.#ports.tellOthers({
       type: 'keep',
-      spans: batch.spans.map(({ fromMs, toMs }) => ({ fromAgoMs: nowMs - fromMs, toAgoMs: nowMs - toMs })),
-      transactions: listed(news.transactions),
-      calls: listed(news.calls),
-      slots: listed(news.slots),
+      spans: spans.map(({ fromMs, toMs }) => ({ fromAgoMs: nowMs - fromMs, toAgoMs: nowMs - toMs })),
+      ...found,
     })
   }
 
