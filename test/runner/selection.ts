@@ -46,6 +46,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/workflows/workflows-simulated.test.ts',
   'cluster/src/app/transactions/take-simulated.test.ts',
   'cluster/src/app/jobs/schedules.test.ts',
+  'cluster/src/app/queues/deployments.test.ts',
   'cluster/src/app/join/run-search.test.ts',
   'cluster/src/app/sagas/waits-downtime.test.ts',
   'cluster/src/app/sagas/waits-simulated.test.ts',

@@ -257,3 +257,16 @@ test('[RC12] a detail that cannot be read costs the story, and not the node', as
   expect(test.keeper.dropped).toBe(1)
   expect(archiveCrashTail(test.detail, test.kept)).toBe(false)
 })
+
+test('[RC12] under steady requests, two nodes do not pass old time spans back and forth', async () => {
+  const nodes = [node(), node()] as const
+  for (let round = 1; round <= 10; round++) {
+    for (const [at, one] of nodes.entries()) {
+      for (const message of nodes[1 - at]?.told.splice(0) ?? []) one.keeper.asked(message)
+      const { request, beganMs, endedMs } = story(one, `s${at}:${round}`, round)
+      one.keeper.keep('asked', request, beganMs, endedMs)
+      await one.settle()
+    }
+  }
+  expect(nodes[1].told.flatMap(({ spans }) => spans)).toHaveLength(2)
+})
