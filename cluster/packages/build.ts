@@ -7,9 +7,10 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { pack } from '../src/cli/pack.ts'
 import { importedBy, root } from './compile.ts'
+import { declare } from './declarations.ts'
 import { checkDependencies, manifest } from './manifest.ts'
-import { buildLibrary } from './synod.ts'
-import { buildCli, writeLicences } from './synod-cli.ts'
+import { buildCode, entries } from './synod.ts'
+import { writeCliFiles, writeLicences } from './synod-cli.ts'
 
 const [folder] = process.argv.slice(2)
 const target = folder === undefined ? join(root, 'dist', 'packages') : resolve(folder)
@@ -17,11 +18,13 @@ mkdirSync(target, { recursive: true })
 const draft = mkdtempSync(join(tmpdir(), 'synod-packages-'))
 try {
   const dist = join(draft, 'dist')
-  const library = await buildLibrary(join(dist, 'synod'))
-  const cli = await buildCli(join(dist, 'synod-cli'), join(draft, 'pages'))
-  // The installed msgpackr is loaded at run time, without an import.
-  checkDependencies([...importedBy(library), ...importedBy(cli), 'msgpackr'])
-  writeLicences(join(dist, 'THIRD-PARTY-LICENSES.txt'), [...library, ...cli], join(dist, 'synod-cli'))
+  const chunks = await buildCode(dist)
+  // The installed msgpackr is loaded at run time, without an import. Programs that follow the manual of 0.4.0 import zod
+  // without installing it.
+  checkDependencies([...importedBy(chunks), 'msgpackr', 'zod'])
+  await declare(entries, join(dist, 'synod'))
+  await writeCliFiles(join(dist, 'synod-cli'), join(draft, 'pages'))
+  writeLicences(join(dist, 'THIRD-PARTY-LICENSES.txt'), chunks, join(dist, 'synod-cli'))
   const tarball = pack(root, target, draft)
   if (folder === undefined) {
     for (const file of manifest.files) {

@@ -1,18 +1,48 @@
-/** Builds `synod` and `synod/client` as one bundle, so that they load quickly and share their error classes. */
+/**
+ * Bundles the library and the programs together, so that the package has one copy of each module. The programs in
+ * `synod-cli/` import the chunks in `synod/`. The library imports nothing from `synod-cli/`.
+ */
 import { writeFileSync } from 'node:fs'
 import { builtinModules } from 'node:module'
 import { join } from 'node:path'
-import type { OutputChunk } from 'rolldown'
+import type { OutputChunk, Plugin, PreRenderedChunk } from 'rolldown'
 import { esmExternalRequirePlugin } from 'rolldown/plugins'
 import { compile } from './compile.ts'
-import { declare } from './declarations.ts'
 import { ownPackage } from './manifest.ts'
 import { bundledMsgpackr, privateZod } from './private-modules.ts'
+import { sourcePath, sourcePaths } from './source-paths.ts'
 
-const entries = { index: 'cluster/src/app/index.ts', client: 'cluster/src/client/index.ts' }
+export const entries = { index: 'cluster/src/app/index.ts', client: 'cluster/src/client/index.ts' }
 
-/** They load binaries while they run. */
-const apart = /^(better-sqlite3|msgpackr)(\/|$)/
+/** They start each other by path, so they keep their places in the source layout. */
+const programs: readonly string[] = [
+  'cluster/src/cli/main',
+  'cluster/src/launcher/main',
+  'cluster/src/node/main',
+  'dashboard/server/main',
+  'dashboard/server/pages/save-lab',
+]
+
+/**
+ * The first two load native addons. Only the programs import the others. Everything else is bundled, so that Synod cannot
+ * conflict with an application's versions, and the unused parts of OpenTelemetry and the S3 client are not installed.
+ */
+const external = /^(better-sqlite3|msgpackr|commander|csv-parse|picocolors|protobufjs)(\/|$)/
+
+function isProgramCode(file: string): boolean {
+  return /^(dashboard|cluster\/src\/(cli|launcher|admin-client|config\/cli-program\.ts))(\/|$)/.test(
+    sourcePath(file),
+  )
+}
+
+/** The X.509 library registers its algorithms on import. */
+const certificateSideEffects: Plugin = {
+  name: 'certificate-side-effects',
+  transform: {
+    filter: { id: /node_modules[\\/](@abraham|@peculiar|asn1js|tsyringe)[\\/]/ },
+    handler: code => ({ code, moduleSideEffects: true }),
+  },
+}
 
 /**
  * Applications are bundled, too, as modules or as CommonJS. What would look for a file beside the code then finds another
@@ -22,6 +52,8 @@ const bundled = {
   plugins: [
     bundledMsgpackr,
     privateZod,
+    certificateSideEffects,
+    sourcePaths('synod-cli', isProgramCode),
     esmExternalRequirePlugin({ external: builtinModules.flatMap(name => [name, `node:${name}`]) }),
   ],
   define: {
@@ -33,20 +65,38 @@ const bundled = {
   },
 }
 
-export async function buildLibrary(folder: string): Promise<OutputChunk[]> {
+function chunkFileNames({ moduleIds }: PreRenderedChunk): string {
+  return `${moduleIds.some(isProgramCode) ? 'synod-cli' : 'synod'}/chunk-[name].js`
+}
+
+/** Writes all JavaScript modules of the package into `dist`. */
+export async function buildCode(dist: string): Promise<OutputChunk[]> {
   const input = {
-    'index-api': entries.index,
-    'client-api': entries.client,
-    'node-version': 'cluster/packages/node-version.ts',
+    'synod/index-api': entries.index,
+    'synod/client-api': entries.client,
+    'synod/node-version': 'cluster/packages/node-version.ts',
+    ...Object.fromEntries(programs.map(program => [`synod-cli/${program}`, `${program}.ts`])),
   }
-  const output = { dir: folder, chunkFileNames: 'chunk-[name].js' }
-  const chunks = await compile({ input, external: apart, ...output, ...bundled })
+  const chunks = await compile({ input, external, dir: dist, chunkFileNames, ...bundled })
+  checkLibraryImports(chunks)
   for (const name of Object.keys(entries)) {
     writeFileSync(
-      join(folder, `${name}.js`),
+      join(dist, 'synod', `${name}.js`),
       `import './node-version.js'\nexport * from './${name}-api.js'\n`,
     )
   }
-  await declare(entries, folder)
   return chunks
+}
+
+/** An application's bundler follows every import of the library, including those that never run. */
+function checkLibraryImports(chunks: readonly OutputChunk[]): void {
+  const reached = new Set(Object.keys(entries).map(name => `synod/${name}-api.js`))
+  for (const file of reached) {
+    const { imports = [], dynamicImports = [] } = chunks.find(({ fileName }) => fileName === file) ?? {}
+    for (const imported of [...imports, ...dynamicImports]) {
+      if (imported.startsWith('synod-cli/') || (external.test(imported) && imported !== 'better-sqlite3'))
+        throw new Error(`${file} is part of the library, and must not import ${imported}`)
+      reached.add(imported)
+    }
+  }
 }

@@ -113,6 +113,14 @@ test('the CLI runs a cluster that serves synod/client and the dashboard', async 
   expect(await (await asOwner(`http://127.0.0.1:${port}/assets/licenses.txt`)).text()).toContain('=== react ')
 })
 
+test('the library and the programs share one copy of the engine', () => {
+  const files = globSync('dist/**/*.js', { cwd: folder })
+  const code = files.map(file => readFileSync(join(folder, file), 'utf8')).join('\n')
+  const sources = code.match(/^\/\/ (runtime|actors|cluster)\/src\/\S+\.ts$/gm) ?? []
+  expect(sources).toContain('// actors/src/paxos/acceptor.ts')
+  expect(sources.filter((source, index) => sources.indexOf(source) !== index)).toEqual([])
+})
+
 test('bundled code and fonts come with their licence texts', () => {
   const read = (file: string) => readFileSync(join(folder, 'dist', file), 'utf8')
   const code = globSync('synod/*.js', { cwd: join(folder, 'dist') })

@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { buildLibrary } from '../../cluster/packages/synod.ts'
+import { buildCode } from '../../cluster/packages/synod.ts'
 import { ensureNode, nodeVersions } from '../node-versions.ts'
 import { MockBucket } from '../releases/mock-bucket.ts'
 import { ensureServer } from '../server-package.ts'
@@ -46,7 +46,7 @@ options.server?.close()`
 
 beforeAll(async () => {
   const installed = join(project, 'node_modules', 'synod')
-  await buildLibrary(join(installed, 'dist', 'synod'))
+  await buildCode(join(installed, 'dist'))
   cpSync(join(root, 'package.json'), join(installed, 'package.json'))
   for (const name of ['better-sqlite3', 'msgpackr'])
     symlinkSync(realpathSync(join(root, 'node_modules', name)), join(project, 'node_modules', name))

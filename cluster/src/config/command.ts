@@ -3,7 +3,8 @@
  */
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { fileURLToPath } from 'node:url'
+
+export { clusterProgram } from './cli-program.ts'
 
 interface Environment {
   readonly npm_execpath?: string | undefined
@@ -43,11 +44,6 @@ export const isInstalled: boolean = !import.meta.url?.endsWith('.ts')
 
 /** `pnpm`, or `npx -y pnpm`. */
 export const pnpm: string = pnpmIn(process.env)
-
-/** The program behind it, for child processes. */
-export const clusterProgram: string = /* @__PURE__ */ fileURLToPath(
-  /* @__PURE__ */ new URL('../cli/main.ts', import.meta.url),
-)
 
 export const clusterCommand: string = isInstalled ? synodIn(process.env) : `${pnpm} cluster`
 
