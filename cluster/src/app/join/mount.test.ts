@@ -1,7 +1,7 @@
 import { once } from 'node:events'
-import { Agent, createServer, get, type IncomingMessage } from 'node:http'
+import { Agent, createServer, get, type IncomingMessage, Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { createNodeServer } from '../../node/http/server.ts'
 import { mount } from './mount.ts'
 
@@ -27,4 +27,18 @@ test('[AP15] a client whose connection is busy goes away when the server has clo
   waiting.shift()?.()
   expect(await Promise.all(answers)).toEqual(['keep-alive', 'close'])
   await closed
+})
+
+test("a tracing library that wraps every HTTP server sees only the application's requests", async () => {
+  const emit = vi.spyOn(Server.prototype, 'emit')
+  onTestFinished(() => emit.mockRestore())
+  const server = createServer((_request, response) => response.end())
+  mount(server, '/_synod', createNodeServer('n1', { admin: 'admin', isClosed: true }))
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => server.close().closeAllConnections())
+  const { port } = server.address() as AddressInfo
+  for (const path of ['/_synod/healthz', '/orders'])
+    expect((await fetch(`http://127.0.0.1:${port}${path}`)).status).toBe(200)
+  const requests = emit.mock.calls.filter(([event]) => event === 'request')
+  expect(requests.map(([, request]) => (request as IncomingMessage).url)).toEqual(['/orders'])
 })

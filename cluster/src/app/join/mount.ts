@@ -1,4 +1,5 @@
 /** Lets a node share the server of an application: the requests below one path go to the node. */
+import { EventEmitter } from 'node:events'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import { intercept } from '../../node/http/intercept.ts'
 import type { NodeServer } from '../../node/http/server.ts'
@@ -18,7 +19,8 @@ export function mount(
     ([request, response], next) => {
       if (!isOurs(request)) return next()
       request.url = request.url?.slice(path.length) ?? '/'
-      return node.server.emit('request', request, response)
+      // Tracing libraries wrap `emit` of every HTTP server. They would report this as a request of the application.
+      return EventEmitter.prototype.emit.call(node.server, 'request', request, response)
     },
   )
   const endUpgrades = judgeUpgrades(server, request => {
