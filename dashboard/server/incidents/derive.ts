@@ -11,7 +11,7 @@ import {
   nodeAvailability,
 } from './availability.ts'
 import { retention } from './history.ts'
-import { abridged, countsBy, type Entry, type Incident, minOutageMs } from './incident.ts'
+import { abridged, countsBy, type Entry, type Incident, minOutageMs, quietMs } from './incident.ts'
 import {
   forever,
   intersect,
@@ -23,14 +23,11 @@ import {
   subtract,
   union,
 } from './periods.ts'
+import { crashesOf, isPlannedShutdown } from './shutdowns.ts'
 
-/** Symptoms this close together are one incident. */
-export const quietMs = 10_000
 /** Counters are written once a second, and clocks differ slightly. */
 const marginMs = 1_000
 const settleMs = 60_000
-/** A cluster that takes longer to recover from a planned shutdown has an outage. */
-const maxRestartMs = 60_000
 const errors: ReadonlySet<string> = new Set([
   'refused',
   'groupRestarted',
@@ -44,6 +41,7 @@ interface Symptoms {
   readonly nodes: Nodes
   readonly links: readonly Disconnection[]
   readonly outages: ReadonlyMap<string, readonly Period[]>
+  readonly shutdowns: readonly Period[]
 }
 
 /** Oldest first. To limit the work of a poll, it omits those that are final in `stored` or would not be retained. */
@@ -66,13 +64,40 @@ export function deriveIncidents(evidence: Evidence, stored: readonly Incident[] 
   const started = { fromMs: Math.max(horizonMs, past.leads[0]?.fromMs ?? forever), toMs: forever }
   const unavailable = union([...outages.values()].flat())
   const final = stored.filter(({ isFinal }) => isFinal).map(periodOf)
-  return union(intersect(symptoms, [started]), quietMs)
+  const shutdowns = intersect(unavailable, [started]).filter(
+    period =>
+      lengthOf([period], nowMs) >= minOutageMs &&
+      isPlannedShutdown(period, nodes, evidence) &&
+      !past.events.some(event => errors.has(event.name) && isWithin(event, period)),
+  )
+  return separate(intersect(symptoms, [started]), shutdowns, crashesOf(nodes, evidence))
     .filter(
       (period, index, all) =>
         all.length - index <= retention.maxIncidents || unavailable.some(one => overlaps(one, period)),
     )
     .filter(period => !final.some(({ fromMs, toMs }) => fromMs <= period.fromMs && period.toMs <= toMs))
-    .map(period => describe(period, { nodes, links, outages }, evidence))
+    .map(period => describe(period, { nodes, links, outages, shutdowns }, evidence))
+}
+
+/** The periods of the incidents, oldest first. A planned shutdown is never part of another incident. */
+function separate(
+  symptoms: readonly Period[],
+  shutdowns: readonly Period[],
+  crashes: readonly Period[],
+): Period[] {
+  // Nodes stop and return one after another, and reject requests meanwhile.
+  const isSideEffect = ({ fromMs, toMs }: Period): boolean =>
+    !crashes.some(crash => crash.fromMs >= fromMs && crash.fromMs < toMs) &&
+    shutdowns.some(
+      shutdown =>
+        fromMs >= shutdown.fromMs - marginMs &&
+        fromMs < shutdown.toMs + marginMs &&
+        toMs <= shutdown.toMs + quietMs,
+    )
+  const others = subtract(union(subtract(symptoms, shutdowns), quietMs), shutdowns)
+  return [...shutdowns, ...others.filter(period => !isSideEffect(period))].sort(
+    (one, other) => one.fromMs - other.fromMs,
+  )
 }
 
 function describe(period: Period, symptoms: Symptoms, evidence: Evidence): Incident {
@@ -105,7 +130,7 @@ function describe(period: Period, symptoms: Symptoms, evidence: Evidence): Incid
     ...(toMs !== forever && { toMs: Math.ceil(toMs) }),
     seenMs: Math.ceil(toMs === forever ? Math.max(nowMs, fromMs + 1) : toMs),
     ...(isUnconfirmed && { isUnconfirmed }),
-    ...(isPlanned(period, symptoms, evidence) && { isPlanned: true }),
+    ...(symptoms.shutdowns.includes(period) && { isPlanned: true }),
     ...(longestOutage !== undefined && { longestOutage }),
     outageMs: Math.round(lengthOf(unavailable, nowMs)),
     totalOutageMs: outages.length === 0 ? 0 : Math.round(lengthOf(intersect(...outages, [period]), nowMs)),
@@ -118,28 +143,6 @@ function describe(period: Period, symptoms: Symptoms, evidence: Evidence): Incid
     witnesses: [...activity].filter(([, { sinceMs }]) => sinceMs <= Math.floor(fromMs)).map(([id]) => id),
     isFinal: Object.keys(evidence.nodes).every(id => (activity.get(id)?.lastMs ?? 0) > toMs + settleMs),
   }
-}
-
-/** [IC11] */
-function isPlanned(period: Period, { nodes, links }: Symptoms, { past, nowMs }: Evidence): boolean {
-  const during = (other: Period): boolean => overlaps(period, other)
-  const members = [...nodes.values()].filter(({ member }) => during(member))
-  const failures = members.flatMap(({ failed, silent }) => [...failed, ...silent])
-  if ([...failures, ...links, ...past.cuts.map(periodOf)].some(during)) return false
-  if (past.events.some(event => errors.has(event.name) && isWithin(event, period))) return false
-  const stops = Map.groupBy(
-    past.downs.filter(({ kind }) => kind === 'stopped'),
-    ({ node }) => node,
-  )
-  const stopped = intersect(
-    [period],
-    ...[...nodes]
-      .filter(([, { member }]) => during(member))
-      .map(([id]) => stops.get(id)?.map(periodOf) ?? []),
-  )
-  const [first] = stopped
-  if (first === undefined || first.fromMs - period.fromMs > quietMs) return false
-  return subtract([period], stopped).every(rest => lengthOf([rest], nowMs) <= maxRestartMs)
 }
 
 function affectedGroups(

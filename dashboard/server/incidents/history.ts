@@ -45,7 +45,11 @@ export function updateHistory(
 const toleranceMs = 10_000
 
 function isSame(one: Incident, other: Incident): boolean {
-  const observed = ({ fromMs, seenMs }: Incident): Period => ({ fromMs, toMs: seenMs })
+  // The start is rounded down and the end up, so adjacent incidents share a millisecond.
+  const observed = ({ fromMs, seenMs }: Incident): Period => ({
+    fromMs,
+    toMs: Math.max(fromMs + 1, seenMs - 1),
+  })
   return overlaps(observed(one), observed(other))
 }
 

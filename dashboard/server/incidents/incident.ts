@@ -23,7 +23,7 @@ export const incidentSchema = z.object({
   isEndUnknown: z.boolean().optional(),
   /** The dashboard reaches no node, so it may be the one that is cut off. */
   isUnconfirmed: z.boolean().optional(),
-  /** Every node was shut down on request, and nothing failed. */
+  /** Every running node was shut down on request. */
   isPlanned: z.boolean().optional(),
   /** The longest period in which a group was unavailable. It may be a small part of the incident. */
   longestOutage: z.object({ fromMs: z.number(), toMs: z.number() }).optional(),
@@ -52,6 +52,8 @@ export type Incident = Readonly<z.infer<typeof incidentSchema>>
 export type FailureCounts = z.infer<typeof failureCounts>
 export type Entry = z.infer<typeof entry>
 
+/** Symptoms this close together are one incident. */
+export const quietMs = 10_000
 /** Anything shorter is an ordinary failover. */
 export const minOutageMs = 1_000
 export const maxEntries = 30

@@ -116,11 +116,45 @@ test.each([
   ['all nodes stop', ids.map(id => ends(id, 20)), 'Planned shutdown'],
   ['a majority stops', [ends('n1', 20), ends('n2', 20), healthy('n3')], 'Total outage'],
   ['one node crashes', [ends('n1', 20), ends('n2', 20), ends('n3', 20, 'fails')], 'Total outage'],
+  [
+    'crashes came just before',
+    [ends('n1', 20, 'fails'), ends('n2', 20, 'fails'), ends('n3', 22)],
+    'Total outage',
+  ],
   ['the outage came first', [ends('n1', 20), ends('n2', 20), ends('n3', 45)], 'Total outage'],
 ])('[IC11] a shutdown is labelled: %s', (_, notes, title) => {
   expect(derive([...notes, leads('n1b', 51)]).map(summaryOf)).toMatchObject([
     { title: expect.stringContaining(`${title} for 31`), isOutage: title === 'Total outage' },
   ])
+})
+
+const [planned, degraded] = ['Planned shutdown for 31', 'Reduced redundancy']
+
+test.each([
+  ['a node was already down', [ends('n3', 10, 'fails')], [degraded, planned]],
+  [
+    'a node is still down afterwards',
+    [runs('n3', 1, 10), note('n3', 10, 'fails')],
+    [degraded, planned, degraded],
+  ],
+  [
+    'a node has just recovered',
+    [ends('n3', 20), launcher('n3', 12, 'paused'), launcher('n3', 16, 'resumed')],
+    [degraded, planned],
+  ],
+  ['a node crashes soon afterwards', [ends('n3', 20), note('n3b', 55, 'fails')], [planned, degraded]],
+  [
+    'a node stalls while it starts',
+    [ends('n3', 20), note('n3b', 49, 'second', { node: { ms: 4_000 } })],
+    [planned],
+  ],
+])('[IC11] a shutdown is still planned if %s', (_, third, titles) => {
+  const notes = [ends('n1', 20.0005), ends('n2', 20.0005), ...third, leads('n1b', 51.0005)]
+  let stored: Incident[] = []
+  for (const nowMs of [18_000, 52_000, 100_000]) stored = update(stored, evidenceOf(notes, { nowMs }))
+  expect(stored.map(summaryOf)).toMatchObject(
+    titles.map(title => ({ title: expect.stringContaining(title), isOutage: false })),
+  )
 })
 
 test('[IC11] a planned shutdown becomes an outage if the cluster does not recover', () => {

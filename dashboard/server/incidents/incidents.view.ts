@@ -2,9 +2,8 @@
 import { duration } from '@synod/cluster/recording'
 import { z } from 'zod'
 import { view } from '../views/view.ts'
-import { quietMs } from './derive.ts'
 import { retention } from './history.ts'
-import { type Incident, isOutage, minOutageMs, totalOf } from './incident.ts'
+import { type Incident, isOutage, minOutageMs, quietMs, totalOf } from './incident.ts'
 
 export interface IncidentSummary {
   readonly fromMs: number
@@ -31,9 +30,10 @@ export const incidents = view({
   }),
   everyMs: 1_000,
   async read({ at }, { incidents: { all, problem } }): Promise<IncidentsView> {
-    const selected = all.findLast(
-      ({ fromMs, seenMs }) => at === undefined || (at > fromMs - quietMs && at <= seenMs),
-    )
+    // A planned shutdown can directly follow another incident.
+    const selected =
+      all.find(({ fromMs }) => fromMs === at) ??
+      all.findLast(({ fromMs, seenMs }) => at === undefined || (at > fromMs - quietMs && at <= seenMs))
     return {
       incidents: Object.fromEntries(all.map(one => [one.fromMs, summaryOf(one)])),
       ...(selected !== undefined && { selected: { ...selected, ...summaryOf(selected) } }),
