@@ -23,6 +23,7 @@ import {
   setEntryPoints,
 } from '@synod/cluster/edge'
 import { Cluster } from './cluster/cluster.ts'
+import { nodeToken } from './cluster/node-token.ts'
 import { Nodes } from './cluster/nodes.ts'
 import { type Collecting, clusterMetrics, metricsRoute } from './metrics.ts'
 import { buildPages, installedPages } from './pages/build.ts'
@@ -38,7 +39,7 @@ const { version } = createRequire(import.meta.url)('../package.json') as { versi
 /** How long until it is tried again to listen on a port that is taken. */
 const tryAgainMs = 5_000
 
-const dataFiles = /^(traces\.db|audit\.log|incidents\.json|dashboard\.(json|log)|collect\w+\.json)/
+const dataFiles = /^(traces\.db|audit\.log|incidents\.json|dashboard\.(json|log|secret)|collect\w+\.json)/
 
 const kept = { mostBytes: 256 << 20, mostAgeMs: 7 * 86_400_000 }
 
@@ -67,16 +68,15 @@ async function start(settings: DashboardSettings): Promise<void> {
       settings.nodes.map(({ url }) => url),
       { prefersDirect: true },
     )
+  const admin = adminToken(secretIn(settings.secretFile))
+  const token = nodeToken(settings, admin)
   const access = {
-    admin: adminToken(secretIn(settings.secretFile)),
+    admin,
     acceptedAdmin: settings.acceptedSecretFile && adminToken(secretIn(settings.acceptedSecretFile)),
     access: settings.tokenFile === undefined ? undefined : tokenIn(settings.tokenFile),
     hosts: settings.hosts,
     requireToken: settings.requireToken,
-    tokens: new RemoteTokens(
-      () => [...new Set(members.urls().map(nextHop))],
-      (): string => access.admin,
-    ),
+    tokens: new RemoteTokens(() => [...new Set(members.urls().map(nextHop))], token),
     port: settings.listen.port,
     audit,
     rejections,
@@ -97,8 +97,8 @@ async function start(settings: DashboardSettings): Promise<void> {
   const saved = settings.recording === undefined ? undefined : new SavedRecording(settings.recording)
   const shown = saved === undefined ? settings : { ...settings, nodes: await saved.serve() }
   const incidentFile = saved === undefined ? join(settings.data, 'incidents.json') : undefined
-  const sources = sourcesOf(new Cluster(shown, access.admin, saved), known, incidentFile)
-  const members: Nodes = new Nodes(shown.nodes, access.admin)
+  const sources = sourcesOf(new Cluster(shown, token, saved), known, incidentFile)
+  const members: Nodes = new Nodes(shown.nodes, token)
   const server = dashboardServer(sources, access, traces, pages)
   const stop = () => process.exit(0)
   process.on('SIGTERM', stop)
@@ -129,7 +129,7 @@ async function start(settings: DashboardSettings): Promise<void> {
   const { collect } = await import('./collector/index.ts')
   collecting = collect({
     nodes: async () => (await members.view()).nodes,
-    adminToken: access.admin,
+    adminToken: token,
     url: baseUrl({ ...base, tls: settings.tls }),
     data: settings.data,
     version,

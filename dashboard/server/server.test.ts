@@ -40,7 +40,7 @@ beforeEach(async () => {
     nodes: [{ ...ready, url }],
     dashboard: null,
   }
-  const cluster = new Cluster({ launcher: url, nodes: [] }, tokens.admin)
+  const cluster = new Cluster({ launcher: url, nodes: [] }, () => tokens.admin)
   const traces = new Hono().all('/*', c => c.text(`traces: ${c.req.path}`))
   dashboard = dashboardServer(sourcesOf(cluster), { ...tokens, port: 8000 }, traces, new Pages())
   await listening(dashboard)
@@ -164,7 +164,7 @@ describe("the launcher's API", () => {
 
   test('is missing for nodes that were started one by one, but their state is known', async () => {
     const nodes = view.nodes.map(({ url }) => ({ id: 'unknown', url }))
-    const cluster = new Cluster({ launcher: undefined, nodes }, tokens.admin)
+    const cluster = new Cluster({ launcher: undefined, nodes }, () => tokens.admin)
     const app = administration(sourcesOf(cluster), new Pages(), new Access(tokens))
     view = { ...view, nodes: [...view.nodes, { ...ready, id: 'n2', url: 'http://127.0.0.1:1' }] }
     await expect

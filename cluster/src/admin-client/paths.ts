@@ -10,7 +10,7 @@ import { exitCode, Failure } from '../process/failure.ts'
 const project = isInstalled ? packageOf(process.cwd()) : fileURLToPath(new URL('../../..', import.meta.url))
 
 /** The nearest folder upward that has a `package.json`, or else this one. */
-function packageOf(from: string): string {
+export function packageOf(from: string): string {
   for (let at = from; at !== dirname(at); at = dirname(at))
     if (existsSync(join(at, 'package.json'))) return at
   return from

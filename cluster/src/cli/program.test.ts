@@ -44,7 +44,10 @@ describe('wrong usage ends with 2, and explains the right usage', () => {
     [['new-app', 'docs'], `${join(process.cwd(), 'docs')} is not empty: name a new folder`],
     [['stop', 'now'], "error: too many arguments for 'stop'. Expected 0 arguments but got 1: now."],
     [['node'], "error: required option '--config <file>' not specified"],
-    [['dashboard'], "error: required option '--nodes <urls>' not specified"],
+    [
+      ['dashboard', '--nodes', '1'],
+      'you run no node on this machine at http://127.0.0.1:1. Start it first, or pass the cluster secret with --secret-file.',
+    ],
     [
       ['dashboard', '--nodes', '8001', '--secret-file', 'none'],
       `--secret-file: ${join(process.cwd(), 'none')}: there is no such file`,

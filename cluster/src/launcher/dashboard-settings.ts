@@ -21,6 +21,8 @@ export interface DashboardSettings {
   readonly recording?: string | undefined
   /** The cluster's secret, from which the admin token is derived. */
   readonly secretFile: string
+  /** The nodes get the token that they publish on this machine (ND12). `secretFile` then protects only the dashboard. */
+  readonly usesLocalTokens?: boolean | undefined
   readonly acceptedSecretFile?: string | undefined
   /** Callers from other machines send this token. Undefined: only this machine may call. */
   readonly tokenFile: string | undefined

@@ -29,6 +29,7 @@ export interface NodeTold {
   /** Absent if the node does not answer. */
   readonly now?: NodeStatusReport
   readonly problem?: string
+  readonly rejects?: NodeView['rejects']
 }
 
 export interface ClusterAnswers {
@@ -128,7 +129,7 @@ function wayBackOf(answers: readonly NodeStatusReport[]): Pick<Overview, 'wayBac
 }
 
 function stateOf({ atMs, nodes, launcher, before }: ClusterAnswers, told: NodeTold, place: number): NodeView {
-  const { id, url, now, problem } = told
+  const { id, url, now, problem, rejects } = told
   const launched = launcher?.nodes.find(node => node.id === id)
   const state = inWord(launched?.state, now)
   const detail = launched?.detail || (state === 'silent' ? problem : now?.waits?.why)
@@ -147,6 +148,7 @@ function stateOf({ atMs, nodes, launcher, before }: ClusterAnswers, told: NodeTo
     state,
     ...(sinceMs === undefined || state === 'ready' ? {} : { sinceMs }),
     ...(detail === undefined ? {} : { detail }),
+    ...(state === 'silent' && rejects !== undefined && { rejects }),
     ...(now?.waits?.hasLostData ? { hasLostData: true as const } : {}),
     ...(now?.waits?.isFenced && { isFenced: true, detail: now.waits.why }),
     requestsPerSecond: now === undefined ? 0 : perSecond(now, requestsOf(now)),

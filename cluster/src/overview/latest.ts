@@ -1,9 +1,21 @@
 /** The last answer to a question that is asked again and again, one request at a time. */
 import { errorMessage } from '@synod/runtime/errors'
+import type { PollRejection } from './overview.ts'
 
 export interface Read<Value> {
   readonly value?: Value
   readonly problem?: string
+  readonly rejects?: PollRejection
+}
+
+/** A request that failed for a known reason, unlike one that timed out. */
+export class PollRejected extends Error {
+  readonly rejects: PollRejection
+
+  constructor(message: string, rejects: PollRejection) {
+    super(message)
+    this.rejects = rejects
+  }
 }
 
 /** A busy node answers within a second or two. An older answer says nothing about now. */
@@ -43,7 +55,10 @@ export class Latest<Value extends object> {
     try {
       this.#last = { value: await ask() }
     } catch (error) {
-      this.#last = { problem: errorMessage(error) }
+      this.#last = {
+        problem: errorMessage(error),
+        ...(error instanceof PollRejected && { rejects: error.rejects }),
+      }
     }
     this.#answeredAt = performance.now()
     this.#asking = undefined

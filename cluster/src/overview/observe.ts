@@ -93,8 +93,8 @@ export class ClusterObserver {
         const state = launcher?.nodes.find(({ id }) => id === node.id)?.state
         // They answer nothing. A paused one would even hold on to each request.
         if (state === 'killed' || state === 'paused') return node
-        const { value, problem } = await this.#ask(node, withinMs)
-        return { ...node, ...(value && { now: value }), ...(problem === undefined ? {} : { problem }) }
+        const { value, ...failure } = await this.#ask(node, withinMs)
+        return { ...node, ...(value && { now: value }), ...failure }
       }),
     )
     // A node that starts with an empty disk knows only the founding members.

@@ -47,6 +47,9 @@ export interface Overview {
  */
 export type NodeState = 'ready' | 'starting' | 'killed' | 'paused' | 'stopped' | 'refused' | 'silent'
 
+/** `token`: the node rejects the observer's token. `connection`: nothing listens at its address. */
+export type PollRejection = 'token' | 'connection'
+
 export interface NodeView {
   /** 0, 1, …, in the order of the configuration. */
   readonly place: number
@@ -54,6 +57,8 @@ export interface NodeView {
   /** Absent if it does not answer, or is one of the first releases. */
   readonly release?: string
   readonly state: NodeState
+  /** Why the node is `silent`, if that is known. */
+  readonly rejects?: PollRejection
   /**
    * `joins`: it starts for the first time, and has no group yet. `leaves`: it gives its groups to the others. `left`: it has
    * none any more.

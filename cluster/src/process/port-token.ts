@@ -2,7 +2,7 @@
  * The token that commands on this machine find by themselves (ND12): `~/.synod/ports/8001` has that of the server on this
  * port. Only the user who runs the server can read it.
  */
-import { mkdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { withSpareDescriptors } from '@synod/runtime/descriptors'
@@ -17,13 +17,22 @@ interface ServerTls {
   readonly caFile?: string | undefined
 }
 
+/** Present if the server belongs to an application, and accepts connections on a loopback address. */
+export interface LocalApplication {
+  readonly url: string
+  /** The working directory of the process, which identifies its project. */
+  readonly cwd: string
+}
+
 interface Entry {
+  readonly application?: LocalApplication | undefined
   readonly tls?: ServerTls | undefined
   readonly process: ProcessId
   readonly token: string
 }
 
-const fileOf = (port: number) => join(homedir(), '.synod', 'ports', String(port))
+const folder = (): string => join(homedir(), '.synod', 'ports')
+const fileOf = (port: number) => join(folder(), String(port))
 
 /**
  * Returns the function that removes it, as the end of the process does. `tell` gets the reason if there can be none: the
@@ -34,8 +43,9 @@ export function leaveToken(
   token: string,
   tell: (reason: string) => void,
   tls?: ServerTls,
+  application?: LocalApplication,
 ): () => void {
-  const own: Entry = { process: processId(process.pid), token, tls }
+  const own: Entry = { process: processId(process.pid), token, tls, application }
   try {
     mkdirSync(dirname(fileOf(port)), { recursive: true, mode: 0o700 })
     writeDurably(fileOf(port), JSON.stringify(own))
@@ -60,6 +70,12 @@ export function serverAt(port: number): Entry | undefined {
   const entry = entryOf(port)
   // Another user may listen there since that server was killed.
   return entry !== undefined && isAlive(entry.process) ? entry : undefined
+}
+
+/** The servers that this user runs on this machine. */
+export function localServers(): Entry[] {
+  const names = existsSync(folder()) ? readdirSync(folder()) : []
+  return names.filter(name => /^\d+$/.test(name)).flatMap(name => serverAt(Number(name)) ?? [])
 }
 
 function entryOf(port: number): Entry | undefined {

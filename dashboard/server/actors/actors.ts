@@ -102,7 +102,7 @@ export class Actors {
     const reader = new RecordingReader(
       id,
       [`${url}/admin/recording?file=detail`],
-      this.#cluster.adminToken,
+      this.#cluster.nodeToken,
       true,
     )
     const followed = { reader, work: new NodeWork(), process: '' }

@@ -1,5 +1,5 @@
 /** Reads what a node tells about itself under `/admin`. */
-import { handshakeProblem, sendRequest } from '@synod/cluster/edge'
+import { handshakeProblem, networkFacts, PollRejected, sendRequest } from '@synod/cluster/edge'
 
 /** The page is rebuilt every two seconds, so a slow node is asked again then. */
 const answerWithinMs = 1_000
@@ -25,6 +25,7 @@ export async function askNode<Answer>(
 /** Throws an error that says what is wrong with the server: `does not answer`. */
 export async function getJson(url: string, adminToken: string, timeoutMs: number): Promise<unknown> {
   const response = await sendRequest(url, { token: adminToken, timeoutMs }).catch((error: unknown) => {
+    if (networkFacts(error).isConnectionRefused) throw new PollRejected('is not responding', 'connection')
     const problem = handshakeProblem(error)
     throw new Error(problem === undefined ? 'is not responding' : `is unreachable: ${problem}`)
   })
@@ -33,7 +34,8 @@ export async function getJson(url: string, adminToken: string, timeoutMs: number
   await response.body?.cancel()
   if (response.status === 400 && url.startsWith('http:'))
     throw new Error('returned HTTP 400; if it requires TLS, use an https:// URL')
-  if (response.status === 401) throw new Error('uses a different cluster secret than this dashboard')
+  if (response.status === 401)
+    throw new PollRejected('uses a different cluster secret than this dashboard', 'token')
   if (response.status === 404) throw new NotFound('returned HTTP 404')
   throw new Error(`returned HTTP ${response.status}`)
 }

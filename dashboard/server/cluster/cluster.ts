@@ -1,4 +1,5 @@
 /** The cluster that this dashboard shows: its nodes, and its launcher if they have a common one. */
+
 import type { FoundCluster } from '@synod/cluster/cli'
 import {
   addRoutes,
@@ -12,6 +13,7 @@ import type { ChecksView, Overview } from '@synod/cluster/overview'
 import type { SavedRecording } from '../saved/saved-recording.ts'
 import { type AnswerOrProblem, askNode, getJson } from './ask-node.ts'
 import { askLauncher } from './launcher.ts'
+import type { NodeToken } from './node-token.ts'
 import { Nodes } from './nodes.ts'
 
 const recordTimeoutMs = 10_000
@@ -19,7 +21,7 @@ const recordTimeoutMs = 10_000
 export class Cluster {
   /** The URL of the launcher's API. */
   readonly launcher: string | undefined
-  readonly adminToken: string
+  readonly nodeToken: NodeToken
   /** The URL by which the command line finds this cluster. */
   readonly address: string
   /** Undefined if the cluster runs. */
@@ -34,19 +36,19 @@ export class Cluster {
 
   constructor(
     { launcher, nodes }: Pick<DashboardSettings, 'launcher' | 'nodes'>,
-    adminToken: string,
+    nodeToken: NodeToken,
     saved?: SavedRecording,
   ) {
     this.saved = saved
     this.launcher = launcher
-    this.adminToken = adminToken
+    this.nodeToken = nodeToken
     this.address = launcher ?? nodes[0]?.url ?? ''
-    this.#nodes = new Nodes(nodes, adminToken)
-    const get = (url: string, timeoutMs: number) => getJson(url, adminToken, timeoutMs)
-    const download = (url: string, signal: AbortSignal) => sendRequest(url, { token: adminToken, signal })
+    this.#nodes = new Nodes(nodes, nodeToken)
+    const get = (url: string, timeoutMs: number) => getJson(url, nodeToken(), timeoutMs)
+    const download = (url: string, signal: AbortSignal) => sendRequest(url, { token: nodeToken(), signal })
     const headers = { 'Content-Type': 'application/json' }
     const send = (method: string, url: string, body?: object): Promise<Response> =>
-      sendRequest(url, { method, headers, body, token: adminToken, timeoutMs: recordTimeoutMs })
+      sendRequest(url, { method, headers, body, token: nodeToken(), timeoutMs: recordTimeoutMs })
     const recording = { send, warn: (message: string): void => this.#onCheckError?.(new Error(message)) }
     this.#proof = saved === undefined ? new CheckScheduler({ get, download, recording }) : undefined
     this.#observer = new ClusterObserver({
@@ -56,6 +58,11 @@ export class Cluster {
       onNodes: addRoutes,
       ...(this.#proof && { proof: this.#proof }),
     })
+  }
+
+  /** The current token. Code that outlives a request keeps `nodeToken` instead. */
+  get adminToken(): string {
+    return this.nodeToken()
   }
 
   /** The moment that a live page shows, in Unix milliseconds. A saved recording stands still at its end. */

@@ -19,5 +19,5 @@ test('a node that is alone is asked where it has answered, whatever address it t
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/_synod`
-  expect(await new Nodes([{ id: 'an address', url }], 'token').members()).toEqual([{ id: 'n1', url }])
+  expect(await new Nodes([{ id: 'an address', url }], () => 'token').members()).toEqual([{ id: 'n1', url }])
 })

@@ -1,7 +1,9 @@
 /** The cluster as its nodes tell it, if they have no common launcher because they run on several machines. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { addRoutes, advertisedNodes, type ClusterView, type NodeStatus } from '@synod/cluster/edge'
 import { askNode } from './ask-node.ts'
+import type { NodeToken } from './node-token.ts'
 
 const lookEveryMs = 250
 
@@ -15,13 +17,13 @@ interface Status {
 }
 
 export class Nodes {
-  readonly #adminToken: string
+  readonly #adminToken: NodeToken
   #cluster = 'unknown'
   #known: readonly Known[]
   #isComplete = false
 
   /** One node is enough, but its node must answer once before the others are known. */
-  constructor(nodes: readonly Known[], adminToken: string) {
+  constructor(nodes: readonly Known[], adminToken: NodeToken) {
     this.#adminToken = adminToken
     this.#known = nodes
   }
@@ -51,7 +53,7 @@ export class Nodes {
   async #ask(): Promise<NodeStatus[]> {
     const ask = async (node: Known) => ({
       node,
-      told: await askNode<Status>(node.url, '/status', this.#adminToken),
+      told: await askNode<Status>(node.url, '/status', this.#adminToken()),
     })
     const all = await Promise.all(this.#known.map(ask))
     const statuses = all.flatMap(({ node, told }) => ('answer' in told ? [{ ...told.answer, node }] : []))

@@ -1,5 +1,7 @@
 /** Reads a recording of one node, or the launcher's tape: each record once. */
+
 import { type BlockReader, readBlocks, sendRequest } from '@synod/cluster/edge'
+import type { NodeToken } from './node-token.ts'
 
 /** A node that is starting or overloaded is asked again in the next round. */
 const answerWithinMs = 5_000
@@ -9,7 +11,7 @@ export class RecordingReader {
   /** Blocks that were replaced before they were read. */
   missedBlocks = 0
   readonly #urls: readonly string[]
-  readonly #adminToken: string
+  readonly #adminToken: NodeToken
   readonly #isSampled: boolean
   #last: BlockReader | undefined
 
@@ -17,7 +19,7 @@ export class RecordingReader {
    * `urls`: where to ask for the same recording. The next one is asked if one does not answer. `isSampled`: blocks that
    * ended before `fromMs` are left out every time, not only the first.
    */
-  constructor(id: string, urls: readonly string[], adminToken: string, isSampled = false) {
+  constructor(id: string, urls: readonly string[], adminToken: NodeToken, isSampled = false) {
     this.id = id
     this.#urls = urls
     this.#adminToken = adminToken
@@ -49,7 +51,7 @@ export class RecordingReader {
       const url = new URL(address)
       for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value)
       try {
-        const answer = await sendRequest(url, { token: this.#adminToken, timeoutMs: answerWithinMs })
+        const answer = await sendRequest(url, { token: this.#adminToken(), timeoutMs: answerWithinMs })
         if (answer.ok) return new Uint8Array(await answer.arrayBuffer())
         await answer.body?.cancel()
       } catch {

@@ -2,9 +2,11 @@
  * Pulls the kept records of all nodes, makes a trace of each kept request, and hands it on. Everything is bounded, and
  * done in short slices: the same process serves the pages.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type BlockReader, logToStderr, type RecordingEntry, type Requested } from '@synod/cluster/edge'
 import { type Clocks, Recording, type Span, spansOf } from '@synod/cluster/recording'
+import type { NodeToken } from '../cluster/node-token.ts'
 import { RecordingReader } from '../cluster/recording-reader.ts'
 import { createYielder } from '../traces/yield.ts'
 import { Choice } from './choice.ts'
@@ -19,7 +21,7 @@ interface CollectedTrace {
 export interface CollectorOptions {
   /** All nodes, of which more may join. */
   readonly nodes: () => Promise<readonly { readonly id: string; readonly url: string }[]>
-  readonly adminToken: string
+  readonly adminToken: NodeToken
   /** Where this dashboard is. Errors of the nodes name it. */
   readonly url: string
   /** The URL of the launcher's API, if the nodes have one. */

@@ -1,7 +1,9 @@
 /** The collector of a process: from the nodes to the store, and to another store of traces if there is one. */
+
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type DashboardSettings, logToStderr, type Requested } from '@synod/cluster/edge'
+import type { NodeToken } from '../cluster/node-token.ts'
 import type { TraceStore } from '../traces/index.ts'
 import { exportBatch } from './backend.ts'
 import { Collector, type CollectorOptions } from './collector.ts'
@@ -15,7 +17,7 @@ export type { Collector, SpanExport }
 
 export interface CollectingOptions {
   readonly nodes: CollectorOptions['nodes']
-  readonly adminToken: string
+  readonly adminToken: NodeToken
   readonly url: string
   /** A folder. It remembers how far the nodes have been read. */
   readonly data: string

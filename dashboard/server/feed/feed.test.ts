@@ -8,7 +8,7 @@ import { feedLimits, ViewFeed } from './feed.ts'
 
 test('[FD2] a page that watches as many views as it may can ask again for one of them', async () => {
   const server = createServer()
-  new ViewFeed(sourcesOf(new Cluster({ launcher: undefined, nodes: [] }, 'token'))).serve(server)
+  new ViewFeed(sourcesOf(new Cluster({ launcher: undefined, nodes: [] }, () => 'token'))).serve(server)
   await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
   const page = new WebSocket(`ws://127.0.0.1:${(server.address() as AddressInfo).port}`)
   onTestFinished(() => {

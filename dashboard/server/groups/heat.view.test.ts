@@ -23,7 +23,7 @@ test('the heat of a past moment reads no more of the tapes than its five minutes
   onTestFinished(() => void node.close().closeAllConnections())
   const nodes = [{ id: 'n1', url: `http://127.0.0.1:${(node.address() as AddressInfo).port}` }]
   const now = { cluster: 'c', node: 'n1', ready: true, nodes, groups: [], links: {}, second: {} }
-  const sources = sourcesOf(new Cluster({ launcher: undefined, nodes }, 'token'))
+  const sources = sourcesOf(new Cluster({ launcher: undefined, nodes }, () => 'token'))
   const { keyspaces } = await heat.read({ group: 'kv.0', at: 1_000_000 }, sources)
   expect(keyspaces).toEqual({ 'kv.0': 'kv' })
   expect(read.map(query => [query.get('from'), query.get('to')])).toEqual([['700000', '1000000']])

@@ -85,11 +85,11 @@ export class EventLogs {
 
   /** The launcher has its own event log, and also serves those of nodes that are down. */
   #reader(id: string, node?: NodeAt): RecordingReader {
-    const { launcher, adminToken } = this.#cluster
+    const { launcher, nodeToken } = this.#cluster
     const urls = node === undefined ? [] : [`${node.url}/admin/recording?file=tape`]
     const query = node === undefined ? '' : `?node=${id}&file=tape`
     if (launcher !== undefined) urls.push(`${launcher}/api/recording${query}`)
-    return new RecordingReader(id, urls, adminToken)
+    return new RecordingReader(id, urls, nodeToken)
   }
 
   #track(notes: readonly EventLogNote[]): void {

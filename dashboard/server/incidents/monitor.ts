@@ -45,12 +45,12 @@ export class IncidentMonitor {
   }
 
   async run(nodes: DashboardSettings['nodes']): Promise<never> {
-    const { launcher, adminToken } = this.#cluster
+    const { launcher, nodeToken } = this.#cluster
     // The pages' observer would also start consistency checks, which read the data.
     const observer = new ClusterObserver({
       nodes,
       launcher,
-      get: (url, timeoutMs) => getJson(url, adminToken, timeoutMs),
+      get: (url, timeoutMs) => getJson(url, nodeToken(), timeoutMs),
     })
     for (;;) {
       try {

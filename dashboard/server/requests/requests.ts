@@ -71,11 +71,11 @@ export class Requests {
   }
 
   #follow(id: string, url: string): RecordingReader {
-    const { launcher, adminToken } = this.#cluster
+    const { launcher, nodeToken } = this.#cluster
     const urls = [`${url}/admin/recording?file=requests`]
     // The launcher serves the files of a node that is down.
     if (launcher !== undefined) urls.push(`${launcher}/api/recording?node=${id}&file=requests`)
-    const reader = new RecordingReader(id, urls, adminToken)
+    const reader = new RecordingReader(id, urls, nodeToken)
     this.#readers.set(id, reader)
     return reader
   }

@@ -1,8 +1,7 @@
-import { isApplication } from '@synod/cluster/overview'
 import { Link, useRouterState } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import { useView } from '../feed/index.ts'
-import { pages } from './pages.ts'
+import { isCurrent, pagesFor } from './pages.ts'
 import { State } from './state.tsx'
 
 export function Header(): ReactNode {
@@ -21,9 +20,9 @@ export function Header(): ReactNode {
         aria-label="Pages"
         className="flex h-[43px] max-w-full gap-3.5 overflow-x-auto pl-3 max-[1400px]:gap-[11px] max-[1400px]:pl-0"
       >
-        {pages.map(({ path: own, to, title }) => {
-          const isHere = own === '/' ? path === '/' : path.startsWith(own)
-          if (own === '/workflows' && !isHere && (value === undefined || !isApplication(value))) return null
+        {pagesFor(value, path).map(page => {
+          const { path: own, to, title } = page
+          const isHere = isCurrent(page, path)
           return (
             <Link
               key={own}

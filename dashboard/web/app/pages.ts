@@ -1,4 +1,6 @@
-/** The pages, in the order of the navigation. `key`: after `g`, the key that opens the page. */
+import { isApplication, type Overview } from '@synod/cluster/overview'
+
+/** The pages, in the order of a cluster's navigation. `key`: after `g`, the key that opens the page. */
 export const pages = [
   { path: '/', to: '/', title: 'Live', key: 'l' },
   { path: '/nodes', to: '/nodes/{-$node}', title: 'Nodes', key: 'n' },
@@ -13,3 +15,37 @@ export const pages = [
   { path: '/traces', to: '/traces/{-$trace}', title: 'Traces', key: 'r' },
   { path: '/lab', to: '/lab', title: 'Lab', key: 'b' },
 ] as const
+
+type Page = (typeof pages)[number]
+
+/** The dashboard cannot inject faults into an application, and the lab does not concern it. */
+const applicationPaths: readonly Page['path'][] = [
+  '/',
+  '/data',
+  '/workflows',
+  '/traces',
+  '/transactions',
+  '/actors',
+  '/nodes',
+  '/incidents',
+  '/score',
+  '/groups',
+]
+
+export function isCurrent({ path }: Page, pathname: string): boolean {
+  return path === '/' ? pathname === '/' : pathname.startsWith(path)
+}
+
+/** The groups are unknown while every member is down. */
+function showsApplication(overview: Overview): boolean {
+  return isApplication(overview) || Object.values(overview.nodes).some(({ url }) => url.endsWith('/_synod'))
+}
+
+/** The pages that apply to this cluster, in order. The page at `pathname` is always included. */
+export function pagesFor(overview: Overview | undefined, pathname = '/'): Page[] {
+  const offered =
+    overview !== undefined && showsApplication(overview)
+      ? applicationPaths.flatMap(path => pages.filter(page => page.path === path))
+      : pages.filter(({ path }) => path !== '/workflows')
+  return [...new Set([...offered, ...pages.filter(page => isCurrent(page, pathname))])]
+}

@@ -2,9 +2,9 @@
 import { useNavigate } from '@tanstack/react-router'
 import { lazy, type ReactNode, Suspense, useState } from 'react'
 import { useReport } from '../components/report.tsx'
-import { act } from '../feed/index.ts'
+import { act, useView } from '../feed/index.ts'
 import { useKeys } from '../keys/keys.ts'
-import { pages } from './pages.ts'
+import { pagesFor } from './pages.ts'
 
 const loadSearch = () => import('./search.tsx')
 const loadKeys = () => import('./keys-dialog.tsx')
@@ -20,6 +20,7 @@ export function Tools(): ReactNode {
   const [open, setOpen] = useState<'search' | 'keys'>()
   const navigate = useNavigate()
   const report = useReport()
+  const pages = pagesFor(useView('overview').value)
   useKeys([
     { key: '/', words: 'search', act: () => setOpen('search') },
     ...pages.map(({ key, title, to }) => ({

@@ -25,7 +25,7 @@ export async function simulated(suite: string, seed: number) {
 
 export async function opened(file: string) {
   const saved = new SavedRecording(file)
-  const cluster = new Cluster({ launcher: undefined, nodes: await saved.serve() }, 'token', saved)
+  const cluster = new Cluster({ launcher: undefined, nodes: await saved.serve() }, () => 'token', saved)
   const { entries, clocks } = entriesOf(savedBlocks(file))
   const { fromMs, toMs } = saved
   return { sources: sourcesOf(cluster), fromMs, toMs, entries: [...entries], clocks }

@@ -20,7 +20,6 @@ import { type Log, logTo } from '../../node/logging/log.ts'
 import { LogOutput } from '../../node/logging/log-output.ts'
 import { flushStandardError, withStandardError } from '../../node/logging/standard-error.ts'
 import { waitText } from '../../node/status/readiness.ts'
-import { leaveToken } from '../../process/port-token.ts'
 import { type App, Application } from '../application/application.ts'
 import { startBackgroundWork } from '../application/build-phase.ts'
 import { warningsTo, withLogger } from '../application/logger.ts'
@@ -41,6 +40,7 @@ import { type JoinOptions, path, restoreOf } from './join-options.ts'
 import { MemberTls } from './member-tls.ts'
 import { mount } from './mount.ts'
 import { AlreadyJoined } from './open-folders.ts'
+import { publishToken } from './publish-token.ts'
 
 /** The options of `leave`. */
 export interface LeaveOptions {
@@ -401,22 +401,6 @@ function urlOf(
   if (typeof at !== 'object' || at === null || self === undefined) return undefined
   const isSecure = self.isSecure === true || (tls !== undefined && tls.mode !== 'allow')
   return urlOfMember({ ...self, isSecure, port: members.length + later.length > 1 ? self.port : at.port })
-}
-
-/** Stores the admin token for the CLI on this machine, once the server listens. Returns a function that removes it. */
-function publishToken(server: Server, admin: string, log: Log, tls: NodeConfig['tls']): () => void {
-  let remove: () => void = () => undefined
-  const publish = () => {
-    const address = server.address()
-    if (address === null || typeof address === 'string') return
-    remove = leaveToken(address.port, admin, reason => log('warn', reason, {}), tls)
-  }
-  if (server.listening) publish()
-  else server.once('listening', publish)
-  return () => {
-    server.off('listening', publish)
-    remove()
-  }
 }
 
 function throwLater(error: unknown): void {

@@ -1,7 +1,10 @@
-/** `cluster dashboard`: for nodes on several machines. `cluster start` brings its own. */
-import { resolve } from 'node:path'
+/** `cluster dashboard`: for an application, or for nodes on several machines. `cluster start` brings its own. */
+import { randomBytes } from 'node:crypto'
+import { existsSync, writeFileSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
 import type { Command } from 'commander'
 import { localServer, serverUrl, urlOf } from '../../admin-client/find-cluster.ts'
+import { localApplicationUrls } from '../../admin-client/local-application.ts'
 import { tlsServerNameOption } from '../../admin-client/tls-server-name.ts'
 import { readSecret, readToken } from '../../config/config.ts'
 import { firstPort } from '../../config/schema.ts'
@@ -11,7 +14,8 @@ import type { DashboardSettings } from '../../launcher/dashboard-settings.ts'
 import { dashboardFolder } from '../../launcher/data/data-folder.ts'
 import { tryPort } from '../../launcher/port.ts'
 import { checkListenAddress } from '../../node/http/auth/listen-check.ts'
-import { writableFolder } from '../../process/failure.ts'
+import { writeDurably } from '../../process/durable-file.ts'
+import { exitCode, Failure, writableFolder } from '../../process/failure.ts'
 import { within, withToken } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
 import { print } from '../output.ts'
@@ -20,8 +24,8 @@ import { type TlsOptions, tlsOptions, tlsSettingsOf } from '../tls-options.ts'
 
 interface Options extends TlsOptions {
   readonly tlsServerName?: string
-  readonly nodes: string
-  readonly secretFile: string
+  readonly nodes?: string
+  readonly secretFile?: string
   readonly acceptedSecretFile?: string | undefined
   readonly tokenFile?: string
   readonly requireToken?: true
@@ -35,11 +39,14 @@ interface Options extends TlsOptions {
 }
 
 export const dashboard: CommandDefinition = {
-  examples: ['dashboard --nodes 10.0.0.1:8001,10.0.0.2:8001 --secret-file secret'],
+  examples: ['dashboard', 'dashboard --nodes 10.0.0.1:8001,10.0.0.2:8001 --secret-file secret'],
   define(command) {
     command
-      .requiredOption('--nodes <urls>', 'comma-separated node URLs; one reachable node is enough')
-      .requiredOption('--secret-file <file>', 'file with the cluster secret that the nodes use')
+      .option(
+        '--nodes <urls>',
+        "comma-separated node URLs; one is enough (default: this project's application)",
+      )
+      .option('--secret-file <file>', 'file with the cluster secret; not needed for your own local nodes')
       .option('--accepted-secret-file <file>', 'file with a second secret to accept during a rotation')
       .option('--token-file <file>', 'file with the access token for remote clients')
       .option('--require-token', 'require a token from local callers too')
@@ -58,7 +65,10 @@ export const dashboard: CommandDefinition = {
 /** Until a node tells its name, its address stands for it. */
 const nodesOf = (text: string, preferTls: boolean): DashboardSettings['nodes'] =>
   text.split(',').map(part => {
-    const url = serverUrl(part, preferTls)
+    const given = serverUrl(part, preferTls)
+    const application = localServer(given)?.application
+    // The port of a local application is enough.
+    const url = application === undefined ? given : new URL(new URL(application.url).pathname, given).href
     return { id: new URL(url).host, url }
   })
 
@@ -68,6 +78,7 @@ async function act(options: Options, remedy: string): Promise<void> {
   if (settings.tls !== undefined) await loadTls(settings.tls)
   if (!settings.requireToken) checkListenAddress(host, settings.tokenFile, remedy)
   writableFolder(options.data)
+  if (settings.usesLocalTokens) createOwnSecret(settings.secretFile)
   if (otlpPort !== undefined) await tryPort(host, otlpPort, '--otlp-port')
   // The dashboard's process, and the commands that it runs, inherit the variable.
   if (options.tlsServerName !== undefined) process.env.SYNOD_TLS_SERVER_NAME = options.tlsServerName
@@ -78,9 +89,27 @@ async function act(options: Options, remedy: string): Promise<void> {
   })
 }
 
+/** It signs the dashboard's links and cookies, which therefore stay valid when the application restarts. */
+function createOwnSecret(file: string): void {
+  if (!existsSync(file)) {
+    writableFolder(dirname(file))
+    writeFileSync(join(dirname(file), '.gitignore'), '*\n')
+    writeDurably(file, randomBytes(32).toString('hex'))
+  }
+  readSecret(file, "the dashboard's secret")
+}
+
+function requireLocalNode(nodes: DashboardSettings['nodes']): void {
+  if (nodes.some(({ url }) => localServer(url) !== undefined)) return
+  throw new Failure(
+    `you run no node on this machine at ${nodes.map(({ url }) => url).join(', ')}. Start it first, or pass the cluster secret with --secret-file.`,
+    exitCode.usage,
+  )
+}
+
 /** Throws `ConfigError` if a file cannot be used. */
 function settingsOf({
-  nodes: urls,
+  nodes: urls = localApplicationUrls(process.cwd()).join(),
   host,
   port,
   data,
@@ -97,9 +126,11 @@ function settingsOf({
   // A CA file alone is for the connections to the nodes.
   const servesTls = (files.certFile ?? files.keyFile ?? files.tlsMode) !== undefined
   const tls = servesTls ? tlsSettingsOf({ ...files, ...(caFile && { caFile }) }) : undefined
-  const secretFile = resolve(files.secretFile)
+  const usesLocalTokens = files.secretFile === undefined
+  const secretFile = resolve(files.secretFile ?? join(dashboardFolder(data), 'dashboard.secret'))
   const tokenFile = files.tokenFile === undefined ? undefined : resolve(files.tokenFile)
-  readSecret(secretFile, '--secret-file')
+  if (usesLocalTokens) requireLocalNode(nodes)
+  else readSecret(secretFile, '--secret-file')
   const acceptedSecretFile = files.acceptedSecretFile && resolve(files.acceptedSecretFile)
   if (acceptedSecretFile !== undefined) readSecret(acceptedSecretFile, '--accepted-secret-file')
   if (tokenFile !== undefined) readToken(tokenFile, '--token-file')
@@ -110,6 +141,7 @@ function settingsOf({
     requireToken: files.requireToken,
     nodes,
     secretFile,
+    usesLocalTokens,
     acceptedSecretFile,
     tokenFile,
     otlp,

@@ -32,7 +32,7 @@ export const commands: readonly ListedCommand[] = [
   {
     name: 'dashboard',
     chapter: 'Administration',
-    summary: 'run the dashboard and trace store for a multi-machine cluster',
+    summary: 'run the dashboard and trace store for an application or remote nodes',
     load: async () => (await import('./dashboard.ts')).dashboard,
   },
   {

@@ -260,6 +260,15 @@ test('[OV24] the silence of all nodes is no outage, unless too many are known to
   )
 })
 
+test.each([
+  ['token', '--secret-file'],
+  ['connection', 'Connections are refused'],
+] as const)('[OV24] a rejected %s is not blamed on the network', (rejects, text) => {
+  const { reason } = healthStatusOf(overviewWith(1, down('n1', 'silent'), node('n1', { rejects })))
+  expect(reason).toContain(text)
+  expect(reason).not.toContain('network')
+})
+
 test('[OV6] a node is slow or behind after two seconds', () => {
   const slow = (forMs: number) => node('n3', { slowSinceMs: nowMs - forMs })
   expect(healthStatusOf(overviewWith(3, slow(1_900))).trouble).toBe('none')

@@ -108,7 +108,7 @@ const unheard: Rule = overview => {
   const bestCase = { nodes: { ...overview.nodes, ...Object.fromEntries(working) }, links: {} }
   const groups = Object.values(overview.groups)
   if (groups.length > 0 && !groups.some(group => hasMajority(bestCase, group))) return undefined
-  return {
+  const status: HealthStatus = {
     trouble: 'unheard',
     level: 'warn',
     headline: 'No node is reachable from here.',
@@ -116,6 +116,16 @@ const unheard: Rule = overview => {
     requests: 'The effect on clients is unknown. To check, send a request to any node.',
     wayOut: remediesFor(overview, () => false),
     ...since(silent.map(([, { sinceMs }]) => sinceMs)),
+  }
+  if (silent.some(([, { rejects }]) => rejects === 'token')) {
+    const reason =
+      'Restart the dashboard with the secret of the nodes in --secret-file. For your own application on this machine, omit that option.'
+    return { ...status, headline: "The nodes reject this dashboard's secret.", reason, wayOut: [] }
+  }
+  if (silent.some(([, { rejects }]) => rejects !== 'connection')) return status
+  return {
+    ...status,
+    reason: `${missing(overview)}. Connections are refused: the nodes are stopped, or listen at other addresses.`,
   }
 }
 
