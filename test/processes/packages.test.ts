@@ -174,6 +174,20 @@ test('an application loads neither the command line nor the dashboard', async ()
   ).toEqual([])
 })
 
+test('git tracks the sources and the package of a new application, but no data or secret', async () => {
+  await run(app, 'git', 'init')
+  const ignored = [
+    'secret',
+    '.env',
+    'data/n1/node.db',
+    '.synod-dashboard/dashboard/traces.db',
+    'node_modules',
+  ]
+  const tracked = ['synod.tgz', 'server.ts', 'src/data/users.ts']
+  const { stdout } = await run(app, 'git', '-c', 'core.excludesFile=', 'check-ignore', ...ignored, ...tracked)
+  expect(stdout.trim().split('\n')).toEqual(ignored)
+})
+
 test('a new application gets the same package as the one that created it', () => {
   expect(contentsOf(join(app, 'node_modules/synod'))).toEqual(contentsOf(join(tools, 'node_modules/synod')))
 })
@@ -188,6 +202,12 @@ test.each([
   await install(project)
   expect((await run(project, 'npm', 'test')).stdout).toMatch(summary)
   await run(project, 'npm', 'run', 'types')
+})
+
+test('the bundled X.509 library creates the certificates of a TLS cluster', async () => {
+  const port = String(await freeBasePort())
+  await synod('start', '--tls', '--nodes', '1', '--port', port, '--data', 'tls', '--detach')
+  await synod('kv', 'put', 'greeting', '1', '--data', 'tls').finally(() => synod('stop', '--data', 'tls'))
 })
 
 test('the command line runs a cluster with its pages', async () => {

@@ -21,11 +21,12 @@ const app = await join({
   ...optionsFromEnvironment(),
 })
 server.on('request', (request, response) => void serve(app, Agent, request, response))
-process.once('SIGTERM', async () => {
+async function shutDown(): Promise<void> {
   server.close()
   await app.leave()
   process.exit()
-})
+}
+process.on('SIGTERM', shutDown).on('SIGINT', shutDown)
 server.listen(port, process.env.HOST ?? '127.0.0.1', () =>
   console.log(`process ${process.pid} listens on http://127.0.0.1:${port}`),
 )

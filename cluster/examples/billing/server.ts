@@ -19,10 +19,11 @@ const app = await join({
 })
 server.on('request', (request, response) => void serve(app, request, response))
 server.listen(port, process.env.HOST ?? '127.0.0.1')
-process.once('SIGTERM', async () => {
+async function shutDown(): Promise<void> {
   server.close()
   await app.leave()
   process.exit()
-})
+}
+process.on('SIGTERM', shutDown).on('SIGINT', shutDown)
 await app.ready
 console.log(`listening on http://127.0.0.1:${port}`)

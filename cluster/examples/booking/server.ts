@@ -20,8 +20,9 @@ const shared = name !== undefined && {
 const app = await join({ actors, data: `.synod/booking/${name ?? 'alone'}`, ...shared })
 server.on('request', getRequestListener(routes(app).fetch))
 server.listen(name === undefined ? Number(process.env.PORT ?? 3000) : Number(`300${name.slice(1)}`))
-process.once('SIGTERM', async () => {
+async function shutDown(): Promise<void> {
   server.close()
   await app.leave()
   process.exit()
-})
+}
+process.on('SIGTERM', shutDown).on('SIGINT', shutDown)

@@ -27,11 +27,12 @@ server.listen(
   Number(process.env.PORT ?? (name === undefined ? 3000 : `300${name.slice(1)}`)),
   process.env.HOST,
 )
-process.once('SIGTERM', async () => {
+async function shutDown(): Promise<void> {
   server.close()
   await app.leave()
   process.exit()
-})
+}
+process.on('SIGTERM', shutDown).on('SIGINT', shutDown)
 await app.ready
 // Creates the initial data. Existing actors are unchanged.
 for (const courier of ['ann', 'bob', 'cem', 'dana']) await app.get(Courier, courier).come()

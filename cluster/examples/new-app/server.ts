@@ -35,11 +35,12 @@ const app = await join({
   server,
   ...optionsFromEnvironment(),
 })
-process.once('SIGTERM', async () => {
+async function shutDown(): Promise<void> {
   server.close()
   await app.leave()
   process.exit()
-})
+}
+process.on('SIGTERM', shutDown).on('SIGINT', shutDown)
 
 await once(server.listen(Number(process.env.PORT ?? 3000), process.env.HOST), 'listening')
 export const url = `http://localhost:${(server.address() as AddressInfo).port}`

@@ -1,6 +1,14 @@
 /** `synod new-app`: creates an application from a template. */
 import { execFileSync } from 'node:child_process'
-import { copyFileSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  copyFileSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { isSystemEntry } from '@synod/runtime/private-files'
@@ -60,6 +68,7 @@ export const newApp: CommandDefinition = {
         const what = example === 'new-app' ? 'a server with one actor' : `the ${example} example`
         const steps = [`cd ${quoted(folder)}`, 'npm install', 'npm start']
         print([`Created ${what} in ${folder}. To run it:`, ...steps.map(step => `  ${step}`)].join('\n'))
+        print('Then open its dashboard from a second terminal:\n  npm run dashboard')
       })
   },
 }
@@ -73,6 +82,13 @@ function write(folder: string, example: string): void {
   for (const file of common) copyFileSync(join(examples, 'new-app', file), join(folder, file))
   for (const file of files[example] ?? []) copyFileSync(join(examples, example, file), join(folder, file))
   if (example !== 'new-app') extendManifest(join(folder, 'package.json'), example)
+  addIgnoreRules(join(folder, '.gitignore'))
+}
+
+/** The template's name has no dot, because npm omits `.gitignore` from packages. The user's own rules are kept. */
+function addIgnoreRules(file: string): void {
+  const rules = readFileSync(join(examples, 'new-app', 'gitignore'), 'utf8')
+  appendFileSync(file, existsSync(file) ? `\n${rules}` : rules)
 }
 
 /** The simulation tests of the larger templates use Vitest. All of their seeds would take several minutes. */
