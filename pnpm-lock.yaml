@@ -8,6 +8,9 @@ importers:
 
   .:
     dependencies:
+      '@hono/node-server':
+        specifier: ^2.1.8
+        version: 2.1.8(hono@4.13.19)
       '@types/node':
         specifier: '>=22'
         version: 24.19.2
@@ -20,6 +23,9 @@ importers:
       csv-parse:
         specifier: ^7.0.3
         version: 7.0.3
+      hono:
+        specifier: ^4.13.19
+        version: 4.13.19
       msgpackr:
         specifier: ^2.1.3
         version: 2.1.3

@@ -12,6 +12,9 @@ import { checkDependencies, manifest } from './manifest.ts'
 import { buildCode, entries } from './synod.ts'
 import { writeCliFiles, writeLicences } from './synod-cli.ts'
 
+/** The chat and booking examples of 0.4.0 import these, and have no manifest that would install them. */
+const usedByExamples: readonly string[] = ['@hono/node-server', 'hono', 'zod']
+
 const [folder] = process.argv.slice(2)
 const target = folder === undefined ? join(root, 'dist', 'packages') : resolve(folder)
 mkdirSync(target, { recursive: true })
@@ -19,9 +22,8 @@ const draft = mkdtempSync(join(tmpdir(), 'synod-packages-'))
 try {
   const dist = join(draft, 'dist')
   const chunks = await buildCode(dist)
-  // The installed msgpackr is loaded at run time, without an import. Programs that follow the manual of 0.4.0 import zod
-  // without installing it.
-  checkDependencies([...importedBy(chunks), 'msgpackr', 'zod'])
+  // The installed msgpackr is loaded at run time, without an import.
+  checkDependencies([...importedBy(chunks), 'msgpackr', ...usedByExamples])
   await declare(entries, join(dist, 'synod'))
   await writeCliFiles(join(dist, 'synod-cli'), join(draft, 'pages'))
   writeLicences(join(dist, 'THIRD-PARTY-LICENSES.txt'), chunks, join(dist, 'synod-cli'))

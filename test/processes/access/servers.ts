@@ -49,7 +49,7 @@ function application(): Server {
 }
 
 const traces = { fetch: () => new Response('behind the gate') }
-const cluster = new Cluster({ launcher: undefined, nodes: [] }, settings.admin)
+const cluster = new Cluster({ launcher: undefined, nodes: [] }, () => settings.admin)
 const servers = [
   node(false).server,
   application(),

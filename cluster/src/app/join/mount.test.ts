@@ -39,6 +39,6 @@ test("a tracing library that wraps every HTTP server sees only the application's
   const { port } = server.address() as AddressInfo
   for (const path of ['/_synod/healthz', '/orders'])
     expect((await fetch(`http://127.0.0.1:${port}${path}`)).status).toBe(200)
-  const requests = emit.mock.calls.filter(([event]) => event === 'request')
+  const requests = emit.mock.calls.filter(([event]) => String(event) === 'request')
   expect(requests.map(([, request]) => (request as IncomingMessage).url)).toEqual(['/orders'])
 })
