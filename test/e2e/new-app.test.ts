@@ -55,6 +55,7 @@ test('[DB30, DB31, IC11] the dashboard opens without setup, and follows a restar
   const tabs = page.getByRole('navigation', { name: 'Pages' }).getByRole('link')
   await expect(tabs).toContainText(['Live', 'Data', 'Workflows', 'Nodes'])
   await expect(tabs.filter({ hasText: /Faults|Lab/ })).toHaveCount(0)
+  await expect(page.getByText('injected faults')).toHaveCount(0)
 
   await interrupt(app.child)
   await expect(page.getByText('Connections are refused').first()).toBeVisible()

@@ -37,15 +37,15 @@ export function isCurrent({ path }: Page, pathname: string): boolean {
 }
 
 /** The groups are unknown while every member is down. */
-function showsApplication(overview: Overview): boolean {
+export function showsApplication(overview: Overview | undefined): boolean {
+  if (overview === undefined) return false
   return isApplication(overview) || Object.values(overview.nodes).some(({ url }) => url.endsWith('/_synod'))
 }
 
 /** The pages that apply to this cluster, in order. The page at `pathname` is always included. */
 export function pagesFor(overview: Overview | undefined, pathname = '/'): Page[] {
-  const offered =
-    overview !== undefined && showsApplication(overview)
-      ? applicationPaths.flatMap(path => pages.filter(page => page.path === path))
-      : pages.filter(({ path }) => path !== '/workflows')
+  const offered = showsApplication(overview)
+    ? applicationPaths.flatMap(path => pages.filter(page => page.path === path))
+    : pages.filter(({ path }) => path !== '/workflows')
   return [...new Set([...offered, ...pages.filter(page => isCurrent(page, pathname))])]
 }

@@ -9,7 +9,7 @@ import { readView, useView } from '../feed/index.ts'
 import { kinds } from '../pages/faults/draft.ts'
 import { parseRunId } from '../pages/workflows/run-parts.tsx'
 import { useTimeSelection } from '../time-selection/selection.ts'
-import { pagesFor } from './pages.ts'
+import { pagesFor, showsApplication } from './pages.ts'
 
 interface Found {
   readonly words: string
@@ -97,13 +97,12 @@ function usePlaces(): readonly Found[] {
         search: (before: object): object => ({ ...before, fault }),
       }),
   }))
-  const pages = pagesFor(value)
-  const titles = pages.map(({ title, to }) => ({
+  const titles = pagesFor(value).map(({ title, to }) => ({
     words: title,
     note: 'page',
     open: () => void navigate({ to }),
   }))
-  return [...groups, ...nodes, ...titles, ...(pages.some(({ path }) => path === '/faults') ? faults : [])]
+  return [...groups, ...nodes, ...titles, ...(showsApplication(value) ? [] : faults)]
 }
 
 /** The text as soon as it has not changed for a moment. */

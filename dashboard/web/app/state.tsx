@@ -8,19 +8,30 @@ import { Sign } from '../components/sign.tsx'
 import { useMayAct } from '../feed/access.ts'
 import { act, useSilence, useView } from '../feed/index.ts'
 import { useTimeSelection } from '../time-selection/selection.ts'
+import { showsApplication } from './pages.ts'
 import { Tools } from './tools.tsx'
 
 /** `isLarge`: the page itself shows the verdict, so it is not repeated here. */
 export function State({ isLarge }: { readonly isLarge: boolean }): ReactNode {
   const { value } = useView('overview')
+  const mayAct = useMayAct()
+  const hasFaults = !showsApplication(value)
   return (
     <div className="ml-auto flex max-w-full flex-wrap items-center justify-end gap-x-4 gap-y-1 py-2">
       <Tools />
       <RunningLoad />
       {!isLarge && <ShortVerdict />}
-      {!isLarge && <span className="h-4 border-rule2 border-l" />}
+      {!isLarge && hasFaults && <span className="h-4 border-rule2 border-l" />}
+      {!mayAct && value?.recorded === undefined && (
+        <span
+          className="text-ink2"
+          title="The viewer role is read-only. For an operator sign-in link, run: synod link --role operator"
+        >
+          Viewer
+        </span>
+      )}
       {value?.recorded === undefined ? (
-        <Faults faults={Object.values(value?.faults ?? {})} />
+        hasFaults && <Faults faults={Object.values(value?.faults ?? {})} />
       ) : (
         <Recorded {...value.recorded} />
       )}
@@ -75,14 +86,6 @@ function Faults({ faults }: { readonly faults: readonly FaultView[] }): ReactNod
   const texts = faults.map(({ text }) => text).join(', ')
   return (
     <>
-      {!mayAct && (
-        <span
-          className="text-ink2"
-          title="The viewer role is read-only. For an operator sign-in link, run: synod link --role operator"
-        >
-          Viewer
-        </span>
-      )}
       <span
         className={`max-w-52 truncate ${isBroken ? 'font-semibold text-bad' : 'text-ink2'}`}
         title={texts}

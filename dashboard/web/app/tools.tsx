@@ -4,7 +4,7 @@ import { lazy, type ReactNode, Suspense, useState } from 'react'
 import { useReport } from '../components/report.tsx'
 import { act, useView } from '../feed/index.ts'
 import { useKeys } from '../keys/keys.ts'
-import { pagesFor } from './pages.ts'
+import { pagesFor, showsApplication } from './pages.ts'
 
 const loadSearch = () => import('./search.tsx')
 const loadKeys = () => import('./keys-dialog.tsx')
@@ -20,15 +20,16 @@ export function Tools(): ReactNode {
   const [open, setOpen] = useState<'search' | 'keys'>()
   const navigate = useNavigate()
   const report = useReport()
-  const pages = pagesFor(useView('overview').value)
+  const { value: overview } = useView('overview')
+  const clearFaults = (): void => report(() => act('DELETE', '/api/faults'))
   useKeys([
     { key: '/', words: 'search', act: () => setOpen('search') },
-    ...pages.map(({ key, title, to }) => ({
+    ...pagesFor(overview).map(({ key, title, to }) => ({
       key: `g ${key}`,
       words: title,
       act: () => void navigate({ to }),
     })),
-    { key: 'R', words: 'clear injected faults', act: () => report(() => act('DELETE', '/api/faults')) },
+    ...(showsApplication(overview) ? [] : [{ key: 'R', words: 'clear injected faults', act: clearFaults }]),
     { key: '?', words: 'show keyboard shortcuts', act: () => setOpen('keys') },
   ])
   const close = () => setOpen(undefined)
