@@ -16,15 +16,16 @@ const named = /\bdocs\/[\w/-]+\.md\b/g
 const sourceName = /(?<=`)(?:\.\.?\/)*[a-z\d][a-z\d./-]*\.(?:tsx?|css)(?=`)/g
 const codeBlock = /^ *```.*?^ *```/gms
 
-/** As GitHub makes them of headings. */
+/** The anchors that GitHub derives from the headings, and the explicit ones. */
 function anchorsIn(page: string): string[] {
   const headings = page.replace(codeBlock, '').matchAll(/^#+ (.*)$/gm)
+  const explicit = page.match(/(?<=<a id=")[^"]+/g) ?? []
   return Array.from(headings, ([, text = '']) =>
     text
       .toLowerCase()
       .replace(/[^\p{L}\p{N}_ -]/gu, '')
       .replaceAll(' ', '-'),
-  )
+  ).concat(explicit)
 }
 
 function leads(from: string, link: string): boolean {
@@ -64,6 +65,12 @@ test('each link in a page leads somewhere', () => {
       .map(link => `${page}: ${link}`),
   )
   expect(dead).toEqual([])
+})
+
+test('each link that a release has shipped still leads somewhere', () => {
+  const links = read('test/conformance/released-links.txt').match(/^docs\/.*/gm) ?? []
+  expect(links).toContain('docs/how-to/deploy.md#systemd')
+  expect(links.filter(link => !leads('README.md', link))).toEqual([])
 })
 
 test('each page that the code names is there', () => {

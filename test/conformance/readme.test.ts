@@ -6,17 +6,33 @@ import { expect, test } from 'vitest'
 const root = join(import.meta.dirname, '..', '..')
 const read = (path: string) => readFileSync(join(root, path), 'utf8')
 
-test("the README's figures are those of the performance page", () => {
-  const [, section = ''] = /## Performance(.*?)\n## /s.exec(read('README.md')) ?? []
-  const figures = section.match(/\d[\d,.]*(?=\/s| ms)/g) ?? []
-  expect(figures.length).toBeGreaterThanOrEqual(8)
-  const page = read('docs/reference/performance.md')
-  expect(figures.filter(figure => !page.includes(figure))).toEqual([])
+const [, summary = ''] = /## Performance(.*?)\n## /s.exec(read('README.md')) ?? []
+const tables = read('docs/reference/performance.md').match(/(?:^\|.*\n)+/gm) ?? []
+const figuresIn = (text: string): string[] => text.match(/\d[\d,.]*(?:\/s| ms)/g) ?? []
+
+test("the README's figures are one whole table of the performance page, and so from one run", () => {
+  expect(figuresIn(summary).length).toBeGreaterThanOrEqual(8)
+  expect(tables.map(figuresIn)).toContainEqual(figuresIn(summary))
 })
+
+test('the README counts the throughput comparisons that Synod loses', () => {
+  const comparisons = tables.flatMap(table => {
+    const [header, ...rows] = table.split('\n')
+    return rows.filter(row => /\d\/s/.test(row) && /PostgreSQL|pg-boss|etcd/.test(header + row))
+  })
+  const losses = comparisons.filter(row => {
+    const [synod = 0, other = 0] = figuresIn(row).map(rate => Number.parseFloat(rate.replaceAll(',', '')))
+    return synod < other
+  })
+  expect(summary).toContain(`slower in ${losses.length} of the ${comparisons.length} throughput comparisons`)
+})
+
+/** Such a page only keeps a link of an earlier release working. */
+const hasMoved = (page: string) => read(`docs/${page}`).startsWith('This page has moved')
 
 test('the index links to every page of the manual', () => {
   const pages = globSync('{tutorial,how-to,reference,explanation}/*.md', { cwd: join(root, 'docs') })
   expect(pages).toContain('explanation/guarantees.md')
   const index = read('docs/README.md')
-  expect(pages.filter(page => !index.includes(`(${page})`))).toEqual([])
+  expect(pages.filter(page => !hasMoved(page) && !index.includes(`(${page})`))).toEqual([])
 })

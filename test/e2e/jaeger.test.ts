@@ -41,7 +41,7 @@ test("[TS30] the guide's proxy shows Synod's store in the Jaeger UI", async ({
   page,
 }, info) => {
   const caddy = await ensureServer('caddy')
-  const guide = await readFile(new URL('../../docs/how-to/tracing.md', import.meta.url), 'utf8')
+  const guide = await readFile(new URL('../../docs/reference/tracing.md', import.meta.url), 'utf8')
   const proxy = `http://127.0.0.1:${await freeBasePort()}`
   const addresses: Record<string, string> = { 8080: proxy, 8000: cluster.dashboard, 16686: jaeger.ui }
   const config = (/```caddyfile\n(.*?)```/s.exec(guide)?.[1] ?? '').replace(

@@ -1,4 +1,4 @@
-/** Runs the recipes of docs/how-to/jest.md in Jest, which gives each test file its own realm. */
+/** Runs the recipes of docs/how-to/testing.md in Jest, which gives each test file its own realm. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { filesOf, installProject, runIn, writeFiles } from './recipe.fixture.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-jest-'))
-const { 'jest.config.js': config = '', ...recipe } = filesOf('how-to/jest.md')
+const { 'jest.config.js': config = '', ...recipe } = filesOf('how-to/testing.md')
 
 const realmTests = `
 import { mkdtempSync } from 'node:fs'

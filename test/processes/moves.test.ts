@@ -1,4 +1,4 @@
-/** Data moves by itself while clients buy, write and read, and by the commands of docs/how-to/rebalancing.md. */
+/** Data moves by itself while clients buy, write and read, and by the commands of docs/reference/sharding.md. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ShardMap } from '@synod/actors'
@@ -42,7 +42,7 @@ async function appendOnce(url: string): Promise<unknown> {
 }
 
 test('[MV1, MV3] the commands of the page do what it says, and leave the first groups', async () => {
-  const page = readFileSync(join(root, 'docs/how-to/rebalancing.md'), 'utf8')
+  const page = readFileSync(join(root, 'docs/reference/sharding.md'), 'utf8')
   const lines = [...page.matchAll(/^synod (.*?)(?: +# (.*))?$/gm)].slice(1)
   expect(lines.length).toBeGreaterThan(8)
   for (const [, line = '', says = ''] of lines) {

@@ -1,4 +1,4 @@
-/** Builds and runs the recipe of docs/how-to/nextjs.md in Next.js. */
+/** Builds and runs the recipe of docs/how-to/connect.md in Next.js. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -13,7 +13,7 @@ const folder = mkdtempSync(join(tmpdir(), 'synod-nextjs-'))
 const next = 'node_modules/next/dist/bin/next'
 const memberLog = (): string => readFileSync(join(folder, 'data/node.log'), 'utf8')
 const files: Record<string, string> = {
-  ...filesOf('how-to/nextjs.md'),
+  ...filesOf('how-to/connect.md'),
   'app/layout.js': 'export default ({ children }) => <html><body>{children}</body></html>',
   // It joins while its module loads, so also during the build.
   'app/eager/page.js': `

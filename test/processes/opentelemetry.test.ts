@@ -66,7 +66,7 @@ joined.then(() => server.listen(Number(port), '127.0.0.1'))
 
 async function install(folder: string, tarball: string, api: string, sdk: string, exporter: string) {
   mkdirSync(folder)
-  const guide = readFileSync(join(root, 'docs/how-to/opentelemetry.md'), 'utf8')
+  const guide = readFileSync(join(root, 'docs/how-to/monitoring.md'), 'utf8')
   const [, setup = ''] = /```js\n(.*?)```/s.exec(guide) ?? []
   const inMemory = `traceExporter: globalThis.exporter = new (require('@opentelemetry/${exporter}').InMemorySpanExporter)(),`
   expect(setup).toContain('new NodeSDK({')

@@ -1,4 +1,4 @@
-/** Runs the commands of the guides for operators, in their order. */
+/** Runs the commands of the operator guides for a standalone cluster, in their order. */
 import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -59,21 +59,21 @@ async function inThisFolder(command: readonly string[]): Promise<readonly string
 }
 
 test('the commands of the page do what it says', async () => {
-  const page = ['backup-and-restore', 'add-and-remove-nodes', 'disaster-recovery', 'rolling-upgrade']
+  const page = ['back-up', 'scale', 'recover', 'upgrade']
     .map(name => readFileSync(join(root, 'docs', 'how-to', `${name}.md`), 'utf8'))
     .join('')
   const commands = [...page.matchAll(/^synod (.*?)(?: +#.*)?$/gm)].map(([, line = '']) => line)
   expect(commands).toEqual([
     'backup shop.synod',
     'verify shop.synod',
-    'start --restore shop.synod --data restored --nodes 5',
-    'backup --list /backups',
-    'stop',
-    'start --restore /backups --at 10:01 --data restored --config cluster.yaml',
     'join',
     'drain n2',
     'place orders.0 n1,n3,n4',
     'replace n4',
+    'start --restore shop.synod --data restored --nodes 5',
+    'backup --list /backups',
+    'stop',
+    'start --restore /backups --at 10:01 --data restored --config cluster.yaml',
     'stop',
     'backup --from .synod/n3 last.synod',
     'verify last.synod',

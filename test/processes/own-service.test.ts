@@ -26,14 +26,15 @@ const pages = [
   'how-to/transactions',
   'how-to/timers',
   'how-to/sagas',
-  'how-to/idempotency',
-  'how-to/queries-and-indexes',
-  'how-to/subscriptions',
-  'how-to/simulation-testing',
-  'how-to/migrations',
-  'how-to/bundling',
-  'how-to/partition-data',
+  'how-to/workflows',
+  'how-to/queries',
+  'how-to/live-queries',
+  'how-to/connect',
+  'how-to/testing',
+  'how-to/changing-code',
 ]
+/** These sections run in jest.test.ts, nextjs.test.ts and cluster/examples/workflows/patterns.test.ts. */
+const testedElsewhere = ['Use Jest', 'Next.js', 'Common patterns', 'Queues']
 /** The code blocks that no test has used yet. Installation and bundling (`bash` blocks) have their own test files. */
 const unused = new Set<Block>()
 let url: (name: string) => string
@@ -46,6 +47,7 @@ beforeAll(async () => {
     const ours = markdown.replace(/\b300(\d)\b/g, (_, digit) => `${base + Number(digit)}`)
     for (const section of ours.split('\n## ')) {
       const title = section.slice(0, section.indexOf('\n'))
+      if (testedElsewhere.includes(title)) continue
       for (const [, language = '', text = ''] of section.matchAll(/```(ts|js|sh|diff)\n(.*?)```/gs)) {
         unused.add({ page, title, language, text })
       }
@@ -183,7 +185,7 @@ test('one process calls an actor, and finds its state again', async () => {
   await follow('tutorial/first-actor')
 })
 
-test.each(['transactions', 'timers', 'sagas', 'idempotency', 'queries-and-indexes', 'simulation-testing'])(
+test.each(['transactions', 'timers', 'workflows', 'sagas', 'queries', 'testing'])(
   'the examples of how-to/%s run',
   name => follow(`how-to/${name}`),
 )
@@ -191,7 +193,7 @@ test.each(['transactions', 'timers', 'sagas', 'idempotency', 'queries-and-indexe
 test('three processes sell seats, and a subscription resumes on another process', async () => {
   await follow('tutorial/three-processes', ({ title }) => title === 'Write the server')
   // Before the start, because a restarted process cannot resume from an earlier cursor.
-  await follow('how-to/subscriptions')
+  await follow('how-to/live-queries')
   await follow('tutorial/three-processes', ({ title }) => title === 'Start the cluster')
   const page = spawn(process.execPath, ['--experimental-eventsource', 'page.js'], { cwd: folder, env })
   const [shown] = await once(page.stdout, 'data')
@@ -212,6 +214,10 @@ test('the service tolerates a crash', async () => {
   await ready(...names)
 })
 
+test('a client connects with a token', async () => {
+  await follow('how-to/connect', ({ title }) => title === 'Connect')
+})
+
 test('a fourth process joins, and leaves', async () => {
   await follow('tutorial/three-processes', ({ title }) => title === 'Add or remove a process')
   await stop('n4', 'SIGTERM')
@@ -219,13 +225,13 @@ test('a fourth process joins, and leaves', async () => {
 
 test('a new version takes over, one process after the other', async () => {
   await get('n1', '/add?user=bob')
-  await follow('how-to/migrations', ({ language }) => language === 'ts')
+  await follow('how-to/changing-code', ({ language }) => language === 'ts')
   await restart('n2')
   expect(await get('n2', '/add?user=bob')).toBe('200\n')
   expect(await get('n1', '/add?user=bob')).toContain('update its code')
   await restart('n3')
   await restart('n1')
-  await follow('how-to/migrations')
+  await follow('how-to/changing-code')
 })
 
 test('a lost disk is filled by the others, and a backup brings back everything', async () => {
@@ -266,7 +272,7 @@ test('[AP115] of the node:cluster workers that start together, one joins, and th
 })
 
 test('every code block has been used, and all files compile', async () => {
-  await follow('how-to/bundling')
+  await follow('how-to/connect')
   expect([...unused]).toEqual([])
   await run(join(root, 'node_modules', '.bin', 'tsc'), ['--noEmit'], { cwd: folder })
 })

@@ -5,7 +5,7 @@ import type { Acknowledged, Exchange } from './confirmed.ts'
 import { get, increment, sendAll } from './requests.ts'
 
 export const addedKeyspace = 'wishlists'
-/** The prefix is a position in the shard `kv.1` (docs/how-to/rebalancing.md). */
+/** The prefix is a position in the shard `kv.1` (docs/reference/sharding.md). */
 export const movedKey = '60000000~moved'
 
 /** Adds a keyspace, and moves `kv.1` to a new group. Idempotency records stay: they are stored in `orders`. */

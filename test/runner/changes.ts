@@ -45,7 +45,7 @@ const rules: readonly Rule[] = [
     ['packages'],
     'README.md',
     'docs/tutorial/**',
-    'docs/how-to/{jest,nextjs,opentelemetry}.md',
+    'docs/how-to/{testing,connect,monitoring}.md',
     'cluster/examples/**',
   ],
   [['unit', 'simulation'], 'test/simulation/**'],

@@ -17,8 +17,9 @@ afterEach(() => {
 })
 
 test('the guide shows exactly this code, in examples of at most 20 lines', () => {
-  const blocks = read('../../../docs/how-to/workflows.md').match(/(?<=^```ts\n).*?(?=\n```$)/gms) ?? []
-  expect(blocks).toEqual(read('patterns.ts').trim().split('\n\n').slice(1))
+  const [, patterns = ''] = read('../../../docs/how-to/workflows.md').split('\n## Common patterns')
+  const blocks = patterns.match(/(?<=^```ts\n).*?(?=\n```$)/gms) ?? []
+  expect(blocks.toSorted()).toEqual(read('patterns.ts').trim().split('\n\n').slice(1).sort())
   for (const block of blocks) expect(block.split('\n').length, block).toBeLessThanOrEqual(20)
 })
 
