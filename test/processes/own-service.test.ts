@@ -113,7 +113,7 @@ function save(text: string): void {
 async function command(line: string): Promise<void> {
   const [, variable, value] = /^export (\w+)='(.*)'$/.exec(line) ?? []
   const [, file = '', server] = /^node (\w+\.ts) (\w+) &$/.exec(line) ?? []
-  const [, dashboard] = /^npx synod (dashboard .*) &$/.exec(line) ?? []
+  const [, dashboard] = /^npx synod (dashboard.*) &$/.exec(line) ?? []
   if (variable !== undefined) env[variable] = value
   else if (line === 'kill -9 %1') await stop('n1', 'SIGKILL')
   else if (server !== undefined) await startFile(file, server)
