@@ -1,4 +1,4 @@
-/** The output of an export: a header, the rows, and an end marker (docs/how-to/export.md). */
+/** The output of an export: a header, the rows, and an end marker (docs/reference/data-formats.md). */
 
 import { actorIn, keyspace as actorKeyspace, rowKey } from '../app/model/actors/keys.ts'
 import { isRow } from '../app/model/actors/row.ts'

@@ -1,4 +1,4 @@
-/** [IM2] Stages the lines of an export (docs/how-to/export.md), and joins the rows of each actor into one record. */
+/** [IM2] Stages the lines of an export (docs/reference/data-formats.md), and joins the rows of each actor into one record. */
 import { shopKeyspaces } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { z } from 'zod'

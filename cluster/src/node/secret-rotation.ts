@@ -1,6 +1,6 @@
 /**
  * Reports this node's step in a rotation of the cluster secret, and names a skipped step
- * (docs/how-to/rotate-the-secret.md). Authentication does not depend on anything here.
+ * (docs/how-to/secure.md). Authentication does not depend on anything here.
  *
  * The configuration alone cannot distinguish steps 1 and 2, because it does not say which secret is the old one. So the
  * data folder keeps a checksum of the last secret that the node used on its own. The checksum is salted, has only 16

@@ -278,6 +278,7 @@ export const typeForm = /^[A-Za-z][\w.-]{0,62}$/
  * @example
  * const Counter = actor({
  *   type: 'counters',
+ *   alwaysStore: true,
  *   state: () => ({ count: 0 }),
  *   on: {
  *     add(counter, { by }: { by: number }) {
