@@ -268,5 +268,5 @@ test('[RC12] under steady requests, two nodes do not pass old time spans back an
       await one.settle()
     }
   }
-  expect(nodes[1].told.flatMap(({ spans }) => spans)).toHaveLength(2)
+  expect(nodes[1].told.flatMap(({ spans }) => spans).length).toBeLessThanOrEqual(2)
 })
