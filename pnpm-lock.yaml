@@ -23,18 +23,33 @@ importers:
       csv-parse:
         specifier: ^7.0.3
         version: 7.0.3
+      fastest-levenshtein:
+        specifier: ^1.0.16
+        version: 1.0.16
       hono:
         specifier: ^4.13.19
         version: 4.13.19
       msgpackr:
         specifier: ^2.1.3
         version: 2.1.3
+      nanoid:
+        specifier: ^6.0.2
+        version: 6.0.2
       picocolors:
         specifier: ^1.1.1
         version: 1.1.1
+      pino:
+        specifier: ^10.4.0
+        version: 10.4.0
       protobufjs:
         specifier: ^8.8.1
         version: 8.8.1
+      ws:
+        specifier: ^8.23.0
+        version: 8.23.0
+      yaml:
+        specifier: ^2.9.1
+        version: 2.9.1
       zod:
         specifier: ^4.6.7
         version: 4.6.7

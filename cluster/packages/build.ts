@@ -12,8 +12,17 @@ import { checkDependencies, manifest } from './manifest.ts'
 import { buildCode, entries } from './synod.ts'
 import { writeCliFiles, writeLicences } from './synod-cli.ts'
 
-/** The chat and booking examples of 0.4.0 import these, and have no manifest that would install them. */
-const usedByExamples: readonly string[] = ['@hono/node-server', 'hono', 'zod']
+/** 0.4.0 installed these. Programs such as its chat and booking examples import them without declaring them. */
+const releasedDependencies: readonly string[] = [
+  '@hono/node-server',
+  'fastest-levenshtein',
+  'hono',
+  'nanoid',
+  'pino',
+  'ws',
+  'yaml',
+  'zod',
+]
 
 const [folder] = process.argv.slice(2)
 const target = folder === undefined ? join(root, 'dist', 'packages') : resolve(folder)
@@ -23,7 +32,7 @@ try {
   const dist = join(draft, 'dist')
   const chunks = await buildCode(dist)
   // The installed msgpackr is loaded at run time, without an import.
-  checkDependencies([...importedBy(chunks), 'msgpackr', ...usedByExamples])
+  checkDependencies([...importedBy(chunks), 'msgpackr', ...releasedDependencies])
   await declare(entries, join(dist, 'synod'))
   await writeCliFiles(join(dist, 'synod-cli'), join(draft, 'pages'))
   writeLicences(join(dist, 'THIRD-PARTY-LICENSES.txt'), chunks, join(dist, 'synod-cli'))
