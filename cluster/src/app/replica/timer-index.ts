@@ -12,11 +12,19 @@ export type TimerKind = (typeof timerKinds)[number]
 const radix = 36
 /** Enough for every safe integer. */
 export const sortableLength = 11
+/** Two small integers are converted much faster than one large number. */
+const lowLength = 5
+const lowUnit = radix ** lowLength
 
 /** Text that sorts like the number, rounded down and clamped to the non-negative safe integers. */
 export function sortable(number: number): string {
   const clamped = Math.min(Math.max(Math.floor(number), 0), Number.MAX_SAFE_INTEGER)
-  return clamped.toString(radix).padStart(sortableLength, '0')
+  const low = clamped % lowUnit
+  const high = ((clamped - low) / lowUnit) | 0
+  return (
+    high.toString(radix).padStart(sortableLength - lowLength, '0') +
+    (low | 0).toString(radix).padStart(lowLength, '0')
+  )
 }
 
 /** The number at the start of an index position. */

@@ -27,8 +27,12 @@ export function copyTree<T>(value: T): T {
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return value.map(copyTree) as T
   if (Object.getPrototypeOf(value) !== Object.prototype) return copyOf(value)
-  const copy = { ...value }
-  for (const name in copy) if (typeof copy[name] === 'object') copy[name] = copyTree(copy[name])
+  // Spread syntax is several times slower for the many shapes of journals.
+  const copy = {} as T
+  for (const name in value) {
+    if (name === '__proto__') return copyOf(value)
+    copy[name] = copyTree(value[name])
+  }
   return copy
 }
 
