@@ -31,7 +31,7 @@ import { tombstoneWrites } from '../../cluster/src/app/model/erasure/tombstones.
 import { onceType } from '../../cluster/src/app/model/idempotency/records.ts'
 import { encodeElements } from '../../cluster/src/app/model/indexes/encoding.ts'
 import { ticketFor } from '../../cluster/src/app/model/queues/definition.ts'
-import { queueRow } from '../../cluster/src/app/model/queues/queue-actor.ts'
+import { queueRow, slotsRow } from '../../cluster/src/app/model/queues/queue-actor.ts'
 import { digestOf as sagaDigest } from '../../cluster/src/app/model/sagas/digest.ts'
 import { isJournalState, timerNames } from '../../cluster/src/app/model/sagas/journal-format.ts'
 import { cursorOf } from '../../cluster/src/app/replica/cursor.ts'
@@ -120,6 +120,7 @@ function constants(): Record<string, unknown> {
     'library idempotency actor type': onceType,
     'library path': libraryPath,
     'sample queue row': queueRow('mail'),
+    'sample queue state row': slotsRow('mail'),
     'sample queue key': ticketFor('', { name: 'mail', limits: {} }, 'acme').key,
     'library saga state fields': ['$saga', '$signals'].filter(field => isJournalState({ [field]: {} })),
     'library saga timers': { wake, deadline, expire, wait },

@@ -24,14 +24,20 @@ export async function expectJobsSurviveDeployment(topology: Topology): Promise<v
   load.add(sagaTypes)
   await load.progress('on 0.4.0')
 
-  cluster.args = []
-  for (const name of ['n1', 'w2', ...cluster.members.slice(1)]) {
-    // One member crashes instead of shutting down.
-    if (name !== 'n2') await cluster.host(name).request('close')
-    await cluster.kill(name)
-    await startHost(cluster, name)
-    await load.progress(`after ${name} was upgraded`)
+  const released = cluster.args
+  const deploy = async (args: typeof released, names: readonly string[]): Promise<void> => {
+    cluster.args = args
+    for (const name of names) {
+      // One member crashes instead of shutting down.
+      if (name !== 'n2') await cluster.host(name).request('close')
+      await cluster.kill(name)
+      await startHost(cluster, name)
+      await load.progress(`after ${name} was ${args === released ? 'rolled back' : 'upgraded'}`)
+    }
   }
+  await deploy([], ['n1', 'w2', ...cluster.members.slice(1)])
+  // The two releases index waiting steps differently, so each must rebuild the index of the other.
+  if (topology.replicas === undefined) for (const args of [released, []]) await deploy(args, cluster.members)
   await cluster.startWorker('w3')
   await expectClusterVersion(releases['6d6827d0'].clusterVersion)
 
