@@ -53,6 +53,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/timers/dates-simulated.test.ts',
   'cluster/src/app/simulation/step-faults.test.ts',
   'cluster/src/app/simulation/background-errors.test.ts',
+  'cluster/src/app/simulation/queued-work.test.ts',
   'cluster/src/app/timers/outbox.test.ts',
   'cluster/src/app/join/fence.test.ts',
   'cluster/src/app/join/single-founder.test.ts',

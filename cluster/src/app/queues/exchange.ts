@@ -36,6 +36,8 @@ interface Tracked {
   held: number
   /** The lanes that wait for a worker's slot. For one without any worker, the value is the time at which to warn or to park. */
   starved: Map<string, number | undefined>
+  /** When its latest admission began. */
+  checkedMs?: number
   /** When this leader first saw each lease, by its sequence number. */
   seenMs: Map<number, number>
   onPoll?: (() => void) | undefined
@@ -47,6 +49,8 @@ const batching = { minUnclaimed: 32, delayMs: 20 } as const
 /** How long an admission waits for the workers of the previous one to report their free slots again. */
 const receiptTimeoutMs = 100
 const warnIntervalMs = 600_000
+/** After a longer gap between admissions, this process was suspended, and could not have received polls. */
+const maxGapMs = 15_000
 
 export class QueueExchange {
   readonly #ports: ExchangePorts
@@ -163,6 +167,8 @@ export class QueueExchange {
   async #admit(queue: string, tracked: Tracked): Promise<boolean> {
     const { group, queues, environment, log, call } = this.#ports
     const nowMs = environment.nowMs()
+    if (nowMs > (tracked.checkedMs ?? nowMs) + maxGapMs) tracked.starved.clear()
+    tracked.checkedMs = nowMs
     tracked.held = this.#heldIn(queue)
     tracked.seenMs = new Map(
       this.#leasesOf(queue).map(({ sequence }) => [sequence, tracked.seenMs.get(sequence) ?? nowMs]),

@@ -60,6 +60,10 @@ export class Outcomes {
     return journal.workflow === undefined ? resultsOf(journal) : copyValue(journal.steps[0]?.result)
   }
 
+  get waiterCount(): number {
+    return this.#waiters.size
+  }
+
   get pending(): Promise<unknown>[] {
     return Array.from(this.#waiters, ({ promise }) => promise)
   }

@@ -13,10 +13,12 @@ import type { Transaction } from '../model/transaction.ts'
 import type { FoundState, ListedState, Listing, ListOptionsWith } from '../queries/list.ts'
 import type { IndexRange } from '../queries/query.ts'
 import type { ReadResult } from '../queries/read.ts'
+import type { Replica } from '../replica/replicas.ts'
 import { controlMethods } from '../sagas/control.ts'
 import type { Update, WatchOptions } from '../watch/watch.ts'
 import type { Process } from './process.ts'
 import type { Program } from './program.ts'
+import { hasStoredOutcome } from './queued-work.ts'
 
 /** The program that calls. */
 type Calling = Pick<Program, 'calling' | 'watching'>
@@ -25,6 +27,9 @@ export class AnyProcess implements App {
   readonly #processes: readonly Pick<Process, 'application' | 'isUp'>[]
   readonly #program: Calling
   readonly #random: Random
+  readonly #replicas: readonly Replica[]
+  /** The number of unsettled calls of `run` and `result` in each application. */
+  readonly #awaited = new Map<Process['application'], number>()
   readonly entries: App['entries'] = (...args) =>
     this.#program.calling(this.#one().application.entries(...args))
   readonly sagas: App['sagas'] = this.#control('sagas', controlMethods)
@@ -39,7 +44,7 @@ export class AnyProcess implements App {
   /** It is bound to no process, so it outlasts a crash of the one that started its run. */
   readonly handle: App['handle'] = (definition, key) =>
     runHandle({ type: definition.type, key }, this.sagas, () =>
-      this.#program.watching(this.#one().application.handle(definition, key).result()),
+      this.#outcome(definition, key, app => app.handle(definition, key).result()),
     )
   readonly stream: App['stream'] = (...args) => {
     const values = this.#one().application.stream<never>(...args)
@@ -47,7 +52,13 @@ export class AnyProcess implements App {
     return Object.assign(values, { next: () => this.#program.watching(next.call(values)) })
   }
 
-  constructor(processes: readonly Pick<Process, 'application' | 'isUp'>[], program: Calling, random: Random) {
+  constructor(
+    processes: readonly Pick<Process, 'application' | 'isUp'>[],
+    program: Calling,
+    random: Random,
+    replicas: readonly Replica[],
+  ) {
+    this.#replicas = replicas
     this.#processes = processes
     this.#program = program
     this.#random = random
@@ -70,8 +81,7 @@ export class AnyProcess implements App {
   }
 
   run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<ResultsOf<Saga<Of>>> {
-    // It may wait for minutes, and its steps have wakes of their own.
-    return this.#program.watching(this.#one().application.run(saga, key, ...input))
+    return this.#outcome(saga, key, app => app.run(saga, key, ...input))
   }
 
   read<On extends Methods, State extends object>(
@@ -115,6 +125,26 @@ export class AnyProcess implements App {
 
   erase(...args: Parameters<App['erase']>): ReturnType<App['erase']> {
     return this.#program.calling(this.#one().application.erase(...args))
+  }
+
+  /** Time may be skipped during the wait for a run, but not during the request before it or the response after it (AP44). */
+  #outcome<T>(
+    definition: { readonly type: string },
+    key: string,
+    request: (app: Process['application']) => Promise<T>,
+  ): Promise<T> {
+    const { application } = this.#one()
+    const outcome = request(application)
+    const awaited = (): number => this.#awaited.get(application) ?? 0
+    const end = (): void => void this.#awaited.set(application, awaited() - 1)
+    this.#awaited.set(application, awaited() + 1)
+    outcome.then(end, end)
+    return this.#program.watching(
+      outcome,
+      () =>
+        awaited() > application.wiring.engine.outcomes.waiterCount ||
+        hasStoredOutcome(this.#replicas, definition.type, key),
+    )
   }
 
   #control<Part extends 'sagas' | 'queues' | 'schedules'>(

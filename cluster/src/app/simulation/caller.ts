@@ -54,8 +54,8 @@ export class Caller implements VirtualWorld {
     return this.hears(this.#program.calling(Promise.race([call, this.ended]) as Promise<T>))
   }
 
-  watching<T>(change: Promise<T>): Promise<T> {
-    return this.hears(this.#program.watching(Promise.race([change, this.ended]) as Promise<T>))
+  watching<T>(change: Promise<T>, isBusy?: () => boolean): Promise<T> {
+    return this.hears(this.#program.watching(Promise.race([change, this.ended]) as Promise<T>, isBusy))
   }
 
   /** Sends a message to the cluster. The caller may end before it or right after it. */

@@ -81,7 +81,7 @@ export class Process {
   /** Of which it is a member, with the directory. */
   readonly groups: readonly string[]
   /** The pending timeouts of its applications, such as those of saga steps. */
-  readonly #timeouts = new Set<{ readonly atMs: number }>()
+  readonly #timeouts = new Set<{ readonly atMs: number; readonly durationMs: number }>()
   readonly #sim: Simulation
   readonly #ports: ProcessPorts
   readonly #options: ProcessOptions
@@ -190,7 +190,7 @@ export class Process {
         unique: () => environment.unique(),
         sleep,
         schedule: (ms, run) => {
-          const timeout = { atMs: sim.now + ms }
+          const timeout = { atMs: sim.now + ms, durationMs: ms }
           this.#timeouts.add(timeout)
           void sleep(ms).then(() => this.#timeouts.delete(timeout) && run())
           return () => void this.#timeouts.delete(timeout)
@@ -223,9 +223,10 @@ export class Process {
     return Math.min(...this.replicas.map(idleMs))
   }
 
-  get nextTimeoutInMs(): number {
+  nextTimeoutInMs(longerThanMs: number = Number.NEGATIVE_INFINITY): number {
     let nextMs = Number.POSITIVE_INFINITY
-    for (const { atMs } of this.#timeouts) nextMs = Math.min(nextMs, atMs)
+    for (const { atMs, durationMs } of this.#timeouts)
+      if (durationMs > longerThanMs) nextMs = Math.min(nextMs, atMs)
     return nextMs - this.#sim.now
   }
 

@@ -6,6 +6,7 @@ export class Program implements VirtualWorld {
   readonly #environment: Outside
   /** Calls to actors that have not ended. */
   #calls = 0
+  readonly #watches = new Set<{ isBusy(): boolean }>()
   /** When its timers end. */
   readonly #wakes = new Set<{ readonly atMs: number }>()
   /** Rejects when the program cannot go on. */
@@ -47,14 +48,20 @@ export class Program implements VirtualWorld {
     }
   }
 
-  /** Awaits a change that others make. */
-  watching<T>(change: Promise<T>): Promise<T> {
+  /** Awaits a change that others make. It counts as a call while `isBusy` returns true. */
+  watching<T>(change: Promise<T>, isBusy?: () => boolean): Promise<T> {
+    if (isBusy !== undefined) {
+      const watch = { isBusy }
+      const end = (): boolean => this.#watches.delete(watch)
+      this.#watches.add(watch)
+      change.then(end, end)
+    }
     return this.#environment.awaiting(change)
   }
 
   /** How long the program will do nothing by itself. */
   get idleMs(): number {
-    if (this.#calls > 0) return 0
+    if (this.#calls > 0 || [...this.#watches].some(({ isBusy }) => isBusy())) return 0
     return Math.min(...[...this.#wakes].map(({ atMs }) => atMs)) - this.nowMs()
   }
 }

@@ -10,11 +10,13 @@ import {
   type Random,
   type Simulation,
 } from '@synod/runtime/simulation'
+import { maxQueryWaitMs } from '../groups/remote/protocol.ts'
 import { sagaLimits } from '../model/sagas/journal.ts'
 import type { Replica } from '../replica/replicas.ts'
 import { corruptStateFile, loseDisk } from './lost-disk.ts'
 import { hasDelays, type Process } from './process.ts'
 import type { Program } from './program.ts'
+import { awaitsAdmission } from './queued-work.ts'
 
 const lookMs = 200
 /** The processes sleep if nothing happens for longer than this. */
@@ -27,6 +29,8 @@ const earlierMs = 3_000
 const mostBusyMs = 3_600_000
 /** Cleanup work polls once a second, and gets that time before a long wait. */
 const alone = { lookMs: 20, longWaitMs: 3_600_000, cleanupMs: 1_200 } as const
+/** Workers keep polling while a queue is at its limit. After this long without any other activity, their polls are skipped too. */
+const maxPollingMs = 15_000
 
 export class Storms {
   readonly #sim: Simulation
@@ -88,18 +92,22 @@ export class Storms {
 
   /** [AP113] In place of `run`. A process without peers or clients needs no time to reconnect, so it skips short waits too. */
   async runAlone(process: Process): Promise<never> {
-    let [point, settledMs] = [0, 0]
+    let [point, settledMs, activeAtMs] = [0, 0, 0]
     for (let busyMs = 0; busyMs < mostBusyMs; busyMs += alone.lookMs) {
       await this.#environment.sleep(alone.lookMs)
       const latest = (process.replicas[0] as Replica).feed.point
       settledMs = latest === point ? settledMs + alone.lookMs : 0
       point = latest
-      const idleMs = Math.min(this.#idleMs([process]), process.nextTimeoutInMs)
+      const nextWorkMs = Math.min(this.#idleMs([process]), process.nextTimeoutInMs(maxQueryWaitMs))
+      if (nextWorkMs < maxPollingMs) activeAtMs = this.#sim.now
+      const skipsPolls = this.#sim.now > activeAtMs + maxPollingMs
+      const idleMs = skipsPolls ? nextWorkMs : Math.min(nextWorkMs, process.nextTimeoutInMs())
       const requiredMs = idleMs > alone.longWaitMs ? alone.cleanupMs : alone.lookMs
       if (settledMs < requiredMs || idleMs < 2 * alone.lookMs) continue
       if (idleMs === Number.POSITIVE_INFINITY) throw failure(nothingComes)
       this.#pause(idleMs - 1)
       await this.#environment.sleep(idleMs - 1)
+      if (idleMs === nextWorkMs) activeAtMs = this.#sim.now
     }
     throw failure(neverEnds)
   }
@@ -110,7 +118,8 @@ export class Storms {
   }
 
   #idleMs(processes: readonly Process[]): number {
-    return Math.min(this.#program.idleMs, ...processes.map(process => process.idleMs))
+    const idleMs = Math.min(this.#program.idleMs, ...processes.map(process => process.idleMs))
+    return idleMs > 0 && awaitsAdmission(processes.flatMap(({ replicas }) => replicas)) ? 0 : idleMs
   }
 
   async #sleep(sleepMs: number, processes: readonly Process[]): Promise<void> {

@@ -1,0 +1,59 @@
+/** Finds the work that waits only for a leader or a poll. It has no timer, but time must not be skipped until it is done (AP44). */
+import { rowKey } from '../model/actors/keys.ts'
+import { limitsOf, queueRow, slotsRow, stateIn } from '../model/queues/queue-actor.ts'
+import { hasOutcome } from '../model/sagas/journal.ts'
+import { currentJournalIn } from '../model/sagas/lanes.ts'
+import { sum } from '../queues/admission.ts'
+import type { ChangeFeed } from '../replica/change-feed.ts'
+import type { Replica } from '../replica/replicas.ts'
+import { priorityLength, type RunIndex } from '../replica/run-index.ts'
+
+function latestFeeds(replicas: readonly Replica[]): ChangeFeed[] {
+  const stored = replicas.filter(({ node, members }) => members.includes(node))
+  return Array.from(Map.groupBy(stored, ({ group }) => group).values(), copies =>
+    copies.map(({ feed }) => feed).reduce((latest, feed) => (feed.point > latest.point ? feed : latest)),
+  )
+}
+
+/** Whether the callers of a run wait only for the delivery of its outcome. */
+export function hasStoredOutcome(replicas: readonly Replica[], type: string, key: string): boolean {
+  return latestFeeds(replicas).some(feed => {
+    const journal = currentJournalIn(feed.kept(rowKey(type, key))?.row)
+    return journal !== undefined && hasOutcome(journal)
+  })
+}
+
+export function awaitsAdmission(replicas: readonly Replica[]): boolean {
+  const feeds = latestFeeds(replicas)
+  const queues = new Set(feeds.flatMap(({ runs }) => runs?.queues() ?? []))
+  return [...queues].some(queue => canAdmit(queue, feeds))
+}
+
+function canAdmit(queue: string, feeds: readonly ChangeFeed[]): boolean {
+  const indexes = feeds.flatMap(({ runs }) => runs ?? [])
+  const counts = indexes.map(index => index.counts(queue, false))
+  const [row] = [slotsRow(queue), queueRow(queue)].flatMap(key =>
+    feeds.flatMap(feed => feed.kept(key)?.row ?? []),
+  )
+  const state = stateIn(row)
+  if (state === undefined || sum(counts, 'waiting') === 0) return false
+  // A leased job counts as waiting, and only the leader measures the duration of its lease.
+  if (state.leases?.length) return true
+  // The lease timer of a running step limits each skip to a few seconds.
+  if (state.isPaused || row?.timers?.refill !== undefined || sum(counts, 'running') > 0) return false
+  const perKey = limitsOf(state).perKey?.concurrency
+  return perKey === undefined || hasFreeKey(queue, perKey, indexes)
+}
+
+/** A step in backoff blocks its key for as long as it waits (QU5). */
+function hasFreeKey(queue: string, perKey: number, indexes: readonly RunIndex[]): boolean {
+  const flows = indexes.flatMap(index =>
+    index
+      .counts(queue, false)
+      .priorities.flatMap(priority => index.flows(queue, priority, `${priority}~`, Number.POSITIVE_INFINITY)),
+  )
+  return flows.some(flow => {
+    const heads = indexes.map(index => index.head(queue, flow, 0, perKey))
+    return flow.length === priorityLength || sum(heads, 'held') < perKey
+  })
+}
