@@ -7,7 +7,7 @@ import type { Group, Groups } from '../groups/groups.ts'
 import type { WorkResponse } from '../groups/remote/client-protocol.ts'
 import type { Caller, Environment } from '../model/environment.ts'
 import type { QueueLease } from '../model/queues/leases.ts'
-import { queueIn, slotsRow, stateIn } from '../model/queues/queue-actor.ts'
+import { queueIn, queueType, slotsRow, stateIn } from '../model/queues/queue-actor.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 import { allSteps, sagaLimits } from '../model/sagas/journal.ts'
 import { currentJournalIn } from '../model/sagas/lanes.ts'
@@ -63,11 +63,11 @@ export class QueueExchange {
     this.#ports = ports
     ports.group.feed.follow({
       changed: ({ changes }) => {
-        if (!ports.group.replica.leads) return
         for (const { row, kept } of changes) {
-          const [name, journal] = [queueIn(row), currentJournalIn(kept)]
+          const name = row.startsWith(queueType) ? queueIn(row) : undefined
+          const journal = currentJournalIn(kept)
           if (name !== undefined) this.request(name)
-          if (journal === undefined) continue
+          if (journal === undefined || !ports.group.replica.leads) continue
           for (const { queue, queuedAt } of allSteps(journal))
             if (queue !== undefined && queuedAt !== undefined) this.request(queue.name)
           if (journal.workflow !== undefined && this.#queues.size > 0) void this.#compareHeld()

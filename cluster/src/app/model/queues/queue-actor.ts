@@ -29,7 +29,7 @@ export function slotsRow(name: string): string {
 
 /** The name of the queue, for either of its rows. */
 export function queueIn(row: string): string | undefined {
-  const found = row.startsWith(queueType) ? actorIn(row) : undefined
+  const found = actorIn(row)
   return found?.type === queueType ? found.key.slice(queueType.length + 1) : undefined
 }
 
