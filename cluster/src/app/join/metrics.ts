@@ -48,7 +48,7 @@ export function applicationMetrics({ drops, engine, retention, groups }: Applica
     ...queueMetrics(local),
     gauge(
       'synod_app_queue_suspended',
-      'Whether the whole queue is paused',
+      '1 while paused by `operator` or by `retry_after`',
       local.flatMap(group => tryRead(() => suspensions(group)) ?? []),
     ),
     drops.metric,

@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { job, queue, saga, workflow } from '../index.ts'
-import { queueRow, slotsRow } from '../model/queues/queue-actor.ts'
+import { queueRow, slotsRow, stateIn } from '../model/queues/queue-actor.ts'
 import { JournalClient } from '../sagas/journal-client.ts'
 import { LeasedJobs } from '../sagas/leased-jobs.ts'
 import { hang } from '../sagas/sagas.fixture.ts'
@@ -234,6 +234,11 @@ test('[QU3, QU19] the rate log survives the move to cluster version 5', () => {
       await cluster.run('b')
       expect(Math.floor(((starts[1] as number) - (starts[0] as number) + 50) / 1_000)).toBe(3)
       expect(await statusOf(cluster)).toMatchObject({ admitted: 2 })
+      const listed = () =>
+        cluster.members.map(
+          ({ wiring }) => wiring.groups.of(queueRow('slow')).feed.kept(queueRow('slow'))?.row,
+        )
+      await cluster.until(() => listed().some(row => stateIn(row)?.admitted === 2))
     },
     { replicas: 3, level: () => level },
   )

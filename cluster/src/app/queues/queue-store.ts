@@ -165,7 +165,7 @@ export class QueueStore {
     const clock = groups.of(rowKey(queueActor.type, key))
     const sources = await this.#sources.open(name, state, found.version, caller)
     await clock.timeFor(undefined, caller)
-    const admission = await planAdmission(state, Object.keys((found.value as unknown as Row).timers ?? {}), {
+    const admission = await planAdmission(state, timersOf(found), {
       ...sources,
       ...workers,
       now: clock.now,
@@ -179,7 +179,13 @@ export class QueueStore {
     const mayLease = home === group && state.movedAt !== undefined && limitsOf(state).rate === undefined
     const lessees = mayLease ? workers.lessees({ ...state, leases: admission.update.leases }) : []
     try {
-      return await transact(tx => this.#grant(tx, key, admission, lessees, clock.now().wallMs), caller)
+      return await transact(async tx => {
+        const leases = await this.#grant(tx, key, admission, lessees, clock.now().wallMs)
+        // An admission must not depend on another group. There, `#load` copies the count about once a second.
+        if (clock === groups.of(queueRow(name)))
+          await tx.get(queueActor, queueKey(name)).copyAdmitted(admission.update.admitted)
+        return leases
+      }, caller)
     } catch (error) {
       if (error instanceof Fenced) return undefined
       throw error
@@ -214,6 +220,9 @@ export class QueueStore {
     if (listed && published?.movedAt === undefined && !supportsLeases())
       return { key: queueKey(name), found: listed }
     const found = await read(slotsRow(name))
+    const { admitted = 0 } = stateIn(found.value) ?? {}
+    if (published && published.admitted < admitted && !timersOf(found).includes('cleanup'))
+      await transact(tx => tx.get(queueActor, queueKey(name)).copyAdmitted(admitted), caller)
     const limits = published?.limits
     if (!limits || valuesEqual(limits, stateIn(found.value)?.limits)) return { key: slotsKey(name), found }
     await transact(async tx => {
@@ -282,6 +291,10 @@ export class QueueStore {
     await groups.of(key).timeFor(undefined, caller)
     return queueStatus(name, state, counts, groups.of(key).now().wallMs)
   }
+}
+
+function timersOf({ value }: Found): string[] {
+  return Object.keys((value as unknown as Row).timers ?? {})
 }
 
 /** The index counts a leased job as waiting. @internal */

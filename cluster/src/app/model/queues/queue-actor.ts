@@ -106,6 +106,8 @@ export const queueActor: Actor<{
   /** Returns the state for `moveIn`, or undefined if no process has published the queue. */
   moveOut(state: QueueState): QueueState | undefined
   moveIn(state: QueueState, moved: QueueState): void
+  /** Clients of 0.4.0 read the count from the row that has the published limits. */
+  copyAdmitted(state: QueueState, admitted: number): void
   /** The worker will start no lease above the sequence number `received`. */
   depart(state: QueueState, departure: { readonly worker: string; readonly received: number }): void
   publish(state: QueueState, limits: QueueLimits): void
@@ -133,6 +135,9 @@ export const queueActor: Actor<{
       },
       moveIn(state, moved: QueueState): void {
         if (state.limits === null) Object.assign(state, moved)
+      },
+      copyAdmitted(state, admitted: number): void {
+        state.admitted = Math.max(state.admitted, admitted)
       },
       depart(state, { worker, received }: { readonly worker: string; readonly received: number }): void {
         if (state.limits === null) return
