@@ -10,6 +10,8 @@ import type { Numbers } from './selection.ts'
 
 /** For some seconds under load. The next change replaces the oldest. */
 const mostRecent = 1 << 15
+/** A value keeps parts of its log batch in memory. Under a light load, the ring would collect those for hours. */
+const maxAgeMs = 120_000
 /** Of one transaction on one node. */
 const mostOfStory = 50
 
@@ -30,6 +32,8 @@ export class Changes {
   readonly #before: (Json | undefined)[] = []
   readonly #after: (Json | undefined)[] = []
   #next = 0
+  /** The changes before `#next` that have not expired. */
+  #count = 0
 
   add(
     atMs: number,
@@ -41,6 +45,7 @@ export class Changes {
   ): void {
     const index = this.#next
     this.#next = (index + 1) % mostRecent
+    if (this.#count < mostRecent) this.#count++
     this.#at[index] = atMs
     this.#actors[index] = actor
     this.#transactions[index] = transaction
@@ -49,10 +54,23 @@ export class Changes {
     this.#after[index] = after
   }
 
+  /** Releases the changes that are too old for any trace that still waits to be archived. */
+  expire(nowMs: number): void {
+    for (; this.#count > 0; this.#count--) {
+      const index = (this.#next - this.#count + mostRecent) % mostRecent
+      if ((this.#at[index] as number) >= nowMs - maxAgeMs) return
+      this.#transactions[index] = ''
+      this.#keys[index] = ''
+      this.#before[index] = undefined
+      this.#after[index] = undefined
+    }
+  }
+
   clear(): void {
     for (const list of [this.#at, this.#actors, this.#transactions, this.#keys, this.#before, this.#after])
       list.length = 0
     this.#next = 0
+    this.#count = 0
   }
 
   /** Writes a note `changed` for each change that these transactions have made since `fromMs`. */

@@ -270,3 +270,15 @@ test('[RC12] under steady requests, two nodes do not pass old time spans back an
   }
   expect(nodes[1].told.flatMap(({ spans }) => spans).length).toBeLessThanOrEqual(2)
 })
+
+test('[RC15] the values of old changes are released', async () => {
+  const test = node()
+  const wanted = story(test, 's:2', 7)
+  test.recorder.changed(leader, 's:2', 'kv/old', 0, 1)
+  test.time.ms += 120_000
+  story(test, 's:3', 8)
+  test.recorder.changed(leader, 's:2', 'kv/new', 0, 1)
+  test.keeper.keep('asked', wanted.request, wanted.beganMs, test.time.ms)
+  await test.settle()
+  expect(entriesOf(test.values)).toMatchObject([{ attributes: { key: 'kv/new' } }])
+})

@@ -130,6 +130,7 @@ export class TraceArchiver {
     this.#isBusy = true
     try {
       const nowMs = this.#ports.monotonicMs()
+      this.#ports.changes.expire(nowMs)
       const isDue = ({ spans }: Batch) => spans.every(span => span.toMs <= nowMs)
       const due = this.#closed.filter(isDue)
       this.#closed = this.#closed.filter(batch => !due.includes(batch))
