@@ -18,7 +18,7 @@ test("the README's figures are one whole table of the performance page, and so f
 test('the README counts the throughput comparisons that Synod loses', () => {
   const comparisons = tables.flatMap(table => {
     const [header, ...rows] = table.split('\n')
-    return rows.filter(row => /\d\/s/.test(row) && /PostgreSQL|pg-boss|etcd/.test(header + row))
+    return rows.filter(row => /\d\/s/.test(row) && /PostgreSQL|pg-boss|BullMQ|etcd/.test(header + row))
   })
   const losses = comparisons.filter(row => {
     const [synod = 0, other = 0] = figuresIn(row).map(rate => Number.parseFloat(rate.replaceAll(',', '')))
