@@ -70,6 +70,8 @@ export const featureVersions = {
   purges: 5,
   /** [WF22] Journals that 0.4.0 would misread: restart records, and workflows with `unwindOnCancel`. */
   extendedJournals: 5,
+  /** A request for changes can name several row types. 0.4.0 would report only the first. */
+  liveQueries: 5,
   /** [VL4] Rows with dates and bigints, which 0.4.0 cannot read. */
   taggedValues: 5,
   /** [PX65] A read can carry the promise of a follower. */

@@ -4,7 +4,7 @@ import type { Application } from './application/application.ts'
 import { type Actor, actor } from './model/actors/definition.ts'
 import type { Saga } from './model/sagas/definition.ts'
 import { nodesFor, Process } from './simulation/process.ts'
-import type { Update } from './watch/watch.ts'
+import type { Update } from './watch/update.ts'
 
 export interface Cluster {
   readonly sim: Simulation

@@ -47,7 +47,7 @@ import {
 import { findQuery, type IndexRange, listQuery } from '../queries/query.ts'
 import { type ReadResult, readState } from '../queries/read.ts'
 import { type RunCall, type SagaControl, sagaControl } from '../sagas/control.ts'
-import type { Update, WatchOptions } from '../watch/watch.ts'
+import type { Update, WatchOptionsWith } from '../watch/update.ts'
 import type { Emitted, StreamOptions } from '../workflows/histories.ts'
 import { type ApplicationPorts, Wiring } from './wiring.ts'
 
@@ -314,13 +314,16 @@ export class Application {
    * Throws `NewerState` if `keys` names one actor and newer code has written it, and `Unavailable` if this process
    * cannot catch up to `after` in time.
    */
-  watch<On extends Methods, State extends object>(
+  watch<On extends Methods, State extends object, Counters extends boolean = false>(
     given: Actor<On, State>,
     keys: string,
-    options: WatchOptions = {},
-  ): AsyncGenerator<Update<State>, void, undefined> {
-    const { fence, registry } = this.#wiring
-    return fence.subscription(this.#wiring.watch(registry.prefer(given), keys, options))
+    options: WatchOptionsWith<Counters> = {},
+  ): AsyncGenerator<Update<ListedState<State, Counters>>, void, undefined> {
+    const { fence, registry, subscriptions, cluster } = this.#wiring
+    refuseInBody(cluster, `${given.type} watch`)
+    return fence.subscription(
+      subscriptions.watch<ListedState<State, Counters>>(registry.prefer(given), keys, options),
+    )
   }
 }
 

@@ -16,7 +16,7 @@ import { DropRecorder } from '../calls/dropped-runs.ts'
 import { FenceGuard } from '../calls/fence-guard.ts'
 import { checkInitialStates } from '../calls/initial-state.ts'
 import { LargeStateQueues } from '../calls/large-states.ts'
-import { asBody, refuseInBody } from '../calls/nested-calls.ts'
+import { asBody } from '../calls/nested-calls.ts'
 import type { ErasurePorts } from '../erasure/erase.ts'
 import { catchUp, mark, type Points } from '../groups/catch-up.ts'
 import { type Group, Groups } from '../groups/groups.ts'
@@ -46,18 +46,18 @@ import type { ListPorts } from '../queries/sources.ts'
 import { QueueStore } from '../queues/queue-store.ts'
 import type { OpenSaga } from '../replica/journal-index.ts'
 import type { Replica } from '../replica/replicas.ts'
-import { RetainedChanges } from '../replica/retained-changes.ts'
 import { SagaEngine } from '../sagas/engine.ts'
 import { JournalStore } from '../sagas/journal-store.ts'
 import { LeasedJobs } from '../sagas/leased-jobs.ts'
 import { SagaRequests } from '../sagas/requests.ts'
 import type { WorkerOptions } from '../sagas/worker-options.ts'
-import { AccessDenied, whileAllowed } from '../store/access-errors.ts'
+import { AccessDenied } from '../store/access-errors.ts'
 import { Store } from '../store/store.ts'
 import { versionGate } from '../store/version-gate.ts'
 import { type TransactionPorts, transact } from '../transactions/execution.ts'
 import { Sequencer } from '../transactions/sequencer.ts'
-import { type Update, type WatchOptions, watch, watchGroups } from '../watch/watch.ts'
+import { Freshness } from '../watch/freshness.ts'
+import { Subscriptions } from '../watch/watch.ts'
 import { Histories } from '../workflows/histories.ts'
 import { type PlannerPorts, WorkflowPlanner } from '../workflows/planner.ts'
 import { ReplayCache } from '../workflows/replay-cache.ts'
@@ -141,7 +141,10 @@ export class Wiring {
   readonly #leases: LeasedJobs
   readonly #responder: ResponderPorts
   readonly #transactions: TransactionPorts
-  readonly #backlogs = new RetainedChanges()
+  readonly freshness: Freshness
+  readonly subscriptions: Subscriptions
+  readonly log: Log
+  readonly spanAttributes: Attributes | undefined
   readonly #deadlineMs: number
   readonly cluster: object
 
@@ -166,6 +169,8 @@ export class Wiring {
     const deadlineMs = milliseconds('deadlineMs', ports.deadlineMs ?? defaultDeadlineMs, { least: 1 })
     const node = sessionNodes[0] as SessionNode
     this.#ports = ports
+    this.log = log
+    this.spanAttributes = spanAttributes
     this.fence = new FenceGuard(node.fence)
     this.#deadlineMs = deadlineMs
     this.cluster = ports.cluster ?? this
@@ -208,6 +213,24 @@ export class Wiring {
         oldUsedBytes,
       },
       begin: waitedMs => this.#begin(waitedMs),
+    })
+
+    const following = {
+      groups,
+      members: this.remote,
+      environment,
+      mark: (group: Group, caller: Caller) =>
+        (access === undefined ? mark : markAsClient)(store, groups, group, caller),
+    }
+    this.freshness = new Freshness({ ...following, log, level })
+    const { freshness, cluster } = this
+    this.subscriptions = new Subscriptions({
+      ...following,
+      store,
+      freshness,
+      cluster,
+      access,
+      calls: this.calls,
     })
 
     this.retention = new Retention({
@@ -383,8 +406,7 @@ export class Wiring {
       read: row => this.#readRow(row),
       transact: body => this.#transactInternally(body),
       watch:
-        remoteClient &&
-        ((journal, key, signal) => this.#watchGroups(remoteClient, journal, key, { signal, lasts: true })),
+        remoteClient && ((journal, key, signal) => this.subscriptions.watch(journal, key, { signal }, true)),
     })
   }
 
@@ -441,47 +463,6 @@ export class Wiring {
     }
   }
 
-  watch<On extends Methods, State extends object>(
-    actor: Actor<On, State>,
-    keys: string,
-    options: WatchOptions,
-  ): AsyncGenerator<Update<State>, void, undefined> {
-    refuseInBody(this.cluster, `${actor.type} watch`)
-    const { all, remoteClient } = this.groups
-    if (remoteClient !== undefined) return this.#watchGroups(remoteClient, actor, keys, options)
-    const caughtUp = () => this.calls.run(`${actor.type} watch`, keys, this.#transactions.catchUp)
-    const ports = {
-      group: all[0],
-      environment: this.store.environment,
-      catchUp: caughtUp,
-      backlogs: this.#backlogs,
-    }
-    return watch(ports, actor, keys, options)
-  }
-
-  #watchGroups<On extends Methods, State extends object>(
-    remoteClient: RemoteClient,
-    actor: Actor<On, State>,
-    keys: string,
-    options: WatchOptions & { readonly lasts?: boolean },
-  ): AsyncGenerator<Update<State>, void, undefined> {
-    const { store, groups } = this
-    const locate = this.#ports.access === undefined ? mark : markAsClient
-    const marked = (group: Group) =>
-      this.calls.run(`${actor.type} watch`, keys, caller => locate(store, groups, group, caller))
-    const ports = {
-      groups,
-      remoteClient,
-      environment: store.environment,
-      mark: marked,
-      backlogs: this.#backlogs,
-    }
-    if (this.#ports.access === undefined) return watchGroups(ports, actor, keys, options)
-    return whileAllowed(this.#ports.access(), options.signal, signal =>
-      watchGroups(ports, actor, keys, { ...options, signal }),
-    )
-  }
-
   /** Ends the subscriptions and rejects later calls. Resolves when the open ones have ended. */
   async end(): Promise<void> {
     const drained = this.engine.drain()
@@ -498,6 +479,8 @@ export class Wiring {
     this.fence.requireOpen()
     const access = this.#ports.access?.()
     const dueAt = this.store.environment.nowMs() + this.#deadlineMs - waitedMs
+    const subscribed = this.subscriptions.whenStarted(dueAt)
+    if (subscribed !== undefined) await subscribed
     const isReady = this.groups.remoteClient && (() => access?.aborted || this.#ports.waits?.() === undefined)
     await this.groups.all[0].clock.known(dueAt, isReady, this.fence)
     if (access?.aborted) throw new AccessDenied(access.reason.message)

@@ -11,6 +11,8 @@ export interface RangeName {
   readonly type: string
   /** The key of one actor, or `abba/` for all whose keys begin with it, or `''` for all of the type. */
   readonly keys: string
+  /** Changes also include the rows of these types, such as counters. It needs cluster version 5. */
+  readonly otherTypes?: readonly string[]
 }
 
 export interface Range {
@@ -19,7 +21,20 @@ export interface Range {
   now(group: Group): Iterable<Change>
 }
 
-export function rangeOf({ type, keys }: RangeName): Range {
+export function rangeOf({ type, keys, otherTypes }: RangeName): Range {
+  if (otherTypes !== undefined) {
+    const own = rangeOf({ type, keys })
+    const types = new Set([type, ...otherTypes])
+    const has = ({ row }: Change): boolean => {
+      const name = actorIn(row)
+      return (
+        name !== undefined &&
+        types.has(name.type) &&
+        (own.isOne ? name.key === keys : name.key.startsWith(keys))
+      )
+    }
+    return { ...own, has }
+  }
   if (keys === '') {
     return {
       isOne: false,

@@ -57,7 +57,7 @@ const defaultLimit = 100
 const inlineGeneration = 'array'
 
 export async function readEntries(
-  store: Store,
+  store: Pick<Store, 'read' | 'readRows'>,
   { actor, key, field }: { readonly actor: Actor; readonly key: string; readonly field: string },
   options: EntriesOptions,
   caller: Caller,
@@ -72,7 +72,7 @@ export async function readEntries(
 
 /** Needs no definition. `inlineOf` returns the entries that a row still holds as an array (CO6). */
 export async function readStoredEntries(
-  store: Store,
+  store: Pick<Store, 'read' | 'readRows'>,
   { type, key, field }: { readonly type: string; readonly key: string; readonly field: string },
   options: EntriesOptions,
   caller: Caller,
@@ -137,7 +137,7 @@ function indexesOf(head: Head, { limit, step, after, generation }: Query): reado
 
 /** The values of as many leading `indexes` as fit in one response. */
 export async function readValues(
-  store: Store,
+  store: Pick<Store, 'read' | 'readRows'>,
   prefix: string,
   head: Head,
   indexes: readonly number[],

@@ -8,7 +8,7 @@ import { maxPageBytes } from '../replica/seek.ts'
 import { findQuery, listQuery, type Query } from './query.ts'
 import { addCounters, type ReadResult } from './read.ts'
 import type { Listed, Unreadable } from './readable.ts'
-import { inOrder, longestList } from './selection.ts'
+import { type Item, inOrder, longestList, type Selection } from './selection.ts'
 import { type ListPorts, select } from './sources.ts'
 
 /** Order, pagination and staleness for `list` and `find`. */
@@ -93,28 +93,41 @@ async function readPage<State extends object>(
   options: ListOptions,
   caller: Caller,
 ): Promise<Listing<State>> {
-  checkOptions(options)
-  const { type } = query.actor
+  checkListOptions(options)
   const { limit = longestList + 1 } = options
   const bound = ageBoundOf(options)
   const { selections, ageMs } = await select(ports, { query, limit, bound, caller })
+  return pageOf(query, selections, limit, bound && ageMs)
+}
+
+/** Merges the selections of the groups. `onItem` sees each row that the page, or its error, depends on. */
+export function pageOf<State extends object>(
+  query: Query,
+  selections: readonly Selection[],
+  limit: number,
+  ageMs: number | undefined,
+  onItem?: (item: Item) => void,
+): Listing<State> {
+  const { type } = query.actor
   const states: Listed<State>[] = []
   const unreadable = selections.flatMap(({ unknown }) => unknown)
   let bytes = 0
   // A selection that omits rows reaches one of these limits on its own.
-  for (const { position, result, size } of inOrder(
+  for (const item of inOrder(
     selections.flatMap(({ items }) => items),
     query.interval,
   )) {
+    const { position, result, size } = item
+    onItem?.(item)
     if ('state' in result) states.push(result as Listed<State>)
     else unreadable.push(result)
     bytes += size
     if (unreadable.length > longestList) throw tooManyUnreadable(type, unreadable)
     if (states.length > longestList) throw tooMany(type, query.prefix)
     if (bytes > maxPageBytes) throw tooLarge(states.length - 1)
-    if (states.length >= limit) return listing(states, unreadable, bound && ageMs, query.cursorAt(position))
+    if (states.length >= limit) return listing(states, unreadable, ageMs, query.cursorAt(position))
   }
-  return listing(states, unreadable, bound && ageMs)
+  return listing(states, unreadable, ageMs)
 }
 
 /** Programs compare and print lists, so the additional properties are not enumerable. */
@@ -129,7 +142,7 @@ function listing<State extends object>(
   return Object.defineProperty(states, 'unreadable', { value: unreadable }) as never
 }
 
-function checkOptions({ limit = longestList, reverse = false }: ListOptions): void {
+export function checkListOptions({ limit = longestList, reverse = false }: ListOptions): void {
   if (typeof reverse !== 'boolean') throw usageError('the option reverse must be true or false')
   if (!(Number.isInteger(limit) && limit >= 1 && limit <= longestList)) {
     throw rangeError(`the limit of a list is ${limit}: use 1 to ${longestList}`)

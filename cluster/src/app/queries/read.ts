@@ -47,7 +47,7 @@ export async function readState<On extends Methods, State extends object>(
 
 /** Completes listed states in place, and raises the page's age to that of the counters. */
 export async function addCounters(
-  store: Store,
+  store: Pick<Store, 'readRowsWithin'>,
   actor: Actor,
   page: readonly Listed<object>[] & { ageMs?: number | undefined },
   bound: AgeBound | undefined,
@@ -70,7 +70,11 @@ export async function addCounters(
   }
 }
 
-function counterValues(actor: Actor, key: string, stored: StoredActor['counters']): Record<string, number> {
+export function counterValues(
+  actor: Actor,
+  key: string,
+  stored: StoredActor['counters'],
+): Record<string, number> {
   const values = [...firstState(actor).counters].map(([name, initial]) => {
     const value = stored?.[name] ?? initial.value
     if (!Number.isSafeInteger(value)) throw foreignValue(rowKey(`${actor.type}#${name}`, key), value)

@@ -66,7 +66,12 @@ export class Selection {
 
   /** Whether rows beyond the covered positions cannot affect the result. */
   get isSufficient(): boolean {
-    return this.#end === undefined || this.#exceeds(0, 0)
+    return this.covers(this.#limit)
+  }
+
+  /** The same for a page of another size. */
+  covers(limit: number): boolean {
+    return this.#end === undefined || this.#states >= limit || this.#exceeds(0, 0)
   }
 
   /** The limit grows with the skipped rows, so that a short list does not request them one by one. */

@@ -81,9 +81,9 @@ function rowPrefixOf({ query: { actor, prefix } }: Request): string {
   return prefix === '' ? '' : rowKey(actor.type, prefix)
 }
 
-function selectLocally(
+export function selectLocally(
   { indexes }: Group,
-  { query, limit, caller }: Request,
+  { query, limit, caller }: PageRequest,
 ): Selection | Promise<Selection> {
   const { actor, index, interval } = query
   return indexes.whenReady(

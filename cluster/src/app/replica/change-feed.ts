@@ -1,6 +1,7 @@
 /** The changes of the actors of a group, as the replica in this process applies them: for subscriptions, and for timers. */
 import {
   type ChangeListener,
+  hasPreparedWrites,
   type IndexDefinition,
   type IndexReader,
   indexOf,
@@ -184,6 +185,12 @@ export class ChangeFeed implements ChangeListener, ChangeHolder {
     const replica = this.#replica()
     const none = { value: null, version: 0 }
     return (replica && valueAt(replica.store, { keyspace, key: row })) ?? none
+  }
+
+  /** Whether a transaction that was prepared up to this position has yet to write its rows. */
+  hasPreparedWrites(point: number): boolean {
+    const replica = this.#replica()
+    return replica !== undefined && hasPreparedWrites(replica.store, point)
   }
 
   /** The rows with a prefix, read lazily in row order. */

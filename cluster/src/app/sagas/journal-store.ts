@@ -25,7 +25,7 @@ import type { Transaction } from '../model/transaction.ts'
 import { decodeRecord } from '../model/values/tags.ts'
 import { lacksArgs } from '../model/workflows/moved-args.ts'
 import type { JournalListener } from '../replica/journal-index.ts'
-import type { Update } from '../watch/watch.ts'
+import type { Update } from '../watch/update.ts'
 
 export interface SagaName {
   readonly type: string

@@ -17,6 +17,7 @@ import type { LogPosition } from '../../replica/cursor.ts'
 import { type NamedIndex, needsOfList } from '../../replica/indexes.ts'
 import type { Mismatch } from '../../replica/scan-reports.ts'
 import { batchBytes } from '../../replica/seek.ts'
+import { tryRead } from '../../replica/try-read.ts'
 import { catchUpMs } from '../catch-up.ts'
 import type { Group } from '../groups.ts'
 import { maxSnapshotBytes, type Range, rangeOf, snapshotRows } from '../range.ts'
@@ -80,11 +81,12 @@ export async function handleQuery(
 
 async function afterBarrier(
   group: Group,
-  { prefix, maxAgeMs }: Barrier,
-  { node }: HandlerPorts,
+  { prefix, maxAgeMs, awaitsPrepared }: Barrier,
+  { node, environment }: HandlerPorts,
 ): Promise<QueryResponses['snapshot'] | undefined> {
   const { feed } = group
   const { contents } = feed
+  const dueAt = environment.nowMs() + maxQueryWaitMs
   if (typeof prefix !== 'string' || !(maxAgeMs >= 0)) return undefined
   const request = {
     type: 'scan',
@@ -97,8 +99,14 @@ async function afterBarrier(
   }
   const reply = await node.ask(node.session, request, maxQueryWaitMs)
   const scanned = reply.outcome === 'answered' ? (reply.result as ScanAnswer) : undefined
-  if (scanned?.status !== 'ok' || !scanned.local || !group.isHere || feed.contents !== contents)
-    return undefined
+  if (scanned?.status !== 'ok' || !scanned.local) return undefined
+  const { point } = feed
+  while (awaitsPrepared === true && tryRead(() => feed.hasPreparedWrites(point)) !== false) {
+    if (environment.nowMs() >= dueAt) return undefined
+    await environment.sleep(catchUpMs)
+  }
+  if (!group.isHere || feed.contents !== contents) return undefined
+  feed.notice()
   return { items: [], place: positionOf(feed), point: feed.point, ageMs: scanned.ageMs ?? 0 }
 }
 

@@ -74,6 +74,8 @@ export interface Barrier {
   /** Of rows in the group. */
   readonly prefix: string
   readonly maxAgeMs: number
+  /** Waits for the prepared transactions of the whole group, which may be acknowledged already. 0.4.0 ignores it. */
+  readonly awaitsPrepared?: boolean
 }
 
 type QueryBody =

@@ -1,0 +1,218 @@
+/** Requests the read points by which subscriptions and live queries know that they are current (SPEC.md, WS1). */
+import { errorMessage, type NodeId, supports } from '@synod/runtime/protocol'
+import { Unavailable } from '../../client/errors.ts'
+import { detached } from '../../client/tracing.ts'
+import type { Log } from '../../node/logging/log.ts'
+import { nowhereIn } from '../groups/catch-up.ts'
+import type { Group, Groups } from '../groups/groups.ts'
+import { positionRequest } from '../groups/pages.ts'
+import type { Received, RemoteClient } from '../groups/remote/client.ts'
+import type { QueryOf } from '../groups/remote/protocol.ts'
+import type { Caller, Environment } from '../model/environment.ts'
+
+export interface FreshnessPorts {
+  readonly groups: Groups
+  readonly members: RemoteClient
+  readonly environment: Environment
+  readonly log: Log
+  level(): number
+  /** Commits an empty command if this process may write, and returns the position of the group. */
+  mark(group: Group, caller: Caller): Promise<number>
+}
+
+/** A logical time in this process. Unlike a clock, it orders any two events. */
+export type Ticket = number
+
+/** Every change that was acknowledged or read before `ticket` is at or below `point`, and `member` has it. */
+export interface ReadPoint {
+  readonly ticket: Ticket
+  readonly requestedMs: number
+  readonly point: number
+  readonly member: NodeId
+}
+
+const tickMs = 1_000
+const staleTicks = 4
+const firstRetryMs = 20
+
+export class Freshness {
+  readonly #ports: FreshnessPorts
+  readonly #probes: ReadonlyMap<Group, Probe>
+  readonly #listeners = new Set<() => void>()
+  /** Of the latest ticks, oldest first. */
+  readonly #tickTickets: Ticket[] = Array(staleTicks).fill(0)
+  #ticket: Ticket = 0
+  #isTicking = false
+
+  constructor(ports: FreshnessPorts) {
+    this.#ports = ports
+    this.#probes = new Map(ports.groups.all.map(group => [group, new Probe(ports, this, group)]))
+  }
+
+  now(): Ticket {
+    return ++this.#ticket
+  }
+
+  isStale(currentAt: Ticket): boolean {
+    return currentAt < (this.#tickTickets[0] as Ticket)
+  }
+
+  probe(group: Group): Probe {
+    return this.#probes.get(group) as Probe
+  }
+
+  /** Call it once a read point has arrived, because a starting member does not know the cluster version. */
+  requireVersion(feature: string): void {
+    if (supports(this.#ports.level(), 'liveQueries')) return
+    throw new Unavailable(
+      `${feature} needs cluster version 5. Upgrade all members and workers to 0.5.0, and run: synod upgrade --confirm`,
+    )
+  }
+
+  /** Keeps the read points of these groups current, and calls `onTick` once a second. Returns the function that stops both. */
+  monitor(groups: readonly Group[], onTick: () => void): () => void {
+    this.#listeners.add(onTick)
+    for (const group of groups) this.probe(group).retain()
+    if (!this.#isTicking) void detached(() => this.#tick())
+    return () => {
+      if (this.#listeners.delete(onTick)) for (const group of groups) this.probe(group).release()
+    }
+  }
+
+  async #tick(): Promise<void> {
+    this.#isTicking = true
+    while ([...this.#probes.values()].some(({ isActive }) => isActive)) {
+      await this.#ports.environment.sleep(tickMs)
+      this.#tickTickets.shift()
+      this.#tickTickets.push(this.now())
+      for (const probe of this.#probes.values()) probe.onTick()
+      for (const listener of this.#listeners) listener()
+    }
+    this.#isTicking = false
+  }
+}
+
+/** Requests the read points of one group, one at a time. */
+export class Probe {
+  latest: ReadPoint | undefined
+  /** Called after each new read point. */
+  readonly listeners = new Set<() => void>()
+  readonly #ports: FreshnessPorts
+  readonly #freshness: Freshness
+  readonly #group: Group
+  #users = 0
+  #activeSince: Ticket | undefined
+  #wanted: Ticket = 0
+  #isRequesting = false
+  #hasWarned = false
+  #lastError: unknown
+  #first = Promise.withResolvers<void>()
+
+  constructor(ports: FreshnessPorts, freshness: Freshness, group: Group) {
+    this.#ports = ports
+    this.#freshness = freshness
+    this.#group = group
+  }
+
+  get isActive(): boolean {
+    return this.#activeSince !== undefined
+  }
+
+  /** Until the first read point, this is the time of activation, so that the first request has its full timeout. */
+  get currentAt(): Ticket {
+    return this.latest?.ticket ?? this.#activeSince ?? Number.POSITIVE_INFINITY
+  }
+
+  get isStale(): boolean {
+    return this.#freshness.isStale(this.currentAt)
+  }
+
+  /** Resolves at the first read point, or when that is overdue. Undefined afterwards. */
+  get starting(): Promise<void> | undefined {
+    return this.isActive && this.latest === undefined && !this.isStale ? this.#first.promise : undefined
+  }
+
+  /** The member to read from. Undefined if the usual order applies, which starts with the local replica. */
+  get member(): NodeId | undefined {
+    const { latest } = this
+    const { isHere, feed } = this.#group
+    if (latest === undefined || this.isStale) return undefined
+    return isHere && feed.point >= latest.point ? undefined : latest.member
+  }
+
+  retain(): void {
+    this.#users += 1
+    if (this.isActive) return
+    this.#activeSince = this.#freshness.now()
+    this.#first = Promise.withResolvers()
+    this.request()
+  }
+
+  release(): void {
+    this.#users -= 1
+  }
+
+  onTick(): void {
+    if (this.#users === 0 || this.isStale) this.#first.resolve()
+    if (this.#users === 0) {
+      this.#activeSince = undefined
+      this.latest = undefined
+      return
+    }
+    if (this.isStale && !this.#hasWarned) {
+      this.#ports.log('warn', 'subscriptions are stale, because this process reaches no quorum', {
+        group: this.#group.name,
+        ...(this.#lastError !== undefined && { cause: errorMessage(this.#lastError) }),
+      })
+    }
+    this.#hasWarned = this.isStale
+    this.request()
+  }
+
+  /** A read point with a later ticket will follow. Concurrent requests share it. */
+  request(): void {
+    this.#wanted = this.#freshness.now()
+    if (!this.#isRequesting) void detached(() => this.#requestWanted())
+  }
+
+  async #requestWanted(): Promise<void> {
+    const { environment } = this.#ports
+    this.#isRequesting = true
+    for (let retryMs = firstRetryMs; this.isActive && (this.latest?.ticket ?? 0) < this.#wanted; ) {
+      const [ticket, requestedMs] = [this.#freshness.now(), environment.nowMs()]
+      const response = await this.#ask().catch((error: unknown) => {
+        this.#lastError = error
+      })
+      if (response === undefined) {
+        await environment.sleep(retryMs)
+        retryMs = Math.min(2 * retryMs, tickMs / 2)
+      } else if (ticket > (this.#activeSince ?? ticket)) {
+        this.latest = { ticket, requestedMs, point: response.place.point, member: response.member }
+        this.#lastError = undefined
+        retryMs = firstRetryMs
+        this.#first.resolve()
+        for (const listener of this.listeners) listener()
+      }
+    }
+    this.#isRequesting = false
+  }
+
+  async #ask(): Promise<Received<QueryOf<'snapshot'>> | undefined> {
+    const { groups, members, environment, level, mark } = this.#ports
+    const group = this.#group
+    const barrier = { prefix: nowhereIn(group, groups).key, maxAgeMs: 0, awaitsPrepared: true }
+    const isGood = ({ ageMs, point }: Received<QueryOf<'snapshot'>>): boolean =>
+      ageMs !== undefined && point > 0
+    const response = await members.round(
+      group,
+      { ...positionRequest, barrier },
+      { prefer: this.member, isGood },
+    )
+    if (response !== undefined && isGood(response)) return response
+    // A group without any command serves no barrier, and neither does a member of 0.3.0.
+    const hasBarriers = supports(level(), 'liveQueries')
+    if (hasBarriers && this.latest !== undefined) return undefined
+    const point = await mark(group, { dueAt: environment.nowMs() + tickMs })
+    return hasBarriers ? undefined : members.round(group, { ...positionRequest, point })
+  }
+}
