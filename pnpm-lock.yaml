@@ -176,12 +176,18 @@ importers:
       '@types/better-sqlite3':
         specifier: 9.6.0
         version: 9.6.0
+      '@types/react':
+        specifier: 19.3.4
+        version: 19.3.4
       '@types/ws':
         specifier: 8.18.2
         version: 8.18.2
       fast-check:
         specifier: 4.10.2
         version: 4.10.2
+      react:
+        specifier: 19.3.1
+        version: 19.3.1
       rolldown:
         specifier: 1.5.1
         version: 1.5.1

@@ -56,11 +56,12 @@ const library: Readonly<Record<string, string>> = {
   erasure: 'erasure of a tenant',
   inspection: 'reads without definitions, calls by name, and losses of raw writes',
   application: 'the API, and the wiring of the layers',
+  live: 'queries and mutations for browsers',
   join: 'host: a member',
   connect: 'host: a client',
   simulation: 'host: `simulate`',
 }
-const belowLibrary = ['process', 'config', 'recording', 'backup', 'node', 'client']
+const belowLibrary = ['process', 'config', 'recording', 'backup', 'node', 'client', 'browser']
 
 function libraryLayers(): Record<string, Layer> {
   const folders = Object.keys(library).map(name => `app/${name}`)
@@ -258,6 +259,7 @@ export const trees: Readonly<Record<string, SourceTree>> = {
         imports: ['process', 'config', 'backup'],
       },
       client: { holds: '`@synod/cluster/client`: `connect(urls)`', imports: ['config', 'node/socket'] },
+      browser: { holds: '`synod/browser` and `synod/react`', imports: [] },
       ...libraryLayers(),
       app: {
         holds: '`@synod/cluster/app`, published as `synod`: actors in the processes of a service',

@@ -30,6 +30,19 @@ export type { JoinOptions } from './join/join-options.ts'
 export type { Joined, LeaveOptions } from './join/member.ts'
 export type { TlsOptions } from './join/member-tls.ts'
 export { AlreadyJoined } from './join/open-folders.ts'
+export {
+  type LiveApi,
+  type LiveCaller,
+  type LiveDefinition,
+  type LiveFunction,
+  type LiveListOptions,
+  mutation,
+  PublicError,
+  type QueryDatabase,
+  query,
+} from './live/definition.ts'
+export type { LiveLimits, LiveRequest, ServeOptions } from './live/options.ts'
+export { type LiveServer, serve } from './live/serve.ts'
 export { type Bounds, Counter, counter, OutOfBounds } from './model/actors/counter.ts'
 export {
   type Actor,
@@ -126,5 +139,5 @@ export type {
 } from './sagas/control.ts'
 export type { RunList, RunListOptions, TimeRange } from './sagas/run-list.ts'
 export { type SimulateOptions, simulate } from './simulation/simulate.ts'
-export type { Update, WatchOptions } from './watch/watch.ts'
+export type { Update, WatchOptions, WatchOptionsWith } from './watch/update.ts'
 export type { Emitted, StreamOptions } from './workflows/histories.ts'

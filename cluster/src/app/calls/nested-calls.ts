@@ -12,13 +12,18 @@ interface Body {
   isOver: boolean
   /** [WF4] The replay whose function is running. */
   readonly workflow?: object
+  readonly isQuery?: boolean
 }
 
 const bodies = new AsyncLocalStorage<Body>()
 
 /** `cluster`: the one of the transaction. A body may call others. */
-export async function asBody<Result>(cluster: object, run: () => Promise<Result>): Promise<Result> {
-  const body: Body = { cluster, isOver: false }
+export async function asBody<Result>(
+  cluster: object,
+  run: () => Promise<Result>,
+  isQuery = false,
+): Promise<Result> {
+  const body: Body = { cluster, isOver: false, isQuery }
   try {
     return await bodies.run(body, run)
   } finally {
@@ -34,6 +39,10 @@ export function refuseInBody(cluster: object, name: string): void {
       `${name} was called on the application in a workflow, and every replay would repeat it: use ctx.transaction or ctx.step`,
     )
   if (body === undefined || body.isOver || body.cluster !== cluster) return
+  if (body.isQuery)
+    throw usageError(
+      `${name} was called on the application inside a query, which would miss later changes: use the query's first argument`,
+    )
   throw usageError(
     `${name} was called on the application inside a transaction, and would not be part of it: ` +
       'write tx.get(…) instead of app.get(…), or call it before the transaction',

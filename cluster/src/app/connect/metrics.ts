@@ -5,6 +5,7 @@ import { gauge, type Metric, prometheus } from '../../node/metrics/metric.ts'
 import type { Wiring } from '../application/wiring.ts'
 import { outcomeOf } from '../calls/call-log.ts'
 import { workerMetrics } from '../join/metrics.ts'
+import { telemetryOf } from '../live/telemetry.ts'
 import type { Environment } from '../model/environment.ts'
 import type { MemberPool } from './member-pool.ts'
 
@@ -46,6 +47,7 @@ export function clientMetrics(wiring: Wiring, pool: MemberPool, calls: CallTimer
     gauge('synod_client_connections', 'Open connections to members', pool.connectionCount),
     gauge('synod_client_active_runs', 'Runs that this client works on', wiring.engine.activeCount),
     ...workerMetrics(wiring),
+    ...telemetryOf(wiring).metrics(),
     calls.metric,
   ])
 }

@@ -5,13 +5,15 @@ import { counter, gauge, type Metric, type Sample } from '../../node/metrics/met
 import type { Application } from '../application/application.ts'
 import type { Group } from '../groups/groups.ts'
 import { unrecordedIn } from '../groups/remote/run-queries.ts'
+import { telemetryOf } from '../live/telemetry.ts'
 import { queueIn, queueRow, queueType, slotsRow, stateIn } from '../model/queues/queue-actor.ts'
 import { withLeased } from '../queues/queue-store.ts'
 import { scanMetric } from '../replica/scan-reports.ts'
 import { tryRead } from '../replica/try-read.ts'
 import type { SagaCounters } from '../sagas/engine.ts'
 
-export function applicationMetrics({ drops, engine, retention, groups }: Application['wiring']): Metric[] {
+export function applicationMetrics(wiring: Application['wiring']): Metric[] {
+  const { drops, engine, retention, groups } = wiring
   const local = groups.all.filter(({ isHere }) => isHere)
   const classes = local.flatMap(({ journals, now }) =>
     journals.classes().map(one => ({ ...one, stuck: journals.stuckCount(one, now().earliestMs) })),
@@ -45,6 +47,7 @@ export function applicationMetrics({ drops, engine, retention, groups }: Applica
       count(({ stuck }) => stuck),
     ),
     ...workerMetrics({ engine, retention }),
+    ...telemetryOf(wiring).metrics(),
     ...queueMetrics(local),
     gauge(
       'synod_app_queue_suspended',

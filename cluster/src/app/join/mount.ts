@@ -3,7 +3,7 @@ import { EventEmitter } from 'node:events'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import { intercept } from '../../node/http/intercept.ts'
 import type { NodeServer } from '../../node/http/server.ts'
-import { judgeUpgrades } from '../../node/http/upgrades.ts'
+import { shareUpgrades } from '../../node/http/upgrades.ts'
 
 /** `node` has a server that never listens. Returns the function that ends it. */
 export function mount(
@@ -23,9 +23,8 @@ export function mount(
       return EventEmitter.prototype.emit.call(node.server, 'request', request, response)
     },
   )
-  const endUpgrades = judgeUpgrades(server, request => {
-    // The application may have sockets of its own. Besides its listeners, there is one of ours.
-    if (!isOurs(request)) return server.listenerCount('upgrade') > 1 ? server : undefined
+  const endUpgrades = shareUpgrades(server, request => {
+    if (!isOurs(request)) return 'other'
     const { url = '' } = request
     request.url = url.slice(path.length)
     if (node.takesUpgrade(request)) return node.server

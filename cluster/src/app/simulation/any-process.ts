@@ -6,6 +6,7 @@ import type { App } from '../application/application.ts'
 import { runHandle } from '../jobs/handle.ts'
 import { queueMethods } from '../jobs/queue-control.ts'
 import { scheduleMethods } from '../jobs/schedules.ts'
+import type { LiveHost } from '../live/serve.ts'
 import type { Actor, IndexOf, Methods, Ref, ValueOf } from '../model/actors/definition.ts'
 import { refTo } from '../model/actors/ref.ts'
 import type { ResultsOf, RunInput, Saga, Steps } from '../model/sagas/definition.ts'
@@ -15,15 +16,16 @@ import type { IndexRange } from '../queries/query.ts'
 import type { ReadResult } from '../queries/read.ts'
 import type { Replica } from '../replica/replicas.ts'
 import { controlMethods } from '../sagas/control.ts'
-import type { Update, WatchOptions } from '../watch/watch.ts'
+import type { Update, WatchOptionsWith } from '../watch/update.ts'
 import type { Process } from './process.ts'
 import type { Program } from './program.ts'
 import { hasStoredOutcome } from './queued-work.ts'
 
 /** The program that calls. */
-type Calling = Pick<Program, 'calling' | 'watching'>
+type Calling = Pick<Program, 'calling' | 'watching' | 'sleep'>
 
-export class AnyProcess implements App {
+export class AnyProcess implements App, LiveHost {
+  readonly #losesMessage: () => boolean
   readonly #processes: readonly Pick<Process, 'application' | 'isUp'>[]
   readonly #program: Calling
   readonly #random: Random
@@ -57,7 +59,9 @@ export class AnyProcess implements App {
     program: Calling,
     random: Random,
     replicas: readonly Replica[],
+    losesMessage: () => boolean = () => false,
   ) {
+    this.#losesMessage = losesMessage
     this.#replicas = replicas
     this.#processes = processes
     this.#program = program
@@ -113,18 +117,33 @@ export class AnyProcess implements App {
     return this.#program.calling(this.#one().application.count(actor, ...(query as [])))
   }
 
-  watch<On extends Methods, State extends object>(
+  watch<On extends Methods, State extends object, Counters extends boolean = false>(
     actor: Actor<On, State>,
     prefix: string,
-    options?: WatchOptions,
-  ): AsyncGenerator<Update<State>, void, undefined> {
-    const updates = this.#one().application.watch(actor, prefix, options)
+    options?: WatchOptionsWith<Counters>,
+  ): AsyncGenerator<Update<ListedState<State, Counters>>, void, undefined> {
+    const { application } = this.#one()
+    const isBusy = (): boolean => application.wiring.subscriptions.isReading
+    const updates = application.watch(actor, prefix, options)
     const { next } = updates
-    return Object.assign(updates, { next: () => this.#program.watching(next.call(updates)) })
+    return Object.assign(updates, { next: () => this.#program.watching(next.call(updates), isBusy) })
   }
 
   erase(...args: Parameters<App['erase']>): ReturnType<App['erase']> {
     return this.#program.calling(this.#one().application.erase(...args))
+  }
+
+  liveLink(): ReturnType<LiveHost['liveLink']> {
+    const process = this.#one()
+    const carry = async (): Promise<boolean> => {
+      await this.#program.sleep(1)
+      return !this.#losesMessage()
+    }
+    return { application: process.application, link: { carry } }
+  }
+
+  keepAwake(isBusy: () => boolean): void {
+    void this.#program.watching(new Promise(() => undefined), isBusy)
   }
 
   /** Time may be skipped during the wait for a run, but not during the request before it or the response after it (AP44). */

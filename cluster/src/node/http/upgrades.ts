@@ -3,6 +3,7 @@
  * upgrade that nobody takes is a request like any other (RFC 9110 §7.8): Java's client and `curl --http2` offer `h2c`
  * with their first request.
  */
+import type { EventEmitter } from 'node:events'
 import type { IncomingMessage, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { Server as TlsServer } from 'node:tls'
@@ -15,7 +16,7 @@ import { pendingResponse } from './pipelining.ts'
  */
 export function judgeUpgrades(
   server: Server,
-  takerOf: (request: IncomingMessage) => Server | undefined,
+  takerOf: (request: IncomingMessage) => EventEmitter | undefined,
 ): () => void {
   const restore = intercept<[IncomingMessage, Duplex, Buffer]>(server, 'upgrade', (args, next) => {
     const [request, socket, head] = args
@@ -38,10 +39,38 @@ export function judgeUpgrades(
   }
 }
 
+/** Like `takerOf`, but returns `other` for a request that is not below its path. */
+type Route = (request: IncomingMessage) => EventEmitter | 'other' | undefined
+
+const sharedServers = new WeakMap<Server, { readonly routes: Set<Route>; end(): void }>()
+
+/** Adds a route to the server of an application, which may have WebSockets of its own. Returns the function that removes it. */
+export function shareUpgrades(server: Server, route: Route): () => void {
+  const shared = sharedServers.get(server) ?? {
+    routes: new Set<Route>(),
+    end: judgeUpgrades(server, (request): EventEmitter | undefined => {
+      // The latest route comes first, because it may replace one that is about to be removed.
+      for (const candidate of [...(sharedServers.get(server)?.routes ?? [])].reverse()) {
+        const taker = candidate(request)
+        if (taker !== 'other') return taker
+      }
+      // One listener belongs to `judgeUpgrades`.
+      return server.listenerCount('upgrade') > 1 ? server : undefined
+    }),
+  }
+  shared.routes.add(route)
+  sharedServers.set(server, shared)
+  return () => {
+    if (!shared.routes.delete(route) || shared.routes.size > 0) return
+    sharedServers.delete(server)
+    shared.end()
+  }
+}
+
 /** Node 26 consumes the body of an upgrade request, which `readAgain` then cannot replay. */
 function serveBodiesAsRequests(
   server: Server & { shouldUpgradeCallback?: (request: IncomingMessage) => boolean },
-  takerOf: (request: IncomingMessage) => Server | undefined,
+  takerOf: (request: IncomingMessage) => EventEmitter | undefined,
 ): () => void {
   const original = server.shouldUpgradeCallback
   if (original === undefined || Number.parseInt(process.versions.node, 10) < 26) return () => undefined

@@ -1,0 +1,93 @@
+/** The `db` of a query. It reduces the four reads to two: rows by key, and pages of a range. */
+import { usageError } from '@synod/runtime/protocol'
+import type { Found, OnKey } from '../../client/optimistic-retry.ts'
+import type { Actor } from '../model/actors/definition.ts'
+import { checkKey, rowKey } from '../model/actors/keys.ts'
+import type { Registry } from '../model/actors/registry.ts'
+import { stateOf } from '../model/actors/row.ts'
+import { rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
+import { requireKnownOptions } from '../model/queues/definition.ts'
+import { copyValue } from '../model/values/value.ts'
+import { readEntries } from '../queries/entries.ts'
+import { checkListOptions, type Listing } from '../queries/list.ts'
+import { findQuery, listQuery, type Query } from '../queries/query.ts'
+import { addCounters, counterValues } from '../queries/read.ts'
+import type { Listed } from '../queries/readable.ts'
+import { longestList } from '../queries/selection.ts'
+import { intersect } from '../replica/seek.ts'
+import type { LiveListOptions, QueryDatabase } from './definition.ts'
+
+export interface Reader {
+  rows(keys: readonly OnKey[]): Promise<readonly Found[]>
+  page(query: Query, limit: number): Promise<Listing<object>>
+  /** The pages with unreadable actors that the function has not asked about. */
+  readonly incomplete: Set<Listing<object>>
+  expiresAtMs: number
+  /** In Unix milliseconds. */
+  readonly startedAtMs: number
+}
+
+type Options = LiveListOptions<boolean>
+
+/** The reader has its own timeout. */
+const caller = { dueAt: Number.POSITIVE_INFINITY }
+
+export function databaseOf(reader: Reader, registry: Registry): QueryDatabase {
+  const rows = (keys: readonly OnKey[]): Promise<readonly Found[]> => reader.rows(keys)
+  const store = {
+    read: rows,
+    readRows: rows,
+    readRowsWithin: async (keys: readonly OnKey[]) => ({ values: await rows(keys), ageMs: 0 }),
+  }
+
+  async function select(
+    method: string,
+    queryFor: (options: Options) => Query,
+    options: Options = {},
+  ): Promise<never> {
+    requireKnownOptions(method, options, ['limit', 'after', 'until', 'reverse', 'counters'])
+    checkListOptions(options)
+    const query = bounded(queryFor, options)
+    const page = await reader.page(query, options.limit ?? longestList + 1)
+    // The function may change its states, and a later pass reads the same page.
+    const copy = copyValue(page) as Listed<object>[]
+    if (options.counters === true) await addCounters(store, query.actor, copy, undefined, caller)
+    if (page.unreadable.length > 0) reader.incomplete.add(page)
+    if (page.next !== undefined) Object.defineProperty(copy, 'next', { value: page.next })
+    const get = (): Listing<object>['unreadable'] => {
+      reader.incomplete.delete(page)
+      return page.unreadable
+    }
+    return Object.defineProperty(copy, 'unreadable', { get }) as never
+  }
+
+  return {
+    async read(given, key) {
+      const actor: Actor = registry.prefer(given)
+      checkKey(actor.type, key)
+      const { row, counters } = storedActorOf(actor, await rows(rowsOf(actor, key)))
+      return {
+        state: { ...stateOf(actor, rowKey(actor.type, key), row), ...counterValues(actor, key, counters) },
+      } as never
+    },
+    list: (actor, prefix, options) =>
+      select('list', paging => listQuery(registry.prefer(actor), prefix, paging), options),
+    find: (actor, index, value, options) =>
+      select('find', paging => findQuery(registry.require(actor), index, value, paging), options),
+    entries: (actor, key, field, options = {}) =>
+      readEntries(store, { actor: registry.prefer(actor), key, field }, options, caller) as Promise<never>,
+    expiresAt(time) {
+      if (Number.isNaN(Number(time)))
+        throw usageError('expiresAt needs a date, or a time in Unix milliseconds')
+      if (Number(time) >= reader.startedAtMs) reader.expiresAtMs = Math.min(reader.expiresAtMs, Number(time))
+    },
+  }
+}
+
+/** With `until`, the page ends where the following one starts. */
+function bounded(queryFor: (options: Options) => Query, options: Options): Query {
+  const query = queryFor(options)
+  if (options.until === undefined) return query
+  const { from, to = '', reverse } = queryFor({ ...options, after: options.until }).interval
+  return { ...query, interval: reverse ? intersect(query.interval, to) : intersect(query.interval, '', from) }
+}

@@ -1,0 +1,149 @@
+/** The functions that an application exposes to browsers. */
+import { usageError } from '@synod/runtime/protocol'
+import { isReservedName } from '../../browser/client.ts'
+import { DefiniteError } from '../../client/errors.ts'
+import type { App } from '../application/application.ts'
+import type { Actor, IndexOf, Methods, ValueOf } from '../model/actors/definition.ts'
+import type { Schema, SchemaType } from '../model/actors/schema.ts'
+import { requireKnownOptions } from '../model/queues/definition.ts'
+import type { Transaction } from '../model/transaction.ts'
+import type { FoundState, ListedState, Listing, ListOptionsWith } from '../queries/list.ts'
+import type { IndexRange } from '../queries/query.ts'
+import type { ReadResult } from '../queries/read.ts'
+
+/** The result of `authenticate`. Add your own fields, such as a role, and annotate the parameter of `run` with that type. */
+export interface LiveCaller {
+  /** Identifies the user, in up to 512 characters. Idempotency keys are scoped to it. */
+  readonly user: string
+  /** When the client must authenticate again, as a date or in Unix milliseconds. Default: never. */
+  readonly expiresAt?: Date | number | undefined
+}
+
+/** The options of `list` and `find` in a query. */
+export interface LiveListOptions<Counters extends boolean>
+  extends Omit<ListOptionsWith<Counters>, 'maxAgeMs'> {
+  /** Ends the page at this cursor. Pass the `after` of the following page, so that no row falls between the two. */
+  readonly until?: string | undefined
+}
+
+/** The reads of a query. They work as on the application, but share one snapshot of each replication group. */
+export interface QueryDatabase extends Pick<App, 'entries'> {
+  /** Reads the state of one actor, with its counters. */
+  read<On extends Methods, State extends object>(
+    actor: Actor<On, State>,
+    key: string,
+  ): Promise<Pick<ReadResult<State>, 'state'>>
+  /** Lists the stored actors whose keys start with `prefix`. */
+  list<On extends Methods, State extends object, Counters extends boolean = false>(
+    actor: Actor<On, State>,
+    prefix: string,
+    options?: LiveListOptions<Counters>,
+  ): Promise<Listing<ListedState<State, Counters>>>
+  /** Lists the actors that match a value or a range of an index. */
+  find<Type extends Actor, Name extends IndexOf<Type>, Counters extends boolean = false>(
+    actor: Type,
+    index: Name,
+    value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
+    options?: LiveListOptions<Counters>,
+  ): Promise<Listing<FoundState<Type, Counters>>>
+  /** Runs the query again at this time, even without a change. The earliest call counts, and a past time is ignored. */
+  expiresAt(time: Date | number): void
+}
+
+type ArgsBy<Args, Side extends 'input' | 'output'> = Args extends Schema ? SchemaType<Args, Side> : undefined
+
+/** The argument of `query` and `mutation`. */
+export interface LiveDefinition<Access, Args, Caller, Result> {
+  /** Validates the arguments. Without it, the function accepts none. */
+  readonly args?: Args
+  /** It may run several times, so it must have no side effects. Check here what the caller may do. */
+  readonly run: (access: Access, caller: Caller, args: ArgsBy<Args, 'output'>) => Result
+}
+
+/** The result of `query` or `mutation`. */
+export interface LiveFunction<Kind extends 'query' | 'mutation', Args, Result, Caller> {
+  /** Whether it reads or writes. */
+  readonly kind: Kind
+  /** The schema of its arguments. */
+  readonly args: Schema | undefined
+  /** The function, which only `serve` calls. */
+  readonly run: (access: never, caller: Caller, args: never) => unknown
+  /** Only for type inference. */
+  readonly '~types'?: { readonly args: Args; readonly result: Result }
+}
+
+/** The queries and mutations that a client can call, by name. */
+export type LiveApi<Caller = LiveCaller> = Readonly<
+  Record<string, LiveFunction<'query' | 'mutation', unknown, unknown, Caller>>
+>
+
+export type AnyFunction = LiveApi[string]
+
+/** An error whose message and `data` a browser may see. Throw it in a query, a mutation, an actor's method or `authenticate`. */
+export class PublicError extends DefiniteError {
+  static override readonly code: string = 'SYNOD_PUBLIC_ERROR'
+  override readonly name: string = 'PublicError'
+  /** Details for the page, such as the field to correct. */
+  readonly data: unknown
+
+  constructor(message: string, data?: unknown) {
+    super(message)
+    this.data = data
+  }
+}
+
+/**
+ * Defines a live query for `serve`. It runs again whenever something that it has read changes.
+ *
+ * @example
+ * const lot = query({ args: z.string(), run: async (db, _caller, id) => (await db.read(Lot, id)).state })
+ */
+export function query<
+  Result,
+  Args extends Schema | undefined = undefined,
+  Caller extends LiveCaller = LiveCaller,
+>(
+  definition: LiveDefinition<QueryDatabase, Args, Caller, Result>,
+): LiveFunction<'query', ArgsBy<Args, 'input'>, Awaited<Result>, Caller> {
+  return { kind: 'query', args: checkedSchema('query', definition), run: definition.run }
+}
+
+/**
+ * Defines a mutation for `serve`. It is a transaction that takes effect once, however often the client sends it.
+ *
+ * @example
+ * const bid = mutation({ args: Bid, run: (tx, { user }, { id, amount }) => tx.get(Lot, id).bid({ amount, user }) })
+ */
+export function mutation<
+  Result,
+  Args extends Schema | undefined = undefined,
+  Caller extends LiveCaller = LiveCaller,
+>(
+  definition: LiveDefinition<Transaction, Args, Caller, Result>,
+): LiveFunction<'mutation', ArgsBy<Args, 'input'>, Awaited<Result>, Caller> {
+  return { kind: 'mutation', args: checkedSchema('mutation', definition), run: definition.run }
+}
+
+function checkedSchema(
+  kind: string,
+  definition: { readonly args?: Schema | undefined; readonly run: unknown },
+): Schema | undefined {
+  requireKnownOptions(kind, definition, ['args', 'run'])
+  if (typeof definition?.run !== 'function')
+    throw usageError(`${kind} needs a function: use ${kind}({ args, run })`)
+  const { args } = definition
+  if (args !== undefined && typeof args?.['~standard']?.validate !== 'function')
+    throw usageError(`args of a ${kind} must be a Standard Schema, such as z.object({ id: z.string() })`)
+  return args
+}
+
+export function functionsOf(api: LiveApi): ReadonlyMap<string, AnyFunction> {
+  if (typeof api !== 'object' || api === null)
+    throw usageError('serve needs api: an object of queries and mutations')
+  for (const [name, one] of Object.entries(api)) {
+    if (one?.kind !== 'query' && one?.kind !== 'mutation')
+      throw usageError(`api.${name} must be the result of query() or mutation()`)
+    if (isReservedName(name)) throw usageError(`api.${name} has a name that the client reserves: rename it`)
+  }
+  return new Map(Object.entries(api))
+}

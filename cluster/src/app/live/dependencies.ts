@@ -1,0 +1,114 @@
+/** Finds the queries that a change concerns, at a cost that does not grow with the number of other queries (SPEC.md, LQ2). */
+import { actorIn } from '../model/actors/keys.ts'
+import type { Change } from '../model/actors/row.ts'
+import { positionIn } from '../model/indexes/index-values.ts'
+import type { Query } from '../queries/query.ts'
+import { contains, type Interval } from '../replica/seek.ts'
+
+/** Positions in an index, or keys if `index` is undefined. */
+export interface ReadRange extends Pick<Query, 'actor' | 'interval'> {
+  readonly index: string | undefined
+}
+
+/** A change has only the new value of its row. So `rows` includes those in the index ranges, which detects the ones that leave. */
+export interface ReadSet {
+  readonly rows: readonly string[]
+  readonly ranges: readonly ReadRange[]
+}
+
+/** The ranges of one index, by the common prefix of their bounds. Only a prefix of a position can lead to its ranges. */
+interface RangeIndex<Owner> extends Omit<ReadRange, 'interval'> {
+  readonly byPrefix: Map<string, Map<ReadRange, Owner>>
+  readonly prefixLengths: Set<number>
+}
+
+/** Limits the lookups for one change. */
+const maxPrefixLength = 128
+
+export class Dependencies<Owner> {
+  readonly #byRow = new Map<string, Set<Owner>>()
+  readonly #byType = new Map<string, Set<RangeIndex<Owner>>>()
+
+  add(owner: Owner, { rows, ranges }: ReadSet): void {
+    for (const row of rows) this.#byRow.set(row, (this.#byRow.get(row) ?? new Set()).add(owner))
+    for (const range of ranges) {
+      const { byPrefix, prefixLengths } = this.#indexOf(range)
+      const prefix = commonPrefix(range.interval)
+      byPrefix.set(prefix, (byPrefix.get(prefix) ?? new Map()).set(range, owner))
+      prefixLengths.add(prefix.length)
+    }
+  }
+
+  delete(owner: Owner, { rows, ranges }: ReadSet): void {
+    for (const row of rows) deleteIn(this.#byRow, row, owner)
+    for (const range of ranges) {
+      const index = this.#indexOf(range)
+      deleteIn(index.byPrefix, commonPrefix(range.interval), range)
+      if (index.byPrefix.size === 0) deleteIn(this.#byType, range.actor.type, index)
+    }
+  }
+
+  /** An owner may be visited more than once. */
+  visit(change: Change, visit: (owner: Owner) => void): void {
+    for (const owner of this.#byRow.get(change.row) ?? []) visit(owner)
+    const { type = '', key = '' } = actorIn(change.row) ?? {}
+    for (const { actor, index, byPrefix, prefixLengths } of this.#byType.get(type) ?? []) {
+      const position = index === undefined ? key : positionIn(actor, index, change)
+      // A row whose index value cannot be computed is reported by every query of that index.
+      if (position === null)
+        for (const ranges of byPrefix.values()) for (const owner of ranges.values()) visit(owner)
+      if (typeof position !== 'string') continue
+      for (const length of prefixLengths) {
+        for (const [{ interval }, owner] of byPrefix.get(position.slice(0, length)) ?? [])
+          if (contains(interval, position)) visit(owner)
+      }
+    }
+  }
+
+  #indexOf({ actor, index }: ReadRange): RangeIndex<Owner> {
+    const indexes = this.#byType.get(actor.type) ?? new Set()
+    for (const known of indexes) if (known.actor === actor && known.index === index) return known
+    const added = { actor, index, byPrefix: new Map(), prefixLengths: new Set<number>() }
+    this.#byType.set(actor.type, indexes.add(added))
+    return added
+  }
+}
+
+export function isAffected(reads: ReadSet, changes: Iterable<Change>): boolean {
+  const dependencies = new Dependencies<true>()
+  let isHit = false
+  dependencies.add(true, reads)
+  for (const change of changes) {
+    dependencies.visit(change, () => {
+      isHit = true
+    })
+    if (isHit) break
+  }
+  return isHit
+}
+
+/** An estimate of the heap that a read set takes, with its entries in `Dependencies`. */
+export function bytesOf({ rows, ranges }: ReadSet): number {
+  return (
+    rows.reduce((sum, row) => sum + 220 + row.length, 0) +
+    ranges.reduce(
+      (sum, { interval }) => sum + 400 + 2 * (interval.from.length + (interval.to?.length ?? 0)),
+      0,
+    )
+  )
+}
+
+function commonPrefix({ from, to = '' }: Interval): string {
+  let length = 0
+  while (length < Math.min(from.length, maxPrefixLength) && from[length] === to[length]) length++
+  return from.slice(0, length)
+}
+
+function deleteIn<Item>(
+  map: Map<string, { delete(item: Item): boolean; readonly size: number }>,
+  key: string,
+  item: Item,
+): void {
+  const items = map.get(key)
+  if (items?.delete(item) && items.size === 0) map.delete(key)
+}

@@ -1,0 +1,175 @@
+/** The connections of one `serve` in one process, and the limits that they share (SPEC.md, LQ10 and LQ13). */
+import { encode, type Failure, type ServerMessage } from '../../browser/protocol.ts'
+import type { Application } from '../application/application.ts'
+import type { Peer } from './channel.ts'
+import type { Authenticate } from './handshake.ts'
+import type { Api } from './outcomes.ts'
+import { LiveQueries, type LiveQuery, type QueryListener } from './queries.ts'
+import { type Handshake, Session, type SessionHost } from './session.ts'
+import { type Telemetry, telemetryOf, type Usage } from './telemetry.ts'
+
+const shuttingDown: Failure = { code: 'UNAVAILABLE', message: 'the server is shutting down' }
+const warningTicks = 60
+
+export class Endpoint implements SessionHost, QueryListener {
+  readonly app: Application
+  readonly api: Api
+  readonly authenticate: Authenticate
+  readonly queries: LiveQueries
+  readonly sessions = new Set<Session>()
+  readonly waiting = new Set<Session>()
+  readonly #telemetry: Telemetry
+  readonly #cleanups: (() => void)[] = []
+  readonly #warnings = new Set<string>()
+  /** The subscribers of a query mostly have the same ID, and so can share the bytes of its frame. */
+  #lastFrame = { id: 0, isStale: false, version: 0, bytes: Buffer.alloc(0) }
+  #ticks = 0
+  #isClosed = false
+
+  constructor(app: Application, api: Api, authenticate: Authenticate) {
+    const { wiring } = app
+    const { groups, freshness } = wiring
+    this.app = app
+    this.api = api
+    this.authenticate = authenticate
+    this.queries = new LiveQueries(wiring, api, this)
+    this.#telemetry = telemetryOf(wiring)
+    this.#telemetry.endpoints.add(this)
+    this.#cleanups.push(freshness.monitor(groups.all, () => this.#onTick()))
+    this.#cleanups.push(groups.all[0].feed.follow({ changed() {}, skipped() {}, ended: () => this.close() }))
+  }
+
+  /** Whether a client waits for it. A simulation must not skip time then. */
+  get isBusy(): boolean {
+    const isActive = ({ caller, openMutations }: Session): boolean =>
+      caller === undefined || openMutations > 0
+    return this.queries.isBusy || this.waiting.size > 0 || [...this.sessions].some(isActive)
+  }
+
+  /** Returns why a new connection must go elsewhere, if it must. */
+  admit(): Failure | undefined {
+    const { maxConnections } = this.api.limits
+    const failure: Failure | undefined =
+      this.sessions.size < maxConnections
+        ? this.#outage()
+        : { code: 'LIMIT_EXCEEDED', message: `the server has reached maxConnections (${maxConnections})` }
+    if (failure !== undefined) this.report(failure)
+    return failure
+  }
+
+  open(peer: Peer, handshake: Handshake): Session {
+    const session = new Session(this, peer, handshake)
+    this.sessions.add(session)
+    return session
+  }
+
+  disconnectAll(failure: Failure = shuttingDown): void {
+    for (const session of this.sessions) session.close(failure)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.disconnectAll()
+    this.queries.close()
+    this.#telemetry.endpoints.delete(this)
+    for (const cleanup of this.#cleanups.splice(0)) cleanup()
+  }
+
+  /** Calls `listener` once a second until the endpoint closes. */
+  onTick(listener: () => void): void {
+    if (!this.#isClosed) this.#cleanups.push(this.app.wiring.freshness.monitor([], listener))
+  }
+
+  onClose(session: Session, failure: Failure | undefined): void {
+    this.sessions.delete(session)
+    this.waiting.delete(session)
+    if (failure !== undefined) this.report(failure)
+  }
+
+  onConfirmed(): void {
+    const sessions = [...this.waiting]
+    this.waiting.clear()
+    for (const session of sessions) session.review()
+  }
+
+  onGrowth(): void {
+    if (this.queries.bytes > this.api.limits.maxBytes) this.#shed()
+  }
+
+  resultFrame(id: number, isStale: boolean, { version, outcome }: LiveQuery): Buffer {
+    const last = this.#lastFrame
+    this.#telemetry.sentResults += 1
+    if (last.version === version && last.id === id && last.isStale === isStale) return last.bytes
+    const bytes = Buffer.from(`{"type":"result","id":${id},"isStale":${isStale},"outcome":${outcome}}`)
+    this.#lastFrame = { id, isStale, version, bytes }
+    return bytes
+  }
+
+  report({ code, message }: Failure): void {
+    this.#telemetry.countDisconnect(code)
+    if (code === 'LIMIT_EXCEEDED' || code === 'BAD_REQUEST')
+      this.warn(`a live connection was refused with ${code}`, message)
+  }
+
+  /** Each message is logged once a minute, because browsers can cause it at any rate. */
+  warn(message: string, cause: string): void {
+    if (!this.#warnings.has(message)) this.app.wiring.log('warn', message, { cause })
+    this.#warnings.add(message)
+  }
+
+  usage(): Usage {
+    const all = [...this.sessions].flatMap(({ subscriptions }) => [...subscriptions.values()])
+    return {
+      connections: this.sessions.size,
+      subscriptions: all.length,
+      staleSubscriptions: all.filter(({ isStale }) => isStale).length,
+      queries: this.queries.all.size,
+      bytes: this.queries.bytes + this.#bufferedBytes(),
+    }
+  }
+
+  #outage(): Failure | undefined {
+    if (this.#isClosed || this.app.wiring.fence.reason !== undefined) return shuttingDown
+    const isIsolated = this.queries.sources.every(({ probe }) => probe.isStale)
+    return isIsolated ? { code: 'UNAVAILABLE', message: 'the server cannot reach its cluster' } : undefined
+  }
+
+  #onTick(): void {
+    if (++this.#ticks % warningTicks === 0) this.#warnings.clear()
+    const outage = this.#outage()
+    if (outage !== undefined) this.disconnectAll(outage)
+    this.queries.onTick()
+    this.#shed()
+    const atMs = Math.max(...this.queries.sources.flatMap(({ probe }) => probe.latest?.requestedMs ?? []))
+    const heartbeat = Number.isFinite(atMs)
+      ? Buffer.from(encode({ type: 'heartbeat', atMs } satisfies ServerMessage))
+      : undefined
+    this.waiting.clear()
+    for (const session of this.sessions) session.onTick(heartbeat)
+  }
+
+  #bufferedBytes(): number {
+    let bytes = 0
+    for (const { channel } of this.sessions) bytes += channel.bytes
+    return bytes
+  }
+
+  #shed(): void {
+    const { maxBytes } = this.api.limits
+    let bufferedBytes = this.#bufferedBytes()
+    if (this.queries.bytes + bufferedBytes <= maxBytes) return
+    const bySize = Array.from(this.sessions, session => ({
+      session,
+      bytes: session.queryBytes + session.channel.bytes,
+    }))
+    for (const { session } of bySize.sort((a, b) => b.bytes - a.bytes)) {
+      // The margin keeps the next subscription from causing another sort.
+      if (this.queries.bytes + bufferedBytes <= 0.9 * maxBytes) return
+      bufferedBytes -= session.channel.bytes
+      session.close({
+        code: 'LIMIT_EXCEEDED',
+        message: `the server exceeds maxBytes (${maxBytes}), and this connection is its largest`,
+      })
+    }
+  }
+}

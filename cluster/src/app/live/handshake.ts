@@ -1,0 +1,84 @@
+/** Validates the messages of a client, and establishes its caller (SPEC.md, LQ11 to LQ13). */
+import { errorMessage, usageError } from '@synod/runtime/protocol'
+import { type ClientMessage, type Failure, protocolVersion } from '../../browser/protocol.ts'
+import { IndefiniteError, Unavailable } from '../../client/errors.ts'
+import type { Wiring } from '../application/wiring.ts'
+import type { LiveCaller } from './definition.ts'
+import type { LiveRequest, ServeOptions } from './options.ts'
+import { failureOf } from './outcomes.ts'
+
+export type Authenticate = ServeOptions<unknown, LiveCaller>['authenticate']
+
+type Check = (value: unknown) => boolean
+
+const isText: Check = value => typeof value === 'string'
+const isName: Check = value => typeof value === 'string' && value.length <= 200
+
+const fieldsByType: {
+  readonly [Message in ClientMessage as Message['type']]: Record<Exclude<keyof Message, 'type'>, Check>
+} = {
+  hello: {
+    version: value => value === protocolVersion,
+    token: value => value === undefined || isText(value),
+  },
+  subscribe: { id: Number.isSafeInteger, name: isName, args: isText },
+  unsubscribe: { id: Number.isSafeInteger },
+  mutate: {
+    key: value => typeof value === 'string' && /^[\w-]{8,64}$/.test(value),
+    name: isName,
+    args: isText,
+    expiresAt: Number.isFinite,
+    isInDoubt: value => typeof value === 'boolean',
+  },
+  pong: { nonce: isText },
+}
+
+/** Returns the message, or why it is invalid. */
+export function parseMessage(text: string): ClientMessage | string {
+  let message: ClientMessage | null
+  try {
+    message = JSON.parse(text)
+  } catch (error) {
+    return `a message is not JSON: ${errorMessage(error)}`
+  }
+  if (typeof message?.type !== 'string' || !Object.hasOwn(fieldsByType, message.type))
+    return 'a message has an unknown type: use createClient from synod/browser'
+  for (const [name, isValid] of Object.entries(fieldsByType[message.type]))
+    if (!isValid(Reflect.get(message, name)))
+      return `a message of type ${message.type} has an invalid ${name}`
+  return message
+}
+
+/** Never rejects. */
+export async function identify(
+  authenticate: Authenticate,
+  request: LiveRequest,
+  wiring: Wiring,
+): Promise<{ readonly caller: LiveCaller; readonly expiresAtMs: number } | Failure> {
+  try {
+    const caller = await authenticate(request)
+    if (!caller) return { code: 'UNAUTHENTICATED', message: 'the server has refused the credentials' }
+    const { user, expiresAt } = caller
+    const expiresAtMs = Number(expiresAt ?? Number.POSITIVE_INFINITY)
+    if (typeof user !== 'string' || !/^[^/].{0,511}$/s.test(user) || !user.isWellFormed())
+      throw usageError(
+        'authenticate must return a user: a string of 1 to 512 characters that does not start with /',
+      )
+    if (Number.isNaN(new Date(Math.min(expiresAtMs, 0)).getTime()))
+      throw usageError('expiresAt must be a date, or a time in Unix milliseconds')
+    return expiresAtMs > Date.now() ? { caller, expiresAtMs } : expired(expiresAtMs)
+  } catch (error) {
+    if (error instanceof Unavailable || error instanceof IndefiniteError)
+      return { code: 'UNAVAILABLE', message: 'the server cannot check the credentials at present' }
+    // Libraries report an expired or invalid token by throwing.
+    return { ...failureOf(error, 'authentication', wiring), code: 'UNAUTHENTICATED' }
+  }
+}
+
+/** The date reveals an `expiresAt` in seconds. */
+export function expired(expiresAtMs: number): Failure {
+  return {
+    code: 'UNAUTHENTICATED',
+    message: `the credentials expired at ${new Date(expiresAtMs).toISOString()}`,
+  }
+}

@@ -1,0 +1,57 @@
+/** Runs one attempt of a mutation under its idempotency key (SPEC.md, LQ6 and LQ7). */
+import { encode, type MutateRequest } from '../../browser/protocol.ts'
+import { IndefiniteError, Unavailable } from '../../client/errors.ts'
+import type { Application } from '../application/application.ts'
+import { ResultExpired } from '../model/idempotency/records.ts'
+import type { Transaction } from '../model/transaction.ts'
+import type { LiveCaller } from './definition.ts'
+import { type Api, failureOf, invoke, RequestError } from './outcomes.ts'
+import { telemetryOf } from './telemetry.ts'
+
+/** The encoded `Outcome`, or a request to send the mutation again. */
+export type Verdict = string | { readonly isInDoubt: boolean }
+
+/** Never rejects. */
+export async function runMutation(
+  app: Application,
+  api: Api,
+  caller: LiveCaller,
+  request: MutateRequest,
+): Promise<Verdict> {
+  const { name, key, expiresAt, isInDoubt } = request
+  const subject = `mutation ${name}`
+  // Even the name is checked only after the key, because a deployment may have removed a mutation that has committed.
+  const once = (body: (tx: Transaction) => Promise<string>): Promise<string> =>
+    // The key starts with the user, so that `erase` deletes the stored results with the tenant.
+    app.once(`${caller.user}/~live/${key}`, tx => {
+      if (Date.now() <= expiresAt) return body(tx)
+      throw new RequestError('UNAVAILABLE', `${name} arrived too late to be run safely`, isInDoubt)
+    })
+  try {
+    return await telemetryOf(app.wiring).measure(api, 'mutation', name, () =>
+      once(tx => invoke(api, 'mutation', request, tx, caller)),
+    )
+  } catch (error) {
+    const verdict = verdictOf(error, name)
+    if (verdict !== undefined) return verdict
+    const failure = failureOf(error, subject, app.wiring)
+    if (!isInDoubt) return encode({ error: failure })
+    const uncertain = {
+      ...failure,
+      message: `${failure.message}; it may have taken effect`,
+      mayHaveTakenEffect: true,
+    }
+    return once(async () => encode({ error: failure })).catch(
+      (notRecorded: unknown) => verdictOf(notRecorded, name) ?? encode({ error: uncertain }),
+    )
+  }
+}
+
+/** Undefined if the mutation itself has failed. */
+function verdictOf(error: unknown, name: string): Verdict | undefined {
+  if (error instanceof IndefiniteError) return { isInDoubt: true }
+  if (error instanceof Unavailable) return { isInDoubt: false }
+  if (!(error instanceof ResultExpired)) return undefined
+  const message = `${name} has already run, but its result is no longer stored`
+  return encode({ error: { code: 'RESULT_EXPIRED', message, mayHaveTakenEffect: true } })
+}

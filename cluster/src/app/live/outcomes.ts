@@ -1,0 +1,86 @@
+/** Calls a function with the arguments from a browser, and decides what the browser may see of its outcome (SPEC.md, LQ12). */
+import { errorMessage } from '@synod/runtime/protocol'
+import { decode, encode, type Failure, type LiveErrorCode } from '../../browser/protocol.ts'
+import type { Wiring } from '../application/wiring.ts'
+import { checked, Invalid } from '../model/actors/schema.ts'
+import { type AnyFunction, type LiveCaller, PublicError } from './definition.ts'
+import type { LiveLimits } from './options.ts'
+
+/** An error that the endpoint itself reports to the browser. */
+export class RequestError extends Error {
+  readonly failure: Failure
+
+  constructor(code: LiveErrorCode, message: string, mayHaveTakenEffect = false) {
+    super(message)
+    this.failure = { code, message, ...(mayHaveTakenEffect && { mayHaveTakenEffect }) }
+  }
+}
+
+export interface Api {
+  readonly functions: ReadonlyMap<string, AnyFunction>
+  readonly limits: LiveLimits
+}
+
+export interface Call {
+  readonly name: string
+  /** Encoded, so that each run gets its own copy. */
+  readonly args: string
+}
+
+/** Resolves to the encoded `Outcome`. `access` is the first argument of the function. */
+export async function invoke(
+  { functions, limits }: Api,
+  kind: AnyFunction['kind'],
+  { name, args }: Call,
+  access: object,
+  caller: LiveCaller,
+): Promise<string> {
+  const target = functions.get(name)
+  if (target?.kind !== kind) throw new RequestError('NOT_FOUND', `the server has no ${kind} named ${name}`)
+  const text = encode({
+    data: await target.run(access as never, caller, parseArgs(target, name, args) as never),
+  })
+  if (Buffer.byteLength(text) <= limits.maxResultBytes) return text
+  throw new RequestError(
+    'LIMIT_EXCEEDED',
+    `the result of ${name} exceeds maxResultBytes (${limits.maxResultBytes})`,
+  )
+}
+
+function parseArgs({ args: schema }: AnyFunction, name: string, text: string): unknown {
+  let args: unknown
+  try {
+    args = decode(text)
+  } catch (error) {
+    throw new RequestError(
+      'INVALID_ARGUMENTS',
+      `the arguments of ${name} cannot be decoded: ${errorMessage(error)}`,
+    )
+  }
+  if (schema === undefined && args !== undefined)
+    throw new RequestError('INVALID_ARGUMENTS', `${name} has no schema in args, so it accepts no arguments`)
+  try {
+    return checked(schema, args, `the argument of ${name}`)
+  } catch (error) {
+    throw error instanceof Invalid ? new RequestError('INVALID_ARGUMENTS', error.message) : error
+  }
+}
+
+export function isPublic(error: unknown): boolean {
+  return error instanceof RequestError || error instanceof PublicError
+}
+
+/** Logs the error unless it is public. The result can be encoded. */
+export function failureOf(error: unknown, subject: string, wiring: Pick<Wiring, 'log' | 'store'>): Failure {
+  if (error instanceof RequestError) return error.failure
+  if (error instanceof PublicError) {
+    try {
+      return { code: 'REJECTED', message: error.message, data: decode(encode(error.data)) }
+    } catch (invalidData) {
+      return failureOf(invalidData, subject, wiring)
+    }
+  }
+  const id = wiring.store.environment.unique()
+  wiring.log('error', `${subject} failed`, { errorId: id, err: error })
+  return { code: 'INTERNAL', message: `${subject} failed on the server (error ID ${id})`, id }
+}

@@ -1,0 +1,241 @@
+/**
+ * The reads of one call of a query function (SPEC.md, LQ1). Replicas keep no old versions, so each read sees the rows of its
+ * own moment. The pass records the changes since its start, which tell afterwards whether the reads form a snapshot.
+ */
+import { sizeOf } from '@synod/actors'
+import { type Json, StorageError } from '@synod/runtime/protocol'
+import { AccessDenied, Unavailable } from '../../client/errors.ts'
+import type { Found, OnKey } from '../../client/optimistic-retry.ts'
+import type { Wiring } from '../application/wiring.ts'
+import type { Group } from '../groups/groups.ts'
+import { actorIn, rowKey } from '../model/actors/keys.ts'
+import type { Change } from '../model/actors/row.ts'
+import type { Caller } from '../model/environment.ts'
+import { type Listing, pageOf } from '../queries/list.ts'
+import type { Query } from '../queries/query.ts'
+import { selectRemotely } from '../queries/remote-selection.ts'
+import type { Item, Selection } from '../queries/selection.ts'
+import { selectLocally } from '../queries/sources.ts'
+import type { Commit } from '../replica/change-feed.ts'
+import { through } from '../replica/seek.ts'
+import type { Ticket } from '../watch/freshness.ts'
+import type { Tail } from '../watch/tail.ts'
+import type { Reader } from './database.ts'
+import { isAffected, type ReadRange, type ReadSet } from './dependencies.ts'
+import { RequestError } from './outcomes.ts'
+import type { Source } from './source.ts'
+
+export interface PassPorts {
+  readonly wiring: Wiring
+  readonly sources: ReadonlyMap<Group, Source>
+  /** For the rows that a pass holds, and separately for the changes that it records. */
+  readonly maxReadBytes: number
+}
+
+/** Rows as of the start of a pass, and those that it loads. */
+interface Cache {
+  readonly rows: Map<string, Found>
+  readonly pages: Map<string, { readonly type: string; readonly group: Group; readonly selection: Selection }>
+}
+
+const rowOverheadBytes = 100
+const readTimeoutMs = 5_000
+
+export class Pass implements Reader {
+  readonly incomplete = new Set<Listing<object>>()
+  readonly startedAtMs = Date.now()
+  expiresAtMs = Number.POSITIVE_INFINITY
+  readonly sources = new Set<Source>()
+  readBytes = 0
+  /** Why the pass has no result, even if the function has caught the error. */
+  failure: Error | undefined
+  readonly #ports: PassPorts
+  readonly #number: number
+  readonly #cache: Cache
+  readonly #startedAt: Ticket
+  readonly #startTickets: ReadonlyMap<Source, Ticket>
+  readonly #rows = new Set<string>()
+  readonly #ranges: ReadRange[] = []
+  /** The last change to each row since the start. */
+  readonly #changes = new Map<string, Change>()
+  readonly #changedTypes = new Set<string>()
+  #changedBytes = 0
+  /** Loads that may be ahead of their source. Each can tell, once that has caught up, whether it differs from the start. */
+  readonly #unverified = new Map<() => boolean, Source>()
+  #isAtStart = true
+  #isOver = false
+
+  constructor(ports: PassPorts, number = 0, cache: Cache = { rows: new Map(), pages: new Map() }) {
+    this.#ports = ports
+    this.#number = number
+    this.#cache = cache
+    this.#startedAt = ports.wiring.freshness.now()
+    this.#startTickets = new Map(Array.from(ports.sources.values(), source => [source, source.currentAt]))
+  }
+
+  get reads(): ReadSet {
+    return { rows: [...this.#rows], ranges: [...this.#ranges] }
+  }
+
+  record({ changes, size }: Commit): void {
+    this.#changedBytes += size + rowOverheadBytes * changes.length
+    if (this.#changedBytes > this.#ports.maxReadBytes)
+      this.failure ??= new Unavailable('too much data has changed during the run')
+    if (this.failure !== undefined) return
+    for (const change of changes) {
+      this.#changes.set(change.row, change)
+      this.#changedTypes.add(typeOf(change.row))
+    }
+  }
+
+  async rows(keys: readonly OnKey[]): Promise<readonly Found[]> {
+    const { groups, store } = this.#ports.wiring
+    const { rows } = this.#cache
+    for (const { key } of keys) this.#rows.add(key)
+    const load = async ([group, own]: [Group, OnKey[]]): Promise<void> => {
+      const source = this.#use(group)
+      const missing = own.filter(({ key }) => !rows.has(key))
+      if (missing.length === 0) return
+      const found = await this.#load(
+        source,
+        missing.map(({ key }) => typeOf(key)),
+        (tail, caller) =>
+          tail.isLocal() ? missing.map(({ key }) => group.feed.found(key)) : store.read(missing, caller),
+        () => missing.some(({ key }) => this.#changes.has(key)),
+      )
+      this.#count(found.map(({ value }) => sizeOf(value)))
+      for (const [at, { key }] of missing.entries()) rows.set(key, found[at] as Found)
+    }
+    await Promise.all(
+      Array.from(
+        Map.groupBy(keys, ({ key }) => groups.of(key)),
+        load,
+      ),
+    )
+    return keys.map(({ key }) => rows.get(key) as Found)
+  }
+
+  async page(query: Query, limit: number): Promise<Listing<object>> {
+    const { groups } = this.#ports.wiring
+    const { actor, index, interval, prefix } = query
+    const needed = prefix === '' ? groups.all : [groups.of(rowKey(actor.type, prefix))]
+    const at = this.#ranges.push({ actor, index, interval }) - 1
+    const selections = await Promise.all(needed.map(group => this.#select(group, query, limit)))
+    let end = ''
+    const onItem = ({ row, position }: Item): void => {
+      if (index !== undefined) this.#rows.add(row)
+      end = position
+    }
+    const page = pageOf<object>(query, selections, limit, undefined, onItem)
+    for (const { key } of page.unreadable) this.#rows.add(rowKey(actor.type, key))
+    if (page.next !== undefined) this.#ranges[at] = { actor, index, interval: through(interval, end) }
+    return page
+  }
+
+  async #select(group: Group, query: Query, limit: number): Promise<Selection> {
+    const { type } = query.actor
+    const source = this.#use(group)
+    const key = JSON.stringify([group.name, type, query.index, query.interval, limit])
+    const cached = this.#cache.pages.get(key)?.selection
+    if (cached?.covers(limit)) return cached
+    const read = (tail: Tail, caller: Caller): Selection | Promise<Selection> => {
+      // Later passes read spare rows, which replace those that concurrent writes remove from the page.
+      const request = { query, limit: limit + 4 ** this.#number - 1, caller }
+      if (tail.isLocal()) return selectLocally(group, request)
+      return selectRemotely(
+        this.#ports.wiring.remote,
+        { group, point: tail.point, member: source.probe.member },
+        request,
+      )
+    }
+    // Any changed row of the type may have left the range.
+    const selection = await this.#load(source, [type], read, () => this.#changedTypes.has(type))
+    this.#count(selection.items.map(({ size }) => size))
+    this.#cache.pages.set(key, { type, group, selection })
+    return selection
+  }
+
+  #use(group: Group): Source {
+    const source = this.#ports.sources.get(group) as Source
+    this.sources.add(source)
+    return source
+  }
+
+  async #load<Result>(
+    source: Source,
+    types: readonly string[],
+    read: (tail: Tail, caller: Caller) => Result | Promise<Result>,
+    hasChanged: () => boolean,
+  ): Promise<Result> {
+    try {
+      await source.probe.starting
+      if (this.#isOver) return await never()
+      const dueAt = this.#ports.wiring.store.environment.nowMs() + readTimeoutMs
+      const pending = read(source.follow(types), { dueAt })
+      if (hasChanged() || types.some(type => source.followedSince(type) > this.#startedAt))
+        this.#isAtStart = false
+      if (pending instanceof Promise) this.#unverified.set(hasChanged, source)
+      const result = await pending
+      return this.#isOver ? await never() : result
+    } catch (error) {
+      if (this.#isOver) return never()
+      if (error instanceof Unavailable || error instanceof AccessDenied || error instanceof StorageError)
+        this.failure ??= error
+      throw error
+    }
+  }
+
+  #count(sizes: readonly number[]): void {
+    const { maxReadBytes } = this.#ports
+    for (const size of sizes) this.readBytes += size + rowOverheadBytes
+    if (this.readBytes > maxReadBytes)
+      throw new RequestError(
+        'LIMIT_EXCEEDED',
+        `the query reads more than ${maxReadBytes} bytes, a quarter of maxBytes`,
+      )
+  }
+
+  /** Reads that the function has not awaited never complete. */
+  close(): void {
+    this.#isOver = true
+  }
+
+  /** Resolves when the pass has recorded every change that its reads can have seen. */
+  async verify(): Promise<void> {
+    await Promise.all(Array.from(new Set(this.#unverified.values()), source => source.sync()))
+    for (const hasChanged of this.#unverified.keys()) if (hasChanged()) this.#isAtStart = false
+  }
+
+  /**
+   * After `verify`: `now` if the reads are a snapshot of the present, a ticket if they are one of the start, and otherwise
+   * undefined.
+   */
+  snapshotAt(): 'now' | Ticket | undefined {
+    if (this.#changes.size === 0 || !isAffected(this.reads, this.#changes.values())) return 'now'
+    return this.#isAtStart
+      ? Math.min(...Array.from(this.sources, source => this.#startTickets.get(source) ?? 0))
+      : undefined
+  }
+
+  /** After `verify`: a pass that starts now, with the rows of this one brought up to date. */
+  next(): Pass {
+    const { groups } = this.#ports.wiring
+    const { rows, pages } = this.#cache
+    const changes = [...this.#changes.values()]
+    // Readers use the version only to tell whether the row exists.
+    for (const { row, kept } of changes)
+      if (rows.has(row)) rows.set(row, { value: (kept ?? null) as Json, version: Number(kept !== undefined) })
+    for (const { type, group, selection } of pages.values())
+      selection.apply(changes.filter(({ row }) => typeOf(row) === type && groups.of(row) === group))
+    return new Pass(this.#ports, this.#number + 1, this.#cache)
+  }
+}
+
+function typeOf(row: string): string {
+  return actorIn(row)?.type ?? ''
+}
+
+/** A rejection that nobody awaits would end the process. */
+function never(): Promise<never> {
+  return new Promise(() => undefined)
+}

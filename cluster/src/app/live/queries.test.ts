@@ -1,0 +1,203 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { describe, expect, test } from 'vitest'
+import { z } from 'zod'
+import { actor, PublicError, query, serve, simulate } from '../index.ts'
+import { auction, Lot, observe, playLive, sleep } from './live.fixture.ts'
+
+const Paging = z
+  .object({ limit: z.number(), after: z.string(), until: z.string(), reverse: z.boolean() })
+  .partial()
+
+describe.each([
+  ['a member', 1],
+  ['a client', 3],
+])('a query on %s', (_, at) => {
+  test('[LQ2] runs again only for its keys and for its range up to the last row', () => {
+    let runs = 0
+    const page = query({
+      async run(db) {
+        runs++
+        await Promise.all([db.read(Lot, 'own'), db.list(Lot, 'p/')])
+        return (await db.find(Lot, 'byPrice', { prefix: ['art'] }, { limit: 2 })).map(({ key }) => key).join()
+      },
+    })
+    return playLive({ page }, async ({ apps: [app], connect }) => {
+      const set = (key: string, category: string, price: number) => app.get(Lot, key).set({ category, price })
+      await Promise.all([set('a', 'art', 10), set('b', 'art', 20), set('c', 'art', 30)])
+      const seen = observe(connect(at)[0].page)
+      const after = async (write: Promise<unknown>) => {
+        const before = runs
+        await write.then(() => sleep(300))
+        return [runs - before, seen.data()]
+      }
+      await sleep(300)
+      const outside = [
+        set('c', 'art', 21),
+        set('d', 'cars', 1),
+        set('q/1', '', 1),
+        set('own2', 'ar', 1),
+        app.get(Lot, 'a').view(),
+      ]
+      expect(await after(Promise.all(outside))).toEqual([0, 'a,b'])
+      expect(await after(app.get(Lot, 'own').view())).toEqual([1, 'a,b'])
+      expect(await after(set('p/1', '', 1))).toEqual([1, 'a,b'])
+      expect(seen.states).toHaveLength(1)
+      expect(await after(set('d', 'art', 15))).toEqual([1, 'a,d'])
+      expect(await after(set('a', 'cars', 10))).toEqual([1, 'd,b'])
+      expect(await after(app.get(Lot, 'd').remove())).toEqual([1, 'b,c'])
+    })
+  })
+
+  test('[LQ1] stays consistent and current while its rows change during every run', () => {
+    const both = query({
+      async run(db) {
+        const { state } = await db.read(Lot, 'a')
+        await sleep(40)
+        const [cheapest] = await db.find(Lot, 'byPrice', { prefix: ['art'] }, { limit: 1 })
+        return [state.price, cheapest?.state.price ?? 0]
+      },
+    })
+    return playLive({ both }, async ({ apps: [app], connect }) => {
+      const seen = observe(connect(at)[0].both)
+      for (let price = 1; price <= 80; price++) {
+        await app.transaction(async tx => {
+          await tx.get(Lot, 'a').set({ price })
+          await tx.get(Lot, `b${price - 1}`).remove()
+          await tx.get(Lot, `b${price}`).set({ category: 'art', price })
+        })
+        await sleep(5)
+      }
+      expect(seen.states.length).toBeGreaterThan(3)
+      expect(seen.states.filter(({ data, isStale }) => isStale || data?.[0] !== data?.[1])).toEqual([])
+    })
+  })
+})
+
+test.each([false, true])('[LQ2] pages that end at a cursor leave no gap (reverse: %s)', reverse => {
+  const page = query({
+    args: Paging,
+    run: (db, _, paging) => db.find(Lot, 'byPrice', {}, { ...paging, reverse }),
+  })
+  return playLive({ page }, async ({ apps: [app], connect }) => {
+    const add = (price: number) => app.get(Lot, `${price}`).set({ category: 'art', price })
+    await Promise.all([2, 4, 6, 8].map(add))
+    const [client] = connect()
+    const { next } = await client.page.read({ limit: 2 })
+    const pages = [observe(client.page, { until: next }), observe(client.page, { after: next })]
+    await Promise.all([3, 5, 7].map(add))
+    await sleep(300)
+    expect(
+      pages.map(({ data }) =>
+        data()
+          ?.map(({ key }) => key)
+          .join(''),
+      ),
+    ).toEqual(reverse ? ['876', '5432'] : ['234', '5678'])
+  })
+})
+
+test('[LQ4] equal queries share a run, until it reads the caller', () => {
+  const request = new AsyncLocalStorage<string>()
+  const contexts: unknown[] = []
+  const lot = query({
+    args: z.object({ a: z.number(), b: z.number() }),
+    async run(db, caller) {
+      contexts.push(request.getStore())
+      const { price } = (await db.read(Lot, 'a')).state
+      return price < 2 ? price : { ...caller }.user
+    },
+  })
+  return playLive({ lot }, async ({ apps: [app], connect, endpoint }) => {
+    const args = [
+      { a: 1, b: 2 },
+      { b: 2, a: 1 },
+    ]
+    const all = args.map((own, at) =>
+      request.run('first', () => observe(connect(0, { token: `u${at}` })[0].lot, own)),
+    )
+    for (const runs of [1, 2, 4]) {
+      await sleep(300)
+      expect(contexts).toEqual(Array(runs).fill(undefined))
+      await request.run('writer', () => app.get(Lot, 'a').raise('x'))
+    }
+    expect(all.map(({ states }) => states.map(({ data }) => data))).toEqual([
+      [0, 1, 'u0'],
+      [0, 1, 'u1'],
+    ])
+    for (const { stop } of all) stop()
+    await sleep(10)
+    expect(endpoint(0).usage()).toMatchObject({ subscriptions: 0, queries: 0, bytes: 0 })
+  })
+})
+
+test('[LQ5, LQ12] a query that throws recovers, and reveals only public errors', () => {
+  const lot = query({
+    async run(db) {
+      const { price } = (await db.read(Lot, 'a')).state
+      if (price === 1) throw new PublicError('closed')
+      if (price === 2) throw new Error('password')
+      return price
+    },
+  })
+  return playLive({ lot }, async ({ apps: [app], connect, logs }) => {
+    const [client, { received }] = connect()
+    const { states } = observe(client.lot)
+    for (const ms of [200, 200, 2_500]) await sleep(ms).then(() => app.get(Lot, 'a').raise('x'))
+    await sleep(300)
+    expect(states.map(({ data, error }) => data ?? error?.code)).toEqual([0, 'REJECTED', 'INTERNAL', 3])
+    expect(received.join()).not.toContain('password')
+    expect(logs).toMatchObject([{ errorId: states[2]?.error?.id, err: { message: 'password' } }])
+  })
+})
+
+test('[LQ2] a query must not read through the application', () => {
+  let read = async (): Promise<unknown> => 0
+  return playLive({ untracked: query({ run: () => read() }) }, async ({ apps: [app], connect, logs }) => {
+    read = () => app.read(Lot, 'a')
+    await expect(connect()[0].untracked.read()).rejects.toMatchObject({ code: 'INTERNAL' })
+    expect(logs).toMatchObject([{ err: { message: expect.stringContaining('inside a query') } }])
+  })
+})
+
+test('[LQ9] a list that omits an actor of newer code is stale, unless the function has asked', () => {
+  const define = (version: number) =>
+    actor({
+      type: 'notes',
+      version,
+      migrate: () => ({ n: 0 }),
+      state: () => ({ n: 0 }),
+      on: { add: note => ++note.n },
+    })
+  const Old = define(2)
+  const api = {
+    all: query({ run: db => db.list(Old, '') }),
+    omitted: query({ run: async db => (await db.list(Old, '')).unreadable.length }),
+  }
+  return playLive(api, async ({ apps, connect }) => {
+    const [client] = connect()
+    const seen = [observe(client.all), observe(client.omitted)]
+    await apps[1].transaction(tx => tx.get(define(3), 'a').add())
+    await sleep(500)
+    expect(seen.map(({ last }) => last())).toMatchObject([
+      { data: [], isStale: true },
+      { data: 1, isStale: false },
+    ])
+  })
+})
+
+test('[LQ5] in simulate, a query expires after a day of skipped time', () =>
+  simulate({ actors: [Lot], faults: false }, async app => {
+    const endsAt = Date.now() + 86_400_000
+    const isOpen = query({
+      run(db) {
+        db.expiresAt(endsAt)
+        return Date.now() < endsAt
+      },
+    })
+    const client = serve(app, { api: { ...auction, isOpen }, authenticate: () => ({ user: 'u' }) }).client()
+    const [open, price] = [observe(client.isOpen), observe(client.price, 'a')]
+    expect([await client.raise('a'), price.data(), open.data()]).toEqual([1, 1, true])
+    for (let hour = 0; hour < 25; hour++) await sleep(3_600_000)
+    expect(open.states.map(({ data }) => data)).toEqual([true, false])
+    expect(price.states.filter(({ isStale }) => isStale)).toEqual([])
+  }))

@@ -1,0 +1,300 @@
+/** Keeps the results of an endpoint's queries current, and shares them between subscribers (SPEC.md, LQ2 to LQ5). */
+import { errorMessage } from '@synod/runtime/protocol'
+import { encode } from '../../browser/protocol.ts'
+import type { Wiring } from '../application/wiring.ts'
+import type { Commit } from '../replica/change-feed.ts'
+import type { Ticket } from '../watch/freshness.ts'
+import type { LiveCaller } from './definition.ts'
+import { bytesOf, Dependencies, type ReadSet } from './dependencies.ts'
+import { type Api, type Call, failureOf, isPublic } from './outcomes.ts'
+import type { PassPorts } from './pass.ts'
+import { type Returned, Run } from './run.ts'
+import { Scheduler } from './scheduler.ts'
+import { Source } from './source.ts'
+import { telemetryOf } from './telemetry.ts'
+
+export interface Subscriber {
+  readonly caller: LiveCaller
+  query: LiveQuery
+  /** It accepts only results that are current at this time. */
+  since: Ticket
+  /** Its query has run. */
+  onRun(): void
+}
+
+export interface QueryListener {
+  /** `currentAt` of some queries has advanced without a run. */
+  onConfirmed(): void
+  /** `bytes` has increased. */
+  onGrowth(): void
+  warn(message: string, cause: string): void
+}
+
+const noReads: ReadSet = { rows: [], ranges: [] }
+/** Estimates of the heap that each takes. */
+const queryBytes = 800
+export const subscriberBytes = 300
+const maxRetryTicks = { unavailable: 4, thrown: 32 } as const
+const minExpiryMs = 50
+
+export class LiveQuery implements Call {
+  readonly name: string
+  readonly args: string
+  readonly subscribers = new Set<Subscriber>()
+  /** Undefined if the query belongs to one subscriber. */
+  sharedKey: string | undefined
+  /** The encoded `Outcome`. */
+  outcome = ''
+  /** Identifies the outcome within the endpoint. 0 before the first one. */
+  version = 0
+  /** Whether the outcome omits an unreadable actor. */
+  isIncomplete = false
+  /** Set from a change to its reads until a run has caught up. */
+  outdatedAt: Ticket | undefined = 0
+  reads = noReads
+  sources: readonly Source[] = []
+  readBytes = 1 << 20
+  bytes = 0
+  failures = 0
+  /** Of the private error in `outcome`. The same error keeps its ID, and is logged once. */
+  errorMessage: string | undefined
+  expiry: ReturnType<typeof setTimeout> | undefined
+
+  constructor({ name, args }: Call) {
+    this.name = name
+    this.args = args
+  }
+
+  /** The outcome includes every change that was acknowledged before this. */
+  get currentAt(): Ticket {
+    if (this.outdatedAt !== undefined) return this.outdatedAt
+    let ticket = Number.POSITIVE_INFINITY
+    for (const { currentAt } of this.sources) ticket = Math.min(ticket, currentAt)
+    return ticket
+  }
+}
+
+export class LiveQueries {
+  bytes = 0
+  readonly all = new Set<LiveQuery>()
+  readonly sources: readonly Source[]
+  readonly #wiring: Wiring
+  readonly #api: Api
+  readonly #listener: QueryListener
+  readonly #ports: PassPorts
+  readonly #shared = new Map<string, LiveQuery>()
+  readonly #dependencies = new Dependencies<LiveQuery>()
+  readonly #scheduler: Scheduler<LiveQuery>
+  readonly #runs = new Map<LiveQuery, Run>()
+  /** With the ticks until the next attempt. */
+  readonly #retries = new Map<LiveQuery, number>()
+  #lastVersion = 0
+
+  constructor(wiring: Wiring, api: Api, listener: QueryListener) {
+    const maxReadBytes = Math.floor(api.limits.maxBytes / 4)
+    this.#wiring = wiring
+    this.#api = api
+    this.#listener = listener
+    this.sources = wiring.groups.all.map(group => {
+      const source: Source = new Source(wiring, group, {
+        changed: commit => this.#onCommit(commit),
+        lost: () => this.#onLost(source),
+        confirmed: () => listener.onConfirmed(),
+      })
+      source.probe.listeners.add(source.catchUp)
+      return source
+    })
+    this.#ports = {
+      wiring,
+      maxReadBytes,
+      sources: new Map(this.sources.map(source => [source.group, source])),
+    }
+    this.#scheduler = new Scheduler(wiring.store.environment, maxReadBytes, query => this.#run(query))
+  }
+
+  get isBusy(): boolean {
+    return this.#scheduler.size + this.#runs.size > 0
+  }
+
+  /** Returns the present time. All queries will be current at it soon, unless a quorum is unreachable. */
+  confirm(): Ticket {
+    const ticket = this.#wiring.freshness.now()
+    for (const { probe } of this.sources) probe.request()
+    return ticket
+  }
+
+  /** `create` builds the subscriber for its query. */
+  subscribe<Of extends Subscriber>(call: Call, create: (query: LiveQuery) => Of): Of {
+    const key = `${call.name.length} ${call.name}${call.args}`
+    const query = this.#shared.get(key) ?? this.#add(call)
+    const subscriber = create(query)
+    query.sharedKey ??= key
+    this.#shared.set(key, query)
+    query.subscribers.add(subscriber)
+    this.bytes += subscriberBytes
+    return subscriber
+  }
+
+  unsubscribe(subscriber: Subscriber): void {
+    const { query } = subscriber
+    this.bytes -= subscriberBytes
+    query.subscribers.delete(subscriber)
+    if (query.subscribers.size === 0) this.#remove(query)
+  }
+
+  onTick(): void {
+    for (const run of this.#runs.values()) run.onTick()
+    for (const source of this.sources) {
+      if (this.all.size === 0) source.reset()
+      else source.onTick()
+    }
+    for (const [query, ticks] of this.#retries) {
+      this.#retries.set(query, ticks - 1)
+      if (ticks <= 1) this.#scheduler.add(query)
+    }
+    this.#scheduler.onTick()
+  }
+
+  /** After the last subscriber has left. */
+  close(): void {
+    for (const source of this.sources) {
+      source.probe.listeners.delete(source.catchUp)
+      source.reset()
+    }
+  }
+
+  #add(call: Call): LiveQuery {
+    const query = new LiveQuery(call)
+    this.all.add(query)
+    this.#account(query)
+    this.#scheduler.add(query)
+    return query
+  }
+
+  #remove(query: LiveQuery): void {
+    this.#unshare(query)
+    this.all.delete(query)
+    this.#scheduler.delete(query)
+    this.#retries.delete(query)
+    this.#runs.get(query)?.abort('it has no subscribers')
+    this.#dependencies.delete(query, query.reads)
+    this.bytes -= query.bytes
+    clearTimeout(query.expiry)
+  }
+
+  #unshare(query: LiveQuery): void {
+    if (query.sharedKey !== undefined) this.#shared.delete(query.sharedKey)
+    query.sharedKey = undefined
+  }
+
+  #account(query: LiveQuery): void {
+    const bytes = queryBytes + 3 * query.args.length + Buffer.byteLength(query.outcome) + bytesOf(query.reads)
+    this.bytes += bytes - query.bytes
+    query.bytes = bytes
+  }
+
+  #onCommit(commit: Commit): void {
+    for (const { pass } of this.#runs.values()) pass.record(commit)
+    for (const change of commit.changes) this.#dependencies.visit(change, this.#invalidate)
+  }
+
+  #onLost(source: Source): void {
+    for (const run of this.#runs.values())
+      run.abort(`the changes of ${source.group.name} are no longer retained`)
+    for (const query of this.all) if (query.sources.includes(source)) this.#invalidate(query)
+  }
+
+  readonly #invalidate = (query: LiveQuery): void => {
+    if (query.outdatedAt !== undefined) return
+    query.outdatedAt = Math.min(query.currentAt, this.#wiring.freshness.now())
+    if (!this.#runs.has(query)) this.#scheduler.add(query)
+  }
+
+  async #run(query: LiveQuery): Promise<void> {
+    const [owner] = query.subscribers as Iterable<Subscriber> as [Subscriber]
+    const run = new Run(this.#ports)
+    this.#retries.delete(query)
+    this.#runs.set(query, run)
+    const publish = (returned: Returned, snapshotAt: 'now' | Ticket): void => {
+      this.#runs.delete(query)
+      if (run.hasReadCaller) this.#reserve(query, owner)
+      if (this.all.has(query)) this.#publish(query, run, returned, snapshotAt)
+      // The span and the metrics record it.
+      if (typeof returned !== 'string') throw returned.error
+    }
+    try {
+      await telemetryOf(this.#wiring).measure(this.#api, 'query', query.name, () =>
+        run.execute(this.#api, query, owner.caller, publish),
+      )
+    } catch (error) {
+      if (this.#runs.get(query) !== run) return
+      this.#runs.delete(query)
+      if (run.hasReadCaller && this.all.has(query)) this.#reserve(query, owner)
+      if (!this.all.has(query)) return
+      this.#listener.warn(
+        `query ${query.name} has no current result, and will be retried`,
+        errorMessage(error),
+      )
+      this.#retryLater(query, maxRetryTicks.unavailable)
+    }
+  }
+
+  /** The result depends on the caller of `owner`, so each other subscriber gets a query of its own. */
+  #reserve(query: LiveQuery, owner: Subscriber): void {
+    const currentAt = Math.min(query.currentAt, this.#wiring.freshness.now())
+    this.#unshare(query)
+    for (const subscriber of query.subscribers) {
+      if (subscriber === owner) continue
+      query.subscribers.delete(subscriber)
+      subscriber.query = this.#add(query)
+      subscriber.query.subscribers.add(subscriber)
+      subscriber.since = Math.max(subscriber.since, currentAt)
+    }
+    if (query.subscribers.size === 0) this.#remove(query)
+  }
+
+  #publish(query: LiveQuery, { pass }: Run, returned: Returned, snapshotAt: 'now' | Ticket): void {
+    const outcome = this.#outcomeOf(query, returned)
+    if (outcome !== query.outcome) Object.assign(query, { outcome, version: ++this.#lastVersion })
+    this.#dependencies.delete(query, query.reads)
+    query.reads = pass.reads
+    this.#dependencies.add(query, query.reads)
+    query.sources = [...pass.sources]
+    query.readBytes = pass.readBytes || query.readBytes
+    query.outdatedAt = snapshotAt === 'now' ? undefined : snapshotAt
+    query.isIncomplete = pass.incomplete.size > 0
+    for (const { unreadable } of pass.incomplete)
+      this.#listener.warn(
+        `query ${query.name} is stale, because it omits an unreadable actor`,
+        `${unreadable[0]?.key}: ${unreadable[0]?.reason}`,
+      )
+    this.#expireAt(query, pass.expiresAtMs)
+    if (snapshotAt !== 'now') this.#scheduler.add(query)
+    // The cause of an unexpected error may lie outside the rows that the query has read.
+    if (query.errorMessage === undefined && pass.readBytes <= this.#ports.maxReadBytes) query.failures = 0
+    else this.#retryLater(query, maxRetryTicks.thrown)
+    this.#account(query)
+    for (const subscriber of query.subscribers) subscriber.onRun()
+    this.#listener.onGrowth()
+  }
+
+  /** A separate method, so that the timer does not retain the rows of the run. */
+  #expireAt(query: LiveQuery, timeMs: number): void {
+    const delayMs = Math.min(Math.max(timeMs - Date.now(), minExpiryMs), 2 ** 31 - 1)
+    clearTimeout(query.expiry)
+    query.expiry = Number.isFinite(timeMs) ? setTimeout(this.#invalidate, delayMs, query) : undefined
+  }
+
+  #outcomeOf(query: LiveQuery, returned: Returned): string {
+    const previous = query.errorMessage
+    query.errorMessage =
+      typeof returned === 'string' || isPublic(returned.error) ? undefined : errorMessage(returned.error)
+    if (typeof returned === 'string') return returned
+    if (previous !== undefined && previous === query.errorMessage) return query.outcome
+    return encode({ error: failureOf(returned.error, `query ${query.name}`, this.#wiring) })
+  }
+
+  #retryLater(query: LiveQuery, maxTicks: number): void {
+    this.#retries.set(query, Math.min(2 ** query.failures++, maxTicks))
+  }
+}

@@ -1,0 +1,107 @@
+/** One stream of changes for all live queries of an endpoint in one group. It has the row types that they have read. */
+import { Unavailable } from '../../client/errors.ts'
+import type { Wiring } from '../application/wiring.ts'
+import type { Group } from '../groups/groups.ts'
+import type { Probe, Ticket } from '../watch/freshness.ts'
+import { Tail, type TailListener } from '../watch/tail.ts'
+
+export class Source {
+  readonly group: Group
+  readonly probe: Probe
+  readonly #wiring: Wiring
+  readonly #listener: Required<TailListener>
+  /** With the time since which each is followed. */
+  readonly #types = new Map<string, Ticket>()
+  readonly #waiting = new Map<Ticket, PromiseWithResolvers<void>>()
+  #tail: Tail | undefined
+  /** Where the previous tail has stopped. A later one must not start before it. */
+  #lastPoint = 0
+
+  constructor(wiring: Wiring, group: Group, listener: Required<TailListener>) {
+    this.group = group
+    this.probe = wiring.freshness.probe(group)
+    this.#wiring = wiring
+    this.#listener = listener
+  }
+
+  get currentAt(): Ticket {
+    return this.#tail?.currentAt ?? 0
+  }
+
+  followedSince(type: string): Ticket {
+    return this.#types.get(type) ?? Number.POSITIVE_INFINITY
+  }
+
+  /** From now on, the listener receives the changes to these types. Throws `Unavailable`. */
+  follow(types: readonly string[]): Tail {
+    const { latest, isStale } = this.probe
+    if (latest === undefined || isStale) throw this.#unavailable()
+    const { freshness, fence } = this.#wiring
+    fence.requireOpen()
+    freshness.requireVersion('a live query')
+    const tail = this.#tail ?? this.#newTail(latest.point)
+    const { size } = this.#types
+    for (const type of types) if (!this.#types.has(type)) this.#types.set(type, freshness.now())
+    if (this.#types.size > size) {
+      tail.start({ type: '~', keys: '', otherTypes: [...this.#types.keys()] })
+      this.catchUp()
+    }
+    return tail
+  }
+
+  /** Resolves when the listener has every change that a completed read can have seen. Throws `Unavailable`. */
+  sync(): Promise<void> {
+    const waiter = Promise.withResolvers<void>()
+    this.#waiting.set(this.#wiring.freshness.now(), waiter)
+    this.probe.request()
+    return waiter.promise
+  }
+
+  readonly catchUp = (): void => void this.#tail?.catchUp()
+
+  onTick(): void {
+    this.#tail?.refresh()
+    this.#settle()
+  }
+
+  /** The next `follow` starts at the present. */
+  reset(): void {
+    this.#lastPoint = this.#tail?.point ?? this.#lastPoint
+    this.#tail?.stop()
+    this.#tail = undefined
+    this.#types.clear()
+    this.#settle()
+  }
+
+  #newTail(confirmedPoint: number): Tail {
+    const { group } = this
+    const { remote: members, freshness, store } = this.#wiring
+    const point = Math.max(confirmedPoint, this.#lastPoint, group.isHere ? group.feed.point : 0)
+    const ports = { members, freshness, environment: store.environment }
+    this.#tail = new Tail(ports, group, { point, history: undefined }, point, {
+      changed: this.#listener.changed,
+      lost: () => {
+        this.#listener.lost()
+        this.reset()
+      },
+      confirmed: () => {
+        this.#settle()
+        this.#listener.confirmed()
+      },
+    })
+    return this.#tail
+  }
+
+  #settle(): void {
+    for (const [ticket, { resolve, reject }] of this.#waiting) {
+      if (ticket <= this.currentAt) resolve()
+      else if (this.#tail === undefined || this.#wiring.freshness.isStale(ticket)) reject(this.#unavailable())
+      else return
+      this.#waiting.delete(ticket)
+    }
+  }
+
+  #unavailable(): Unavailable {
+    return new Unavailable(`no quorum of ${this.group.name} has responded in time`)
+  }
+}

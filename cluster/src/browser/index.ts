@@ -1,0 +1,39 @@
+/** `synod/browser`: live queries and mutations over one WebSocket. It imports nothing from Node.js. */
+import { clientOver } from './client.ts'
+import type { Transport } from './connection.ts'
+import type { LiveClient, SessionOptions } from './types.ts'
+
+export type { LiveErrorCode } from './protocol.ts'
+export { type LiveClient, LiveError, type QueryRef, type QueryState } from './types.ts'
+
+/** The options of `createClient`. */
+export interface LiveClientOptions extends SessionOptions {
+  /**
+   * The endpoint of `serve`, absolute or relative to the page. With several, each new connection uses the next one.
+   * Default: `/live`.
+   */
+  readonly url?: string | readonly string[] | undefined
+}
+
+/**
+ * Creates a client for the `api` that a server passes to `serve`. It connects on first use, and reconnects automatically.
+ *
+ * @example
+ * const client = createClient<typeof api>({ url: '/live', token })
+ * client.lot.subscribe({ id }, ({ data, isStale }) => show(data, isStale))
+ * await client.bid({ id, amount: 5 })
+ */
+export function createClient<Api>(options: LiveClientOptions = {}): LiveClient<Api> {
+  const urls = [options.url ?? '/live'].flat()
+  let count = 0
+  const open: Transport['open'] = (hello, onText, onClose) => {
+    const { location } = globalThis as { readonly location?: { readonly href: string } }
+    const { href } = new URL(urls[count++ % urls.length] as string, location?.href)
+    const socket = new WebSocket(href.replace(/^http/, 'ws'))
+    socket.onopen = () => socket.send(hello)
+    socket.onmessage = ({ data }) => onText(data)
+    socket.onclose = socket.onerror = onClose
+    return socket
+  }
+  return clientOver({ open }, options)
+}

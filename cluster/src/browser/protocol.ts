@@ -1,0 +1,117 @@
+/** The messages between `createClient` and `serve`. Open pages outlive deployments, so this is a format between releases. */
+
+export const protocolVersion = 1
+
+/** Why a query or a mutation failed. `REJECTED` is a `PublicError` of the application. */
+export type LiveErrorCode =
+  | 'REJECTED'
+  | 'INVALID_ARGUMENTS'
+  | 'NOT_FOUND'
+  | 'UNAUTHENTICATED'
+  | 'LIMIT_EXCEEDED'
+  | 'UNAVAILABLE'
+  | 'RESULT_EXPIRED'
+  | 'BAD_REQUEST'
+  | 'CLOSED'
+  | 'INTERNAL'
+
+export interface Failure {
+  readonly code: LiveErrorCode
+  readonly message: string
+  readonly data?: unknown
+  readonly id?: string
+  readonly mayHaveTakenEffect?: boolean
+}
+
+export interface Outcome {
+  readonly data?: unknown
+  readonly error?: Failure
+}
+
+export interface MutateRequest {
+  readonly type: 'mutate'
+  readonly key: string
+  readonly name: string
+  /** Encoded separately, so that invalid arguments fail only their request. */
+  readonly args: string
+  /** By the server's wall clock. Later, the record of an earlier attempt may be gone. */
+  readonly expiresAt: number
+  /** Whether an earlier attempt may have committed, or may still do so. */
+  readonly isInDoubt: boolean
+}
+
+export type ClientMessage =
+  | { readonly type: 'hello'; readonly version: number; readonly token?: string | undefined }
+  | { readonly type: 'subscribe'; readonly id: number; readonly name: string; readonly args: string }
+  | { readonly type: 'unsubscribe'; readonly id: number }
+  | MutateRequest
+  | { readonly type: 'pong'; readonly nonce: string }
+
+export interface Welcome {
+  readonly type: 'welcome'
+  /** A hash, because the name of a user can be a secret. */
+  readonly user: string
+  /** The server's monotonic clock. */
+  readonly atMs: number
+  /** `expiresAt` for a mutation that is sent now. */
+  readonly keysExpireAt: number
+  readonly maxMessageBytes: number
+  readonly maxMutations: number
+}
+
+export type ServerMessage =
+  | Welcome
+  /** Without an outcome, the previous one still applies. */
+  | { readonly type: 'result'; readonly id: number; readonly isStale: boolean; readonly outcome?: Outcome }
+  | { readonly type: 'response'; readonly key: string; readonly outcome: Outcome }
+  | { readonly type: 'retry'; readonly key: string; readonly isInDoubt: boolean }
+  /** The server last reached a quorum at this time. It has sent every result and stale mark that was due. */
+  | { readonly type: 'heartbeat'; readonly atMs: number }
+  | { readonly type: 'ping'; readonly nonce: string }
+  /** The last message of a connection. */
+  | { readonly type: 'goodbye'; readonly error: Failure }
+
+/**
+ * JSON, with `{ $: [kind, …] }` for dates, bigints, `undefined`, pages and objects that have a field `$`. With `isCanonical`,
+ * equal values give equal text. Throws a `TypeError` for a value that would not arrive as it was sent.
+ */
+export function encode(value: unknown, isCanonical = false): string {
+  const toJson = (part: unknown): unknown => {
+    if (part === null || typeof part === 'string' || typeof part === 'boolean' || Number.isFinite(part))
+      return part
+    if (part === undefined) return { $: [] }
+    if (typeof part === 'bigint' || typeof part === 'number') return { $: [typeof part, String(part)] }
+    if (Array.isArray(part)) {
+      const items = Array.from(part, toJson)
+      return 'next' in part ? { $: ['page', items, part.next] } : items
+    }
+    const kind = Object.prototype.toString.call(part).slice(8, -1)
+    if (kind === 'Date') return { $: ['date', (part as Date).toISOString()] }
+    if (kind !== 'Object' || Object.getPrototypeOf(Object.getPrototypeOf(part) ?? Object.prototype) !== null)
+      throw new TypeError(
+        `a value of type ${part.constructor?.name ?? kind} cannot be sent: use plain objects and arrays`,
+      )
+    const fields = Object.entries(part).flatMap(([name, field]) =>
+      field === undefined ? [] : [[name, toJson(field)] as const],
+    )
+    if (isCanonical) fields.sort(([a], [b]) => (a < b ? -1 : 1))
+    return '$' in (part as object) ? { $: ['object', fields] } : Object.fromEntries(fields)
+  }
+  return JSON.stringify(toJson(value))
+}
+
+export function decode(text: string): unknown {
+  return text.includes('{"$":') ? JSON.parse(text, revive) : JSON.parse(text)
+}
+
+function revive(_name: string, value: { readonly $?: readonly [string?, never?, string?] } | null): unknown {
+  // `JSON.parse` leaves a hole where this function has returned undefined.
+  if (Array.isArray(value)) return [...value]
+  if (value?.$ === undefined) return value
+  const [kind, content = '', next] = value.$
+  if (kind === 'date') return new Date(content)
+  if (kind === 'bigint') return BigInt(content)
+  if (kind === 'number') return Number(content)
+  if (kind === 'page') return Object.defineProperty(content, 'next', { value: next })
+  return kind === 'object' ? Object.fromEntries(content as never) : undefined
+}

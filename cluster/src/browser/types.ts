@@ -1,0 +1,101 @@
+/** The types that a page sees. They follow from the type of the server's `api`, without importing its code. */
+import type { Failure, LiveErrorCode } from './protocol.ts'
+
+/** The error of a query or a mutation. */
+export class LiveError extends Error {
+  override readonly name = 'LiveError'
+  /** The cause. */
+  readonly code: LiveErrorCode
+  /** The `data` of a `PublicError`. */
+  readonly data: unknown
+  /** With the code `INTERNAL`: the `errorId` under which the server has logged the details. */
+  readonly id: string | undefined
+  /** For a mutation: false if it has had no effect, and never will. */
+  readonly mayHaveTakenEffect: boolean
+
+  /** @internal */
+  constructor({ code, message, data, id, mayHaveTakenEffect = false }: Failure) {
+    super(message)
+    this.code = code
+    this.data = data
+    this.id = id
+    this.mayHaveTakenEffect = mayHaveTakenEffect
+  }
+}
+
+/** The state of a live query. */
+export interface QueryState<Data> {
+  /** The latest result. Undefined while the query loads, and while it has an error. */
+  readonly data: Data | undefined
+  /** Why the query fails. It stays subscribed, and recovers when the cause is gone. */
+  readonly error: LiveError | undefined
+  /** Whether neither a result nor an error has arrived yet. */
+  readonly isLoading: boolean
+  /** Whether changes may be missing, for example because the connection is lost. */
+  readonly isStale: boolean
+}
+
+export const loading: QueryState<never> = {
+  data: undefined,
+  error: undefined,
+  isLoading: true,
+  isStale: false,
+}
+
+/** The arguments of a function. They can be omitted if its schema accepts `undefined`. */
+export type ArgsParameter<Args> = undefined extends Args ? [args?: Args] : [args: Args]
+
+/** A query of a client. */
+export interface QueryRef<Args, Data> {
+  /** Calls `listener` with each new state, starting with the first result. Returns the function that unsubscribes. */
+  subscribe(args: Args, listener: (state: QueryState<Data>) => void): () => void
+  /** Resolves to a result that includes every change acknowledged before the call. Throws a `LiveError`. */
+  read(...args: ArgsParameter<Args>): Promise<Data>
+  /** Returns the state of an existing subscription, or else the loading state. It sends no request. */
+  state(...args: ArgsParameter<Args>): QueryState<Data>
+}
+
+/** A value as it arrives. A result of `list` or `find` keeps `next`, but not `unreadable`. */
+export type Received<Value> = Value extends readonly (infer Item)[] & { readonly unreadable: unknown }
+  ? readonly Item[] & { readonly next?: string }
+  : Value extends Date | string | number | bigint | boolean
+    ? Value
+    : Value extends object
+      ? { [Name in keyof Value]: Received<Value[Name]> }
+      : Value
+
+/** The methods of every client. Their names start with `$`, which no query or mutation may. */
+export interface ClientControl {
+  /** Authenticates again. Call it after a sign-in or a sign-out. */
+  $reconnect(): void
+  /** Closes the connection for good, and rejects the open mutations. */
+  $close(): void
+}
+
+/** A `QueryRef` for each query of `Api`, and an asynchronous function for each mutation. */
+export type LiveClient<Api> = ClientControl & {
+  readonly [Name in keyof Api]: Api[Name] extends {
+    readonly kind: infer Kind
+    readonly '~types'?: { readonly args: infer Args; readonly result: infer Result }
+  }
+    ? Kind extends 'query'
+      ? QueryRef<Args, Received<Result>>
+      : (...args: ArgsParameter<Args>) => Promise<Received<Result>>
+    : never
+}
+
+/** How a client authenticates, and how long it retries. */
+export interface SessionOptions {
+  /**
+   * The token for `authenticate`. A function is called before each connection. `forceRefresh` means that the previous token
+   * has expired or was rejected. Omit it if you use cookies.
+   */
+  readonly token?:
+    | string
+    | ((hint: {
+        readonly forceRefresh: boolean
+      }) => string | null | undefined | Promise<string | null | undefined>)
+    | undefined
+  /** How long a mutation or a `read` is retried before it fails with `UNAVAILABLE`. Default: 30,000. */
+  readonly timeoutMs?: number | undefined
+}
