@@ -1,6 +1,5 @@
 /** Follows the library's tutorials and how-to guides like a reader: saves their files, and runs their commands in order. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -65,11 +64,19 @@ function install(): void {
   const synod = join(folder, 'node_modules', 'synod')
   mkdirSync(synod, { recursive: true })
   const api = join(root, 'cluster', 'src', 'app', 'index.ts')
-  writeFileSync(join(synod, 'package.json'), '{ "type": "module", "exports": "./index.js" }')
+  writeFileSync(
+    join(synod, 'package.json'),
+    '{ "type": "module", "exports": { ".": "./index.js", "./*": "./*.js" } }',
+  )
+  const browser = join(root, 'cluster', 'src', 'browser', 'index.ts')
+  writeFileSync(join(synod, 'browser.js'), `export * from ${JSON.stringify(browser)}\n`)
   writeFileSync(join(synod, 'index.js'), `export * from ${JSON.stringify(api)}\n`)
   symlinkSync(join(root, 'cluster', 'node_modules', 'zod'), join(folder, 'node_modules', 'zod'))
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
-  const compilerOptions = { paths: { synod: [api] }, typeRoots: [join(root, 'node_modules', '@types')] }
+  const compilerOptions = {
+    paths: { synod: [api], 'synod/browser': [browser] },
+    typeRoots: [join(root, 'node_modules', '@types')],
+  }
   const config = { extends: join(root, 'tsconfig.json'), compilerOptions, include: ['*.ts'], exclude: [] }
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(config))
 }
@@ -171,16 +178,6 @@ const isReady = (name: string) => fetch(`${url(name)}/_synod/readyz`).then(({ ok
 const ready = (...which: readonly string[]) =>
   until(`${which} take part`, async () => (await Promise.all(which.map(isReady))).every(Boolean))
 
-/** The first events that a page gets. `after`: the last event that it had before. */
-async function firstEvents(name: string, after?: string): Promise<string> {
-  const headers = after === undefined ? {} : { 'Last-Event-ID': after }
-  const { body } = await fetch(`${url(name)}/live`, { headers })
-  const reader = (body as ReadableStream<Uint8Array>).getReader()
-  const { value } = await reader.read()
-  await reader.cancel()
-  return Buffer.from(value ?? []).toString()
-}
-
 test('one process calls an actor, and finds its state again', async () => {
   await follow('tutorial/first-actor')
 })
@@ -192,19 +189,18 @@ test.each(['transactions', 'timers', 'workflows', 'sagas', 'queries', 'testing']
 
 test('three processes sell seats, and a subscription resumes on another process', async () => {
   await follow('tutorial/three-processes', ({ title }) => title === 'Write the server')
-  // Before the start, because a restarted process cannot resume from an earlier cursor.
   await follow('how-to/live-queries')
   await follow('tutorial/three-processes', ({ title }) => title === 'Start the cluster')
-  const page = spawn(process.execPath, ['--experimental-eventsource', 'page.js'], { cwd: folder, env })
-  const [shown] = await once(page.stdout, 'data')
-  page.kill()
-  expect(String(shown)).toBe("Map(1) { 'abba/a1' => { user: 'ann', isSold: true } }\n")
-  const [, point] = /^id: (.*)\ndata: {"actors":\[{"key":"abba\/a1",/.exec(await firstEvents('n1')) ?? []
+  const page = spawn(process.execPath, ['page.ts'], { cwd: folder, env })
+  servers.set('page', page)
+  let shown = ''
+  page.stdout.on('data', text => {
+    shown += text
+  })
+  await until('the page shows its seat', async () => shown.endsWith('abba/a1,abba/a2 is current\n'))
   await stop('n1', 'SIGKILL')
-  await get('n2', '/hold?user=bob&seat=abba/a2')
-  expect(await firstEvents('n3', point)).toMatch(
-    /^id: .*\ndata: {"actors":\[{"key":"abba\/a2","state":{"user":"bob",.*}\n\n$/,
-  )
+  await until('the page is current again', async () => /outdated\n.*a2 is current\n$/.test(shown))
+  await stop('page', 'SIGKILL')
   await start('n1')
   await ready('n1')
 })

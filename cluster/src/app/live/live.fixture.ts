@@ -65,6 +65,7 @@ export interface Network {
   /** The index of the application that the next connection reaches. */
   to: number
   carry(): Promise<boolean>
+  readonly sent: string[]
   readonly received: string[]
   connections: number
 }
@@ -114,11 +115,12 @@ export function playLive<Api extends LiveApi>(
         return endpoints[at]
       }
       const connect: LiveCluster<Api>['connect'] = (to = 0, session = {}) => {
-        const network: Network = { to, carry: async () => true, received: [], connections: 0 }
+        const network: Network = { to, carry: async () => true, sent: [], received: [], connections: 0 }
         const { open } = localTransport(() => ({ endpoint: endpoint(network.to), link: network }))
         const recording: typeof open = (hello, onText, onClose) => {
           network.connections++
-          return open(hello, text => network.received.push(text) && onText(text), onClose)
+          const { send, close } = open(hello, text => network.received.push(text) && onText(text), onClose)
+          return { send: text => network.sent.push(text) && send(text), close }
         }
         return [clientOver({ open: recording }, session), network]
       }

@@ -15,6 +15,8 @@ import { telemetryOf } from './telemetry.ts'
 
 export interface Subscriber {
   readonly caller: LiveCaller
+  /** Identifies its connection, so that one with many queries does not delay the others. */
+  readonly lane: number
   query: LiveQuery
   /** It accepts only results that are current at this time. */
   since: Ticket
@@ -40,6 +42,8 @@ const minExpiryMs = 50
 export class LiveQuery implements Call {
   readonly name: string
   readonly args: string
+  /** That of its first subscriber. */
+  readonly lane: number
   readonly subscribers = new Set<Subscriber>()
   /** Undefined if the query belongs to one subscriber. */
   sharedKey: string | undefined
@@ -60,7 +64,8 @@ export class LiveQuery implements Call {
   errorMessage: string | undefined
   expiry: ReturnType<typeof setTimeout> | undefined
 
-  constructor({ name, args }: Call) {
+  constructor({ name, args }: Call, lane: number) {
+    this.lane = lane
     this.name = name
     this.args = args
   }
@@ -113,7 +118,7 @@ export class LiveQueries {
   }
 
   get isBusy(): boolean {
-    return this.#scheduler.size + this.#runs.size > 0
+    return this.#scheduler.hasQueuedTasks || this.#runs.size > 0
   }
 
   /** Returns the present time. All queries will be current at it soon, unless a quorum is unreachable. */
@@ -124,9 +129,9 @@ export class LiveQueries {
   }
 
   /** `create` builds the subscriber for its query. */
-  subscribe<Of extends Subscriber>(call: Call, create: (query: LiveQuery) => Of): Of {
+  subscribe<Of extends Subscriber>(call: Call, lane: number, create: (query: LiveQuery) => Of): Of {
     const key = `${call.name.length} ${call.name}${call.args}`
-    const query = this.#shared.get(key) ?? this.#add(call)
+    const query = this.#shared.get(key) ?? this.#add(call, lane)
     const subscriber = create(query)
     query.sharedKey ??= key
     this.#shared.set(key, query)
@@ -163,8 +168,8 @@ export class LiveQueries {
     }
   }
 
-  #add(call: Call): LiveQuery {
-    const query = new LiveQuery(call)
+  #add(call: Call, lane: number): LiveQuery {
+    const query = new LiveQuery(call, lane)
     this.all.add(query)
     this.#account(query)
     this.#scheduler.add(query)
@@ -246,7 +251,7 @@ export class LiveQueries {
     for (const subscriber of query.subscribers) {
       if (subscriber === owner) continue
       query.subscribers.delete(subscriber)
-      subscriber.query = this.#add(query)
+      subscriber.query = this.#add(query, subscriber.lane)
       subscriber.query.subscribers.add(subscriber)
       subscriber.since = Math.max(subscriber.since, currentAt)
     }

@@ -1,10 +1,12 @@
-/** Starts queued tasks in order, and leaves time for commits between them. A task that is queued again runs once. */
+/** Starts queued tasks, and leaves time for commits between them. A task that is queued again runs once. */
 import { detached } from '../../client/tracing.ts'
 import type { Environment } from '../model/environment.ts'
 
 export interface Task {
   /** What it is expected to read. */
   readonly readBytes: number
+  /** The tasks of different lanes take turns. */
+  readonly lane: unknown
 }
 
 const maxRunning = 64
@@ -15,7 +17,8 @@ const pauseShare = 0.15
 export class Scheduler<Of extends Task> {
   readonly #environment: Environment
   readonly #maxBytes: number
-  readonly #queue = new Set<Of>()
+  /** No lane is empty. */
+  readonly #lanes = new Map<unknown, Set<Of>>()
   /** With the bytes that each has reserved. */
   readonly #running = new Map<Promise<void>, number>()
   #bytes = 0
@@ -29,17 +32,21 @@ export class Scheduler<Of extends Task> {
     void detached(() => this.#loop(run))
   }
 
-  get size(): number {
-    return this.#queue.size
+  get hasQueuedTasks(): boolean {
+    return this.#lanes.size > 0
   }
 
   add(task: Of): void {
-    this.#queue.add(task)
+    this.#lanes.set(task.lane, (this.#lanes.get(task.lane) ?? new Set()).add(task))
     this.#wake()
   }
 
+  /** Its lane moves to the back. */
   delete(task: Of): void {
-    this.#queue.delete(task)
+    const tasks = this.#lanes.get(task.lane)
+    if (!tasks?.delete(task)) return
+    this.#lanes.delete(task.lane)
+    if (tasks.size > 0) this.#lanes.set(task.lane, tasks)
   }
 
   /** Tasks that hang must not block the others, so they hold their places for at most a tick. */
@@ -52,7 +59,7 @@ export class Scheduler<Of extends Task> {
   async #loop(run: (task: Of) => Promise<void>): Promise<never> {
     const environment = this.#environment
     for (let busyMs = 0; ; ) {
-      const [task] = this.#queue
+      const [[task] = []] = this.#lanes.values()
       if (task === undefined || this.#running.size >= maxRunning || this.#bytes >= this.#maxBytes) {
         await new Promise<void>(resolve => {
           this.#wake = resolve
@@ -60,7 +67,7 @@ export class Scheduler<Of extends Task> {
         continue
       }
       const startMs = environment.nowMs()
-      this.#queue.delete(task)
+      this.delete(task)
       this.#track(task.readBytes, run(task))
       // A task that reads only the local replica has finished when the microtasks have run.
       await new Promise(resolve => process.nextTick(resolve))

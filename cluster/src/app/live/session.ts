@@ -53,6 +53,10 @@ class Subscription implements Subscriber, Pending {
     this.since = session.host.queries.confirm()
   }
 
+  get lane(): number {
+    return this.#session.openedAt
+  }
+
   onRun(): void {
     this.review()
     this.#session.respond()
@@ -89,6 +93,7 @@ class Subscription implements Subscriber, Pending {
 export class Session {
   readonly host: SessionHost
   readonly channel: Channel
+  readonly openedAt: Ticket
   readonly subscriptions = new Map<number, Subscription>()
   caller: LiveCaller | undefined
   /** From their arrival until their responses are sent. */
@@ -105,6 +110,7 @@ export class Session {
 
   constructor(host: SessionHost, peer: Peer, handshake: Handshake) {
     this.host = host
+    this.openedAt = host.app.wiring.freshness.now()
     this.channel = new Channel(
       peer,
       host.api.limits.maxMessagesPerSecond,
@@ -239,7 +245,11 @@ export class Session {
       this.#send({ type: 'result', id, isStale: false, outcome: { error } })
       return
     }
-    const subscription = queries.subscribe(call, query => new Subscription(this, id, caller, query))
+    const subscription = queries.subscribe(
+      call,
+      this.openedAt,
+      query => new Subscription(this, id, caller, query),
+    )
     this.subscriptions.set(id, subscription)
     subscription.review()
     this.host.onGrowth()

@@ -1,13 +1,11 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { describe, expect, test } from 'vitest'
 import { type Cluster, next, play, Shelf } from '../app.fixture.ts'
 import { actor } from '../model/actors/definition.ts'
 import { NewerState } from '../model/actors/row.ts'
-import { ChangeFeed, type Follower } from '../replica/change-feed.ts'
-import { RetainedChanges } from '../replica/retained-changes.ts'
-import { type Update, watch } from './watch.ts'
+import type { Follower } from '../replica/change-feed.ts'
+import type { Update } from './update.ts'
 
 describe('a subscription', () => {
   test('[AP30] tells each transaction at once, in order, and goes on in another process', () =>
@@ -118,80 +116,75 @@ describe('a subscription', () => {
 })
 
 describe('a subscription that is dropped leaves nothing behind', () => {
-  /** A feed that counts those who follow it. */
-  class Counted extends ChangeFeed {
-    followers = 0
-    constructor() {
-      super(() => undefined)
-    }
-    override follow(follower: Follower): () => void {
-      this.followers += 1
-      const stop = super.follow(follower)
-      return () => {
-        this.followers -= 1
-        stop()
+  /** A test with an application whose feed counts its additional followers. */
+  const counting = (run: (app: Cluster['apps'][0], followers: Set<Follower>) => Promise<void>) => () =>
+    play([Shelf], async ({ apps: [app] }) => {
+      await app.get(Shelf, 'a').take({ by: 'x' })
+      const { feed } = app.wiring.groups.all[0]
+      const follow = feed.follow.bind(feed)
+      const followers = new Set<Follower>()
+      feed.follow = follower => {
+        const stop = follow(follower)
+        followers.add(follower)
+        return () => followers.delete(follower) && stop()
       }
-    }
-  }
-  const begin = (signal?: AbortSignal) => {
-    const feed = new Counted()
-    return {
-      feed,
-      updates: watch({ group: { feed }, backlogs: new RetainedChanges() } as never, Shelf, '', { signal }),
-    }
-  }
+      await run(app, followers)
+    })
   const ended = { done: true, value: undefined }
 
-  test('[AP34] by `return` and `throw`, before, while and after it waits', async () => {
-    const error = new Error('no more')
-    const ways = [
-      (updates: AsyncGenerator) => updates.return(undefined),
-      (updates: AsyncGenerator) => expect(updates.throw(error)).rejects.toBe(error),
-    ]
-    for (const end of ways) {
-      for (const reads of [0, 1, 2, 3]) {
-        const { feed, updates } = begin()
+  test(
+    '[AP34] by `return` and `throw`, before, while and after it waits',
+    counting(async (app, followers) => {
+      const error = new Error('no more')
+      const ways = [
+        (updates: AsyncGenerator) => updates.return(undefined),
+        (updates: AsyncGenerator) => expect(updates.throw(error)).rejects.toBe(error),
+      ]
+      for (const end of ways) {
+        for (const reads of [0, 1, 2, 3]) {
+          const updates = app.watch(Shelf, '')
+          const asked = Array.from({ length: reads }, () => updates.next())
+          await asked[0]
+          await end(updates)
+          expect(await Promise.all(asked.slice(1))).toEqual(asked.slice(1).map(() => ended))
+          expect([await updates.next(), followers.size]).toEqual([ended, 0])
+        }
+      }
+    }),
+  )
+
+  test(
+    '[AP34] by a signal, also if nobody reads on',
+    counting(async (app, followers) => {
+      for (const reads of [0, 1, 2]) {
+        const page = new AbortController()
+        const updates = app.watch(Shelf, '', { signal: page.signal })
         const asked = Array.from({ length: reads }, () => updates.next())
         await asked[0]
-        await end(updates)
-        expect(await Promise.all(asked.slice(1))).toEqual(asked.slice(1).map(() => ended))
-        expect([await updates.next(), feed.followers]).toEqual([ended, 0])
+        page.abort()
+        expect([await asked[1], followers.size]).toEqual([reads < 2 ? undefined : ended, 0])
       }
-    }
-  })
+    }),
+  )
 
-  test('[AP34] by a signal, also if nobody reads on', async () => {
-    for (const reads of [0, 1, 2]) {
-      const page = new AbortController()
-      const { feed, updates } = begin(page.signal)
-      const asked = Array.from({ length: reads }, () => updates.next())
-      await asked[0]
-      page.abort()
-      expect([await asked[1], feed.followers]).toEqual([reads < 2 ? undefined : ended, 0])
-    }
-  })
-
-  test('[AP34] by a `break`, or by a reader that is collected after its first update', async () => {
-    const { feed, updates } = begin()
-    for await (const _ of updates) break
-    expect(feed.followers).toBe(0)
-    setFlagsFromString('--expose-gc')
-    const collect = runInNewContext('gc') as () => void
-    const feeds = await Promise.all(
-      Array.from({ length: 20 }, async () => {
-        const { feed, updates } = begin()
-        await updates.next()
-        return feed
-      }),
-    )
-    await expect
-      .poll(async () => {
-        collect()
-        await sleep(1)
-        return feeds.reduce((sum, { followers }) => sum + followers, 0)
-      })
-      .toBe(0)
-  })
+  test(
+    '[AP34] by a `break`, or by a reader that is collected after its first update',
+    counting(async (app, followers) => {
+      const updates = app.watch(Shelf, '')
+      for await (const _ of updates) break
+      expect(followers.size).toBe(0)
+      setFlagsFromString('--expose-gc')
+      const collect = runInNewContext('gc') as () => void
+      await Promise.all(Array.from({ length: 20 }, () => app.watch(Shelf, '').next()))
+      expect(followers.size).toBeGreaterThan(0)
+      // Each call lets the event loop run the finalizers.
+      while (followers.size > 0)
+        await app
+          .get(Shelf, 'a')
+          .look()
+          .then(() => collect())
+    }),
+  )
 
   test('[AP34] and calls at once get what waits, in order, as from any generator', () =>
     play([Shelf], async ({ apps: [app] }) => {

@@ -1,0 +1,167 @@
+/** `serve` and `createClient` over real sockets. */
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { createServer, get } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { text } from 'node:stream/consumers'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { type ClientOptions, WebSocket, WebSocketServer } from 'ws'
+import { z } from 'zod'
+import { createClient } from '../../browser/index.ts'
+import { registerSdk } from '../../client/tracing.fixture.ts'
+import { adminToken } from '../../node/http/auth/access.ts'
+import { type Joined, join, type LiveCaller, mutation, query, type ServeOptions, serve } from '../index.ts'
+import { auction, Lot, observe } from './live.fixture.ts'
+
+const data = mkdtempSync(`${tmpdir()}/synod-live-`)
+const secret = 'a secret of the test'
+const server = createServer((_, response) => response.end('page'))
+const api = { ...auction, echo: mutation({ args: z.unknown(), run: (_tx, _caller, value) => value }) }
+const authenticate = ({ token = 'guest' }) => ({ user: token })
+const patiently = { timeout: 30_000 }
+let app: Joined
+let origin: string
+
+beforeAll(async () => {
+  app = await join({
+    actors: [Lot],
+    data,
+    server,
+    secret,
+    deadlineMs: 60_000,
+    logger: { info() {}, warn() {}, error() {} },
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+})
+
+afterAll(async () => {
+  await app.leave()
+  server.close()
+  rmSync(data, { recursive: true })
+})
+
+function start(options: Partial<ServeOptions<typeof api, LiveCaller>> = {}) {
+  const live = serve(app, { server, api, authenticate, ...options })
+  const client = createClient<typeof api>({ url: `${origin}/live` })
+  onTestFinished(live.close)
+  onTestFinished(client.$close)
+  return { live, client }
+}
+
+async function open(options?: ClientOptions, path = '/live') {
+  const socket = new WebSocket(origin + path, options)
+  await once(socket, 'open')
+  onTestFinished(() => socket.terminate())
+  return socket
+}
+
+test('[LQ8, LQ15] a mutation updates a query, and both have spans and metrics', async () => {
+  const { spans } = registerSdk()
+  const { client } = start()
+  const price = observe(client.price, 'traced')
+  await client.raise('traced')
+  await expect.poll(price.data, patiently).toBe(1)
+  const roots = spans.filter(span => span.parentSpanContext === undefined).map(({ name }) => name)
+  expect(roots).toEqual(expect.arrayContaining(['query price', 'mutation raise']))
+  const response = await fetch(`${origin}/_synod/metrics`, {
+    headers: { authorization: `Bearer ${adminToken(secret)}` },
+  })
+  expect(await response.text()).toMatch(
+    /synod_live_subscriptions\S* 1\n.*_count\{[^}]*call="mutation raise"/s,
+  )
+})
+
+test('[LQ12] values arrive as they were sent, or are rejected', async () => {
+  const { client } = start()
+  const value = {
+    at: new Date(5),
+    list: [undefined, 7n, Number.NaN, '\ud800'],
+    own: { $: ['date', 1], b: { $: null } },
+  }
+  expect(await client.echo(value)).toStrictEqual(value)
+  await expect(client.echo(new Map())).rejects.toThrow('a value of type Map cannot be sent')
+  await expect(client.refuse()).rejects.toMatchObject({
+    code: 'REJECTED',
+    message: 'too low',
+    data: { minimum: 5n },
+  })
+})
+
+test('[LQ13] an invalid or excessive request fails alone', async () => {
+  const { client } = start({ limits: { maxResultBytes: 100, maxSubscriptions: 1, maxMutations: 2 } })
+  await expect(client.price.read(5 as never)).rejects.toMatchObject({ code: 'INVALID_ARGUMENTS' })
+  await expect(client.whoami.read(5 as never)).rejects.toThrow('accepts no arguments')
+  await expect((client.price as unknown as () => Promise<void>)()).rejects.toThrow('no mutation named price')
+  await expect(client.echo('x'.repeat(100))).rejects.toThrow('maxResultBytes (100)')
+  await expect(client.echo('€'.repeat(30_000))).rejects.toThrow('maxMessageBytes')
+  observe(client.price, 'a')
+  await expect(client.whoami.read()).rejects.toThrow('maxSubscriptions (1)')
+  expect(await Promise.all([1, 2, 3, 4, 5].map(value => client.echo(value)))).toEqual([1, 2, 3, 4, 5])
+})
+
+test.each([
+  ['{', 'not JSON'],
+  ['null', 'unknown type'],
+  ['{"type":"constructor"}', 'unknown type'],
+  ['{"type":"hello","version":2}', 'invalid version'],
+  ['{"type":"subscribe","id":1,"name":"price","args":"1"}', 'not expected'],
+  ['{"type":"mutate","key":"another/user"}', 'invalid key'],
+])('[LQ13] the message %s closes its connection', async (message, problem) => {
+  start()
+  const socket = await open()
+  socket.send(message)
+  const [[response]] = await Promise.all([once(socket, 'message'), once(socket, 'close')])
+  expect(JSON.parse(response).error).toEqual({
+    code: 'BAD_REQUEST',
+    message: expect.stringContaining(problem),
+  })
+})
+
+test('[LQ13] connections, their frames and their rates are limited', async () => {
+  start({ limits: { maxConnections: 2, maxMessagesPerSecond: 1 } })
+  const [large, fast] = [await open(), await open()]
+  await expect(open()).rejects.toThrow('503')
+  large.send('x'.repeat(70_000))
+  expect((await once(large, 'close'))[0]).toBe(1009)
+  for (let count = 0; count < 100; count++) fast.ping()
+  expect(String((await once(fast, 'message'))[0])).toContain('maxMessagesPerSecond')
+})
+
+test('[LQ12] only its own and the listed origins may connect', async () => {
+  start({ origins: ['https://app.example.com'] })
+  for (const foreign of ['https://example.com', 'null', 'http://127.0.0.1:1'])
+    await expect(open({ origin: foreign })).rejects.toThrow('403')
+  await open({ origin })
+  await open({ origin: 'https://app.example.com' })
+  await open({ origin: 'https://example.com', headers: { 'x-forwarded-host': 'example.com:443' } })
+})
+
+test('[LQ10] other upgrades reach the application, and a second serve replaces the first', async () => {
+  const { client } = start()
+  const [response] = await once(
+    get(origin, { agent: false, headers: { connection: 'upgrade', upgrade: 'h2c' } }),
+    'response',
+  )
+  expect(await text(response)).toBe('page')
+  const own = new WebSocketServer({ server, path: '/chat' })
+  onTestFinished(() => own.close())
+  await open({}, '/chat')
+  const user = observe(client.whoami)
+  await expect.poll(user.data, patiently).toBe('guest')
+  const users = ['reloaded']
+  const { live } = start({ authenticate: () => users.map(name => ({ user: name }))[0] })
+  await expect.poll(user.data, patiently).toBe('reloaded')
+  live.disconnect(users.pop() as string)
+  await expect.poll(() => user.last()?.error?.code, patiently).toBe('UNAUTHENTICATED')
+  expect(own.clients.size).toBe(1)
+})
+
+test('[LQ12] mistakes in a definition name their remedy', () => {
+  expect(() => query({ args: {} as never, run() {} })).toThrow('Standard Schema')
+  expect(() => serve(app, { api } as never)).toThrow('For a public API')
+  expect(() => serve(app, { api: { $close: api.echo }, authenticate })).toThrow('rename it')
+  expect(() => serve(app, { api, authenticate, origins: ['https://example.com/'] })).toThrow('without a path')
+  expect(() => serve(Promise.resolve(app) as never, { api, authenticate })).toThrow('awaited result')
+})

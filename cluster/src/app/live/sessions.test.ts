@@ -1,0 +1,220 @@
+import { expect, test, vi } from 'vitest'
+import { z } from 'zod'
+import { keyIn } from '../app.fixture.ts'
+import { mutation, PublicError, query } from '../index.ts'
+import { auction, Lot, type Network, observe, playLive, sleep } from './live.fixture.ts'
+
+/** Breaks the connection at the first message after a response has been computed. */
+function loseResponse(network: Network, then = () => {}) {
+  network.carry = async () => {
+    if (!network.sent.at(-1)?.includes('"mutate"')) return true
+    network.carry = async () => {
+      await sleep(100)
+      network.carry = async () => true
+      then()
+      return false
+    }
+    return true
+  }
+}
+
+test('[LQ6, LQ8] a mutation whose response is lost takes effect once, and its queries reflect it', () =>
+  playLive(auction, async ({ connect }) => {
+    const [client, network] = connect()
+    const price = observe(client.price, 'a')
+    for (const to of [1, 2, 3]) {
+      await client.whoami.read()
+      await sleep(1)
+      loseResponse(network, () => Object.assign(network, { to }))
+      expect([await client.raise('a'), price.last()]).toMatchObject([to, { data: to, isStale: false }])
+    }
+    expect(network.connections).toBe(4)
+  }))
+
+test('[LQ6] a mutation does not run again after its key has expired', () =>
+  playLive(
+    auction,
+    async ({ connect }) => {
+      const [client, network] = connect(0, { token: () => sleep(5_000).then(() => 'u') })
+      loseResponse(network)
+      await expect(client.raise('a')).rejects.toMatchObject({ code: 'UNAVAILABLE', mayHaveTakenEffect: true })
+      expect(await client.raise('a')).toBe(2)
+    },
+    { idempotency: { retentionMs: 1_000 } },
+  ))
+
+test('[LQ6, LQ11] neither a mutation nor a result passes to another user', () =>
+  playLive(auction, async ({ connect }) => {
+    const tokens = ['first', 'second', 'third']
+    const [client, network] = connect(0, { token: () => tokens.shift() })
+    const user = observe(client.whoami)
+    await sleep(100)
+    loseResponse(network)
+    await expect(client.raise('a')).rejects.toMatchObject({
+      code: 'UNAUTHENTICATED',
+      mayHaveTakenEffect: true,
+    })
+    expect(user.data()).not.toBe('first')
+    const before = client.raise('a').catch(error => error)
+    client.$reconnect()
+    expect([await client.raise('a'), user.data()]).toEqual([2, 'third'])
+    expect(await before).toMatchObject({ code: 'UNAUTHENTICATED', mayHaveTakenEffect: false })
+  }))
+
+test('[LQ7] an attempt that is still running cannot commit after its retry has been rejected', () => {
+  let attempts = 0
+  const slow = mutation({
+    async run(tx) {
+      if (++attempts === 2) throw new PublicError('no')
+      await sleep(5_000)
+      return tx.get(Lot, 'a').raise('u')
+    },
+  })
+  return playLive({ ...auction, slow }, async ({ connect }) => {
+    const [client, network] = connect()
+    loseResponse(network, () => Object.assign(network, { to: 1 }))
+    await expect(client.slow()).rejects.toMatchObject({ code: 'REJECTED', mayHaveTakenEffect: false })
+    await sleep(6_000)
+    expect(await client.price.read('a')).toBe(0)
+  })
+})
+
+test('[LQ8, LQ9] an unavailable group makes only its own queries stale', () =>
+  playLive(
+    auction,
+    async ({ sim, connect }) => {
+      const [client] = connect(3, { token: keyIn(2, 'u') })
+      const [down, up] = [0, 2].map(group => observe(client.price, keyIn(group)))
+      await sleep(3_000)
+      for (const node of ['n1', 'n2']) sim.crash(node)
+      await client.raise(keyIn(2))
+      expect([down?.last(), up?.last()]).toMatchObject([
+        { data: 0, isStale: true },
+        { data: 1, isStale: false },
+      ])
+      sim.heal()
+      await sleep(8_000)
+      expect(down?.last()).toMatchObject({ data: 0, isStale: false })
+    },
+    { replicas: 3 },
+  ))
+
+test('[LQ3, LQ10] a client leaves an isolated process, and never goes back in time', () =>
+  playLive(auction, async ({ sim, apps: [app, , third], connect, endpoint }) => {
+    const [client, network] = connect()
+    const price = observe(client.price, 'a')
+    const local = observe(connect(2)[0].price, 'a')
+    await sleep(1_500)
+    sim.partition(['n3'], ['n1', 'n2'])
+    vi.spyOn(third.wiring.remote, 'round').mockResolvedValue(undefined)
+    await client.raise('a')
+    network.to = 2
+    endpoint(0).disconnectAll()
+    await sleep(4_100)
+    expect([local.last(), endpoint(2).admit()]).toMatchObject([
+      { data: 0, isStale: true },
+      { code: 'UNAVAILABLE' },
+    ])
+    await app.get(Lot, 'a').raise('u')
+    network.to = 1
+    await sleep(9_000)
+    expect(price.states.map(({ data, isStale }) => (isStale ? 'stale' : data))).toEqual([0, 1, 'stale', 2])
+  }))
+
+test.each([
+  ['silent', () => new Promise<boolean>(() => {}), 5_500],
+  ['delayed', () => sleep(3_000).then(() => true), 7_000],
+])('[LQ9] a %s connection is stale, and is then replaced', (_, carry, staleMs) =>
+  playLive(auction, async ({ connect }) => {
+    const [client, network] = connect()
+    const price = observe(client.price, 'a')
+    await sleep(12_000)
+    expect(price.states).toHaveLength(1)
+    network.carry = carry
+    await sleep(staleMs)
+    expect(price.states[1]).toMatchObject({ data: 0, isStale: true })
+    while (network.connections === 1) await sleep(100)
+    network.carry = async () => true
+    await sleep(20_000)
+    expect(price.last()).toMatchObject({ isStale: false })
+  }),
+)
+
+test('[LQ11] a client renews an expired token, and loses its results if the new one is refused', () => {
+  const hints: boolean[] = []
+  const authenticate = () =>
+    hints.length <= 2 ? { user: 'u', expiresAt: new Date(Date.now() + 8_300) } : undefined
+  return playLive(
+    auction,
+    async ({ apps: [app], connect }) => {
+      const [client, { received }] = connect(0, {
+        token: ({ forceRefresh }) => `${hints.push(forceRefresh)}`,
+      })
+      const price = observe(client.price, 'a')
+      await sleep(8_350)
+      await app.get(Lot, 'a').raise('u')
+      await sleep(300)
+      const types = received.map(text => JSON.parse(text).type).filter(type => type !== 'heartbeat')
+      expect([types, hints, price.data()]).toEqual([
+        ['welcome', 'result', 'goodbye', 'welcome', 'result'],
+        [false, true],
+        1,
+      ])
+      await sleep(10_000)
+      expect(price.last()).toMatchObject({ data: undefined, error: { code: 'UNAUTHENTICATED' } })
+      await expect(client.raise('a')).rejects.toMatchObject({
+        code: 'UNAUTHENTICATED',
+        mayHaveTakenEffect: false,
+      })
+    },
+    { authenticate },
+  )
+})
+
+const padded = query({
+  args: z.number(),
+  run: async (db, _, size) => `${(await db.read(Lot, 'a')).state.price}`.padEnd(size),
+})
+
+test('[LQ14] a slow consumer skips to the latest result', () =>
+  playLive({ ...auction, padded }, async ({ apps: [app], connect }) => {
+    const [client, network] = connect()
+    const seen = observe(client.padded, 50_000)
+    await sleep(300)
+    const stall = Promise.withResolvers<boolean>()
+    network.carry = () => stall.promise
+    for (let count = 0; count < 30; count++) await app.get(Lot, 'a').raise('u')
+    stall.resolve(true)
+    await sleep(300)
+    expect(seen.states.map(({ data }) => Number(data))).toEqual([0, 1, 2, 3, 30])
+  }))
+
+test('[LQ13] above maxBytes, only the largest connection is closed', () =>
+  playLive(
+    { ...auction, padded },
+    async ({ connect, endpoint, logs }) => {
+      const [[modest], [greedy]] = [connect(), connect()]
+      const price = observe(modest.price, 'a')
+      for (let size = 30_000; size < 30_010; size++) observe(greedy.padded, size)
+      await sleep(3_000)
+      expect(endpoint(0).usage().bytes).toBeLessThan(100_000)
+      expect([price.states, logs]).toMatchObject([
+        [{ data: 0 }],
+        [{ cause: expect.stringContaining('maxBytes') }],
+      ])
+    },
+    { limits: { maxBytes: 100_000 } },
+  ))
+
+test('[LQ9, LQ13] queries that hang become stale, and block no others', () =>
+  playLive(
+    { ...auction, hang: query({ args: z.number(), run: () => new Promise(() => {}) }) },
+    async ({ connect }) => {
+      const [client] = connect()
+      const hanging = Array.from({ length: 250 }, (_, at) => observe(client.hang, at))
+      await sleep(100)
+      expect(await connect(0, { timeoutMs: 1_200 })[0].price.read('a')).toBe(0)
+      await sleep(5_000)
+      expect(hanging[0]?.states).toMatchObject([{ isLoading: true, isStale: true }])
+    },
+  ))
