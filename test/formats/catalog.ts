@@ -56,6 +56,7 @@ import type { Head } from '../../cluster/src/backup/head/record.ts'
 import type { salvaged } from '../../cluster/src/backup/salvage/salvage.ts'
 import type { BackupLabel } from '../../cluster/src/backup/segments.ts'
 import type { UploadRecord } from '../../cluster/src/backup/storage/bucket.ts'
+import type { ClientMessage, ServerMessage } from '../../cluster/src/browser/protocol.ts'
 import type { agreementOf } from '../../cluster/src/config/agreement.ts'
 import type { clusterSchema, nodeSchema } from '../../cluster/src/config/schema.ts'
 import type { StoredFacts } from '../../cluster/src/config/stored-layout.ts'
@@ -118,6 +119,8 @@ export interface DeclaredTypes {
   'backup head': Head
   'backup label': BackupLabel
   'backup upload': UploadRecord
+  'browser request': ClientMessage
+  'browser response': ServerMessage
   'client request': ClientRequest | SessionRequest
   'client response':
     | Exclude<MemberResponse, { type: 'noAnswer' }>

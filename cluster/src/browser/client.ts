@@ -181,6 +181,7 @@ class Client {
   /** Subscriptions precede mutations, because the server responds to a mutation once the queries that it knows reflect it. */
   #flush(): void {
     const connection = this.#connection
+    const { size } = this.#active
     for (const [key, { id, listeners }] of this.#subscriptions) {
       if (listeners.size > 0) continue
       this.#subscriptions.delete(key)
@@ -191,9 +192,10 @@ class Client {
     connection.check()
     const { welcome } = connection
     if (welcome === undefined) return
+    const hasFreedPlace = this.#active.size < size
     for (const subscription of this.#subscriptions.values()) {
-      const { id, name, args } = subscription
-      if (this.#active.has(id)) continue
+      const { id, name, args, state } = subscription
+      if (this.#active.has(id) && !(hasFreedPlace && state.error?.code === 'LIMIT_EXCEEDED')) continue
       this.#active.set(id, subscription)
       const error = this.#send({ type: 'subscribe', id, name, args }, welcome)
       if (error !== undefined) this.#update(subscription, false, { error })

@@ -96,8 +96,10 @@ test('[LQ13] an invalid or excessive request fails alone', async () => {
   await expect((client.price as unknown as () => Promise<void>)()).rejects.toThrow('no mutation named price')
   await expect(client.echo('x'.repeat(100))).rejects.toThrow('maxResultBytes (100)')
   await expect(client.echo('€'.repeat(30_000))).rejects.toThrow('maxMessageBytes')
-  observe(client.price, 'a')
-  await expect(client.whoami.read()).rejects.toThrow('maxSubscriptions (1)')
+  const [first, second] = [observe(client.price, 'a'), observe(client.whoami)]
+  await expect.poll(() => second.last()?.error?.message, patiently).toContain('maxSubscriptions (1)')
+  first.stop()
+  await expect.poll(second.data, patiently).toBe('guest')
   expect(await Promise.all([1, 2, 3, 4, 5].map(value => client.echo(value)))).toEqual([1, 2, 3, 4, 5])
 })
 

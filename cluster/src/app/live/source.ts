@@ -1,5 +1,7 @@
 /** One stream of changes for all live queries of an endpoint in one group. It has the row types that they have read. */
+
 import { Unavailable } from '../../client/errors.ts'
+import { detached } from '../../client/tracing.ts'
 import type { Wiring } from '../application/wiring.ts'
 import type { Group } from '../groups/groups.ts'
 import type { Probe, Ticket } from '../watch/freshness.ts'
@@ -86,7 +88,8 @@ export class Source {
       },
       confirmed: () => {
         this.#settle()
-        this.#listener.confirmed()
+        // This can happen during the read of a query, whose context must not reach other subscribers.
+        detached(this.#listener.confirmed)
       },
     })
     return this.#tail

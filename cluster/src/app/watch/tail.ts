@@ -2,6 +2,7 @@
  * Follows the changes to a range in one group (SPEC.md, WS2). They come from the local replica, and from other members while
  * that replica is absent or behind. Both sources number commits alike, so the first copy of each commit counts.
  */
+import { currentContext } from '../../client/async-context.ts'
 import { detached } from '../../client/tracing.ts'
 import type { Group } from '../groups/groups.ts'
 import { type RangeName, rangeOf } from '../groups/range.ts'
@@ -53,6 +54,8 @@ export class Tail {
   readonly #ports: TailPorts
   readonly #probe: Probe
   readonly #listener: TailListener
+  /** A simulated replica runs outside the context that has the virtual clock. */
+  readonly #context = detached(currentContext)
   /** Under constant writes, the latest read point may always be ahead. So an earlier one stays until it is reached. */
   #target: ReadPoint | undefined
   #run: Run | undefined
@@ -75,7 +78,7 @@ export class Tail {
         if (point <= this.point) return
         run.isAttached = false
         // The replica is in the middle of a command.
-        queueMicrotask(() => this.refresh())
+        this.#context.runInAsyncScope(() => queueMicrotask(() => this.refresh()))
       },
       ended: () => undefined,
     })
