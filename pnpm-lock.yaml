@@ -44,6 +44,9 @@ importers:
       protobufjs:
         specifier: ^8.8.1
         version: 8.8.1
+      react:
+        specifier: '*'
+        version: 19.3.1
       ws:
         specifier: ^8.23.0
         version: 8.23.0
@@ -179,15 +182,24 @@ importers:
       '@types/react':
         specifier: 19.3.4
         version: 19.3.4
+      '@types/react-dom':
+        specifier: 19.3.0
+        version: 19.3.0(@types/react@19.3.4)
       '@types/ws':
         specifier: 8.18.2
         version: 8.18.2
+      '@vitejs/plugin-react':
+        specifier: 6.4.0
+        version: 6.4.0(vite@8.4.5(@types/node@26.6.6)(jiti@2.7.0)(yaml@2.9.1))
       fast-check:
         specifier: 4.10.2
         version: 4.10.2
       react:
         specifier: 19.3.1
         version: 19.3.1
+      react-dom:
+        specifier: 19.3.1
+        version: 19.3.1(react@19.3.1)
       rolldown:
         specifier: 1.5.1
         version: 1.5.1
@@ -197,6 +209,9 @@ importers:
       synod:
         specifier: link:src/app
         version: link:src/app
+      vite:
+        specifier: 8.4.5
+        version: 8.4.5(@types/node@26.6.6)(jiti@2.7.0)(yaml@2.9.1)
 
   dashboard:
     dependencies:
@@ -2792,6 +2807,11 @@ snapshots:
       '@rolldown/pluginutils': 1.1.2
       vite: 8.4.5(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1)
 
+  '@vitejs/plugin-react@6.4.0(vite@8.4.5(@types/node@26.6.6)(jiti@2.7.0)(yaml@2.9.1))':
+    dependencies:
+      '@rolldown/pluginutils': 1.1.2
+      vite: 8.4.5(@types/node@26.6.6)(jiti@2.7.0)(yaml@2.9.1)
+
   '@vitest/mocker@5.1.1(vite@8.4.5(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1))':
     dependencies:
       '@jridgewell/trace-mapping': 0.3.31
@@ -3239,6 +3259,20 @@ snapshots:
       tinyglobby: 0.2.17
     optionalDependencies:
       '@types/node': 24.19.2
+      fsevents: 2.3.3
+      jiti: 2.7.0
+      napi-windows-process-start-time: 0.1.0
+      yaml: 2.9.1
+
+  vite@8.4.5(@types/node@26.6.6)(jiti@2.7.0)(yaml@2.9.1):
+    dependencies:
+      lightningcss: 1.33.0
+      picomatch: 4.0.7
+      postcss: 8.5.35
+      rolldown: 1.5.1
+      tinyglobby: 0.2.17
+    optionalDependencies:
+      '@types/node': 26.6.6
       fsevents: 2.3.3
       jiti: 2.7.0
       napi-windows-process-start-time: 0.1.0

@@ -23,12 +23,15 @@ export function apiReference(): string {
   const app = resolve(root, 'cluster/src/app')
   const library = exportsOf(`${app}/index.ts`)
   const client = exportsOf(resolve(root, 'cluster/src/client/index.ts'))
+  const browser = resolve(root, 'cluster/src/browser')
+  const forPages = exportsOf(`${browser}/index.ts`)
   // Users write values of these types without importing them.
   const supporting: Declarations = new Map([
     ['Method', find(`${app}/model/actors/definition.ts`, 'Method')],
     ...['Step', 'Change', 'Call', 'Compensation', 'Wait', 'DateOf', 'RunInput'].map(
       name => [name, find(`${app}/model/sagas/definition.ts`, name)] as const,
     ),
+    ...['SessionOptions', 'Received'].map(name => [name, find(`${browser}/types.ts`, name)] as const),
   ])
   // The exported interface picks its members from this class.
   const methods = find(`${app}/application/application.ts`, 'Application').flatMap(members)
@@ -37,11 +40,21 @@ export function apiReference(): string {
     Application: methods,
     JoinOptions: workerOptions,
     ConnectionOptions: workerOptions,
+    LiveClient: find(`${browser}/types.ts`, 'ClientControl').flatMap(members),
+    LiveClientOptions: find(`${browser}/types.ts`, 'SessionOptions').flatMap(members),
   }
+  const sharedTypes = [...forPages.keys()].filter(name => library.has(name))
+  for (const name of sharedTypes) library.delete(name)
   const parts = [
     `${introduction}${marker}`,
     '## synod',
     ...sections(library, name => inherited[name] ?? []),
+    '## synod/browser',
+    `This entry point imports nothing from Node.js. \`synod\` also exports the types ${sharedTypes.map(code).join(', ')}.`,
+    ...sections(forPages, name => inherited[name] ?? []),
+    '## synod/react',
+    'This entry point needs React 18 or later.',
+    ...sections(exportsOf(`${browser}/react.ts`)),
     '## Supporting types',
     'These types appear in the signatures above, but are not exported.',
     ...sections(supporting),
@@ -141,7 +154,9 @@ function members({ source, node }: Declaration): string[] {
     if (followsOverload && child.type === 'MethodDefinition' && child.value.body !== null) return []
     const member = { source, node: child, start: child.start }
     const text = signature(source, child)
-    const isHidden = /^(static|constructor|override|(readonly |async |get )?[#[])/.test(text)
+    const isHidden = /^(static|constructor|override|readonly '~types'|(readonly |async |get )?[#[])/.test(
+      text,
+    )
     if (isHidden || /\?: never;?$/.test(text) || docstring(member)?.includes('@internal')) return []
     const line = text
       .replace(/\b(declare|async) |\breadonly (?=\w+(\??:| =))/g, '')

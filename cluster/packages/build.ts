@@ -6,6 +6,7 @@ import { copyFileSync, cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { pack } from '../src/cli/pack.ts'
+import { browserEntries, buildBrowserCode } from './browser.ts'
 import { importedBy, root } from './compile.ts'
 import { declare } from './declarations.ts'
 import { checkDependencies, manifest } from './manifest.ts'
@@ -33,7 +34,8 @@ try {
   const chunks = await buildCode(dist)
   // The installed msgpackr is loaded at run time, without an import.
   checkDependencies([...importedBy(chunks), 'msgpackr', ...releasedDependencies])
-  await declare(entries, join(dist, 'synod'))
+  await buildBrowserCode(join(dist, 'synod'))
+  await declare(entries, browserEntries, join(dist, 'synod'))
   await writeCliFiles(join(dist, 'synod-cli'), join(draft, 'pages'))
   writeLicences(join(dist, 'THIRD-PARTY-LICENSES.txt'), chunks, join(dist, 'synod-cli'))
   const tarball = pack(root, target, draft)

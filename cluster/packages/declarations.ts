@@ -2,15 +2,25 @@
 import { execFileSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { rolldown } from 'rolldown'
+import { type OutputOptions, rolldown } from 'rolldown'
 import { dts } from 'rolldown-plugin-dts'
 import { importedBy, others, root } from './compile.ts'
 
-/** `entries`: output name → source file, relative to the repository and listed in `tsconfig.json`. */
-export async function declare(entries: Readonly<Record<string, string>>, folder: string): Promise<void> {
+/** Output name → source file, relative to the repository and listed in `tsconfig.json`. */
+type Entries = Readonly<Record<string, string>>
+
+/** The two sets of entry points share no file, so that a page needs no types of Node.js. */
+export async function declare(forNode: Entries, forBrowsers: Entries, folder: string): Promise<void> {
   const types = join(folder, 'types')
   const tsc = join(root, 'node_modules', '.bin', 'tsc')
   execFileSync(tsc, ['--project', import.meta.dirname, '--outDir', types], { stdio: 'inherit' })
+  // The types name Node's, which a compiler otherwise reads only for programs that ask for them.
+  await bundleTypes(forNode, types, { dir: folder, banner: '/// <reference types="node" />' })
+  await bundleTypes(forBrowsers, types, { dir: folder })
+  rmSync(types, { recursive: true })
+}
+
+async function bundleTypes(entries: Entries, types: string, options: OutputOptions): Promise<void> {
   const bundle = await rolldown({
     // Comments in the output name source paths, which must not include the temporary folder.
     cwd: types,
@@ -22,10 +32,8 @@ export async function declare(entries: Readonly<Record<string, string>>, folder:
     checks: { pluginTimings: false },
     plugins: [places(types), dts({ dtsOnly: true, tsconfig: false, generator: 'oxc' })],
   })
-  // The types name Node's, which a compiler otherwise reads only for programs that ask for them.
-  const { output } = await bundle.write({ dir: folder, banner: '/// <reference types="node" />' })
+  const { output } = await bundle.write(options)
   await bundle.close()
-  rmSync(types, { recursive: true })
   // The library bundles its dependencies, so an application need not have their types.
   const packages = importedBy(output.filter(file => file.type === 'chunk'))
   if (packages.length > 0)

@@ -49,6 +49,24 @@ db.close()
 export const wrong = () => db.get('kv', 1)
 `
 
+const page = `
+import { createClient, type QueryRef } from 'synod/browser'
+import { useQuery } from 'synod/react'
+export const usePrice = (price: QueryRef<string, number>): number | undefined => useQuery(price, 'a').data
+createClient().$close()
+// @ts-expect-error
+process.exit()
+`
+
+const live = `
+import * as library from 'synod'
+import { createClient, type LiveClient, type QueryRef } from 'synod/browser'
+const api = { one: library.query({ run: () => 1 }) }
+const remote: library.LiveClient<typeof api> = createClient<typeof api>()
+const local: LiveClient<typeof api> = remote
+export const refs: [QueryRef<undefined, number>, library.QueryRef<undefined, number>] = [remote.one, local.one]
+`
+
 beforeAll(async () => {
   await promisify(execFile)(process.execPath, ['cluster/packages/build.ts', project], { cwd: root })
   mkdirSync(folder, { recursive: true })
@@ -59,6 +77,8 @@ beforeAll(async () => {
   expect(program).toContain("from 'synod'")
   writeFileSync(join(project, 'seats.mts'), program)
   writeFileSync(join(project, 'client.mts'), client)
+  writeFileSync(join(project, 'page.mts'), page)
+  writeFileSync(join(project, 'live.mts'), live)
 })
 afterAll(() => {
   if (!RealCluster.keepData) rmSync(project, { recursive: true })
@@ -79,11 +99,17 @@ test('the types accept that program and a client, and reject a wrong argument', 
     ...options,
     'seats.mts',
     'client.mts',
+    'live.mts',
     'wrong.mts',
   )
   await expect(checked).rejects.toMatchObject({
     stdout: expect.stringMatching(/^wrong\.mts.* Type 'number' is not assignable to type 'string'\.\n$/),
   })
+})
+
+test('the types for browsers need those of neither Node.js nor React', async () => {
+  const options = ['--noEmit', '--strict', '--module', 'preserve', '--lib', 'es2022']
+  expect((await run(join(root, 'node_modules', '.bin', 'tsc'), ...options, 'page.mts')).stdout).toBe('')
 })
 
 test('the library adds no globals, and leaves the installed msgpackr unchanged', async () => {
@@ -114,7 +140,7 @@ test('the CLI runs a cluster that serves synod/client and the dashboard', async 
 })
 
 test('the library and the programs share one copy of the engine', () => {
-  const files = globSync('dist/**/*.js', { cwd: folder })
+  const files = globSync('dist/**/*.js', { cwd: folder, exclude: ['dist/synod/browser*.js'] })
   const code = files.map(file => readFileSync(join(folder, file), 'utf8')).join('\n')
   const sources: string[] = code.match(/^\/\/ (runtime|actors|cluster)\/src\/\S+\.ts$/gm) ?? []
   expect(sources).toContain('// actors/src/paxos/acceptor.ts')

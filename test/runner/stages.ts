@@ -67,7 +67,7 @@ async function fetchReleases(): Promise<void> {
   for (const commit of Object.keys(releases)) await ensureCommit(commit)
 }
 
-/** The dashboard's pages run in browsers, so they have their own compiler settings. */
+/** The pages of the dashboard and of the examples, and `synod/react`, need the DOM, so they have their own settings. */
 async function checkTypes(context: StageContext): Promise<Count> {
   return sum([
     await tool(context, 'tsc', ['--noEmit']),

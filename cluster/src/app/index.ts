@@ -1,4 +1,5 @@
 /** `synod`: durable, replicated, transactional actors in the processes of an application. */
+export type { LiveClient, QueryRef, QueryState } from '../browser/types.ts'
 export {
   AccessDenied,
   DefiniteError,

@@ -25,21 +25,30 @@ export function useQuery<Args, Data>(
     : [args: NoInfer<Args>, options?: UseQueryOptions]
 ): QueryState<Data> {
   const key = enabled ? encode(args, true) : undefined
+  const state = useSubscription(query, key)
+  // The previous result comes from its subscription. A copy would survive a change of the user.
+  const [loaded, setLoaded] = useState({ query, key })
+  const previousKey = keepPreviousData && enabled && loaded.query === query ? loaded.key : undefined
+  const { data } = useSubscription(query, previousKey)
+  const showsPrevious = state.isLoading && data !== undefined
+  if (keepPreviousData && !showsPrevious && (loaded.query !== query || loaded.key !== key))
+    setLoaded({ query, key })
+  return useMemo(
+    () => (showsPrevious ? { ...state, data, isStale: true } : state),
+    [showsPrevious, state, data],
+  )
+}
+
+/** `key` is the encoded arguments. Without it, there is no subscription. */
+function useSubscription<Args, Data>(query: QueryRef<Args, Data>, key: string | undefined): QueryState<Data> {
   const store = useMemo(() => {
     const ref = query as QueryRef<unknown, Data>
-    const copy = key && decode(key)
+    const args = key && decode(key)
     return {
       subscribe: (onChange: () => void) =>
-        key === undefined ? () => undefined : ref.subscribe(copy, onChange),
-      state: () => (key === undefined ? loading : ref.state(copy)),
+        key === undefined ? () => undefined : ref.subscribe(args, onChange),
+      state: () => (key === undefined ? loading : ref.state(args)),
     }
   }, [query, key])
-  const state: QueryState<Data> = useSyncExternalStore(store.subscribe, store.state, () => loading)
-  const [previous, setPrevious] = useState({ query, key, state })
-  if (!keepPreviousData) return state
-  // If the same arguments load again, the user has changed, and must not see the previous data.
-  if (state.isLoading && enabled && previous.query === query && previous.key !== key)
-    return previous.state.data === undefined ? state : { ...state, data: previous.state.data, isStale: true }
-  if (previous.state !== state) setPrevious({ query, key, state })
-  return state
+  return useSyncExternalStore(store.subscribe, store.state, () => loading)
 }

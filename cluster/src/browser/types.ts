@@ -1,6 +1,8 @@
 /** The types that a page sees. They follow from the type of the server's `api`, without importing its code. */
 import type { Failure, LiveErrorCode } from './protocol.ts'
 
+const brand = Symbol.for('synod.LiveError')
+
 /** The error of a query or a mutation. */
 export class LiveError extends Error {
   override readonly name = 'LiveError'
@@ -20,6 +22,12 @@ export class LiveError extends Error {
     this.data = data
     this.id = id
     this.mayHaveTakenEffect = mayHaveTakenEffect
+    Object.defineProperty(this, brand, { value: true })
+  }
+
+  /** `synod` has its own copy of this class, for the clients within a process. @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return brand in Object(value)
   }
 }
 
