@@ -16,6 +16,7 @@ import { benchGrow } from './grow.ts'
 import { installCleanup } from './harness/cleanup.ts'
 import type { BenchOptions } from './harness/options.ts'
 import { benchImport, defaultRecords, importParts } from './import.ts'
+import { benchLive, liveDefaults, liveParts } from './live/live.ts'
 import { benchPut, warmUpSeconds } from './put.ts'
 import { benchReady } from './ready.ts'
 import { benchRecorder } from './recorder.ts'
@@ -46,6 +47,7 @@ const benches: Readonly<Record<string, Bench>> = {
   app: { run: benchApp },
   service: { run: benchService, seconds: serviceSeconds },
   workflows: { run: benchWorkflows, seconds: workflowDefaults.seconds, parts: workflowParts },
+  live: { run: benchLive, seconds: liveDefaults.seconds, parts: liveParts },
   checkout: { run: benchCheckout },
   contended: { run: benchContended },
   failover: { run: benchFailover },
@@ -134,7 +136,7 @@ await new Command('bench')
   .addOption(
     new Option(
       '--seconds <n>',
-      `measuring time of each line (default ${defaultSeconds}; service ${serviceSeconds}; scaling ${scalingSeconds}; size ${sizeSeconds}; workflows ${workflowDefaults.seconds})`,
+      `measuring time of each line (default ${defaultSeconds}; service ${serviceSeconds}; scaling ${scalingSeconds}; size ${sizeSeconds}; workflows ${workflowDefaults.seconds}; live ${liveDefaults.seconds})`,
     ).argParser(positive),
   )
   .addOption(
@@ -152,7 +154,7 @@ await new Command('bench')
   .addOption(new Option('--tls', 'put: compare TLS with plaintext').conflicts(['replication', 'against']))
   .option(
     '--warm-up <seconds>',
-    `warm-up of each side (default: put ${warmUpSeconds}; service ${serviceWarmUpSeconds}; workflows ${workflowDefaults.warmUp})`,
+    `warm-up of each side (default: put ${warmUpSeconds}; service ${serviceWarmUpSeconds}; workflows ${workflowDefaults.warmUp}; live ${liveDefaults.warmUp})`,
     positive,
   )
   .addOption(
@@ -169,8 +171,8 @@ await new Command('bench')
   .option('--actors <n>', `size: stored actors (default ${defaultActors})`, actorCount)
   .option('--transfer-actors <n>', 'size: actors to send over the slow link (default: all)', actorCount)
   .addOption(
-    listOption('--parts <list>', 'size, workflows, import: run only some of', [
-      ...new Set([...sizeParts, ...workflowParts, ...importParts]),
+    listOption('--parts <list>', 'size, workflows, import, live: run only some of', [
+      ...new Set([...sizeParts, ...workflowParts, ...importParts, ...liveParts]),
     ]),
   )
   .option('--records <n>', `import: rows of the file (default ${defaultRecords})`, actorCount)
@@ -192,7 +194,7 @@ await new Command('bench')
   )
   .option(
     '--profile <folder>',
-    "service, workflows: write CPU profiles of Synod's processes, from an extra round",
+    "service, workflows, live: write CPU profiles of Synod's processes, from an extra round",
   )
   .option('--against <commit>', 'put, checkout, service, size: compare with another commit')
   .option('--json', 'print one JSON object instead of tables')

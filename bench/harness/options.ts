@@ -8,7 +8,7 @@ export interface BenchOptions {
   readonly replication?: string
   /** Compares puts over TLS with plaintext. */
   readonly tls?: true
-  /** The warm-up of each side of the put, service and workflows benchmarks, in seconds. */
+  /** The warm-up of each side of the put, service, workflows and live benchmarks, in seconds. */
   readonly warmUp?: number
   /** So many processes of an application with three replicas, beside three processes. */
   readonly members?: number
@@ -22,7 +22,7 @@ export interface BenchOptions {
   readonly transferActors?: number
   /** The rows of the import benchmark. */
   readonly records?: number
-  /** The parts of the size, import and workflows benchmarks. Default: all. */
+  /** The parts of the size, import, workflows and live benchmarks. Default: all. */
   readonly parts?: readonly string[]
   /** The jobs in the backlog of the workflows benchmark, and the steps of its long run. */
   readonly waiting?: number

@@ -6,11 +6,11 @@ import { removeFolder } from '../../cluster/src/launcher/temp-resources.ts'
 import { count } from '../figures/figure.ts'
 import { latencyRatio, percentile, type Value } from '../figures/value.ts'
 import { scratchFolder } from '../harness/cleanup.ts'
+import type { Processes } from '../harness/processes.ts'
 import { accountKey, templateKey } from '../size/accounts.ts'
 import { type Copies, type Row, writeCopies } from '../size/seed.ts'
 import type { Member } from './member.ts'
 import { withMembers } from './members.ts'
-import type { Processes } from './processes.ts'
 
 const heapMb = 256
 

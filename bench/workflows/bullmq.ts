@@ -1,7 +1,8 @@
 /** A BullMQ process. It deletes a job with its completion, so it never waits for a retention period. */
+
+import { serve } from '../harness/processes.ts'
 import { loadPackage } from '../peers/packages.ts'
 import { type JobProcess, jobsPerProcess, payload, produce } from './job-load.ts'
-import { serve } from './processes.ts'
 
 interface BullQueue {
   add(name: string, data: object, options: object): Promise<unknown>

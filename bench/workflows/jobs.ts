@@ -4,13 +4,13 @@ import { mkdirSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { treeCpuSeconds } from '../figures/cpu.ts'
 import type { Figure, Floor, Measured } from '../figures/figure.ts'
+import { Processes } from '../harness/processes.ts'
 import { waitFor } from '../harness/wait.ts'
 import { missingPackages, packageVersion } from '../peers/packages.ts'
 import { findPostgres, missingPostgres, startPostgres } from '../peers/postgres.ts'
 import { missingRedis, redisVersion, startRedis } from '../peers/redis.ts'
 import type { JobProcess } from './job-load.ts'
 import { withMembers } from './members.ts'
-import { Processes } from './processes.ts'
 
 /** A round ends with a mostly idle retention period, so it must be much longer than that. */
 const enqueueSeconds = 6
@@ -108,7 +108,7 @@ export async function benchJobs({
   try {
     for (const baseline of baselines.filter(one => one.missing() === undefined)) {
       const database = await baseline.start()
-      const processes = new Processes<JobProcess>(`${baseline.name}.ts`)
+      const processes = new Processes<JobProcess>(`./workflows/${baseline.name}.ts`)
       peers.push({ baseline, database, processes, serverPids: database.pids })
       await processes.start(() => database.url)
     }

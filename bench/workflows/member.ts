@@ -1,15 +1,12 @@
 /** One library process of the workflows benchmark. */
 import { randomUUID } from 'node:crypto'
 import { createServer } from 'node:http'
-import { type JoinOptions, job, join, queue, workflow } from '../../cluster/src/app/index.ts'
+import { job, join, queue, workflow } from '../../cluster/src/app/index.ts'
 import { saveProfile, startProfile } from '../harness/cpu-profile.ts'
+import type { MemberSettings } from '../harness/members.ts'
+import { processCount, serve } from '../harness/processes.ts'
 import { templateKey } from '../size/accounts.ts'
 import { type JobProcess, jobsPerProcess, payload, produce, retentionSeconds } from './job-load.ts'
-import { processCount, serve } from './processes.ts'
-
-export interface MemberSettings extends Omit<JoinOptions, 'actors'> {
-  readonly port: number
-}
 
 export interface Member extends JobProcess {
   /** From enqueueing a job to the call of its handler, on any process. */

@@ -1,4 +1,6 @@
 /** A pg-boss process, configured for throughput. With its defaults, a worker fetches one job every two seconds. */
+
+import { serve } from '../harness/processes.ts'
 import { loadPackage } from '../peers/packages.ts'
 import {
   type JobProcess,
@@ -8,7 +10,6 @@ import {
   producersPerProcess,
   retentionSeconds,
 } from './job-load.ts'
-import { serve } from './processes.ts'
 
 interface Boss {
   start(): Promise<unknown>

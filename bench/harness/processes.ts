@@ -1,7 +1,7 @@
-/** Three processes of one script, and typed calls to them. */
-import { type ChildHandle, keepScript } from '../harness/children.ts'
+/** Processes of one script, and typed calls to them. */
+import { type ChildHandle, keepScript } from './children.ts'
 
-type Methods<Api> = Record<keyof Api, (argument: never) => Promise<unknown>>
+export type Methods<Api> = Record<keyof Api, (argument: never) => Promise<unknown>>
 type ResultOf<Api extends Methods<Api>, Call extends keyof Api> = Awaited<ReturnType<Api[Call]>>
 type Request<Settings, Api> =
   | { readonly start: Settings }
@@ -14,10 +14,8 @@ export const timeoutMs = 3_600_000
 export class Processes<Api extends Methods<Api>> {
   readonly #children: readonly ChildHandle<{ readonly result: unknown }>[]
 
-  constructor(script: string, nodeFlags: readonly string[] = []) {
-    this.#children = Array.from({ length: processCount }, () =>
-      keepScript(`./workflows/${script}`, nodeFlags),
-    )
+  constructor(script: string, nodeFlags: readonly string[] = [], count = processCount) {
+    this.#children = Array.from({ length: count }, () => keepScript(script, nodeFlags))
   }
 
   get pids(): number[] {
@@ -34,7 +32,7 @@ export class Processes<Api extends Methods<Api>> {
     call: Call,
     ...[argument]: Parameters<Api[Call]>
   ): Promise<ResultOf<Api, Call>> {
-    const response = await this.#children[at % processCount]?.ask({ call, argument }, timeoutMs)
+    const response = await this.#children[at % this.#children.length]?.ask({ call, argument }, timeoutMs)
     return response?.result as ResultOf<Api, Call>
   }
 

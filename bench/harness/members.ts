@@ -1,0 +1,60 @@
+/** Starts the library processes of a benchmark. */
+import { randomUUID } from 'node:crypto'
+import { join } from 'node:path'
+import type { JoinOptions } from '../../cluster/src/app/index.ts'
+import { removeFolder } from '../../cluster/src/launcher/temp-resources.ts'
+import { scratchFolder } from './cleanup.ts'
+import { freePorts } from './ports.ts'
+import { type Methods, Processes, processCount, timeoutMs } from './processes.ts'
+import { waitFor } from './wait.ts'
+
+export interface MemberSettings extends Omit<JoinOptions, 'actors'> {
+  readonly port: number
+}
+
+export interface MemberOptions {
+  readonly heapMb?: number
+  readonly restore?: string
+}
+
+/** Calls `use` once all members have built their indexes. */
+export async function withMembersOf<Member extends Methods<Member>, Result>(
+  script: string,
+  { heapMb, restore }: MemberOptions,
+  use: (members: Processes<Member>) => Promise<Result>,
+): Promise<Result> {
+  const folder = scratchFolder('members')
+  const port = await freePorts(processCount)
+  const secret = randomUUID()
+  const members = Object.fromEntries(
+    Array.from({ length: processCount }, (_, at) => [`n${at + 1}`, `127.0.0.1:${port + at}`]),
+  )
+  const processes = new Processes<Member>(
+    script,
+    heapMb === undefined ? [] : [`--max-old-space-size=${heapMb}`, '--expose-gc'],
+  )
+  try {
+    await processes.start<MemberSettings>(at => {
+      const name = `n${at + 1}`
+      return { name, members, secret, restore, port: port + at, data: join(folder, name) }
+    })
+    for (const address of Object.values(members)) {
+      await waitFor(
+        `the member at ${address}`,
+        timeoutMs,
+        async () => {
+          const response = await fetch(`http://${address}/_synod/readyz`, {
+            headers: { connection: 'close' },
+          })
+          await response.text()
+          return response.ok || undefined
+        },
+        250,
+      )
+    }
+    return await use(processes)
+  } finally {
+    await processes.stop()
+    removeFolder(folder)
+  }
+}
