@@ -15,6 +15,7 @@ await import('./cluster/src/cli/main.js')
 const examples = [
   'cluster/examples/new-app',
   'cluster/examples/agent',
+  'cluster/examples/auction',
   'cluster/examples/billing',
   'cluster/examples/delivery',
   'cluster/examples/lab-commit.ts',

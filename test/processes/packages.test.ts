@@ -194,6 +194,7 @@ test('a new application gets the same package as the one that created it', () =>
 
 test.each([
   ['agent', /Tests +3 passed/],
+  ['auction', /Tests +3 passed/],
   ['billing', /Tests +8 passed/],
   ['delivery', /Tests +2 passed/],
 ])('the %s template passes its own test and type check', async (example, summary) => {
@@ -202,6 +203,7 @@ test.each([
   await install(project)
   expect((await run(project, 'npm', 'test')).stdout).toMatch(summary)
   await run(project, 'npm', 'run', 'types')
+  await run(project, 'npm', 'run', 'build', '--if-present')
 })
 
 test('the bundled X.509 library creates the certificates of a TLS cluster', async () => {

@@ -10,7 +10,7 @@ const rules: readonly Rule[] = [
   [['unit', 'simulation', 'chaos'], '{actors,runtime}/src/**'],
   [['unit', 'processes'], 'cluster/src/**', 'dashboard/{server,shared}/**', '{bench,deploy}/**'],
   [['unit', 'contract'], 'cluster/src/{app,client}/**', 'test/contract/{cases,runs}/**'],
-  [['unit', 'browser'], 'dashboard/{web,shared}/**', 'test/e2e/*.test.ts'],
+  [['unit', 'browser'], 'dashboard/{web,shared}/**', 'test/e2e/*.test.ts', 'test/e2e/auction/**'],
   // The simulations use these checkers.
   [['simulation'], 'cluster/src/verify/**'],
   [['chaos'], 'cluster/src/{scenarios,workloads}/**'],
@@ -47,6 +47,12 @@ const rules: readonly Rule[] = [
     'docs/tutorial/**',
     'docs/how-to/{testing,connect,monitoring}.md',
     'cluster/examples/**',
+  ],
+  [
+    ['browser'],
+    'cluster/src/{browser,app/live}/**',
+    'cluster/examples/auction/**',
+    'docs/tutorial/live-application.md',
   ],
   [['unit', 'simulation'], 'test/simulation/**'],
 ]

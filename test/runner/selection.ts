@@ -27,6 +27,7 @@ export const slowUnitFiles: readonly string[] = [
   'actors/src/paxos/paxos.random.test.ts',
   'actors/src/transactions/transactions.random.test.ts',
   'cluster/examples/agent/agent.test.ts',
+  'cluster/examples/auction/auction.test.ts',
   'cluster/examples/billing/billing.test.ts',
   'cluster/examples/booking/booking.test.ts',
   'cluster/examples/delivery/delivery.test.ts',

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import {
   appendFileSync,
   copyFileSync,
+  cpSync,
   existsSync,
   readdirSync,
   readFileSync,
@@ -21,10 +22,24 @@ import { pack } from '../pack.ts'
 
 const examples = fileURLToPath(new URL('../../../examples', import.meta.url))
 const common = ['package.json', 'tsconfig.json', 'Dockerfile', '.dockerignore']
-/** Folder → its files. */
+/** Folder → its files and subfolders. They replace common files of the same name. */
 const files: Readonly<Record<string, readonly string[]>> = {
   'new-app': ['README.md', 'server.test.ts', 'server.ts'],
   agent: ['README.md', 'agent.test.ts', 'agent.ts', 'mocks.ts', 'routes.ts', 'server.ts'],
+  auction: [
+    'Dockerfile',
+    'README.md',
+    'actors.ts',
+    'api.ts',
+    'auction.test.ts',
+    'mock-payments.ts',
+    'mock-sign-in.ts',
+    'nginx.conf',
+    'server.ts',
+    'tsconfig.json',
+    'vite.config.ts',
+    'web',
+  ],
   billing: [
     'README.md',
     'actors.ts',
@@ -60,8 +75,8 @@ export const newApp: CommandDefinition = {
       .addOption(
         new Option(
           '--example <name>',
-          'use a larger template: an agent with a mock model, multi-tenant billing, or food delivery',
-        ).choices(['agent', 'billing', 'delivery']),
+          'use a larger template: an agent with a mock model, a live auction in React, multi-tenant billing, or food delivery',
+        ).choices(['agent', 'auction', 'billing', 'delivery']),
       )
       .action((folder: string, { example = 'new-app' }: { readonly example?: string }) => {
         write(resolve(folder), example)
@@ -80,7 +95,8 @@ function write(folder: string, example: string): void {
   }
   renameSync(isInstalled ? pack(installed, folder) : buildIn(folder), join(folder, 'synod.tgz'))
   for (const file of common) copyFileSync(join(examples, 'new-app', file), join(folder, file))
-  for (const file of files[example] ?? []) copyFileSync(join(examples, example, file), join(folder, file))
+  for (const file of files[example] ?? [])
+    cpSync(join(examples, example, file), join(folder, file), { recursive: true })
   if (example !== 'new-app') extendManifest(join(folder, 'package.json'), example)
   addIgnoreRules(join(folder, '.gitignore'))
 }
@@ -97,7 +113,19 @@ function extendManifest(file: string, example: string): void {
   manifest.scripts.test = 'SEEDS=3 vitest run'
   manifest.scripts['test:all'] = 'vitest run'
   manifest.devDependencies.vitest = '5.1.1'
-  if (example === 'agent' || example === 'billing') manifest.dependencies.zod = '4.6.7'
+  if (example !== 'delivery') manifest.dependencies.zod = '4.6.7'
+  if (example === 'auction') {
+    manifest.scripts.build = 'vite build'
+    Object.assign(manifest.dependencies, { '@hono/node-server': '2.1.8', hono: '4.13.19' })
+    Object.assign(manifest.devDependencies, {
+      '@types/react': '19.3.4',
+      '@types/react-dom': '19.3.0',
+      '@vitejs/plugin-react': '6.4.0',
+      react: '19.3.1',
+      'react-dom': '19.3.1',
+      vite: '8.4.5',
+    })
+  }
   writeFileSync(file, `${JSON.stringify(manifest, null, 2)}\n`)
 }
 

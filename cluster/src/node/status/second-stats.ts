@@ -1,4 +1,5 @@
 /** Samples a node's per-second statistics, for its event log (recording/NOTES.md). */
+import { performance as nodePerformance } from 'node:perf_hooks'
 import { replicaAddress, replicaType, type TransactionsStatus } from '@synod/actors'
 import type { RunningNode } from '@synod/runtime/host'
 import { actorId, type Delays, type Figures, isSlow, type Json } from '@synod/runtime/protocol'
@@ -34,7 +35,7 @@ export class StatsSampler {
   readonly #metrics: NodeMetrics
   readonly #clients: AdmissionCounts
   readonly #counters = new Counters()
-  #loop = performance.eventLoopUtilization()
+  #loop = nodePerformance.eventLoopUtilization()
   #atMs = performance.now()
 
   constructor(node: RunningNode, metrics: NodeMetrics, clients: AdmissionCounts) {
@@ -98,8 +99,8 @@ export class StatsSampler {
   }
 
   #busy(): number {
-    const now = performance.eventLoopUtilization()
-    const { utilization } = performance.eventLoopUtilization(now, this.#loop)
+    const now = nodePerformance.eventLoopUtilization()
+    const { utilization } = nodePerformance.eventLoopUtilization(now, this.#loop)
     this.#loop = now
     return rounded(utilization)
   }

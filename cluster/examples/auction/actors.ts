@@ -1,0 +1,70 @@
+/** A lot takes bids until its timer closes it. A workflow then charges the winner. */
+import { actor, PublicError, type Workflow, workflow } from 'synod'
+import { mockCharge } from './mock-payments.ts'
+
+type Status = 'open' | 'unsold' | 'charging' | 'paid' | 'unpaid'
+
+interface Offer {
+  readonly title: string
+  readonly category: string
+  readonly seller: string
+  readonly minutes: number
+}
+
+export const Lot = actor({
+  type: 'lots',
+  alwaysStore: true,
+  state: () => ({
+    title: '',
+    category: '',
+    seller: '',
+    endsAt: 0,
+    price: 0,
+    bids: 0,
+    leader: '',
+    status: 'unsold' as Status,
+  }),
+  index: {
+    byEnd: lot => [lot.category, lot.status === 'open', lot.endsAt],
+  },
+  timers: {
+    close(lot, { key, run }) {
+      lot.status = lot.bids === 0 ? 'unsold' : 'charging'
+      if (lot.bids > 0) run(Payment, key, { id: key, user: lot.leader, amount: lot.price })
+    },
+  },
+  on: {
+    open(lot, { minutes, ...offer }: Offer, { now, timer }) {
+      Object.assign(lot, offer)
+      lot.status = 'open'
+      lot.endsAt = now() + minutes * 60_000
+      timer('close', { at: lot.endsAt })
+    },
+    bid(lot, { user, amount }: { user: string; amount: number }) {
+      // A browser sees the message of a `PublicError`, and only an ID for any other error.
+      if (lot.status !== 'open') throw new PublicError('This lot is closed.')
+      if (user === lot.seller) throw new PublicError('You cannot bid on your own lot.')
+      if (amount <= lot.price) throw new PublicError(`Bid more than $${lot.price}.`)
+      lot.price = amount
+      lot.leader = user
+      lot.bids += 1
+    },
+    settle(lot, { isPaid }: { isPaid: boolean }) {
+      lot.status = isPaid ? 'paid' : 'unpaid'
+    },
+  },
+})
+
+interface Sale {
+  readonly id: string
+  readonly user: string
+  readonly amount: number
+}
+
+export const Payment: Workflow<Sale, void> = workflow({
+  type: 'payments',
+  async run(ctx, { id, user, amount }: Sale): Promise<void> {
+    const isPaid = await ctx.step('charge', ({ key }) => mockCharge(key, { user, amount }))
+    await ctx.transaction('settle', tx => tx.get(Lot, id).settle({ isPaid }))
+  },
+})

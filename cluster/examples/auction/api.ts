@@ -1,0 +1,31 @@
+/** Everything that a browser can read or change. The page imports only the types of this file. */
+import { mutation, query } from 'synod'
+import { z } from 'zod'
+import { Lot } from './actors.ts'
+
+const Category = z.enum(['Art', 'Books', 'Music'])
+export type Category = z.infer<typeof Category>
+
+export const api = {
+  lots: query({
+    args: z.object({ category: Category, isOpen: z.boolean(), limit: z.int().min(1).max(1_000) }),
+    run: (db, _caller, { category, isOpen, limit }) =>
+      db.find(Lot, 'byEnd', { prefix: [category, isOpen] }, { limit, reverse: !isOpen }),
+  }),
+  bid: mutation({
+    args: z.object({ id: z.uuid(), amount: z.int().min(1).max(1_000_000) }),
+    run: (tx, { user }, { id, amount }) => tx.get(Lot, id).bid({ user, amount }),
+  }),
+  sell: mutation({
+    args: z.object({
+      title: z.string().trim().min(1).max(60),
+      category: Category,
+      minutes: z.int().min(1).max(60),
+    }),
+    async run(tx, { user }, offer) {
+      const id = crypto.randomUUID()
+      await tx.get(Lot, id).open({ ...offer, seller: user })
+      return id
+    },
+  }),
+}

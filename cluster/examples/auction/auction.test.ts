@@ -1,0 +1,74 @@
+/** Tests the API through the same client as the page uses, in virtual time. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type Application, serve, simulate } from 'synod'
+import { type LiveClient, LiveError } from 'synod/browser'
+import { expect, test } from 'vitest'
+import { Lot, Payment } from './actors.ts'
+import { api } from './api.ts'
+import { mockCharges } from './mock-payments.ts'
+import { mockAuthenticate, mockToken } from './mock-sign-in.ts'
+
+type Client = LiveClient<typeof api>
+
+const options = { actors: [Lot], sagas: [Payment], failOnBackgroundErrors: true }
+const offer = { title: 'Atlas', category: 'Books', minutes: 1 } as const
+const closed = { category: 'Books', isOpen: false, limit: 10 } as const
+
+function signIn(app: Application, user: string, token = () => mockToken(user, 20_000)): Client {
+  return serve(app, { api, authenticate: mockAuthenticate }).client({ token, timeoutMs: 600_000 })
+}
+
+function untilPaid(client: Client): Promise<void> {
+  return new Promise(resolve =>
+    client.lots.subscribe(closed, ({ data }) => data?.[0]?.state.status === 'paid' && resolve()),
+  )
+}
+
+test('under faults, each accepted bid counts once, and the winner pays once', { timeout: 600_000 }, () =>
+  simulate({ ...options, seeds: Number(process.env.SEEDS ?? 10) }, async app => {
+    mockCharges.clear()
+    const seller = signIn(app, 'sue')
+    const id = await seller.sell(offer)
+    const accepted: { user: string; amount: number }[] = []
+    const compete = async (user: string): Promise<void> => {
+      const client = signIn(app, user)
+      for (let amount = 10; amount <= 100; amount += 10) {
+        try {
+          await client.bid({ id, amount })
+          accepted.push({ user, amount })
+        } catch (error) {
+          if (!(error instanceof LiveError && error.code === 'REJECTED')) throw error
+        }
+      }
+      client.$close()
+    }
+    await Promise.all([compete('ann'), compete('bob'), untilPaid(seller)])
+    const [best] = accepted.toSorted((a, b) => b.amount - a.amount)
+    expect(await seller.lots.read(closed)).toMatchObject([
+      { state: { bids: accepted.length, leader: best?.user } },
+    ])
+    expect([...mockCharges.values()]).toEqual([best])
+    seller.$close()
+  }),
+)
+
+test('a lot rejects invalid bids, and closes without a bid or a payment', () =>
+  simulate({ ...options, faults: false }, async app => {
+    const [sue, ann] = [signIn(app, 'sue'), signIn(app, 'ann')]
+    const id = await sue.sell(offer)
+    await sue.sell({ ...offer, minutes: 2 })
+    await ann.bid({ id, amount: 2_000 })
+    await expect(ann.bid({ id, amount: 2_000 })).rejects.toThrow('Bid more than $2000.')
+    await expect(sue.bid({ id, amount: 3_000 })).rejects.toThrow('your own lot')
+    await sleep(130_000)
+    await expect(ann.bid({ id, amount: 3_000 })).rejects.toThrow('closed')
+    expect((await ann.lots.read(closed)).map(({ state }) => state.status)).toEqual(['unsold', 'unpaid'])
+  }))
+
+test('an altered or expired token is rejected', () =>
+  simulate({ ...options, faults: false }, async app => {
+    for (const token of [`${mockToken('ann').slice(0, -1)}!`, mockToken('ann', -1)])
+      await expect(signIn(app, 'ann', () => token).sell(offer)).rejects.toMatchObject({
+        code: 'UNAUTHENTICATED',
+      })
+  }))

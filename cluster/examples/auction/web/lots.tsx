@@ -1,0 +1,77 @@
+import { type ReactNode, useEffect, useState } from 'react'
+import type { StateOf } from 'synod'
+import { useQuery } from 'synod/react'
+import type { Lot } from '../actors.ts'
+import type { Category } from '../api.ts'
+import { client } from './client.ts'
+import { Form } from './form.tsx'
+
+const pageSize = 6
+const outcomes = {
+  unsold: 'Not sold',
+  charging: 'Awaiting payment',
+  paid: 'Paid',
+  unpaid: 'Payment declined',
+}
+
+export function Lots(filter: { category: Category; isOpen: boolean }): ReactNode {
+  // One query with a growing limit has no page boundaries, at which a lot could be lost or repeated.
+  const [limit, setLimit] = useState(pageSize)
+  const { data, error, isStale } = useQuery(client.lots, { ...filter, limit }, { keepPreviousData: true })
+  if (error) return <p role="alert">{error.message}</p>
+  if (!data) return <p role="status">Loading…</p>
+  return (
+    <div className={isStale ? 'stale' : 'live'}>
+      <p role="status">{isStale ? 'Prices may be out of date' : 'Live'}</p>
+      {data.length === 0 && <p>There are no lots here yet.</p>}
+      <ul>
+        {data.map(({ key, state }) => (
+          <LotCard key={key} id={key} lot={state} />
+        ))}
+      </ul>
+      {data.next && (
+        <button type="button" onClick={() => setLimit(limit + pageSize)}>
+          Show more
+        </button>
+      )}
+    </div>
+  )
+}
+
+function LotCard({ id, lot }: { id: string; lot: StateOf<typeof Lot> }): ReactNode {
+  return (
+    <li aria-label={lot.title}>
+      <h2>{lot.title}</h2>
+      <p>
+        From {lot.seller} · {lot.status === 'open' ? <Countdown to={lot.endsAt} /> : outcomes[lot.status]}
+      </p>
+      <data value={lot.price}>${lot.price}</data>
+      <p>
+        {lot.bids === 1 ? '1 bid' : `${lot.bids} bids`}
+        {lot.leader && ` · highest by ${lot.leader}`}
+      </p>
+      {lot.status === 'open' && (
+        <Form button="Bid" onSubmit={fields => client.bid({ id, amount: Number(fields.get('amount')) })}>
+          <input
+            name="amount"
+            type="number"
+            required
+            aria-label="Your bid"
+            placeholder={`${lot.price + 1} or more`}
+          />
+        </Form>
+      )}
+    </li>
+  )
+}
+
+/** Only for display. The lot's timer decides when it closes. */
+function Countdown({ to }: { to: number }): ReactNode {
+  const [now, setNow] = useState(Date.now)
+  useEffect(() => {
+    const timer = setInterval(() => setNow(Date.now()), 1_000)
+    return () => clearInterval(timer)
+  }, [])
+  const seconds = Math.max(0, Math.round((to - now) / 1_000))
+  return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')} left`
+}

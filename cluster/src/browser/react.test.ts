@@ -1,0 +1,144 @@
+/** Runs the hook in React, with the real client and a scripted server. */
+import { act, createElement, StrictMode } from 'react'
+import { createRoot, type Root } from 'react-dom/client'
+import { renderToString } from 'react-dom/server'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { clientOver } from './client.ts'
+import type { Transport } from './connection.ts'
+import { type ClientMessage, encode, type ServerMessage } from './protocol.ts'
+import { type UseQueryOptions, useQuery } from './react.ts'
+import { type LiveClient, loading, type QueryState } from './types.ts'
+
+interface Api {
+  readonly price: { kind: 'query'; '~types': { args: { lot: string }; result: number } }
+}
+
+let client: LiveClient<Api>
+let root: Root
+let sent: ClientMessage[]
+let rendered: QueryState<number>[]
+let deliver: ((text: string) => void) | undefined
+
+beforeEach(() => {
+  sent = []
+  rendered = []
+  deliver = undefined
+  const open: Transport['open'] = (_hello, onText) => {
+    deliver = onText
+    return { send: text => sent.push(JSON.parse(text)), close: () => undefined }
+  }
+  client = clientOver({ open, isReliable: true }, {})
+  // The component renders no elements, so React needs only this much of a DOM.
+  vi.stubGlobal('window', { HTMLIFrameElement: class {} })
+  vi.stubGlobal('IS_REACT_ACT_ENVIRONMENT', true)
+  root = createRoot(
+    Object.assign(new EventTarget(), { nodeType: 1, tagName: 'div', ownerDocument: null }) as never,
+  )
+})
+afterEach(async () => {
+  await act(async () => root.unmount())
+  client.$close()
+  vi.unstubAllGlobals()
+})
+
+function Price({ lot, ...options }: { readonly lot: string } & UseQueryOptions): null {
+  rendered.push(useQuery(client.price, { lot }, options))
+  return null
+}
+
+async function render(lot: string, options?: UseQueryOptions): Promise<void> {
+  await act(async () =>
+    root.render(createElement(StrictMode, null, createElement(Price, { lot, ...options }))),
+  )
+}
+
+async function receive(message: ServerMessage): Promise<void> {
+  await act(async () => deliver?.(encode(message)))
+}
+
+function welcome(user: string): Promise<void> {
+  return receive({ type: 'welcome', user, atMs: 0, keysExpireAt: 0, maxMessageBytes: 1_000, maxMutations: 1 })
+}
+
+function respond(lot: string, data: number): Promise<void> {
+  const request = sent
+    .filter(one => one.type === 'subscribe')
+    .findLast(({ args }) => args === encode({ lot }))
+  return receive({
+    type: 'result',
+    id: request?.id ?? expect.unreachable(),
+    isStale: false,
+    outcome: { data },
+  })
+}
+
+async function load(lot: string, data: number, options?: UseQueryOptions): Promise<void> {
+  await render(lot, options)
+  await welcome('ann')
+  await respond(lot, data)
+  expect(rendered.splice(0).at(-1)).toEqual({ data, isLoading: false, isStale: false })
+}
+
+const sentTypes = (): string[] => sent.map(({ type }) => type)
+const renderedData = (): unknown[] => [...new Set(rendered.map(({ data }) => data))]
+const keep = { keepPreviousData: true }
+
+test('on an open connection, strict mode and equal arguments send one subscribe', async () => {
+  client.price.subscribe({ lot: 'other' }, () => undefined)
+  await act(async () => undefined)
+  await welcome('ann')
+  expect(sent.splice(0)).toHaveLength(1)
+  await render('a')
+  await render('a')
+  expect(sentTypes()).toEqual(['subscribe'])
+  await act(async () => root.render(null))
+  expect(sentTypes()).toEqual(['subscribe', 'unsubscribe'])
+})
+
+test('changed arguments replace the subscription, and never render the previous result', async () => {
+  await load('a', 1)
+  await render('b')
+  await respond('b', 2)
+  expect(sentTypes()).toEqual(['subscribe', 'unsubscribe', 'subscribe'])
+  expect(renderedData()).toEqual([undefined, 2])
+})
+
+test('a disabled query has neither a subscription nor previous data', async () => {
+  await render('a', { ...keep, enabled: false })
+  expect(deliver).toBeUndefined()
+  await load('a', 1, keep)
+  await render('a', { ...keep, enabled: false })
+  expect(sentTypes()).toEqual(['subscribe', 'unsubscribe'])
+  await render('b', keep)
+  expect(renderedData()).toEqual([undefined])
+})
+
+test('keepPreviousData shows the last result as stale until the latest arguments have loaded', async () => {
+  await load('a', 1, keep)
+  await render('b', keep)
+  await render('c', keep)
+  for (const state of rendered) expect(state).toEqual({ data: 1, isLoading: true, isStale: true })
+  await respond('c', 3)
+  expect(rendered.at(-1)).toEqual({ data: 3, isLoading: false, isStale: false })
+  expect(sentTypes()).toEqual(['subscribe', 'subscribe', 'unsubscribe', 'subscribe', 'unsubscribe'])
+})
+
+test.each([
+  ['a', '$reconnect'],
+  ['b', '$reconnect'],
+  ['a', 'welcome'],
+  ['b', 'welcome'],
+])('[LQ11] keepPreviousData keeps nothing of the previous user: lot %s, then %s', async (lot, cause) => {
+  await load('a', 1, keep)
+  await render(lot, keep)
+  rendered = []
+  await (cause === 'welcome' ? welcome('bob') : act(async () => client.$reconnect()))
+  await render('c', keep)
+  expect(renderedData()).toEqual([undefined])
+})
+
+test('on the server, the hook renders the loading state, and opens no connection', async () => {
+  await act(async () => renderToString(createElement(Price, { lot: 'a', ...keep })))
+  expect(rendered).toEqual([loading])
+  expect(deliver).toBeUndefined()
+})

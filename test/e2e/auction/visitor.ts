@@ -1,0 +1,32 @@
+/** What a user does on the auction's page. */
+import { type Browser, expect, type Locator, type Page } from '@playwright/test'
+
+/** Each user has a browser context, whose `User-Agent` is the user's name. */
+export async function signIn(browser: Browser, url: string, user: string): Promise<Page> {
+  const page = await (await browser.newContext({ userAgent: user })).newPage()
+  page.on('pageerror', error => expect.soft(error).toBeUndefined())
+  await page.goto(url)
+  await page.getByLabel('Name').fill(user)
+  await page.getByRole('button', { name: 'Sign in' }).click()
+  await expect(page.getByRole('status')).toHaveText('Live')
+  return page
+}
+
+export async function offer(page: Page, title: string): Promise<void> {
+  await page.getByLabel('Title').fill(title)
+  await page.getByLabel('Minutes').fill('60')
+  await page.getByRole('button', { name: 'Offer' }).click()
+  await expect(page.getByLabel('Title')).toBeEmpty()
+}
+
+export const firstLot = (page: Page): Locator => page.getByRole('listitem').first()
+
+/** Does not wait for the response. */
+export async function bid(page: Page, amount: number): Promise<void> {
+  await firstLot(page).getByLabel('Your bid').fill(String(amount))
+  await firstLot(page).getByRole('button').click()
+}
+
+export async function expectStale(page: Page): Promise<void> {
+  await expect(page.getByRole('status')).toHaveText('Prices may be out of date')
+}
