@@ -41,6 +41,8 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/live/random.test.ts',
   'cluster/src/app/live/sessions.test.ts',
   'cluster/src/app/watch/freshness.test.ts',
+  'cluster/src/app/watch/random.test.ts',
+  'cluster/src/app/watch/recovery.test.ts',
   'cluster/src/app/queries/page-snapshot.test.ts',
   'cluster/src/app/queues/large-search.test.ts',
   'cluster/src/app/queues/undo.test.ts',

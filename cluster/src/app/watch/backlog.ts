@@ -66,6 +66,10 @@ export class Backlog implements ChangeHolder {
     return entry
   }
 
+  get length(): number {
+    return this.#entries.length
+  }
+
   get retainedBytes(): number {
     return this.#bytes + this.#entries.length
   }

@@ -1,15 +1,8 @@
 import { expect, test, vi } from 'vitest'
 import { next } from '../app.fixture.ts'
-import { simulate, type Update } from '../index.ts'
+import { simulate } from '../index.ts'
 import { Lot, playLive, sleep } from '../live/live.fixture.ts'
-
-function collect<State>(updates: AsyncIterable<Update<State>>) {
-  const all: Update<State>[] = []
-  void (async () => {
-    for await (const update of updates) all.push(update)
-  })()
-  return all
-}
+import { collect } from './watch.fixture.ts'
 
 test('[WS1] all subscriptions share one read point per second, and write nothing', () =>
   playLive({}, async ({ apps: [app] }) => {

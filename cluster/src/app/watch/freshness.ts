@@ -81,7 +81,7 @@ export class Freshness {
 
   async #tick(): Promise<void> {
     this.#isTicking = true
-    while ([...this.#probes.values()].some(({ isActive }) => isActive)) {
+    while (this.#listeners.size > 0 || [...this.#probes.values()].some(({ isActive }) => isActive)) {
       await this.#ports.environment.sleep(tickMs)
       this.#tickTickets.shift()
       this.#tickTickets.push(this.now())

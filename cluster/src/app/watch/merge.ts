@@ -35,6 +35,9 @@ export class Merge {
   #tails: readonly Tail[] = []
   /** A subscription that has just resumed has the usual time to reach a read point. */
   #resumedAt: Ticket = 0
+  /** By group: the position of the cursor, if a member has reached it. A snapshot must not be older. */
+  #cursorPoints: readonly number[] = []
+  #hasLostChanges = false
 
   constructor(ports: MergePorts, range: RangeName, backlog: Backlog) {
     const { groups } = ports
@@ -59,8 +62,12 @@ export class Merge {
   }
 
   get isStale(): boolean {
-    return this.#tails.some(({ currentAt }) =>
-      this.#ports.freshness.isStale(Math.max(currentAt, this.#resumedAt)),
+    const { freshness } = this.#ports
+    return this.#tails.some(({ group, currentAt }) =>
+      // The tails of a slow reader are stopped, which says nothing about the cluster.
+      this.#backlog.needsSnapshot && !this.#hasLostChanges
+        ? freshness.probe(group).isStale
+        : freshness.isStale(Math.max(currentAt, this.#resumedAt)),
     )
   }
 
@@ -86,6 +93,7 @@ export class Merge {
     if (!this.groups.every(({ name }) => places.has(name))) return undefined
     const tails = this.groups.map(group => this.#tail(group, places.get(group.name) as LogPosition))
     const firsts = await Promise.all(tails.map(tail => this.#firstChanges(tail)))
+    this.#cursorPoints = tails.map(({ point }, at) => (firsts[at] === undefined ? 0 : point))
     if (!firsts.every(first => first?.status === 'ok')) return undefined
     const { group, point } = tails[0] as Tail
     const row = readsRow ? await this.#until(turn => this.#snapshot(group, point, 1, turn)) : undefined
@@ -122,7 +130,7 @@ export class Merge {
       return this.#until(async turn => {
         const { latest } = probe
         // At point 0 a replica has no data, which says nothing about the group.
-        const point = Math.max(1, this.#tails[at]?.point ?? 0, latest?.point ?? 0)
+        const point = Math.max(1, this.#tails[at]?.point ?? this.#cursorPoints[at] ?? 0, latest?.point ?? 0)
         const response = await this.#snapshot(group, point, snapshot.batchBytes, turn)
         if (response === undefined) return undefined
         if (response.exceededBytes === undefined) snapshot.addAll(at, response.items)
@@ -162,7 +170,7 @@ export class Merge {
         isGood: ({ isOrdered }) => isOrdered === true,
       },
     )
-    const changes = page && (await changesSince(members, group, this.#range, point, page.member))
+    const changes = page && (await tail.request(this.#range, 0, page.member))
     if (!this.#isFollowing) return
     const isUsable = page?.isOrdered && changes?.status === 'ok' && changes.member === page.member
     if (isUsable) snapshot.addBatch(at, page.items as readonly Entry[], page.more)
@@ -189,13 +197,17 @@ export class Merge {
   #tail(group: Group, place: LogPosition, point: number = place.point): Tail {
     return new Tail(this.#ports, group, place, point, {
       changed: commit => this.#backlog.add(commit, this.position),
-      lost: () => this.#backlog.shed(),
+      lost: () => {
+        this.#hasLostChanges = true
+        this.#backlog.shed()
+      },
     })
   }
 
   /** Returns the position before the first change. */
   #begin(tails: readonly Tail[], firsts: readonly (Changes | undefined)[] = []): Position {
     this.#tails = tails
+    this.#hasLostChanges = false
     const { position } = this
     this.#backlog.open()
     for (const [at, tail] of tails.entries()) {

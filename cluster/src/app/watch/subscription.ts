@@ -47,7 +47,8 @@ export class Subscription {
   #next: Step | undefined
   /** The update that leaves the subscriber's view as it is (SPEC.md, WS4). Undefined while there is no view. */
   #unchanged: Step | undefined
-  #wasStale = false
+  /** If positive, the subscriber is current after this many updates. Infinite while that is unknown. */
+  #missed = 0
   /** When the read in progress started. */
   #readingSince: Ticket | undefined
   #failure: { readonly error: unknown } | undefined
@@ -129,7 +130,8 @@ export class Subscription {
     const { changes, isSnapshot, position } = this.#next as Step
     this.#next = undefined
     // The commits that were missed arrive one by one, and only the last one makes the view current.
-    this.#wasStale = this.#isStale || (this.#wasStale && this.#backlog.retainedBytes > 0)
+    const isStale = this.#isStale || (this.#wasStale && this.#backlog.needsSnapshot)
+    this.#missed = isStale ? Number.POSITIVE_INFINITY : Math.min(this.#missed - 1, this.#backlog.length)
     this.#remember(changes, position)
     const contents = contentsOf<State>(this.#actor, changes, this.#range.isOne)
     return { ...contents, isSnapshot, ...position, ...(this.#wasStale && { isStale: true }) }
@@ -157,6 +159,10 @@ export class Subscription {
     this.#backlog.shed()
     this.close()
     for (const cleanup of this.#cleanups.splice(0)) cleanup()
+  }
+
+  get #wasStale(): boolean {
+    return this.#missed > 0
   }
 
   get #isStale(): boolean {
@@ -208,7 +214,7 @@ export class Subscription {
   async #addCounters({ changes, isSnapshot, position }: Step): Promise<void> {
     const keys = new Set(changes.map(({ row }) => keyOf(row)))
     // One read for each commit could not keep up with a busy counter.
-    while (keys.size < counterReads.actors && this.#backlog.retainedBytes > 0) {
+    while (keys.size < counterReads.actors && this.#backlog.length > 0) {
       const later = this.#nextStep() as Step
       for (const { row } of later.changes) keys.add(keyOf(row))
       position = later.position

@@ -2,12 +2,13 @@
  * Follows the changes to a range in one group (SPEC.md, WS2). They come from the local replica, and from other members while
  * that replica is absent or behind. Both sources number commits alike, so the first copy of each commit counts.
  */
+import type { NodeId } from '@synod/runtime/protocol'
 import { currentContext } from '../../client/async-context.ts'
 import { detached } from '../../client/tracing.ts'
 import type { Group } from '../groups/groups.ts'
 import { type RangeName, rangeOf } from '../groups/range.ts'
-import type { RemoteClient } from '../groups/remote/client.ts'
-import { maxQueryWaitMs, type QueryResponses } from '../groups/remote/protocol.ts'
+import type { Received, RemoteClient } from '../groups/remote/client.ts'
+import { maxQueryWaitMs, type QueryOf, type QueryResponses } from '../groups/remote/protocol.ts'
 import type { Change } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
 import type { Commit } from '../replica/change-feed.ts'
@@ -28,6 +29,8 @@ export interface TailListener {
   /** `currentAt` has advanced. */
   confirmed?(): void
 }
+
+type Changes = Received<QueryOf<'changes'>>
 
 /** The work between `start` and `stop`. */
 interface Run {
@@ -129,6 +132,26 @@ export class Tail {
     run.isCatchingUp = false
   }
 
+  /** Requests the changes after `point`. A lagging member cannot hide that the others have discarded them (SPEC.md, WS8). */
+  async request(
+    range: RangeName,
+    waitMs: number,
+    prefer: NodeId | undefined,
+    turn = 0,
+  ): Promise<Changes | undefined> {
+    const { point } = this
+    const readPoint = this.#probe.latest?.point ?? 0
+    let forgotten: Changes | undefined
+    const isGood = (response: Changes): boolean => {
+      if (response.status === 'forgotten') forgotten = response
+      if (response.status !== 'ok') return false
+      return response.items.length > 0 || Math.max(point, response.point ?? response.place.point) >= readPoint
+    }
+    const query = { type: 'changes', range, after: { point, history: undefined }, waitMs } as const
+    const last = await this.#ports.members.round(this.group, query, { turn, prefer, isGood })
+    return last === undefined || isGood(last) ? last : (forgotten ?? last)
+  }
+
   /** Applies the response to a request for the changes after `point`, or after an earlier position. */
   apply(response: QueryResponses['changes'] | undefined): void {
     if (response?.status === 'forgotten') {
@@ -138,6 +161,7 @@ export class Tail {
     if (response?.status !== 'ok') return
     for (const commit of response.items) this.#receive(commit, true)
     this.#advance(response.place)
+    this.point = Math.max(this.point, response.point ?? 0)
   }
 
   #attach(run: Run): void {
@@ -186,11 +210,7 @@ export class Tail {
   /** Resolves to whether the response had changes. */
   async #fetch(run: Run, waitMs: number, turn: number): Promise<boolean> {
     const { point } = this
-    const response = await this.#ports.members.round(
-      this.group,
-      { type: 'changes', range: run.range, after: { point, history: undefined }, waitMs },
-      { turn, prefer: this.#probe.member, isGood: ({ status }) => status === 'ok' },
-    )
+    const response = await this.request(run.range, waitMs, this.#probe.member, turn)
     if (run !== this.#run) return false
     if (response?.status === 'ok' || point === this.point) this.apply(response)
     this.refresh()

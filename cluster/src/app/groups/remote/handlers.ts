@@ -183,7 +183,7 @@ async function changes(
     const commits = feed.after(place)?.filter(commit => commit.changes.some(range.has))
     if (commits === undefined) return { status: 'forgotten' }
     const items = commits.map(commit => ({ ...commit, changes: commit.changes.filter(range.has) }))
-    return { status: 'ok', items, place: positionOf(feed) }
+    return { status: 'ok', items, place: positionOf(feed), point: feed.point }
   }
   const now = since(after)
   const leftMs = dueAt - environment.nowMs()

@@ -140,7 +140,13 @@ export interface QueryResponses extends RunResponses {
     readonly point: number
   }
   readonly changes:
-    | { readonly status: 'ok'; readonly items: readonly Commit[]; readonly place: LogPosition }
+    | {
+        readonly status: 'ok'
+        readonly items: readonly Commit[]
+        readonly place: LogPosition
+        /** The position of the replica. No actor has changed between `place` and it. 0.4.0 omits it. */
+        readonly point?: number
+      }
     | { readonly status: 'behind' | 'forgotten' }
   readonly page: {
     readonly items: readonly (Change & { readonly position?: string })[]
