@@ -1,4 +1,5 @@
 /** Subscriptions while the members of a group differ in what they have applied and in what they retain. */
+import { nodeId } from '@synod/runtime/protocol'
 import { expect, test, vi } from 'vitest'
 import { keyIn, next } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
@@ -14,12 +15,16 @@ test('[WS8] an idle subscription reaches the read point of a member that has jus
     const [app, , , client] = apps
     const { remote } = client.wiring
     const round = remote.round.bind(remote)
-    remote.round = (group, query, options) => round(group, query, { ...options, prefer: 'n2' })
+    remote.round = (group, query, options) => round(group, query, { ...options, prefer: nodeId('n2') })
     await raise(app)
     const { cursor: after } = await next(app.watch(Lot, ''))
-    // This advances the log, but changes no actor.
-    await app.wiring.points({ dueAt: Number.MAX_SAFE_INTEGER })
     await sleep(300)
+    // The last command has changed no actor.
+    for (const member of apps.slice(0, 3)) {
+      const { feed } = member.wiring.groups.all[0]
+      const { point } = feed
+      vi.spyOn(feed, 'point', 'get').mockReturnValue(point + 1)
+    }
     forgetChanges(apps[1])
     const updates = collect(client.watch(Lot, '', { after }))
     await sleep(10_000)
