@@ -90,8 +90,18 @@ function serveBodiesAsRequests(
 /** Earlier requests on this connection may still be waiting for their answers. */
 function afterAnswers(socket: Duplex, then: () => void): void {
   const answering = pendingResponse(socket)
-  if (answering === undefined) then()
-  else answering.once('finish', () => afterAnswers(socket, then))
+  if (answering === undefined) {
+    then()
+    return
+  }
+  // Node has removed its own listener, so a reset would end the process.
+  const onError = (): void => void socket.destroy()
+  socket.on('error', onError)
+  answering.once('finish', () => {
+    if (socket.destroyed || socket.errored) return
+    socket.off('error', onError)
+    afterAnswers(socket, then)
+  })
 }
 
 /** Lets the server read the request again, without the wish to upgrade. Node has already given the socket away. */

@@ -48,8 +48,11 @@ export class Invalid extends TypeError {
 
 /** The value as the schema returns it. `what` names the value in the error. */
 export function checked(schema: Schema | undefined, value: unknown, what: string): unknown {
-  if (schema === undefined) return value
-  const result = validate(schema, value, what)
+  return schema === undefined ? value : validValue(validate(schema, value, what), what)
+}
+
+/** The value of a validation. Throws its first issue. */
+export function validValue(result: Validated, what: string): unknown {
   const [issue] = result.issues ?? []
   if (issue === undefined) return (result as { readonly value: unknown }).value
   throw invalid(issue, what)
@@ -78,9 +81,10 @@ export function requireRepair(schema: Schema, value: unknown, before: () => unkn
 
 function validate(schema: Schema, value: unknown, what: string): Validated {
   const result = schema['~standard'].validate(value)
-  if (result instanceof Promise)
-    throw usageError(`the schema of ${what} is asynchronous: use a synchronous schema`)
-  return result
+  if (!(result instanceof Promise)) return result
+  // Zod also returns a promise if a transform throws. Its unhandled rejection would end the process.
+  result.catch(() => undefined)
+  throw usageError(`the schema of ${what} is asynchronous: use a synchronous schema that does not throw`)
 }
 
 function keysOf({ path = [] }: Issue): PropertyKey[] {
