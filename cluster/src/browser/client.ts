@@ -290,10 +290,10 @@ class Client {
 }
 
 /** Ends a mutation without the server's verdict. */
-function abandon(mutation: Mutation, { code, message }: Failure): void {
+function abandon(mutation: Mutation, failure: Failure): void {
   const mayHaveTakenEffect = mutation.isInDoubt || mutation.phase === 'sent'
   const effect = mayHaveTakenEffect ? 'it may have taken effect' : 'no changes were applied'
-  mutation.settle({ error: { code, message: `${message}; ${effect}`, mayHaveTakenEffect } })
+  mutation.settle({ error: { ...failure, message: `${failure.message}; ${effect}`, mayHaveTakenEffect } })
 }
 
 /** Only the types tell queries from mutations, so each name gets the methods of both. */

@@ -56,6 +56,8 @@ export class Connection {
   #forceRefresh = false
   #clock = { nowMs: 0, wallMs: Date.now(), monotonicMs: performance.now() }
   #welcomedMs = 0
+  /** How far `nowMs` has jumped during this attempt. */
+  #jumpedMs = 0
   /** This clock minus the server's. */
   #offsetMs = 0
   #currentMs = 0
@@ -72,6 +74,7 @@ export class Connection {
     const [wallMs, monotonicMs, last] = [Date.now(), performance.now(), this.#clock]
     const awakeMs = monotonicMs - last.monotonicMs
     const elapsedMs = wallMs - last.wallMs > awakeMs + checkMs ? wallMs - last.wallMs : awakeMs
+    this.#jumpedMs += elapsedMs - awakeMs
     this.#clock = { nowMs: last.nowMs + elapsedMs, wallMs, monotonicMs }
     return this.#clock.nowMs
   }
@@ -103,10 +106,14 @@ export class Connection {
   check(): void {
     if (this.#attempt === undefined || this.#transport.isReliable) return
     const ageMs = this.nowMs() - this.#currentMs
-    if (ageMs > this.#timeoutMs) {
-      // On a slow link, one large result can take longer than the timeout.
-      if (this.welcome !== undefined) this.#timeoutMs = Math.min(2 * this.#timeoutMs, 16 * silenceMs)
-      this.#retry('the server does not respond')
+    // A short sleep and a corrected clock look alike. After the latter, every heartbeat would seem to be late.
+    if (this.#jumpedMs > 2 * checkMs) this.#retry('the device has slept, or its clock was set')
+    else if (ageMs > this.#timeoutMs) {
+      const lacksToken = this.#attempt.socket === undefined
+      // On a slow link, a token or one large result can take longer than the timeout.
+      if (lacksToken || this.welcome !== undefined)
+        this.#timeoutMs = Math.min(2 * this.#timeoutMs, 16 * silenceMs)
+      this.#retry(lacksToken ? 'the token function has not returned' : 'the server does not respond')
     } else if (ageMs > staleMs !== this.isBehind) {
       this.isBehind = !this.isBehind
       this.#listener.onLag()
@@ -122,6 +129,7 @@ export class Connection {
     }
     this.#attempt = attempt
     this.#currentMs = this.nowMs()
+    this.#jumpedMs = 0
     if (!this.#transport.isReliable) watch()
     try {
       const source = this.#token

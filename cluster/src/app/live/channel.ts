@@ -1,8 +1,19 @@
 /** Flow control in both directions of a connection, and the detection of a dead client (SPEC.md, LQ13 and LQ14). */
 import type { ServerMessage } from '../../browser/protocol.ts'
 
+export interface SharedBody {
+  readonly bytes: Buffer
+  /** The number of send buffers that refer to it. */
+  holders: number
+}
+
+export type Frame =
+  | string
+  | Buffer
+  | { readonly head: string; readonly body: SharedBody; readonly length: number }
+
 export interface Peer {
-  send(frame: string | Buffer): void
+  send(frame: Frame): void
   close(): void
   /** Stops or resumes reading. A client within the process lacks it, and has no rate limit. */
   setPaused?(isPaused: boolean): void
@@ -11,7 +22,7 @@ export interface Peer {
 
 /** A message that is built when it can be sent, so that it has the latest state. */
 export interface Pending {
-  frame(): string | Buffer | undefined
+  frame(): Frame | undefined
 }
 
 const windowBytes = 128 << 10

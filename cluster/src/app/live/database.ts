@@ -61,27 +61,35 @@ export function databaseOf(reader: Reader, registry: Registry): QueryDatabase {
     return Object.defineProperty(copy, 'unreadable', { get }) as never
   }
 
+  async function read(actor: Actor, key: string): Promise<never> {
+    checkKey(actor.type, key)
+    const { row, counters } = storedActorOf(actor, await rows(rowsOf(actor, key)))
+    return {
+      state: { ...stateOf(actor, rowKey(actor.type, key), row), ...counterValues(actor, key, counters) },
+    } as never
+  }
+
   return {
-    async read(given, key) {
-      const actor: Actor = registry.prefer(given)
-      checkKey(actor.type, key)
-      const { row, counters } = storedActorOf(actor, await rows(rowsOf(actor, key)))
-      return {
-        state: { ...stateOf(actor, rowKey(actor.type, key), row), ...counterValues(actor, key, counters) },
-      } as never
-    },
+    now: reader.startedAtMs,
+    read: (actor, key) => handled(read(registry.prefer(actor), key)),
     list: (actor, prefix, options) =>
-      select('list', paging => listQuery(registry.prefer(actor), prefix, paging), options),
+      handled(select('list', paging => listQuery(registry.prefer(actor), prefix, paging), options)),
     find: (actor, index, value, options) =>
-      select('find', paging => findQuery(registry.require(actor), index, value, paging), options),
+      handled(select('find', paging => findQuery(registry.require(actor), index, value, paging), options)),
     entries: (actor, key, field, options = {}) =>
-      readEntries(store, { actor: registry.prefer(actor), key, field }, options, caller) as Promise<never>,
+      handled(readEntries(store, { actor: registry.prefer(actor), key, field }, options, caller)),
     expiresAt(time) {
       if (Number.isNaN(Number(time)))
         throw usageError('expiresAt needs a date, or a time in Unix milliseconds')
       if (Number(time) >= reader.startedAtMs) reader.expiresAtMs = Math.min(reader.expiresAtMs, Number(time))
     },
   }
+}
+
+/** A read can fail while the function awaits another one. The function gets the error when it awaits this one. */
+function handled(read: Promise<unknown>): Promise<never> {
+  read.catch(() => undefined)
+  return read as Promise<never>
 }
 
 /** With `until`, the page ends where the following one starts. */

@@ -28,6 +28,8 @@ export interface LiveListOptions<Counters extends boolean>
 
 /** The reads of a query. They work as on the application, but share one snapshot of each replication group. */
 export interface QueryDatabase extends Pick<App, 'entries'> {
+  /** The start of this run, in Unix milliseconds. Use it instead of `Date.now()`, so that a repeated call reads the same ranges. */
+  readonly now: number
   /** Reads the state of one actor, with its counters. */
   read<On extends Methods, State extends object>(
     actor: Actor<On, State>,

@@ -1,7 +1,7 @@
 /** The connections of one `serve` in one process, and the limits that they share (SPEC.md, LQ10 and LQ13). */
 import { encode, type Failure, type ServerMessage } from '../../browser/protocol.ts'
 import type { Application } from '../application/application.ts'
-import type { Peer } from './channel.ts'
+import type { Frame, Peer } from './channel.ts'
 import type { Authenticate } from './handshake.ts'
 import type { Api } from './outcomes.ts'
 import { LiveQueries, type LiveQuery, type QueryListener } from './queries.ts'
@@ -10,6 +10,8 @@ import { type Telemetry, telemetryOf, type Usage } from './telemetry.ts'
 
 const shuttingDown: Failure = { code: 'UNAVAILABLE', message: 'the server is shutting down' }
 const warningTicks = 60
+/** A smaller result is cheaper to copy than to send in two fragments. */
+const minSharedLength = 8 << 10
 
 export class Endpoint implements SessionHost, QueryListener {
   readonly app: Application
@@ -18,6 +20,7 @@ export class Endpoint implements SessionHost, QueryListener {
   readonly queries: LiveQueries
   readonly sessions = new Set<Session>()
   readonly waiting = new Set<Session>()
+  mutationBytes = 0
   readonly #telemetry: Telemetry
   readonly #cleanups: (() => void)[] = []
   readonly #warnings = new Set<string>()
@@ -96,11 +99,17 @@ export class Endpoint implements SessionHost, QueryListener {
     if (this.queries.bytes > this.api.limits.maxBytes) this.#shed()
   }
 
-  resultFrame(id: number, isStale: boolean, { version, outcome }: LiveQuery): Buffer {
+  resultFrame(id: number, isStale: boolean, query: LiveQuery): Frame {
+    const { version, outcome } = query
     const last = this.#lastFrame
     this.#telemetry.sentResults += 1
     if (last.version === version && last.id === id && last.isStale === isStale) return last.bytes
-    const bytes = Buffer.from(`{"type":"result","id":${id},"isStale":${isStale},"outcome":${outcome}}`)
+    const head = `{"type":"result","id":${id},"isStale":${isStale},"outcome":`
+    if (outcome.length >= minSharedLength && query.subscribers.size > 1) {
+      query.body ??= { bytes: Buffer.from(`${outcome}}`), holders: 0 }
+      return { head, body: query.body, length: head.length + query.body.bytes.length }
+    }
+    const bytes = Buffer.from(`${head}${outcome}}`)
     this.#lastFrame = { id, isStale, version, bytes }
     return bytes
   }
@@ -150,7 +159,7 @@ export class Endpoint implements SessionHost, QueryListener {
 
   #bufferedBytes(): number {
     let bytes = 0
-    for (const { channel } of this.sessions) bytes += channel.bytes
+    for (const session of this.sessions) bytes += session.bufferedBytes
     return bytes
   }
 
@@ -160,12 +169,12 @@ export class Endpoint implements SessionHost, QueryListener {
     if (this.queries.bytes + bufferedBytes <= maxBytes) return
     const bySize = Array.from(this.sessions, session => ({
       session,
-      bytes: session.queryBytes + session.channel.bytes,
+      bytes: session.queryBytes + session.bufferedBytes,
     }))
     for (const { session } of bySize.sort((a, b) => b.bytes - a.bytes)) {
       // The margin keeps the next subscription from causing another sort.
       if (this.queries.bytes + bufferedBytes <= 0.9 * maxBytes) return
-      bufferedBytes -= session.channel.bytes
+      bufferedBytes -= session.bufferedBytes
       session.close({
         code: 'LIMIT_EXCEEDED',
         message: `the server exceeds maxBytes (${maxBytes}), and this connection is its largest`,

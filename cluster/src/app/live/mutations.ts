@@ -1,7 +1,9 @@
 /** Runs one attempt of a mutation under its idempotency key (SPEC.md, LQ6 and LQ7). */
+import { errorMessage } from '@synod/runtime/protocol'
 import { encode, type MutateRequest } from '../../browser/protocol.ts'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Application } from '../application/application.ts'
+import { NewerState } from '../model/actors/row.ts'
 import { ResultExpired } from '../model/idempotency/records.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { LiveCaller } from './definition.ts'
@@ -13,11 +15,11 @@ export type Verdict = string | { readonly isInDoubt: boolean }
 
 /** Never rejects. */
 export async function runMutation(
-  app: Application,
-  api: Api,
+  host: { readonly app: Application; readonly api: Api; warn(message: string, cause: string): void },
   caller: LiveCaller,
   request: MutateRequest,
 ): Promise<Verdict> {
+  const { app, api } = host
   const { name, key, expiresAt, isInDoubt } = request
   const subject = `mutation ${name}`
   // Even the name is checked only after the key, because a deployment may have removed a mutation that has committed.
@@ -33,6 +35,8 @@ export async function runMutation(
     )
   } catch (error) {
     const verdict = verdictOf(error, name)
+    if (typeof verdict === 'object')
+      host.warn('a mutation has failed, and its client will retry it', `${name}: ${errorMessage(error)}`)
     if (verdict !== undefined) return verdict
     const failure = failureOf(error, subject, app.wiring)
     if (!isInDoubt) return encode({ error: failure })
@@ -50,7 +54,7 @@ export async function runMutation(
 /** Undefined if the mutation itself has failed. */
 function verdictOf(error: unknown, name: string): Verdict | undefined {
   if (error instanceof IndefiniteError) return { isInDoubt: true }
-  if (error instanceof Unavailable) return { isInDoubt: false }
+  if (error instanceof Unavailable || error instanceof NewerState) return { isInDoubt: false }
   if (!(error instanceof ResultExpired)) return undefined
   const message = `${name} has already run, but its result is no longer stored`
   return encode({ error: { code: 'RESULT_EXPIRED', message, mayHaveTakenEffect: true } })

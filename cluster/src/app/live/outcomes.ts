@@ -2,7 +2,7 @@
 import { errorMessage } from '@synod/runtime/protocol'
 import { decode, encode, type Failure, type LiveErrorCode } from '../../browser/protocol.ts'
 import type { Wiring } from '../application/wiring.ts'
-import { checked, Invalid } from '../model/actors/schema.ts'
+import { Invalid, validValue } from '../model/actors/schema.ts'
 import { type AnyFunction, type LiveCaller, PublicError } from './definition.ts'
 import type { LiveLimits } from './options.ts'
 
@@ -38,7 +38,7 @@ export async function invoke(
   const target = functions.get(name)
   if (target?.kind !== kind) throw new RequestError('NOT_FOUND', `the server has no ${kind} named ${name}`)
   const text = encode({
-    data: await target.run(access as never, caller, parseArgs(target, name, args) as never),
+    data: await target.run(access as never, caller, (await parseArgs(target, name, args)) as never),
   })
   if (Buffer.byteLength(text) <= limits.maxResultBytes) return text
   throw new RequestError(
@@ -47,7 +47,7 @@ export async function invoke(
   )
 }
 
-function parseArgs({ args: schema }: AnyFunction, name: string, text: string): unknown {
+async function parseArgs({ args: schema }: AnyFunction, name: string, text: string): Promise<unknown> {
   let args: unknown
   try {
     args = decode(text)
@@ -60,7 +60,7 @@ function parseArgs({ args: schema }: AnyFunction, name: string, text: string): u
   if (schema === undefined && args !== undefined)
     throw new RequestError('INVALID_ARGUMENTS', `${name} has no schema in args, so it accepts no arguments`)
   try {
-    return checked(schema, args, `the argument of ${name}`)
+    return schema && validValue(await schema['~standard'].validate(args), `the argument of ${name}`)
   } catch (error) {
     throw error instanceof Invalid ? new RequestError('INVALID_ARGUMENTS', error.message) : error
   }

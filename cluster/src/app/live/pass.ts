@@ -30,10 +30,15 @@ export interface PassPorts {
   readonly sources: ReadonlyMap<Group, Source>
   /** For the rows that a pass holds, and separately for the changes that it records. */
   readonly maxReadBytes: number
+  /** `heldBytes` of the pass has increased. Returns false if the other runs leave no memory for that. */
+  canHold(pass: Pass): boolean
 }
 
 /** Rows as of the start of a pass, and those that it loads. */
 interface Cache {
+  /** Of the first pass. */
+  readonly startedAtMs: number
+  bytes: number
   readonly rows: Map<string, Found>
   readonly pages: Map<string, { readonly type: string; readonly group: Group; readonly selection: Selection }>
 }
@@ -43,7 +48,8 @@ const readTimeoutMs = 5_000
 
 export class Pass implements Reader {
   readonly incomplete = new Set<Listing<object>>()
-  readonly startedAtMs = Date.now()
+  /** The requests in progress. They can outlive the function. */
+  readonly loads = new Set<Promise<unknown>>()
   expiresAtMs = Number.POSITIVE_INFINITY
   readonly sources = new Set<Source>()
   readBytes = 0
@@ -62,15 +68,31 @@ export class Pass implements Reader {
   #changedBytes = 0
   /** Loads that may be ahead of their source. Each can tell, once that has caught up, whether it differs from the start. */
   readonly #unverified = new Map<() => boolean, Source>()
-  #isAtStart = true
+  /** The sources in which a load may have seen a change since the start. */
+  readonly #moved = new Set<Source>()
+  /** The sources of which it has read only one page, which is a snapshot in itself. */
+  readonly #singlePages = new Set<Source>()
   #isOver = false
 
-  constructor(ports: PassPorts, number = 0, cache: Cache = { rows: new Map(), pages: new Map() }) {
+  constructor(
+    ports: PassPorts,
+    number = 0,
+    cache: Cache = { startedAtMs: Date.now(), bytes: 0, rows: new Map(), pages: new Map() },
+  ) {
     this.#ports = ports
     this.#number = number
     this.#cache = cache
     this.#startedAt = ports.wiring.freshness.now()
     this.#startTickets = new Map(Array.from(ports.sources.values(), source => [source, source.currentAt]))
+  }
+
+  get startedAtMs(): number {
+    return this.#cache.startedAtMs
+  }
+
+  /** Includes the rows of the earlier passes. */
+  get heldBytes(): number {
+    return this.#cache.bytes
   }
 
   get reads(): ReadSet {
@@ -103,7 +125,7 @@ export class Pass implements Reader {
           tail.isLocal() ? missing.map(({ key }) => group.feed.found(key)) : store.read(missing, caller),
         () => missing.some(({ key }) => this.#changes.has(key)),
       )
-      this.#count(found.map(({ value }) => sizeOf(value)))
+      this.#count(found.reduce((sum, { value }) => sum + sizeOf(value) + rowOverheadBytes, 0))
       for (const [at, { key }] of missing.entries()) rows.set(key, found[at] as Found)
     }
     await Promise.all(
@@ -134,13 +156,20 @@ export class Pass implements Reader {
 
   async #select(group: Group, query: Query, limit: number): Promise<Selection> {
     const { type } = query.actor
-    const source = this.#use(group)
+    const source = this.#use(group, true)
     const key = JSON.stringify([group.name, type, query.index, query.interval, limit])
     const cached = this.#cache.pages.get(key)?.selection
     if (cached?.covers(limit)) return cached
+    let countedBytes = 0
+    const onBatch = ({ bytes, items }: Selection): void => {
+      if (this.#isOver) throw new Unavailable('the run has ended')
+      const addedBytes = bytes + rowOverheadBytes * items.length - countedBytes
+      countedBytes += addedBytes
+      this.#count(addedBytes)
+    }
     const read = (tail: Tail, caller: Caller): Selection | Promise<Selection> => {
       // Later passes read spare rows, which replace those that concurrent writes remove from the page.
-      const request = { query, limit: limit + 4 ** this.#number - 1, caller }
+      const request = { query, limit: limit + 4 ** this.#number - 1, caller, onBatch }
       if (tail.isLocal()) return selectLocally(group, request)
       return selectRemotely(
         this.#ports.wiring.remote,
@@ -150,13 +179,15 @@ export class Pass implements Reader {
     }
     // Any changed row of the type may have left the range.
     const selection = await this.#load(source, [type], read, () => this.#changedTypes.has(type))
-    this.#count(selection.items.map(({ size }) => size))
+    onBatch(selection)
     this.#cache.pages.set(key, { type, group, selection })
     return selection
   }
 
-  #use(group: Group): Source {
+  #use(group: Group, isPage = false): Source {
     const source = this.#ports.sources.get(group) as Source
+    if (isPage && !this.sources.has(source)) this.#singlePages.add(source)
+    else this.#singlePages.delete(source)
     this.sources.add(source)
     return source
   }
@@ -173,9 +204,11 @@ export class Pass implements Reader {
       const dueAt = this.#ports.wiring.store.environment.nowMs() + readTimeoutMs
       const pending = read(source.follow(types), { dueAt })
       if (hasChanged() || types.some(type => source.followedSince(type) > this.#startedAt))
-        this.#isAtStart = false
-      if (pending instanceof Promise) this.#unverified.set(hasChanged, source)
-      const result = await pending
+        this.#moved.add(source)
+      if (!(pending instanceof Promise)) return pending
+      this.#unverified.set(hasChanged, source)
+      this.loads.add(pending)
+      const result = await pending.finally(() => this.loads.delete(pending))
       return this.#isOver ? await never() : result
     } catch (error) {
       if (this.#isOver) return never()
@@ -185,14 +218,18 @@ export class Pass implements Reader {
     }
   }
 
-  #count(sizes: readonly number[]): void {
+  #count(bytes: number): void {
     const { maxReadBytes } = this.#ports
-    for (const size of sizes) this.readBytes += size + rowOverheadBytes
+    this.readBytes += bytes
+    this.#cache.bytes += bytes
     if (this.readBytes > maxReadBytes)
       throw new RequestError(
         'LIMIT_EXCEEDED',
         `the query reads more than ${maxReadBytes} bytes, a quarter of maxBytes`,
       )
+    if (bytes <= 0 || this.#ports.canHold(this)) return
+    this.failure ??= new Unavailable('concurrent queries hold more than a quarter of maxBytes')
+    throw this.failure
   }
 
   /** Reads that the function has not awaited never complete. */
@@ -203,16 +240,16 @@ export class Pass implements Reader {
   /** Resolves when the pass has recorded every change that its reads can have seen. */
   async verify(): Promise<void> {
     await Promise.all(Array.from(new Set(this.#unverified.values()), source => source.sync()))
-    for (const hasChanged of this.#unverified.keys()) if (hasChanged()) this.#isAtStart = false
+    for (const [hasChanged, source] of this.#unverified) if (hasChanged()) this.#moved.add(source)
   }
 
   /**
-   * After `verify`: `now` if the reads are a snapshot of the present, a ticket if they are one of the start, and otherwise
+   * After `verify`: `now` if the reads are a snapshot of the present, a ticket if they are an earlier one, and otherwise
    * undefined.
    */
   snapshotAt(): 'now' | Ticket | undefined {
     if (this.#changes.size === 0 || !isAffected(this.reads, this.#changes.values())) return 'now'
-    return this.#isAtStart
+    return [...this.#moved].every(source => this.#singlePages.has(source))
       ? Math.min(...Array.from(this.sources, source => this.#startTickets.get(source) ?? 0))
       : undefined
   }
@@ -235,7 +272,7 @@ function typeOf(row: string): string {
   return actorIn(row)?.type ?? ''
 }
 
-/** A rejection that nobody awaits would end the process. */
+/** An abandoned function must not continue. */
 function never(): Promise<never> {
   return new Promise(() => undefined)
 }

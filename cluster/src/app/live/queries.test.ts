@@ -1,7 +1,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
+import { GroupReader } from '../groups/pages.ts'
 import { actor, PublicError, query, serve, simulate } from '../index.ts'
+import { checked } from '../model/actors/schema.ts'
 import { auction, Lot, observe, playLive, sleep } from './live.fixture.ts'
 
 const Paging = z
@@ -199,5 +201,91 @@ test('[LQ5] in simulate, a query expires after a day of skipped time', () =>
     expect([await client.raise('a'), price.data(), open.data()]).toEqual([1, 1, true])
     for (let hour = 0; hour < 25; hour++) await sleep(3_600_000)
     expect(open.states.map(({ data }) => data)).toEqual([true, false])
+    expect(await client.raise('a')).toBe(2)
     expect(price.states.filter(({ isStale }) => isStale)).toEqual([])
   }))
+
+test('[LQ1] a range that depends on the time stays current under constant writes', () => {
+  const before = (time: number) => ({ prefix: ['art'], lt: time }) as const
+  const api = {
+    single: query({ run: db => db.find(Lot, 'byPrice', before(Date.now())) }),
+    several: query({ run: db => db.find(Lot, 'byPrice', before(db.now), { counters: true }) }),
+  }
+  return playLive(api, async ({ apps: [app], connect }) => {
+    const [client] = connect(3)
+    const seen = [observe(client.single), observe(client.several)]
+    for (let price = 1; price <= 80; price++) await app.get(Lot, 'a').set({ category: 'art', price })
+    for (const { states } of seen) expect(states.length).toBeGreaterThan(5)
+  })
+})
+
+test('[LQ4] a personal query does not wait for the run of another user', () =>
+  playLive(
+    { own: query({ run: (_, { user }) => (user === 'slow' ? new Promise(() => {}) : user) }) },
+    async ({ connect }) => {
+      observe(connect(0, { token: 'slow' })[0].own)
+      await sleep(100)
+      expect(await connect(0, { timeoutMs: 500 })[0].own.read()).toBe('guest')
+    },
+  ))
+
+test('[LQ13] a schema that throws, or a read that fails early, causes no unhandled rejection', () => {
+  const host = z.string().transform(text => new URL(text).host)
+  const api = {
+    host: query({ args: host, run: (_db, _, name) => name }),
+    early: query({
+      async run(db) {
+        const reading = db.read(Lot, '')
+        await sleep(100)
+        return reading
+      },
+    }),
+  }
+  expect(() => checked(host, 'x', 'a host')).toThrow('that does not throw')
+  return playLive(api, async ({ connect, logs }) => {
+    const [client] = connect()
+    await expect(client.host.read('x')).rejects.toMatchObject({ code: 'INTERNAL' })
+    await expect(client.early.read()).rejects.toMatchObject({ code: 'INTERNAL' })
+    expect(logs).toMatchObject([{ err: { message: 'Invalid URL' } }, { message: 'query early failed' }])
+  })
+})
+
+test('[LQ16] slow reads of one connection do not pile up, and do not delay a query that it shares', () =>
+  playLive(
+    { ...auction, all: query({ args: z.number(), run: db => db.list(Lot, '') }) },
+    async ({ connect }) => {
+      const seek = vi.spyOn(GroupReader.prototype, 'seek').mockReturnValue(new Promise(() => {}))
+      onTestFinished(() => seek.mockRestore())
+      const [greedy] = connect(3)
+      const lists = Array.from({ length: 50 }, (_, at) => observe(greedy.all, at))
+      observe(greedy.price, 'a')
+      await sleep(1_500)
+      for (const { stop } of lists.slice(0, 10)) stop()
+      await sleep(1_500)
+      expect(await connect(3, { timeoutMs: 500 })[0].price.read('a')).toBe(0)
+      expect(seek).toHaveBeenCalledTimes(4)
+    },
+  ))
+
+test('[LQ16] runs that read more than expected take turns, and all of them finish', () => {
+  let [holders, maxHolders] = [0, 0]
+  const large = query({
+    args: z.number(),
+    async run(db) {
+      const { length } = await db.list(Lot, 'p/')
+      maxHolders = Math.max(maxHolders, ++holders)
+      await sleep(100)
+      holders--
+      return length
+    },
+  })
+  return playLive(
+    { large },
+    async ({ apps: [app], connect }) => {
+      await app.get(Lot, 'p/a').set({ text: 'x'.repeat(20_000) } as never)
+      const reads = Array.from({ length: 10 }, (_, at) => connect(3)[0].large.read(at))
+      expect([await Promise.all(reads), maxHolders]).toEqual([Array(10).fill(1), 2])
+    },
+    { limits: { maxBytes: 100_000 } },
+  )
+})

@@ -4,12 +4,13 @@ import { encode } from '../../browser/protocol.ts'
 import type { Wiring } from '../application/wiring.ts'
 import type { Commit } from '../replica/change-feed.ts'
 import type { Ticket } from '../watch/freshness.ts'
+import type { SharedBody } from './channel.ts'
 import type { LiveCaller } from './definition.ts'
 import { bytesOf, Dependencies, type ReadSet } from './dependencies.ts'
 import { type Api, type Call, failureOf, isPublic } from './outcomes.ts'
-import type { PassPorts } from './pass.ts'
+import type { Pass, PassPorts } from './pass.ts'
 import { type Returned, Run } from './run.ts'
-import { Scheduler } from './scheduler.ts'
+import { Scheduler, type Work } from './scheduler.ts'
 import { Source } from './source.ts'
 import { telemetryOf } from './telemetry.ts'
 
@@ -42,8 +43,6 @@ const minExpiryMs = 50
 export class LiveQuery implements Call {
   readonly name: string
   readonly args: string
-  /** That of its first subscriber. */
-  readonly lane: number
   readonly subscribers = new Set<Subscriber>()
   /** Undefined if the query belongs to one subscriber. */
   sharedKey: string | undefined
@@ -57,15 +56,17 @@ export class LiveQuery implements Call {
   outdatedAt: Ticket | undefined = 0
   reads = noReads
   sources: readonly Source[] = []
-  readBytes = 1 << 20
+  /** Of its last run. */
+  readBytes: number | undefined
+  /** The bytes of a large `outcome`, which the send buffers of its subscribers share. */
+  body: SharedBody | undefined
   bytes = 0
   failures = 0
   /** Of the private error in `outcome`. The same error keeps its ID, and is logged once. */
   errorMessage: string | undefined
   expiry: ReturnType<typeof setTimeout> | undefined
 
-  constructor({ name, args }: Call, lane: number) {
-    this.lane = lane
+  constructor({ name, args }: Call) {
     this.name = name
     this.args = args
   }
@@ -93,6 +94,8 @@ export class LiveQueries {
   readonly #runs = new Map<LiveQuery, Run>()
   /** With the ticks until the next attempt. */
   readonly #retries = new Map<LiveQuery, number>()
+  /** What the largest recent run of each function has read. It is the estimate for new arguments. */
+  readonly #readBytesByName = new Map<string, number>()
   #lastVersion = 0
 
   constructor(wiring: Wiring, api: Api, listener: QueryListener) {
@@ -112,9 +115,13 @@ export class LiveQueries {
     this.#ports = {
       wiring,
       maxReadBytes,
+      canHold: pass => this.#canHold(pass),
       sources: new Map(this.sources.map(source => [source.group, source])),
     }
-    this.#scheduler = new Scheduler(wiring.store.environment, maxReadBytes, query => this.#run(query))
+    this.#scheduler = new Scheduler(wiring.store.environment, maxReadBytes, {
+      estimate: ({ name, readBytes }) => readBytes ?? this.#readBytesByName.get(name) ?? maxReadBytes / 16,
+      start: query => this.#start(query),
+    })
   }
 
   get isBusy(): boolean {
@@ -129,13 +136,14 @@ export class LiveQueries {
   }
 
   /** `create` builds the subscriber for its query. */
-  subscribe<Of extends Subscriber>(call: Call, lane: number, create: (query: LiveQuery) => Of): Of {
+  subscribe<Of extends Subscriber>(call: Call, create: (query: LiveQuery) => Of): Of {
     const key = `${call.name.length} ${call.name}${call.args}`
-    const query = this.#shared.get(key) ?? this.#add(call, lane)
+    const query = this.#shared.get(key) ?? this.#add(call)
     const subscriber = create(query)
     query.sharedKey ??= key
     this.#shared.set(key, query)
     query.subscribers.add(subscriber)
+    if (query.subscribers.size === 1 || this.#scheduler.has(query)) this.#schedule(query)
     this.bytes += subscriberBytes
     return subscriber
   }
@@ -155,7 +163,7 @@ export class LiveQueries {
     }
     for (const [query, ticks] of this.#retries) {
       this.#retries.set(query, ticks - 1)
-      if (ticks <= 1) this.#scheduler.add(query)
+      if (ticks <= 1) this.#schedule(query)
     }
     this.#scheduler.onTick()
   }
@@ -168,12 +176,17 @@ export class LiveQueries {
     }
   }
 
-  #add(call: Call, lane: number): LiveQuery {
-    const query = new LiveQuery(call, lane)
+  #add(call: Call): LiveQuery {
+    const query = new LiveQuery(call)
     this.all.add(query)
     this.#account(query)
-    this.#scheduler.add(query)
     return query
+  }
+
+  /** A shared query must not wait for the other queries of one of its subscribers. */
+  #schedule(query: LiveQuery): void {
+    const [first, second] = query.subscribers
+    this.#scheduler.add(query, first !== undefined && second === undefined ? first.lane : query.name)
   }
 
   #remove(query: LiveQuery): void {
@@ -212,17 +225,50 @@ export class LiveQueries {
   readonly #invalidate = (query: LiveQuery): void => {
     if (query.outdatedAt !== undefined) return
     query.outdatedAt = Math.min(query.currentAt, this.#wiring.freshness.now())
-    if (!this.#runs.has(query)) this.#scheduler.add(query)
+    if (!this.#runs.has(query)) this.#schedule(query)
   }
 
-  async #run(query: LiveQuery): Promise<void> {
+  /** Estimates can be too low. The largest run always continues, so that one of them finishes. */
+  #canHold({ heldBytes }: Pass): boolean {
+    const { smallBytes } = this.#scheduler
+    if (heldBytes <= smallBytes) return true
+    const sizes = Array.from(this.#runs.values(), ({ pass }) => pass.heldBytes).filter(
+      size => size > smallBytes,
+    )
+    const [largest = 0, second = 0, ...others] = sizes.sort((a, b) => b - a)
+    const isLargest = heldBytes === largest && largest > second
+    return isLargest || others.reduce((sum, size) => sum + size, second) <= this.#ports.maxReadBytes
+  }
+
+  #start(query: LiveQuery): Work {
     const [owner] = query.subscribers as Iterable<Subscriber> as [Subscriber]
-    const run = new Run(this.#ports)
+    const run: Run = new Run(this.#ports, () => {
+      if (query.sharedKey !== undefined && this.#runs.get(query) === run) this.#reserve(query, owner)
+    })
+    const finish = async (): Promise<void> => {
+      const { heldBytes, failure, loads } = run.pass
+      const { name } = query
+      // A run that was interrupted would have read more.
+      const bytes = failure === undefined ? heldBytes : Math.max(2 * heldBytes, query.readBytes ?? 0)
+      if (bytes > 0 || failure === undefined) {
+        const earlier = 0.9 * (this.#readBytesByName.get(name) ?? 0)
+        query.readBytes = bytes
+        if (this.#api.functions.has(name))
+          this.#readBytesByName.set(name, Math.max(bytes, earlier, this.#scheduler.smallBytes))
+      }
+      await Promise.allSettled(loads)
+    }
+    return {
+      done: this.#run(query, run, owner).then(finish),
+      bytes: reservedBytes => Math.max(run.pass.heldBytes, run.pass.loads.size > 0 ? reservedBytes : 0),
+    }
+  }
+
+  async #run(query: LiveQuery, run: Run, owner: Subscriber): Promise<void> {
     this.#retries.delete(query)
     this.#runs.set(query, run)
     const publish = (returned: Returned, snapshotAt: 'now' | Ticket): void => {
       this.#runs.delete(query)
-      if (run.hasReadCaller) this.#reserve(query, owner)
       if (this.all.has(query)) this.#publish(query, run, returned, snapshotAt)
       // The span and the metrics record it.
       if (typeof returned !== 'string') throw returned.error
@@ -234,7 +280,6 @@ export class LiveQueries {
     } catch (error) {
       if (this.#runs.get(query) !== run) return
       this.#runs.delete(query)
-      if (run.hasReadCaller && this.all.has(query)) this.#reserve(query, owner)
       if (!this.all.has(query)) return
       this.#listener.warn(
         `query ${query.name} has no current result, and will be retried`,
@@ -251,21 +296,22 @@ export class LiveQueries {
     for (const subscriber of query.subscribers) {
       if (subscriber === owner) continue
       query.subscribers.delete(subscriber)
-      subscriber.query = this.#add(query, subscriber.lane)
+      subscriber.query = this.#add(query)
       subscriber.query.subscribers.add(subscriber)
       subscriber.since = Math.max(subscriber.since, currentAt)
+      this.#schedule(subscriber.query)
     }
     if (query.subscribers.size === 0) this.#remove(query)
   }
 
   #publish(query: LiveQuery, { pass }: Run, returned: Returned, snapshotAt: 'now' | Ticket): void {
     const outcome = this.#outcomeOf(query, returned)
-    if (outcome !== query.outcome) Object.assign(query, { outcome, version: ++this.#lastVersion })
+    if (outcome !== query.outcome)
+      Object.assign(query, { outcome, body: undefined, version: ++this.#lastVersion })
     this.#dependencies.delete(query, query.reads)
     query.reads = pass.reads
     this.#dependencies.add(query, query.reads)
     query.sources = [...pass.sources]
-    query.readBytes = pass.readBytes || query.readBytes
     query.outdatedAt = snapshotAt === 'now' ? undefined : snapshotAt
     query.isIncomplete = pass.incomplete.size > 0
     for (const { unreadable } of pass.incomplete)
@@ -274,7 +320,7 @@ export class LiveQueries {
         `${unreadable[0]?.key}: ${unreadable[0]?.reason}`,
       )
     this.#expireAt(query, pass.expiresAtMs)
-    if (snapshotAt !== 'now') this.#scheduler.add(query)
+    if (snapshotAt !== 'now') this.#schedule(query)
     // The cause of an unexpected error may lie outside the rows that the query has read.
     if (query.errorMessage === undefined && pass.readBytes <= this.#ports.maxReadBytes) query.failures = 0
     else this.#retryLater(query, maxRetryTicks.thrown)

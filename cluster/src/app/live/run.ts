@@ -1,6 +1,7 @@
-/** Calls a query function until its reads form a snapshot (SPEC.md, LQ1), and records whether it has read its caller (LQ4). */
+/** Calls a query function until its reads form a snapshot (SPEC.md, LQ1), and reports when it reads its caller (LQ4). */
 import { Unavailable } from '../../client/errors.ts'
 import { asBody } from '../calls/nested-calls.ts'
+import { NewerState } from '../model/actors/row.ts'
 import type { Ticket } from '../watch/freshness.ts'
 import { databaseOf } from './database.ts'
 import type { LiveCaller } from './definition.ts'
@@ -15,12 +16,13 @@ const timeoutTicks = 10
 
 export class Run {
   pass: Pass
-  hasReadCaller = false
+  readonly #onReadCaller: () => void
   readonly #ports: PassPorts
   readonly #aborted = Promise.withResolvers<Returned>()
   #ticks = 0
 
-  constructor(ports: PassPorts) {
+  constructor(ports: PassPorts, onReadCaller: () => void) {
+    this.#onReadCaller = onReadCaller
     this.#ports = ports
     this.pass = new Pass(ports)
   }
@@ -56,17 +58,21 @@ export class Run {
       pass.close()
       if (pass.failure === undefined) await pass.verify()
       if (pass.failure !== undefined) throw pass.failure
+      // During a deployment, the page keeps its result until it reaches a process with the new code.
+      if (typeof returned !== 'string' && returned.error instanceof NewerState) throw returned.error
       const snapshotAt = pass.snapshotAt()
       if (snapshotAt !== undefined) return publish(returned, snapshotAt)
       this.pass = pass.next()
     }
-    throw new Unavailable(`it has read other changing rows in each of ${maxPasses} attempts`)
+    throw new Unavailable(
+      `it has read other changing rows in each of ${maxPasses} attempts: if a range depends on the time, use db.now`,
+    )
   }
 
   /** The target is empty, because `util.inspect` bypasses the traps. */
   #observe(caller: LiveCaller): LiveCaller {
     const read = (): LiveCaller => {
-      this.hasReadCaller = true
+      this.#onReadCaller()
       return caller
     }
     return new Proxy({} as LiveCaller, {

@@ -1,74 +1,118 @@
-/** Starts queued tasks, and leaves time for commits between them. A task that is queued again runs once. */
+/** Starts queued tasks, and leaves time for commits between them. A task that is queued again runs once (SPEC.md, LQ16). */
 import { detached } from '../../client/tracing.ts'
 import type { Environment } from '../model/environment.ts'
 
-export interface Task {
-  /** What it is expected to read. */
-  readonly readBytes: number
-  /** The tasks of different lanes take turns. */
-  readonly lane: unknown
+export interface Work {
+  /** Never rejects. */
+  readonly done: Promise<void>
+  /** Corrects the memory that is reserved for it. */
+  bytes(reservedBytes: number): number
+}
+
+export interface Runner<Task> {
+  /** What the task is expected to read. */
+  estimate(task: Task): number
+  start(task: Task): Work
+}
+
+/** The tasks of different lanes take turns. */
+export type Lane = number | string
+
+interface Reservation {
+  readonly lane: Lane
+  bytes: number
 }
 
 const maxRunning = 64
+/** A lane with this share of the bytes starts no further task. */
+const laneShare = 1 / 4
 const sliceMs = 5
 /** The pause after a slice, relative to its duration. A commit needs several turns of the event loop. */
 const pauseShare = 0.15
 
-export class Scheduler<Of extends Task> {
+export class Scheduler<Task> {
+  /** Tasks up to this size are limited by their number, and do not wait for the large tasks of other lanes. */
+  readonly smallBytes: number
   readonly #environment: Environment
   readonly #maxBytes: number
+  readonly #runner: Runner<Task>
   /** No lane is empty. */
-  readonly #lanes = new Map<unknown, Set<Of>>()
-  /** With the bytes that each has reserved. */
-  readonly #running = new Map<Promise<void>, number>()
-  #bytes = 0
+  readonly #lanes = new Map<Lane, Set<Task>>()
+  readonly #queued = new Map<Task, Lane>()
+  readonly #running = new Map<Work, Reservation>()
+  /** Tasks that hang must not block the others, so only those of this tick count against `maxRunning`. */
+  readonly #recent = new Set<Work>()
   #wake = (): void => undefined
 
-  /** `run` must not reject. */
-  constructor(environment: Environment, maxBytes: number, run: (task: Of) => Promise<void>) {
+  constructor(environment: Environment, maxBytes: number, runner: Runner<Task>) {
+    this.smallBytes = maxBytes / maxRunning
     this.#environment = environment
     this.#maxBytes = maxBytes
+    this.#runner = runner
     // All tasks inherit the asynchronous context of this loop, and not that of the write that has caused them.
-    void detached(() => this.#loop(run))
+    void detached(() => this.#loop())
   }
 
   get hasQueuedTasks(): boolean {
-    return this.#lanes.size > 0
+    return this.#queued.size > 0
   }
 
-  add(task: Of): void {
-    this.#lanes.set(task.lane, (this.#lanes.get(task.lane) ?? new Set()).add(task))
+  has(task: Task): boolean {
+    return this.#queued.has(task)
+  }
+
+  add(task: Task, lane: Lane): void {
+    if (this.#queued.get(task) !== lane) this.delete(task)
+    this.#queued.set(task, lane)
+    this.#lanes.set(lane, (this.#lanes.get(lane) ?? new Set()).add(task))
     this.#wake()
   }
 
   /** Its lane moves to the back. */
-  delete(task: Of): void {
-    const tasks = this.#lanes.get(task.lane)
-    if (!tasks?.delete(task)) return
-    this.#lanes.delete(task.lane)
-    if (tasks.size > 0) this.#lanes.set(task.lane, tasks)
+  delete(task: Task): void {
+    const lane = this.#queued.get(task)
+    if (lane === undefined) return
+    const tasks = this.#lanes.get(lane) as Set<Task>
+    tasks.delete(task)
+    this.#queued.delete(task)
+    this.#lanes.delete(lane)
+    if (tasks.size > 0) this.#lanes.set(lane, tasks)
   }
 
-  /** Tasks that hang must not block the others, so they hold their places for at most a tick. */
   onTick(): void {
-    this.#running.clear()
-    this.#bytes = 0
+    this.#recent.clear()
+    for (const [work, reservation] of this.#running) reservation.bytes = work.bytes(reservation.bytes)
     this.#wake()
   }
 
-  async #loop(run: (task: Of) => Promise<void>): Promise<never> {
+  #next(): [Task, Reservation] | undefined {
+    if (this.#recent.size >= maxRunning) return undefined
+    const byLane = new Map<Lane, number>()
+    let largeBytes = 0
+    for (const { lane, bytes } of this.#running.values()) {
+      byLane.set(lane, (byLane.get(lane) ?? 0) + bytes)
+      if (bytes > this.smallBytes) largeBytes += bytes
+    }
+    for (const [lane, [task]] of this.#lanes) {
+      if (task === undefined || (byLane.get(lane) ?? 0) >= laneShare * this.#maxBytes) continue
+      const bytes = this.#runner.estimate(task)
+      if (bytes <= this.smallBytes || largeBytes < this.#maxBytes) return [task, { lane, bytes }]
+    }
+    return undefined
+  }
+
+  async #loop(): Promise<never> {
     const environment = this.#environment
     for (let busyMs = 0; ; ) {
-      const [[task] = []] = this.#lanes.values()
-      if (task === undefined || this.#running.size >= maxRunning || this.#bytes >= this.#maxBytes) {
+      const next = this.#next()
+      if (next === undefined) {
         await new Promise<void>(resolve => {
           this.#wake = resolve
         })
         continue
       }
       const startMs = environment.nowMs()
-      this.delete(task)
-      this.#track(task.readBytes, run(task))
+      this.#start(...next)
       // A task that reads only the local replica has finished when the microtasks have run.
       await new Promise(resolve => process.nextTick(resolve))
       busyMs += environment.nowMs() - startMs
@@ -78,11 +122,14 @@ export class Scheduler<Of extends Task> {
     }
   }
 
-  #track(bytes: number, running: Promise<void>): void {
-    this.#running.set(running, bytes)
-    this.#bytes += bytes
-    void running.then(() => {
-      if (this.#running.delete(running)) this.#bytes -= bytes
+  #start(task: Task, reservation: Reservation): void {
+    this.delete(task)
+    const work = this.#runner.start(task)
+    this.#running.set(work, reservation)
+    this.#recent.add(work)
+    void work.done.then(() => {
+      this.#running.delete(work)
+      this.#recent.delete(work)
       this.#wake()
     })
   }

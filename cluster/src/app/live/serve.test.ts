@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer, get } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { type AddressInfo, connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
@@ -11,8 +11,10 @@ import { z } from 'zod'
 import { createClient } from '../../browser/index.ts'
 import { registerSdk } from '../../client/tracing.fixture.ts'
 import { adminToken } from '../../node/http/auth/access.ts'
+import type { Application } from '../application/application.ts'
 import { type Joined, join, type LiveCaller, mutation, query, type ServeOptions, serve } from '../index.ts'
 import { auction, Lot, observe } from './live.fixture.ts'
+import { telemetryOf } from './telemetry.ts'
 
 const data = mkdtempSync(`${tmpdir()}/synod-live-`)
 const secret = 'a secret of the test'
@@ -166,4 +168,49 @@ test('[LQ12] mistakes in a definition name their remedy', () => {
   expect(() => serve(app, { api: { $close: api.echo }, authenticate })).toThrow('rename it')
   expect(() => serve(app, { api, authenticate, origins: ['https://example.com/'] })).toThrow('without a path')
   expect(() => serve(Promise.resolve(app) as never, { api, authenticate })).toThrow('awaited result')
+})
+
+test('[LQ13] a reset of a handshake that waits behind a request affects no other connection', async () => {
+  const silent = createServer()
+  onTestFinished(() => void silent.close())
+  start({ server: silent })
+  await once(silent.listen(0, '127.0.0.1'), 'listening')
+  const client = connect((silent.address() as AddressInfo).port, '127.0.0.1')
+  const head = 'GET /live HTTP/1.1\r\nHost: localhost\r\n'
+  client.write(`${head}\r\n${head}Connection: upgrade\r\nUpgrade: websocket\r\n\r\n`)
+  const [{ socket }] = await once(silent, 'request')
+  client.resetAndDestroy()
+  expect(await new Promise(resolve => socket.on('close', resolve))).toBe(true)
+})
+
+test('[LQ13] a message in too many fragments closes its connection', async () => {
+  start()
+  const socket = await open()
+  for (let count = 0; count < 200; count++) socket.send(' ', { fin: false })
+  expect((await once(socket, 'close'))[0]).toBe(1008)
+})
+
+test('[LQ14] a large result in the send buffers of many connections counts once', async () => {
+  const large = query({ run: async db => `${(await db.read(Lot, 'large')).state.price}`.padEnd(100_000) })
+  onTestFinished(serve(app, { server, api: { large }, authenticate }).close)
+  const sockets: Socket[] = []
+  const collect = (socket: Socket) => sockets.push(socket)
+  server.on('connection', collect)
+  const seen = Array.from({ length: 8 }, () => {
+    const client = createClient<{ large: typeof large }>({ url: `${origin}/live` })
+    onTestFinished(client.$close)
+    return observe(client.large)
+  })
+  const allShow = (price: number) => () => seen.every(({ data }) => Number(data()) === price)
+  await expect.poll(allShow(0), patiently).toBe(true)
+  server.off('connection', collect)
+  for (const socket of sockets) socket.cork()
+  await app.get(Lot, 'large').raise('u')
+  await expect
+    .poll(() => sockets.filter(socket => socket.writableLength > 100_000), patiently)
+    .toHaveLength(8)
+  const [endpoint] = telemetryOf((app as unknown as Application).wiring).endpoints
+  expect(endpoint?.usage().bytes).toBeLessThan(250_000)
+  for (const socket of sockets) socket.uncork()
+  await expect.poll(allShow(1), patiently).toBe(true)
 })

@@ -10,7 +10,7 @@ import {
 import { detached } from '../../client/tracing.ts'
 import type { Application } from '../application/application.ts'
 import type { Ticket } from '../watch/freshness.ts'
-import { Channel, type Peer, type Pending } from './channel.ts'
+import { Channel, type Frame, type Peer, type Pending } from './channel.ts'
 import type { LiveCaller } from './definition.ts'
 import { type Authenticate, expired, identify, parseMessage } from './handshake.ts'
 import { runMutation } from './mutations.ts'
@@ -26,7 +26,10 @@ export interface SessionHost {
   readonly queries: LiveQueries
   /** The sessions that must `review` their subscriptions after the next read point. */
   readonly waiting: Set<Session>
-  resultFrame(id: number, isStale: boolean, query: LiveQuery): Buffer
+  /** Of the running mutations, which can outlive their connections. */
+  mutationBytes: number
+  resultFrame(id: number, isStale: boolean, query: LiveQuery): Frame
+  warn(message: string, cause: string): void
   onGrowth(): void
   onClose(session: Session, failure: Failure | undefined): void
 }
@@ -34,6 +37,8 @@ export interface SessionHost {
 export type Handshake = Omit<LiveRequest, 'token'>
 
 const handshakeTicks = 10
+/** An estimate of the heap that a transaction takes. */
+const transactionBytes = 8 << 10
 
 class Subscription implements Subscriber, Pending {
   readonly caller: LiveCaller
@@ -75,7 +80,7 @@ class Subscription implements Subscriber, Pending {
     if (this.isStale !== this.#sentStale || (isReady && version !== this.#sentVersion)) channel.push(this)
   }
 
-  frame(): string | Buffer | undefined {
+  frame(): Frame | undefined {
     const { query } = this
     if (!this.#session.checkExpiry()) return undefined
     // The query may have been replaced while this message was queued, and a response may follow it.
@@ -126,6 +131,10 @@ export class Session {
     for (const { query } of this.subscriptions.values())
       bytes += subscriberBytes + query.bytes / query.subscribers.size
     return bytes
+  }
+
+  get bufferedBytes(): number {
+    return this.#responses.reduce((sum, { text }) => sum + text.length, this.channel.bytes)
   }
 
   receive(text: string): void {
@@ -245,11 +254,7 @@ export class Session {
       this.#send({ type: 'result', id, isStale: false, outcome: { error } })
       return
     }
-    const subscription = queries.subscribe(
-      call,
-      this.openedAt,
-      query => new Subscription(this, id, caller, query),
-    )
+    const subscription = queries.subscribe(call, query => new Subscription(this, id, caller, query))
     this.subscriptions.set(id, subscription)
     subscription.review()
     this.host.onGrowth()
@@ -264,12 +269,17 @@ export class Session {
   }
 
   async #mutate(request: MutateRequest, caller: LiveCaller): Promise<void> {
-    const { app, api, queries } = this.host
+    const { host } = this
+    const { api, queries } = host
     const { key } = request
-    const verdict =
-      ++this.openMutations > api.limits.maxMutations
-        ? { isInDoubt: false }
-        : await runMutation(app, api, caller, request)
+    const bytes = transactionBytes + 4 * request.args.length
+    // Connections with many mutations leave memory for the first mutation of the others.
+    const maxBytes = api.limits.maxBytes / (++this.openMutations > 1 ? 4 : 2)
+    if (this.openMutations > api.limits.maxMutations || host.mutationBytes >= maxBytes)
+      return this.#finishMutation(textOf({ type: 'retry', key, isInDoubt: false }))
+    host.mutationBytes += bytes
+    const verdict = await runMutation(host, caller, request)
+    host.mutationBytes -= bytes
     if (typeof verdict !== 'string') return this.#finishMutation(textOf({ type: 'retry', key, ...verdict }))
     const ticket = this.subscriptions.size > 0 ? queries.confirm() : 0
     this.#responses.push({ ticket, text: `{"type":"response","key":"${key}","outcome":${verdict}}` })

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { keyIn } from '../app.fixture.ts'
-import { mutation, PublicError, query } from '../index.ts'
+import { actor, mutation, PublicError, query, Unavailable } from '../index.ts'
 import { auction, Lot, type Network, observe, playLive, sleep } from './live.fixture.ts'
 
 /** Breaks the connection at the first message after a response has been computed. */
@@ -218,3 +218,86 @@ test('[LQ9, LQ13] queries that hang become stale, and block no others', () =>
       expect(hanging[0]?.states).toMatchObject([{ isLoading: true, isStale: true }])
     },
   ))
+
+test('[LQ13] running mutations have a limit in bytes, which leaves memory for other connections', () => {
+  let running = 0
+  const slow = mutation({ args: z.string(), run: () => sleep(++running && 1_000).then(() => 'done') })
+  return playLive(
+    { ...auction, slow },
+    async ({ connect, endpoint }) => {
+      const [client] = connect()
+      const calls = Array.from({ length: 4 }, () => client.slow('x'.repeat(40_000)))
+      await sleep(300)
+      expect([await connect()[0].raise('a'), running]).toEqual([1, 2])
+      expect([await Promise.all(calls), endpoint(0).mutationBytes]).toEqual([Array(4).fill('done'), 0])
+    },
+    { limits: { maxBytes: 1_000_000 } },
+  )
+})
+
+test('[LQ7] the server logs why a mutation times out', () =>
+  playLive(
+    { busy: mutation({ run: () => Promise.reject(new Unavailable('overloaded')) }) },
+    async ({ connect, logs }) => {
+      await expect(connect(0, { timeoutMs: 2_000 })[0].busy()).rejects.toMatchObject({ code: 'UNAVAILABLE' })
+      expect(logs).toMatchObject([{ cause: 'busy: overloaded' }])
+    },
+  ))
+
+test.each<[string, (call: number) => Promise<unknown>]>([
+  ['is always slow', () => sleep(9_000)],
+  ['hangs once', async call => call === 1 && new Promise(() => {})],
+  ['throws once', async call => call === 1 && Promise.reject(new Error('offline'))],
+])('[LQ11] a client connects if its token function %s', (_, fetchToken) =>
+  playLive(auction, async ({ connect }) => {
+    let calls = 0
+    const [client] = connect(0, { token: () => fetchToken(++calls).then(() => 'u') })
+    expect(await client.whoami.read()).toBe('u')
+  }),
+)
+
+test('[LQ9] a clock that is set forward does not leave the results stale', () =>
+  playLive(auction, async ({ connect }) => {
+    const price = observe(connect()[0].price, 'a')
+    await sleep(2_000)
+    const { now } = Date
+    Date.now = () => now() + 4_000
+    try {
+      await sleep(3_000)
+      const { length } = price.states
+      await sleep(5_000)
+      expect(price.states.slice(length - 1)).toMatchObject([{ isStale: false }])
+    } finally {
+      Date.now = now
+    }
+  }))
+
+test('[LQ9] an actor of newer code makes a query stale, and a mutation waits for the deployment', () => {
+  const define = (version: number) =>
+    actor({
+      type: 'notes',
+      version,
+      migrate: () => ({ n: 0 }),
+      state: () => ({ n: 0 }),
+      on: { add: note => ++note.n },
+    })
+  const New = define(3)
+  let Note = define(2)
+  const api = {
+    count: query({ run: async db => (await db.read(Note, 'a')).state.n }),
+    add: mutation({ run: tx => tx.get(Note, 'a').add() }),
+  }
+  return playLive(api, async ({ apps, connect, endpoint }) => {
+    const [client, network] = connect()
+    const count = observe(client.count)
+    await sleep(300)
+    await apps[1].transaction(tx => tx.get(New, 'a').add())
+    const adding = client.add()
+    await sleep(5_000)
+    expect(count.last()).toMatchObject({ data: 0, isStale: true })
+    Note = New
+    network.to = 1
+    endpoint(0).close()
+    expect([await adding, count.data()]).toEqual([2, 2])
+  })
+})

@@ -6,7 +6,7 @@ import { type ServerOptions, type WebSocket, WebSocketServer } from 'ws'
 import type { Transport } from '../../browser/connection.ts'
 import { encode, type ServerMessage } from '../../browser/protocol.ts'
 import { shareUpgrades } from '../../node/http/upgrades.ts'
-import type { Peer } from './channel.ts'
+import type { Frame, Peer, SharedBody } from './channel.ts'
 import type { Endpoint } from './endpoint.ts'
 import type { Session } from './session.ts'
 
@@ -16,17 +16,32 @@ const closeTimeout = 1_000
 
 class SocketPeer implements Peer {
   readonly #socket: WebSocket
+  /** Those in its send buffer, oldest first. */
+  readonly #bodies: SharedBody[] = []
 
   constructor(socket: WebSocket) {
     this.#socket = socket
   }
 
   get bufferedBytes(): number {
-    return this.#socket.bufferedAmount
+    let total = this.#socket.bufferedAmount
+    for (const { bytes, holders } of this.#bodies) total -= bytes.length * (1 - 1 / holders)
+    return Math.max(0, total)
   }
 
-  send(frame: string | Buffer): void {
-    this.#socket.send(frame, asText)
+  send(frame: Frame): void {
+    if (typeof frame === 'string' || !('body' in frame)) {
+      this.#socket.send(frame, asText)
+      return
+    }
+    const { head, body } = frame
+    body.holders += 1
+    this.#bodies.push(body)
+    this.#socket.send(head, { ...asText, fin: false })
+    this.#socket.send(body.bytes, asText, () => {
+      body.holders -= 1
+      this.#bodies.shift()
+    })
   }
 
   close(): void {
@@ -52,6 +67,9 @@ export function acceptSockets(
     clientTracking: false,
     maxPayload,
     closeTimeout,
+    // Each part of an unfinished message takes heap, however small it is.
+    maxFragments: 64 + Math.ceil(maxPayload / 1024),
+    maxBufferedChunks: 64 + Math.ceil(maxPayload / 128),
   } as ServerOptions)
   const taker = new EventEmitter().on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     const { headers, url = path } = request
@@ -128,7 +146,12 @@ export function localTransport(
     const close = (): void => inOrder(end)
     const send = (text: string): void => inOrder(() => session.receive(text))
     const peer: Peer = {
-      send: frame => inOrder(() => onText(String(frame))),
+      send: frame =>
+        inOrder(() =>
+          onText(
+            typeof frame === 'object' && 'body' in frame ? frame.head + frame.body.bytes : String(frame),
+          ),
+        ),
       close,
       bufferedBytes: 0,
     }

@@ -13,6 +13,8 @@ export interface PageRequest {
   readonly query: Query
   readonly limit: number
   readonly caller: Caller
+  /** Called after each response of a member. It can throw to end the read. */
+  readonly onBatch?: (selection: Selection) => void
 }
 
 /** The rows of one request of a scan. */
@@ -21,11 +23,11 @@ export const scanRows = 1_000
 export async function selectRemotely(
   members: RemoteClient,
   target: ReadTarget,
-  { query, limit, caller }: PageRequest,
+  { query, limit, caller, onBatch }: PageRequest,
 ): Promise<Selection> {
   const { actor, prefix, index, value } = query
   const reader = new GroupReader(members, target, { type: actor.type, keys: prefix }, caller)
-  const outcome = await seekAll(reader, query, limit, batchBytes)
+  const outcome = await seekAll(reader, query, limit, batchBytes, onBatch)
   if (outcome instanceof Selection) return outcome
   // Members of 0.2.0 can at least filter by a single value.
   const canFilter =
@@ -46,6 +48,7 @@ export async function selectRemotely(
     for await (const { rows, isFirst } of reader.scan(request)) {
       if (isFirst) selection = new Selection(query, limit, attempt)
       selection.apply(rows)
+      onBatch?.(selection)
     }
     if (selection.isSufficient) return selection
   }
@@ -56,6 +59,7 @@ async function seekAll(
   query: Query,
   limit: number,
   maxBytes: number,
+  onBatch: PageRequest['onBatch'],
 ): Promise<Selection | ScanCause> {
   const index = query.index === undefined ? undefined : indexId(query.actor, query.index)
   const selection = new Selection(query, limit)
@@ -68,10 +72,11 @@ async function seekAll(
       unknown: items.filter(item => item.position === undefined),
       more,
     })
+    onBatch?.(selection)
     if (isFirst && selection.isSufficient) break
     const changes = await reader.changes()
     // The writers may be faster than this reader. A single response needs no changes.
-    if (changes === undefined) return seekAll(reader, query, limit, maxPageBytes)
+    if (changes === undefined) return seekAll(reader, query, limit, maxPageBytes, onBatch)
     selection.apply(changes)
   }
   return selection

@@ -59,6 +59,11 @@ export class Selection {
     return [...this.#items.values()]
   }
 
+  /** Of the states. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
   /** [OQ7] */
   get unknown(): Unreadable[] {
     return [...this.#unknown.values()]
