@@ -23,7 +23,7 @@ interface Write {
   readonly fields: { category: string; price: number }
 }
 
-type Database = Omit<QueryDatabase, 'expiresAt'>
+type Database = Omit<QueryDatabase, 'expiresAt' | 'now'>
 
 const keys = ['s/a', 's/b', 's/c', 's/p/a', 's/p/b', 's/p/c']
 const pick = <Item>(items: readonly Item[]) => items[Math.floor(Math.random() * items.length)] as Item

@@ -21,7 +21,6 @@ const secret = 'a secret of the test'
 const server = createServer((_, response) => response.end('page'))
 const api = { ...auction, echo: mutation({ args: z.unknown(), run: (_tx, _caller, value) => value }) }
 const authenticate = ({ token = 'guest' }) => ({ user: token })
-const patiently = { timeout: 30_000 }
 let app: Joined
 let origin: string
 
@@ -64,7 +63,7 @@ test('[LQ8, LQ15] a mutation updates a query, and both have spans and metrics', 
   const { client } = start()
   const price = observe(client.price, 'traced')
   await client.raise('traced')
-  await expect.poll(price.data, patiently).toBe(1)
+  await expect.poll(price.data).toBe(1)
   const roots = spans.filter(span => span.parentSpanContext === undefined).map(({ name }) => name)
   expect(roots).toEqual(expect.arrayContaining(['query price', 'mutation raise']))
   const response = await fetch(`${origin}/_synod/metrics`, {
@@ -99,9 +98,9 @@ test('[LQ13] an invalid or excessive request fails alone', async () => {
   await expect(client.echo('x'.repeat(100))).rejects.toThrow('maxResultBytes (100)')
   await expect(client.echo('€'.repeat(30_000))).rejects.toThrow('maxMessageBytes')
   const [first, second] = [observe(client.price, 'a'), observe(client.whoami)]
-  await expect.poll(() => second.last()?.error?.message, patiently).toContain('maxSubscriptions (1)')
+  await expect.poll(() => second.last()?.error?.message).toContain('maxSubscriptions (1)')
   first.stop()
-  await expect.poll(second.data, patiently).toBe('guest')
+  await expect.poll(second.data).toBe('guest')
   expect(await Promise.all([1, 2, 3, 4, 5].map(value => client.echo(value)))).toEqual([1, 2, 3, 4, 5])
 })
 
@@ -153,12 +152,12 @@ test('[LQ10] other upgrades reach the application, and a second serve replaces t
   onTestFinished(() => own.close())
   await open({}, '/chat')
   const user = observe(client.whoami)
-  await expect.poll(user.data, patiently).toBe('guest')
+  await expect.poll(user.data).toBe('guest')
   const users = ['reloaded']
   const { live } = start({ authenticate: () => users.map(name => ({ user: name }))[0] })
-  await expect.poll(user.data, patiently).toBe('reloaded')
+  await expect.poll(user.data).toBe('reloaded')
   live.disconnect(users.pop() as string)
-  await expect.poll(() => user.last()?.error?.code, patiently).toBe('UNAUTHENTICATED')
+  await expect.poll(() => user.last()?.error?.code).toBe('UNAUTHENTICATED')
   expect(own.clients.size).toBe(1)
 })
 
@@ -202,15 +201,13 @@ test('[LQ14] a large result in the send buffers of many connections counts once'
     return observe(client.large)
   })
   const allShow = (price: number) => () => seen.every(({ data }) => Number(data()) === price)
-  await expect.poll(allShow(0), patiently).toBe(true)
+  await expect.poll(allShow(0)).toBe(true)
   server.off('connection', collect)
   for (const socket of sockets) socket.cork()
   await app.get(Lot, 'large').raise('u')
-  await expect
-    .poll(() => sockets.filter(socket => socket.writableLength > 100_000), patiently)
-    .toHaveLength(8)
+  await expect.poll(() => sockets.filter(socket => socket.writableLength > 100_000)).toHaveLength(8)
   const [endpoint] = telemetryOf((app as unknown as Application).wiring).endpoints
   expect(endpoint?.usage().bytes).toBeLessThan(250_000)
   for (const socket of sockets) socket.uncork()
-  await expect.poll(allShow(1), patiently).toBe(true)
+  await expect.poll(allShow(1)).toBe(true)
 })
