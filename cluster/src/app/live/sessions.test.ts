@@ -260,15 +260,17 @@ test('[LQ9] a clock that is set forward does not leave the results stale', () =>
   playLive(auction, async ({ connect }) => {
     const price = observe(connect()[0].price, 'a')
     await sleep(2_000)
-    const { now } = Date
-    Date.now = () => now() + 4_000
+    const virtual = Date
+    globalThis.Date = new Proxy(virtual, {
+      get: (date, name) => (name === 'now' ? () => date.now() + 4_000 : Reflect.get(date, name)),
+    })
     try {
       await sleep(3_000)
       const { length } = price.states
       await sleep(5_000)
       expect(price.states.slice(length - 1)).toMatchObject([{ isStale: false }])
     } finally {
-      Date.now = now
+      globalThis.Date = virtual
     }
   }))
 
