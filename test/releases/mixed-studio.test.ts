@@ -18,6 +18,8 @@ test('[LV1, LV2] workflows and queues survive a rolling upgrade from 6d6827d0, a
   const studio = await startStudio(data, 3, { replicas: 3, deployment: 1, leaseMs: 20_000 }, () => program)
   const { app, provider } = studio
   await writeBlockedJobs(studio)
+  // Only the release parks a job whose code no process has. Deployment 2 must resume it.
+  await untilState(app, { type: 'archives', key: 'archive-1' }, 'parked')
   const throughout = await writeFilms(studio, 'throughout', { ...idleFilms, ...blockedFilms })
   const busy: string[] = []
 
@@ -46,8 +48,6 @@ test('[LV1, LV2] workflows and queues survive a rolling upgrade from 6d6827d0, a
     // A crash can repeat a call, but only with the same idempotency key.
     expect(new Set(provider.takeCalls(key).map(call => call.key))).toEqual(new Set([`jobs/${key}/work#1`]))
   }
-  // No process has had its code, so deployment 2 must also resume a parked job.
-  await untilState(app, { type: 'archives', key: 'archive-1' }, 'parked')
   await app.stop('SIGTERM')
   const deployed = await startStudio(data, 3, { replicas: 3 })
   await Promise.all([expectFilmsFinish(deployed, throughout), expectBlockedJobsRun(deployed)])

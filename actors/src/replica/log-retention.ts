@@ -42,6 +42,8 @@ export function reportFlushed(state: ReplicaState, out: Outbox, retention = rete
 
 /** Called when the log has started, before it fetches anything. */
 export function reportRetention(state: ReplicaState, out: Outbox): void {
+  // Reading the row waits for the disk. If that stalled after the start, it would block the whole process.
+  progressOf(state, out)
   const retention = retentionOf(state, out)
   if (retention !== undefined) reportFlushed(state, out, retention)
 }

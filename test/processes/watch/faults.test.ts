@@ -48,8 +48,6 @@ test('[WS2] a member with a stalled disk continues its subscription from another
   await cluster.startMember('n3').finally(vi.unstubAllEnvs)
   await ask('n3', 'follow')
   await expectView('n3', await ask('n1', 'raise'))
-  // The first tick of a replica reads a row, and a stall during that read would block the whole process.
-  await cluster.host('n3').request('sleep', 5_000)
   writeFileSync(trigger, '')
   // The replica applies commands until its unwritten data reaches a limit.
   await ask('n1', 'fill')

@@ -1,6 +1,5 @@
 /** A member that raises a price and subscribes to it. Its optional argument is the path of a released library. */
 import { createServer } from 'node:http'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type * as Synod from '@synod/cluster/app'
 import { type Handlers, openChannel } from '../../contract/channel.ts'
 import { heal, isolate } from '../jobs/isolation.fixture.ts'
@@ -31,7 +30,6 @@ const handlers: Handlers = {
   isolate,
   heal,
   view: () => view,
-  sleep,
   async join(port: number, member: Omit<Synod.JoinOptions, 'actors'>): Promise<void> {
     const server = createServer((_, response) => response.writeHead(404).end())
     const app = await library.join({ ...member, ...options, server })

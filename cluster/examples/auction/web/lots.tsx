@@ -7,6 +7,8 @@ import { client } from './client.ts'
 import { Form } from './form.tsx'
 
 const pageSize = 6
+/** As in the schema of the query. */
+const maxLimit = 1_000
 const outcomes = {
   unsold: 'Not sold',
   charging: 'Awaiting payment',
@@ -29,7 +31,7 @@ export function Lots(filter: { category: Category; isOpen: boolean }): ReactNode
           <LotCard key={key} id={key} lot={state} />
         ))}
       </ul>
-      {data.next && (
+      {data.next && limit + pageSize <= maxLimit && (
         <button type="button" onClick={() => setLimit(limit + pageSize)}>
           Show more
         </button>
