@@ -2,7 +2,7 @@
  * Tells the local log which slots other replicas still lack, and how much space is free (../paxos/SPEC.md, PX52, PX53).
  * It affects only the cost of catching up, never safety.
  */
-import { activitiesOf, type NodeId, type Outbox, supports } from '@synod/runtime/protocol'
+import { activitiesOf, type NodeId, type Outbox, type Rows, supports } from '@synod/runtime/protocol'
 import type { Retention } from '../replicated/log.ts'
 import { rulesFor } from '../replicated/machine-host.ts'
 import { type ReplicaState, toLog, toOtherReplica } from './state.ts'
@@ -20,30 +20,29 @@ const readersRow = 'readers'
 /** The tail of the log is longer than what a smaller group would retain. */
 const minDataBytes = 1 << 20
 
-function progressOf(state: ReplicaState, out: Outbox): PeerProgress {
-  state.peerProgress ??= {
-    voters: new Map(),
-    readers: (out.read?.(readersRow) as PeerProgress['readers'] | undefined) ?? {},
-    reported: '',
-  }
+/** Called at the start. A later read would wait for the commit in progress, so a stalled disk would block the process. */
+export function loadProgress(state: ReplicaState, rows: Rows): void {
+  progressOf(state).readers = (rows.get(readersRow) as PeerProgress['readers'] | undefined) ?? {}
+}
+
+function progressOf(state: ReplicaState): PeerProgress {
+  state.peerProgress ??= { voters: new Map(), readers: {}, reported: '' }
   return state.peerProgress
 }
 
-export function onProgress(state: ReplicaState, node: NodeId, flushed: number, out: Outbox): void {
-  progressOf(state, out).voters.set(node, flushed)
+export function onProgress(state: ReplicaState, node: NodeId, flushed: number): void {
+  progressOf(state).voters.set(node, flushed)
 }
 
 /** Called after each checkpoint. */
 export function reportFlushed(state: ReplicaState, out: Outbox, retention = retentionOf(state, out)): void {
-  progressOf(state, out).reported = fingerprint(retention)
+  progressOf(state).reported = fingerprint(retention)
   toLog(state, { type: 'flushed', slot: state.flushed, ...(retention && { retention }) }, out)
   sendProgress(state, retention, out)
 }
 
 /** Called when the log has started, before it fetches anything. */
 export function reportRetention(state: ReplicaState, out: Outbox): void {
-  // Reading the row waits for the disk. If that stalled after the start, it would block the whole process.
-  progressOf(state, out)
   const retention = retentionOf(state, out)
   if (retention !== undefined) reportFlushed(state, out, retention)
 }
@@ -51,7 +50,7 @@ export function reportRetention(state: ReplicaState, out: Outbox): void {
 export function tickRetention(state: ReplicaState, out: Outbox): void {
   updateReaders(state, out)
   const retention = retentionOf(state, out)
-  if (fingerprint(retention) !== progressOf(state, out).reported) reportFlushed(state, out, retention)
+  if (fingerprint(retention) !== progressOf(state).reported) reportFlushed(state, out, retention)
   else sendProgress(state, retention, out)
 }
 
@@ -64,7 +63,7 @@ function sendProgress(state: ReplicaState, retention: Retention | undefined, out
 function updateReaders(state: ReplicaState, out: Outbox): void {
   if (!supports(rulesFor(out), 'scaledRetention')) return
   const { feed, place, base } = state
-  const progress = progressOf(state, out)
+  const progress = progressOf(state)
   const slots = new Map(Object.entries(progress.readers))
   for (const [node, { flushed }] of feed?.subscribers ?? []) slots.set(node, flushed)
   for (const { node } of place.members) slots.delete(node)
@@ -79,23 +78,23 @@ function updateReaders(state: ReplicaState, out: Outbox): void {
 function retentionOf(state: ReplicaState, out: Outbox): Retention | undefined {
   const { purgeTo = 0, base } = state
   const usual = usualRetention(state, out)
-  return purgeTo > base ? { ...usual, ...neededSlots(state, out), purgeTo } : usual
+  return purgeTo > base ? { ...usual, ...neededSlots(state), purgeTo } : usual
 }
 
 function usualRetention(state: ReplicaState, out: Outbox): Retention | undefined {
   const { place, host, files } = state
   if (!place.isMember) return undefined
   const dataBytes = supports(rulesFor(out), 'scaledRetention') ? (host.store.file?.usedBytes ?? 0) : 0
-  const needs = dataBytes < minDataBytes ? undefined : { dataBytes, ...neededSlots(state, out) }
+  const needs = dataBytes < minDataBytes ? undefined : { dataBytes, ...neededSlots(state) }
   const activities = activitiesOf(files)
   const freeBytes = activities.availableDiskBytes('reclaim')
   if (!Number.isFinite(freeBytes)) return needs
   return { ...needs, freeBytes, availableBytes: activities.availableDiskBytes() }
 }
 
-function neededSlots(state: ReplicaState, out: Outbox): Pick<Retention, 'missingFrom' | 'leasedFrom'> {
+function neededSlots(state: ReplicaState): Pick<Retention, 'missingFrom' | 'leasedFrom'> {
   const { place, base, feed } = state
-  const { voters, readers } = progressOf(state, out)
+  const { voters, readers } = progressOf(state)
   // A voter that has not reported since this replica started may need everything.
   const positions = [...place.others.map(({ node }) => voters.get(node) ?? base), ...Object.values(readers)]
   return {

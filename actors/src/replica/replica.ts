@@ -30,7 +30,7 @@ import { onFollowerRead, onReadIndex, onReadIndexAsked, onReadIndexTimer } from 
 import { askAgain, onPeer, onTime, onTimeAsked } from './group-time.ts'
 import { backfill } from './index-builds.ts'
 import { onConfirmed, onFollow, onLead, onMachineEvent, onRefused } from './leader-side.ts'
-import { onProgress, reportRetention, tickRetention } from './log-retention.ts'
+import { loadProgress, onProgress, reportRetention, tickRetention } from './log-retention.ts'
 import type { OwnMessage } from './messages.ts'
 import { describeReplica, figuresOf, onLogRead, onQuery } from './queries.ts'
 import { onPosition, onTrack, pullNext, renewSubscriptions } from './read-replica.ts'
@@ -76,6 +76,7 @@ export function replica(machine: StateMachine): ActorType<ReplicaState, Received
 
     start(start, rows, out) {
       const state = startReplica(start, machine, rows, out)
+      loadProgress(state, rows)
       onDiskTick(state, out)
       askForReplay(state, out)
       toLead(state, { type: 'replicaStarted' }, out)
@@ -244,7 +245,7 @@ function receiveOwn(
       else if (event.from === log) onFeedRead(state, message, out)
       return
     case 'replica.progress':
-      onProgress(state, nodeOf(event.from), message.flushed, out)
+      onProgress(state, nodeOf(event.from), message.flushed)
       return
     default:
       unreachable(message)

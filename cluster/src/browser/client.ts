@@ -192,10 +192,10 @@ class Client {
     connection.check()
     const { welcome } = connection
     if (welcome === undefined) return
-    const hasFreedPlace = this.#active.size < size
+    let freedPlaces = size - this.#active.size
     for (const subscription of this.#subscriptions.values()) {
       const { id, name, args, state } = subscription
-      if (this.#active.has(id) && !(hasFreedPlace && state.error?.code === 'LIMIT_EXCEEDED')) continue
+      if (this.#active.has(id) && !(state.error?.data === 'maxSubscriptions' && freedPlaces-- > 0)) continue
       this.#active.set(id, subscription)
       const error = this.#send({ type: 'subscribe', id, name, args }, welcome)
       if (error !== undefined) this.#update(subscription, false, { error })

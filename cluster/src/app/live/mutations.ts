@@ -1,9 +1,11 @@
 /** Runs one attempt of a mutation under its idempotency key (SPEC.md, LQ6 and LQ7). */
+
 import { errorMessage } from '@synod/runtime/protocol'
 import { encode, type MutateRequest } from '../../browser/protocol.ts'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Application } from '../application/application.ts'
 import { NewerState } from '../model/actors/row.ts'
+import { runOnce } from '../model/idempotency/once.ts'
 import { ResultExpired } from '../model/idempotency/records.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { LiveCaller } from './definition.ts'
@@ -12,6 +14,11 @@ import { telemetryOf } from './telemetry.ts'
 
 /** The encoded `Outcome`, or a request to send the mutation again. */
 export type Verdict = string | { readonly isInDoubt: boolean }
+
+/** With the default retention of a day, one busy connection could use up the keys that jobs and `once` need too. */
+export function keyRetentionMs({ wiring }: Application): number {
+  return Math.min(wiring.retention.retentionMs, 3_600_000)
+}
 
 /** Never rejects. */
 export async function runMutation(
@@ -22,13 +29,18 @@ export async function runMutation(
   const { app, api } = host
   const { name, key, expiresAt, isInDoubt } = request
   const subject = `mutation ${name}`
+  // The key starts with the user, so that `erase` deletes the stored results with the tenant.
+  const scopedKey = `${caller.user}/~live/${key}`
   // Even the name is checked only after the key, because a deployment may have removed a mutation that has committed.
-  const once = (body: (tx: Transaction) => Promise<string>): Promise<string> =>
-    // The key starts with the user, so that `erase` deletes the stored results with the tenant.
-    app.once(`${caller.user}/~live/${key}`, tx => {
+  const once = async (body: (tx: Transaction) => Promise<string>): Promise<string> => {
+    const { wiring } = app
+    const inTime = (tx: Transaction): Promise<string> => {
       if (Date.now() <= expiresAt) return body(tx)
       throw new RequestError('UNAVAILABLE', `${name} arrived too late to be run safely`, isInDoubt)
-    })
+    }
+    const attempt = wiring.transact(tx => runOnce(tx, wiring.once, scopedKey, inTime, keyRetentionMs(app)))
+    return wiring.calls.run('once', scopedKey, attempt, { kind: 'transaction' })
+  }
   try {
     return await telemetryOf(app.wiring).measure(api, 'mutation', name, () =>
       once(tx => invoke(api, 'mutation', request, tx, caller)),

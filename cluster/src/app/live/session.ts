@@ -13,7 +13,7 @@ import type { Ticket } from '../watch/freshness.ts'
 import { Channel, type Frame, type Peer, type Pending } from './channel.ts'
 import type { LiveCaller } from './definition.ts'
 import { type Authenticate, expired, identify, parseMessage } from './handshake.ts'
-import { runMutation } from './mutations.ts'
+import { keyRetentionMs, runMutation } from './mutations.ts'
 import type { LiveRequest } from './options.ts'
 import type { Api, Call } from './outcomes.ts'
 import { type LiveQueries, type LiveQuery, type Subscriber, subscriberBytes } from './queries.ts'
@@ -236,7 +236,7 @@ export class Session {
       user: createHash('sha256').update(identity.caller.user).digest('base64url'),
       atMs: app.wiring.store.environment.nowMs(),
       // The other half allows for differences between the clocks of the processes.
-      keysExpireAt: Date.now() + app.wiring.retention.retentionMs / 2,
+      keysExpireAt: Date.now() + keyRetentionMs(app) / 2,
       maxMessageBytes: api.limits.maxMessageBytes,
       maxMutations: api.limits.maxMutations,
     })
@@ -250,6 +250,7 @@ export class Session {
       const error: Failure = {
         code: 'LIMIT_EXCEEDED',
         message: `the connection exceeds maxSubscriptions (${maxSubscriptions})`,
+        data: 'maxSubscriptions',
       }
       this.#send({ type: 'result', id, isStale: false, outcome: { error } })
       return

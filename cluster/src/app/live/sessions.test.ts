@@ -1,7 +1,8 @@
 import { expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { keyIn } from '../app.fixture.ts'
-import { actor, mutation, PublicError, query, Unavailable } from '../index.ts'
+import { actor, mutation, PublicError, query, serve, simulate, Unavailable } from '../index.ts'
+import type { AnyProcess } from '../simulation/any-process.ts'
 import { auction, Lot, type Network, observe, playLive, sleep } from './live.fixture.ts'
 
 /** Breaks the connection at the first message after a response has been computed. */
@@ -302,4 +303,31 @@ test('[LQ9] an actor of newer code makes a query stale, and a mutation waits for
     endpoint(0).close()
     expect([await adding, count.data()]).toEqual([2, 2])
   })
+})
+
+test('[LQ6] the key of a mutation expires after an hour, unlike that of once', () =>
+  simulate({ actors: [Lot], faults: false }, async app => {
+    const [group] = (app as AnyProcess).liveLink().application.wiring.groups.all
+    const client = serve(app, { api: auction, authenticate: () => ({ user: 'u' }) }).client()
+    await Promise.all([client.raise('a'), app.once('key', async () => 1)])
+    const counts = []
+    for (const minutes of [59, 2]) counts.push(await sleep(minutes * 60_000).then(() => group.keyCount))
+    expect([counts, await client.raise('a')]).toEqual([[2, 1], 2])
+  }))
+
+test('[LQ8] the response waits for a group in which the mutation is still prepared', () => {
+  const keys = [keyIn(0), keyIn(3)]
+  const both = mutation({ run: (tx, { user }) => Promise.all(keys.map(key => tx.get(Lot, key).raise(user))) })
+  return playLive(
+    { ...auction, both },
+    async ({ sim, connect }) => {
+      const [client] = connect()
+      const prices = keys.map(key => observe(client.price, key))
+      await sleep(3_000)
+      for (const node of sim.nodes) sim.slowDisk(node, 100)
+      for (let count = 0; count < 5; count++)
+        expect(await client.both()).toEqual(prices.map(({ data }) => data()))
+    },
+    { replicas: 3 },
+  )
 })

@@ -20,6 +20,7 @@ export type OnceActor = Actor<{
   /** Throws `CapacityExceeded` if the key is new, and cannot be recorded. */
   admit(state: object): OnceRecord | undefined
   record(state: object, result: Json | undefined): void
+  expireIn(state: object, retentionMs: number): void
   expireResult(state: object): void
 }>
 
@@ -46,6 +47,8 @@ export function onceActor(settings: RecordSettings): OnceActor {
         replaceState(state, fields)
         timer(timerNames.expire, settings.retentionMs)
       },
+      expireIn: (_state, retentionMs: number, { timer }: Context): void =>
+        timer(timerNames.expire, retentionMs),
       expireResult(state): void {
         if (decodeOnce(state) !== undefined) replaceState(state, { isExpired: true })
       },
@@ -54,11 +57,13 @@ export function onceActor(settings: RecordSettings): OnceActor {
   return { type: onceType, definition, isInternal: true }
 }
 
+/** `retentionMs` replaces the retention of the application. */
 export async function runOnce<Result>(
   tx: Transaction,
   records: OnceActor,
   key: string,
   body: (tx: Transaction) => Promise<Result>,
+  retentionMs?: number,
 ): Promise<Result> {
   checkKey(onceType, key, 'an idempotency key')
   const record = tx.get(records, key)
@@ -67,5 +72,6 @@ export async function runOnce<Result>(
   if (earlier !== undefined) return earlier.result as Result
   const result = await body(tx)
   await record.record(requireStorable(result, `the result for the key ${key}`))
+  if (retentionMs !== undefined) await record.expireIn(retentionMs)
   return result
 }
