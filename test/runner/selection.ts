@@ -41,6 +41,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/live/random.test.ts',
   'cluster/src/app/live/sessions.test.ts',
   'cluster/src/app/watch/freshness.test.ts',
+  'cluster/src/app/replica/record-index.test.ts',
   'cluster/src/app/watch/random.test.ts',
   'cluster/src/app/watch/recovery.test.ts',
   'cluster/src/app/queries/page-snapshot.test.ts',

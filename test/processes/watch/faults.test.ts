@@ -1,7 +1,7 @@
 /** Subscriptions on a real member that is cut off, or whose disk stalls. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { writeFileSync } from 'node:fs'
+import { globSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { freeBasePort } from '../../../cluster/src/launcher/ports.fixture.ts'
@@ -47,6 +47,9 @@ test('[WS2] a member with a stalled disk continues its subscription from another
   vi.stubEnv('LD_PRELOAD', library)
   await cluster.startMember('n3').finally(vi.unstubAllEnvs)
   await ask('n3', 'follow')
+  await expectView('n3', await ask('n1', 'raise'))
+  // A stall while the first state files are created would block the whole process.
+  await expect.poll(() => globSync(join(cluster.folder, 'n3-*/state/app.0.*.db'))).not.toEqual([])
   await expectView('n3', await ask('n1', 'raise'))
   writeFileSync(trigger, '')
   // The replica applies commands until its unwritten data reaches a limit.

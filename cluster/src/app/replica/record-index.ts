@@ -14,6 +14,7 @@ import { tryRead } from './try-read.ts'
 
 const maxSmallResultBytes = 1_024
 const minResultAgeMs = 60_000
+const maxSkippedRows = 1_000
 const samplePeriodMs = 500
 const oneKey = [['keys', 1]] as const
 
@@ -78,11 +79,16 @@ export class RecordIndex {
   excess(maxBytes: number, maxRows: number): string[] {
     const rows: string[] = []
     let total = this.resultBytes
+    let skipped = 0
     if (total <= maxBytes) return rows
     for (const position of this.#feed.index(recordIndex.name)?.scan({}) ?? []) {
       const row = position.slice(sortableLength)
       const { row: kept, version = 0 } = this.#feed.kept(row) ?? {}
-      if (version > this.#agedVersion) break
+      // Retentions differ, so older results can follow a new one.
+      if (version > this.#agedVersion) {
+        if (++skipped >= maxSkippedRows) break
+        continue
+      }
       total -= bytesOf(row, kept) ?? 0
       if (isOnceKey(row) || this.#journals.isJournal(row, kept)) rows.push(row)
       if (total <= maxBytes || rows.length >= maxRows) break
