@@ -6,6 +6,7 @@ import {
   type Failure,
   type Outcome,
   type ServerMessage,
+  tooManySubscriptions,
   type Welcome,
 } from './protocol.ts'
 import {
@@ -181,7 +182,6 @@ class Client {
   /** Subscriptions precede mutations, because the server responds to a mutation once the queries that it knows reflect it. */
   #flush(): void {
     const connection = this.#connection
-    const { size } = this.#active
     for (const [key, { id, listeners }] of this.#subscriptions) {
       if (listeners.size > 0) continue
       this.#subscriptions.delete(key)
@@ -192,19 +192,23 @@ class Client {
     connection.check()
     const { welcome } = connection
     if (welcome === undefined) return
-    let freedPlaces = size - this.#active.size
-    for (const subscription of this.#subscriptions.values()) {
-      const { id, name, args, state } = subscription
-      if (this.#active.has(id) && !(state.error?.data === 'maxSubscriptions' && freedPlaces-- > 0)) continue
-      this.#active.set(id, subscription)
-      const error = this.#send({ type: 'subscribe', id, name, args }, welcome)
-      if (error !== undefined) this.#update(subscription, false, { error })
-    }
+    for (const subscription of this.#subscriptions.values())
+      if (!this.#active.has(subscription.id)) this.#sendSubscription(subscription, welcome)
     let count = 0
     for (const [key, mutation] of this.#mutations) {
       if (++count > welcome.maxMutations) break
       if (mutation.phase === 'queued') this.#sendMutation(key, mutation, welcome)
     }
+  }
+
+  #sendSubscription(subscription: Subscription, welcome: Welcome): void {
+    const { id, name, args, state } = subscription
+    if (this.#active.size < welcome.maxSubscriptions) {
+      this.#active.set(id, subscription)
+      const error = this.#send({ type: 'subscribe', id, name, args }, welcome)
+      if (error !== undefined) this.#update(subscription, false, { error })
+    } else if (subscription.isStale || state.error === undefined)
+      this.#update(subscription, false, { error: tooManySubscriptions(welcome.maxSubscriptions) })
   }
 
   #sendMutation(key: string, mutation: Mutation, welcome: Welcome): void {

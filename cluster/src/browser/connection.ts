@@ -137,6 +137,8 @@ export class Connection {
         ? source({ forceRefresh: this.#forceRefresh })
         : source)
       if (!isCurrent()) return
+      // The handshake gets its full timeout, however long the token has taken.
+      this.#currentMs = this.nowMs()
       attempt.socket = this.#transport.open(
         JSON.stringify({
           type: 'hello',

@@ -56,6 +56,7 @@ export interface Welcome {
   /** `expiresAt` for a mutation that is sent now. */
   readonly keysExpireAt: number
   readonly maxMessageBytes: number
+  readonly maxSubscriptions: number
   readonly maxMutations: number
 }
 
@@ -70,6 +71,10 @@ export type ServerMessage =
   | { readonly type: 'ping'; readonly nonce: string }
   /** The last message of a connection. */
   | { readonly type: 'goodbye'; readonly error: Failure }
+
+export function tooManySubscriptions(limit: number): Failure {
+  return { code: 'LIMIT_EXCEEDED', message: `the connection exceeds maxSubscriptions (${limit})` }
+}
 
 /**
  * JSON, with `{ $: [kind, …] }` for dates, bigints, `undefined`, pages and objects that have a field `$`. With `isCanonical`,

@@ -57,7 +57,15 @@ async function receive(message: ServerMessage): Promise<void> {
 }
 
 function welcome(user: string): Promise<void> {
-  return receive({ type: 'welcome', user, atMs: 0, keysExpireAt: 0, maxMessageBytes: 1_000, maxMutations: 1 })
+  return receive({
+    type: 'welcome',
+    user,
+    atMs: 0,
+    keysExpireAt: 0,
+    maxMessageBytes: 1_000,
+    maxSubscriptions: 10,
+    maxMutations: 1,
+  })
 }
 
 function respond(lot: string, data: number): Promise<void> {

@@ -43,6 +43,8 @@ interface Cache {
   readonly pages: Map<string, { readonly type: string; readonly group: Group; readonly selection: Selection }>
 }
 
+type ReadKind = 'rows' | 'page'
+
 const rowOverheadBytes = 100
 const readTimeoutMs = 5_000
 
@@ -115,11 +117,12 @@ export class Pass implements Reader {
     const { rows } = this.#cache
     for (const { key } of keys) this.#rows.add(key)
     const load = async ([group, own]: [Group, OnKey[]]): Promise<void> => {
-      const source = this.#use(group)
+      const source = this.#ports.sources.get(group) as Source
       const missing = own.filter(({ key }) => !rows.has(key))
-      if (missing.length === 0) return
+      if (missing.length === 0) return this.#use(source, 'rows')
       const found = await this.#load(
         source,
+        'rows',
         missing.map(({ key }) => typeOf(key)),
         (tail, caller) =>
           tail.isLocal() ? missing.map(({ key }) => group.feed.found(key)) : store.read(missing, caller),
@@ -156,16 +159,22 @@ export class Pass implements Reader {
 
   async #select(group: Group, query: Query, limit: number): Promise<Selection> {
     const { type } = query.actor
-    const source = this.#use(group, true)
+    const source = this.#ports.sources.get(group) as Source
     const key = JSON.stringify([group.name, type, query.index, query.interval, limit])
     const cached = this.#cache.pages.get(key)?.selection
-    if (cached?.covers(limit)) return cached
+    if (cached?.covers(limit)) {
+      this.#use(source, 'page')
+      return cached
+    }
     let countedBytes = 0
-    const onBatch = ({ bytes, items }: Selection): void => {
-      if (this.#isOver) throw new Unavailable('the run has ended')
+    const count = ({ bytes, items }: Selection): void => {
       const addedBytes = bytes + rowOverheadBytes * items.length - countedBytes
       countedBytes += addedBytes
       this.#count(addedBytes)
+    }
+    const onBatch = (selection: Selection): void => {
+      if (this.#isOver) throw new Unavailable('the run has ended')
+      count(selection)
     }
     const read = (tail: Tail, caller: Caller): Selection | Promise<Selection> => {
       // Later passes read spare rows, which replace those that concurrent writes remove from the page.
@@ -178,22 +187,22 @@ export class Pass implements Reader {
       )
     }
     // Any changed row of the type may have left the range.
-    const selection = await this.#load(source, [type], read, () => this.#changedTypes.has(type))
-    onBatch(selection)
+    const selection = await this.#load(source, 'page', [type], read, () => this.#changedTypes.has(type))
+    count(selection)
     this.#cache.pages.set(key, { type, group, selection })
     return selection
   }
 
-  #use(group: Group, isPage = false): Source {
-    const source = this.#ports.sources.get(group) as Source
-    if (isPage && !this.sources.has(source)) this.#singlePages.add(source)
+  /** Only for a source that is followed. The result would wait forever for a read point of any other. */
+  #use(source: Source, kind: ReadKind): void {
+    if (kind === 'page' && !this.sources.has(source)) this.#singlePages.add(source)
     else this.#singlePages.delete(source)
     this.sources.add(source)
-    return source
   }
 
   async #load<Result>(
     source: Source,
+    kind: ReadKind,
     types: readonly string[],
     read: (tail: Tail, caller: Caller) => Result | Promise<Result>,
     hasChanged: () => boolean,
@@ -201,6 +210,7 @@ export class Pass implements Reader {
     try {
       await source.probe.starting
       if (this.#isOver) return await never()
+      this.#use(source, kind)
       const dueAt = this.#ports.wiring.store.environment.nowMs() + readTimeoutMs
       const pending = read(source.follow(types), { dueAt })
       if (hasChanged() || types.some(type => source.followedSince(type) > this.#startedAt))

@@ -289,3 +289,36 @@ test('[LQ16] runs that read more than expected take turns, and all of them finis
     { limits: { maxBytes: 100_000 } },
   )
 })
+
+test('[LQ4] an error whose data is the caller is not shared', () =>
+  playLive(
+    { denied: query({ run: (_, caller) => Promise.reject(new PublicError('denied', { caller })) }) },
+    async ({ connect }) => {
+      const seen = ['ann', 'bob'].map(token => observe(connect(0, { token })[0].denied))
+      await sleep(300)
+      expect(seen.map(({ states }) => states.map(({ error }) => error?.data))).toEqual([
+        [{ caller: { user: 'ann' } }],
+        [{ caller: { user: 'bob' } }],
+      ])
+    },
+  ))
+
+test('[LQ13] a read that the function has not awaited neither fails nor delays the result', () => {
+  const errors: unknown[] = []
+  const early = query({
+    args: z.number(),
+    run(db, _, microtasks) {
+      const prefetch = async () => {
+        for (let count = 0; count < microtasks; count++) await undefined
+        await db.list(Lot, '')
+      }
+      prefetch().catch(error => errors.push(error))
+    },
+  })
+  return playLive({ early }, async ({ connect }) => {
+    const [client] = connect()
+    for (let microtasks = 0; microtasks < 12; microtasks++)
+      await client.early.read(microtasks).then(() => sleep(50))
+    expect(errors).toEqual([])
+  })
+})

@@ -268,8 +268,10 @@ export class LiveQueries {
     this.#retries.delete(query)
     this.#runs.set(query, run)
     const publish = (returned: Returned, snapshotAt: 'now' | Ticket): void => {
+      // Encoding the data of an error can read the caller, so it is part of the run.
+      const outcome = this.#outcomeOf(query, returned)
       this.#runs.delete(query)
-      if (this.all.has(query)) this.#publish(query, run, returned, snapshotAt)
+      if (this.all.has(query)) this.#publish(query, run, outcome, snapshotAt)
       // The span and the metrics record it.
       if (typeof returned !== 'string') throw returned.error
     }
@@ -304,8 +306,7 @@ export class LiveQueries {
     if (query.subscribers.size === 0) this.#remove(query)
   }
 
-  #publish(query: LiveQuery, { pass }: Run, returned: Returned, snapshotAt: 'now' | Ticket): void {
-    const outcome = this.#outcomeOf(query, returned)
+  #publish(query: LiveQuery, { pass }: Run, outcome: string, snapshotAt: 'now' | Ticket): void {
     if (outcome !== query.outcome)
       Object.assign(query, { outcome, body: undefined, version: ++this.#lastVersion })
     this.#dependencies.delete(query, query.reads)

@@ -122,6 +122,17 @@ test.each([
   })
 })
 
+test('[LQ13] the server enforces maxSubscriptions for a client that ignores it', async () => {
+  start({ limits: { maxSubscriptions: 1 } })
+  const socket = await open()
+  const received: string[] = []
+  socket.on('message', message => received.push(String(message)))
+  socket.send('{"type":"hello","version":1}')
+  await once(socket, 'message')
+  for (const id of [1, 2]) socket.send(JSON.stringify({ type: 'subscribe', id, name: 'price', args: '"a"' }))
+  await expect.poll(() => received.find(text => text.includes('"id":2'))).toContain('maxSubscriptions (1)')
+})
+
 test('[LQ13] connections, their frames and their rates are limited', async () => {
   start({ limits: { maxConnections: 2, maxMessagesPerSecond: 1 } })
   const [large, fast] = [await open(), await open()]

@@ -6,6 +6,7 @@ import {
   type Failure,
   type MutateRequest,
   type ServerMessage,
+  tooManySubscriptions,
 } from '../../browser/protocol.ts'
 import { detached } from '../../client/tracing.ts'
 import type { Application } from '../application/application.ts'
@@ -191,7 +192,9 @@ export class Session {
       const { ticket, text } = next
       const all = [...this.subscriptions.values()]
       const behind = all.filter(({ query, since }) => Math.max(query.currentAt, since) < ticket)
-      if (behind.some(({ isStale }) => !isStale)) {
+      // A query that has recovered is awaited again. Otherwise each mutation would advance `since` before it is reached.
+      const { freshness } = this.host.app.wiring
+      if (behind.some(({ isStale, query }) => !isStale || !freshness.isStale(query.currentAt))) {
         this.host.waiting.add(this)
         return
       }
@@ -238,6 +241,7 @@ export class Session {
       // The other half allows for differences between the clocks of the processes.
       keysExpireAt: Date.now() + keyRetentionMs(app) / 2,
       maxMessageBytes: api.limits.maxMessageBytes,
+      maxSubscriptions: api.limits.maxSubscriptions,
       maxMutations: api.limits.maxMutations,
     })
   }
@@ -247,11 +251,7 @@ export class Session {
     const { maxSubscriptions } = api.limits
     this.#unsubscribe(id)
     if (this.subscriptions.size >= maxSubscriptions) {
-      const error: Failure = {
-        code: 'LIMIT_EXCEEDED',
-        message: `the connection exceeds maxSubscriptions (${maxSubscriptions})`,
-        data: 'maxSubscriptions',
-      }
+      const error = tooManySubscriptions(maxSubscriptions)
       this.#send({ type: 'result', id, isStale: false, outcome: { error } })
       return
     }

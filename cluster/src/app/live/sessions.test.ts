@@ -331,3 +331,49 @@ test('[LQ8] the response waits for a group in which the mutation is still prepar
     { replicas: 3 },
   )
 })
+
+test('[LQ8] a stale query recovers while its client keeps calling mutations', () => {
+  let delayMs = 6_000
+  const slow = query({
+    async run(db) {
+      const { price } = (await db.read(Lot, 'a')).state
+      return sleep(delayMs).then(() => price)
+    },
+  })
+  return playLive({ ...auction, slow }, async ({ connect }) => {
+    const [client] = connect()
+    const seen = observe(client.slow)
+    await sleep(5_500)
+    expect(seen.last()).toMatchObject({ isStale: true })
+    delayMs = 500
+    for (let count = 0; count < 12; count++) await sleep(200).then(() => client.raise('a'))
+    expect(seen.last()).toMatchObject({ data: 12, isStale: false })
+  })
+})
+
+test('[LQ13] each subscription above the limit starts when a place is free', () =>
+  playLive(
+    auction,
+    async ({ connect }) => {
+      const [client, network] = connect()
+      network.carry = () => sleep(20).then(() => true)
+      const seen = ['a', 'b', 'c', 'd'].map(key => observe(client.price, key))
+      const outcomes = () => seen.map(({ last, data }) => last()?.error?.code ?? data())
+      await sleep(1_000)
+      expect(outcomes()).toEqual([0, 0, 'LIMIT_EXCEEDED', 'LIMIT_EXCEEDED'])
+      for (const { stop } of seen.slice(0, 2)) await sleep(1).then(stop)
+      await sleep(1_000)
+      expect(outcomes()).toEqual([0, 0, 0, 0])
+    },
+    { limits: { maxSubscriptions: 2 } },
+  ))
+
+test('[LQ11] a slow token does not shorten the timeout of the handshake', () =>
+  playLive(
+    auction,
+    async ({ connect }) => {
+      const [client] = connect(0, { token: () => sleep(7_000).then(() => 'u') })
+      expect(await client.whoami.read()).toBe('u')
+    },
+    { authenticate: () => sleep(2_000).then(() => ({ user: 'u' })) },
+  ))
