@@ -8,7 +8,8 @@ import type { SharedBody } from './channel.ts'
 import type { LiveCaller } from './definition.ts'
 import { bytesOf, Dependencies, type ReadSet } from './dependencies.ts'
 import { type Api, type Call, failureOf, isPublic } from './outcomes.ts'
-import type { Pass, PassPorts } from './pass.ts'
+import type { PassPorts } from './pass.ts'
+import { type MeasuredCall, ReadBudget } from './read-budget.ts'
 import { type Returned, Run } from './run.ts'
 import { Scheduler, type Work } from './scheduler.ts'
 import { Source } from './source.ts'
@@ -40,7 +41,7 @@ export const subscriberBytes = 300
 const maxRetryTicks = { unavailable: 4, thrown: 32 } as const
 const minExpiryMs = 50
 
-export class LiveQuery implements Call {
+export class LiveQuery implements MeasuredCall {
   readonly name: string
   readonly args: string
   readonly subscribers = new Set<Subscriber>()
@@ -56,7 +57,6 @@ export class LiveQuery implements Call {
   outdatedAt: Ticket | undefined = 0
   reads = noReads
   sources: readonly Source[] = []
-  /** Of its last run. */
   readBytes: number | undefined
   /** The bytes of a large `outcome`, which the send buffers of its subscribers share. */
   body: SharedBody | undefined
@@ -94,12 +94,11 @@ export class LiveQueries {
   readonly #runs = new Map<LiveQuery, Run>()
   /** With the ticks until the next attempt. */
   readonly #retries = new Map<LiveQuery, number>()
-  /** What the largest recent run of each function has read. It is the estimate for new arguments. */
-  readonly #readBytesByName = new Map<string, number>()
+  readonly #budget: ReadBudget
   #lastVersion = 0
 
   constructor(wiring: Wiring, api: Api, listener: QueryListener) {
-    const maxReadBytes = Math.floor(api.limits.maxBytes / 4)
+    this.#budget = new ReadBudget(api)
     this.#wiring = wiring
     this.#api = api
     this.#listener = listener
@@ -114,12 +113,12 @@ export class LiveQueries {
     })
     this.#ports = {
       wiring,
-      maxReadBytes,
-      canHold: pass => this.#canHold(pass),
+      maxReadBytes: this.#budget.maxBytes,
+      canHold: pass => this.#budget.canHold(pass, this.#runs.values()),
       sources: new Map(this.sources.map(source => [source.group, source])),
     }
-    this.#scheduler = new Scheduler(wiring.store.environment, maxReadBytes, {
-      estimate: ({ name, readBytes }) => readBytes ?? this.#readBytesByName.get(name) ?? maxReadBytes / 16,
+    this.#scheduler = new Scheduler(wiring.store.environment, this.#budget.maxBytes, {
+      estimate: query => this.#budget.estimate(query),
       start: query => this.#start(query),
     })
   }
@@ -228,35 +227,14 @@ export class LiveQueries {
     if (!this.#runs.has(query)) this.#schedule(query)
   }
 
-  /** Estimates can be too low. The largest run always continues, so that one of them finishes. */
-  #canHold({ heldBytes }: Pass): boolean {
-    const { smallBytes } = this.#scheduler
-    if (heldBytes <= smallBytes) return true
-    const sizes = Array.from(this.#runs.values(), ({ pass }) => pass.heldBytes).filter(
-      size => size > smallBytes,
-    )
-    const [largest = 0, second = 0, ...others] = sizes.sort((a, b) => b - a)
-    const isLargest = heldBytes === largest && largest > second
-    return isLargest || others.reduce((sum, size) => sum + size, second) <= this.#ports.maxReadBytes
-  }
-
   #start(query: LiveQuery): Work {
     const [owner] = query.subscribers as Iterable<Subscriber> as [Subscriber]
     const run: Run = new Run(this.#ports, () => {
       if (query.sharedKey !== undefined && this.#runs.get(query) === run) this.#reserve(query, owner)
     })
     const finish = async (): Promise<void> => {
-      const { heldBytes, failure, loads } = run.pass
-      const { name } = query
-      // A run that was interrupted would have read more.
-      const bytes = failure === undefined ? heldBytes : Math.max(2 * heldBytes, query.readBytes ?? 0)
-      if (bytes > 0 || failure === undefined) {
-        const earlier = 0.9 * (this.#readBytesByName.get(name) ?? 0)
-        query.readBytes = bytes
-        if (this.#api.functions.has(name))
-          this.#readBytesByName.set(name, Math.max(bytes, earlier, this.#scheduler.smallBytes))
-      }
-      await Promise.allSettled(loads)
+      this.#budget.record(query, run.pass)
+      await Promise.allSettled(run.pass.loads)
     }
     return {
       done: this.#run(query, run, owner).then(finish),

@@ -23,7 +23,7 @@ interface Reservation {
   bytes: number
 }
 
-const maxRunning = 64
+export const maxRunning = 64
 /** A lane with this share of the bytes starts no further task. */
 const laneShare = 1 / 4
 const sliceMs = 5
@@ -32,7 +32,7 @@ const pauseShare = 0.15
 
 export class Scheduler<Task> {
   /** Tasks up to this size are limited by their number, and do not wait for the large tasks of other lanes. */
-  readonly smallBytes: number
+  readonly #smallBytes: number
   readonly #environment: Environment
   readonly #maxBytes: number
   readonly #runner: Runner<Task>
@@ -45,7 +45,7 @@ export class Scheduler<Task> {
   #wake = (): void => undefined
 
   constructor(environment: Environment, maxBytes: number, runner: Runner<Task>) {
-    this.smallBytes = maxBytes / maxRunning
+    this.#smallBytes = maxBytes / maxRunning
     this.#environment = environment
     this.#maxBytes = maxBytes
     this.#runner = runner
@@ -91,12 +91,12 @@ export class Scheduler<Task> {
     let largeBytes = 0
     for (const { lane, bytes } of this.#running.values()) {
       byLane.set(lane, (byLane.get(lane) ?? 0) + bytes)
-      if (bytes > this.smallBytes) largeBytes += bytes
+      if (bytes > this.#smallBytes) largeBytes += bytes
     }
     for (const [lane, [task]] of this.#lanes) {
       if (task === undefined || (byLane.get(lane) ?? 0) >= laneShare * this.#maxBytes) continue
       const bytes = this.#runner.estimate(task)
-      if (bytes <= this.smallBytes || largeBytes < this.#maxBytes) return [task, { lane, bytes }]
+      if (bytes <= this.#smallBytes || largeBytes < this.#maxBytes) return [task, { lane, bytes }]
     }
     return undefined
   }
