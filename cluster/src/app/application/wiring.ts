@@ -479,8 +479,7 @@ export class Wiring {
     this.fence.requireOpen()
     const access = this.#ports.access?.()
     const dueAt = this.store.environment.nowMs() + this.#deadlineMs - waitedMs
-    const subscribed = this.subscriptions.whenStarted(dueAt)
-    if (subscribed !== undefined) await subscribed
+    if (this.subscriptions.starting.size > 0) await this.subscriptions.whenStarted(dueAt)
     const isReady = this.groups.remoteClient && (() => access?.aborted || this.#ports.waits?.() === undefined)
     await this.groups.all[0].clock.known(dueAt, isReady, this.fence)
     if (access?.aborted) throw new AccessDenied(access.reason.message)

@@ -164,6 +164,8 @@ export class LiveQueries {
       this.#retries.set(query, ticks - 1)
       if (ticks <= 1) this.#schedule(query)
     }
+    // Only the send buffers account for this copy.
+    for (const query of this.all) if (query.body?.holders === 0) query.body = undefined
     this.#scheduler.onTick()
   }
 

@@ -31,7 +31,7 @@ const sliceMs = 5
 const pauseShare = 0.15
 
 export class Scheduler<Task> {
-  /** Tasks up to this size are limited by their number, and do not wait for the large tasks of other lanes. */
+  /** Tasks up to this size have their own limit in bytes, so that they do not wait for the large tasks of other lanes. */
   readonly #smallBytes: number
   readonly #environment: Environment
   readonly #maxBytes: number
@@ -88,15 +88,17 @@ export class Scheduler<Task> {
   #next(): [Task, Reservation] | undefined {
     if (this.#recent.size >= maxRunning) return undefined
     const byLane = new Map<Lane, number>()
-    let largeBytes = 0
+    let [smallBytes, largeBytes] = [0, 0]
     for (const { lane, bytes } of this.#running.values()) {
       byLane.set(lane, (byLane.get(lane) ?? 0) + bytes)
       if (bytes > this.#smallBytes) largeBytes += bytes
+      else smallBytes += bytes
     }
     for (const [lane, [task]] of this.#lanes) {
       if (task === undefined || (byLane.get(lane) ?? 0) >= laneShare * this.#maxBytes) continue
       const bytes = this.#runner.estimate(task)
-      if (bytes <= this.#smallBytes || largeBytes < this.#maxBytes) return [task, { lane, bytes }]
+      if (bytes <= this.#smallBytes ? smallBytes < 2 * this.#maxBytes : largeBytes < this.#maxBytes)
+        return [task, { lane, bytes }]
     }
     return undefined
   }

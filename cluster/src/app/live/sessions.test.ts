@@ -377,3 +377,22 @@ test('[LQ11] a slow token does not shorten the timeout of the handshake', () =>
     },
     { authenticate: () => sleep(2_000).then(() => ({ user: 'u' })) },
   ))
+
+test('[LQ16] small runs that hang have a common limit in bytes', () => {
+  let started = 0
+  const hang = query({
+    args: z.number(),
+    run: (db, _, at) => db.read(Lot, 'a').then(() => (at < 0 ? 0 : new Promise(() => started++))),
+  })
+  return playLive(
+    { hang },
+    async ({ apps: [app], connect }) => {
+      await app.get(Lot, 'a').set({ text: 'x'.repeat(15_000) } as never)
+      await connect()[0].hang.read(-1)
+      for (let at = 0; at < 300; at++) observe(connect()[0].hang, at)
+      await sleep(6_000)
+      expect(Math.round((started * 15_000) / 1e6)).toBe(2)
+    },
+    { limits: { maxBytes: 4e6 } },
+  )
+})

@@ -39,13 +39,13 @@ const checkOptions = warnOnUnknownOptions<WatchOptionsWith<boolean>>(
 export class Subscriptions {
   readonly #ports: WatchPorts
   readonly #retained = new RetainedChanges()
-  readonly #starting: Set<Promise<unknown>>
+  readonly starting: Set<Promise<unknown>>
   #reads = 0
 
   constructor(ports: WatchPorts) {
     this.#ports = ports
-    this.#starting = startingIn.get(ports.cluster) ?? new Set()
-    startingIn.set(ports.cluster, this.#starting)
+    this.starting = startingIn.get(ports.cluster) ?? new Set()
+    startingIn.set(ports.cluster, this.starting)
   }
 
   /** A simulation must not skip time while this is true. */
@@ -53,11 +53,10 @@ export class Subscriptions {
     return this.#reads > 0
   }
 
-  /** Undefined if no subscription is starting. It takes at most half of the time until `dueAt`. */
-  whenStarted(dueAt: number): Promise<unknown> | undefined {
-    if (this.#starting.size === 0) return undefined
+  /** It takes at most half of the time until `dueAt`. */
+  whenStarted(dueAt: number): Promise<unknown> {
     const { environment } = this.#ports
-    return Promise.race([Promise.all(this.#starting), environment.sleep((dueAt - environment.nowMs()) / 2)])
+    return Promise.race([Promise.all(this.starting), environment.sleep((dueAt - environment.nowMs()) / 2)])
   }
 
   /** An internal subscription continues while the application leaves, and requests no read points. */
@@ -89,8 +88,8 @@ export class Subscriptions {
     const { starting } = freshness.probe(groups.all[0])
     if (starting === undefined || groups.remoteClient !== undefined) return
     const started = Promise.race([read, starting.then(() => environment.sleep(snapshotWaitMs))])
-    this.#starting.add(started)
-    void started.then(() => this.#starting.delete(started))
+    this.starting.add(started)
+    void started.then(() => this.starting.delete(started))
   }
 }
 
