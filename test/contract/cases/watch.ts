@@ -10,6 +10,18 @@ const Lamp = actor({
   on: { toggle: lamp => ++lamp.switches },
 })
 
+/** On a slow machine, updates that only change `isStale` can arrive at any time. They repeat the previous cursor. */
+async function* withoutMarks<State>(
+  updates: AsyncGenerator<Update<State>, void>,
+  after?: string,
+): AsyncGenerator<Update<State>, void> {
+  let last: Partial<Update<State>> = after === undefined ? {} : { cursor: after }
+  for await (const update of updates) {
+    if (update.cursor !== last.cursor || update.isStale === last.isStale) yield update
+    last = update
+  }
+}
+
 async function next<State>(updates: AsyncGenerator<Update<State>, void>): Promise<Update<State>> {
   const { value } = await updates.next()
   assert(value, 'the subscription has ended')
@@ -31,7 +43,7 @@ export const watch: Feature = {
     async 'a snapshot is followed by whole commits and deletions'({ app, other }) {
       const keys = ['watched/a', 'watched/b']
       await other.get(Account, 'watched/old').add({ cents: 1 })
-      const updates = app.watch(Account, 'watched/')
+      const updates = withoutMarks(app.watch(Account, 'watched/'))
       assert.deepEqual((await firstWithBalance(updates)).actors, [
         { key: 'watched/old', state: { cents: 1 } },
       ])
@@ -43,12 +55,15 @@ export const watch: Feature = {
     },
     async 'another caller resumes from a cursor, until its signal aborts'({ app, other }) {
       await app.get(Account, 'resumed').add({ cents: 1 })
-      const first = app.watch(Account, 'resumed')
+      const first = withoutMarks(app.watch(Account, 'resumed'))
       const { cursor } = await firstWithBalance(first)
       await first.return()
       await app.get(Account, 'resumed').add({ cents: 1 })
       const controller = new AbortController()
-      const second = other.watch(Account, 'resumed', { after: cursor, signal: controller.signal })
+      const second = withoutMarks(
+        other.watch(Account, 'resumed', { after: cursor, signal: controller.signal }),
+        cursor,
+      )
       const { isSnapshot, actors } = await next(second)
       assert.deepEqual([isSnapshot, actors], [false, [{ key: 'resumed', state: { cents: 2 } }]])
       const end = second.next()

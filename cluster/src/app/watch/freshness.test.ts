@@ -124,3 +124,14 @@ test('[WS7] counters need cluster version 5', () =>
       expect(app.watch(Lot, '', { counters: true }).next()).rejects.toThrow('needs cluster version 5'),
     { level: () => 4 },
   ))
+
+test('[WS1] slow responses make no subscription stale', () =>
+  playLive({}, async ({ apps: [app] }) => {
+    const updates = collect(app.watch(Lot, ''))
+    await sleep(500)
+    const { remote } = app.wiring
+    const round = remote.round.bind(remote)
+    remote.round = (...args) => round(...args).finally(() => sleep(2_500))
+    await sleep(15_000)
+    expect(updates).toHaveLength(1)
+  }))

@@ -92,7 +92,7 @@ export class Freshness {
   }
 }
 
-/** Requests the read points of one group, one at a time. */
+/** Requests the read points of one group. */
 export class Probe {
   latest: ReadPoint | undefined
   /** Called after each new read point. */
@@ -104,6 +104,8 @@ export class Probe {
   #activeSince: Ticket | undefined
   #wanted: Ticket = 0
   #isRequesting = false
+  /** The requests in progress. */
+  #attempts = 0
   #hasWarned = false
   #lastError: unknown
   #first = Promise.withResolvers<void>()
@@ -160,13 +162,15 @@ export class Probe {
       return
     }
     if (this.isStale && !this.#hasWarned) {
-      this.#ports.log('warn', 'subscriptions are stale, because this process reaches no quorum', {
+      this.#ports.log('warn', 'subscriptions are stale, because no quorum has responded in time', {
         group: this.#group.name,
         ...(this.#lastError !== undefined && { cause: errorMessage(this.#lastError) }),
       })
     }
     this.#hasWarned = this.isStale
-    this.request()
+    // If requests waited for each other, a latency of two seconds would already make the group stale.
+    if (this.#attempts > 0 && this.#attempts < staleTicks) void this.#attempt()
+    else this.request()
   }
 
   /** A read point with a later ticket will follow. Concurrent requests share it. */
@@ -176,25 +180,33 @@ export class Probe {
   }
 
   async #requestWanted(): Promise<void> {
-    const { environment } = this.#ports
     this.#isRequesting = true
     for (let retryMs = firstRetryMs; this.isActive && (this.latest?.ticket ?? 0) < this.#wanted; ) {
-      const [ticket, requestedMs] = [this.#freshness.now(), environment.nowMs()]
-      const response = await this.#ask().catch((error: unknown) => {
-        this.#lastError = error
-      })
-      if (response === undefined) {
-        await environment.sleep(retryMs)
+      if (await this.#attempt()) retryMs = firstRetryMs
+      else {
+        await this.#ports.environment.sleep(retryMs)
         retryMs = Math.min(2 * retryMs, tickMs / 2)
-      } else if (ticket > (this.#activeSince ?? ticket)) {
-        this.latest = { ticket, requestedMs, point: response.place.point, member: response.member }
-        this.#lastError = undefined
-        retryMs = firstRetryMs
-        this.#first.resolve()
-        for (const listener of this.listeners) listener()
       }
     }
     this.#isRequesting = false
+  }
+
+  /** Resolves to whether a member has responded. */
+  async #attempt(): Promise<boolean> {
+    const [ticket, requestedMs] = [this.#freshness.now(), this.#ports.environment.nowMs()]
+    this.#attempts += 1
+    const response = await this.#ask().catch((error: unknown) => {
+      this.#lastError = error
+    })
+    this.#attempts -= 1
+    if (response === undefined) return false
+    if (ticket > this.currentAt) {
+      this.latest = { ticket, requestedMs, point: response.place.point, member: response.member }
+      this.#lastError = undefined
+      this.#first.resolve()
+      for (const listener of this.listeners) listener()
+    }
+    return true
   }
 
   async #ask(): Promise<Received<QueryOf<'snapshot'>> | undefined> {

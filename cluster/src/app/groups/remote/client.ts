@@ -91,6 +91,7 @@ export class RemoteClient {
     const sent = { ...(query as AnyQuery), acceptsNotReady: true } as const
     let last: Received<Query> | undefined
     let notReady: string | undefined
+    const failovers = this.#failovers
     const order = this.#order(group, turn)
     for (const member of prefer === undefined ? order : new Set([prefer, ...order])) {
       const askedAt = environment.nowMs()
@@ -108,7 +109,8 @@ export class RemoteClient {
       this.#lastResponder.set(group, member)
       return last
     }
-    this.#failovers += 1
+    // Concurrent rounds that fail through the same node must not rotate back to it.
+    if (this.#failovers === failovers) this.#failovers += 1
     if (notReady === undefined) return last
     if (environment.nowMs() + lastRoundMs >= dueAt) throw new Unavailable(notReady)
     // The alternative to waiting for that index is a scan, which is slower than building it.
