@@ -12,11 +12,55 @@ test.each([
       claim.state = 'wait'
       return writer.fenceReason
     })
-    const prefix = { url: 's3://backups', claim, release, options: { settings: {}, log() {} }, data() {} }
+    const prefix = {
+      url: 's3://backups',
+      claim,
+      release,
+      options: { settings: {}, log() {} },
+      data() {},
+      step() {},
+    }
     const scheduler = () => ({ flush: async () => true, status: () => ({}) })
     const ports = { scheduler, lastSlots: async () => ({}), hasQuorumKeyspaces: () => false }
     const writer = new ActiveWriter(prefix as never, ports as never)
     await writer.stop()
     expect(release).toHaveResolvedWith(reason)
+  },
+)
+
+/** A member whose log is one slot ahead of the bucket. */
+function stoppingMember() {
+  const applied = { group: 2 }
+  const head = { timeline: 'own', point: { file: 'backup', atMs: 0, slots: { group: 1 } } }
+  const store = async (): Promise<boolean> => {
+    head.point = { ...head.point, slots: { ...applied } }
+    return true
+  }
+  const log = vi.fn()
+  const flush = vi.fn(store)
+  const step = vi.fn()
+  const prefix = {
+    claim: { state: 'hold', head, record: {}, save() {} },
+    options: { settings: {}, log },
+    data: () => ({ timeline: 'own', hasPeers: true }),
+    step,
+    release() {},
+  }
+  const ports = {
+    scheduler: () => ({ flush, status: () => ({}) }),
+    lastSlots: async () => ({ ...applied }),
+    hasQuorumKeyspaces: () => false,
+  }
+  return { writer: new ActiveWriter(prefix as never, ports as never), store, log, flush, step }
+}
+
+test.each([true, false])(
+  '[BU88] a member reads the head again before it reports a loss (stored: %s)',
+  async isStored => {
+    const { writer, store, log, flush, step } = stoppingMember()
+    flush.mockResolvedValue(false)
+    if (isStored) step.mockImplementation(store)
+    await writer.stop()
+    expect(log.mock.calls.map(([level]) => level)).toEqual(isStored ? [] : ['error'])
   },
 )

@@ -27,6 +27,7 @@ const flushTimeoutMs = 10_000
 /** Platforms kill a process a few seconds after SIGTERM, so a slow shutdown must say early what is at risk. */
 const slowFlushMs = 3_000
 const releaseTimeoutMs = 5_000
+const lastReadTimeoutMs = 5_000
 
 export class ActiveWriter implements HeadPorts {
   readonly #prefix: BackupPrefix
@@ -199,6 +200,9 @@ export class ActiveWriter implements HeadPorts {
       isDone: () => this.#isDisplaced || (hasPeers && isStored()),
       refresh: () => prefix.step(),
     })
+    // A peer may have stored the writes while this member was busy with its own attempt.
+    if (hasPeers && !isStored() && prefix.error === undefined)
+      await Promise.race([prefix.step(), sleep(lastReadTimeoutMs, undefined, { ref: false })])
     return isStored() && (isWritten || hasPeers)
   }
 
