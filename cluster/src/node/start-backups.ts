@@ -220,6 +220,11 @@ function attachWriter(
   const writer = new ActiveWriter(prefix, {
     scheduler,
     lastSlots: () => lastSlots(actors),
+    async disconnect() {
+      if (!hasPeers(actors) || dataGroups(actors.present.now).length !== 1) return false
+      await running.disconnect()
+      return true
+    },
     hasQuorumKeyspaces: () => Object.keys(actors.present.now.registers ?? {}).length > 0,
     drain: () => fence.drain(),
     backUpTo: url => source.writeTo(url),

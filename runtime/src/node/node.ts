@@ -46,6 +46,7 @@ export class ProductionNode implements RunningNode {
   #flushes: NodeJS.Timeout | undefined
   #becameReady: () => void = () => {}
   #ended = false
+  #disconnection: Promise<void> | undefined
 
   constructor(options: NodeOptions, storage: Storage) {
     this.#options = options
@@ -114,7 +115,8 @@ export class ProductionNode implements RunningNode {
   }
 
   meet(nodes: readonly MemberAddress[]): void {
-    if (!this.#ended) this.#mesh.meet(nodes.map(node => ({ ...node, id: nodeId(node.id) })))
+    if (this.#ended || this.#disconnection !== undefined) return
+    this.#mesh.meet(nodes.map(node => ({ ...node, id: nodeId(node.id) })))
   }
 
   async exchange(to: MemberAddress, text: string): Promise<ExchangeMessage | undefined> {
@@ -153,9 +155,14 @@ export class ProductionNode implements RunningNode {
     } else kernel.ask(to, message, timeoutMs, done, trace)
   }
 
+  disconnect(): Promise<void> {
+    this.#disconnection ??= this.#mesh.stop()
+    return this.#disconnection
+  }
+
   async stop(): Promise<void> {
     if (!this.#end()) return
-    await this.#mesh.stop()
+    await this.disconnect()
     this.#storage.close()
   }
 

@@ -156,5 +156,7 @@ export interface RunningNode {
   raiseStore(level: number): void
   /** What its actors write and say. It begins with the oldest level, which every node understands. */
   writtenLevel: number
+  /** Closes all links permanently. The actors still respond to local requests until `stop`. */
+  disconnect(): Promise<void>
   stop(): Promise<void>
 }

@@ -39,6 +39,7 @@ function stoppingMember() {
   const log = vi.fn()
   const flush = vi.fn(store)
   const step = vi.fn()
+  const disconnect = vi.fn(async () => true)
   const prefix = {
     claim: { state: 'hold', head, record: {}, save() {} },
     options: { settings: {}, log },
@@ -49,9 +50,19 @@ function stoppingMember() {
   const ports = {
     scheduler: () => ({ flush, status: () => ({}) }),
     lastSlots: async () => ({ ...applied }),
+    disconnect,
     hasQuorumKeyspaces: () => false,
   }
-  return { writer: new ActiveWriter(prefix as never, ports as never), store, log, flush, step }
+  return {
+    writer: new ActiveWriter(prefix as never, ports as never),
+    store,
+    log,
+    flush,
+    step,
+    disconnect,
+    applied,
+    head,
+  }
 }
 
 test.each([true, false])(
@@ -64,3 +75,24 @@ test.each([true, false])(
     expect(log.mock.calls.map(([level]) => level)).toEqual(isStored ? [] : ['error'])
   },
 )
+
+test.each([true, false])(
+  '[BU138] a commit after the last point is stored or reported (bucket available: %s)',
+  async isAvailable => {
+    const { writer, log, flush, disconnect, applied, head } = stoppingMember()
+    disconnect.mockImplementation(async () => {
+      applied.group = 3
+      if (!isAvailable) flush.mockResolvedValue(false)
+      return true
+    })
+    await writer.stop()
+    expect(head.point.slots.group).toBe(isAvailable ? 3 : 2)
+    expect(log.mock.calls.map(([level]) => level)).toEqual(isAvailable ? [] : ['error'])
+  },
+)
+
+test('[BU138] an idle member stores only one point', async () => {
+  const { writer, flush } = stoppingMember()
+  await writer.stop()
+  expect(flush).toHaveBeenCalledOnce()
+})

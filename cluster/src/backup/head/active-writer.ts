@@ -18,6 +18,8 @@ export interface WriterPorts {
   lastSlots(): Promise<Point['slots']>
   /** Finishes the running steps of an application, and starts no more until the result is called. */
   drain(): Promise<() => void>
+  /** Ends this node's part in replication. Returns false instead if it has no peers, or if a restore point needs them. */
+  disconnect(): Promise<boolean>
   hasQuorumKeyspaces(): boolean
   /** Takes a full backup under a prefix. */
   backUpTo(url: string): Promise<void>
@@ -160,7 +162,7 @@ export class ActiveWriter implements HeadPorts {
       )
     }, slowFlushMs)
     const isDisposable = settings.leaseMs !== undefined || settings.handover === true
-    const isStored = await this.#flush(isDisposable).finally(() => clearTimeout(slow))
+    const isStored = await this.#flushAndDisconnect(isDisposable).finally(() => clearTimeout(slow))
     this.#react()
     const displaced = await this.#displacement
     const why = this.#ports.scheduler().status().problem
@@ -182,6 +184,18 @@ export class ActiveWriter implements HeadPorts {
     await Promise.race([this.#prefix.release(isComplete), sleep(releaseTimeoutMs, undefined, { ref: false })])
     const failure = displaced ?? (isDisposable ? report : undefined)
     if (failure !== undefined) throw new Failure(failure)
+  }
+
+  /**
+   * [BU138] During the first flush, this member still commits the writes of its peers. Followers learn of a commit only with
+   * the next message, so it can be the only member that is able to store the last one. It cannot disconnect earlier, because
+   * the first flush may need a majority for a full backup.
+   */
+  async #flushAndDisconnect(mayTakeBackup: boolean): Promise<boolean> {
+    if (!(await this.#flush(mayTakeBackup))) return false
+    if (!(await this.#ports.disconnect())) return true
+    const slots = await this.#ports.lastSlots()
+    return !isBehind(this.#storedPoint.slots, slots) || this.#flush(false)
   }
 
   /** Returns whether every write so far is stored. */
