@@ -161,7 +161,8 @@ export class Probe {
       this.latest = undefined
       return
     }
-    if (this.isStale && !this.#hasWarned) {
+    // A member that waits for its peers at the start reports that itself.
+    if (this.isStale && !this.#hasWarned && this.latest !== undefined) {
       this.#ports.log('warn', 'subscriptions are stale, because no quorum has responded in time', {
         group: this.#group.name,
         ...(this.#lastError !== undefined && { cause: errorMessage(this.#lastError) }),
