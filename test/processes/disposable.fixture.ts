@@ -83,6 +83,7 @@ export class Platform {
         child.kill(signal)
         return (await exited)[0]
       },
+      isRunning: () => child.exitCode === null && child.signalCode === null,
       signal: (signal: NodeJS.Signals) => void child.kill(signal),
       whenPrinted: (text: string) => expect.poll(() => machine.stderr).toContain(text),
     }

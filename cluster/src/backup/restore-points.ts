@@ -101,6 +101,11 @@ export class RestorePointWriter {
     await this.#serially(() => this.#poll(false))
   }
 
+  /** Like `poll`, for a node that takes no full backup. Throws `Failure` instead of starting a spool, which would need one. */
+  async pollNewest(): Promise<void> {
+    await this.#serially(() => this.#poll(false, false))
+  }
+
   /** Call it when another node takes over. */
   detach(): void {
     this.#archive = undefined
@@ -165,10 +170,11 @@ export class RestorePointWriter {
     return result
   }
 
-  async #poll(isForced: boolean): Promise<Archive> {
+  async #poll(isForced: boolean, maySpool = true): Promise<Archive> {
     const cluster = await this.#ports.cluster()
     const { asker, map } = cluster
-    const archive = this.#archive?.layout === layoutOf(cluster) ? this.#archive : await this.#open(cluster)
+    const archive =
+      this.#archive?.layout === layoutOf(cluster) ? this.#archive : await this.#open(cluster, maySpool)
     this.#archive = archive
     try {
       for (const group of dataGroups(map)) await this.#readLog(archive, asker, group)
@@ -214,7 +220,7 @@ export class RestorePointWriter {
     this.#dueMs = asker.outside.nowMs() + everyMs
   }
 
-  async #open(cluster: ClusterAccess): Promise<Archive> {
+  async #open(cluster: ClusterAccess, maySpool: boolean): Promise<Archive> {
     const { log, newest } = this.#ports
     const file = newest()
     const resumed = file === undefined ? undefined : await this.#resume(file, cluster)
@@ -222,6 +228,7 @@ export class RestorePointWriter {
       await log.removeSpool()
       return resumed
     }
+    if (!maySpool) throw new Failure('the log of this node does not continue the newest backup')
     const spool = await log.createSpool()
     return emptyArchive(spool, layoutOf(cluster), await positionsNow(cluster.asker, dataGroups(cluster.map)))
   }

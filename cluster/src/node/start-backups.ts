@@ -159,7 +159,8 @@ export function startBackups(
       .update([hostname(), data, node, ...peers].join(' '))
       .digest('hex')
       .slice(0, 12),
-    isLeader: () => leadsDirectory(running),
+    isLeader: () => !writer?.isDisconnected && leadsDirectory(running),
+    isDisconnected: () => writer?.isDisconnected === true,
     wallMs: () => Date.now(),
     monotonicMs,
     log,
@@ -213,7 +214,7 @@ function attachWriter(
       hasPeers: hasPeers(actors),
       mayClaim:
         atStart?.mayClaim === true || (running.ready() && supports(running.writtenLevel, 'backupHead')),
-      isLeader: !hasPeers(actors) || leadsDirectory(running),
+      isLeader: !hasPeers(actors) || (!writer.isDisconnected && leadsDirectory(running)),
     }
   }
   prefix.logCheck = new LogCheck(prefix.claim, () => source.cluster())

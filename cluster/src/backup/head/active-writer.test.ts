@@ -29,7 +29,7 @@ test.each([
 )
 
 /** A member whose log is one slot ahead of the bucket. */
-function stoppingMember() {
+function stoppingMember(state = 'hold') {
   const applied = { group: 2 }
   const head = { timeline: 'own', point: { file: 'backup', atMs: 0, slots: { group: 1 } } }
   const store = async (): Promise<boolean> => {
@@ -39,16 +39,17 @@ function stoppingMember() {
   const log = vi.fn()
   const flush = vi.fn(store)
   const step = vi.fn()
+  const readLastPoint = vi.fn()
   const disconnect = vi.fn(async () => true)
   const prefix = {
-    claim: { state: 'hold', head, record: {}, save() {} },
+    claim: { state, head, record: {}, save() {} },
     options: { settings: {}, log },
-    data: () => ({ timeline: 'own', hasPeers: true }),
+    data: () => ({ timeline: 'own', hasPeers: true, mayClaim: state === 'hold' }),
     step,
     release() {},
   }
   const ports = {
-    scheduler: () => ({ flush, status: () => ({}) }),
+    scheduler: () => ({ flush, readLastPoint, status: () => ({}) }),
     lastSlots: async () => ({ ...applied }),
     disconnect,
     hasQuorumKeyspaces: () => false,
@@ -59,6 +60,7 @@ function stoppingMember() {
     log,
     flush,
     step,
+    readLastPoint,
     disconnect,
     applied,
     head,
@@ -88,6 +90,25 @@ test.each([true, false])(
     await writer.stop()
     expect(head.point.slots.group).toBe(isAvailable ? 3 : 2)
     expect(log.mock.calls.map(([level]) => level)).toEqual(isAvailable ? [] : ['error'])
+  },
+)
+
+test.each([
+  [2, ['error']],
+  [4, []],
+])(
+  '[BU138] before the upgrade is finalized, the last segment shows what is stored (slot %i)',
+  async (slot, levels) => {
+    const { writer, log, flush, disconnect, applied, readLastPoint } = stoppingMember('claim')
+    const point = { file: 'backup', atMs: 0, slots: { ...applied }, segments: 1, checksums: {} }
+    flush.mockResolvedValue(false).mockImplementationOnce(() => writer.publish(point))
+    disconnect.mockImplementation(async () => {
+      applied.group = 3
+      return true
+    })
+    readLastPoint.mockResolvedValue({ ...point, slots: { group: slot } })
+    await writer.stop()
+    expect(log.mock.calls.map(([level]) => level)).toEqual(levels)
   },
 )
 

@@ -48,6 +48,7 @@ export class ActiveWriter implements HeadPorts {
   #reportedProblem: string | undefined
   #staleMessage = ''
   #isStopping = false
+  #isDisconnected = false
   /** A shutdown is giving up its own claim. The claim's state then resembles a displacement, but is no cause for an error. */
   #isReleasing = false
 
@@ -74,6 +75,11 @@ export class ActiveWriter implements HeadPorts {
     } catch (error) {
       this.#prefix.options.log('warn', 'cannot record the state of the backups', { why: errorMessage(error) })
     }
+  }
+
+  /** Its replica may still consider itself the leader, although the peers have elected another. */
+  get isDisconnected(): boolean {
+    return this.#isDisconnected
   }
 
   get handoverReason(): string | undefined {
@@ -189,11 +195,12 @@ export class ActiveWriter implements HeadPorts {
   /**
    * [BU138] During the first flush, this member still commits the writes of its peers. Followers learn of a commit only with
    * the next message, so it can be the only member that is able to store the last one. It cannot disconnect earlier, because
-   * the first flush may need a majority for a full backup.
+   * the first flush may need the peers for a full backup.
    */
   async #flushAndDisconnect(mayTakeBackup: boolean): Promise<boolean> {
     if (!(await this.#flush(mayTakeBackup))) return false
     if (!(await this.#ports.disconnect())) return true
+    this.#isDisconnected = true
     const slots = await this.#ports.lastSlots()
     return !isBehind(this.#storedPoint.slots, slots) || this.#flush(false)
   }
@@ -212,12 +219,21 @@ export class ActiveWriter implements HeadPorts {
       mayTakeBackup,
       // A single process always adds a point, because changes of its tokens are in no data log.
       isDone: () => this.#isDisplaced || (hasPeers && isStored()),
-      refresh: () => prefix.step(),
+      refresh: () => this.#refresh(),
     })
     // A peer may have stored the writes while this member was busy with its own attempt.
     if (hasPeers && !isStored() && prefix.error === undefined)
-      await Promise.race([prefix.step(), sleep(lastReadTimeoutMs, undefined, { ref: false })])
+      await Promise.race([this.#refresh(), sleep(lastReadTimeoutMs, undefined, { ref: false })])
     return isStored() && (isWritten || hasPeers)
+  }
+
+  /** Learns what the peers have stored. Never rejects. */
+  async #refresh(): Promise<void> {
+    await this.#prefix.step()
+    if (!this.#isDisconnected || !this.#needsNoClaim) return
+    // No head names the points of this cluster, and a disconnected member cannot add its own after a later one.
+    const point = await this.#ports.scheduler().readLastPoint()
+    if (point !== undefined && !isBehind(point.slots, this.#stored.slots)) this.#stored = point
   }
 
   /** Quorum keyspaces have no log, so no restore point has their writes. */

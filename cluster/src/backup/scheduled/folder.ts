@@ -10,6 +10,7 @@ import type { DataDisk } from '../disk-space.ts'
 import { sendBackup } from '../encode.ts'
 import { checkSha256 } from '../encryption.ts'
 import { type BackupHeader, readFrames } from '../format.ts'
+import type { Point } from '../head/record.ts'
 import {
   checksumFile,
   fileStamp,
@@ -183,6 +184,17 @@ export class BackupFolder {
       this.#draft = undefined
       await pieces[Symbol.asyncIterator]().return?.()
     }
+  }
+
+  /** The restore point at the end of the newest backup, as of the last scan. */
+  async readLastPoint(): Promise<Pick<Point, 'file' | 'atMs' | 'slots'> | undefined> {
+    const file = this.newest?.file
+    if (file === undefined) return undefined
+    const last = (await listSegments(this.#storage, file)).segments.at(-1)
+    if (last === undefined) return undefined
+    const { hasPoint, atMs, cuts } = await readSegmentLabel(this.#storage, last.file)
+    const slots = Object.fromEntries(Object.entries(cuts).map(([group, [slot]]) => [group, slot]))
+    return hasPoint ? { file, atMs, slots } : undefined
   }
 
   /** Returns a deleted segment that the current point needs. The backup with that point then counts as corrupt (BU103). */

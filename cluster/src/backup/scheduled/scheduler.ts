@@ -68,6 +68,8 @@ export interface SchedulerPorts extends FolderPorts {
   delta?(): PendingDelta | undefined
   /** Whether this node leads the directory group. */
   isLeader(): boolean
+  /** Whether this member has left its peers for a shutdown. It is then no leader, and only `flush` writes. */
+  isDisconnected?(): boolean
 }
 
 const flushPollMs = 50
@@ -115,7 +117,7 @@ export class BackupScheduler {
 
   /** Call it every `tickMs`. Resolves when the tasks that it started have ended; never rejects. */
   async tick(): Promise<void> {
-    if (this.#isStopped || this.#ports.owner() === undefined) return
+    if (this.#isStopped || this.#ports.isDisconnected?.() || this.#ports.owner() === undefined) return
     const now = this.#observe()
     if (!now.isLeader) {
       this.#restorePoints?.detach()
@@ -222,11 +224,27 @@ export class BackupScheduler {
       if (isDone?.() || this.#ports.head?.mayWrite() === false) return
       await this.#folder.scan()
       if (this.#folder.newest === undefined) return
-      this.#restorePoints?.detach()
-      await this.#poll()
+      // Finding the end again takes several requests, and a full backup that is still running needs its archive.
+      const isCurrent =
+        this.#restorePoints?.file === this.#folder.newest.file ||
+        this.#schedule.tasks.backup.startedMs !== undefined
+      if (!isCurrent || !this.#ports.isDisconnected?.()) this.#restorePoints?.detach()
+      await this.#restorePoints?.pollNewest()
+      await this.#publishLastPoint()
     } catch (error) {
       // The caller reports an error if no member succeeds.
       if (!this.#isStopped) this.#ports.log('info', failureMessages.poll, { why: errorMessage(error) })
+    }
+  }
+
+  /** The last restore point of any member. Never rejects. */
+  async readLastPoint(): ReturnType<BackupFolder['readLastPoint']> {
+    try {
+      return await this.#folder.readLastPoint()
+    } catch (error) {
+      if (!this.#isStopped)
+        this.#ports.log('warn', 'cannot read the last restore point', { why: errorMessage(error) })
+      return undefined
     }
   }
 
