@@ -214,6 +214,7 @@ async function list(path: string, { json, timeline, identity }: Options): Promis
     print(`Verify one   ${clusterLine('verify', path, ...flags)}`)
     print(`Restore one  ${clusterLine('start', '--restore', path, ...flags, '--data', 'restored')}`)
     print(configHint)
+    print('To restore an application, use the option restore of join instead.')
   }
   for (const warning of warnings) printError(`warning: ${warning}`)
   if (errors.length > 0) throw new Failure(errors.join('\n'))
