@@ -20,10 +20,11 @@ import { startRecording } from './start-recording.ts'
 import { resourceSampler } from './status/resources.ts'
 import { TokenService } from './tokens/token-service.ts'
 
-export interface HostedNode
-  extends Pick<Served, 'calls' | 'backups' | 'flushBackups' | 'part' | 'hasHeardLeader'> {
+export interface HostedNode extends Pick<Served, 'calls' | 'backups' | 'part' | 'hasHeardLeader'> {
   readonly running: RunningNode
   readonly fence: Fence
+  /** Stores the last restore point of a shutdown. `why` is as for `stop`. */
+  flushBackups(why: string): Promise<void>
   /** The ID of the cluster whose clients may continue with this one (CN34). */
   readonly predecessorId: () => string | undefined
   /** The latest that this node knows. */
@@ -129,6 +130,12 @@ async function startOnData(
     })),
   )
   const map = () => actors.present.now
+  let hasNotedStop = false
+  // The note must precede the end of the links, or the event log reports them as failures.
+  const noteStop = (why: string): void => {
+    if (!hasNotedStop) running.note('stops', { why })
+    hasNotedStop = true
+  }
   return {
     running,
     map,
@@ -142,14 +149,14 @@ async function startOnData(
     capacityError: capacity.capacityError,
     budget: capacity.budget,
     backups,
-    flushBackups,
+    flushBackups: why => flushBackups(() => noteStop(why)),
     whenReady: running.whenReady,
     whenRejected: actors.membership.replacedDisk.whenRejected,
     hasHeardLeader,
     whenLed: withinMs => whenLed(running, map, isReady, withinMs),
     async stop(why) {
       ended.abort()
-      running.note('stops', { why })
+      noteStop(why)
       tokens.stop()
       stop()
       await actors.stop()

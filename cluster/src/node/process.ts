@@ -131,7 +131,7 @@ function stopOnce(log: Log, door: NodeServer, hosted: () => HostedNode | undefin
         // The last restore point has its own timeout, which follows the progress of the upload.
         clearTimeout(timer)
         await hosted()
-          ?.flushBackups()
+          ?.flushBackups(why)
           .catch((error: unknown) =>
             log('error', 'the shutdown has left writes behind', { why: errorMessage(error) }),
           )

@@ -74,7 +74,7 @@ export interface Served {
     clusterId(): string | undefined
   }
   readonly backups: BackupSource
-  flushBackups(): Promise<void>
+  flushBackups(beforeDisconnect: () => void): Promise<void>
   readonly part: AppMember
   hasHeardLeader(): boolean
   isReady(): boolean

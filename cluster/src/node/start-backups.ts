@@ -37,7 +37,7 @@ export interface Backups {
   /** Undefined without scheduled backups. */
   last(): BackupStatus | undefined
   /** [BU88] With a bucket: stops serving, and stores a last restore point. It can report a loss by throwing `Failure` (HD4). */
-  flush(): Promise<void>
+  flush(beforeDisconnect: () => void): Promise<void>
   stop(): void
 }
 
@@ -175,12 +175,12 @@ export function startBackups(
   return {
     source,
     last: () => scheduler.status(),
-    async flush() {
+    async flush(beforeDisconnect) {
       if (writer === undefined || !running.ready() || isDrill(config, actors.timeline())) return
       // Workers and clients could otherwise write after the last restore point.
       actors.fence.addCondition(() => 'this node is shutting down', 'info')
       if (hasPeers(actors)) source.lastSlots = () => lastSlots(actors)
-      await writer.stop()
+      await writer.stop(beforeDisconnect)
     },
     stop() {
       clearInterval(timer)
@@ -221,8 +221,9 @@ function attachWriter(
   const writer = new ActiveWriter(prefix, {
     scheduler,
     lastSlots: () => lastSlots(actors),
-    async disconnect() {
+    async disconnect(before) {
       if (!hasPeers(actors) || dataGroups(actors.present.now).length !== 1) return false
+      before?.()
       await running.disconnect()
       return true
     },

@@ -72,6 +72,7 @@ export interface Joined extends App {
   backup(file: string, options?: BackupOptions): Promise<void>
 }
 
+const stopReason = 'the application is shutting down'
 const maxCheckWaitMs = 5_000
 const rebuildPollMs = 10
 
@@ -180,7 +181,7 @@ export class Member {
       restore: restoreOf(options),
     })
     this.#hosted = hosted
-    this.#resources.add(() => hosted.stop('the application is shutting down'))
+    this.#resources.add(() => hosted.stop(stopReason))
     const started = Promise.withResolvers<void>()
     const app = Object.assign(this.#createApplication(options, hosted, started.promise), {
       ready: hosted.running.whenReady,
@@ -197,7 +198,7 @@ export class Member {
       await app.leave()
       throw failed.error
     }
-    this.#resources.add(() => hosted.flushBackups().catch(operationFailed))
+    this.#resources.add(() => hosted.flushBackups(stopReason).catch(operationFailed))
     reportFatal = error => this.#onFatal(error)
     void failure.promise.then(({ error }) => reportFatal(error))
     startBackgroundWork(started.resolve)

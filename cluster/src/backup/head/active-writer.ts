@@ -19,7 +19,7 @@ export interface WriterPorts {
   /** Finishes the running steps of an application, and starts no more until the result is called. */
   drain(): Promise<() => void>
   /** Ends this node's part in replication. Returns false instead if it has no peers, or if a restore point needs them. */
-  disconnect(): Promise<boolean>
+  disconnect(before?: () => void): Promise<boolean>
   hasQuorumKeyspaces(): boolean
   /** Takes a full backup under a prefix. */
   backUpTo(url: string): Promise<void>
@@ -153,7 +153,7 @@ export class ActiveWriter implements HeadPorts {
    * Stores the last writes, and releases the claim. The node must have stopped serving. Throws `Failure` if another writer
    * has displaced some, or if the settings declare that the disk is disposable and some are only there.
    */
-  async stop(): Promise<void> {
+  async stop(beforeDisconnect?: () => void): Promise<void> {
     const { claim, options } = this.#prefix
     const { log, settings } = options
     this.#isStopping = true
@@ -168,7 +168,9 @@ export class ActiveWriter implements HeadPorts {
       )
     }, slowFlushMs)
     const isDisposable = settings.leaseMs !== undefined || settings.handover === true
-    const isStored = await this.#flushAndDisconnect(isDisposable).finally(() => clearTimeout(slow))
+    const isStored = await this.#flushAndDisconnect(isDisposable, beforeDisconnect).finally(() =>
+      clearTimeout(slow),
+    )
     this.#react()
     const displaced = await this.#displacement
     const why = this.#ports.scheduler().status().problem
@@ -197,9 +199,9 @@ export class ActiveWriter implements HeadPorts {
    * the next message, so it can be the only member that is able to store the last one. It cannot disconnect earlier, because
    * the first flush may need the peers for a full backup.
    */
-  async #flushAndDisconnect(mayTakeBackup: boolean): Promise<boolean> {
+  async #flushAndDisconnect(mayTakeBackup: boolean, beforeDisconnect?: () => void): Promise<boolean> {
     if (!(await this.#flush(mayTakeBackup))) return false
-    if (!(await this.#ports.disconnect())) return true
+    if (!(await this.#ports.disconnect(beforeDisconnect))) return true
     this.#isDisconnected = true
     const slots = await this.#ports.lastSlots()
     return !isBehind(this.#storedPoint.slots, slots) || this.#flush(false)
