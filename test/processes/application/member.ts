@@ -59,6 +59,8 @@ async function follow(): Promise<void> {
     '',
     after === undefined ? {} : { after },
   )) {
+    // An update that only changes `isStale` repeats the previous point.
+    if (!isSnapshot && actors.length === 0) continue
     tell({ type: 'changed', point, names: actors.map(({ state }) => state.names), isSnapshot })
   }
 }

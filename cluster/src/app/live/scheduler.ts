@@ -97,7 +97,9 @@ export class Scheduler<Task> {
     for (const [lane, [task]] of this.#lanes) {
       if (task === undefined || (byLane.get(lane) ?? 0) >= laneShare * this.#maxBytes) continue
       const bytes = this.#runner.estimate(task)
-      if (bytes <= this.#smallBytes ? smallBytes < 2 * this.#maxBytes : largeBytes < this.#maxBytes)
+      // Lanes whose tasks hang leave room for the first task of the others.
+      const maxSmallBytes = (byLane.has(lane) ? 1 : 2) * this.#maxBytes
+      if (bytes <= this.#smallBytes ? smallBytes < maxSmallBytes : largeBytes < this.#maxBytes)
         return [task, { lane, bytes }]
     }
     return undefined

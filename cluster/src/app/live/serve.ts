@@ -37,28 +37,27 @@ const servedOn = new WeakMap<Server, Map<string, () => void>>()
 
 /**
  * Serves live queries and mutations to the clients of `synod/browser`, over a WebSocket on your server. Other requests and
- * WebSockets are not affected. `app` is from `join`, `connect` or `simulate`.
+ * WebSockets are not affected. `application` is from `join`, `connect` or `simulate`.
  *
  * @example
  * serve(app, { server, api, authenticate: ({ token }) => verify(token) })
  */
 export function serve<Api, Caller extends LiveCaller>(
-  app: App,
+  application: App,
   options: ServeOptions<Api, Caller>,
 ): LiveServer<Api> {
   checkServeOptions(options as ServeOptions<LiveApi, LiveCaller>)
   const { server, authenticate, path = '/live', origins = [] } = options
   const api = { functions: functionsOf(options.api as LiveApi), limits: limitsOf(options.limits) }
-  const host = hostOf(app, server)
+  const host = hostOf(application, server)
   const endpoints = new Map<Application, Endpoint>()
   let isClosed = false
   let detach: (() => void) | undefined
   const connect = (): { readonly endpoint: Endpoint; readonly link: Link } => {
     if (isClosed) throw usageError('the endpoint is closed')
-    const { application, link } = host.liveLink()
-    const endpoint =
-      endpoints.get(application) ?? detached(() => new Endpoint(application, api, authenticate))
-    endpoints.set(application, endpoint)
+    const { application: app, link } = host.liveLink()
+    const endpoint = endpoints.get(app) ?? detached(() => new Endpoint(app, api, authenticate))
+    endpoints.set(app, endpoint)
     return { endpoint, link }
   }
   const close = (): void => {

@@ -106,6 +106,7 @@ export class Probe {
   #isRequesting = false
   /** The requests in progress. */
   #attempts = 0
+  #hasReachedQuorum = false
   #hasWarned = false
   #lastError: unknown
   #first = Promise.withResolvers<void>()
@@ -162,7 +163,7 @@ export class Probe {
       return
     }
     // A member that waits for its peers at the start reports that itself.
-    if (this.isStale && !this.#hasWarned && this.latest !== undefined) {
+    if (this.isStale && !this.#hasWarned && this.#hasReachedQuorum) {
       this.#ports.log('warn', 'subscriptions are stale, because no quorum has responded in time', {
         group: this.#group.name,
         ...(this.#lastError !== undefined && { cause: errorMessage(this.#lastError) }),
@@ -201,6 +202,7 @@ export class Probe {
     })
     this.#attempts -= 1
     if (response === undefined) return false
+    this.#hasReachedQuorum = true
     if (ticket > this.currentAt) {
       this.latest = { ticket, requestedMs, point: response.place.point, member: response.member }
       this.#lastError = undefined
