@@ -102,11 +102,11 @@ export class PublicError extends DefiniteError {
  */
 export function query<
   Result,
-  Args extends Schema | undefined = undefined,
+  ArgsSchema extends Schema | undefined = undefined,
   Caller extends LiveCaller = LiveCaller,
 >(
-  definition: LiveDefinition<QueryDatabase, Args, Caller, Result>,
-): LiveFunction<'query', ArgsBy<Args, 'input'>, Awaited<Result>, Caller> {
+  definition: LiveDefinition<QueryDatabase, ArgsSchema, Caller, Result>,
+): LiveFunction<'query', ArgsBy<ArgsSchema, 'input'>, Awaited<Result>, Caller> {
   return { kind: 'query', args: checkedSchema('query', definition), run: definition.run }
 }
 
@@ -114,15 +114,18 @@ export function query<
  * Defines a mutation for `serve`. It is a transaction that takes effect once, however often the client sends it.
  *
  * @example
- * const bid = mutation({ args: Bid, run: (tx, { user }, { id, amount }) => tx.get(Lot, id).bid({ amount, user }) })
+ * const bid = mutation({
+ *   args: Bid,
+ *   run: (tx, { user }, { id, amount }) => tx.get(Lot, id).bid({ amount, user }),
+ * })
  */
 export function mutation<
   Result,
-  Args extends Schema | undefined = undefined,
+  ArgsSchema extends Schema | undefined = undefined,
   Caller extends LiveCaller = LiveCaller,
 >(
-  definition: LiveDefinition<Transaction, Args, Caller, Result>,
-): LiveFunction<'mutation', ArgsBy<Args, 'input'>, Awaited<Result>, Caller> {
+  definition: LiveDefinition<Transaction, ArgsSchema, Caller, Result>,
+): LiveFunction<'mutation', ArgsBy<ArgsSchema, 'input'>, Awaited<Result>, Caller> {
   return { kind: 'mutation', args: checkedSchema('mutation', definition), run: definition.run }
 }
 
