@@ -162,7 +162,7 @@ test.for([
   [
     'a shutdown stores no last point',
     'active-writer',
-    'this.#flush\\(isDisposable\\)',
+    'this.#flushAndDisconnect\\(isDisposable, beforeDisconnect\\)',
     'Promise.resolve(true)',
     /has other entries|stale folder|deeply equal|To undo this/,
   ],
