@@ -45,7 +45,7 @@ const error = await db.run([{ op: 'check', keyspace: 'kv', key: 'greeting', exis
 const sameClass: typeof library.Refused = Refused
 console.log(greeting, error instanceof sameClass, error instanceof library.Refused)
 db.close()
-// @ts-expect-error
+// @ts-expect-error A key must be a string.
 export const wrong = () => db.get('kv', 1)
 `
 
@@ -54,7 +54,7 @@ import { createClient, type QueryRef } from 'synod/browser'
 import { useQuery } from 'synod/react'
 export const usePrice = (price: QueryRef<string, number>): number | undefined => useQuery(price, 'a').data
 createClient().$close()
-// @ts-expect-error
+// @ts-expect-error A page has no types of Node.js.
 process.exit()
 `
 
