@@ -1,9 +1,9 @@
-/** Finds the queries that a change concerns, at a cost that does not grow with the number of other queries (SPEC.md, LQ2). */
+/** Finds the queries that a change concerns, without visiting the other queries (SPEC.md, LQ2). */
 import { actorIn } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
 import { positionIn } from '../model/indexes/index-values.ts'
 import type { Query } from '../queries/query.ts'
-import { contains, type Interval } from '../replica/seek.ts'
+import { type IntervalNode, IntervalTree } from './interval-tree.ts'
 
 /** Positions in an index, or keys if `index` is undefined. */
 export interface ReadRange extends Pick<Query, 'actor' | 'interval'> {
@@ -16,14 +16,11 @@ export interface ReadSet {
   readonly ranges: readonly ReadRange[]
 }
 
-/** The ranges of one index, by the common prefix of their bounds. Only a prefix of a position can lead to its ranges. */
+/** The ranges of one index. */
 interface RangeIndex<Owner> extends Omit<ReadRange, 'interval'> {
-  readonly byPrefix: Map<string, Map<ReadRange, Owner>>
-  readonly prefixLengths: Set<number>
+  readonly tree: IntervalTree<Owner>
+  readonly nodes: Map<ReadRange, IntervalNode<Owner>>
 }
-
-/** Limits the lookups for one change. */
-const maxPrefixLength = 128
 
 export class Dependencies<Owner> {
   readonly #byRow = new Map<string, Set<Owner>>()
@@ -32,10 +29,8 @@ export class Dependencies<Owner> {
   add(owner: Owner, { rows, ranges }: ReadSet): void {
     for (const row of rows) this.#byRow.set(row, (this.#byRow.get(row) ?? new Set()).add(owner))
     for (const range of ranges) {
-      const { byPrefix, prefixLengths } = this.#indexOf(range)
-      const prefix = commonPrefix(range.interval)
-      byPrefix.set(prefix, (byPrefix.get(prefix) ?? new Map()).set(range, owner))
-      prefixLengths.add(prefix.length)
+      const { tree, nodes } = this.#indexOf(range)
+      nodes.set(range, tree.add(range.interval, owner))
     }
   }
 
@@ -43,8 +38,10 @@ export class Dependencies<Owner> {
     for (const row of rows) deleteIn(this.#byRow, row, owner)
     for (const range of ranges) {
       const index = this.#indexOf(range)
-      deleteIn(index.byPrefix, commonPrefix(range.interval), range)
-      if (index.byPrefix.size === 0) deleteIn(this.#byType, range.actor.type, index)
+      const node = index.nodes.get(range)
+      if (node !== undefined) index.tree.delete(node)
+      index.nodes.delete(range)
+      if (index.nodes.size === 0) deleteIn(this.#byType, range.actor.type, index)
     }
   }
 
@@ -52,23 +49,18 @@ export class Dependencies<Owner> {
   visit(change: Change, visit: (owner: Owner) => void): void {
     for (const owner of this.#byRow.get(change.row) ?? []) visit(owner)
     const { type = '', key = '' } = actorIn(change.row) ?? {}
-    for (const { actor, index, byPrefix, prefixLengths } of this.#byType.get(type) ?? []) {
+    for (const { actor, index, tree, nodes } of this.#byType.get(type) ?? []) {
       const position = index === undefined ? key : positionIn(actor, index, change)
       // A row whose index value cannot be computed is reported by every query of that index.
-      if (position === null)
-        for (const ranges of byPrefix.values()) for (const owner of ranges.values()) visit(owner)
-      if (typeof position !== 'string') continue
-      for (const length of prefixLengths) {
-        for (const [{ interval }, owner] of byPrefix.get(position.slice(0, length)) ?? [])
-          if (contains(interval, position)) visit(owner)
-      }
+      if (position === null) for (const { value } of nodes.values()) visit(value)
+      else if (position !== undefined) tree.visit(position, visit)
     }
   }
 
   #indexOf({ actor, index }: ReadRange): RangeIndex<Owner> {
     const indexes = this.#byType.get(actor.type) ?? new Set()
     for (const known of indexes) if (known.actor === actor && known.index === index) return known
-    const added = { actor, index, byPrefix: new Map(), prefixLengths: new Set<number>() }
+    const added = { actor, index, tree: new IntervalTree<Owner>(), nodes: new Map() }
     this.#byType.set(actor.type, indexes.add(added))
     return added
   }
@@ -98,17 +90,7 @@ export function bytesOf({ rows, ranges }: ReadSet): number {
   )
 }
 
-function commonPrefix({ from, to = '' }: Interval): string {
-  let length = 0
-  while (length < Math.min(from.length, maxPrefixLength) && from[length] === to[length]) length++
-  return from.slice(0, length)
-}
-
-function deleteIn<Item>(
-  map: Map<string, { delete(item: Item): boolean; readonly size: number }>,
-  key: string,
-  item: Item,
-): void {
+function deleteIn<Item>(map: Map<string, Set<Item>>, key: string, item: Item): void {
   const items = map.get(key)
   if (items?.delete(item) && items.size === 0) map.delete(key)
 }
