@@ -1,15 +1,17 @@
 /** The connections of one `serve` in one process, and the limits that they share (SPEC.md, LQ10 and LQ13). */
+
 import { encode, type Failure, type ServerMessage } from '../../browser/protocol.ts'
 import type { Application } from '../application/application.ts'
+import type { Ticket } from '../watch/freshness.ts'
 import type { Frame, Peer } from './channel.ts'
+import { EndpointLog } from './endpoint-log.ts'
 import type { Authenticate } from './handshake.ts'
 import type { Api } from './outcomes.ts'
 import { LiveQueries, type LiveQuery, type QueryListener } from './queries.ts'
-import { type Handshake, Session, type SessionHost } from './session.ts'
+import { type Handshake, handshakeTicks, Session, type SessionHost } from './session.ts'
 import { type Telemetry, telemetryOf, type Usage } from './telemetry.ts'
 
 const shuttingDown: Failure = { code: 'UNAVAILABLE', message: 'the server is shutting down' }
-const warningTicks = 60
 /** A smaller result is cheaper to copy than to send in two fragments. */
 const minSharedLength = 8 << 10
 
@@ -17,16 +19,17 @@ export class Endpoint implements SessionHost, QueryListener {
   readonly app: Application
   readonly api: Api
   readonly authenticate: Authenticate
+  readonly log: EndpointLog
   readonly queries: LiveQueries
   readonly sessions = new Set<Session>()
   readonly waiting = new Set<Session>()
   mutationBytes = 0
   readonly #telemetry: Telemetry
   readonly #cleanups: (() => void)[] = []
-  readonly #warnings = new Set<string>()
+  /** By user, for as long as an earlier authentication can be in progress. */
+  readonly #revocations = new Map<string, { readonly ticket: Ticket; ticks: number }>()
   /** The subscribers of a query mostly have the same ID, and so can share the bytes of its frame. */
   #lastFrame = { id: 0, isStale: false, version: 0, bytes: Buffer.alloc(0) }
-  #ticks = 0
   #isClosed = false
 
   constructor(app: Application, api: Api, authenticate: Authenticate) {
@@ -35,6 +38,7 @@ export class Endpoint implements SessionHost, QueryListener {
     this.app = app
     this.api = api
     this.authenticate = authenticate
+    this.log = new EndpointLog(wiring)
     this.queries = new LiveQueries(wiring, api, this)
     this.#telemetry = telemetryOf(wiring)
     this.#telemetry.endpoints.add(this)
@@ -64,6 +68,18 @@ export class Endpoint implements SessionHost, QueryListener {
     const session = new Session(this, peer, handshake)
     this.sessions.add(session)
     return session
+  }
+
+  revoke(user: string): void {
+    if (this.#isClosed) return
+    this.#revocations.set(user, { ticket: this.app.wiring.freshness.now(), ticks: 0 })
+    for (const session of this.sessions)
+      if (session.caller?.user === user)
+        session.close({ code: 'UNAUTHENTICATED', message: 'the server has ended the session' })
+  }
+
+  isRevokedSince(user: string, ticket: Ticket): boolean {
+    return (this.#revocations.get(user)?.ticket ?? 0) > ticket
   }
 
   disconnectAll(failure: Failure = shuttingDown): void {
@@ -117,13 +133,7 @@ export class Endpoint implements SessionHost, QueryListener {
   report({ code, message }: Failure): void {
     this.#telemetry.countDisconnect(code)
     if (code === 'LIMIT_EXCEEDED' || code === 'BAD_REQUEST')
-      this.warn(`a live connection was refused with ${code}`, message)
-  }
-
-  /** Each message is logged once a minute, because browsers can cause it at any rate. */
-  warn(message: string, cause: string): void {
-    if (!this.#warnings.has(message)) this.app.wiring.log('warn', message, { cause })
-    this.#warnings.add(message)
+      this.log.warn(`a live connection was refused with ${code}`, message)
   }
 
   usage(): Usage {
@@ -144,7 +154,9 @@ export class Endpoint implements SessionHost, QueryListener {
   }
 
   #onTick(): void {
-    if (++this.#ticks % warningTicks === 0) this.#warnings.clear()
+    this.log.onTick()
+    for (const [user, revocation] of this.#revocations)
+      if (++revocation.ticks > handshakeTicks) this.#revocations.delete(user)
     const outage = this.#outage()
     if (outage !== undefined) this.disconnectAll(outage)
     this.queries.onTick()

@@ -2,10 +2,9 @@
 import { errorMessage, usageError } from '@synod/runtime/protocol'
 import { type ClientMessage, type Failure, protocolVersion } from '../../browser/protocol.ts'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
-import type { Wiring } from '../application/wiring.ts'
 import type { LiveCaller } from './definition.ts'
+import type { EndpointLog } from './endpoint-log.ts'
 import type { LiveRequest, ServeOptions } from './options.ts'
-import { failureOf } from './outcomes.ts'
 
 export type Authenticate = ServeOptions<unknown, LiveCaller>['authenticate']
 
@@ -53,7 +52,7 @@ export function parseMessage(text: string): ClientMessage | string {
 export async function identify(
   authenticate: Authenticate,
   request: LiveRequest,
-  wiring: Wiring,
+  log: EndpointLog,
 ): Promise<{ readonly caller: LiveCaller; readonly expiresAtMs: number } | Failure> {
   try {
     const caller = await authenticate(request)
@@ -71,7 +70,7 @@ export async function identify(
     if (error instanceof Unavailable || error instanceof IndefiniteError)
       return { code: 'UNAVAILABLE', message: 'the server cannot check the credentials at present' }
     // Libraries report an expired or invalid token by throwing.
-    return { ...failureOf(error, 'authentication', wiring), code: 'UNAUTHENTICATED' }
+    return { ...log.failureOf(error, 'authentication'), code: 'UNAUTHENTICATED' }
   }
 }
 

@@ -9,7 +9,8 @@ import { runOnce } from '../model/idempotency/once.ts'
 import { ResultExpired } from '../model/idempotency/records.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { LiveCaller } from './definition.ts'
-import { type Api, failureOf, invoke, RequestError } from './outcomes.ts'
+import type { EndpointLog } from './endpoint-log.ts'
+import { type Api, invoke, RequestError, subjectOf } from './outcomes.ts'
 import { telemetryOf } from './telemetry.ts'
 
 /** The encoded `Outcome`, or a request to send the mutation again. */
@@ -22,13 +23,13 @@ export function keyRetentionMs({ wiring }: Application): number {
 
 /** Never rejects. */
 export async function runMutation(
-  host: { readonly app: Application; readonly api: Api; warn(message: string, cause: string): void },
+  host: { readonly app: Application; readonly api: Api; readonly log: EndpointLog },
   caller: LiveCaller,
   request: MutateRequest,
 ): Promise<Verdict> {
-  const { app, api } = host
+  const { app, api, log } = host
   const { name, key, expiresAt, isInDoubt } = request
-  const subject = `mutation ${name}`
+  const subject = subjectOf(api, 'mutation', name)
   // The key starts with the user, so that `erase` deletes the stored results with the tenant.
   const scopedKey = `${caller.user}/~live/${key}`
   // Even the name is checked only after the key, because a deployment may have removed a mutation that has committed.
@@ -42,15 +43,15 @@ export async function runMutation(
     return wiring.calls.run('once', scopedKey, attempt, { kind: 'transaction' })
   }
   try {
-    return await telemetryOf(app.wiring).measure(api, 'mutation', name, () =>
+    return await telemetryOf(app.wiring).measure(subject, () =>
       once(tx => invoke(api, 'mutation', request, tx, caller)),
     )
   } catch (error) {
     const verdict = verdictOf(error, name)
     if (typeof verdict === 'object')
-      host.warn('a mutation has failed, and its client will retry it', `${name}: ${errorMessage(error)}`)
+      log.warn('a mutation has failed, and its client will retry it', `${name}: ${errorMessage(error)}`)
     if (verdict !== undefined) return verdict
-    const failure = failureOf(error, subject, app.wiring)
+    const failure = log.failureOf(error, subject)
     if (!isInDoubt) return encode({ error: failure })
     const uncertain = {
       ...failure,

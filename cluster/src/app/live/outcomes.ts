@@ -1,9 +1,8 @@
-/** Calls a function with the arguments from a browser, and decides what the browser may see of its outcome (SPEC.md, LQ12). */
+/** Calls a function with the arguments from a browser, and encodes its outcome (SPEC.md, LQ12). */
 import { errorMessage } from '@synod/runtime/protocol'
 import { decode, encode, type Failure, type LiveErrorCode } from '../../browser/protocol.ts'
-import type { Wiring } from '../application/wiring.ts'
 import { Invalid, validValue } from '../model/actors/schema.ts'
-import { type AnyFunction, type LiveCaller, PublicError } from './definition.ts'
+import type { AnyFunction, LiveCaller } from './definition.ts'
 import type { LiveLimits } from './options.ts'
 
 /** An error that the endpoint itself reports to the browser. */
@@ -66,21 +65,7 @@ async function parseArgs({ args: schema }: AnyFunction, name: string, text: stri
   }
 }
 
-export function isPublic(error: unknown): boolean {
-  return error instanceof RequestError || error instanceof PublicError
-}
-
-/** Logs the error unless it is public. The result can be encoded. */
-export function failureOf(error: unknown, subject: string, wiring: Pick<Wiring, 'log' | 'store'>): Failure {
-  if (error instanceof RequestError) return error.failure
-  if (error instanceof PublicError) {
-    try {
-      return { code: 'REJECTED', message: error.message, data: decode(encode(error.data)) }
-    } catch (invalidData) {
-      return failureOf(invalidData, subject, wiring)
-    }
-  }
-  const id = wiring.store.environment.unique()
-  wiring.log('error', `${subject} failed`, { errorId: id, err: error })
-  return { code: 'INTERNAL', message: `${subject} failed on the server (error ID ${id})`, id }
+/** Names a call in logs and metrics, where a browser must not be able to add names. */
+export function subjectOf({ functions }: Api, kind: AnyFunction['kind'], name: string): string {
+  return `${kind} ${functions.has(name) ? name : '(unknown)'}`
 }

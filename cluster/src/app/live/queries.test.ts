@@ -148,7 +148,8 @@ test('[LQ5, LQ12] a query that throws recovers, and reveals only public errors',
     await sleep(300)
     expect(states.map(({ data, error }) => data ?? error?.code)).toEqual([0, 'REJECTED', 'INTERNAL', 3])
     expect(received.join()).not.toContain('password')
-    expect(logs).toMatchObject([{ errorId: states[2]?.error?.id, err: { message: 'password' } }])
+    const entry = { errorId: states[2]?.error?.id, err: { message: 'password' } }
+    expect(logs).toMatchObject([entry, entry])
   })
 })
 

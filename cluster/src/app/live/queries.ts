@@ -1,4 +1,5 @@
 /** Keeps the results of an endpoint's queries current, and shares them between subscribers (SPEC.md, LQ2 to LQ5). */
+
 import { errorMessage } from '@synod/runtime/protocol'
 import { encode } from '../../browser/protocol.ts'
 import type { Wiring } from '../application/wiring.ts'
@@ -7,7 +8,8 @@ import type { Ticket } from '../watch/freshness.ts'
 import type { SharedBody } from './channel.ts'
 import type { LiveCaller } from './definition.ts'
 import { bytesOf, Dependencies, type ReadSet } from './dependencies.ts'
-import { type Api, type Call, failureOf, isPublic } from './outcomes.ts'
+import type { EndpointLog } from './endpoint-log.ts'
+import { type Api, type Call, subjectOf } from './outcomes.ts'
 import type { PassPorts } from './pass.ts'
 import { type MeasuredCall, ReadBudget } from './read-budget.ts'
 import { type Returned, Run } from './run.ts'
@@ -27,11 +29,11 @@ export interface Subscriber {
 }
 
 export interface QueryListener {
+  readonly log: EndpointLog
   /** `currentAt` of some queries has advanced without a run. */
   onConfirmed(): void
   /** `bytes` has increased. */
   onGrowth(): void
-  warn(message: string, cause: string): void
 }
 
 const noReads: ReadSet = { rows: [], ranges: [] }
@@ -62,8 +64,8 @@ export class LiveQuery implements MeasuredCall {
   body: SharedBody | undefined
   bytes = 0
   failures = 0
-  /** Of the private error in `outcome`. The same error keeps its ID, and is logged once. */
-  errorMessage: string | undefined
+  /** Of the private error in `outcome`. Failed retries are logged with the same ID, so that they send nothing. */
+  errorId: string | undefined
   expiry: ReturnType<typeof setTimeout> | undefined
 
   constructor({ name, args }: Call) {
@@ -256,14 +258,14 @@ export class LiveQueries {
       if (typeof returned !== 'string') throw returned.error
     }
     try {
-      await telemetryOf(this.#wiring).measure(this.#api, 'query', query.name, () =>
+      await telemetryOf(this.#wiring).measure(subjectOf(this.#api, 'query', query.name), () =>
         run.execute(this.#api, query, owner.caller, publish),
       )
     } catch (error) {
       if (this.#runs.get(query) !== run) return
       this.#runs.delete(query)
       if (!this.all.has(query)) return
-      this.#listener.warn(
+      this.#listener.log.warn(
         `query ${query.name} has no current result, and will be retried`,
         errorMessage(error),
       )
@@ -296,14 +298,14 @@ export class LiveQueries {
     query.outdatedAt = snapshotAt === 'now' ? undefined : snapshotAt
     query.isIncomplete = pass.incomplete.size > 0
     for (const { unreadable } of pass.incomplete)
-      this.#listener.warn(
+      this.#listener.log.warn(
         `query ${query.name} is stale, because it omits an unreadable actor`,
         `${unreadable[0]?.key}: ${unreadable[0]?.reason}`,
       )
     this.#expireAt(query, pass.expiresAtMs)
     if (snapshotAt !== 'now') this.#schedule(query)
     // The cause of an unexpected error may lie outside the rows that the query has read.
-    if (query.errorMessage === undefined && pass.readBytes <= this.#ports.maxReadBytes) query.failures = 0
+    if (query.errorId === undefined && pass.readBytes <= this.#ports.maxReadBytes) query.failures = 0
     else this.#retryLater(query, maxRetryTicks.thrown)
     this.#account(query)
     for (const subscriber of query.subscribers) subscriber.onRun()
@@ -318,12 +320,17 @@ export class LiveQueries {
   }
 
   #outcomeOf(query: LiveQuery, returned: Returned): string {
-    const previous = query.errorMessage
-    query.errorMessage =
-      typeof returned === 'string' || isPublic(returned.error) ? undefined : errorMessage(returned.error)
-    if (typeof returned === 'string') return returned
-    if (previous !== undefined && previous === query.errorMessage) return query.outcome
-    return encode({ error: failureOf(returned.error, `query ${query.name}`, this.#wiring) })
+    if (typeof returned === 'string') {
+      query.errorId = undefined
+      return returned
+    }
+    const error = this.#listener.log.failureOf(
+      returned.error,
+      subjectOf(this.#api, 'query', query.name),
+      query.errorId,
+    )
+    query.errorId = error.id
+    return encode({ error })
   }
 
   #retryLater(query: LiveQuery, maxTicks: number): void {

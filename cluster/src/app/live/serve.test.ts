@@ -5,7 +5,7 @@ import { createServer, get } from 'node:http'
 import { type AddressInfo, connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { text } from 'node:stream/consumers'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { type ClientOptions, WebSocket, WebSocketServer } from 'ws'
 import { z } from 'zod'
 import { createClient } from '../../browser/index.ts'
@@ -221,4 +221,48 @@ test('[LQ14] a large result in the send buffers of many connections counts once'
   expect(endpoint?.usage().bytes).toBeLessThan(250_000)
   for (const socket of sockets) socket.uncork()
   await expect.poll(allShow(1)).toBe(true)
+})
+
+test('[LQ14] the subscribers of a small result write the same frame, as one chunk each', async () => {
+  start()
+  const sockets: Socket[] = []
+  const collect = (socket: Socket) => sockets.push(socket)
+  server.on('connection', collect)
+  const seen = Array.from({ length: 3 }, () => {
+    const client = createClient<typeof api>({ url: `${origin}/live` })
+    onTestFinished(client.$close)
+    return observe(client.price, 'framed')
+  })
+  await expect.poll(() => seen.map(({ data }) => data())).toEqual([0, 0, 0])
+  server.off('connection', collect)
+  const writes = sockets.map(socket => vi.spyOn(socket, 'write'))
+  await app.get(Lot, 'framed').raise('u')
+  await expect.poll(() => seen.map(({ data }) => data())).toEqual([1, 1, 1])
+  const chunks = writes
+    .flatMap(({ mock }) => mock.calls.map(([chunk]) => chunk))
+    .filter(chunk => String(chunk).includes('"data":1'))
+  const finalTextFrame = 0x81
+  expect([chunks.length, new Set(chunks).size, chunks[0]?.[0]]).toEqual([3, 1, finalTextFrame])
+})
+
+test.each([{ Cookie: 'id=7' }, new Headers({ cookie: 'id=7' })])(
+  '[LQ11] a client within the process authenticates with the headers %o',
+  async headers => {
+    const { live } = start({ authenticate: request => ({ user: request.headers.cookie ?? 'guest' }) })
+    const client = live.client({ headers })
+    onTestFinished(client.$close)
+    expect(await client.whoami.read()).toBe('id=7')
+  },
+)
+
+test('[LQ6] erasing a tenant deletes the stored results of its users', async () => {
+  const { live } = start()
+  const users = ['acme', 'acme/one', 'acme2']
+  for (const token of users) {
+    const client = live.client({ token })
+    await client.echo(`result of ${token}.`).finally(client.$close)
+  }
+  await app.erase('acme/')
+  const rows = JSON.stringify((app as unknown as Application).wiring.groups.all[0].feed.snapshot())
+  expect(users.filter(user => rows.includes(`result of ${user}.`))).toEqual(['acme2'])
 })

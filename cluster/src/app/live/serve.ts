@@ -1,5 +1,5 @@
 /** Exposes the queries and mutations of an application to browsers. */
-import type { Server } from 'node:http'
+import type { IncomingHttpHeaders, Server } from 'node:http'
 import { usageError } from '@synod/runtime/protocol'
 import { clientOver } from '../../browser/client.ts'
 import type { LiveClient, SessionOptions } from '../../browser/types.ts'
@@ -11,13 +11,16 @@ import { Endpoint } from './endpoint.ts'
 import { checkServeOptions, limitsOf, type ServeOptions } from './options.ts'
 import { acceptSockets, type Link, localTransport } from './transports.ts'
 
+/** As in a request of `node:http`, or the `Headers` of a Fetch API request. */
+type RequestHeaders = IncomingHttpHeaders | Iterable<readonly [string, string]>
+
 /** The result of `serve`. */
 export interface LiveServer<Api> {
   /**
    * Creates a client within this process, for tests and for rendering on the server. In `simulate`, each of its connections
-   * goes to a random process, and can break.
+   * goes to a random process, and can break. `authenticate` receives `headers`, such as those of the request for a page.
    */
-  client(options?: SessionOptions): LiveClient<Api>
+  client(options?: SessionOptions & { readonly headers?: RequestHeaders | undefined }): LiveClient<Api>
   /** Makes this user's connections to this process authenticate again. */
   disconnect(user: string): void
   /** Closes the endpoint and its connections. Clients retry their open mutations elsewhere. `leave` does this too. */
@@ -73,18 +76,18 @@ export function serve<Api, Caller extends LiveCaller>(
     detach = acceptSockets(connect().endpoint, server, path, origins)
   }
   return {
-    client: (clientOptions = {}) => clientOver(localTransport(connect), clientOptions),
+    client: ({ headers, ...session } = {}) =>
+      clientOver(localTransport(connect, incomingHeaders(headers)), session),
     disconnect(user) {
-      for (const session of [...endpoints.values()].flatMap(({ sessions }) => [...sessions])) {
-        // An authentication in progress may have read this user's session before it was revoked.
-        if (session.caller === undefined)
-          session.close({ code: 'UNAVAILABLE', message: 'the authentication was interrupted' })
-        else if (session.caller.user === user)
-          session.close({ code: 'UNAUTHENTICATED', message: 'the server has ended the session' })
-      }
+      for (const endpoint of endpoints.values()) endpoint.revoke(user)
     },
     close,
   }
+}
+
+function incomingHeaders(headers: RequestHeaders = {}): IncomingHttpHeaders {
+  const entries = Symbol.iterator in headers ? [...headers] : Object.entries(headers)
+  return Object.fromEntries(entries.map(([name, value]) => [name.toLowerCase(), value]))
 }
 
 function hostOf(app: App, server: Server | undefined): LiveHost {

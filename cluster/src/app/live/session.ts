@@ -1,4 +1,5 @@
 /** The server's state of one connection: its caller, its subscriptions and its open mutations (SPEC.md, LQ8 to LQ11). */
+
 import { createHash } from 'node:crypto'
 import {
   type ClientMessage,
@@ -13,6 +14,7 @@ import type { Application } from '../application/application.ts'
 import type { Ticket } from '../watch/freshness.ts'
 import { Channel, type Frame, type Peer, type Pending } from './channel.ts'
 import type { LiveCaller } from './definition.ts'
+import type { EndpointLog } from './endpoint-log.ts'
 import { type Authenticate, expired, identify, parseMessage } from './handshake.ts'
 import { keyRetentionMs, runMutation } from './mutations.ts'
 import type { LiveRequest } from './options.ts'
@@ -24,20 +26,21 @@ export interface SessionHost {
   readonly app: Application
   readonly api: Api
   readonly authenticate: Authenticate
+  readonly log: EndpointLog
   readonly queries: LiveQueries
   /** The sessions that must `review` their subscriptions after the next read point. */
   readonly waiting: Set<Session>
   /** Of the running mutations, which can outlive their connections. */
   mutationBytes: number
   resultFrame(id: number, isStale: boolean, query: LiveQuery): Frame
-  warn(message: string, cause: string): void
+  isRevokedSince(user: string, ticket: Ticket): boolean
   onGrowth(): void
   onClose(session: Session, failure: Failure | undefined): void
 }
 
 export type Handshake = Omit<LiveRequest, 'token'>
 
-const handshakeTicks = 10
+export const handshakeTicks = 10
 /** An estimate of the heap that a transaction takes. */
 const transactionBytes = 8 << 10
 
@@ -229,9 +232,12 @@ export class Session {
   }
 
   async #greet(request: LiveRequest): Promise<void> {
-    const { authenticate, app, api } = this.host
-    const identity = await identify(authenticate, request, app.wiring)
+    const { authenticate, app, api, log } = this.host
+    const identity = await identify(authenticate, request, log)
     if ('code' in identity) return this.close(identity)
+    // `authenticate` may have read this user's session before it was revoked.
+    if (this.host.isRevokedSince(identity.caller.user, this.openedAt))
+      return this.close({ code: 'UNAVAILABLE', message: 'the authentication was interrupted' })
     this.caller = identity.caller
     this.#expiresAtMs = identity.expiresAtMs
     this.#send({

@@ -396,3 +396,34 @@ test('[LQ16] small runs that hang have a common limit in bytes', () => {
     { limits: { maxBytes: 4e6 } },
   )
 })
+
+test('[LQ12] a flood of errors is logged up to a limit, and hides no error of another function', () => {
+  const fail = mutation({ run: () => Promise.reject(new Error('private')) })
+  return playLive({ flood: fail, rare: fail }, async ({ connect, logs }) => {
+    const [client] = connect()
+    const ids = await Promise.all(Array.from({ length: 100 }, () => client.flood().catch(({ id }) => id)))
+    ids.push(await client.rare().catch(({ id }) => id))
+    expect([logs.length, logs[59]?.message]).toEqual([61, expect.stringContaining('are not logged')])
+    expect(new Set(logs.map(({ errorId }) => errorId))).toEqual(new Set(ids))
+    await sleep(60_000)
+    expect([await client.flood().catch(({ id }) => id)]).toEqual(logs.slice(61).map(({ errorId }) => errorId))
+  })
+})
+
+test('[LQ11] a revocation ends the handshake of its user, and no other', () => {
+  const users = new Set(['revoked', 'other'])
+  const authenticate = async ({ token = '' }) =>
+    users.has(token) ? sleep(6_000).then(() => ({ user: token })) : undefined
+  return playLive(
+    auction,
+    async ({ connect, endpoint }) => {
+      const seen = [...users].map(token => observe(connect(0, { token })[0].whoami))
+      await sleep(500)
+      users.delete('revoked')
+      endpoint(0).revoke('revoked')
+      await sleep(6_000)
+      expect(seen.map(({ data }) => data())).toEqual([undefined, 'other'])
+    },
+    { authenticate },
+  )
+})

@@ -6,7 +6,6 @@ import { Latencies } from '../../node/metrics/latencies.ts'
 import { counter, gauge, type Metric } from '../../node/metrics/metric.ts'
 import type { Wiring } from '../application/wiring.ts'
 import { outcomeOf } from '../calls/call-log.ts'
-import type { Api } from './outcomes.ts'
 
 export type Usage = Record<
   'connections' | 'subscriptions' | 'staleSubscriptions' | 'queries' | 'bytes',
@@ -36,10 +35,8 @@ export class Telemetry {
     this.#disconnects.set(code, (this.#disconnects.get(code) ?? 0) + 1)
   }
 
-  async measure<Result>(api: Api, kind: string, name: string, run: () => Promise<Result>): Promise<Result> {
+  async measure<Result>(call: string, run: () => Promise<Result>): Promise<Result> {
     const { spanAttributes: attributes, store } = this.#wiring
-    // A browser must not be able to create time series.
-    const call = `${kind} ${api.functions.has(name) ? name : '(unknown)'}`
     const startMs = store.environment.nowMs()
     try {
       const isTraced = attributes !== undefined && isTracing()

@@ -1,8 +1,9 @@
 /** Connects clients to an endpoint: through WebSockets on the application's server, or within the process. */
 import { EventEmitter } from 'node:events'
-import { type IncomingMessage, type Server, STATUS_CODES } from 'node:http'
+import { type IncomingHttpHeaders, type IncomingMessage, type Server, STATUS_CODES } from 'node:http'
 import type { Duplex } from 'node:stream'
-import { type ServerOptions, type WebSocket, WebSocketServer } from 'ws'
+import type { ServerOptions, WebSocket } from 'ws'
+import * as ws from 'ws'
 import type { Transport } from '../../browser/connection.ts'
 import { encode, type ServerMessage } from '../../browser/protocol.ts'
 import { shareUpgrades } from '../../node/http/upgrades.ts'
@@ -10,17 +11,32 @@ import type { Frame, Peer, SharedBody } from './channel.ts'
 import type { Endpoint } from './endpoint.ts'
 import type { Session } from './session.ts'
 
+// `ws` exports this class, but its type declarations omit it.
+const { Sender } = ws as typeof ws & { Sender: { frame(data: Buffer, options: typeof wholeText): Buffer[] } }
+const wholeText = { fin: true, opcode: 1 } as const
 const asText = { binary: false } as const
 /** Until then, a client that does not read keeps its buffers. */
 const closeTimeout = 1_000
 
+/** A result or a heartbeat goes to many sockets in a row. They share its WebSocket frame, which each writes as one chunk. */
+let lastFrame: { readonly payload: Buffer; readonly bytes: Buffer } | undefined
+
+function frameOf(payload: Buffer): Buffer {
+  if (lastFrame?.payload !== payload)
+    lastFrame = { payload, bytes: Buffer.concat(Sender.frame(payload, wholeText)) }
+  return lastFrame.bytes
+}
+
 class SocketPeer implements Peer {
   readonly #socket: WebSocket
+  /** Without compression, `ws` queues no frames, so direct writes keep their order. */
+  readonly #stream: Duplex
   /** Those in its send buffer, oldest first. */
   readonly #bodies: SharedBody[] = []
 
-  constructor(socket: WebSocket) {
+  constructor(socket: WebSocket, stream: Duplex) {
     this.#socket = socket
+    this.#stream = stream
   }
 
   get bufferedBytes(): number {
@@ -30,11 +46,13 @@ class SocketPeer implements Peer {
   }
 
   send(frame: Frame): void {
-    if (typeof frame === 'string' || !('body' in frame)) {
-      this.#socket.send(frame, asText)
-      return
-    }
-    const { head, body } = frame
+    if (this.#socket.readyState !== this.#socket.OPEN) return
+    if (typeof frame === 'string') this.#socket.send(frame)
+    else if ('body' in frame) this.#sendFragments(frame.head, frame.body)
+    else this.#stream.write(frameOf(frame))
+  }
+
+  #sendFragments(head: string, body: SharedBody): void {
     body.holders += 1
     this.#bodies.push(body)
     this.#socket.send(head, { ...asText, fin: false })
@@ -62,9 +80,10 @@ export function acceptSockets(
   origins: readonly string[],
 ): () => void {
   const maxPayload = endpoint.api.limits.maxMessageBytes
-  const sockets = new WebSocketServer({
+  const sockets = new ws.WebSocketServer({
     noServer: true,
     clientTracking: false,
+    perMessageDeflate: false,
     maxPayload,
     closeTimeout,
     // Each part of an unfinished message takes heap, however small it is.
@@ -78,8 +97,8 @@ export function acceptSockets(
     const problem = foreign ?? endpoint.admit()?.message
     if (problem !== undefined) return refuse(socket, foreign === undefined ? 503 : 403, problem)
     const handshake = { headers, url, remoteAddress: request.socket.remoteAddress }
-    sockets.handleUpgrade(request, socket, head, ws =>
-      listen(ws, endpoint.open(new SocketPeer(ws), handshake)),
+    sockets.handleUpgrade(request, socket, head, webSocket =>
+      listen(webSocket, endpoint.open(new SocketPeer(webSocket, socket), handshake)),
     )
   })
   let wasListening = server.listening
@@ -130,6 +149,7 @@ export interface Link {
 
 export function localTransport(
   connect: () => { readonly endpoint: Endpoint; readonly link: Link },
+  headers: IncomingHttpHeaders = {},
 ): Transport {
   const open: Transport['open'] = (hello, onText, onClose) => {
     const { endpoint, link } = connect()
@@ -156,7 +176,7 @@ export function localTransport(
       bufferedBytes: 0,
     }
     const refusal = endpoint.admit()
-    const session = endpoint.open(peer, { headers: {}, url: '/', remoteAddress: undefined })
+    const session = endpoint.open(peer, { headers, url: '/', remoteAddress: undefined })
     if (refusal === undefined) send(hello)
     else {
       peer.send(encode({ type: 'goodbye', error: refusal } satisfies ServerMessage))
