@@ -64,10 +64,11 @@ export class Channel {
   }
 
   pushText(text: string, onSent?: () => void): void {
-    this.#queuedBytes += text.length
+    const bytes = Buffer.byteLength(text)
+    this.#queuedBytes += bytes
     this.push({
       frame: () => {
-        this.#queuedBytes -= text.length
+        this.#queuedBytes -= bytes
         onSent?.()
         return text
       },
@@ -119,7 +120,7 @@ export class Channel {
     const frame = message.frame()
     if (frame === undefined) return
     this.#peer.send(frame)
-    this.#sentBytes += frame.length
+    this.#sentBytes += typeof frame === 'string' ? Buffer.byteLength(frame) : frame.length
     if (this.#sentBytes - (this.#pings.at(-1)?.sentBytes ?? this.#acknowledgedBytes) >= pingBytes)
       this.#ping()
     if (this.#isFull) this.#queue ??= new Set()

@@ -145,7 +145,10 @@ export class Session {
     if (!this.checkExpiry()) return
     const message = parseMessage(text)
     if (typeof message === 'string') this.close({ code: 'BAD_REQUEST', message })
-    else if (!(message.type === 'pong' && this.channel.onPong(message.nonce)) && this.charge(text.length))
+    else if (
+      !(message.type === 'pong' && this.channel.onPong(message.nonce)) &&
+      this.charge(Buffer.byteLength(text))
+    )
       this.#dispatch(message)
   }
 

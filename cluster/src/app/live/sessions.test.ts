@@ -427,3 +427,60 @@ test('[LQ11] a revocation ends the handshake of its user, and no other', () => {
     { authenticate },
   )
 })
+
+test('[LQ6, LQ7] with full storage, a retry gets its stored result, and a new mutation fails without changes', () => {
+  let isFull = false
+  return playLive(
+    auction,
+    async ({ connect, apps: [app] }) => {
+      const [client, network] = connect(3)
+      network.carry = async () => {
+        if (isFull) return true
+        isFull = (await app.get(Lot, 'a').price()) === 1
+        return !isFull
+      }
+      expect(await client.raise('a')).toBe(1)
+      expect(network.connections).toBe(2)
+      await expect(client.raise('a')).rejects.toMatchObject({ code: 'INTERNAL', mayHaveTakenEffect: false })
+      expect(await client.price.read('a')).toBe(1)
+      isFull = false
+      network.carry = async () => true
+      expect(await client.raise('a')).toBe(2)
+    },
+    { capacityError: () => (isFull ? 'the disk is full' : undefined) },
+  )
+})
+
+test('[LQ13, LQ14] the window and the rate limit count bytes, not characters', () =>
+  playLive(
+    { text: mutation({ run: () => '€'.repeat(20_000) }) },
+    async ({ endpoint }) => {
+      let responses = 0
+      let isPaused = false
+      const session = endpoint(0).open(
+        {
+          send(frame) {
+            if (JSON.parse(String(frame)).type === 'response') responses += 1
+          },
+          setPaused(value) {
+            isPaused = value
+          },
+          close() {},
+          bufferedBytes: 0,
+        },
+        { headers: {}, url: '/', remoteAddress: undefined },
+      )
+      const send = (message: object) => session.receive(JSON.stringify(message))
+      send({ type: 'hello', version: 1 })
+      await sleep(100)
+      const request = { name: 'text', args: '{"$":[]}', expiresAt: Date.now() + 60_000, isInDoubt: false }
+      for (let count = 0; count < 4; count++) send({ ...request, type: 'mutate', key: `mutation-${count}` })
+      await sleep(3_000)
+      expect(responses).toBe(3)
+      expect(session.bufferedBytes).toBeGreaterThan(60_000)
+      expect(isPaused).toBe(false)
+      send({ type: 'subscribe', id: 1, name: 'text', args: '€'.repeat(20_000) })
+      expect(isPaused).toBe(true)
+    },
+    { limits: { maxMessagesPerSecond: 2 } },
+  ))
