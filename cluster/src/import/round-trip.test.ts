@@ -51,5 +51,6 @@ test.for<[string, (rows: Row[]) => string, StageOptions]>([
       staging.close()
       expect(values).toEqual({ ...rows })
     }),
+    { examples: [[[{ text: '+49\t', amount: null }]]] },
   )
 })

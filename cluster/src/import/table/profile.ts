@@ -114,7 +114,9 @@ function exampleOf(cell: string): string {
 
 /** A spreadsheet must quote `1,234.50` although it is a number. */
 export function isDelimitedNumber(cell: string, delimiter: string): boolean {
-  return cell.includes(delimiter) && isNumeric(cell.trim())
+  // A tab beside the digits is no part of a number. Some programs add one to keep a spreadsheet from converting a code.
+  const number = cell.trim()
+  return number.includes(delimiter) && isNumeric(number)
 }
 
 export interface TableProfile {
