@@ -40,8 +40,12 @@ test('[DA10] a request ends at its budget, and the next one continues', async ()
 })
 
 test('[DA9] if a group reports no counts, there are none, and a search still works', async () => {
-  const counts = vi.spyOn(RunIndex.prototype, 'runCounts').mockReturnValue(undefined as never)
+  const counts = vi.spyOn(RunIndex.prototype, 'runCounts')
   onTestFinished(() => counts.mockRestore())
+  // A member of 0.4.0 omits only the counts. The list of types, which the search requests next, calls the same method.
+  const omitCounts = () => counts.mockReturnValueOnce(undefined as never)
+  omitCounts()
   expect(await get('counts')).toEqual({})
+  omitCounts()
   expect(await pagesOf({ prefix: 'a/' })).toEqual([['a/1', 'a/2']])
 })
