@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { actor, connect as connectApp, queue, saga } from '../../cluster/src/app/index.ts'
+import { actor, connect as connectApp, query, queue, saga, serve } from '../../cluster/src/app/index.ts'
 import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
 import { connect } from '../../cluster/src/client/index.ts'
 import { ensureServer } from '../server-package.ts'
@@ -83,7 +83,13 @@ async function applicationMetrics() {
     } finally {
       await client.close()
     }
-    return (await scrape()).match(/^(# \w+ )?synod_(sagas|app_).*\n/gm)?.join('') ?? ''
+    const api = { user: query({ run: (_, { user }) => user }) }
+    const live = serve(orders.app, { api, authenticate: () => ({ user: 'guest' }) })
+    const page = live.client()
+    await page.user.read()
+    live.disconnect('guest')
+    page.$close()
+    return (await scrape()).match(/^(# \w+ )?synod_(sagas|app_|live_).*\n/gm)?.join('') ?? ''
   } finally {
     await orders.stop()
   }
