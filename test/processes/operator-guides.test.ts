@@ -143,7 +143,10 @@ test('an application is restored from its bucket, to the latest point and to an 
 
   await synod(`app call accounts ann add '{"amount":1}'`)
   await untilStored(6)
-  const beforeMistake = new Date().toISOString()
+  // The time of a restore point is rounded up to a second, so the stored point can still be in the future.
+  const pointMs = Math.ceil(Date.now() / 1_000) * 1_000
+  await until('the second of that point is over', () => Date.now() > pointMs)
+  const beforeMistake = new Date(pointMs).toISOString()
   await synod(`app call accounts ann add '{"amount":1}'`)
   await untilStored(7)
   await loseDisks(founders)
