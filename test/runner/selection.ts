@@ -38,6 +38,8 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/erasure/files.test.ts',
   'cluster/src/app/erasure/large-transactions.test.ts',
   'cluster/src/app/groups/groups-joined.test.ts',
+  'cluster/src/app/live/limits.test.ts',
+  'cluster/src/app/live/mutations.test.ts',
   'cluster/src/app/live/random.test.ts',
   'cluster/src/app/live/sessions.test.ts',
   'cluster/src/app/watch/freshness.test.ts',
