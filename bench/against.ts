@@ -21,7 +21,7 @@ const comparable: ReadonlySet<string> = new Set(['put', 'checkout', 'all'])
 export async function benchAgainst(
   commit: string,
   name: string,
-  { seconds, callers = callerCounts, progress }: BenchOptions,
+  { seconds, warmUp = warmUpSeconds, callers = callerCounts, progress }: BenchOptions,
 ): Promise<BenchReport> {
   if (!comparable.has(name))
     throw new Error(`only service, size, ${[...comparable].join(', ')} can be measured with --against`)
@@ -31,14 +31,14 @@ export async function benchAgainst(
   const figures: Figure[] = []
   const compare = async (what: string, loadOn: (cluster: SynodCluster) => Load) => {
     progress(`${what}, beside ${commit}`)
-    figures.push(await beside({ what, seconds, commit, released, loadOn }))
+    figures.push(await beside({ what, seconds, warmUp, commit, released, loadOn }))
   }
   try {
     if (name !== 'checkout') {
       for (const count of callers) await compare(`put, ${count} callers`, cluster => puts(cluster, count))
     }
     if (name !== 'put') {
-      await compare('checkout, 64 users', cluster => checkouts(cluster, warmUpSeconds + seconds))
+      await compare('checkout, 64 users', cluster => checkouts(cluster, warmUp + seconds))
       await compare('checkout of a paid order', repeatedCheckouts)
     }
   } finally {
@@ -50,13 +50,14 @@ export async function benchAgainst(
 interface Comparison {
   readonly what: string
   readonly seconds: number
+  readonly warmUp: number
   readonly commit: string
   /** The folder with its sources. */
   readonly released: string
   loadOn(cluster: SynodCluster): Load
 }
 
-async function beside({ what, seconds, commit, released, loadOn }: Comparison): Promise<Figure> {
+async function beside({ what, seconds, warmUp, commit, released, loadOn }: Comparison): Promise<Figure> {
   const clusters: SynodCluster[] = []
   const start = async (program: string) => {
     const cluster = await startSynod({ program })
@@ -74,7 +75,7 @@ async function beside({ what, seconds, commit, released, loadOn }: Comparison): 
     const turn = async (on: boolean) => {
       current = on ? ours : theirs
     }
-    return await interleave({ what, seconds, warmUpSeconds, off: commit, load, turn })
+    return await interleave({ what, seconds, warmUpSeconds: warmUp, off: commit, load, turn })
   } finally {
     for (const cluster of clusters) await cluster.stop()
   }
