@@ -1,6 +1,8 @@
 /** Limits the log entries of an endpoint, because browsers can cause them at any rate (SPEC.md, LQ12). */
+import { errorMessage } from '@synod/runtime/protocol'
 import { decode, encode, type Failure } from '../../browser/protocol.ts'
 import type { Wiring } from '../application/wiring.ts'
+import { isStorageFull } from '../budget/storage-pause.ts'
 import { PublicError } from './definition.ts'
 import { RequestError } from './outcomes.ts'
 
@@ -34,6 +36,11 @@ export class EndpointLog {
   /** Returns what the browser may see, and logs the error unless it is public. A retry passes the ID of its first error. */
   failureOf(error: unknown, subject: string, earlierId?: string): Failure {
     if (error instanceof RequestError) return error.failure
+    if (isStorageFull(error)) {
+      const message = `${subject} failed, because the server's storage is full`
+      this.warn(message, errorMessage(error))
+      return { code: 'LIMIT_EXCEEDED', message }
+    }
     if (error instanceof PublicError) {
       try {
         return { code: 'REJECTED', message: error.message, data: decode(encode(error.data)) }

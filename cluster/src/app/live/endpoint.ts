@@ -8,12 +8,15 @@ import { EndpointLog } from './endpoint-log.ts'
 import type { Authenticate } from './handshake.ts'
 import type { Api } from './outcomes.ts'
 import { LiveQueries, type LiveQuery, type QueryListener } from './queries.ts'
-import { type Handshake, handshakeTicks, Session, type SessionHost } from './session.ts'
+import { type Handshake, handshakeInterrupted, handshakeTicks, Session, type SessionHost } from './session.ts'
 import { type Telemetry, telemetryOf, type Usage } from './telemetry.ts'
 
 const shuttingDown: Failure = { code: 'UNAVAILABLE', message: 'the server is shutting down' }
 /** A smaller result is cheaper to copy than to send in two fragments. */
 const minSharedLength = 8 << 10
+const maxRevocationBytes = 1 << 20
+
+const revocationBytes = (user: string): number => 100 + 2 * user.length
 
 export class Endpoint implements SessionHost, QueryListener {
   readonly app: Application
@@ -28,6 +31,7 @@ export class Endpoint implements SessionHost, QueryListener {
   readonly #cleanups: (() => void)[] = []
   /** By user, for as long as an earlier authentication can be in progress. */
   readonly #revocations = new Map<string, { readonly ticket: Ticket; ticks: number }>()
+  #revocationBytes = 0
   /** The subscribers of a query mostly have the same ID, and so can share the bytes of its frame. */
   #lastFrame = { id: 0, isStale: false, version: 0, bytes: Buffer.alloc(0) }
   #isClosed = false
@@ -72,10 +76,16 @@ export class Endpoint implements SessionHost, QueryListener {
 
   revoke(user: string): void {
     if (this.#isClosed) return
+    if (!this.#revocations.has(user)) this.#revocationBytes += revocationBytes(user)
     this.#revocations.set(user, { ticket: this.app.wiring.freshness.now(), ticks: 0 })
     for (const session of this.sessions)
       if (session.caller?.user === user)
         session.close({ code: 'UNAUTHENTICATED', message: 'the server has ended the session' })
+    if (this.#revocationBytes <= maxRevocationBytes) return
+    // Only the handshakes in progress need the revocations.
+    for (const session of this.sessions) if (session.caller === undefined) session.close(handshakeInterrupted)
+    this.#revocations.clear()
+    this.#revocationBytes = 0
   }
 
   isRevokedSince(user: string, ticket: Ticket): boolean {
@@ -155,8 +165,11 @@ export class Endpoint implements SessionHost, QueryListener {
 
   #onTick(): void {
     this.log.onTick()
-    for (const [user, revocation] of this.#revocations)
-      if (++revocation.ticks > handshakeTicks) this.#revocations.delete(user)
+    for (const [user, revocation] of this.#revocations) {
+      if (++revocation.ticks <= handshakeTicks) continue
+      this.#revocations.delete(user)
+      this.#revocationBytes -= revocationBytes(user)
+    }
     const outage = this.#outage()
     if (outage !== undefined) this.disconnectAll(outage)
     this.queries.onTick()

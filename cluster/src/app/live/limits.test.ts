@@ -136,3 +136,17 @@ test('[LQ13, LQ14] the window and the rate limit count bytes, not characters', (
     },
     { limits: { maxMessagesPerSecond: 2 } },
   ))
+
+test('[LQ13] a response that waits for a query counts in bytes', () =>
+  playLive(
+    { hang: query({ run: () => new Promise(() => {}) }), text: mutation({ run: () => '€'.repeat(20_000) }) },
+    async ({ connect, endpoint }) => {
+      const [client] = connect()
+      observe(client.hang)
+      await sleep(100)
+      const response = client.text()
+      await sleep(500)
+      expect(endpoint(0).usage().bytes).toBeGreaterThan(60_000)
+      expect(await response).toHaveLength(20_000)
+    },
+  ))

@@ -154,11 +154,11 @@ test('[LQ8] a stale query recovers while its client keeps calling mutations', ()
   })
 })
 
-test('[LQ6, LQ7] with full storage, a retry gets its stored result, and a new mutation fails without changes', () => {
+test('[LQ6, LQ7, LQ12] with full storage, a retry gets its stored result, and a new mutation fails without changes', () => {
   let isFull = false
   return playLive(
     auction,
-    async ({ connect, apps: [app] }) => {
+    async ({ connect, logs, apps: [app] }) => {
       const [client, network] = connect(3)
       network.carry = async () => {
         if (isFull) return true
@@ -167,7 +167,12 @@ test('[LQ6, LQ7] with full storage, a retry gets its stored result, and a new mu
       }
       expect(await client.raise('a')).toBe(1)
       expect(network.connections).toBe(2)
-      await expect(client.raise('a')).rejects.toMatchObject({ code: 'INTERNAL', mayHaveTakenEffect: false })
+      await expect(client.raise('a')).rejects.toMatchObject({
+        code: 'LIMIT_EXCEEDED',
+        message: "mutation raise failed, because the server's storage is full",
+        mayHaveTakenEffect: false,
+      })
+      expect(logs).toMatchObject([{ cause: expect.stringContaining('the disk is full') }])
       expect(await client.price.read('a')).toBe(1)
       isFull = false
       network.carry = async () => true

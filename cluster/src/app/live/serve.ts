@@ -11,16 +11,17 @@ import { Endpoint } from './endpoint.ts'
 import { checkServeOptions, limitsOf, type ServeOptions } from './options.ts'
 import { acceptSockets, type Link, localTransport } from './transports.ts'
 
-/** As in a request of `node:http`, or the `Headers` of a Fetch API request. */
-type RequestHeaders = IncomingHttpHeaders | Iterable<readonly [string, string]>
-
 /** The result of `serve`. */
 export interface LiveServer<Api> {
   /**
    * Creates a client within this process, for tests and for rendering on the server. In `simulate`, each of its connections
    * goes to a random process, and can break. `authenticate` receives `headers`, such as those of the request for a page.
    */
-  client(options?: SessionOptions & { readonly headers?: RequestHeaders | undefined }): LiveClient<Api>
+  client(
+    options?: SessionOptions & {
+      readonly headers?: IncomingHttpHeaders | Iterable<readonly [string, string]> | undefined
+    },
+  ): LiveClient<Api>
   /** Makes this user's connections to this process authenticate again. */
   disconnect(user: string): void
   /** Closes the endpoint and its connections. Clients retry their open mutations elsewhere. `leave` does this too. */
@@ -85,7 +86,9 @@ export function serve<Api, Caller extends LiveCaller>(
   }
 }
 
-function incomingHeaders(headers: RequestHeaders = {}): IncomingHttpHeaders {
+function incomingHeaders(
+  headers: IncomingHttpHeaders | Iterable<readonly [string, string]> = {},
+): IncomingHttpHeaders {
   const entries = Symbol.iterator in headers ? [...headers] : Object.entries(headers)
   return Object.fromEntries(entries.map(([name, value]) => [name.toLowerCase(), value]))
 }

@@ -41,6 +41,10 @@ export interface SessionHost {
 export type Handshake = Omit<LiveRequest, 'token'>
 
 export const handshakeTicks = 10
+export const handshakeInterrupted: Failure = {
+  code: 'UNAVAILABLE',
+  message: 'the authentication was interrupted',
+}
 /** An estimate of the heap that a transaction takes. */
 const transactionBytes = 8 << 10
 
@@ -112,7 +116,7 @@ export class Session {
   #handshake: Handshake | undefined
   #expiresAtMs = Number.POSITIVE_INFINITY
   /** Each waits until the subscriptions are current at its ticket. */
-  readonly #responses: { readonly ticket: Ticket; readonly text: string }[] = []
+  readonly #responses: { readonly ticket: Ticket; readonly text: string; readonly bytes: number }[] = []
   #ticks = 0
   #hasQueuedHeartbeat = false
   #isClosed = false
@@ -138,7 +142,7 @@ export class Session {
   }
 
   get bufferedBytes(): number {
-    return this.#responses.reduce((sum, { text }) => sum + text.length, this.channel.bytes)
+    return this.#responses.reduce((sum, { bytes }) => sum + bytes, this.channel.bytes)
   }
 
   receive(text: string): void {
@@ -239,8 +243,7 @@ export class Session {
     const identity = await identify(authenticate, request, log)
     if ('code' in identity) return this.close(identity)
     // `authenticate` may have read this user's session before it was revoked.
-    if (this.host.isRevokedSince(identity.caller.user, this.openedAt))
-      return this.close({ code: 'UNAVAILABLE', message: 'the authentication was interrupted' })
+    if (this.host.isRevokedSince(identity.caller.user, this.openedAt)) return this.close(handshakeInterrupted)
     this.caller = identity.caller
     this.#expiresAtMs = identity.expiresAtMs
     this.#send({
@@ -292,7 +295,8 @@ export class Session {
     host.mutationBytes -= bytes
     if (typeof verdict !== 'string') return this.#finishMutation(textOf({ type: 'retry', key, ...verdict }))
     const ticket = this.subscriptions.size > 0 ? queries.confirm() : 0
-    this.#responses.push({ ticket, text: `{"type":"response","key":"${key}","outcome":${verdict}}` })
+    const text = `{"type":"response","key":"${key}","outcome":${verdict}}`
+    this.#responses.push({ ticket, text, bytes: Buffer.byteLength(text) })
     this.respond()
   }
 

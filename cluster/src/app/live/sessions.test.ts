@@ -158,18 +158,24 @@ test('[LQ11] a slow token does not shorten the timeout of the handshake', () =>
     { authenticate: () => sleep(2_000).then(() => ({ user: 'u' })) },
   ))
 
-test('[LQ11] a revocation ends the handshake of its user, and no other', () => {
+test.each([
+  ['no other', 0, 1],
+  ['a flood restarts the others', 10_000, 2],
+])('[LQ11] a revocation ends the handshake of its user, and %s', (_, revocations, connections) => {
   const users = new Set(['revoked', 'other'])
   const authenticate = async ({ token = '' }) =>
     users.has(token) ? sleep(6_000).then(() => ({ user: token })) : undefined
   return playLive(
     auction,
     async ({ connect, endpoint }) => {
-      const seen = [...users].map(token => observe(connect(0, { token })[0].whoami))
+      const clients = [...users].map(token => connect(0, { token }))
+      const seen = clients.map(([client]) => observe(client.whoami))
       await sleep(500)
       users.delete('revoked')
       endpoint(0).revoke('revoked')
-      await sleep(6_000)
+      for (let at = 0; at < revocations; at++) endpoint(0).revoke(`user-${at}`)
+      await sleep(9_000)
+      expect(clients[1]?.[1].connections).toBe(connections)
       expect(seen.map(({ data }) => data())).toEqual([undefined, 'other'])
     },
     { authenticate },
