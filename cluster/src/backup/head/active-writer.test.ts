@@ -74,7 +74,12 @@ test.each([true, false])(
     flush.mockResolvedValue(false)
     if (isStored) step.mockImplementation(store)
     await writer.stop()
-    expect(log.mock.calls.map(([level]) => level)).toEqual(isStored ? [] : ['error'])
+    const report = [
+      'error',
+      expect.stringContaining('unless another member has stored them'),
+      expect.anything(),
+    ]
+    expect(log.mock.calls).toEqual(isStored ? [] : [report])
   },
 )
 

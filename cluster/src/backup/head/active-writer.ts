@@ -180,8 +180,13 @@ export class ActiveWriter implements HeadPorts {
       log('warn', `the bucket lacks ${this.#quorumGap}`, {})
     const isComplete = isStored && displaced === undefined
     if (claim.state === 'side') log('error', this.#prefix.sideMessage(), {})
+    // A member cannot know what its peers have stored since its last successful read of the bucket.
+    const peerNote = this.#prefix.data()?.hasPeers
+      ? ', unless another member has stored them since this member last read the bucket'
+      : ''
     const report =
-      unstored && `the last writes are not in the bucket: keep the data folder. The bucket lacks ${unstored}`
+      unstored &&
+      `the last writes are not in the bucket: keep the data folder. The bucket lacks ${unstored}${peerNote}`
     if (report !== undefined) {
       const reason =
         settings.momentsMs === 0 ? 'backup.momentsMs is 0' : 'no restore point was stored in time'
