@@ -178,12 +178,14 @@ test('git tracks the sources and the package of a new application, but no data o
   await run(app, 'git', 'init')
   const ignored = [
     'secret',
+    'secret.new',
+    'web-token',
     '.env',
     'data/n1/node.db',
     '.synod-dashboard/dashboard/traces.db',
     'node_modules',
   ]
-  const tracked = ['synod.tgz', 'server.ts', 'src/data/users.ts']
+  const tracked = ['synod.tgz', 'server.ts', 'src/data/users.ts', 'src/refresh-token/route.ts']
   const { stdout } = await run(app, 'git', '-c', 'core.excludesFile=', 'check-ignore', ...ignored, ...tracked)
   expect(stdout.trim().split('\n')).toEqual(ignored)
 })
