@@ -1,6 +1,6 @@
 /** Installs the tarball with npm, in folders outside the repository. */
 import { execFile } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -58,6 +58,12 @@ test('an application runs on the oldest Node that its package names, and on that
     const { stdout } = await run(app, node, '--test', '--test-force-exit', '--test-reporter', 'tap')
     expect(stdout).toContain('# pass 1\n')
   }
+})
+
+test("the test of a new application does not open a deployment's data", async () => {
+  const data = join(place, 'deployed')
+  await run(app, 'env', `SYNOD_OPTIONS=${JSON.stringify({ data })}`, 'npm', 'test')
+  expect(existsSync(data)).toBe(false)
 })
 
 test('an older Node gets one sentence', async () => {

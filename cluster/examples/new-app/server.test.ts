@@ -7,6 +7,8 @@ import { test } from 'node:test'
 // Starts the server on a free port, with a temporary data folder.
 process.env.DATA = mkdtempSync(join(tmpdir(), 'app-'))
 process.env.PORT = '0'
+// These options could name the data, members and backups of a deployment.
+delete process.env.SYNOD_OPTIONS
 const { url } = await import('./server.ts')
 
 test('visits are counted', async () => {
