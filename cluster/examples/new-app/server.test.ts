@@ -14,6 +14,7 @@ const { url } = await import('./server.ts')
 test('visits are counted', async () => {
   const visit = async () => (await fetch(url)).text()
   assert.equal(await visit(), 'visit 1\n')
+  await (await fetch(`${url}/favicon.ico`)).text()
   assert.equal(await visit(), 'visit 2\n')
   await (await fetch(url, { method: 'DELETE' })).text()
   assert.equal(await visit(), 'visit 1\n')

@@ -20,6 +20,10 @@ const Counter = actor({
 })
 
 const server = createServer((request, response) => {
+  if (request.url === '/favicon.ico') {
+    response.writeHead(404).end()
+    return
+  }
   const visits = app.get(Counter, 'visits')
   const counted = request.method === 'DELETE' ? visits.reset() : visits.add({ by: 1 })
   counted.then(
