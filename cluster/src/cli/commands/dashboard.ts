@@ -1,7 +1,7 @@
 /** `cluster dashboard`: for an application, or for nodes on several machines. `cluster start` brings its own. */
 import { randomBytes } from 'node:crypto'
-import { existsSync, writeFileSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { appendFileSync, existsSync, readdirSync } from 'node:fs'
+import { basename, dirname, join, resolve } from 'node:path'
 import type { Command } from 'commander'
 import { localServer, serverUrl, urlOf } from '../../admin-client/find-cluster.ts'
 import { localApplicationUrls } from '../../admin-client/local-application.ts'
@@ -90,10 +90,13 @@ async function act(options: Options, remedy: string): Promise<void> {
 }
 
 /** It signs the dashboard's links and cookies, which therefore stay valid when the application restarts. */
-function createOwnSecret(file: string): void {
+export function createOwnSecret(file: string): void {
   if (!existsSync(file)) {
-    writableFolder(dirname(file))
-    writeFileSync(join(dirname(file), '.gitignore'), '*\n')
+    const folder = dirname(file)
+    writableFolder(folder)
+    // With `--data .`, the folder can be the user's own `dashboard/`.
+    const rule = readdirSync(folder).length === 0 ? '*\n' : `\n/${basename(file)}\n`
+    appendFileSync(join(folder, '.gitignore'), rule)
     writeDurably(file, randomBytes(32).toString('hex'))
   }
   readSecret(file, "the dashboard's secret")
