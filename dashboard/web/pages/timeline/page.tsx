@@ -67,7 +67,9 @@ export function TimelinePage(): ReactNode {
       </div>
       {range.isQuiet && (
         <div className="mt-2 flex flex-wrap items-center gap-3">
-          <p className="text-ink2">The cluster is idle. Place an order to see a consensus round.</p>
+          <p className="text-ink2">
+            The cluster is idle. A consensus round appears here with the next write.
+          </p>
           <OrderButton />
         </div>
       )}
