@@ -85,6 +85,7 @@ test.each([
   expect(write.mock.calls.filter(([line]) => /^synod: warning .*request rejected/.test(line))).toHaveLength(
     count,
   )
+  expect(write.mock.calls.join(), 'the remedy must not look like a credential').not.toContain('[redacted]')
 })
 
 test('[ND92] a redacted header does not hide the fields after it', () => {

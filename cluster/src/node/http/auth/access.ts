@@ -178,7 +178,7 @@ export class Access {
     return {
       status: 403,
       reason: 'origin',
-      detail: `this server is not known as ${name}: add the name to its configuration, access: { hosts: [${name}] }, or send a token as "Authorization: Bearer …"`,
+      detail: `this server is not known as ${name}: add the name to its configuration, access: { hosts: [${name}] }, or send a bearer token in the Authorization header`,
     }
   }
 
@@ -264,7 +264,7 @@ function unauthenticated({ headers }: Caller, audience: Audience): Rejection {
 }
 
 function needsToken(audience: Audience): string {
-  const how = 'send a token as "Authorization: Bearer …"'
+  const how = 'send a bearer token in the Authorization header'
   if (audience === 'clients' || audience === 'metrics') return how
   return `${how}; to print one, run this on the cluster host: ${clusterLine('token')}`
 }
