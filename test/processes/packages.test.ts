@@ -36,6 +36,7 @@ beforeAll(async () => {
   mkdirSync(tools)
   writeFileSync(join(tools, 'package.json'), '{}')
   await install(tools, join(place, `synod-${release}.tgz`))
+  await run(place, 'git', 'init', app)
   await synod('new-app', app)
   await install(app)
 })
@@ -181,7 +182,6 @@ test('an application loads neither the command line nor the dashboard', async ()
 })
 
 test('git tracks the sources and the package of a new application, but no data or secret', async () => {
-  await run(app, 'git', 'init')
   const ignored = [
     'secret',
     'secret.new',

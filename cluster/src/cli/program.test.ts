@@ -42,6 +42,10 @@ describe('wrong usage ends with 2, and explains the right usage', () => {
       `error: option '--at <time>' argument 'noon' is invalid. It must be ${timestampForm}.`,
     ],
     [['new-app', 'docs'], `${join(process.cwd(), 'docs')} is not empty: name a new folder`],
+    [
+      ['new-app', 'LICENSE'],
+      `cannot create a project in ${join(process.cwd(), 'LICENSE')}: a component of the path is not a folder`,
+    ],
     [['stop', 'now'], "error: too many arguments for 'stop'. Expected 0 arguments but got 1: now."],
     [['node'], "error: required option '--config <file>' not specified"],
     [

@@ -71,14 +71,21 @@ const whyNoFolder: Readonly<Record<string, string>> = {
   ENOENT: 'no folder can be created there',
 }
 
-/** Throws `Failure` if the folder cannot be created or written to. */
-export function writableFolder(path: string, mode = 0o700): void {
+/** Throws `Failure` if the data folder cannot be created or written to. */
+export function writableFolder(path: string): void {
+  const why = tryWritableFolder(path, 0o700)
+  if (why !== undefined)
+    throw new Failure(`cannot use the data folder ${path}: ${why}; choose another folder with --data`)
+}
+
+/** Creates the folder if it is missing. Returns the reason if it cannot be created or written to. */
+export function tryWritableFolder(path: string, mode: number): string | undefined {
   try {
     makeFolder(resolve(path), mode)
     accessSync(path, constants.W_OK | constants.X_OK)
+    return undefined
   } catch (error) {
-    const why = whyNoFolder[codeOf(error)] ?? (isError(error) ? error.message : String(error))
-    throw new Failure(`cannot use the data folder ${path}: ${why}; choose another folder with --data`)
+    return whyNoFolder[codeOf(error)] ?? (isError(error) ? error.message : String(error))
   }
 }
 

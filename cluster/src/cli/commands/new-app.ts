@@ -15,7 +15,7 @@ import { fileURLToPath } from 'node:url'
 import { isSystemEntry } from '@synod/runtime/private-files'
 import { Option } from 'commander'
 import { isInstalled, quoted } from '../../config/command.ts'
-import { exitCode, Failure, writableFolder } from '../../process/failure.ts'
+import { exitCode, Failure, tryWritableFolder } from '../../process/failure.ts'
 import type { CommandDefinition } from '../command.ts'
 import { print } from '../output.ts'
 import { pack } from '../pack.ts'
@@ -89,8 +89,9 @@ export const newApp: CommandDefinition = {
 }
 
 function write(folder: string, example: string): void {
-  writableFolder(folder, 0o777)
-  if (!readdirSync(folder).every(isSystemEntry)) {
+  const why = tryWritableFolder(folder, 0o777)
+  if (why !== undefined) throw new Failure(`cannot create a project in ${folder}: ${why}`, exitCode.usage)
+  if (!readdirSync(folder).every(name => name === '.git' || isSystemEntry(name))) {
     throw new Failure(`${folder} is not empty: name a new folder`, exitCode.usage)
   }
   renameSync(isInstalled ? pack(installed, folder) : buildIn(folder), join(folder, 'synod.tgz'))
