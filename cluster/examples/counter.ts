@@ -10,4 +10,7 @@ const Counter = actor({
 })
 const app = await join({ actors: [Counter], data: '.synod/counter' })
 const visits = app.get(Counter, 'visits')
-createServer(async (_, response) => response.end(`${await visits.add()}\n`)).listen(process.env.PORT ?? 3000)
+createServer(async (request, response) => {
+  if (request.url === '/') response.end(`${await visits.add()}\n`)
+  else response.writeHead(404).end()
+}).listen(process.env.PORT ?? 3000)

@@ -300,7 +300,6 @@ test('the program in the README runs unchanged', async () => {
 
 test('the smallest example counts on after a crash', async () => {
   for (const count of ['1\n', '2\n']) {
-    // It counts every request. So it gets a port at which no member of the service looks for another.
     launch('n6', example('counter.ts'))
     await until(`it has counted to ${count}`, async () => (await get('n6', '/')) === count)
     await stop('n6', 'SIGKILL')
