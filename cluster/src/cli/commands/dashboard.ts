@@ -1,7 +1,5 @@
 /** `cluster dashboard`: for an application, or for nodes on several machines. `cluster start` brings its own. */
-import { randomBytes } from 'node:crypto'
-import { appendFileSync, existsSync, readdirSync } from 'node:fs'
-import { basename, dirname, join, resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import type { Command } from 'commander'
 import { localServer, serverUrl, urlOf } from '../../admin-client/find-cluster.ts'
 import { localApplicationUrls } from '../../admin-client/local-application.ts'
@@ -14,10 +12,10 @@ import type { DashboardSettings } from '../../launcher/dashboard-settings.ts'
 import { dashboardFolder } from '../../launcher/data/data-folder.ts'
 import { tryPort } from '../../launcher/port.ts'
 import { checkListenAddress } from '../../node/http/auth/listen-check.ts'
-import { writeDurably } from '../../process/durable-file.ts'
-import { exitCode, Failure, writableFolder } from '../../process/failure.ts'
+import { exitCode, Failure } from '../../process/failure.ts'
 import { within, withToken } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
+import { createOwnSecret, prepareDataFolder } from '../dashboard-folder.ts'
 import { print } from '../output.ts'
 import { serveDashboard } from '../serve-dashboard.ts'
 import { type TlsOptions, tlsOptions, tlsSettingsOf } from '../tls-options.ts'
@@ -77,7 +75,7 @@ async function act(options: Options, remedy: string): Promise<void> {
   const settings = settingsOf(options)
   if (settings.tls !== undefined) await loadTls(settings.tls)
   if (!settings.requireToken) checkListenAddress(host, settings.tokenFile, remedy)
-  writableFolder(options.data)
+  prepareDataFolder(options.data)
   if (settings.usesLocalTokens) createOwnSecret(settings.secretFile)
   if (otlpPort !== undefined) await tryPort(host, otlpPort, '--otlp-port')
   // The dashboard's process, and the commands that it runs, inherit the variable.
@@ -87,19 +85,6 @@ async function act(options: Options, remedy: string): Promise<void> {
     data: resolve(options.data),
     ready: link => print(`The dashboard is at ${link}`),
   })
-}
-
-/** It signs the dashboard's links and cookies, which therefore stay valid when the application restarts. */
-export function createOwnSecret(file: string): void {
-  if (!existsSync(file)) {
-    const folder = dirname(file)
-    writableFolder(folder)
-    // With `--data .`, the folder can be the user's own `dashboard/`.
-    const rule = readdirSync(folder).length === 0 ? '*\n' : `\n/${basename(file)}\n`
-    appendFileSync(join(folder, '.gitignore'), rule)
-    writeDurably(file, randomBytes(32).toString('hex'))
-  }
-  readSecret(file, "the dashboard's secret")
 }
 
 function requireLocalNode(nodes: DashboardSettings['nodes']): void {
