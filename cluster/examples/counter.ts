@@ -11,6 +11,6 @@ const Counter = actor({
 const app = await join({ actors: [Counter], data: '.synod/counter' })
 const visits = app.get(Counter, 'visits')
 createServer(async (request, response) => {
-  if (request.url === '/') response.end(`${await visits.add()}\n`)
+  if (request.url !== '/favicon.ico') response.end(`${await visits.add()}\n`)
   else response.writeHead(404).end()
 }).listen(process.env.PORT ?? 3000)
