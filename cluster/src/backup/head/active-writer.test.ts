@@ -29,7 +29,7 @@ test.each([
 )
 
 /** A member whose log is one slot ahead of the bucket. */
-function stoppingMember(state = 'hold') {
+function stoppingMember(state = 'hold', hasQuorumKeyspaces = false) {
   const applied = { group: 2 }
   const head = { timeline: 'own', point: { file: 'backup', atMs: 0, slots: { group: 1 } } }
   const store = async (): Promise<boolean> => {
@@ -52,7 +52,7 @@ function stoppingMember(state = 'hold') {
     scheduler: () => ({ flush, readLastPoint, status: () => ({}) }),
     lastSlots: async () => ({ ...applied }),
     disconnect,
-    hasQuorumKeyspaces: () => false,
+    hasQuorumKeyspaces: () => hasQuorumKeyspaces,
   }
   return {
     writer: new ActiveWriter(prefix as never, ports as never),
@@ -82,6 +82,15 @@ test.each([true, false])(
     expect(log.mock.calls).toEqual(isStored ? [] : [report])
   },
 )
+
+test('the report on quorum keyspaces does not suggest that a peer has stored their writes', async () => {
+  const { writer, log, flush, applied, head } = stoppingMember('hold', true)
+  Object.assign(head.point, { slots: applied, file: undefined })
+  flush.mockResolvedValue(false)
+  await writer.stop()
+  const report = expect.stringMatching(/quorum keyspaces since the last full backup$/)
+  expect(log).toHaveBeenLastCalledWith('error', report, expect.anything())
+})
 
 test.each([true, false])(
   '[BU138] a commit after the last point is stored or reported (bucket available: %s)',

@@ -174,19 +174,13 @@ export class ActiveWriter implements HeadPorts {
     this.#react()
     const displaced = await this.#displacement
     const why = this.#ports.scheduler().status().problem
-    const unstored =
-      isStored || this.#displacement ? undefined : ((await this.#describeUnstored()) ?? this.#quorumGap)
+    const unstored = isStored || this.#displacement ? undefined : await this.#describeShutdownGap()
     if (this.#quorumGap && this.#prefix.data()?.hasPeers)
       log('warn', `the bucket lacks ${this.#quorumGap}`, {})
     const isComplete = isStored && displaced === undefined
     if (claim.state === 'side') log('error', this.#prefix.sideMessage(), {})
-    // A member cannot know what its peers have stored since its last successful read of the bucket.
-    const peerNote = this.#prefix.data()?.hasPeers
-      ? ', unless another member has stored them since this member last read the bucket'
-      : ''
     const report =
-      unstored &&
-      `the last writes are not in the bucket: keep the data folder. The bucket lacks ${unstored}${peerNote}`
+      unstored && `the last writes are not in the bucket: keep the data folder. The bucket lacks ${unstored}`
     if (report !== undefined) {
       const reason =
         settings.momentsMs === 0 ? 'backup.momentsMs is 0' : 'no restore point was stored in time'
@@ -254,6 +248,15 @@ export class ActiveWriter implements HeadPorts {
   get #storedPoint(): Pick<Point, 'slots' | 'atMs'> & Partial<Point> {
     const { head, state } = this.#prefix.claim
     return (state === 'hold' && head.timeline === this.#prefix.data()?.timeline && head.point) || this.#stored
+  }
+
+  async #describeShutdownGap(): Promise<string | undefined> {
+    const unstored = await this.#describeUnstored()
+    if (unstored === undefined) return this.#quorumGap
+    // A member cannot know what its peers have stored since its last successful read of the bucket.
+    return this.#prefix.data()?.hasPeers
+      ? `${unstored}, unless another member has stored them since this member last read the bucket`
+      : unstored
   }
 
   async #describeUnstored(): Promise<string | undefined> {
