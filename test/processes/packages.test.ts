@@ -186,6 +186,7 @@ test('git tracks the sources and the package of a new application, but no data o
     'secret',
     'secret.new',
     'web-token',
+    'tls/key.pem',
     '.env',
     'data/n1/node.db',
     '.synod-dashboard/dashboard/traces.db',

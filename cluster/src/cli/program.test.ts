@@ -44,7 +44,7 @@ describe('wrong usage ends with 2, and explains the right usage', () => {
     [['new-app', 'docs'], `${join(process.cwd(), 'docs')} is not empty: name a new folder`],
     [
       ['new-app', 'LICENSE'],
-      `cannot create a project in ${join(process.cwd(), 'LICENSE')}: a component of the path is not a folder`,
+      `cannot create a project in ${join(process.cwd(), 'LICENSE')}: a component of the path is not a folder; choose another folder`,
     ],
     [['stop', 'now'], "error: too many arguments for 'stop'. Expected 0 arguments but got 1: now."],
     [['node'], "error: required option '--config <file>' not specified"],

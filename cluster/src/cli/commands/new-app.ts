@@ -90,7 +90,8 @@ export const newApp: CommandDefinition = {
 
 function write(folder: string, example: string): void {
   const why = tryWritableFolder(folder, 0o777)
-  if (why !== undefined) throw new Failure(`cannot create a project in ${folder}: ${why}`, exitCode.usage)
+  if (why !== undefined)
+    throw new Failure(`cannot create a project in ${folder}: ${why}; choose another folder`, exitCode.usage)
   if (!readdirSync(folder).every(name => name === '.git' || isSystemEntry(name))) {
     throw new Failure(`${folder} is not empty: name a new folder`, exitCode.usage)
   }
