@@ -300,6 +300,7 @@ test('the program in the README runs unchanged', async () => {
 
 test('the smallest example counts on after a crash', async () => {
   for (const count of ['1\n', '2\n']) {
+    // The example counts every request, so it gets a port that no member of the service contacts.
     launch('n6', example('counter.ts'))
     await until(`it has counted to ${count}`, async () => (await get('n6', '/')) === count)
     await stop('n6', 'SIGKILL')
