@@ -17,6 +17,7 @@ export { advertisedNodes, handshakeProblem, trustCaFile, trustedCaFile } from '.
 export { loadTls } from './config/tls-material.ts'
 export { baseUrl } from './launcher/addresses.ts'
 export type { DashboardSettings } from './launcher/dashboard-settings.ts'
+export { dashboardFiles, isDashboardFile } from './launcher/data/dashboard-files.ts'
 export type { ClusterView } from './launcher/http.ts'
 export type { NodeState, NodeStatus } from './launcher/node-process.ts'
 export { nodeLog } from './launcher/node-yaml.ts'

@@ -8,10 +8,12 @@ import {
   auditFile,
   baseUrl,
   type DashboardSettings,
+  dashboardFiles,
   decodeText,
   errorMessage,
   exitAfterFailedStart,
   fail,
+  isDashboardFile,
   leaveToken,
   listen,
   logToStderr,
@@ -39,8 +41,6 @@ const { version } = createRequire(import.meta.url)('../package.json') as { versi
 /** How long until it is tried again to listen on a port that is taken. */
 const tryAgainMs = 5_000
 
-const dataFiles = /^(traces\.db|audit\.log|incidents\.json|dashboard\.(json|log|secret)|collect\w+\.json)/
-
 const kept = { mostBytes: 256 << 20, mostAgeMs: 7 * 86_400_000 }
 
 /** Runs until the process ends, and never throws. */
@@ -60,7 +60,7 @@ export async function runDashboard(file: string): Promise<void> {
 
 async function start(settings: DashboardSettings): Promise<void> {
   const tls = await setUpTls(settings)
-  const audit = auditFile(join(settings.data, 'audit.log'))
+  const audit = auditFile(join(settings.data, dashboardFiles.auditLog))
   const rejections: RejectionLog = new RejectionLog(() => access.tokens.names, audit)
   process.once('exit', () => rejections.flush())
   if (settings.launcher === undefined)
@@ -81,8 +81,8 @@ async function start(settings: DashboardSettings): Promise<void> {
     audit,
     rejections,
   }
-  restrictFolder(settings.data, name => dataFiles.test(name))
-  const store = openTraceStore({ ...kept, file: join(settings.data, 'traces.db') })
+  restrictFolder(settings.data, isDashboardFile)
+  const store = openTraceStore({ ...kept, file: join(settings.data, dashboardFiles.traces) })
   process.once('exit', () => store.close())
   const mostBytes = settings.otlpBodyMiB && settings.otlpBodyMiB << 20
   let collecting: Collecting | undefined
@@ -96,7 +96,7 @@ async function start(settings: DashboardSettings): Promise<void> {
   const known = { store, ...(settings.jaeger !== undefined && { jaeger: settings.jaeger }) }
   const saved = settings.recording === undefined ? undefined : new SavedRecording(settings.recording)
   const shown = saved === undefined ? settings : { ...settings, nodes: await saved.serve() }
-  const incidentFile = saved === undefined ? join(settings.data, 'incidents.json') : undefined
+  const incidentFile = saved === undefined ? join(settings.data, dashboardFiles.incidents) : undefined
   const sources = sourcesOf(new Cluster(shown, token, saved), known, incidentFile)
   const members: Nodes = new Nodes(shown.nodes, token)
   const server = dashboardServer(sources, access, traces, pages)

@@ -10,6 +10,7 @@ import { Failure } from '../process/failure.ts'
 import { dashboardFlags } from '../process/node-flags.ts'
 import { baseUrl } from './addresses.ts'
 import type { DashboardSettings } from './dashboard-settings.ts'
+import { dashboardFiles } from './data/dashboard-files.ts'
 import { dashboardFile, dashboardFolder } from './data/data-folder.ts'
 import { NodeProcess, type NodeSpec, type Note } from './node-process.ts'
 import { stillStarting, writeJson } from './running.ts'
@@ -104,7 +105,7 @@ function specOf(program: string, config: Place, configure: () => void): NodeSpec
     configFile,
     flags: dashboardFlags,
     configure,
-    logFile: join(folder, 'dashboard.log'),
+    logFile: join(folder, dashboardFiles.log),
     listen: { host: config.host, port: config.port },
     restart: true,
   }

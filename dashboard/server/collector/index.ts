@@ -2,7 +2,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type DashboardSettings, logToStderr, type Requested } from '@synod/cluster/edge'
+import { type DashboardSettings, dashboardFiles, logToStderr, type Requested } from '@synod/cluster/edge'
 import type { NodeToken } from '../cluster/node-token.ts'
 import type { TraceStore } from '../traces/index.ts'
 import { exportBatch } from './backend.ts'
@@ -42,7 +42,7 @@ export function collect(options: CollectingOptions): {
   const sdk = new SdkSpans(version)
   const exported = startExport(options, sdk)
   const isExported = exportFilter(process.env, logToStderr)
-  const note = new ProgressNote(join(data, 'collected.json'))
+  const note = new ProgressNote(join(data, dashboardFiles.collectorProgress))
   const collector = new Collector({
     async nodes() {
       const members = await nodes()

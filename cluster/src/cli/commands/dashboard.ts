@@ -9,10 +9,12 @@ import { firstPort } from '../../config/schema.ts'
 import { trustCaFile, trustedCaFile } from '../../config/tls-client.ts'
 import { loadTls } from '../../config/tls-material.ts'
 import type { DashboardSettings } from '../../launcher/dashboard-settings.ts'
+import { dashboardFiles } from '../../launcher/data/dashboard-files.ts'
 import { dashboardFolder } from '../../launcher/data/data-folder.ts'
 import { tryPort } from '../../launcher/port.ts'
 import { checkListenAddress } from '../../node/http/auth/listen-check.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
+import { logToStderr } from '../../text/printable.ts'
 import { within, withToken } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
 import { createOwnSecret, prepareDataFolder } from '../dashboard-folder.ts'
@@ -75,9 +77,9 @@ async function act(options: Options, remedy: string): Promise<void> {
   const settings = settingsOf(options)
   if (settings.tls !== undefined) await loadTls(settings.tls)
   if (!settings.requireToken) checkListenAddress(host, settings.tokenFile, remedy)
-  prepareDataFolder(options.data)
-  if (settings.usesLocalTokens) createOwnSecret(settings.secretFile)
   if (otlpPort !== undefined) await tryPort(host, otlpPort, '--otlp-port')
+  prepareDataFolder(options.data, logToStderr)
+  if (settings.usesLocalTokens) createOwnSecret(settings.secretFile)
   // The dashboard's process, and the commands that it runs, inherit the variable.
   if (options.tlsServerName !== undefined) process.env.SYNOD_TLS_SERVER_NAME = options.tlsServerName
   await serveDashboard({
@@ -115,7 +117,7 @@ function settingsOf({
   const servesTls = (files.certFile ?? files.keyFile ?? files.tlsMode) !== undefined
   const tls = servesTls ? tlsSettingsOf({ ...files, ...(caFile && { caFile }) }) : undefined
   const usesLocalTokens = files.secretFile === undefined
-  const secretFile = resolve(files.secretFile ?? join(dashboardFolder(data), 'dashboard.secret'))
+  const secretFile = resolve(files.secretFile ?? join(dashboardFolder(data), dashboardFiles.secret))
   const tokenFile = files.tokenFile === undefined ? undefined : resolve(files.tokenFile)
   if (usesLocalTokens) requireLocalNode(nodes)
   else readSecret(secretFile, '--secret-file')

@@ -29,6 +29,7 @@ import { processId } from '../../process/process-id.ts'
 import { explainDisk, makeRoomForLauncher } from '../disk.ts'
 import { tlsFolder } from '../local-ca.ts'
 import { lockHolder, readRunning, runningFiles, writeJson } from '../running.ts'
+import { dashboardFiles } from './dashboard-files.ts'
 import { settingsFile } from './saved-settings.ts'
 
 export interface FolderLayout {
@@ -273,7 +274,7 @@ export function dashboardFolder(data: string): string {
 }
 /** The settings of the dashboard, as it was last started. */
 export function dashboardFile(data: string): string {
-  return join(dashboardFolder(data), 'dashboard.json')
+  return join(dashboardFolder(data), dashboardFiles.settings)
 }
 export function openTape(data: string): EventLog {
   const process = randomBytes(8).toString('hex')
