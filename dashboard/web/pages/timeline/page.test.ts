@@ -2,6 +2,7 @@ import type { SliceMessage } from '@synod/cluster/recording'
 import { describe, expect, test } from 'vitest'
 import type { PastView } from '../../../server/history/past.view.ts'
 import { placeLanes } from '../../marks/lanes.ts'
+import { offsetLabels } from './axis.tsx'
 import { sidesOf } from './cursors.tsx'
 import { outlineIn, scaleFor } from './drawing.ts'
 import { landmarksIn, takeOverIn, takeOversIn, takeOverText } from './landmarks.ts'
@@ -151,4 +152,9 @@ test('names of moments stand beside their uprights, and neither names nor uprigh
       200,
     ),
   ).toEqual(['left', 'right'])
+})
+
+test('the labels of the axis have enough digits to differ', () => {
+  expect(offsetLabels([-2000, 2000])).toEqual(['−2 s', '+2 s'])
+  expect(offsetLabels([1170.2, 1170.4])).toEqual(['+1,170.2 ms', '+1,170.4 ms'])
 })

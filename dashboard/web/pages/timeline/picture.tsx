@@ -30,6 +30,8 @@ interface Props {
 
 const pageMargin = 24
 const top = 46
+/** The durations of gaps are written between the last lane and the axis. */
+const gapLabelHeight = 12
 
 export function Picture({ past, slice, range, groups }: Props): ReactNode {
   const [ref, size] = useSize()
@@ -38,10 +40,12 @@ export function Picture({ past, slice, range, groups }: Props): ReactNode {
     { past, slice, range, groups },
     width,
   )
-  const { height } = placed
+  const height = placed.height + gapLabelHeight
   const { messages, fsyncs, oneIn, leftOut, unsent, errorMs, recorded } = slice
   const written = fsyncs.reduce((sum, { count }) => sum + count, 0)
   const lacking = lackingIn(past, recorded, range)
+  const isLong = range.toMs - range.fromMs > maxRangeMs
+  const hasPeers = Object.keys(past.nodes).length > 1
   return (
     <div ref={ref}>
       {size.width > 0 && (
@@ -60,7 +64,7 @@ export function Picture({ past, slice, range, groups }: Props): ReactNode {
                   <Lines past={past} placed={placed} range={range} recorded={recorded} xOf={xOf} />
                 </svg>
                 <Marks scene={scene} colourOf={colourOf} width={width} height={height} />
-                {scene.arrows.length === 0 && <EmptyNotice isLong={range.toMs - range.fromMs > maxRangeMs} />}
+                {scene.arrows.length === 0 && (isLong || hasPeers) && <EmptyNotice isLong={isLong} />}
               </Plane>
             </div>
             <div className="pointer-events-none absolute inset-y-0" style={{ left: gutter, width }}>
