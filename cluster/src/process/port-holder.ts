@@ -33,6 +33,18 @@ export function clusterFolderIn(command: string): string | undefined {
   return launcher ?? folder
 }
 
+/** Whether the command line belongs to a dashboard without a launcher, which `synod stop` does not stop. */
+export function isStandaloneDashboard(command: string): boolean {
+  const file = /\/main\.[jt]s (.+\/dashboard\/dashboard\.json)$/.exec(command)?.[1]
+  if (file === undefined) return false
+  try {
+    return JSON.parse(read(file)).launcher === undefined
+  } catch {
+    // The folder can be deleted while the process runs.
+    return false
+  }
+}
+
 const listening = '0A'
 /** `sl local_address rem_address st …(5 columns) inode`. The local port is hexadecimal. */
 function listeningInodes(port: number, proc: string): Set<string> {

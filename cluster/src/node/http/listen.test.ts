@@ -1,9 +1,12 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { type AddressInfo, connect, type Socket } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { performance } from 'node:perf_hooks'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { Failure } from '../../process/failure.ts'
-import { clusterFolderIn, portHolder } from '../../process/port-holder.ts'
+import { clusterFolderIn, isStandaloneDashboard, portHolder } from '../../process/port-holder.ts'
 import { explainListen, listen, listenWide } from './listen.ts'
 
 const withCode = (code: string) => Object.assign(new Error(code), { code })
@@ -86,4 +89,17 @@ test.each([
   ['python3 -m http.server 8000', undefined],
 ])('%j is the cluster on %s', (command, folder) => {
   expect(clusterFolderIn(command)).toBe(folder)
+})
+
+test.each([
+  ['{}', true],
+  ['{"launcher":"http://127.0.0.1:1"}', false],
+  ['', false],
+])('a dashboard with the settings %j is standalone: %s', (settings, expected) => {
+  const data = mkdtempSync(join(tmpdir(), 'synod-listen-'))
+  onTestFinished(() => rmSync(data, { recursive: true }))
+  mkdirSync(join(data, 'dashboard'))
+  const file = join(data, 'dashboard', 'dashboard.json')
+  writeFileSync(file, settings)
+  expect(isStandaloneDashboard(`node /app/main.js ${file}`)).toBe(expected)
 })

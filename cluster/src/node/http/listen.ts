@@ -4,7 +4,7 @@ import { type AddressInfo, createServer, type ListenOptions, type Server as NetS
 import { clusterLine } from '../../config/command.ts'
 import { joinEndpoint } from '../../config/endpoint.ts'
 import { codeOf, Failure, PortTaken } from '../../process/failure.ts'
-import { clusterFolderIn, portHolder } from '../../process/port-holder.ts'
+import { clusterFolderIn, isStandaloneDashboard, portHolder } from '../../process/port-holder.ts'
 
 /**
  * How many connections may wait to be accepted. The kernel allows fewer if `net.core.somaxconn` is lower. Node's
@@ -90,6 +90,8 @@ export function explainListen(
   switch (codeOf(error)) {
     case 'EADDRINUSE': {
       const holder = portHolder(port)
+      if (isStandaloneDashboard(holder?.command ?? ''))
+        return `port ${port} is taken by a running Synod dashboard; stop the command that started it, or choose another port with ${option}`
       const folder = clusterFolderIn(holder?.command ?? '')
       if (folder !== undefined) {
         const end = clusterLine('stop', '--data', folder)
