@@ -1,9 +1,10 @@
 import { execFileSync } from 'node:child_process'
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { basename, join } from 'node:path'
+import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { prepareDataFolder } from './dashboard-folder.ts'
+import { isDashboardFile } from '../launcher/data/dashboard-files.ts'
+import { chooseDataFolder, prepareDataFolder } from './dashboard-folder.ts'
 
 function projectWith(files: Record<string, string>) {
   const project = mkdtempSync(join(tmpdir(), 'synod-dashboard-'))
@@ -12,14 +13,7 @@ function projectWith(files: Record<string, string>) {
   mkdirSync(folder)
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text)
   const warn = vi.fn()
-  const copies = () =>
-    Object.fromEntries(
-      globSync(join(folder, 'dashboard.originals-*/*')).map(file => [
-        basename(file),
-        readFileSync(file, 'utf8'),
-      ]),
-    )
-  return { folder, warn, copies, prepare: () => prepareDataFolder(project, warn) }
+  return { project, folder, warn, prepare: () => prepareDataFolder(project, warn) }
 }
 
 test.each<[Record<string, string>, string[]]>([
@@ -32,8 +26,16 @@ test.each<[Record<string, string>, string[]]>([
   const git = (...args: string[]) =>
     execFileSync('git', ['-c', 'core.excludesFile=', ...args], { cwd, encoding: 'utf8' })
   git('init', '--quiet')
-  const own = ['dashboard.secret', 'traces.db-wal', 'audit.log', 'audit.log.1']
-  const others = ['.gitignore', 'page.tsx', 'dashboard.jsonnet', 'mine']
+  const own = ['dashboard.secret', 'traces.db-wal', 'audit.log', 'audit.log.1', 'traces.db.aside-1']
+  const others = [
+    '.gitignore',
+    'page.tsx',
+    'dashboard.jsonnet',
+    'audit.log-viewer.tsx',
+    'incidents.json.ts',
+    'mine',
+  ]
+  expect([...own, ...others].filter(isDashboardFile)).toEqual(own)
   expect(
     git('check-ignore', ...own, ...others)
       .trim()
@@ -58,33 +60,25 @@ test('an unusable .gitignore causes only a warning', () => {
   expect(warn.mock.calls).toEqual([[expect.stringContaining('cannot update')]])
 })
 
-test.each(['{"panels":[]}', '// Grafana\n{}', 'null'])(
-  '[DB30] a dashboard.json with %j is protected',
-  text => {
-    expect(projectWith({ 'dashboard.json': text }).prepare).toThrow('would be overwritten')
-  },
-)
-
-test('[DB30] the first start copies the files that it may change', () => {
-  const files = { 'collected.json': '{}', 'incidents.json': '[1]', 'audit.log.1': 'a', 'traces.db-wal': 'b' }
-  const { folder, prepare, copies, warn } = projectWith({
-    ...files,
-    'page.tsx': 'c',
-    'dashboard.secret': 'd',
-  })
-  symlinkSync('/dev/null', join(folder, 'dashboard.log'))
-  symlinkSync('missing', join(folder, 'audit.log'))
-  prepare()
-  expect(copies()).toEqual(files)
-  expect(warn.mock.calls).toEqual([[expect.stringContaining(join(folder, 'dashboard.originals-'))]])
+test.each([
+  ['dashboard.json', '{"panels":[]}'],
+  ['dashboard.json', '// Grafana\n{}'],
+  ['dashboard.json', 'null'],
+  ['incidents.json', '[]'],
+  ['collected.json', '{}'],
+])("[DB30] the user's %s with %j selects a subfolder", (name, text) => {
+  const { project, folder, warn } = projectWith({ [name]: text })
+  expect(chooseDataFolder(project, warn)).toBe(join(project, '.synod-dashboard'))
+  expect(warn.mock.calls).toEqual([[expect.stringContaining(join(folder, name))]])
 })
 
-test('[DB30] a later start copies nothing', () => {
-  const { prepare, copies, warn } = projectWith({
-    'dashboard.json': '{"secretFile":"secret"}',
-    'traces.db': 'a',
-  })
-  prepare()
-  expect(copies()).toEqual({})
+test.each<Record<string, string>>([
+  {},
+  { 'dashboard.json': '' },
+  { 'dashboard.json': '{"secretFile":"secret"}', 'incidents.json': '[]' },
+  { 'traces.db': 'a', 'audit.log': 'b', secret: 'c' },
+])('[DB30] a folder with %j is used as given', files => {
+  const { project, warn } = projectWith(files)
+  expect(chooseDataFolder(project, warn)).toBe(project)
   expect(warn).not.toHaveBeenCalled()
 })

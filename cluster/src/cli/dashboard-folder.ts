@@ -1,71 +1,49 @@
 /** Prepares the folder of `synod dashboard`. With `--data .`, it can be the user's own `dashboard/`. */
 import { randomBytes } from 'node:crypto'
-import { appendFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { appendFileSync, existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { errorMessage } from '@synod/runtime/errors'
-import { writeAndSync } from '@synod/runtime/fsync'
 import { readSecret } from '../config/config.ts'
-import { dashboardFiles, dashboardGlobs, isDashboardFile } from '../launcher/data/dashboard-files.ts'
+import { dashboardFiles, dashboardGlobs } from '../launcher/data/dashboard-files.ts'
 import { dashboardFile, dashboardFolder } from '../launcher/data/data-folder.ts'
-import { syncFolder, writeDurably } from '../process/durable-file.ts'
-import { exitCode, Failure, writableFolder } from '../process/failure.ts'
+import { writeDurably } from '../process/durable-file.ts'
+import { writableFolder } from '../process/failure.ts'
 
 type Warn = (message: string) => void
 
-/** Throws `Failure` if the folder is not writable, or if a start would destroy a file of the user. */
-export function prepareDataFolder(data: string, warn: Warn): void {
-  const folder = dashboardFolder(data)
-  writableFolder(folder)
-  // Every release writes the settings before the dashboard starts, so they record that the other files are its own.
-  if (existsSync(dashboardFile(data))) requireOwnSettings(dashboardFile(data))
-  else copyOriginals(folder, warn)
-  ignoreInGit(folder, warn)
+export const defaultDataFolder = '.synod-dashboard'
+
+/** The dashboard replaces these files. It appends to its logs, and renames a trace store that it cannot use. */
+const replacedFiles = [dashboardFiles.settings, dashboardFiles.incidents, dashboardFiles.collectorProgress]
+
+/** Returns `data`, or a subfolder if a start in `data` would replace a file of the user. */
+export function chooseDataFolder(data: string, warn: Warn): string {
+  if (hasOwnSettings(data)) return data
+  const conflict = replacedFiles.map(name => join(dashboardFolder(data), name)).find(hasContent)
+  if (conflict === undefined) return data
+  const other = join(data, defaultDataFolder)
+  warn(`${conflict} would be overwritten, so the dashboard uses --data ${other} instead`)
+  return chooseDataFolder(other, warn)
 }
 
-function requireOwnSettings(file: string): void {
-  if (statSync(file).isFile() && isSettings(readFileSync(file, 'utf8'))) return
-  throw new Failure(
-    `${file} is not a settings file of Synod, and would be overwritten; move it, or choose another folder with --data`,
-    exitCode.usage,
-  )
-}
-
-function isSettings(text: string): boolean {
+/** Every release writes the settings before the dashboard starts, so they record that the other files are its own. */
+function hasOwnSettings(data: string): boolean {
   try {
-    return typeof JSON.parse(text).secretFile === 'string'
+    return typeof JSON.parse(readFileSync(dashboardFile(data), 'utf8')).secretFile === 'string'
   } catch {
+    // A missing, unreadable or invalid file proves no ownership.
     return false
   }
 }
 
-/** Such files are no reason to refuse the start, because an operator may have moved a trace store here. */
-function copyOriginals(folder: string, warn: Warn): void {
-  const names = readdirSync(folder).filter(
-    name =>
-      isDashboardFile(name) && !name.startsWith(dashboardFiles.secret) && hasContent(join(folder, name)),
-  )
-  if (names.length === 0) return
-  const conflict = `${folder} already contains ${names.join(', ')}, which the dashboard may change`
-  const copies = mkdtempSync(join(folder, `${dashboardFiles.originals}-`))
-  try {
-    for (const name of names) writeAndSync(join(copies, name), readFileSync(join(folder, name)))
-    syncFolder(copies)
-    syncFolder(folder)
-  } catch (error) {
-    rmSync(copies, { recursive: true })
-    throw new Failure(
-      `${conflict}. Copying failed: ${errorMessage(error)}; choose another folder with --data`,
-    )
-  }
-  warn(`${conflict}. The original contents are saved in ${copies}.`)
-}
-
 function hasContent(path: string): boolean {
-  const stats = statSync(path, { throwIfNoEntry: false })
-  return stats?.isFile() === true && stats.size > 0
+  return existsSync(path) && statSync(path).size > 0
 }
 
-function ignoreInGit(folder: string, warn: Warn): void {
+/** Throws `Failure` if the folder is not writable. */
+export function prepareDataFolder(data: string, warn: Warn): void {
+  const folder = dashboardFolder(data)
+  writableFolder(folder)
   const file = join(folder, '.gitignore')
   try {
     if (!existsSync(file)) appendFileSync(file, '/.gitignore')

@@ -17,7 +17,12 @@ import { exitCode, Failure } from '../../process/failure.ts'
 import { logToStderr } from '../../text/printable.ts'
 import { within, withToken } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
-import { createOwnSecret, prepareDataFolder } from '../dashboard-folder.ts'
+import {
+  chooseDataFolder,
+  createOwnSecret,
+  defaultDataFolder,
+  prepareDataFolder,
+} from '../dashboard-folder.ts'
 import { print } from '../output.ts'
 import { serveDashboard } from '../serve-dashboard.ts'
 import { type TlsOptions, tlsOptions, tlsSettingsOf } from '../tls-options.ts'
@@ -54,7 +59,7 @@ export const dashboard: CommandDefinition = {
       .option('--port <port>', 'port to listen on', within(1, 65_535), firstPort)
       .option('--otlp-port <port>', 'additional port for receiving OpenTelemetry traces', within(1, 65_535))
       .option('--otlp-body <MiB>', 'maximum size of an OTLP request (default: 64)', within(1, 1_024))
-      .option('--data <folder>', 'folder for the trace store', '.synod-dashboard')
+      .option('--data <folder>', 'folder for the trace store', defaultDataFolder)
       .option('--otlp <url>', 'also export traces to this OTLP endpoint, such as Jaeger')
       .option('--jaeger <url>', 'URL of the Jaeger UI that the dashboard links to', urlOf)
       .option(...tlsServerNameOption)
@@ -74,17 +79,18 @@ const nodesOf = (text: string, preferTls: boolean): DashboardSettings['nodes'] =
 
 async function act(options: Options, remedy: string): Promise<void> {
   const { host, otlpPort } = options
-  const settings = settingsOf(options)
+  const data = chooseDataFolder(options.data, logToStderr)
+  const settings = settingsOf({ ...options, data })
   if (settings.tls !== undefined) await loadTls(settings.tls)
   if (!settings.requireToken) checkListenAddress(host, settings.tokenFile, remedy)
   if (otlpPort !== undefined) await tryPort(host, otlpPort, '--otlp-port')
-  prepareDataFolder(options.data, logToStderr)
+  prepareDataFolder(data, logToStderr)
   if (settings.usesLocalTokens) createOwnSecret(settings.secretFile)
   // The dashboard's process, and the commands that it runs, inherit the variable.
   if (options.tlsServerName !== undefined) process.env.SYNOD_TLS_SERVER_NAME = options.tlsServerName
   await serveDashboard({
     settings,
-    data: resolve(options.data),
+    data: resolve(data),
     ready: link => print(`The dashboard is at ${link}`),
   })
 }

@@ -7,15 +7,23 @@ export const dashboardFiles = {
   traces: 'traces.db',
   incidents: 'incidents.json',
   collectorProgress: 'collected.json',
-  originals: 'dashboard.originals',
 } as const
 
-const names: readonly string[] = Object.values(dashboardFiles)
+const names: readonly string[] = [
+  ...Object.values(dashboardFiles),
+  `${dashboardFiles.traces}-wal`,
+  `${dashboardFiles.traces}-shm`,
+  `${dashboardFiles.incidents}.damaged`,
+]
 
-/** Rotated, damaged and temporary files have a suffix, as in `audit.log.1` and `traces.db-wal`. */
+/** Rotated logs, temporary files and unusable trace stores are numbered, as in `audit.log.1`. */
 export function isDashboardFile(name: string): boolean {
-  return names.some(own => name === own || name.startsWith(`${own}.`) || name.startsWith(`${own}-`))
+  return names.includes(name.replace(/\.(aside-)?\d+$/, ''))
 }
 
 /** The same files, as glob patterns. */
-export const dashboardGlobs: readonly string[] = names.flatMap(name => [name, `${name}[.-]*`])
+export const dashboardGlobs: readonly string[] = [
+  ...names,
+  ...Object.values(dashboardFiles).map(name => `${name}.[0-9]*`),
+  `${dashboardFiles.traces}.aside-*`,
+]
