@@ -8,8 +8,8 @@ import { ticksBetween } from '../../timeline/axis.ts'
 import type { Span } from '../../timeline/spans.ts'
 
 /** A few lanes spread out, up to this total height. */
-const targetHeight = 330
-const steps = { min: 26, max: 40 }
+const targetHeight = 318
+const steps = { min: 25, max: 40 }
 
 /** `groups`: the groups to show, in order. */
 export function placedLanes(

@@ -67,9 +67,7 @@ export function TimelinePage(): ReactNode {
       </div>
       {range.isQuiet && (
         <div className="mt-2 flex flex-wrap items-center gap-3">
-          <p className="text-ink2">
-            The cluster is idle. A consensus round appears here with the next write.
-          </p>
+          <p className="text-ink2">The cluster is idle now. The diagram updates with the next write.</p>
           <OrderButton />
         </div>
       )}
