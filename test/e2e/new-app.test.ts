@@ -1,7 +1,7 @@
 /** The dashboard of a new project, which has no secret. */
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -64,4 +64,24 @@ test('[DB30, DB31, IC11] the dashboard opens without setup, and follows a restar
   await start(['server.ts'], env)
   await expect(page).toHaveTitle('Healthy · Synod')
   await expect(page.getByRole('link', { name: /Planned shutdown/ })).toBeVisible()
+})
+
+test("[DB30] the command changes neither the user's folder nor the settings of a running dashboard", async () => {
+  const port = await freeBasePort()
+  await start(['server.ts'], { HOST: '127.0.0.1', PORT: String(port + 1) })
+  mkdirSync(join(project, 'dashboard'))
+  writeFileSync(join(project, 'dashboard/collected.json'), '[]')
+  const command = [builtProgram('cli'), 'dashboard', '--data', '.', '--port', String(port)]
+  await start(command)
+  expect(readdirSync(join(project, 'dashboard'))).toEqual(['collected.json'])
+
+  const settings = () => readFileSync(join(project, '.synod-dashboard/dashboard/dashboard.json'), 'utf8')
+  const before = settings()
+  const second = spawnSync(process.execPath, [...command, '--require-token'], {
+    cwd: project,
+    encoding: 'utf8',
+  })
+  const holder = process.platform === 'linux' ? 'a running Synod dashboard' : 'another process'
+  expect(second.stderr).toContain(`port ${port} is taken by ${holder}`)
+  expect(settings()).toBe(before)
 })

@@ -64,6 +64,7 @@ test.each([
   ['dashboard.json', '{"panels":[]}'],
   ['dashboard.json', '// Grafana\n{}'],
   ['dashboard.json', 'null'],
+  ['dashboard.json', '{"secretFile":"mine"}'],
   ['incidents.json', '[]'],
   ['collected.json', '{}'],
 ])("[DB30] the user's %s with %j selects a subfolder", (name, text) => {
@@ -75,7 +76,7 @@ test.each([
 test.each<Record<string, string>>([
   {},
   { 'dashboard.json': '' },
-  { 'dashboard.json': '{"secretFile":"secret"}', 'incidents.json': '[]' },
+  { 'dashboard.json': '{"secretFile":"secret","nodes":[],"listen":{"port":8000}}', 'incidents.json': '[]' },
   { 'traces.db': 'a', 'audit.log': 'b', secret: 'c' },
 ])('[DB30] a folder with %j is used as given', files => {
   const { project, warn } = projectWith(files)

@@ -29,7 +29,8 @@ export function chooseDataFolder(data: string, warn: Warn): string {
 /** Every release writes the settings before the dashboard starts, so they record that the other files are its own. */
 function hasOwnSettings(data: string): boolean {
   try {
-    return typeof JSON.parse(readFileSync(dashboardFile(data), 'utf8')).secretFile === 'string'
+    const { secretFile, nodes, listen } = JSON.parse(readFileSync(dashboardFile(data), 'utf8'))
+    return typeof secretFile === 'string' && Array.isArray(nodes) && typeof listen?.port === 'number'
   } catch {
     // A missing, unreadable or invalid file proves no ownership.
     return false

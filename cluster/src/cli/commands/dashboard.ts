@@ -78,11 +78,13 @@ const nodesOf = (text: string, preferTls: boolean): DashboardSettings['nodes'] =
   })
 
 async function act(options: Options, remedy: string): Promise<void> {
-  const { host, otlpPort } = options
+  const { host, port, otlpPort } = options
   const data = chooseDataFolder(options.data, logToStderr)
   const settings = settingsOf({ ...options, data })
   if (settings.tls !== undefined) await loadTls(settings.tls)
   if (!settings.requireToken) checkListenAddress(host, settings.tokenFile, remedy)
+  // A repeated command must fail before it replaces the settings of the dashboard that is running.
+  await tryPort(host, port)
   if (otlpPort !== undefined) await tryPort(host, otlpPort, '--otlp-port')
   prepareDataFolder(data, logToStderr)
   if (settings.usesLocalTokens) createOwnSecret(settings.secretFile)
