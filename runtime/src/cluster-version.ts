@@ -18,6 +18,7 @@ export const clusterVersions: readonly ClusterVersionInfo[] = [
   { level: 3, file: 9, release: '0.3.0' },
   { level: 4, file: 10, release: '0.4.0' },
   { level: 5, file: 11, release: '0.5.0' },
+  { level: 6, file: 12, release: '0.6.0' },
 ]
 export const oldestClusterVersion: number = 1
 export const newestClusterVersion: number = clusterVersions.length
@@ -78,6 +79,8 @@ export const featureVersions = {
   endorsedReads: 5,
   /** [MS60] Other frames replace the pings of a quiet link. An earlier release would then suspect a silent peer later. */
   sharedHeartbeats: 5,
+  /** Journals, queue rows and messages that isolate a misbehaving run from the others. 0.5.0 would ignore or drop their fields. */
+  isolatedRuns: 6,
 } as const
 
 export type Feature = keyof typeof featureVersions

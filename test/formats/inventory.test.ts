@@ -12,7 +12,7 @@ import {
 } from './inventory.ts'
 
 /** Changes only with a release (SPEC.md). */
-const checksumAtRelease = '64178ddfcffd1b93be328a7986bddd29ca9483b8b494637658b6fe68d02fd031'
+const checksumAtRelease = 'b8a992e5c8d2de5fc0af5c8b67f33b5630dcc953117db1dfdab9f31bbe09606f'
 
 describe('inventory.txt', () => {
   const text = readFileSync(inventoryPath, 'utf8')
