@@ -1,11 +1,11 @@
 /** Plants changes in the declarations of 0.3.0, whose paths and text are fixed, and compares them with the original. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { breakingChanges } from './exports/compare.ts'
 import { type Declarations, declareRelease } from './exports/declarations.ts'
 import { type Reading, readExports } from './exports/read-exports.ts'
-import { temporaryFolder, usageOf } from './exports/releases.fixture.ts'
+import { plantIn, temporaryFolder, usageOf } from './exports/releases.fixture.ts'
 
 const app = (name: string) => `cluster/src/app/${name}.d.ts`
 const index = app('index')
@@ -29,14 +29,7 @@ beforeAll(async () => {
 })
 afterAll(() => rmSync(declarations.folder, { recursive: true }))
 
-function plant(file: string, from: string | RegExp, to: string): void {
-  const path = join(declarations.folder, file)
-  const text = readFileSync(path, 'utf8')
-  expect(text).toMatch(from)
-  writeFileSync(path, text.replace(from, to))
-  onTestFinished(() => writeFileSync(path, text))
-}
-
+const plant = (file: string, from: string | RegExp, to: string) => plantIn(declarations, file, from, to)
 const changes = () => breakingChanges(released.exports, read().exports)
 
 test.each([

@@ -21,11 +21,7 @@ type Break = string | undefined
 
 /** Returns the first breaking change of each export that has one. */
 export function breakingChanges(released: Exports, current: Exports): Record<string, string> {
-  const isInternal = (name: string): boolean => name.startsWith('@synod/')
-  const supported = new Comparer(
-    outputsOf(new Map([...released].filter(([name]) => !isInternal(name)))),
-    'supported',
-  )
+  const supported = new Comparer(outputsOf(supportedExports(released)), 'supported')
   const internal = new Comparer(outputsOf(released), 'internal')
   const changes: Record<string, string> = {}
   for (const [name, old] of released) {
@@ -33,6 +29,32 @@ export function breakingChanges(released: Exports, current: Exports): Record<str
     if (found !== undefined) changes[name] = found.trim()
   }
   return changes
+}
+
+/**
+ * Returns the first change of each supported export that breaks a wrapper or a mock: a value of the released type is no
+ * longer assignable to the current type of the same name. Removed exports are left to `breakingChanges`.
+ */
+export function brokenImplementations(released: Exports, current: Exports): Record<string, string> {
+  const supported = supportedExports(released)
+  const comparer = new ImplementationComparer(supported)
+  const changes: Record<string, string> = {}
+  for (const [name, old] of supported) {
+    const { type, value } = current.get(name) ?? {}
+    const found =
+      (old.type && type && comparer.compare(old.type, type, 'input')) ??
+      (old.value && value && comparer.compare(widened(old.value), widened(value), 'output'))
+    if (found !== undefined) changes[name] = found.trim()
+  }
+  return changes
+}
+
+function isInternal(name: string): boolean {
+  return name.startsWith('@synod/')
+}
+
+function supportedExports(exports: Exports): Exports {
+  return new Map([...exports].filter(([name]) => !isInternal(name)))
 }
 
 function compareExport(comparer: Comparer, old: Export, now: Export | undefined): Break {
@@ -165,27 +187,26 @@ class Comparer {
       const found = this.compare(before.shape, after.shape, propertyDirection(old, name, direction))
       if (found !== undefined) return `.${name}${found}`
     }
-    if (direction === 'input' && !this.#extensible.has(old)) {
-      if (now.isOpaque) return ' can no longer be created by a program'
-      for (const [name, { isOptional }] of now.properties) {
-        if (!isOptional && !old.properties.has(name)) return `.${name} is new and required`
-      }
-    }
     return (
-      this.#overloads(old.calls, now.calls, direction) ??
-      this.#overloads(old.constructors, now.constructors, direction)
+      (this.isCreatedByPrograms(old, now, direction) ? newRequirement(old, now) : undefined) ??
+      this.overloads(old.calls, now.calls, direction) ??
+      this.overloads(old.constructors, now.constructors, direction)
     )
   }
 
-  #overloads(old: readonly Call[], now: readonly Call[], direction: Direction): Break {
+  protected isCreatedByPrograms(old: ObjectShape, _now: ObjectShape, direction: Direction): boolean {
+    return direction === 'input' && !this.#extensible.has(old)
+  }
+
+  protected overloads(old: readonly Call[], now: readonly Call[], direction: Direction): Break {
     for (const before of old) {
-      const found = now.map(after => this.#call(before, after, direction))
+      const found = now.map(after => this.call(before, after, direction))
       if (!found.includes(undefined)) return deepest(found) ?? ' is no longer callable'
     }
     return undefined
   }
 
-  #call(old: Call, now: Call, direction: Direction): Break {
+  protected call(old: Call, now: Call, direction: Direction): Break {
     const [before, after] = [old.parameters, now.parameters]
     if (direction === 'output' && after.minLength > before.minLength)
       return `(argument ${after.minLength}) became required`
@@ -193,12 +214,18 @@ class Comparer {
     for (const [i, parameter] of before.elements.entries()) {
       const successor = after.elements[i] ?? (after.hasRest ? after.elements.at(-1) : undefined)
       const found =
-        successor === undefined ? ' was removed' : this.compare(parameter, successor, opposite(direction))
+        successor === undefined
+          ? ' was removed'
+          : this.parameter(parameter, successor, opposite(direction), now)
       if (found !== undefined) return `(argument ${i + 1})${found}`
     }
     const [, expected] = flow(old.result, now.result, direction)
     const found = isPrimitive(expected, 'void') ? undefined : this.compare(old.result, now.result, direction)
     return found && `(result)${found}`
+  }
+
+  protected parameter(old: Shape, now: Shape, direction: Direction, _owner: Call): Break {
+    return this.compare(old, now, direction)
   }
 
   #tuples(old: Tuple, now: Tuple, direction: Direction): Break {
@@ -224,6 +251,57 @@ class Comparer {
     }
     return undefined
   }
+}
+
+/** Treats every type as one that programs implement, and follows the compiler's rules for that. */
+class ImplementationComparer extends Comparer {
+  /** The declared names of the exported types. */
+  readonly #exported: ReadonlySet<string>
+
+  constructor(released: Exports) {
+    super(new Set(), 'supported')
+    this.#exported = new Set(
+      [...released.values()].flatMap(({ type }) => (type?.kind === 'object' ? (type.name ?? []) : [])),
+    )
+  }
+
+  /**
+   * An output may become a subtype with another name. An exported type is checked under its export, so that its
+   * declaration can grow behind an alias. Programs reach any other type through `ReturnType` or `Parameters`.
+   */
+  protected override isCreatedByPrograms(old: ObjectShape, now: ObjectShape, direction: Direction): boolean {
+    // A brand can be optional, and `Pick<T, keyof T>` removes private members.
+    if (old.isOpaque) return old.name === now.name
+    return direction === 'input' || (old.name === now.name && !this.#exported.has(old.name ?? ''))
+  }
+
+  /** An implementation must satisfy every overload. */
+  protected override overloads(old: readonly Call[], now: readonly Call[], direction: Direction): Break {
+    const isImplemented = (after: Call): boolean =>
+      old.some(before => this.call(before, after, direction) === undefined)
+    return (
+      super.overloads(old, now, direction) ??
+      (direction === 'input' && !now.every(isImplemented) ? ' has a new overload' : undefined)
+    )
+  }
+
+  /** A method of a mock still compiles if the interface widens a parameter, unless that is a callback. */
+  protected override parameter(old: Shape, now: Shape, direction: Direction, owner: Call): Break {
+    const found = this.compare(old, now, direction)
+    const isCallback = old.kind === 'object' && old.calls.length > 0
+    if (found === undefined || !owner.isMethod || isCallback) return found
+    return this.compare(old, now, opposite(direction)) && found
+  }
+}
+
+function newRequirement(old: ObjectShape, now: ObjectShape): Break {
+  if (now.isOpaque && !old.isOpaque) return ' can no longer be created by a program'
+  for (const [name, { isOptional }] of now.properties) {
+    const before = old.properties.get(name)
+    if (!isOptional && before?.isOptional !== false)
+      return `.${name} ${before === undefined ? 'is new and required' : 'became required'}`
+  }
+  return undefined
 }
 
 /** Orders an old and a new type as the source and the target of an assignment, or the reverse. */

@@ -1,16 +1,18 @@
 /** Connects the steps of a comparison for the tests. */
-import { mkdtempSync, realpathSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
-import { breakingChanges } from './compare.ts'
-import { declareCurrent, declareRelease } from './declarations.ts'
+import { breakingChanges, brokenImplementations } from './compare.ts'
+import { type Declarations, declareCurrent, declareRelease } from './declarations.ts'
 import { readExports } from './read-exports.ts'
 import type { Exports, ObjectShape, Property } from './shape.ts'
 
 /** Oldest first. Each has a program in usage/. */
-const releases = ['cdf0ece', 'f3f364cc', 'd7cd9f5c', '686c67cb', '6d6827d0'] as const
+const releases = ['cdf0ece', 'f3f364cc', 'd7cd9f5c', '686c67cb', '6d6827d0', '6908c58a'] as const
 export type Release = (typeof releases)[number]
+/** From this release on, wrappers and mocks of the exported types must keep compiling. */
+const firstImplemented: Release = '6908c58a'
 
 /** The usage programs of a release and of its predecessors. */
 export function usageOf(release: Release): string[] {
@@ -20,6 +22,15 @@ export function usageOf(release: Release): string[] {
 /** The caller removes it. */
 export function temporaryFolder(): string {
   return realpathSync(mkdtempSync(join(tmpdir(), 'synod-exports-')))
+}
+
+/** Changes a declaration file until the test ends. */
+export function plantIn({ folder }: Declarations, file: string, from: string | RegExp, to: string): void {
+  const path = join(folder, file)
+  const text = readFileSync(path, 'utf8')
+  expect(text).toMatch(from)
+  writeFileSync(path, text.replace(from, to))
+  onTestFinished(() => writeFileSync(path, text))
 }
 
 /** Removes fields from the state of an exported actor type, or of the type that an exported function returns. */
@@ -47,5 +58,9 @@ export async function breakingChangesSince(
   for (const [name, fields] of Object.entries(replacedState)) omitStateFields(released.exports, name, fields)
   const current = readExports(declareCurrent(after), usageOf(release), modules)
   expect(current.errors, `programs written for ${release} must still compile`).toEqual([])
-  return breakingChanges(released.exports, current.exports)
+  const keepsMocks = releases.indexOf(release) >= releases.indexOf(firstImplemented)
+  return {
+    ...(keepsMocks && brokenImplementations(released.exports, current.exports)),
+    ...breakingChanges(released.exports, current.exports),
+  }
 }

@@ -18,6 +18,10 @@ import {
 import type { Call, ObjectShape, Primitive, Property, Shape, Tuple } from './shape.ts'
 
 const unknown: Primitive = { kind: 'primitive', text: 'unknown' }
+const methodKinds: readonly (SyntaxKind | undefined)[] = [
+  SyntaxKind.MethodSignature,
+  SyntaxKind.MethodDeclaration,
+]
 
 export class ShapeReader {
   readonly #checker: Checker
@@ -132,6 +136,7 @@ export class ShapeReader {
     const hasMethods = visible.some(({ flags }) => flags & SymbolFlags.Method)
     return {
       kind: 'object',
+      name: symbol !== undefined && isNamedType(symbol) ? symbol.name : type.getAliasSymbol()?.name,
       properties,
       calls: this.#calls(type, SignatureKind.Call),
       constructors: this.#calls(type, SignatureKind.Construct),
@@ -147,6 +152,7 @@ export class ShapeReader {
       .map(signature => ({
         parameters: this.#parameters(signature),
         result: this.read(this.#checker.getReturnTypeOfSignature(signature)),
+        isMethod: methodKinds.includes(signature.declaration?.kind),
       }))
   }
 

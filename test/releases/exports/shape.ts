@@ -1,4 +1,4 @@
-/** The structure of a type as plain data, without the names or paths of the project's declarations. It can have cycles. */
+/** The structure of a type as plain data, without the paths of the project's declarations. It can have cycles. */
 export type Shape = Primitive | Union | Generic | External | Tuple | ObjectShape
 
 export interface Primitive {
@@ -40,6 +40,8 @@ export interface Tuple {
 
 export interface ObjectShape {
   readonly kind: 'object'
+  /** The name of its class, interface or type alias. */
+  readonly name: string | undefined
   /** Index signatures have names like `[string]`. */
   readonly properties: ReadonlyMap<string, Property>
   readonly calls: readonly Call[]
@@ -58,6 +60,8 @@ export interface Property {
 export interface Call {
   readonly parameters: Tuple
   readonly result: Shape
+  /** The compiler checks the parameters of a method bivariantly. */
+  readonly isMethod: boolean
 }
 
 /** A class has both a value and a type. */
