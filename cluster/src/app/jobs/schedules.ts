@@ -7,6 +7,7 @@ import { checkKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import { isRow } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
+import { storedRequest } from '../model/jobs/arguments.ts'
 import { typeOf, type WithArgs } from '../model/jobs/definition.ts'
 import {
   parseScheduleKey,
@@ -195,7 +196,7 @@ export async function startDueRun(
   }
   // An application may have used the key, with other arguments.
   if ((await tx.get(journals.actor(type), runKey).read()) === undefined)
-    await tx.run(saga, runKey, schedule.args as never)
+    await tx.run(saga, runKey, schedule.args as never, storedRequest)
   await row.conclude(runKey)
   return undefined
 }

@@ -3,6 +3,7 @@ import { heapSizeOf } from '@synod/actors'
 import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
+import { parseArgs, storedRequest } from '../model/jobs/arguments.ts'
 import { checkPriority, type Queue, ticketFor } from '../model/queues/definition.ts'
 import type { RunOptions, Saga, Step } from '../model/sagas/definition.ts'
 import { unixMsOf } from '../model/sagas/evaluation.ts'
@@ -15,7 +16,7 @@ import { copyValue } from '../model/values/value.ts'
 import { workflowLimits } from '../model/workflows/state.ts'
 import { maxDeferralMs } from './journal-client.ts'
 
-/** Throws a `TypeError` for invalid parameters, and `Refused` if the arguments are too large. */
+/** Throws a `TypeError` for invalid parameters, `Invalid` if the schema rejects the arguments, and `Refused` if the arguments are too large. */
 export function checkedStart(
   saga: Saga,
   key: string,
@@ -41,8 +42,9 @@ export function checkedStart(
       `the arguments of ${type} exceed ${maxBytes} bytes; the saga did not start`,
     )
   }
+  const parsed = parsedForStart(saga, args, options)
   const definition = specs.some(({ queue }) => queue)
-    ? specs.map(spec => withTicket(saga, spec, key, args, priority))
+    ? specs.map(spec => withTicket(saga, spec, key, parsed, priority))
     : specs
   return {
     args,
@@ -56,20 +58,33 @@ export function checkedStart(
   }
 }
 
+/** Undefined if the arguments are invalid, but the run must start anyway. */
+function parsedForStart(saga: Saga, args: Json, options: RunOptions): { readonly args: unknown } | undefined {
+  try {
+    return { args: parseArgs(saga, args) }
+  } catch (error) {
+    if (options === storedRequest) return undefined
+    throw error
+  }
+}
+
 function withTicket(
-  { type, steps }: Saga,
+  { type, steps, argsSchema }: Saga,
   spec: StepSpec,
   key: string,
-  args: Json,
+  parsed: { readonly args: unknown } | undefined,
   override?: number,
 ): StepSpec {
   if (spec.queue === undefined || spec.retired) return spec
   const { queue, queueKey, priority } = steps[spec.name] as Step
-  const input = copyValue(args) as never
+  const where = `saga ${type}, step ${spec.name}`
+  // `queueKey` may rely on the schema, so a run that is about to fail gets a key of its own.
+  if (parsed === undefined) return { ...spec, queue: ticketFor(where, queue as Queue, key, override) }
+  const input = (argsSchema === undefined ? copyValue(parsed.args) : parsed.args) as never
   const given = override ?? (typeof priority === 'function' ? priority(input, key) : priority)
   return {
     ...spec,
-    queue: ticketFor(`saga ${type}, step ${spec.name}`, queue as Queue, queueKey?.(input, key), given),
+    queue: ticketFor(where, queue as Queue, queueKey?.(input, key), given),
   }
 }
 

@@ -5,6 +5,7 @@ import type { Log } from '../../node/logging/log.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import { KeyErased } from '../model/erasure/errors.ts'
+import { storedRequest } from '../model/jobs/arguments.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 import type { SagaRequest } from '../model/schedules/timers.ts'
@@ -86,7 +87,7 @@ async function start(
   request: SagaRequest | undefined,
 ): Promise<string | undefined> {
   try {
-    if (request !== undefined) await tx.run(saga, request.key, request.args as never)
+    if (request !== undefined) await tx.run(saga, request.key, request.args as never, storedRequest)
     return undefined
   } catch (error) {
     if (error instanceof KeyErased || (error as { code?: string }).code === 'SYNOD_KEY_REUSED')

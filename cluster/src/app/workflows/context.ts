@@ -2,6 +2,7 @@
 import { inspect } from 'node:util'
 import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
 import { jsonBytes } from '../model/collections/format.ts'
+import { parseArgs } from '../model/jobs/arguments.ts'
 import { requireKnownOptions, ticketFor } from '../model/queues/definition.ts'
 import { checkWork, type RunOptions, type Saga } from '../model/sagas/definition.ts'
 import { Cancelled, Impossible, StepFailed } from '../model/sagas/errors.ts'
@@ -258,7 +259,9 @@ export function contextFor(ports: ContextPorts): Context {
     },
     continueAs(args = {}) {
       enter('continueAs')
-      continueAs(requirePayload(args, 'the argument of ctx.continueAs') as Json)
+      const next = requirePayload(args, 'the argument of ctx.continueAs') as Json
+      parseArgs(saga, next)
+      continueAs(next)
       return new Promise(() => undefined)
     },
   }

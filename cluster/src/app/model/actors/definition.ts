@@ -5,7 +5,7 @@ import { warnOnUnknownOptions } from '../../../config/unknown-options.ts'
 import { warnOnce } from '../../../config/warnings.ts'
 import type { Collection } from '../collections/collection.ts'
 import type { IndexResult } from '../indexes/encoding.ts'
-import type { ArgsOf, Saga, Steps } from '../sagas/definition.ts'
+import type { RunInput, Saga, Steps } from '../sagas/definition.ts'
 import type { TimerDue } from '../schedules/agenda.ts'
 import type { MustReturnStorableData } from '../values/storable.ts'
 import type { Counter } from './counter.ts'
@@ -33,9 +33,7 @@ export interface Context<Timers extends string = string> {
   run<Of extends Steps>(
     saga: Saga<Of>,
     key: string,
-    ...args: Record<never, never> extends ArgsOf<Saga<Of>>
-      ? [args?: ArgsOf<Saga<Of>>]
-      : [args: ArgsOf<Saga<Of>>]
+    ...args: undefined extends RunInput<Of>[0] ? [args?: RunInput<Of>[0]] : [args: RunInput<Of>[0]]
   ): void
   /** Cancels a timer. Does nothing if the timer is not set. */
   cancelTimer(name: Timers): void

@@ -1,6 +1,6 @@
 /** Defines jobs, and the options with which any run starts. */
 import { inspect } from 'node:util'
-import { usageError } from '@synod/runtime/protocol'
+import { type Json, usageError } from '@synod/runtime/protocol'
 import { checkType } from '../actors/definition.ts'
 import { isQueue, type Queue, requireKnownOptions } from '../queues/definition.ts'
 import {
@@ -16,7 +16,9 @@ import {
   type Steps,
   saga,
 } from '../sagas/definition.ts'
+import { Impossible, messageOf } from '../sagas/errors.ts'
 import type { Workflow, WorkflowStep } from '../workflows/definition.ts'
+import { type ArgsSchema, checkArgsSchema, parseArgs, type StartArgs } from './arguments.ts'
 
 /** The second parameter of a job's function. */
 export interface JobContext extends StepContext {
@@ -27,9 +29,11 @@ export interface JobContext extends StepContext {
 }
 
 /** The argument of `job`. */
-export interface JobDefinition<Args = never, Result = unknown>
+export interface JobDefinition<Args = never, Result = unknown, Input = unknown>
   extends Omit<SagaDefinition, 'steps'>,
     StepOptions {
+  /** A synchronous Standard Schema. A start with other arguments throws `Invalid`, and `run` receives the schema's output. */
+  readonly args?: ArgsSchema<Input, Args> | undefined
   /** Each attempt first waits for a slot in this queue. */
   readonly queue?: Queue | undefined
   /** Jobs with different keys take turns in the queue. */
@@ -91,6 +95,7 @@ export type WithArgs<Of extends Steps> = undefined extends RunInput<Of>[0]
 
 const optionNames = [
   'type',
+  'args',
   'run',
   'queue',
   'queueKey',
@@ -112,19 +117,35 @@ const optionNames = [
  *   run: ({ to }: { to: string }, { key }) => mail.send(to, 'Welcome', key),
  * })
  */
-export function job<Args extends object, Result = unknown>(
-  definition: JobDefinition<Args, Result>,
-): Job<Args, Awaited<Result>> {
-  const { type, run, onFailure, retention, ...options } = Object(definition) as JobDefinition
+export function job<Args extends object, Result = unknown, Input = never>(
+  definition: JobDefinition<Args, Result, Input>,
+): Job<StartArgs<Args, Input>, Awaited<Result>> {
+  const {
+    type,
+    args: argsSchema,
+    run,
+    onFailure,
+    retention,
+    ...options
+  } = Object(definition) as JobDefinition
   checkType(type)
   const where = `job ${type}`
   requireKnownOptions(where, definition, optionNames)
   if (typeof run !== 'function') throw usageError(`${where}: run is not a function`)
   if ((options.queue ?? options.queueKey) !== undefined && !isQueue(options.queue))
     throw usageError(`${where}: queue must be the result of queue()`)
+  checkArgsSchema(where, argsSchema)
+  const parse = (stored: Json): never => {
+    try {
+      return parseArgs({ type, argsSchema }, stored) as never
+    } catch (cause) {
+      // Other code has stored these arguments, and every retry would reject them again.
+      throw new Impossible(messageOf(cause), { cause })
+    }
+  }
   // The worker adds `progress` for a step with `isJob`.
   const call = (args: never, key: string, context: StepContext): unknown =>
-    run(args, { ...context, key } as JobContext)
+    run(parse(args), { ...context, key } as JobContext)
   checkWork(where, { ...options, call })
   const defined: Saga = saga({
     type,
@@ -132,5 +153,5 @@ export function job<Args extends object, Result = unknown>(
     retention: checkedRetention(where, retention),
     steps: { run: { ...options, call } } as never,
   })
-  return { ...defined, specs: defined.specs.map(spec => ({ ...spec, isJob: true })) } as never
+  return { ...defined, argsSchema, specs: defined.specs.map(spec => ({ ...spec, isJob: true })) } as never
 }

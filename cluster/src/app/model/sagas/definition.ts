@@ -4,6 +4,7 @@ import { inspect } from 'node:util'
 import { milliseconds, usageError } from '@synod/runtime/protocol'
 import { warnOnce } from '../../../config/warnings.ts'
 import { checkType } from '../actors/definition.ts'
+import type { Schema } from '../actors/schema.ts'
 import { isQueue, type Queue, requireKnownOptions } from '../queues/definition.ts'
 import type { Transaction } from '../transaction.ts'
 import type { WorkflowCode, WorkflowStep, WorkflowTypes } from '../workflows/definition.ts'
@@ -267,6 +268,8 @@ export interface Saga<Of extends Steps = Steps> {
   readonly onFailure?: SagaDefinition['onFailure']
   /** @internal */
   readonly workflow?: WorkflowCode
+  /** @internal */
+  readonly argsSchema?: Schema | undefined
   /** @internal */
   readonly retention?: RunRetention | undefined
   /** For the compiler only. */

@@ -7,6 +7,7 @@ import { nearest } from '../../../config/suggestions.ts'
 import { warnOnUnknownOptions } from '../../../config/unknown-options.ts'
 import { checkKey } from '../actors/keys.ts'
 import type { ClusterTime } from '../environment.ts'
+import { parseArgs } from '../jobs/arguments.ts'
 import type { Saga } from '../sagas/definition.ts'
 import { requireStorable } from '../sagas/results.ts'
 import { storedTraceOf } from '../sagas/step-spans.ts'
@@ -121,6 +122,7 @@ export class Agenda {
         `context.run: the arguments of ${type} exceed ${outboxLimits.argsBytes} bytes: let a step read the data`,
       )
     }
+    parseArgs(saga, args)
     const { outbox = [] } = this.#scheduled
     if (outbox.some(one => one.type === type && one.key === key && valuesEqual(one.args, args))) return
     if (outbox.length >= outboxLimits.requests) {

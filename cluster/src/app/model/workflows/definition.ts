@@ -4,6 +4,7 @@ import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
 import { checkType } from '../actors/definition.ts'
 import type { Schema, SchemaType } from '../actors/schema.ts'
+import { type ArgsSchema, checkArgsSchema, parseArgs, type StartArgs } from '../jobs/arguments.ts'
 import { isQueue, type Queue, requireKnownOptions } from '../queues/definition.ts'
 import type {
   ResultsOf,
@@ -144,8 +145,14 @@ type SignalValues<Schemas, Side extends 'input' | 'output'> = {
 }
 
 /** The argument of `workflow`. */
-export interface WorkflowDefinition<Args = never, Result = unknown, Schemas = Record<string, Schema>>
-  extends Omit<SagaDefinition, 'steps'> {
+export interface WorkflowDefinition<
+  Args = never,
+  Result = unknown,
+  Schemas = Record<string, Schema>,
+  Input = unknown,
+> extends Omit<SagaDefinition, 'steps'> {
+  /** A synchronous, deterministic Standard Schema. A start with other arguments throws `Invalid`, and `run` receives the schema's output. */
+  readonly args?: ArgsSchema<Input, Args> | undefined
   /** Raise it when you change the operations that open runs have passed, and test `ctx.version`. Default: 1. */
   readonly version?: number | undefined
   /** A Standard Schema for the value of each signal. Without this option, it accepts any signal. */
@@ -197,11 +204,13 @@ export function workflow<
   Args extends object,
   Result,
   Schemas extends Record<string, Schema> = Record<string, Schema>,
+  Input = never,
 >(
-  definition: WorkflowDefinition<Args, Result, Schemas>,
-): Workflow<Args, Result, SignalValues<Schemas, 'input'>> {
+  definition: WorkflowDefinition<Args, Result, Schemas, Input>,
+): Workflow<StartArgs<Args, Input>, Result, SignalValues<Schemas, 'input'>> {
   const {
     type,
+    args: argsSchema,
     version = 1,
     signals,
     concurrency,
@@ -214,6 +223,7 @@ export function workflow<
   const where = `workflow ${type}`
   requireKnownOptions(where, definition, [
     'type',
+    'args',
     'version',
     'signals',
     'concurrency',
@@ -237,13 +247,17 @@ export function workflow<
     if (typeof schema?.['~standard']?.validate !== 'function')
       throw usageError(`${where}: signal ${name} needs a Standard Schema, such as z.boolean()`)
   }
+  checkArgsSchema(where, argsSchema)
+  // `Invalid` parks the run. A failure would compensate runs in progress whenever a deployment tightens the schema.
+  const parseAndRun: typeof run = (ctx, stored) => run(ctx, parseArgs({ type, argsSchema }, stored) as never)
   const defined: Saga = {
     type,
+    argsSchema,
     steps: { [bodyName]: { call: run as never, concurrency } },
     specs: [{ name: bodyName, kind: 'workflow', version, ...(unwindOnCancel && { unwindOnCancel }) }],
     onFailure,
     retention: checkedRetention(where, definition.retention),
-    workflow: { version, run, signals, queues },
+    workflow: { version, run: argsSchema === undefined ? run : parseAndRun, signals, queues },
   }
   return defined as never
 }
