@@ -66,7 +66,7 @@ test('[DB15] a viewer sees parked sagas, and an operator skips, retries and canc
   orders.service.error = ''
   const retried = await select('us/8')
   await button('Retry now').click()
-  await expect(retried).toContainText('compensated: unknown address')
+  await expect(retried).toContainText('failed: unknown address')
   expect(orders.service.refunds).toEqual(['orders/us/8/charge'])
   await expect(page.getByRole('link', { name: 'Show sagas' })).toBeHidden()
 
@@ -84,6 +84,6 @@ test('[DB15] a viewer sees parked sagas, and an operator skips, retries and canc
   await page.getByRole('link', { name: 'Data', exact: true }).click()
   await page.getByRole('region', { name: 'Runs' }).getByRole('link', { name: 'orders' }).click()
   await expect(page.getByRole('region', { name: 'Keys', exact: true })).toContainText(
-    'compensated: ordered twice',
+    'cancelled: ordered twice',
   )
 })

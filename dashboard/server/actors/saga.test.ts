@@ -17,7 +17,7 @@ const legacy: JournalState = {
 test('a journal of 0.2.0 shows its steps and its last error', () => {
   const trouble = { step: 'card', message: 'timeout', sinceMs: 0, times: 3 }
   expect(sagaIn('orders', '7', { ...legacy, trouble })).toMatchObject({
-    summary: 'running at card: timeout',
+    summary: 'retrying at card: timeout',
     steps: [
       { state: 'done', result: 'null' },
       { state: 'inDoubt', error: 'timeout' },
@@ -26,7 +26,7 @@ test('a journal of 0.2.0 shows its steps and its last error', () => {
   })
   const reason = { step: 'card', message: 'declined' }
   expect(sagaIn('orders', '7', { ...legacy, next: '', reason })).toMatchObject({
-    summary: 'compensated: declined',
+    summary: 'failed: declined',
     commands: ['restart'],
   })
 })

@@ -40,8 +40,8 @@ export function sagaIn(type: string, key: string, state: unknown): SagaView | un
 
 export function sagaView(details: SagaDetails): SagaView {
   const { args, unusedSignals, steps, progress, ...rest } = details
-  const { state, waitingFor, failure, workflow } = details
-  const outcome = failure === undefined ? state : `${state}: ${failure.message}`
+  const { state, phase = state, waitingFor, failure, workflow } = details
+  const outcome = failure === undefined ? phase : `${phase}: ${failure.message}`
   const signals = steps
     .filter(step => step.state === 'waiting' || step.state === 'pending')
     .flatMap(({ signal }) => signal?.split(' or ') ?? [])
@@ -51,7 +51,7 @@ export function sagaView(details: SagaDetails): SagaView {
     ...rest,
     kind: runKind(details),
     ...(progress !== undefined && { progress: JSON.stringify(progress) }),
-    summary: waitingFor === undefined ? outcome : `${state} at ${waitingFor}`,
+    summary: waitingFor === undefined ? outcome : `${phase} at ${waitingFor}`,
     steps: steps.map(stepView),
     commands: applicableCommands(details),
     ...(canReceive && { signals: [...new Set(signals)] }),

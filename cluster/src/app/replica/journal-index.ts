@@ -13,6 +13,7 @@ import {
   type StoredJournal,
   timerNames,
 } from '../model/sagas/journal-format.ts'
+import { type RunPhase, runPhase } from '../model/sagas/phase.ts'
 import { stalledMs, stalledSinceMs, waitingFor } from '../model/sagas/status.ts'
 import type { ChangeFeed } from './change-feed.ts'
 import { sortable, sortableLength } from './timer-index.ts'
@@ -21,6 +22,7 @@ export interface OpenSaga {
   readonly type: string
   readonly key: string
   readonly state: SagaState
+  readonly phase: RunPhase
   readonly waitingFor: string
   /** The time since its last progress. */
   readonly stalledMs: number
@@ -143,6 +145,7 @@ export class JournalIndex {
       yield {
         ...name,
         state,
+        phase: runPhase(journal),
         waitingFor: waitingFor(journal) ?? '',
         stalledMs: stalled,
         isStuck: stalled > stuckAfterMs || hasParkedStep(journal),

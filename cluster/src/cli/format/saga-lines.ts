@@ -23,6 +23,7 @@ export function unfinishedTable(sagas: readonly SagaSummary[]): string {
       title: 'state',
       value: row => (row.isStuck && row.state !== 'parked' ? `${row.state} (stuck)` : row.state),
     },
+    ...phaseColumn(sagas),
     { title: 'no progress', right: true, value: row => duration(row.stalledMs) },
     { title: 'waiting for', value: row => abbreviated(row.waitingFor) },
   ])
@@ -33,10 +34,19 @@ export function runTable(runs: readonly RunSummary[]): string {
     { title: 'type', value: run => printable(run.type) },
     { title: 'key', value: run => shellWord(run.key) },
     { title: 'state', value: run => run.state },
+    ...phaseColumn(runs),
     { title: 'started', value: run => timeText(run.startedAt) ?? '' },
     { title: 'ended', value: run => timeText(run.endedAt) ?? '' },
     { title: 'detail', value: run => abbreviated(run.waitingFor ?? failureText(run.failure) ?? '') },
   ])
+}
+
+/** Members of 0.5.0 report no phases. */
+function phaseColumn<Run extends { readonly phase?: string }>(
+  runs: readonly Run[],
+): { title: string; value: (run: Run) => string }[] {
+  if (runs.every(({ phase }) => phase === undefined)) return []
+  return [{ title: 'phase', value: run => printable(run.phase ?? '') }]
 }
 
 export function detailLines(details: SagaDetails): string[] {
@@ -46,6 +56,7 @@ export function detailLines(details: SagaDetails): string[] {
     version: workflow?.version,
     parent: parent && runName(parent),
     state: details.state,
+    phase: details.phase,
     progress: progress === undefined ? undefined : abbreviated(JSON.stringify(progress)),
     started: timeText(details.startedAt),
     ended: timeText(details.endedAt),

@@ -53,6 +53,8 @@ export interface SagaSummary extends SagaId {
   /** Missing in the responses of earlier releases. */
   readonly kind?: RunKind
   readonly state: string
+  /** The library's `RunPhase`. Missing in the responses of 0.5.0 and earlier. */
+  readonly phase?: string
   readonly waitingFor: string
   /** The time since its last progress. */
   readonly stalledMs: number
@@ -111,6 +113,8 @@ export interface StepDetails {
 
 interface RunProgress extends SagaId {
   readonly state: (typeof unfinishedStates)[number] | 'completed' | 'compensated'
+  /** As in `SagaSummary`. */
+  readonly phase?: string
   readonly waitingFor?: string
   readonly failure?: { readonly step: string; readonly message: string; readonly cause: string }
   readonly startedAt?: number

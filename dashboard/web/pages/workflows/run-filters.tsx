@@ -7,6 +7,11 @@ import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
 
 const states = ['running', 'waiting', 'parked', 'compensating', 'compensated', 'completed'] as const
+/** A state comprises several of the phases that the list shows. */
+const hints: Readonly<Record<string, string>> = {
+  running: 'includes retries, delays and runs that wait for a worker',
+  waiting: 'for a queue, a signal, a date or a child',
+}
 const periods = [
   { value: 0, words: 'any time' },
   { value: 300_000, words: 'the last 5 minutes' },
@@ -33,9 +38,18 @@ export function useRunFilter(): RunFilter {
   }
 }
 
+function stateText(state: RunFilter['state']): string | undefined {
+  return state === 'compensated' ? 'failed or cancelled' : state
+}
+
 export function filterText({ type, prefix, state, lastMs }: RunFilter): string {
   const period = periods.find(({ value }) => value === lastMs)?.words
-  return [type ?? 'all types', state ?? 'all states', prefix && `keys that start with ${prefix}`, period]
+  return [
+    type ?? 'all types',
+    stateText(state) ?? 'all states',
+    prefix && `keys that start with ${prefix}`,
+    period,
+  ]
     .filter(Boolean)
     .join(', ')
 }
@@ -106,10 +120,10 @@ export function RunFilters({ type, prefix, state, lastMs }: RunFilter): ReactNod
             key={one ?? 'all'}
             kind={one === state ? 'main' : 'plain'}
             aria-pressed={one === state}
-            title={one === 'compensated' ? 'failed or cancelled' : undefined}
+            title={one && hints[one]}
             onClick={() => setFilters({ state: one, after: undefined })}
           >
-            {one ?? 'all'} {counts && <span className="font-normal">{digits(countOf(one))}</span>}
+            {stateText(one) ?? 'all'} {counts && <span className="font-normal">{digits(countOf(one))}</span>}
           </Button>
         ))}
         {counts !== undefined && (prefix ?? lastMs) !== undefined && (

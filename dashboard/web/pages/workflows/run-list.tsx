@@ -12,7 +12,7 @@ import { useFilters } from '../../hooks/filters.ts'
 import type { Run } from './bulk.ts'
 import { BulkCommands } from './bulk-commands.tsx'
 import { RunFilters, useRunFilter } from './run-filters.tsx'
-import { link, RunLink, runId, StateSign } from './run-parts.tsx'
+import { link, PhaseSign, phaseOf, RunLink, runId } from './run-parts.tsx'
 
 const mainColumns: readonly Column<Run>[] = [
   {
@@ -28,11 +28,11 @@ const mainColumns: readonly Column<Run>[] = [
     ),
   },
   {
-    head: 'state',
+    head: 'phase',
     className: 'w-32',
-    cell: ({ state }) => (
+    cell: run => (
       <span className="flex items-center gap-2">
-        <StateSign state={state} /> {state}
+        <PhaseSign phase={phaseOf(run)} /> {phaseOf(run)}
       </span>
     ),
   },

@@ -39,15 +39,22 @@ export function RunLink({ run, className = link, children }: RunLinkProps): Reac
   )
 }
 
-const levels: Readonly<Partial<Record<SagaView['state'], Level>>> = {
+const levels: Readonly<Partial<Record<string, Level>>> = {
   completed: 'fine',
+  failed: 'bad',
   compensated: 'bad',
+  retrying: 'warn',
   compensating: 'warn',
   parked: 'warn',
 }
 
-export function StateSign({ state }: Pick<SagaView, 'state'>): ReactNode {
-  const level = levels[state]
+/** A member of 0.5.0 reports only the state. */
+export function phaseOf({ state, phase = state }: Pick<SagaView, 'state' | 'phase'>): string {
+  return phase
+}
+
+export function PhaseSign({ phase }: { readonly phase: string }): ReactNode {
+  const level = levels[phase]
   return level === undefined ? (
     <span className="m-px size-3 shrink-0 rounded-full border-2 border-edge" />
   ) : (

@@ -9,7 +9,7 @@ import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
 import { maxWindowMs } from '../../time-selection/selection.ts'
 import { RunCommands } from './run-commands.tsx'
-import { JsonText, link, parseRunId, RunLink, StateSign, StoredText } from './run-parts.tsx'
+import { JsonText, link, PhaseSign, parseRunId, phaseOf, RunLink, StoredText } from './run-parts.tsx'
 import { TimeChart } from './time-chart.tsx'
 
 export function RunReport({ id }: { readonly id: string }): ReactNode {
@@ -37,7 +37,7 @@ export function RunReport({ id }: { readonly id: string }): ReactNode {
         {run => (
           <>
             <p className="mt-1 flex items-center gap-2 font-semibold">
-              <StateSign state={run.state} /> {run.summary}
+              <PhaseSign phase={phaseOf(run)} /> {run.summary}
             </p>
             <RunCommands saga={run} />
             <HistoryPages run={run} />

@@ -7,6 +7,7 @@ import { isUnrecorded, type LeasedJob } from '../../model/queues/leases.ts'
 import { type SagaFailure, type SagaState, sagaState } from '../../model/sagas/journal.ts'
 import type { StoredJournal } from '../../model/sagas/journal-format.ts'
 import { currentJournalIn } from '../../model/sagas/lanes.ts'
+import { type RunPhase, runPhase } from '../../model/sagas/phase.ts'
 import { waitingFor } from '../../model/sagas/status.ts'
 import type {
   FlowHead,
@@ -27,6 +28,8 @@ export interface RunSummary {
   readonly key: string
   /** Its current state. */
   readonly state: SagaState
+  /** As in `SagaStatus`. Missing if a member of 0.5.0 or earlier has served the list. */
+  readonly phase?: RunPhase
   /** In Unix milliseconds. Missing if an earlier release started the run. */
   readonly startedAt?: number
   /** When it reached its final state. */
@@ -161,6 +164,7 @@ export function runSummary(row: string, journal: StoredJournal): RunSummary {
   return withoutUndefined({
     ...actorIn(row),
     state: sagaState(journal),
+    phase: runPhase(journal),
     startedAt: journal.startedAtMs,
     endedAt: journal.endedAtMs,
     waitingFor: waitingFor(journal),

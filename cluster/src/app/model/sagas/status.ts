@@ -17,6 +17,7 @@ import {
   sagaState,
 } from './journal.ts'
 import type { StoredJournal } from './journal-format.ts'
+import { type RunPhase, runPhase } from './phase.ts'
 import { unconfirmedStep } from './restart.ts'
 
 /** The progress of one saga step. */
@@ -59,6 +60,8 @@ export interface SagaStatus {
   readonly key: string
   /** `completed` and `compensated` are final. A `parked` saga waits for `retry`, `cancel` or `skip`. */
   readonly state: SagaState
+  /** More specific than `state`: it shows whether the run is delayed, retrying or failed. */
+  readonly phase?: RunPhase
   /** What the saga waits for, like `charge: connection refused`. Missing in a final state, unless `onFailure` is still due. */
   readonly waitingFor?: string
   /** While a step is parked: whether a restart changed its input, which `skip` confirms. */
@@ -127,6 +130,7 @@ export function statusOf(type: string, key: string, journal: StoredJournal): Sag
     type,
     key,
     state: sagaState(journal),
+    phase: runPhase(journal),
     waitingFor: waitingFor(journal),
     needsConfirmation: steps.some(step => step.isParked) ? needsConfirmation(journal) : undefined,
     at: journal.startAtMs ?? undefined,
