@@ -149,6 +149,19 @@ tests:
           - exp_labels: { severity: warning, queue: mail }
             exp_annotations:
               summary: steps have waited in queue mail for over an hour; see `synod saga queues`
+  - name: a failing run blocks the schedule of reports, and a long run that of exports
+    interval: 1m
+    input_series:
+      - { series: 'synod_app_schedule_delay_seconds{cause="failing_run", group="app.0", type="reports"}', values: "0+60x10" }
+      - { series: 'synod_app_schedule_delay_seconds{cause="unfinished_run", group="app.0", type="exports"}', values: "0+60x10" }
+    alert_rule_test:
+      - { alertname: ScheduleStalled, eval_time: 2m }
+      - alertname: ScheduleStalled
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, type: reports }
+            exp_annotations:
+              summary: a schedule of type reports starts no runs; see `synod saga list`
   - name: backups move to another node after 10 minutes, and stop after 50
     interval: 1m
     input_series:

@@ -259,6 +259,16 @@ groups:
         labels: { severity: warning, cluster: *cluster }
         annotations:
           summary: "steps have waited in queue {{ $labels.queue }} for over an hour; see `synod saga queues`"
+      - alert: ScheduleStalled
+        expr: |
+          max by (cluster, namespace, job, cluster_id, type) (
+            synod_app_schedule_delay_seconds{cause!="unfinished_run"}
+            * on (cluster, namespace, job, instance) group_left (cluster_id) synod:target:info
+          ) > 60
+        for: 1m
+        labels: { severity: warning, cluster: *cluster }
+        annotations:
+          summary: "a schedule of type {{ $labels.type }} starts no runs; see `synod saga list`"
       - alert: IdempotencyKeysNearLimit
         expr: |
           max by (cluster, namespace, job, cluster_id, group) (

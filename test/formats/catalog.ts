@@ -49,6 +49,7 @@ import type { counterIndex, keyIndex } from '../../cluster/src/app/replica/index
 import type { journalIndex } from '../../cluster/src/app/replica/journal-index.ts'
 import type { recordIndex } from '../../cluster/src/app/replica/record-index.ts'
 import type { runIndex } from '../../cluster/src/app/replica/run-index.ts'
+import type { scheduleIndex } from '../../cluster/src/app/replica/schedule-index.ts'
 import type { timerIndexes } from '../../cluster/src/app/replica/timer-index.ts'
 import type { BackupFrame } from '../../cluster/src/backup/format.ts'
 import type { FolderRecord } from '../../cluster/src/backup/head/folder-record.ts'
@@ -197,6 +198,7 @@ export interface NamingCode {
   'index of placements': typeof placementIndexes
   'index of runs': typeof runIndex
   'index of sagas': typeof journalIndex
+  'index of schedules': typeof scheduleIndex
   'index of sizes': typeof sizeIndex
   'index of timers': typeof timerIndexes
   'library collection cursor': typeof readEntries

@@ -74,6 +74,7 @@ async function applicationMetrics() {
     })
     try {
       for (const key of 'ab') await client.transaction(tx => tx.run(Mail, key))
+      await client.schedules.set(Mail, { cron: '@yearly' })
       await client.get(Reminder, 'a').start()
       const missedAt = Date.now() + 4_000
       await client.find(Reminder, 'isSent', false)

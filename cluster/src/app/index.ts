@@ -18,6 +18,7 @@ export type { RunSummary } from './groups/remote/run-queries.ts'
 export type { RunHandle } from './jobs/handle.ts'
 export type { DrainResult, QueueControl } from './jobs/queue-control.ts'
 export type {
+  ScheduleBlockage,
   ScheduleControl,
   ScheduleList,
   ScheduleListOptions,
@@ -105,6 +106,7 @@ export {
   Undone,
 } from './model/sagas/errors.ts'
 export type { RunRetention, SagaFailure, SagaState, StepState } from './model/sagas/journal.ts'
+export type { RunPhase } from './model/sagas/phase.ts'
 export type { SagaStatus, StepStatus } from './model/sagas/status.ts'
 export type { SignalOutcome } from './model/sagas/waits.ts'
 export type { TimerDue } from './model/schedules/agenda.ts'

@@ -7,7 +7,7 @@ import { argumentBytesOf } from '../calls/open-calls.ts'
 import { type EraseOptions, type EraseResult, erase } from '../erasure/erase.ts'
 import { type RunHandle, runHandle } from '../jobs/handle.ts'
 import { type QueueControl, queueControl } from '../jobs/queue-control.ts'
-import { type ScheduleControl, scheduleControl } from '../jobs/schedules.ts'
+import { type ExtendedScheduleControl, type ScheduleControl, scheduleControl } from '../jobs/schedules.ts'
 import { copyOf } from '../model/actors/copy.ts'
 import type {
   Actor,
@@ -57,7 +57,7 @@ export class Application {
   /** Pauses, resumes and drains queues, and changes their limits. */
   readonly queues: QueueControl
   /** Starts runs on cron schedules. */
-  readonly schedules: ScheduleControl
+  readonly schedules: ExtendedScheduleControl
   readonly #wiring: Wiring
 
   /** @internal */
@@ -343,10 +343,24 @@ export interface App
     | 'watch'
     | 'stream'
     | 'erase'
-    | 'sagas'
     | 'start'
     | 'startMany'
     | 'handle'
-    | 'queues'
-    | 'schedules'
-  > {}
+  > {
+  /** Inspects, cancels and retries the sagas of all processes. */
+  readonly sagas: SagaControl
+  /** Pauses, resumes and drains queues, and changes their limits. */
+  readonly queues: QueueControl
+  /** Starts runs on cron schedules. */
+  readonly schedules: ScheduleControl
+}
+
+/** `Application` of `synod/strict`. Later releases may add members, so do not implement it. */
+export interface ExtendedApplication extends App {
+  /** Inspects, cancels and retries the sagas of all processes. */
+  readonly sagas: Application['sagas']
+  /** Pauses, resumes and drains queues, and changes their limits. */
+  readonly queues: Application['queues']
+  /** Starts runs on cron schedules, and reports their status. */
+  readonly schedules: Application['schedules']
+}

@@ -7,7 +7,7 @@ import { scheduleMethods } from '../jobs/schedules.ts'
 import type { Methods, Ref } from '../model/actors/definition.ts'
 import { refTo } from '../model/actors/ref.ts'
 import { controlMethods } from '../sagas/control.ts'
-import type { App } from './application.ts'
+import type { ExtendedApplication } from './application.ts'
 
 export function isBuilding(): boolean {
   const { NEXT_PHASE } = process.env
@@ -37,15 +37,15 @@ export function deferredMethod<Target, Name extends keyof Target>(
 }
 
 /** An application that calls `open` only when it is used. */
-export function deferredApp(open: () => Promise<App>): App {
+export function deferredApp(open: () => Promise<ExtendedApplication>): ExtendedApplication {
   const control = <Part extends 'sagas' | 'queues' | 'schedules'>(
     part: Part,
-    names: readonly (keyof App[Part])[],
-  ): App[Part] =>
+    names: readonly (keyof ExtendedApplication[Part])[],
+  ): ExtendedApplication[Part] =>
     Object.fromEntries(
       names.map(name => [
         name,
-        deferredMethod<App[Part], typeof name>(async () => (await open())[part], name),
+        deferredMethod<ExtendedApplication[Part], typeof name>(async () => (await open())[part], name),
       ]),
     ) as never
   const sagas = control('sagas', controlMethods)

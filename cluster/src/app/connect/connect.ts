@@ -5,7 +5,7 @@ import { checkedOptions, checkedTls, checkUrls } from '../../client/options.ts'
 import { detached } from '../../client/tracing.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import { flushStandardError, withStandardError } from '../../node/logging/standard-error.ts'
-import { type App, Application } from '../application/application.ts'
+import { type App, Application, type ExtendedApplication } from '../application/application.ts'
 import { startBackgroundWork } from '../application/build-phase.ts'
 import { checkLogger, type Logger, type PinoLogger, warningsTo, withLogger } from '../application/logger.ts'
 import { releasableTimers, environment as system } from '../application/releasable-timers.ts'
@@ -60,6 +60,9 @@ export interface Connected extends App {
   close(): Promise<void>
 }
 
+/** `Connected` of `synod/strict`. Later releases may add members, so do not implement it. */
+export interface ExtendedConnected extends ExtendedApplication, Omit<Connected, keyof App> {}
+
 /**
  * Connects to the members of an application as a client, which has no data folder and does not vote. It resolves when
  * one member has accepted the token. Afterwards, it reconnects and fails over automatically.
@@ -76,7 +79,7 @@ export function connect(options: ConnectionOptions): Promise<Connected> {
   return detached(() => openClient(options))
 }
 
-async function openClient(options: ConnectionOptions): Promise<Connected> {
+async function openClient(options: ConnectionOptions): Promise<ExtendedConnected> {
   checkOptions(options)
   const { actors, sagas, worker, logger, token = '' } = options
   const urls = options.urls.map(mountUrl)

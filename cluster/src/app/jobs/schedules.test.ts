@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest'
+import type { Application } from '../application/application.ts'
+import { applicationMetrics } from '../join/metrics.ts'
 import { job } from '../model/jobs/definition.ts'
+import { blockageOf } from '../model/jobs/rows.ts'
+import { hang } from '../sagas/sagas.fixture.ts'
 import { type Cluster, range, withCluster } from '../workflows/workflows.fixture.ts'
 
 const Job = job({ type: 'jobs', run: (_: { note?: string }) => undefined })
@@ -54,3 +58,70 @@ test('[JB8] a waiting date backs off, and starts after the previous run', () =>
     })
     expect([...timers].map(ms => Math.round((ms - Math.min(...timers)) / 1_000))).toEqual([0, 2, 6])
   }))
+
+function scheduleMetrics({ wiring }: Application): Record<string, number> {
+  const metrics = applicationMetrics(wiring).filter(({ name }) => name.startsWith('synod_app_schedule'))
+  const entries = metrics.flatMap(({ name, samples }) =>
+    samples.map(({ labels, value }) => [`${name.split('_')[3]} ${labels?.cause}`, value] as const),
+  )
+  return Object.fromEntries(entries.filter(([, value]) => value !== 0))
+}
+
+test.each(['skip', 'wait'] as const)(
+  '[JB20, JB21] with the overlap %s, the status and every member report a failing run until it ends',
+  overlap =>
+    withCluster(async cluster => {
+      const run = () => Promise.reject(new Error('refused '.repeat(100)))
+      const Failing = job({ type: 'failing', backoff: { initialMs: 60_000, maxMs: 60_000 }, run })
+      cluster.deploy()
+      const client = cluster.connect({ sagas: [Failing] })
+      const status = () => client.schedules.status(Failing)
+      expect(await status()).toBeUndefined()
+      await client.schedules.set(Failing, { cron: '* * * * * *', overlap })
+      await cluster.until(async () => ((await status())?.blocked?.skippedDates ?? 0) >= 1)
+      await client.schedules.set(Failing, { cron: yearly, overlap })
+      cluster.restart()
+      await cluster.sleep(1_200)
+
+      const { lastKey = '', blocked } = (await status()) ?? {}
+      const since = Date.parse(lastKey.slice('schedule-'.length)) + 1_000
+      expect(blocked).toEqual({
+        runKey: lastKey,
+        error: 'refused '.repeat(100).slice(0, 500),
+        since,
+        skippedDates: 1,
+        heldDate: overlap === 'wait' ? since + 1_000 : undefined,
+      })
+      expect((await cluster.app.schedules.list()).schedules).toMatchObject([{ blocked }])
+      for (const member of cluster.members)
+        expect(scheduleMetrics(member)).toEqual({
+          'blocked failing_run': 1,
+          'delay failing_run': expect.toSatisfy(seconds => seconds > 1 && seconds < 5),
+        })
+
+      // No further date comes, so only the check of the run can end the report.
+      await client.sagas.cancel(Failing, lastKey)
+      await cluster.until(async () => (await status())?.blocked === undefined)
+      expect((await status())?.lastKey === lastKey).toBe(overlap === 'skip')
+      expect(scheduleMetrics(cluster.app)).toEqual({})
+    }),
+)
+
+test('[JB21] the metrics distinguish a long run from a date that no process can start', () =>
+  withCluster(async cluster => {
+    const Slow = job({ type: 'slow', run: hang })
+    cluster.deploy(Slow)
+    await cluster.app.schedules.set(Slow, { cron: '* * * * * *' })
+    await cluster.connect({ sagas: [Job], worker: false }).schedules.set(Job, { cron: '* * * * * *' })
+    await cluster.sleep(3_200)
+    expect(scheduleMetrics(cluster.follower)).toEqual({
+      'blocked unfinished_run': 1,
+      'delay unfinished_run': expect.toSatisfy(seconds => seconds > 1),
+      'delay not_started': expect.toSatisfy(seconds => seconds > 2),
+    })
+  }))
+
+test('[JB20] a record that a process of 0.5.0 has left behind is ignored', () => {
+  const state = { schedule: null, dueAtMs: null, retryMs: 0, blockage: { runKey: 'a', sinceMs: 1, dates: 1 } }
+  expect(['a', 'b'].map(lastKey => blockageOf({ ...state, lastKey }))).toEqual([state.blockage, undefined])
+})

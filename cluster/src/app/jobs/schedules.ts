@@ -1,15 +1,16 @@
 /** Starts runs on a cron schedule (JB8, JB9). A schedule is a row with an ordinary cron timer. */
 import { inspect } from 'node:util'
-import { rangeError, usageError } from '@synod/runtime/protocol'
+import { rangeError, usageError, withoutUndefined } from '@synod/runtime/protocol'
 import type { Groups } from '../groups/groups.ts'
 import { checkType } from '../model/actors/definition.ts'
-import { checkKey } from '../model/actors/keys.ts'
+import { checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import { isRow } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import { storedRequest } from '../model/jobs/arguments.ts'
 import { typeOf, type WithArgs } from '../model/jobs/definition.ts'
 import {
+  blockageOf,
   parseScheduleKey,
   type ScheduleState,
   scheduleActor,
@@ -19,6 +20,7 @@ import {
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import type { Saga, Steps } from '../model/sagas/definition.ts'
 import { isTerminal } from '../model/sagas/journal.ts'
+import { latestError } from '../model/sagas/phase.ts'
 import { scheduleOf } from '../model/schedules/cron.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { seekRows } from '../queries/stored-rows.ts'
@@ -41,6 +43,20 @@ export interface ScheduleOptions {
   readonly name?: string | undefined
 }
 
+/** Why a schedule starts no runs. */
+export interface ScheduleBlockage {
+  /** The unfinished run. `sagas.status` has its details. */
+  readonly runKey: string
+  /** The error for which that run is being retried or is parked, up to 500 characters. It can be a minute old. */
+  readonly error?: string
+  /** The first date that started no run, in Unix milliseconds. */
+  readonly since: number
+  /** How many dates have been dropped since then. */
+  readonly skippedDates: number
+  /** With `overlap: 'wait'`: the date whose run starts next. */
+  readonly heldDate?: number
+}
+
 /** An entry of `schedules.list`. */
 export interface ScheduleStatus extends ScheduleOptions {
   /** The type that it starts. */
@@ -49,6 +65,8 @@ export interface ScheduleStatus extends ScheduleOptions {
   readonly nextAt: number | undefined
   /** The key of its latest run. */
   readonly lastKey: string | undefined
+  /** Present while an unfinished run makes the schedule skip or hold its dates. */
+  readonly blocked?: ScheduleBlockage
 }
 
 /** The options of `schedules.list`. */
@@ -77,7 +95,13 @@ export interface ScheduleControl {
   list(options?: ScheduleListOptions): Promise<ScheduleList>
 }
 
-export const scheduleMethods = ['set', 'remove', 'list'] as const
+/** Schedules are stored in the cluster, and outlast deployments. Later releases may add members. */
+export interface ExtendedScheduleControl extends ScheduleControl {
+  /** Resolves to undefined if there is no such schedule. */
+  status(type: { readonly type: string }, name?: string): Promise<ScheduleStatus | undefined>
+}
+
+export const scheduleMethods = ['set', 'remove', 'list', 'status'] as const
 
 export interface SchedulePorts extends Pick<ControlPorts, 'journals' | 'sagaRequests' | 'remote'> {
   readonly groups: Groups
@@ -89,7 +113,7 @@ export interface SchedulePorts extends Pick<ControlPorts, 'journals' | 'sagaRequ
 const defaultName = 'schedule'
 const maxPageSize = 1_000
 
-export function scheduleControl(ports: SchedulePorts, run: RunCall): ScheduleControl {
+export function scheduleControl(ports: SchedulePorts, run: RunCall): ExtendedScheduleControl {
   return {
     async set(given, options) {
       const where = `the schedule of ${typeOf('schedules.set', given)}`
@@ -116,6 +140,14 @@ export function scheduleControl(ports: SchedulePorts, run: RunCall): ScheduleCon
         name,
         ports.transact(tx => tx.get(scheduleActor, key).remove()),
       )
+    },
+    async status(given, name = defaultName) {
+      const type = typeOf('schedules.status', given)
+      const key = checkedKey(type, name)
+      return run(`${type} schedule status`, name, async caller => {
+        const [found] = await ports.store.readRows([{ keyspace, key: rowKey(scheduleType, key) }], caller)
+        return statusOf(key, found?.value)
+      })
     },
     list: (options = {}) => run('schedules list', '', caller => listSchedules(ports, options, caller)),
   }
@@ -163,11 +195,28 @@ async function listSchedules(
 
 function statusOf(key: string, row: unknown): ScheduleStatus | undefined {
   if (!isRow(row)) return undefined
-  const { schedule, lastKey } = row.state as unknown as ScheduleState
+  const state = row.state as unknown as ScheduleState
+  const { schedule, lastKey } = state
   if (!schedule) return undefined
   const { args: _, ...options } = schedule
   const [next] = Object.values(row.dates ?? {})
-  return { ...parseScheduleKey(key), ...options, nextAt: next?.atMs, lastKey: lastKey ?? undefined }
+  const blocked = blockedStatus(state)
+  return {
+    ...parseScheduleKey(key),
+    ...options,
+    nextAt: next?.atMs,
+    lastKey: lastKey ?? undefined,
+    ...(blocked && { blocked }),
+  }
+}
+
+function blockedStatus(state: ScheduleState): ScheduleBlockage | undefined {
+  const blockage = blockageOf(state)
+  if (blockage === undefined) return undefined
+  const { runKey, error, sinceMs, dates } = blockage
+  const heldDate = state.dueAtMs ?? undefined
+  const skippedDates = heldDate === undefined ? dates : dates - 1
+  return withoutUndefined({ runKey, error, since: sinceMs, skippedDates, heldDate }) as ScheduleBlockage
 }
 
 /** Fires the timers of a schedule, and starts its due run. Resolves to a warning if it has skipped that run. */
@@ -180,20 +229,27 @@ export async function startDueRun(
   const saga = registry.sagas.get(type)
   if (saga === undefined)
     throw usageError(
-      `${type} has a schedule, but this process does not define it: add it to \`sagas\`, or call schedules.remove`,
+      `${type} has a schedule, but this process does not define it: add it to \`runs\`, or call schedules.remove`,
     )
   const row = tx.get(scheduleActor, key)
-  const { schedule, dueAtMs, lastKey } = await row.read()
-  if (schedule === null || dueAtMs === null) return undefined
-  const runKey = runKeyOf(name, dueAtMs)
+  const state = await row.read()
+  const { schedule, dueAtMs, lastKey } = state
+  if (schedule === null || (dueAtMs === null && blockageOf(state) === undefined)) return undefined
   if (schedule.overlap !== 'allow' && lastKey !== null) {
     const previous = await tx.get(journals.actor(type), lastKey).read()
     if (previous !== undefined && !isTerminal(previous)) {
-      if (schedule.overlap === 'wait') return undefined
-      await row.conclude(lastKey)
-      return `${type} ${runKey} was skipped, because ${lastKey} has not finished`
+      const error = latestError(previous)
+      await row.block({ key: lastKey, error })
+      if (schedule.overlap === 'wait' || dueAtMs === null) return undefined
+      const cause = error === undefined ? '' : `: ${error}`
+      return `${type} ${runKeyOf(name, dueAtMs)} was skipped, because ${lastKey} has not finished${cause}`
     }
   }
+  if (dueAtMs === null) {
+    await row.conclude(lastKey as string)
+    return undefined
+  }
+  const runKey = runKeyOf(name, dueAtMs)
   // An application may have used the key, with other arguments.
   if ((await tx.get(journals.actor(type), runKey).read()) === undefined)
     await tx.run(saga, runKey, schedule.args as never, storedRequest)

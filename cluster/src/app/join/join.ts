@@ -6,7 +6,14 @@ import { writableFolder } from '../../process/failure.ts'
 import { deferredApp, deferredMethod, isBuilding } from '../application/build-phase.ts'
 import { explainBusyStore, lockFolder } from './join-folder.ts'
 import { configOf, type JoinOptions } from './join-options.ts'
-import { checkLeaveOptions, type Joined, Member, operationFailed, Resources } from './member.ts'
+import {
+  checkLeaveOptions,
+  type ExtendedJoined,
+  type Joined,
+  Member,
+  operationFailed,
+  Resources,
+} from './member.ts'
 import { claimFolder, ownerOf } from './open-folders.ts'
 
 /**
@@ -25,14 +32,14 @@ import { claimFolder, ownerOf } from './open-folders.ts'
  * await app.get(Counter, 'visits').add({ by: 1 })
  */
 export function join(options: JoinOptions): Promise<Joined> {
-  const open = (): Promise<Joined> => detached(() => openMember(options)).catch(operationFailed)
+  const open = (): Promise<ExtendedJoined> => detached(() => openMember(options)).catch(operationFailed)
   return isBuilding() ? openOnFirstUse(open) : open()
 }
 
 /** [AP114] */
-async function openOnFirstUse(open: () => Promise<Joined>): Promise<Joined> {
-  let opening: Promise<Joined> | undefined
-  const member = (): Promise<Joined> => (opening ??= open())
+async function openOnFirstUse(open: () => Promise<ExtendedJoined>): Promise<ExtendedJoined> {
+  let opening: Promise<ExtendedJoined> | undefined
+  const member = (): Promise<ExtendedJoined> => (opening ??= open())
   return {
     ...deferredApp(member),
     ready: Promise.resolve(),
@@ -44,7 +51,7 @@ async function openOnFirstUse(open: () => Promise<Joined>): Promise<Joined> {
   }
 }
 
-async function openMember(options: JoinOptions): Promise<Joined> {
+async function openMember(options: JoinOptions): Promise<ExtendedJoined> {
   const config = configOf(options)
   writableFolder(config.data)
   const folder = realpathSync(config.data)

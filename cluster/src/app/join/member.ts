@@ -20,7 +20,7 @@ import { type Log, logTo } from '../../node/logging/log.ts'
 import { LogOutput } from '../../node/logging/log-output.ts'
 import { flushStandardError, withStandardError } from '../../node/logging/standard-error.ts'
 import { waitText } from '../../node/status/readiness.ts'
-import { type App, Application } from '../application/application.ts'
+import { type App, Application, type ExtendedApplication } from '../application/application.ts'
 import { startBackgroundWork } from '../application/build-phase.ts'
 import { warningsTo, withLogger } from '../application/logger.ts'
 import { environment, releasableTimers } from '../application/releasable-timers.ts'
@@ -72,6 +72,9 @@ export interface Joined extends App {
   backup(file: string, options?: BackupOptions): Promise<void>
 }
 
+/** `Joined` of `synod/strict`. Later releases may add members, so do not implement it. */
+export interface ExtendedJoined extends ExtendedApplication, Omit<Joined, keyof App> {}
+
 const stopReason = 'the application is shutting down'
 const maxCheckWaitMs = 5_000
 const rebuildPollMs = 10
@@ -117,7 +120,7 @@ export class Member {
   #server: Server | undefined
   #attachments: (() => void)[] = []
   #hosted: HostedNode | undefined
-  #app: (Application & Joined) | undefined
+  #app: (Application & ExtendedJoined) | undefined
   #ending: Promise<void> | undefined
   #lastBackup: Promise<void> = Promise.resolve()
 
@@ -167,7 +170,7 @@ export class Member {
     defineIndexes(this.#replicas, options.actors)
   }
 
-  async start(options: JoinOptions): Promise<Joined> {
+  async start(options: JoinOptions): Promise<ExtendedJoined> {
     // [AP92] Until `join` resolves, a fatal error rejects it.
     const failure = Promise.withResolvers<{ readonly error: unknown }>()
     let reportFatal = (error: unknown): void => failure.resolve({ error })
@@ -268,7 +271,7 @@ export class Member {
   }
 
   /** [AP91] Resolves to undefined, once the folder is free, if the member is leaving. */
-  async rejoin(next: JoinOptions): Promise<Joined | undefined> {
+  async rejoin(next: JoinOptions): Promise<ExtendedJoined | undefined> {
     if (this.#ending !== undefined) return Promise.allSettled([this.#ending]).then(() => undefined)
     requireSameSettings(this.#settings, next)
     this.#logger = next.logger ?? this.#logger

@@ -9,6 +9,7 @@ import { telemetryOf } from '../live/telemetry.ts'
 import { queueIn, queueRow, queueType, slotsRow, stateIn } from '../model/queues/queue-actor.ts'
 import { withLeased } from '../queues/queue-store.ts'
 import { scanMetric } from '../replica/scan-reports.ts'
+import { scheduleDelays } from '../replica/schedule-index.ts'
 import { tryRead } from '../replica/try-read.ts'
 import type { SagaCounters } from '../sagas/engine.ts'
 
@@ -49,6 +50,7 @@ export function applicationMetrics(wiring: Application['wiring']): Metric[] {
     ...workerMetrics({ engine, retention }),
     ...telemetryOf(wiring).metrics(),
     ...queueMetrics(local),
+    ...scheduleMetrics(local),
     gauge(
       'synod_app_queue_suspended',
       '1 while paused by `operator` or by `retry_after`',
@@ -114,6 +116,28 @@ function suspensions({ feed, now }: Group): Sample[] {
       { labels: { queue, cause: 'retry_after' }, value: Number(throttledUntilMs > now().wallMs) },
     ]
   })
+}
+
+/** [JB21] A group has samples only for the types of which it stores a schedule. */
+function scheduleMetrics(groups: readonly Group[]): Metric[] {
+  const delays = groups.flatMap(({ name: group, feed, now }) =>
+    scheduleDelays(feed).map(({ type, cause, count, sinceMs }) => {
+      const delayMs = now().wallMs - sinceMs
+      return { labels: { cause, group, type }, count, seconds: delayMs > 0 ? Math.round(delayMs) / 1_000 : 0 }
+    }),
+  )
+  return [
+    gauge(
+      'synod_app_schedules_blocked',
+      'Schedules that skip or hold dates because of a `failing_run` or another `unfinished_run`',
+      delays.flatMap(({ labels, count }) => (labels.cause === 'not_started' ? [] : { labels, value: count })),
+    ),
+    gauge(
+      'synod_app_schedule_delay_seconds',
+      'Longest time since a date that started no run; the cause can also be `not_started`',
+      delays.map(({ labels, seconds }) => ({ labels, value: seconds })),
+    ),
+  ]
 }
 
 /** [QU7] A group has samples only for the queues in which it has steps. */

@@ -3,6 +3,7 @@ import type { IndexDefinition } from '@synod/actors'
 import { journalIndex } from './journal-index.ts'
 import { recordIndex } from './record-index.ts'
 import { runIndex } from './run-index.ts'
+import { scheduleIndex } from './schedule-index.ts'
 import { timerIndexes } from './timer-index.ts'
 
 export const systemIndexes: readonly IndexDefinition[] = [
@@ -10,4 +11,5 @@ export const systemIndexes: readonly IndexDefinition[] = [
   journalIndex,
   recordIndex,
   runIndex,
+  scheduleIndex,
 ]

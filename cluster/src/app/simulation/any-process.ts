@@ -2,7 +2,7 @@
 
 import type { Random } from '@synod/runtime/simulation'
 import type { ReadOptions } from '../../client/read-options.ts'
-import type { App } from '../application/application.ts'
+import type { App, ExtendedApplication } from '../application/application.ts'
 import { runHandle } from '../jobs/handle.ts'
 import { queueMethods } from '../jobs/queue-control.ts'
 import { scheduleMethods } from '../jobs/schedules.ts'
@@ -24,7 +24,7 @@ import { hasStoredOutcome } from './queued-work.ts'
 /** The program that calls. */
 type Calling = Pick<Program, 'calling' | 'watching' | 'sleep'>
 
-export class AnyProcess implements App, LiveHost {
+export class AnyProcess implements ExtendedApplication, LiveHost {
   readonly #losesMessage: () => boolean
   readonly #processes: readonly Pick<Process, 'application' | 'isUp'>[]
   readonly #program: Calling
@@ -34,9 +34,9 @@ export class AnyProcess implements App, LiveHost {
   readonly #awaited = new Map<Process['application'], number>()
   readonly entries: App['entries'] = (...args) =>
     this.#program.calling(this.#one().application.entries(...args))
-  readonly sagas: App['sagas'] = this.#control('sagas', controlMethods)
-  readonly queues: App['queues'] = this.#control('queues', queueMethods)
-  readonly schedules: App['schedules'] = this.#control('schedules', scheduleMethods)
+  readonly sagas: ExtendedApplication['sagas'] = this.#control('sagas', controlMethods)
+  readonly queues: ExtendedApplication['queues'] = this.#control('queues', queueMethods)
+  readonly schedules: ExtendedApplication['schedules'] = this.#control('schedules', scheduleMethods)
   readonly start: App['start'] = async (type, ...input) =>
     this.handle(type, (await this.#program.calling(this.#one().application.start(type, ...input))).key)
   readonly startMany: App['startMany'] = async (type, runs) =>
@@ -168,11 +168,15 @@ export class AnyProcess implements App, LiveHost {
 
   #control<Part extends 'sagas' | 'queues' | 'schedules'>(
     part: Part,
-    names: readonly (keyof App[Part])[],
-  ): App[Part] {
-    const call = (name: keyof App[Part], ...args: unknown[]): Promise<unknown> =>
+    names: readonly (keyof ExtendedApplication[Part])[],
+  ): ExtendedApplication[Part] {
+    const call = (name: keyof ExtendedApplication[Part], ...args: unknown[]): Promise<unknown> =>
       this.#program.calling(
-        Reflect.apply((this.#one().application as App)[part][name] as () => unknown, undefined, args),
+        Reflect.apply(
+          (this.#one().application as ExtendedApplication)[part][name] as () => unknown,
+          undefined,
+          args,
+        ),
       )
     return Object.fromEntries(names.map(name => [name, call.bind(undefined, name)])) as never
   }

@@ -50,6 +50,14 @@ const expressions = {
     const age = 'synod_app_queue_oldest_age_seconds'
     return mapped(read(age, 'queue'), (_, queue) => Math.max(...read(age, 'group', { queue }).values()))
   },
+  ScheduleStalled: ({ read }) => {
+    const delay = 'synod_app_schedule_delay_seconds'
+    // A schedule may well skip dates while a healthy run takes long.
+    const causes = ['failing_run', 'not_started']
+    return mapped(read(delay, 'type'), (_, type) =>
+      Math.max(...causes.flatMap(cause => [...read(delay, 'group', { type, cause }).values()])),
+    )
+  },
   IdempotencyKeysNearLimit: ({ read }) => {
     const limits = read('synod_app_idempotency_max_keys', 'group')
     return mapped(

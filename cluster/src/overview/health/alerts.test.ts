@@ -90,6 +90,7 @@ const expressions: Record<AlertName, string> = {
   SagaParked: `${across('synod_sagas{state="parked"}', 'type')} > $T`,
   SagaStuck: `${across('(synod_sagas_stuck - ignoring (state) synod_sagas{state="parked"})', 'type')} > $T`,
   QueueBacklogOld: `${across('synod_app_queue_oldest_age_seconds', 'queue')} > $T`,
+  ScheduleStalled: `${across('synod_app_schedule_delay_seconds{cause!="unfinished_run"}', 'type')} > $T`,
   IdempotencyKeysNearLimit: `${across('synod_app_idempotency_keys / synod_app_idempotency_max_keys', 'group')} > $T`,
   IdempotencyKeysRejected: 'increase(synod_app_idempotency_rejections_total[$W]) > $T',
   BackupFailing: `${across('max_over_time(synod_backup_failing[$W])')} > $T`,
@@ -166,6 +167,13 @@ const monitored: Record<MonitoredAlert, (value: number, seconds: number) => read
     gauge('synod_app_queue_oldest_age_seconds', '', [
       { labels: { group: 'app.0', queue: 'mail' }, value },
       { labels: { group: 'app.1', queue: 'mail' }, value: 0 },
+    ]),
+  ],
+  ScheduleStalled: value => [
+    gauge('synod_app_schedule_delay_seconds', '', [
+      { labels: { cause: 'failing_run', group: 'app.0', type: 'reports' }, value },
+      { labels: { cause: 'failing_run', group: 'app.1', type: 'reports' }, value: 0 },
+      { labels: { cause: 'unfinished_run', group: 'app.1', type: 'reports' }, value: 9_000 },
     ]),
   ],
   IdempotencyKeysNearLimit: value => [

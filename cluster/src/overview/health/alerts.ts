@@ -93,6 +93,11 @@ const warnings: Readonly<Record<Warning, Describe>> = {
     `Runs of type ${types} have been stuck for over ${SagaStuck.forSeconds / 60} minutes.`,
     'List them (synod saga list), and check the services that they call.',
   ],
+  ScheduleStalled: (_, types) => [
+    'Schedules start no runs.',
+    `Schedules of type ${types} are blocked by a failing run, or no process can start their runs.`,
+    'Fix or cancel that run (synod saga list), or start a worker that defines the type.',
+  ],
   QueueBacklogOld: (_, queues) => [
     'Queues have an old backlog.',
     `Steps in ${queues} have waited for over ${QueueBacklogOld.threshold / 60} minutes.`,

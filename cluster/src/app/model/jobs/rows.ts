@@ -48,6 +48,17 @@ export interface StoredSchedule {
   readonly args: object
 }
 
+/** [JB20] An unfinished run has kept dates from starting their runs. */
+export interface Blockage {
+  readonly runKey: string
+  /** The first of those dates. */
+  readonly sinceMs: number
+  /** Their number, including one that is held. */
+  dates: number
+  /** The error of that run at the latest check. */
+  error?: string
+}
+
 export interface ScheduleState {
   schedule: StoredSchedule | null
   /** The date whose run has yet to start. */
@@ -55,16 +66,26 @@ export interface ScheduleState {
   lastKey: string | null
   /** The current backoff of that start. */
   retryMs: number
+  /** Read it with `blockageOf`. */
+  blockage?: Blockage
 }
 
-/** The backoff of a date that waits for the previous run. */
+/** A process of 0.5.0 starts the next run without removing the record. */
+export function blockageOf({ blockage, lastKey }: ScheduleState): Blockage | undefined {
+  return blockage?.runKey === lastKey ? blockage : undefined
+}
+
+const maxErrorLength = 500
+/** The backoff of the checks of a run that blocks its schedule. */
 const retryMs = { first: 1_000, max: 60_000 } as const
 
 export const scheduleActor: Actor<{
   read(state: ScheduleState): ScheduleState
   set(state: ScheduleState, schedule: StoredSchedule): void
-  /** The due date has started the run with this key, or was skipped because of it. */
+  /** No date is due any more, and `lastKey` is the latest run. */
   conclude(state: ScheduleState, lastKey: string): void
+  /** The latest run is unfinished. The due date is skipped or held, and the retry timer checks that run again. */
+  block(state: ScheduleState, run: { readonly key: string; readonly error: string | undefined }): void
   remove(state: ScheduleState): boolean
 }> = {
   type: scheduleType,
@@ -76,6 +97,7 @@ export const scheduleActor: Actor<{
       // Any call can fire this timer, so the date stays in the row until a transaction starts its run.
       date(state, { scheduledAtMs, timer }): void {
         state.dueAtMs = scheduledAtMs
+        if (state.blockage !== undefined) state.blockage.dates += 1
         timer('retry', state.retryMs)
       },
       retry(state, { timer }): void {
@@ -91,7 +113,14 @@ export const scheduleActor: Actor<{
       },
       conclude(state, lastKey: string, { cancelTimer }: Context): void {
         Object.assign(state, { dueAtMs: null, lastKey, retryMs: retryMs.first })
+        delete state.blockage
         cancelTimer('retry')
+      },
+      block(state, { key, error }: { readonly key: string; readonly error: string | undefined }): void {
+        const { sinceMs, dates } = blockageOf(state) ?? { sinceMs: state.dueAtMs as number, dates: 1 }
+        state.blockage = { runKey: key, sinceMs, dates }
+        if (error !== undefined) state.blockage.error = error.slice(0, maxErrorLength).toWellFormed()
+        if (state.schedule?.overlap === 'skip') state.dueAtMs = null
       },
       remove(state, _, { deleteActor }: Context): boolean {
         deleteActor()
