@@ -48,6 +48,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/watch/recovery.test.ts',
   'cluster/src/app/queries/page-snapshot.test.ts',
   'cluster/src/app/queues/large-search.test.ts',
+  'cluster/src/app/queues/retries.test.ts',
   'cluster/src/app/queues/undo.test.ts',
   'cluster/src/app/workflows/large-args.test.ts',
   'cluster/src/app/workflows/large-search.test.ts',

@@ -4,9 +4,10 @@ import { ChurnMap } from '@synod/runtime/protocol'
 import { actorIn } from '../model/actors/keys.ts'
 import type { Change, Row } from '../model/actors/row.ts'
 import type { ClusterTime, Environment } from '../model/environment.ts'
+import { afterTurn, type Contender, nextInTurn, retryPriorities, type Turns } from '../model/queues/turns.ts'
 import { currentJournalIn, readinessOf, withWakeTimer } from '../model/sagas/lanes.ts'
 import type { ChangeFeed } from '../replica/change-feed.ts'
-import type { ReadyLane } from '../replica/run-index.ts'
+import type { ReadyLane, RunIndex } from '../replica/run-index.ts'
 import type { LaneCapacity, WorkResponse } from './remote/client-protocol.ts'
 
 /** A lane or a type has a worker for this long after its latest poll. */
@@ -27,6 +28,10 @@ export interface Loan {
   readonly resendAt: number
 }
 
+interface Candidate extends Contender {
+  readonly row: string
+}
+
 export function nextLoan(previous: Loan | undefined, nowMs: number): Loan {
   const count = previous?.count ?? 0
   return { count: count + 1, resendAt: nowMs + Math.min(resendMs.first * 2 ** count, resendMs.max) }
@@ -44,6 +49,8 @@ export class ReadyWork {
   readonly #lent = new ChurnMap<string, Loan>()
   /** By lane name: the latest poll with the highest version. */
   readonly #polled = new Map<string, { readonly version: number; readonly atMs: number }>()
+  /** By lane ID, for the lanes that have had retries. */
+  readonly #turns = new Map<string, Turns>()
   /** By lane name: the lanes with sagas but no worker, since when by the group's clock, and the positions of their next pages. */
   #unattended = new Map<string, { readonly sinceMs: number; readonly from: Map<string, string> }>()
 
@@ -82,6 +89,7 @@ export class ReadyWork {
   take(capacities: readonly LaneCapacity[]): Required<Omit<WorkResponse, 'leases'>> {
     const nowMs = this.#environment.nowMs()
     if (this.#polled.size > limits.lanes) this.#polled.clear()
+    if (this.#turns.size > limits.lanes) this.#turns.clear()
     if (this.#lent.size > limits.lent) this.#lent.clear()
     for (const { name, version } of capacities)
       if (!this.#isAttended(name, version + 1)) this.#polled.set(name, { version, atMs: nowMs })
@@ -95,15 +103,14 @@ export class ReadyWork {
     for (const lane of lanes) {
       const capacity = wanted.get(lane.name) as { free: number }
       let [rows, bytes] = [0, 0]
-      for (const { row } of index.ready(lane)) {
-        const loan = this.#lent.get(row)
-        if (loan !== undefined && nowMs < loan.resendAt) continue
+      // One more than fits shows whether there is a backlog.
+      for (const row of this.#inTurns(index, lane, Math.min(capacity.free, limits.rows) + 1, nowMs)) {
         if (capacity.free < 1 || rows >= limits.rows || bytes >= limits.bytes / lanes.length) {
           backlog.push(lane.name)
           break
         }
         const stored = this.#feed.read(row).kept as Row
-        this.#lent.set(row, nextLoan(loan, nowMs))
+        this.#lent.set(row, nextLoan(this.#lent.get(row), nowMs))
         items.push({ row, kept: stored })
         capacity.free -= 1
         rows += 1
@@ -111,6 +118,34 @@ export class ReadyWork {
       }
     }
     return { items, backlog }
+  }
+
+  /** Rows that are not lent, with first attempts and retries in turns (QU21). A row uses its turn when the caller continues. */
+  *#inTurns(index: RunIndex, lane: ReadyLane, limit: number, nowMs: number): Generator<string> {
+    const lines = new Map<string | undefined, Candidate[]>()
+    const lineOf = (retryPriority?: string): Candidate[] => {
+      const line = lines.get(retryPriority) ?? []
+      if (lines.has(retryPriority)) return line
+      for (const { row, priority } of index.readyIn(lane, retryPriority)) {
+        if (nowMs < (this.#lent.get(row)?.resendAt ?? nowMs)) continue
+        if (!(line.push({ row, priority, lane: lane.id, isRetry: retryPriority !== undefined }) < limit))
+          break
+      }
+      lines.set(retryPriority, line)
+      return line
+    }
+    const priorities = index.retryPriorities(lane)
+    for (;;) {
+      const turns = this.#turns.get(lane.id)
+      const [first] = lineOf()
+      const priority = retryPriorities(turns, priorities, first).find(one => lineOf(one).length > 0)
+      const next = nextInTurn(turns, first, priority === undefined ? undefined : lineOf(priority)[0])
+      if (next === undefined) return
+      yield next.row
+      lineOf(next.isRetry ? priority : undefined).shift()
+      const after = afterTurn(turns, next)
+      if (after !== undefined) this.#turns.set(lane.id, after)
+    }
   }
 
   /** The next rows of the lanes that were already unattended in the previous call. `lanes`: all, or none on a follower. */

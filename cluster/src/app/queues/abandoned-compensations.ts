@@ -3,7 +3,7 @@ import type { SagaEvent } from '../model/sagas/events.ts'
 import type { Journal } from '../model/sagas/journal.ts'
 import { preview } from '../model/sagas/transitions.ts'
 import type { WaitingStep } from '../replica/run-index.ts'
-import type { TicketSource } from './admission.ts'
+import type { TicketSource } from './selection.ts'
 
 /** For one group and admission. Parking changes the queue, so the next admission continues. */
 const batchSize = 8

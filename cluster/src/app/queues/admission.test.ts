@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import type { WaitingStep } from '../replica/run-index.ts'
-import { planAdmission, type TicketSource } from './admission.ts'
+import { planAdmission } from './admission.ts'
+import type { TicketSource } from './selection.ts'
 
 const flow = '100key'
 

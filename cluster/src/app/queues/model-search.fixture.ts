@@ -14,13 +14,14 @@ import {
 } from '../model/queues/leases.ts'
 import { type QueueState, type QueueUpdate, queueActor } from '../model/queues/queue-actor.ts'
 import type { SagaEvent, TaskOutcome } from '../model/sagas/events.ts'
-import { isTerminal, type Journal, type StepSpec } from '../model/sagas/journal.ts'
+import { copyJournal, isTerminal, type Journal, type StepSpec } from '../model/sagas/journal.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { type QueuedStep, ticketsOf } from '../model/sagas/lanes.ts'
-import { noEffects, preview, startSaga } from '../model/sagas/transitions.ts'
+import { noEffects, preview, startSaga, transition } from '../model/sagas/transitions.ts'
 import { RunIndex, runIndex } from '../replica/run-index.ts'
-import { type Admission, planAdmission, type TicketSource } from './admission.ts'
+import { type Admission, planAdmission } from './admission.ts'
 import { grant } from './grants.ts'
+import type { TicketSource } from './selection.ts'
 import { cached, Interned, type Model, type Move, rule } from './state-search.fixture.ts'
 import { type Poll, unreceived, WorkerPolls } from './worker-polls.ts'
 
@@ -44,6 +45,8 @@ export interface Scenario {
   readonly hasLeases?: boolean
   /** Whether group 1 can be unavailable for an admission. */
   readonly hasOutages?: boolean
+  /** Admissions are atomic, and the only faults are failed attempts, so that a scenario can afford more of them. */
+  readonly hasOnlyFailures?: boolean
   readonly goals: readonly Goal[]
 }
 
@@ -51,6 +54,7 @@ type Goal =
   | 'the concurrency limit is reached'
   | 'the rate limit is reached'
   | 'a retry blocks its key'
+  | 'two retries and a first attempt wait'
   | 'two dispatchers compete'
   | 'a plan is stale'
   | 'a leased job runs'
@@ -133,6 +137,10 @@ interface World {
   claims: number[]
   /** By priority. */
   lastKeys: Record<number, string>
+  /** Whether the latest slot went to a retry. */
+  wasRetry: boolean
+  /** The jobs whose latest attempt has failed, in the order of those failures. */
+  failed: number[]
 }
 
 const queue = 'mail'
@@ -187,6 +195,8 @@ export class QueueModel implements Model<World> {
       nowMs: 0,
       claims: [],
       lastKeys: {},
+      wasRetry: false,
+      failed: [],
     }
     while (this.initial.journals.length < arrived) this.#arrive(this.initial)
     const has = (world: World, status: QueuedStep['status']): boolean => this.#jobs(world, status).length > 0
@@ -201,6 +211,8 @@ export class QueueModel implements Model<World> {
         world.claims.length === limits.rate?.count && has(world, 'waiting'),
       'a retry blocks its key': world =>
         this.#jobs(world, 'paused').includes(0) && this.#jobs(world, 'waiting').includes(1),
+      'two retries and a first attempt wait': world =>
+        world.failed.length === 2 && this.#jobs(world, 'waiting').length === 3,
       'a leased job runs': world => this.#unrecorded(world).length > 0,
       'a lease has expired': world => leased(world).some(({ isDue, lease }) => isDue && lease),
       'a leased job is cancelled': world => leased(world).some(({ failure }) => failure),
@@ -225,6 +237,7 @@ export class QueueModel implements Model<World> {
         isOptional: true,
         apply: world => this.#overtake(world, { isOutage: true }),
       }
+    if (this.#scenario.hasOnlyFailures) return
     if (current.slow === null) {
       yield {
         name: 'slow begins',
@@ -307,8 +320,14 @@ export class QueueModel implements Model<World> {
       isOptional: isFault,
       apply: world => {
         const recorded = (lease && preview(journal, ...claimEvents(lease, journal))) ?? journal
-        const next = preview(recorded, ...events) ?? recorded
         if (isFault) world.faults -= 1
+        // Only the order of the failures matters, so the wall clock advances with each fault.
+        const out = { ...noEffects, wallMs: this.#scenario.faults - world.faults }
+        const copy = copyJournal(recorded)
+        const next = events.every(event => transition(copy, event, out)) ? copy : recorded
+        const hasFailed = (next.steps[0]?.failures ?? 0) > (journal.steps[0]?.failures ?? 0)
+        if (hasFailed || isTerminal(next)) world.failed = world.failed.filter(other => other !== job)
+        if (hasFailed && !isTerminal(next)) world.failed.push(job)
         if (events.some(event => 'attempt' in event)) delete world.worker.running[job]
         if (next.attempt > journal.attempt) world.claims.push(world.nowMs)
         if (next.failure !== null && leaseOf(world.row.leases, journal.id))
@@ -335,11 +354,12 @@ export class QueueModel implements Model<World> {
     else if (journal.steps[0]?.backoffMs !== undefined)
       yield move('ends its backoff', false, undefined, { type: 'wake' })
     if (current.faults === 0) return
+    if (isRunning) yield move('fails', true, own, { ...failure, ...fence })
+    if (this.#scenario.hasOnlyFailures) return
     const lease = this.#code.leaseOf(current.row.leases, journal.id)
     if (journal.lease === null) yield move('is cancelled', true, lease, { type: 'cancel', message: '' })
     else if (isRunning) yield takeover
-    if (isRunning) yield move('fails', true, own, { ...failure, ...fence })
-    else if (journal.isDue) yield move('loses its slot', true, undefined, { type: 'release' })
+    if (!isRunning && journal.isDue) yield move('loses its slot', true, undefined, { type: 'release' })
   }
 
   check(world: World): void {
@@ -519,17 +539,35 @@ export class QueueModel implements Model<World> {
 
   #checkOrder(world: World, job: number, { waiting }: Dispatcher): void {
     const { key, priority } = this.#job(job)
+    const isRetry = world.failed.includes(job)
+    // A retry whose key has had the last turn yields to the next key.
+    const hadTurn = world.failed.some(
+      one => this.#job(one).key !== key && this.#job(one).key === world.lastKeys[priority],
+    )
     for (const left of this.#waiting(world)) {
       const other = this.#job(left)
-      rule('QU4 a key keeps its order', other.key !== key || other.priority !== priority || left > job)
+      const isOtherRetry = world.failed.includes(left)
+      const isOrdered = other.key === key && (this.#scenario.limits.perKey || !(isRetry || isOtherRetry))
+      rule('QU4 a key keeps its order', !isOrdered || other.priority !== priority || left > job)
+      if (isOrdered && isOtherRetry && this.#scenario.hasOnlyFailures)
+        rule('QU5 no lower priority of its key passes a retry', other.priority <= priority)
       if (!waiting.includes(left)) continue
-      rule('QU4 higher priorities go first', other.priority <= priority)
-      rule(
-        'QU4 keys take turns',
-        other.key === key || other.priority !== priority || world.lastKeys[priority] !== key,
-      )
+      rule('QU4 higher priorities go first', isOtherRetry || other.priority <= priority)
+      if (isRetry !== isOtherRetry)
+        rule(
+          'QU20 retries and first attempts take turns',
+          isRetry !== world.wasRetry || (!isRetry && (other.priority < priority || hadTurn)),
+        )
+      else if (other.priority !== priority) continue
+      else if (!isRetry) rule('QU4 keys take turns', other.key === key || world.lastKeys[priority] !== key)
+      else if (other.key === key)
+        rule(
+          'QU20 the retries of a key go in order of failure',
+          world.failed.indexOf(job) < world.failed.indexOf(left),
+        )
     }
-    world.lastKeys[priority] = key
+    if (!isRetry) world.lastKeys[priority] = key
+    world.wasRetry = isRetry
   }
 }
 

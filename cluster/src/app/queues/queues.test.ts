@@ -17,8 +17,8 @@ import {
   range,
   withCluster,
 } from '../workflows/workflows.fixture.ts'
-import { admissionLimits } from './admission.ts'
 import type { QueueStatus } from './queue-store.ts'
+import { admissionLimits } from './selection.ts'
 
 type Call = (name: string, context: StepContext) => unknown
 /** The first letter of its name is its queue key. */

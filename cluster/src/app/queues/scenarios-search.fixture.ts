@@ -1,6 +1,7 @@
 /** The scenarios of the queue model, and planted bugs that wrap the code that it checks. */
-import { planAdmission, type TicketSource } from './admission.ts'
+import { planAdmission } from './admission.ts'
 import { correct, type Implementation, type Scenario } from './model-search.fixture.ts'
+import type { TicketSource } from './selection.ts'
 
 const [a0, a1, b1] = [
   { group: 0, key: 'a' },
@@ -44,6 +45,30 @@ export const smallScenarios = {
     arrived: 2,
     faults: 1,
     goals: ['a retry blocks its key', 'a plan is stale'],
+  },
+  retries: {
+    limits: { concurrency: 1 },
+    jobs: [a0, a1, a0],
+    arrived: 2,
+    faults: 3,
+    hasOnlyFailures: true,
+    goals: ['two retries and a first attempt wait'],
+  },
+  urgentRetries: {
+    limits: { concurrency: 1 },
+    jobs: [{ ...a0, priority: 1 }, b1, a1],
+    arrived: 2,
+    faults: 3,
+    hasOnlyFailures: true,
+    goals: ['two retries and a first attempt wait'],
+  },
+  orderedRetries: {
+    limits: { concurrency: 1, perKey },
+    jobs: [{ ...a0, priority: 1 }, a1, a0],
+    arrived: 3,
+    faults: 2,
+    hasOnlyFailures: true,
+    goals: ['a retry blocks its key'],
   },
   lease: {
     limits: { concurrency: 1 },
@@ -210,6 +235,27 @@ export const queueBugs: Readonly<
     'fairness',
     'QU4 keys',
     { update: (state, update) => correct.update(state, { ...update, cursors: {} }) },
+  ],
+  turnsLost: [
+    'retries',
+    'QU20 retries and first attempts',
+    { update: (state, update) => correct.update(state, { ...update, turns: undefined }) },
+  ],
+  retriesByArrival: [
+    'retries',
+    'QU20 the retries of a key',
+    reading(({ heads }) => ({
+      heads: async (...args) =>
+        (await heads(...args)).map(head => ({
+          ...head,
+          steps: head.steps.map(step => ({ ...step, endMs: 0 })),
+        })),
+    })),
+  ],
+  urgentRetryPassed: [
+    'orderedRetries',
+    'QU5',
+    reading(({ heads }) => ({ heads: (flows, depth, _perKey, filter) => heads(flows, depth, null, filter) })),
   ],
   groupOmitted: [
     'order',

@@ -8,7 +8,8 @@ import type { Caller } from '../model/environment.ts'
 import { type QueueState, usageOf } from '../model/queues/queue-actor.ts'
 import type { QueueCounts } from '../replica/run-index.ts'
 import type { Store } from '../store/store.ts'
-import type { AdmissionPorts, TicketSource } from './admission.ts'
+import type { AdmissionPorts } from './admission.ts'
+import type { TicketSource } from './selection.ts'
 
 export interface TicketSourcePorts {
   readonly store: Store

@@ -5,8 +5,9 @@ import type { SagaEffects, SagaEvent } from '../model/sagas/events.ts'
 import { type Journal, outstanding, type StepRecord, stepNamed } from '../model/sagas/journal.ts'
 import { ticketsOf } from '../model/sagas/lanes.ts'
 import { noEffects, startSaga, transition } from '../model/sagas/transitions.ts'
-import { planAdmission, type TicketSource } from './admission.ts'
+import { planAdmission } from './admission.ts'
 import { indexOver } from './model-search.fixture.ts'
+import type { TicketSource } from './selection.ts'
 import { type Model, type Move, rule } from './state-search.fixture.ts'
 
 export interface UndoScenario {

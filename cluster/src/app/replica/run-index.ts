@@ -1,14 +1,18 @@
 /**
  * The index by which runs are listed (SG44), dispatched (SG41) and admitted (QU7).
  *
- *   entries                                                   counters
- *   l/<type>/<state>/<time><row>                              l/<type>/<state>
- *   r/<lane>@<version>/<priority><order><row>                 r/<lane>@<version>
- *   q/<queue>/<lane>@<version>/<priority><key>/<order><size><row>
- *   a/<queue>/<order><row>                                    q/<queue>/<status>, k/<queue>/<key>,
- *                                                             p/<queue>/<lane>@<version>/<priority>
+ *   entries                                                        counters
+ *   l/<type>/<state>/<time><row>                                   l/<type>/<state>
+ *   r/<lane>@<version>/<priority><order><row>                      r/<lane>@<version>
+ *   r/<lane>@<version>/r<priority><order><row>                     y/<lane>@<version>/<priority>
+ *   q/<queue>/<lane>@<version>/<priority><key>/<order><size><row>  p/<queue>/<lane>@<version>/<priority>
+ *   s/<queue>/<lane>@<version>/<priority><key>/<order><size><row>  p/<queue>/<lane>@<version>/<priority>/r
+ *   t/<queue>/<lane>@<version>/<priority><key>/<end><order><size><row>
+ *   a/<queue>/<order><row>                                         q/<queue>/<status>, k/<queue>/<key>, h/<queue>
  *
- * `q` and `a` have the waiting steps, and `k` counts all others. A priority and a key together are a _flow_.
+ * `a` has the waiting steps, and `k` counts all others. `q` has the first attempts among the waiting steps. Retries are in `s` by
+ * arrival, and in `t` by the end of their latest attempt. `y` counts the ready retries, and `h` the retries that hold a slot.
+ * A priority and a key together are a _flow_.
  */
 import { type IndexDefinition, type IndexReader, sizeOf } from '@synod/actors'
 import { actorIn } from '../model/actors/keys.ts'
@@ -18,7 +22,14 @@ import { rowIndex } from '../model/indexes/row-index.ts'
 import { maxPriority } from '../model/queues/definition.ts'
 import { type SagaState, sagaState } from '../model/sagas/journal.ts'
 import { decodeJournal, isJournalState } from '../model/sagas/journal-format.ts'
-import { laneAfterAdmission, type QueuedStep, readinessOf, ticketsOf } from '../model/sagas/lanes.ts'
+import {
+  isReadyForRetry,
+  laneAfterAdmission,
+  lastAttemptEndMs,
+  type QueuedStep,
+  readinessOf,
+  ticketsOf,
+} from '../model/sagas/lanes.ts'
 import { leadingNumber, sortable, sortableLength } from './timer-index.ts'
 
 export const priorityLength = 3
@@ -26,6 +37,8 @@ export const priorityLength = 3
 const sizeUnit = 64 << 10
 /** In place of the size of a job that may be leased, which is always small. */
 const leasableMark = '-'
+/** It sorts after all priorities. */
+const retryMark = 'r'
 
 /** Higher priorities sort first. */
 function priorityText(priority = 0): string {
@@ -44,9 +57,13 @@ function entriesOf(row: string, stored: Row): ReturnType<NonNullable<IndexDefini
   const tickets = ticketsOf(journal)
   if (ready !== undefined) {
     const lane = `r/${ready.lane}@${ready.version}`
-    const priority = tickets.find(({ status }) => status === 'admitted')?.ticket.priority ?? journal.priority
-    positions.push(`${lane}/${priorityText(priority)}${sortable(journal.readyAt ?? 0)}${row}`)
+    const admitted = tickets.find(({ status }) => status === 'admitted')
+    const priority = priorityText(admitted?.ticket.priority ?? journal.priority)
+    // An admitted step has had its turn in its queue.
+    const isRetry = admitted === undefined && journal.attempt > 0 && isReadyForRetry(journal)
+    positions.push(`${lane}/${isRetry ? retryMark : ''}${priority}${sortable(journal.readyAt ?? 0)}${row}`)
     counters.push(lane)
+    if (isRetry) counters.push(`y/${ready.lane}@${ready.version}/${priority}`)
   }
   let size = journal.isLeasable ? leasableMark : undefined
   for (const { step, ticket, status } of tickets) {
@@ -55,24 +72,27 @@ function entriesOf(row: string, stored: Row): ReturnType<NonNullable<IndexDefini
       priorityText(ticket.priority),
       sortable(step.queuedAt ?? 0),
     ]
-    const lane = status === 'waiting' ? laneAfterAdmission(type, journal, step) : ''
-    counters.push(
-      `q/${queue}/${status}`,
-      status === 'waiting' ? `p/${queue}/${lane}/${priority}` : `k/${queue}/${ticket.key}`,
-    )
-    if (status !== 'waiting') continue
+    const endMs = lastAttemptEndMs(journal, step)
+    counters.push(`q/${queue}/${status}`)
+    if (status !== 'waiting') {
+      counters.push(`k/${queue}/${ticket.key}`)
+      if (status !== 'paused' && endMs !== undefined) counters.push(`h/${queue}`)
+      continue
+    }
     size ??= Math.min(35, Math.round(sizeOf(stored.state) / sizeUnit)).toString(36)
-    positions.push(
-      `q/${queue}/${lane}/${priority}${ticket.key}/${order}${size}${row}`,
-      `a/${queue}/${order}${row}`,
-    )
+    const line = `${queue}/${laneAfterAdmission(type, journal, step)}/${priority}`
+    const [flow, entry] = [`${line}${ticket.key}`, `${order}${size}${row}`]
+    positions.push(`a/${queue}/${order}${row}`)
+    if (endMs === undefined) positions.push(`q/${flow}/${entry}`)
+    else positions.push(`s/${flow}/${entry}`, `t/${flow}/${sortable(endMs)}${entry}`)
+    counters.push(endMs === undefined ? `p/${line}` : `p/${line}/${retryMark}`)
   }
   return { positions, tally: counters.map(counter => [counter, 1]) }
 }
 
 export const runIndex: IndexDefinition = rowIndex({
   name: 'runs',
-  version: 2,
+  version: 3,
   isForBackgroundWork: true,
   entries: entriesOf,
 })
@@ -108,6 +128,8 @@ export interface QueueCounts extends Readonly<Record<QueuedStep['status'], numbe
   readonly oldestMs: number | null
   /** The lanes of the waiting steps, and how many runs are ready in each. A member of 0.4.0 omits them. */
   readonly lanes?: readonly (readonly [lane: string, ready: number])[]
+  /** The priorities of the waiting retries, and how many retries hold a slot. A member of 0.5.0 omits it. */
+  readonly retries?: { readonly priorities: readonly string[]; readonly holders: number }
 }
 
 /** A member of 0.4.0 ignores it. */
@@ -116,6 +138,8 @@ export interface TicketFilter {
   readonly starved: readonly string[]
   /** The rows that are leased, although they look as if they wait. */
   readonly leased: readonly string[]
+  /** Selects either the retries or the first attempts. Release 0.5.0 does not distinguish them, and treats all as first attempts. */
+  readonly isRetry?: boolean
 }
 
 export interface WaitingStep {
@@ -126,10 +150,26 @@ export interface WaitingStep {
   /** With its version. A member of 0.4.0 omits it. */
   readonly lane?: string
   readonly isLeasable?: boolean
+  readonly isRetry?: true
+  /** Present if the end of its latest attempt, and not its arrival, decides its place. In Unix milliseconds. */
+  readonly endMs?: number
+}
+
+export interface ReadyRun {
+  readonly row: string
+  readonly priority: string
+  readonly position: string
+}
+
+/** The first attempts or the retries that wait in one lane with one priority. */
+interface Line {
+  readonly lane: string
+  readonly priority: string
+  readonly isRetry: boolean
 }
 
 export interface FlowHead {
-  /** [QU5] The steps of its key that are in progress. */
+  /** [QU5] The steps of its key that are in progress, including due retries of a higher priority. */
   readonly held: number
   readonly steps: readonly WaitingStep[]
 }
@@ -137,7 +177,7 @@ export interface FlowHead {
 /** Valid until the next event of the replica. */
 export class RunIndex {
   readonly #index: IndexReader
-  #waiting: { readonly queue: string; readonly lanes: readonly [string, string][] } | undefined
+  #waiting: { readonly queue: string; readonly lines: readonly Line[] } | undefined
 
   constructor(index: IndexReader) {
     this.#index = index
@@ -174,10 +214,25 @@ export class RunIndex {
     })
   }
 
-  /** In dispatch order. `from`: a position of an earlier result. */
-  *ready({ id }: ReadyLane, from = ''): Generator<{ readonly row: string; readonly position: string }> {
-    for (const position of this.#scan(`${id}/`, Number.POSITIVE_INFINITY, from))
-      yield { row: position.slice(priorityLength + sortableLength), position }
+  /** First attempts, and then retries. `from`: a position of an earlier result. */
+  *ready({ id }: ReadyLane, from = '', to = '~'): Generator<ReadyRun> {
+    for (const position of this.#scan(`${id}/`, Number.POSITIVE_INFINITY, from, to)) {
+      const start = position.startsWith(retryMark) ? retryMark.length : 0
+      const end = start + priorityLength
+      yield { row: position.slice(end + sortableLength), priority: position.slice(start, end), position }
+    }
+  }
+
+  /** In dispatch order: the retries of one priority, or else the first attempts of all. */
+  readyIn(lane: ReadyLane, retryPriority?: string): Generator<ReadyRun> {
+    if (retryPriority === undefined) return this.ready(lane, '', retryMark)
+    return this.ready(lane, retryMark + retryPriority, `${retryMark}${retryPriority}~`)
+  }
+
+  /** The priorities that have ready retries, in order. */
+  retryPriorities({ name, version }: ReadyLane): string[] {
+    const counters = this.#index.counters(`y/${name}@${version}/`)
+    return Array.from(counters, ([counter]) => counter.slice(-priorityLength)).sort()
   }
 
   /** The queues in which this group has steps. */
@@ -195,7 +250,7 @@ export class RunIndex {
     const [oldest] = withAge ? this.#scan(`a/${queue}/`, 1) : []
     const waiting = this.#waitingIn(queue)
     return {
-      lanes: Array.from(new Set(waiting.map(([lane]) => lane)), lane => [
+      lanes: Array.from(new Set(waiting.map(({ lane }) => lane)), lane => [
         lane,
         this.#index.count(`r/${lane}`),
       ]),
@@ -203,7 +258,11 @@ export class RunIndex {
       admitted: this.count(queue, 'admitted'),
       running: this.count(queue, 'running'),
       paused: this.count(queue, 'paused'),
-      priorities: [...new Set(waiting.map(([, priority]) => priority))],
+      priorities: [...new Set(waiting.map(({ priority }) => priority))],
+      retries: {
+        priorities: [...new Set(waiting.flatMap(({ priority, isRetry }) => (isRetry ? priority : [])))],
+        holders: this.#index.count(`h/${queue}`),
+      },
       oldestMs: oldest === undefined ? null : Math.floor(leadingNumber(oldest) / 1_000),
     }
   }
@@ -217,9 +276,9 @@ export class RunIndex {
   flows(queue: string, from: string, to: string, limit: number, filter?: TicketFilter): string[] {
     const leased = new Set(filter?.leased)
     const flows = new Set<string>()
-    for (const lane of this.#lanesOf(queue, from, filter?.starved)) {
+    for (const line of this.#linesOf(queue, from, filter)) {
       for (let [start, count] = [from, 0]; count < limit; count++) {
-        const [position] = this.#unleased(`q/${queue}/${lane}/`, start, to, 1, leased)
+        const [position] = this.#unleased(byArrival(queue, line), start, to, 1, leased)
         if (position === undefined) break
         const flow = position.slice(0, position.indexOf('/'))
         flows.add(flow)
@@ -229,37 +288,56 @@ export class RunIndex {
     return [...flows].sort().slice(0, limit)
   }
 
-  /** `perKey` is the limit of steps in progress, if any. It keeps the order of a key, so steps in starved lanes are included. */
+  /** `perKey` is the limit of steps in progress, if any. It keeps the order of a key, so the filter then excludes only leased jobs. */
   head(queue: string, flow: string, depth: number, perKey: number | null, filter?: TicketFilter): FlowHead {
     const key = flow.slice(priorityLength)
-    const held = this.#index.count(`k/${queue}/${key}`)
     const isOrdered = perKey !== null && key !== ''
+    const held =
+      this.#index.count(`k/${queue}/${key}`) + (isOrdered ? this.#retriesAbove(queue, flow, perKey) : 0)
     const limit = isOrdered ? Math.min(depth, perKey - held) : depth
     if (limit <= 0) return { held, steps: [] }
     const leased = new Set(filter?.leased)
-    const steps = this.#lanesOf(queue, flow, isOrdered ? [] : filter?.starved).flatMap(lane =>
-      this.#unleased(`q/${queue}/${lane}/`, `${flow}/`, afterFlow(flow), limit, leased).map(position =>
-        stepAt(position.slice(flow.length + 1), lane),
-      ),
+    const steps = this.#linesOf(queue, flow, isOrdered ? undefined : filter).flatMap(
+      (line): WaitingStep[] => {
+        if (isOrdered || !filter?.isRetry)
+          return this.#unleased(byArrival(queue, line), `${flow}/`, afterFlow(flow), limit, leased).map(
+            position => stepAt(position.slice(flow.length + 1), line),
+          )
+        return Array.from(this.#scan(`t/${queue}/${line.lane}/${flow}/`, limit), position => ({
+          ...stepAt(position.slice(sortableLength), line),
+          endMs: leadingNumber(position),
+        }))
+      },
     )
-    return { held, steps: steps.sort((a, b) => a.queuedAt - b.queuedAt).slice(0, limit) }
+    return { held, steps: steps.sort(inFlowOrder).slice(0, limit) }
   }
 
-  #waitingIn(queue: string): readonly [lane: string, priority: string][] {
+  /** Retries take turns with lower priorities, which must not pass them within their key (QU5). */
+  #retriesAbove(queue: string, flow: string, limit: number): number {
+    const [priority, key] = [flow.slice(0, priorityLength), flow.slice(priorityLength)]
+    return this.#waitingIn(queue)
+      .filter(line => line.isRetry && line.priority < priority)
+      .flatMap(line => [...this.#scan(`${byArrival(queue, line)}${line.priority}${key}/`, limit)]).length
+  }
+
+  #waitingIn(queue: string): readonly Line[] {
     if (this.#waiting?.queue !== queue) {
-      const counters = this.#index.counters(`p/${queue}/`)
-      this.#waiting = {
-        queue,
-        lanes: Array.from(counters, ([name]) => name.split('/').slice(2) as [string, string]),
-      }
+      const lines = Array.from(this.#index.counters(`p/${queue}/`), ([name]) => {
+        const [, , lane = '', priority = '', mark] = name.split('/')
+        return { lane, priority, isRetry: mark === retryMark }
+      })
+      this.#waiting = { queue, lines }
     }
-    return this.#waiting.lanes
+    return this.#waiting.lines
   }
 
-  /** The lanes that have steps with the priority of this flow. */
-  #lanesOf(queue: string, flow: string, excluded: readonly string[] = []): string[] {
-    return this.#waitingIn(queue).flatMap(([lane, priority]) =>
-      flow.startsWith(priority) && !excluded.includes(lane) ? lane : [],
+  /** Those with the priority of this flow. */
+  #linesOf(queue: string, flow: string, filter: TicketFilter | undefined): Line[] {
+    return this.#waitingIn(queue).filter(
+      ({ lane, priority, isRetry }) =>
+        flow.startsWith(priority) &&
+        !filter?.starved.includes(lane) &&
+        (filter?.isRetry ?? isRetry) === isRetry,
     )
   }
 
@@ -288,7 +366,15 @@ export function afterFlow(flow: string): string {
   return `${flow}/~`
 }
 
-function stepAt(position: string, lane: string): WaitingStep {
+export function inFlowOrder(a: WaitingStep, b: WaitingStep): number {
+  return (a.endMs ?? 0) - (b.endMs ?? 0) || a.queuedAt - b.queuedAt
+}
+
+function byArrival(queue: string, { lane, isRetry }: Line): string {
+  return isRetry ? `s/${queue}/${lane}/` : `q/${queue}/${lane}/`
+}
+
+function stepAt(position: string, { lane, isRetry }: Line): WaitingStep {
   const size = position[sortableLength] as string
   const isLeasable = size === leasableMark
   const bytes = isLeasable ? 0 : Number.parseInt(size, 36) * sizeUnit
@@ -298,5 +384,6 @@ function stepAt(position: string, lane: string): WaitingStep {
     bytes,
     lane,
     isLeasable,
+    ...(isRetry && { isRetry }),
   }
 }

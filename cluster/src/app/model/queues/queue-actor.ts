@@ -6,6 +6,7 @@ import { isRow } from '../actors/row.ts'
 import type { ClusterTime } from '../environment.ts'
 import type { QueueLimits } from './definition.ts'
 import { leaseLimits, leaseOf, type QueueLease } from './leases.ts'
+import type { Turns } from './turns.ts'
 
 export const queueType = 'synod.queue'
 
@@ -68,8 +69,10 @@ export interface QueueState {
   unclaimed: number
   /** By the clock of the row's group. */
   log: RateLog
-  /** [QU4] By priority: the key that had the last turn. */
+  /** [QU4] By priority, with the prefix `r` for its retries: the key that had the last turn. */
   cursors: Readonly<Record<string, string>>
+  /** Whether a retry or a first attempt is next. */
+  turns?: Turns | undefined
   /** In both rows: the sequence number at which the state moved to `slotsRow`. */
   movedAt?: number | undefined
   /** The oldest first. */
@@ -91,7 +94,10 @@ export function limitsOf({ limits, overrides }: QueueState): QueueLimits {
 }
 
 export interface QueueUpdate
-  extends Pick<QueueState, 'sequence' | 'admitted' | 'unclaimed' | 'log' | 'cursors' | 'leases' | 'usage'> {
+  extends Pick<
+    QueueState,
+    'sequence' | 'admitted' | 'unclaimed' | 'log' | 'cursors' | 'turns' | 'leases' | 'usage'
+  > {
   /** Whether to start the timer after which ended leases and outdated usage are removed. */
   readonly schedulesCleanup: boolean
   /** When the rate limit permits more. */

@@ -49,6 +49,20 @@ export function readinessOf(type: string, journal: Journal): Readiness | undefin
   return lane === undefined ? undefined : { lane, version: step.version ?? 0, step }
 }
 
+/** When the latest attempt at the step's next action ended, in Unix milliseconds. Undefined until the first one has ended. */
+export function lastAttemptEndMs(journal: Journal, step: StepRecord): number | undefined {
+  const times = actionFor(journal, step) === 'execute' ? step.times : step.undoTimes
+  return times?.at(times.length % 2 === 0 ? -1 : -2)
+}
+
+/** Whether a ready run needs its worker to repeat an attempt. */
+export function isReadyForRetry(journal: Journal): boolean {
+  const calls = journal.workflow?.open.filter(({ kind }) => kind === 'call') ?? []
+  return [stepNamed(journal, nextTask(journal)?.steps[0]), ...calls].some(
+    step => isRunnable(step) && lastAttemptEndMs(journal, step) !== undefined,
+  )
+}
+
 /** Without decoding, so undefined for the format of 0.2.0. The row may hold any JSON value (AP37). */
 export function currentJournalIn(row: Row | undefined): StoredJournal | undefined {
   const state = row?.state as
