@@ -1,4 +1,6 @@
 /** Instantiates the generic types that 0.5.0 added: jobs, their handles and schedules, and live queries with their clients. */
+
+import { createClient } from '@synod/cluster/browser'
 import {
   type Application,
   actor,
@@ -12,7 +14,6 @@ import {
   serve,
   type Transaction,
 } from 'synod'
-import { createClient } from 'synod/browser'
 
 declare const app: Application
 declare const tx: Transaction
