@@ -21,7 +21,6 @@ import type {
 import { checkKey } from '../model/actors/keys.ts'
 import { refTo } from '../model/actors/ref.ts'
 import type { Caller } from '../model/environment.ts'
-import { runOnce } from '../model/idempotency/once.ts'
 import {
   type RunResult,
   type StartInput,
@@ -170,13 +169,13 @@ export class Application {
   /**
    * Runs a transaction with an idempotency key. Repeating the key returns the first result, on any process, until the
    * key expires (by default after 24 hours). If the body throws, no changes are applied, and the key remains unused.
+   * The key of a running job or step is recorded with its run instead, and lasts as long as that run can repeat it.
    *
    * Throws `ResultExpired` if the key is known but its large result has expired, and `CapacityExceeded` if no more
    * keys can be stored.
    */
   once<Result>(key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result> {
-    const attempt = this.#wiring.transact(tx => runOnce(tx, this.#wiring.once, key, body))
-    return withCallSite(() => this.#wiring.calls.run('once', key, attempt, { kind: 'transaction' }))
+    return withCallSite(() => this.#wiring.stepTransactions.once(key, body))
   }
 
   /**

@@ -50,10 +50,11 @@ import { SagaEngine } from '../sagas/engine.ts'
 import { JournalStore } from '../sagas/journal-store.ts'
 import { LeasedJobs } from '../sagas/leased-jobs.ts'
 import { SagaRequests } from '../sagas/requests.ts'
+import { StepTransactions } from '../sagas/step-transactions.ts'
 import type { WorkerOptions } from '../sagas/worker-options.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { Store } from '../store/store.ts'
-import { versionGate } from '../store/version-gate.ts'
+import { versionGate, versionWait } from '../store/version-gate.ts'
 import { type TransactionPorts, transact } from '../transactions/execution.ts'
 import { Sequencer } from '../transactions/sequencer.ts'
 import { Freshness } from '../watch/freshness.ts'
@@ -66,6 +67,8 @@ import { type BackgroundPorts, BackgroundWork } from './background.ts'
 export interface ApplicationPorts extends WorkerOptions {
   /** [WF4] */
   readonly verifiesReplay?: boolean | undefined
+  /** Whether steps can block the event loop (SG54); by default they can. */
+  readonly isPaced?: boolean | undefined
   readonly actors: readonly Actor[]
   readonly sagas?: readonly Saga[] | undefined
   readonly sessionNodes: readonly SessionNode[]
@@ -132,6 +135,7 @@ export class Wiring {
   readonly once: OnceActor
   readonly journals: JournalStore
   readonly queues: QueueStore
+  readonly stepTransactions: StepTransactions
   readonly engine: SagaEngine
   readonly sagaRequests: SagaRequests
   readonly histories: Histories
@@ -255,7 +259,16 @@ export class Wiring {
       publish: (key, limits) => this.#internalRef(queueActor, key).publish(limits),
       transact: (body, caller) => this.transact(body)(caller),
     })
+    this.stepTransactions = new StepTransactions({
+      journals,
+      records: this.once,
+      cluster,
+      awaitVersion: versionWait(environment),
+      run: (name, key, body) => calls.run(name, key, this.transact(body), { kind: 'transaction' }),
+    })
     this.engine = new SagaEngine(registry, {
+      transactions: this.stepTransactions,
+      isPaced: ports.isPaced ?? true,
       isNodeFenced: () => this.fence.reason !== undefined,
       expectsHandover: ports.expectsHandover,
       queues: this.queues,

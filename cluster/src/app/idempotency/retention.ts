@@ -56,6 +56,10 @@ export class Retention implements RecordSettings {
     return supports(this.#ports.level(), 'workflows')
   }
 
+  supportsIsolatedRuns(): boolean {
+    return supports(this.#ports.level(), 'isolatedRuns')
+  }
+
   supportsExtendedJournals(): boolean {
     return supports(this.#ports.level(), 'extendedJournals')
   }

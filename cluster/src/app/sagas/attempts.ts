@@ -5,7 +5,13 @@ import { isStorageFull } from '../budget/storage-pause.ts'
 import { NewerState } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
 import { CapacityExceeded } from '../model/idempotency/records.ts'
-import { backoffMs, defaultTimeoutMs, type StepContext, type StepOptions } from '../model/sagas/definition.ts'
+import type { ExtendedJobContext } from '../model/jobs/definition.ts'
+import {
+  backoffMs,
+  defaultTimeoutMs,
+  type ExtendedStepContext,
+  type StepOptions,
+} from '../model/sagas/definition.ts'
 import {
   Fenced,
   Impossible,
@@ -16,18 +22,27 @@ import {
   stackOf,
 } from '../model/sagas/errors.ts'
 import type { Failed, Fence } from '../model/sagas/events.ts'
-import { nounOf, type StepRecord, sagaLimits, type Task } from '../model/sagas/journal.ts'
+import { actionFor, nounOf, type StepRecord, sagaLimits, type Task } from '../model/sagas/journal.ts'
 import { isJsonResult } from '../model/sagas/results.ts'
 import { withoutInstance } from '../model/workflows/operation-ids.ts'
+import type { Operation } from '../model/workflows/state.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import type { VersionWait } from '../store/version-gate.ts'
 import { Invocation } from './invocation.ts'
 import type { JournalClient } from './journal-client.ts'
 import type { SagaName } from './journal-store.ts'
+import type { Planner } from './planner.ts'
+import { attemptsLeftOf } from './quarantine.ts'
+import { RunningAttempt, type StepTransactions } from './step-transactions.ts'
 
 export interface AttemptPorts {
   readonly environment: Environment
   readonly log: Log
+  readonly planner: Pick<Planner, 'idempotencyKey'>
+  readonly transactions: StepTransactions
+  /** The option `exclusiveAttempts` of the definition. */
+  readonly isExclusive: boolean
+  supportsIsolatedRuns(): boolean
   /** [SG10] When running calls are abandoned. Infinite until the process leaves. */
   shutdownMs(): number
   /** Whether the cluster version allows dates and bigints in results. */
@@ -56,8 +71,11 @@ export class Attempts {
   readonly ports: AttemptPorts
   readonly #name: SagaName
   readonly #client: JournalClient
+  readonly #onOverdue: () => void
 
-  constructor(name: SagaName, client: JournalClient, ports: AttemptPorts) {
+  /** `onOverdue`: an exclusive attempt has ignored its timeout, and keeps its lease. */
+  constructor(name: SagaName, client: JournalClient, ports: AttemptPorts, onOverdue: () => void) {
+    this.#onOverdue = onOverdue
     this.#name = name
     this.#client = client
     this.ports = ports
@@ -78,39 +96,53 @@ export class Attempts {
    * return a reason to abort it.
    */
   async call(
-    { task, step, options }: Attempt,
+    attempt: Attempt,
     fence: Fence,
-    run: (context: StepContext) => unknown,
+    run: (context: ExtendedStepContext) => unknown,
     onWake: () => string | undefined,
   ): Promise<Invocation> {
     const client = this.#client
-    const { environment, shutdownMs, traced, startSpan } = this.ports
-    const attempt = 1 + ((task.type === 'execute' ? step.failures : step.undoFailures) ?? 0)
+    const { task, step, options } = attempt
+    const { environment, shutdownMs, traced, startSpan, planner, transactions } = this.ports
     const span = startSpan(task)
+    const timeoutMs = options.timeoutMs ?? defaultTimeoutMs(step)
+    let timeoutAtMs = environment.nowMs() + timeoutMs
+    let overdueAtMs: number | undefined
+    const onProgress = (): void => {
+      if (options.timeoutMs === undefined && overdueAtMs === undefined)
+        timeoutAtMs = environment.nowMs() + timeoutMs
+    }
+    const running = new RunningAttempt(this.#name, client, fence, step, planner.idempotencyKey(step))
     const call = new Invocation(client, ({ signal }) =>
-      traced(this.label(task), span, async () =>
-        run({
-          signal,
-          attempt,
-          ...(step.isJob && { progress: (value: unknown) => client.setProgress(fence, value) }),
-        }),
+      traced(this.label(task), span, () =>
+        transactions.during(running, () => run(this.#contextFor(attempt, running, signal, onProgress))),
       ),
     )
-    const timeoutMs = options.timeoutMs ?? defaultTimeoutMs(step)
-    const timeoutAtMs = environment.nowMs() + timeoutMs
+    const timedOut = `it timed out after ${timeoutMs} ms`
     while (call.end === undefined) {
       const nowMs = environment.nowMs()
       const graceEndsMs = nowMs + sagaLimits.leaseMs
       const leaveAtMs = shutdownMs() - shutdownGraceMs
-      if (nowMs >= timeoutAtMs) call.abort(`it timed out after ${timeoutMs} ms`, graceEndsMs, 'TimeoutError')
+      if (nowMs >= timeoutAtMs) {
+        overdueAtMs ??= graceEndsMs
+        call.abort(
+          timedOut,
+          this.#mustAwaitReturn(attempt) ? never : Math.min(overdueAtMs, graceEndsMs),
+          'TimeoutError',
+        )
+      }
       if (nowMs >= leaveAtMs) call.abortForShutdown(shuttingDown, shutdownMs())
       if (!client.holds(fence)) call.abort('another process took over the saga', graceEndsMs)
       if (nowMs >= client.leaseEndsMs) call.abort('its lease could not be renewed', never)
       if (nowMs >= call.abandonAtMs) break
+      if (nowMs >= (overdueAtMs ?? never)) {
+        overdueAtMs = never
+        this.#reportOverdue(attempt, fence, timedOut)
+      }
       const reason = onWake()
       // A compensation must not overtake its own call, so that call keeps its whole timeout.
       if (reason !== undefined) call.abort(reason, step.undo === undefined ? graceEndsMs : never)
-      const times = [timeoutAtMs, leaveAtMs, client.leaseEndsMs, call.abandonAtMs]
+      const times = [timeoutAtMs, overdueAtMs ?? never, leaveAtMs, client.leaseEndsMs, call.abandonAtMs]
       await client.waitRenewing(fence, Math.min(...times.filter(ms => ms > nowMs)))
     }
     if (!call.hasSucceeded) span?.fail(call.abortReason ?? call.error)
@@ -120,6 +152,45 @@ export class Attempts {
     if (call.error instanceof RetryAfter && call.error.pauseQueue && step.queue !== undefined)
       await this.#pauseQueue(step.queue.name, call.error.delayMs, fence)
     return call
+  }
+
+  #contextFor(
+    { task, step }: Attempt,
+    running: RunningAttempt,
+    signal: AbortSignal,
+    onProgress: () => void,
+  ): ExtendedStepContext {
+    const attempt = 1 + ((task.type === 'execute' ? step.failures : step.undoFailures) ?? 0)
+    const context = { signal, attempt, idempotencyKey: running.uniqueKey }
+    if (!step.isJob) return context
+    const jobContext: Omit<ExtendedJobContext, 'key'> = {
+      ...context,
+      progress: value => {
+        this.#client.setProgress(running.fence, value)
+        onProgress()
+      },
+      transaction: (name, body, options) =>
+        this.ports.transactions.transaction(running, name, body, options) as never,
+    }
+    return jobContext
+  }
+
+  /** [SG55] Whether abandoning this attempt would start another one beside it, against the wish of its definition. */
+  #mustAwaitReturn({ task, step }: Attempt): boolean {
+    const isRepeated = actionFor(this.#client.journal, step) === task.type
+    return this.ports.isExclusive && isRepeated && attemptsLeftOf(step, task.type === 'execute') > 1
+  }
+
+  /** The attempt keeps its lease, but no longer occupies a slot that other runs could use. */
+  #reportOverdue({ step }: Attempt, fence: Fence, cause: string): void {
+    const message = `${cause}, but has not returned; the next attempt waits until it does, or until its process ends`
+    this.warn(`step ${step.name}: ${message}`)
+    this.#onOverdue()
+    if (!this.ports.supportsIsolatedRuns()) return
+    const { starts } = step as Operation
+    this.#client
+      .commit([{ type: 'overdue', ...fence, step: step.name, starts, message }])
+      .catch(this.ports.onError)
   }
 
   /** It precedes the outcome, whose free slot would start the next step at once (QU13). */

@@ -1,4 +1,4 @@
-/** [SG8, SG9] Limits how many tasks of a kind a process runs at once. Waiting workers are admitted in order. */
+/** [SG9] Limits how many tasks of a kind a process runs at once. Waiting workers are admitted in order. */
 
 import { type HeapAllowance, smallRowBytes } from '../budget/heap-allowance.ts'
 import { Overcommit } from '../budget/overcommit.ts'
@@ -7,6 +7,7 @@ import type { Environment } from '../model/environment.ts'
 import { type Saga, workOf } from '../model/sagas/definition.ts'
 import type { StepSpec, Task } from '../model/sagas/journal.ts'
 import { laneName } from '../model/sagas/lanes.ts'
+import { Pacer } from './pacer.ts'
 
 export interface Pool {
   readonly name: string
@@ -23,6 +24,7 @@ export interface SlotHolder {
 }
 
 interface Slots {
+  readonly name: string
   readonly isWeightless: boolean
   size: number
   /** Its weights are heap bytes. */
@@ -48,8 +50,15 @@ export class ConcurrencyLimiter {
   readonly #listeners = new Set<() => void>()
   readonly #allowance: HeapAllowance
   readonly #overcommit: Overcommit
+  readonly #pacer: Pacer | undefined
 
-  constructor(allowance: HeapAllowance, environment: Pick<Environment, 'schedule'>) {
+  /** `isPaced`: whether steps can block the event loop. In virtual time they cannot. */
+  constructor(
+    allowance: HeapAllowance,
+    environment: Pick<Environment, 'nowMs' | 'schedule'>,
+    isPaced = false,
+  ) {
+    this.#pacer = isPaced ? new Pacer(environment, () => this.#onPaceChanged()) : undefined
     this.#overcommit = new Overcommit(environment, bytes => this.#admitMore(bytes))
     this.#allowance = allowance
   }
@@ -57,12 +66,19 @@ export class ConcurrencyLimiter {
   /** [BW2] Large sagas that wait for memory leave the other slots to small ones. */
   freeSlots({ name, size }: Pool): number {
     const slots = this.#pools.get(name)
-    return slots === undefined ? size : Math.max(0, size - slots.holders.size - slots.queue.size)
+    const free = Math.min(size - (slots?.holders.size ?? 0), this.#pacer?.allowance(name) ?? size)
+    return Math.max(0, free - (slots?.queue.size ?? 0))
   }
 
   /** For a saga that has not waited in its lane. */
   hasFreeSlot(pool: Pool): boolean {
-    return this.freeSlots(pool) > 0 && !this.#pools.get(pool.name)?.queue.size && !this.hasBacklog(pool)
+    const slots = this.#pools.get(pool.name)
+    return (slots?.holders.size ?? 0) < pool.size && !slots?.queue.size && !this.hasBacklog(pool)
+  }
+
+  /** Returns whether the pace of the pool allows a further job, whose start has yet to commit. */
+  reserveStart({ name }: Pool): boolean {
+    return this.#pacer?.reserve(name) ?? true
   }
 
   /** [SG43] */
@@ -92,15 +108,22 @@ export class ConcurrencyLimiter {
     return queue !== undefined && queue.size > queueLimits.sagas && queue.has(holder)
   }
 
-  /** Returns whether the holder has a slot. If not, it is queued until it is woken or calls `release`. Idempotent. */
-  acquire(pool: Pool, holder: SlotHolder): boolean {
+  /**
+   * Returns whether the holder has a slot. If not, it is queued until it is woken or calls `release`. Idempotent.
+   * `isAwaited`: a caller waits for the run, so it does not wait for the pace of the pool.
+   */
+  acquire(pool: Pool, holder: SlotHolder, isAwaited = false): boolean {
     const slots = this.#pools.get(pool.name) ?? this.#addPool(pool)
     const { holders, queue, semaphore } = slots
     slots.size = pool.size
     if (holders.has(holder)) return true
     const bytes = weightOf(slots, holder)
     // A small saga may overtake large ones that only wait for memory.
-    if ((queue.size === 0 || bytes === 0) && this.#mayStart(slots, bytes)) {
+    if (
+      (queue.size === 0 || bytes === 0) &&
+      (isAwaited || this.#isOnPace(slots)) &&
+      this.#mayStart(slots, bytes)
+    ) {
       semaphore.cancel(queue.get(holder))
       semaphore.acquire(bytes)
       this.#hold(slots, holder, bytes)
@@ -111,13 +134,14 @@ export class ConcurrencyLimiter {
   #addPool({ name, size, isWeightless = false }: Pool): Slots {
     const semaphore = new Semaphore<SlotHolder>({
       weightOf: holder => weightOf(slots, holder),
-      fits: bytes => this.#mayStart(slots, bytes),
+      fits: bytes => this.#isOnPace(slots) && this.#mayStart(slots, bytes),
       onAdmitted: (holder, bytes) => {
         this.#hold(slots, holder, bytes)
         holder.wake()
       },
     })
     const slots: Slots = {
+      name,
       isWeightless,
       size,
       semaphore,
@@ -163,7 +187,7 @@ export class ConcurrencyLimiter {
     const bytes = holders.get(holder)
     semaphore.cancel(queue.get(holder))
     queue.delete(holder)
-    holders.delete(holder)
+    if (holders.delete(holder) && !slots.isWeightless) this.#pacer?.end(name)
     if (bytes === undefined) semaphore.admit()
     else if (bytes === 0) semaphore.release(0)
     else
@@ -178,16 +202,29 @@ export class ConcurrencyLimiter {
   /** Divides overcommitted memory among the pools that wait for memory, and not for a slot (BW7). */
   #admitMore(bytes: number): boolean {
     const waiting = [...this.#pools.values()].filter(
-      ({ queue, holders, size }) => queue.size > 0 && holders.size < size,
+      slots => slots.queue.size > 0 && slots.holders.size < slots.size && this.#isOnPace(slots),
     )
     for (const slots of waiting) {
       const { semaphore } = slots
       const targetBytes = semaphore.weight + bytes / waiting.length
       semaphore.admit(
-        next => semaphore.weight < targetBytes && this.#mayStart(slots, next, this.#allowance.canOvercommit),
+        next =>
+          semaphore.weight < targetBytes &&
+          this.#isOnPace(slots) &&
+          this.#mayStart(slots, next, this.#allowance.canOvercommit),
       )
     }
     return waiting.length > 0
+  }
+
+  #onPaceChanged(): void {
+    for (const { semaphore } of this.#pools.values()) semaphore.admit()
+    for (const listener of this.#listeners) listener()
+  }
+
+  /** The holders of a weightless pool have already run. */
+  #isOnPace({ name, isWeightless }: Slots): boolean {
+    return isWeightless || this.#pacer === undefined || this.#pacer.allowance(name) > 0
   }
 
   #fits({ semaphore }: Slots, bytes: number): boolean {
@@ -202,7 +239,8 @@ export class ConcurrencyLimiter {
     return false
   }
 
-  #hold({ queue, holders }: Slots, holder: SlotHolder, bytes: number): void {
+  #hold({ name, isWeightless, queue, holders }: Slots, holder: SlotHolder, bytes: number): void {
+    if (!isWeightless) this.#pacer?.start(name)
     if (bytes > 0) this.#allowance.add(bytes)
     queue.delete(holder)
     holders.set(holder, bytes)

@@ -29,12 +29,17 @@ import { JournalClient } from './journal-client.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
 import { Outcomes } from './outcomes.ts'
 import { type Planner, stepListPlanner } from './planner.ts'
+import { Quarantine } from './quarantine.ts'
 import { firstTask, queuesOf } from './start-request.ts'
+import type { StepTransactions } from './step-transactions.ts'
 import { Worker } from './worker.ts'
 import { defaultDrainMs, type WorkerOptions, workerSettings } from './worker-options.ts'
 
 export interface SagaEnginePorts extends WorkerOptions {
   readonly store: JournalStore
+  readonly transactions: StepTransactions
+  /** Whether steps can block the event loop (SG54). */
+  readonly isPaced: boolean
   readonly environment: Environment
   readonly queues: Pick<QueueStore, 'publish'>
   throttle(queue: string, delayMs: number): Promise<void>
@@ -93,6 +98,7 @@ export class SagaEngine {
   readonly #ports: SagaEnginePorts
   readonly #registry: Registry
   readonly limiter: ConcurrencyLimiter
+  readonly #quarantine: Quarantine
   readonly #settings: Record<keyof WorkerOptions, number>
   /** By row. One worker per saga, so that a process never takes over its own running call. */
   readonly #workers = new Map<
@@ -109,7 +115,8 @@ export class SagaEngine {
     this.#ports = ports
     this.#awaitVersion = versionWait(ports.environment)
     this.#settings = workerSettings(ports)
-    this.limiter = new ConcurrencyLimiter(ports.budget.sagas, ports.environment)
+    this.limiter = new ConcurrencyLimiter(ports.budget.sagas, ports.environment, ports.isPaced)
+    this.#quarantine = new Quarantine(ports.environment)
     this.outcomes = new Outcomes(ports.store, ports.environment)
     for (const type of registry.sagas.keys()) this.#countersOf(type)
   }
@@ -178,10 +185,14 @@ export class SagaEngine {
     }
   }
 
-  /** [SG42] Whether the due wake timer of a journal only moves it to its lane or queue, which needs no worker. */
+  /**
+   * [SG42] Whether the due wake timer of a journal only moves it to its lane or queue, which needs no worker. The expired lease of
+   * a run with recorded transactions is also stored first, because that hides the run from workers of 0.5.0 (SG53).
+   */
   wakesWithoutWorker(type: string, stored: StoredJournal | undefined): boolean {
     const journal = stored && preview(stored, { type: 'wake' })
     if (journal === undefined) return false
+    if (stored?.transactions !== undefined && stored.lease !== null && !stored.isDue) return true
     return (
       !journal.isDue || (this.#ports.store.supportsWorkflows() && readinessOf(type, journal) !== undefined)
     )
@@ -189,7 +200,8 @@ export class SagaEngine {
 
   canRunFirstStep(saga: Saga): boolean {
     const task = firstTask(saga)
-    return task !== undefined && this.canRun(saga, task)
+    if (task === undefined || !this.canRun(saga, task)) return false
+    return !saga.specs[0]?.isJob || this.limiter.reserveStart(poolOf(saga, task))
   }
 
   canRun(saga: Saga, task: Task): boolean {
@@ -297,6 +309,11 @@ export class SagaEngine {
       environment,
       log,
       limiter: this.limiter,
+      quarantine: this.#quarantine,
+      transactions: this.#ports.transactions,
+      isExclusive: saga.exclusiveAttempts === true,
+      isAwaited: isAwaited === true && !saga.specs[0]?.isJob,
+      supportsIsolatedRuns: () => store.supportsIsolatedRuns(),
       planner:
         saga.workflow === undefined
           ? stepListPlanner(saga, key)

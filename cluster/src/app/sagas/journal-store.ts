@@ -78,6 +78,10 @@ export class JournalStore {
     return this.#ports.settings.supportsExtendedJournals()
   }
 
+  supportsIsolatedRuns(): boolean {
+    return this.#ports.settings.supportsIsolatedRuns()
+  }
+
   /** `isWorkflow`: the caller needs the collections of a journal whose code this process may lack. */
   actor(type: string, isWorkflow = false): JournalActor {
     const { settings, definitionOf } = this.#ports

@@ -31,14 +31,18 @@ import { fromBuffer, toBuffer } from '../model/values/tags.ts'
 import { lacksArgs } from '../model/workflows/moved-args.ts'
 import { bodyName } from '../model/workflows/state.ts'
 import { type Attempt, type AttemptPorts, Attempts, failureKind, isInterruption } from './attempts.ts'
-import { type ConcurrencyLimiter, type Pool, poolOf } from './concurrency.ts'
+import { type ConcurrencyLimiter, type Pool, poolOf, queueLimits } from './concurrency.ts'
 import { Invocation } from './invocation.ts'
 import type { JournalClient } from './journal-client.ts'
 import type { Planner } from './planner.ts'
+import { type Quarantine, type Suspect, type Suspicion, suspicionOf } from './quarantine.ts'
 
 export interface WorkerPorts extends AttemptPorts {
   readonly limiter: ConcurrencyLimiter
+  readonly quarantine: Quarantine
   readonly planner: Planner
+  /** Whether a caller of `run` in this process waits for the run. */
+  readonly isAwaited: boolean
   claim(isLastResort: boolean): Claim
   /** [SG42] Whether a ready saga waits in its lane, and not in this process. */
   usesLanes(): boolean
@@ -48,8 +52,10 @@ export interface WorkerPorts extends AttemptPorts {
   notify(tx: Transaction, journal: StoredJournal): Promise<boolean>
 }
 
-/** [SG8] */
-const quarantine: Pool = { name: 'quarantine', size: 1 }
+/** A task needs these, in this order. The quarantine has its own queue, and the limiter has the others. */
+type Requirement = Pool | { readonly name: typeof quarantineName; readonly suspicion: Suspicion }
+
+const quarantineName = 'quarantine'
 /** [BW8] For the results of one step and size class that are being committed. */
 const committingBytes = oldLimitBytes() / 64
 const never = Number.POSITIVE_INFINITY
@@ -64,13 +70,20 @@ export class Worker {
   readonly #pools = new Set<string>()
   /** [SG13] By step. */
   readonly #unstored = new Map<string, unknown>()
+  readonly #suspect: Suspect
 
   constructor(saga: Saga, key: string, client: JournalClient, ports: WorkerPorts) {
     this.#saga = saga
     this.#key = key
     this.client = client
     this.#ports = ports
-    this.#attempts = new Attempts({ type: saga.type, key }, client, ports)
+    this.#attempts = new Attempts({ type: saga.type, key }, client, ports, () => this.#onOverdue())
+    this.#suspect = {
+      // Until its claim commits, the journal may not show the crash.
+      isStillSuspect: () =>
+        client.journal.isDue || client.journal.steps.some(({ crashes }) => crashes !== undefined),
+      wake: () => client.wake(),
+    }
   }
 
   /** Never rejects. If it stops early, its lease expires, and another worker continues. `isPulled`: it has had its turn in its lane. */
@@ -111,7 +124,7 @@ export class Worker {
     // No `await`, which would retain `claimed`.
     if (this.#acquire(pools))
       return this.client.commit([{ ...claim, only: claimed.lease?.task ?? null }]).then(() => true)
-    if (pools.some(({ name }) => this.#ports.limiter.isOverflow(name, this.client))) return false
+    if (pools.some(pool => this.#isOverflow(pool))) return false
     this.client.unloadPayload()
     return this.client.wait().then(() => true)
   }
@@ -132,8 +145,22 @@ export class Worker {
   }
 
   /** [SG43] */
-  #wouldOvertake(pools: readonly Pool[]): boolean {
-    return pools.some(pool => this.#ports.limiter.hasBacklog(pool))
+  #wouldOvertake(pools: readonly Requirement[]): boolean {
+    return pools.some(pool => 'size' in pool && this.#ports.limiter.hasBacklog(pool))
+  }
+
+  /** Whether more runs wait for it in this process than SG31 allows. */
+  #isOverflow(pool: Requirement): boolean {
+    const { limiter, quarantine } = this.#ports
+    return 'size' in pool
+      ? limiter.isOverflow(pool.name, this.client)
+      : quarantine.waitingCount > queueLimits.sagas
+  }
+
+  /** A call that outlives its timeout must not keep others waiting. The other steps of a workflow still need its slot. */
+  #onOverdue(): void {
+    if (this.#saga.workflow === undefined) this.#releaseExcept([])
+    else this.#ports.quarantine.leave(this.#suspect)
   }
 
   #isChange(task: Task | undefined): boolean {
@@ -388,27 +415,31 @@ export class Worker {
     return this.client.waitRenewing(fence, untilMs)
   }
 
-  #poolsFor(journal: Journal): Pool[] {
+  #poolsFor(journal: Journal): Requirement[] {
     const task = journal.lease?.task
     if (task === undefined || task.steps.length === 0 || task.type === 'evaluate') return []
-    const { crashes = 0 } = stepNamed(journal, task.steps[0])
-    return [...(crashes >= sagaLimits.maxCrashes - 1 ? [quarantine] : []), poolOf(this.#saga, task)]
+    const [suspicion, pool] = [suspicionOf(journal), poolOf(this.#saga, task)]
+    return suspicion === undefined ? [pool] : [{ name: quarantineName, suspicion }, pool]
   }
 
-  #acquire(pools: readonly Pool[]): boolean {
+  #acquire(pools: readonly Requirement[]): boolean {
+    const { limiter, quarantine, isAwaited } = this.#ports
     return pools.every(pool => {
       this.#pools.add(pool.name)
-      return this.#ports.limiter.acquire(pool, this.client)
+      return 'size' in pool
+        ? limiter.acquire(pool, this.client, isAwaited)
+        : quarantine.enter(this.#suspect, pool.suspicion)
     })
   }
 
   /** Slots are acquired in order, to avoid deadlock. So none is kept without the first. */
-  #releaseExcept(pools: readonly Pool[]): void {
+  #releaseExcept(pools: readonly Requirement[]): void {
     const kept = this.#pools.has(pools[0]?.name ?? '') ? pools : []
     for (const name of this.#pools) {
       if (kept.some(pool => pool.name === name)) continue
       this.#pools.delete(name)
-      this.#ports.limiter.release(name, this.client)
+      if (name === quarantineName) this.#ports.quarantine.leave(this.#suspect)
+      else this.#ports.limiter.release(name, this.client)
     }
   }
 }

@@ -36,6 +36,7 @@ export interface ProcessOptions
     | 'budget'
     | 'clusterId'
     | 'drainMs'
+    | 'isPaced'
     | 'leaseMs'
     | 'verifiesReplay'
     | 'idempotency'
@@ -180,6 +181,7 @@ export class Process {
     }
     return {
       verifiesReplay: true,
+      isPaced: false,
       ...this.#options,
       ...code,
       replicas: this.replicas,

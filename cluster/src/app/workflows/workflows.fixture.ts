@@ -5,7 +5,13 @@ import type { Application } from '../application/application.ts'
 import type { StepContext } from '../model/sagas/definition.ts'
 import { Impossible } from '../model/sagas/errors.ts'
 import type { SagaStatus } from '../model/sagas/status.ts'
-import { type Workflow, type WorkflowContext, workflow } from '../model/workflows/definition.ts'
+import {
+  type ExtendedWorkflowContext,
+  type Workflow,
+  type WorkflowContext,
+  workflow,
+} from '../model/workflows/definition.ts'
+import { FallibleWorker } from '../sagas/fallible-worker.fixture.ts'
 import { hang, Ledger, untilAborted } from '../sagas/sagas.fixture.ts'
 import { immortal, nodesFor, Process, type ProcessOptions } from '../simulation/process.ts'
 
@@ -15,7 +21,7 @@ type Clock = Pick<Cluster, 'sleep' | 'nowMs'>
 export const flows = { type: 'flows' } as const
 
 export function flow<Args extends object, Result>(
-  run: (ctx: WorkflowContext, args: Args) => Promise<Result>,
+  run: (ctx: ExtendedWorkflowContext, args: Args) => Promise<Result>,
   version = 1,
 ): Workflow<Args, Result> {
   return workflow({ ...flows, version, run })
@@ -113,6 +119,16 @@ export class Cluster {
       ...this.#code,
       ...options,
     })
+  }
+
+  /** Connects a worker that can block or crash. */
+  startWorker(options: Partial<ProcessOptions> = {}): FallibleWorker {
+    return new FallibleWorker(this, life =>
+      (this.#processes[0] as Process).connect(this.#processes, life, () => false, {
+        ...this.#code,
+        ...options,
+      }),
+    )
   }
 
   get #code(): Partial<ProcessOptions> {

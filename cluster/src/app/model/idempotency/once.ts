@@ -19,6 +19,7 @@ export interface OnceRecord {
 export type OnceActor = Actor<{
   /** Throws `CapacityExceeded` if the key is new, and cannot be recorded. */
   admit(state: object): OnceRecord | undefined
+  read(state: object): OnceRecord | undefined
   record(state: object, result: Json | undefined): void
   expireIn(state: object, retentionMs: number): void
   expireResult(state: object): void
@@ -40,6 +41,7 @@ export function onceActor(settings: RecordSettings): OnceActor {
         if (record === undefined) settings.requireCapacity(onceType, key)
         return record
       },
+      read: (state): OnceRecord | undefined => decodeOnce(state),
       record(state, result: Json | undefined, { timer }: Context): void {
         const fields = settings.writesLegacyFormat()
           ? { ...emptyLegacyJournal, done: [{ step: '', result }] }

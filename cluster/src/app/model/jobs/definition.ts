@@ -6,6 +6,8 @@ import { isQueue, type Queue, requireKnownOptions } from '../queues/definition.t
 import {
   checkedRetention,
   checkWork,
+  type ExtendedStepContext,
+  isExclusive,
   type ResultsOf,
   type RunInput,
   type RunOptions,
@@ -17,19 +19,36 @@ import {
   saga,
 } from '../sagas/definition.ts'
 import { Impossible, messageOf } from '../sagas/errors.ts'
-import type { Workflow, WorkflowStep } from '../workflows/definition.ts'
+import type { Transaction } from '../transaction.ts'
+import type { MustReturnStorableData } from '../values/storable.ts'
+import type { OperationOptions, Workflow, WorkflowStep } from '../workflows/definition.ts'
 import { type ArgsSchema, checkArgsSchema, parseArgs, type StartArgs } from './arguments.ts'
 
 /** The second parameter of a job's function. */
 export interface JobContext extends StepContext {
-  /** The same for every attempt. Pass it to an external service as the idempotency key. */
+  /** The same for every attempt, like `mails/7/run`. A later run with the same key has it too, unlike `idempotencyKey`. */
   readonly key: string
   /** Publishes the progress of this attempt: a value of up to 1 KiB. The latest value is stored at most twice a second. */
   progress(value: unknown): void
 }
 
+/** The second parameter of a job's function. Later releases may add members. */
+export interface ExtendedJobContext extends JobContext, ExtendedStepContext {
+  /**
+   * Runs a transaction that commits at most once for this run, however often the job is retried or restarted. Later attempts
+   * get its recorded result. If `body` throws, no changes are applied, and the error is rethrown.
+   *
+   * An attempt can use each name once. In a loop, pass the key of the item as `id`.
+   */
+  transaction<Result>(
+    name: string,
+    body: ((tx: Transaction) => Result) & MustReturnStorableData<NoInfer<Awaited<Result>>>,
+    options?: OperationOptions,
+  ): Promise<Awaited<Result>>
+}
+
 /** The argument of `job`. */
-export interface JobDefinition<Args = never, Result = unknown, Input = unknown>
+export interface JobDefinition<Args = never, Result = unknown, Input = unknown, Context = JobContext>
   extends Omit<SagaDefinition, 'steps'>,
     StepOptions {
   /** A synchronous Standard Schema. A start with other arguments throws `Invalid`, and `run` receives the schema's output. */
@@ -39,7 +58,7 @@ export interface JobDefinition<Args = never, Result = unknown, Input = unknown>
   /** Jobs with different keys take turns in the queue. */
   readonly queueKey?: ((args: NoInfer<Args>) => string) | undefined
   /** Does the work. It is retried after any error except `Impossible`. */
-  run(args: Args, context: JobContext): Result
+  run(args: Args, context: Context): Result
 }
 
 /** A job type, as returned by `job`. It is accepted wherever a saga is. */
@@ -105,6 +124,7 @@ const optionNames = [
   'concurrency',
   'retention',
   'onFailure',
+  'exclusiveAttempts',
 ] satisfies (keyof JobDefinition)[]
 
 /**
@@ -114,11 +134,11 @@ const optionNames = [
  * const Mail = job({
  *   type: 'mails',
  *   maxAttempts: 5,
- *   run: ({ to }: { to: string }, { key }) => mail.send(to, 'Welcome', key),
+ *   run: ({ to }: { to: string }, { idempotencyKey }) => mail.send(to, 'Welcome', idempotencyKey),
  * })
  */
 export function job<Args extends object, Result = unknown, Input = never>(
-  definition: JobDefinition<Args, Result, Input>,
+  definition: JobDefinition<Args, Result, Input, ExtendedJobContext>,
 ): Job<StartArgs<Args, Input>, Awaited<Result>> {
   const {
     type,
@@ -126,8 +146,11 @@ export function job<Args extends object, Result = unknown, Input = never>(
     run,
     onFailure,
     retention,
-    ...options
+    exclusiveAttempts,
+    ...given
   } = Object(definition) as JobDefinition
+  const options =
+    given.maxAttempts === Number.POSITIVE_INFINITY ? { ...given, maxAttempts: undefined } : given
   checkType(type)
   const where = `job ${type}`
   requireKnownOptions(where, definition, optionNames)
@@ -143,7 +166,7 @@ export function job<Args extends object, Result = unknown, Input = never>(
       throw new Impossible(messageOf(cause), { cause })
     }
   }
-  // The worker adds `progress` for a step with `isJob`.
+  // The worker adds `progress` and `transaction` for a step with `isJob`.
   const call = (args: never, key: string, context: StepContext): unknown =>
     run(parse(args), { ...context, key } as JobContext)
   checkWork(where, { ...options, call })
@@ -151,6 +174,7 @@ export function job<Args extends object, Result = unknown, Input = never>(
     type,
     onFailure,
     retention: checkedRetention(where, retention),
+    exclusiveAttempts: isExclusive(where, { exclusiveAttempts }),
     steps: { run: { ...options, call } } as never,
   })
   return { ...defined, argsSchema, specs: defined.specs.map(spec => ({ ...spec, isJob: true })) } as never

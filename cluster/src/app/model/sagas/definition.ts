@@ -28,7 +28,7 @@ type Change = (tx: Transaction, args: never, key: string) => unknown
  * Calls an external service, at least once. `key` is the same for every attempt, like `orders/order-7/charge`: pass it to
  * the service as the idempotency key.
  */
-type Call = (args: never, key: string, context: StepContext) => unknown
+type Call = (args: never, key: string, context: ExtendedStepContext) => unknown
 
 /** The third parameter of a `call`. */
 export interface StepContext {
@@ -36,6 +36,15 @@ export interface StepContext {
   readonly signal: AbortSignal
   /** The number of this attempt, starting at 1. */
   readonly attempt: number
+}
+
+/** The third parameter of a `call`. Later releases may add members. */
+export interface ExtendedStepContext extends StepContext {
+  /**
+   * A UUID to pass to an external service as the idempotency key. It is the same for every attempt of the step and for its
+   * `undo`. Unlike `key`, it differs for a later run with the same key.
+   */
+  readonly idempotencyKey: string
 }
 
 /** Exponential backoff between attempts, with up to 10 % jitter within `maxMs`. */
@@ -50,9 +59,9 @@ export interface Backoff {
 
 /** Retry and concurrency options. A step and its `undo` are configured separately. */
 export interface StepOptions {
-  /** Aborts the signal of a `call` after this time. Default: 10 minutes, doubled after each timeout. */
+  /** Aborts the signal of a `call` after this time. Default: 10 minutes, doubled after each timeout, and counted from a job's latest `progress`. */
   readonly timeoutMs?: number | undefined
-  /** After this many attempts, a `call` fails the saga, and an `undo` parks it. Default: unlimited. */
+  /** After this many attempts, a `call` fails the saga, and an `undo` parks it. Default: unlimited. A job also accepts `Infinity`. */
   readonly maxAttempts?: number | undefined
   /** The delay between attempts. */
   readonly backoff?: Backoff | undefined
@@ -253,6 +262,8 @@ export interface SagaDefinition<Of extends Steps = Steps> {
   readonly onFailure?: ((saga: SagaStatus) => unknown) | undefined
   /** How long its finished runs are kept, by outcome. */
   readonly retention?: RunRetention | undefined
+  /** The retry of a call that ignores its timeout waits until that call returns or its worker is lost. Default: false; true in `synod/strict`. */
+  readonly exclusiveAttempts?: boolean | undefined
 }
 
 declare const steps: unique symbol
@@ -272,6 +283,8 @@ export interface Saga<Of extends Steps = Steps> {
   readonly argsSchema?: Schema | undefined
   /** @internal */
   readonly retention?: RunRetention | undefined
+  /** @internal */
+  readonly exclusiveAttempts?: boolean | undefined
   /** For the compiler only. */
   readonly [steps]?: Of
 }
@@ -310,15 +323,31 @@ export function saga<const Of extends Steps>(
     throw usageError(`saga ${type}: onFailure is not a function`)
   }
   const { retention } = definition
+  const defined = {
+    type,
+    steps,
+    specs,
+    onFailure,
+    exclusiveAttempts: isExclusive(`saga ${type}`, definition),
+  }
   if ((retention?.completedMs ?? retention?.failedMs) !== undefined)
-    return { type, steps, specs, onFailure, retention: checkedRetention(`saga ${type}`, retention) }
+    return { ...defined, retention: checkedRetention(`saga ${type}`, retention) }
   // Earlier releases ignored this name.
   if (retention !== undefined)
     warnOnce(
       'SYNOD_UNKNOWN_OPTION',
       `saga ${type}: retention is ignored unless it has completedMs or failedMs`,
     )
-  return { type, steps, specs, onFailure }
+  return defined
+}
+
+/** Validates the option `exclusiveAttempts`. @internal */
+export function isExclusive(
+  where: string,
+  { exclusiveAttempts = false }: Pick<SagaDefinition, 'exclusiveAttempts'>,
+): boolean {
+  if (typeof exclusiveAttempts === 'boolean') return exclusiveAttempts
+  throw usageError(`${where}: exclusiveAttempts must be true or false`)
 }
 
 /** Returns a copy. @internal */
@@ -464,9 +493,12 @@ export function workOf({ type, steps }: Saga, { type: action, steps: [name = '']
   return work
 }
 
+/** @internal */
+export const defaultTimeout = { ms: 600_000 }
+
 /** It grows, so that a call of any duration completes eventually, and one that hangs is still retried. @internal */
 export function defaultTimeoutMs({ timeouts = 0 }: StepRecord): number {
-  return 600_000 * 2 ** timeouts
+  return defaultTimeout.ms * 2 ** timeouts
 }
 
 /** `random`: uniform in [0, 1). @internal */

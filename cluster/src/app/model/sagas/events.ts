@@ -82,6 +82,15 @@ export interface Reschedule {
   readonly step: string | undefined
 }
 
+/** Worker: an exclusive attempt is still running after its timeout (SG55). */
+export interface Overdue {
+  readonly type: 'overdue'
+  readonly step: string
+  /** Identifies the attempt of a workflow's operation, because several can share a lease. */
+  readonly starts?: number | undefined
+  readonly message: string
+}
+
 export type TaskOutcome =
   | Evaluated
   | Succeeded
@@ -124,7 +133,12 @@ export type SagaCommand = Cancel | { readonly type: 'retry' } | { readonly type:
 
 export type SagaEvent =
   | Claim
-  | (Fence & (TaskOutcome | { readonly type: 'renew'; readonly leaseMs?: number; readonly progress?: Json }))
+  | (Fence &
+      (
+        | TaskOutcome
+        | Overdue
+        | { readonly type: 'renew'; readonly leaseMs?: number; readonly progress?: Json }
+      ))
   /** Worker: an abandoned attempt has returned. */
   | { readonly type: 'returned'; readonly attempt: number; readonly step?: string }
   /** Gives a slot to the step with this ticket (QU1). With `isLeased`, the slot comes from a lease of its queue. */

@@ -33,6 +33,7 @@ import {
 } from './journal-format.ts'
 import { readinessOf } from './lanes.ts'
 import { requireSignalSpace } from './results.ts'
+import { dropRecordsIfCompleted, type RecordedTransaction } from './step-transactions.ts'
 import { endAttempt } from './step-transitions.ts'
 import { startSaga, transition } from './transitions.ts'
 import { repetitionOf, type SignalOutcome, signalOutcome, stepFor } from './waits.ts'
@@ -81,6 +82,8 @@ export type JournalActor = Actor<{
   admit(state: object, queuedAt: number): boolean
   /** [WF9] Returns whether the run with this ID no longer waits for the child. */
   notify(state: object, notice: ChildEnded & { readonly id: string }): boolean
+  /** The caller has read the journal in the same transaction, and checked the record against it (SG50). */
+  recordTransaction(state: object, record: RecordedTransaction): StoredJournal
   read(state: object): StoredJournal | undefined
   expireResult(state: object): void
 }>
@@ -99,6 +102,7 @@ export function journalActor(
   const save = (state: object, journal: StoredJournal, out: SagaEffects): void => {
     journal.revision += 1
     stampTimes(journal, out)
+    dropRecordsIfCompleted(journal)
     const isReady = readinessOf(type, journal) !== undefined
     if (isReady !== (journal.readyAt !== undefined)) journal.readyAt = isReady ? out.order?.() : undefined
     // [SG42]
@@ -258,6 +262,13 @@ export function journalActor(
         const journal = decodeJournal(state)
         if (journal?.id !== notice.id || awaitedChild(journal, notice.suffix) === undefined) return true
         return update(state, journal, [notice], context)
+      },
+      recordTransaction(state, record: RecordedTransaction, context: Context): StoredJournal {
+        const journal = decodeJournal(state)
+        assert(journal !== undefined, 'only a run that exists records a transaction')
+        journal.transactions = [...(journal.transactions ?? []), record]
+        save(state, journal, effectsOn(state, context))
+        return journal
       },
       read: (state): StoredJournal | undefined => decodeJournal(state),
       expireResult(state, _, context: Context): void {

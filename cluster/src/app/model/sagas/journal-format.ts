@@ -2,7 +2,8 @@
 import { decodeLegacyJournal, encodeLegacyJournal, isLegacyJournal } from '../compat/legacy-journal.ts'
 import type { HistoryEntry } from '../workflows/state.ts'
 import { restartRecordOf } from '../workflows/transitions.ts'
-import { type Journal, needsWorkflowSupport, type Signal } from './journal.ts'
+import { type Journal, needsWorkflowSupport, type Signal, type StepRecord } from './journal.ts'
+import { needsRecordAwareWorker } from './step-transactions.ts'
 
 export interface StoredJournal extends Journal {
   /** Distinguishes sagas that use the same key after its retention. Empty for those that 0.2.0 started. */
@@ -63,9 +64,12 @@ export function decodeJournal(state: object): StoredJournal | undefined {
   return isLegacyJournal(state) ? decodeLegacyJournal(state) : (state as { $saga?: StoredJournal }).$saga
 }
 
-/** The version of a row that earlier releases must reject: 2 for 0.3.0 (SG46), and 3 for 0.4.0 too (WF22). */
+/** The version of a row that earlier releases must reject: 2 for 0.3.0 (SG46), 3 for 0.4.0 too (WF22), and 4 for 0.5.0 too (SG53). */
 export function journalVersion(state: object): number | undefined {
   const journal = (state as { readonly $saga?: StoredJournal }).$saga
+  if (journal?.transactions !== undefined && needsRecordAwareWorker(journal)) return 4
+  // After a takeover by a worker of 0.5.0, the step would stay overdue for ever.
+  if (hasOverdue(journal?.steps) || hasOverdue(journal?.workflow?.open)) return 4
   if (journal?.steps?.[0]?.unwindOnCancel || journal?.workflow?.movedArgs !== undefined) return 3
   // A worker of 0.4.0 would delete the run after the default retention.
   if (journal?.retention !== undefined) return 3
@@ -73,4 +77,9 @@ export function journalVersion(state: object): number | undefined {
   if (journal?.restarts === undefined || journal.endedAtMs !== undefined) return undefined
   const { retried, discarded, unorderedFrom } = restartRecordOf(journal) ?? {}
   return (retried ?? discarded ?? unorderedFrom) === undefined ? 2 : 3
+}
+
+/** The row may hold any JSON value (AP37). */
+function hasOverdue(steps: readonly StepRecord[] | undefined): boolean {
+  return Array.isArray(steps) && steps.some(step => step?.isOverdue)
 }

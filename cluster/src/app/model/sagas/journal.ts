@@ -1,6 +1,7 @@
 /** The state of one saga (../../sagas/SPEC.md), and what follows from it. Pure; transitions.ts changes it. */
 import type { Json } from '@synod/runtime/protocol'
 import type { WorkflowState } from '../workflows/state.ts'
+import type { RecordedTransaction } from './step-transactions.ts'
 
 export const sagaLimits = {
   /** [SG6] */
@@ -100,6 +101,8 @@ export interface StepRecord extends StepSpec {
   parked?: ParkCause | undefined
   /** [SG7] The numbers of attempts that may still be running. */
   abandoned?: number[] | undefined
+  /** The running attempt has ignored its timeout, and has given up its slot (SG55). */
+  isOverdue?: true | undefined
   /** [QU4] When the step reached its queue, as `SagaEffects.order`. */
   queuedAt?: number | undefined
   /** [QU1] */
@@ -188,6 +191,8 @@ export interface Journal {
   signals?: readonly Signal[] | undefined
   /** [SG27] The start date in Unix milliseconds; null once the saga no longer waits for it. */
   startAtMs?: number | null | undefined
+  /** What its calls have committed through `context.transaction` or `once` (SG50). */
+  transactions?: readonly RecordedTransaction[] | undefined
   args: Json
   steps: StepRecord[]
   /** [SG5] The steps that the starting code had retired. Older code must not add them again. */
@@ -267,7 +272,8 @@ export function sagaState(journal: Journal): SagaState {
   if (steps.every(({ parked }) => parked !== undefined)) return 'parked'
   if (journal.failure !== null || journal.workflow?.cancellation !== undefined) return 'compensating'
   // A call that keeps failing must count as stuck.
-  if (journal.workflow?.open.some(({ backoffMs }) => backoffMs !== undefined)) return 'running'
+  if (journal.workflow?.open.some(({ backoffMs, isOverdue }) => backoffMs !== undefined || isOverdue))
+    return 'running'
   return isWaiting(journal) || isQueued(journal, steps[0] as StepRecord) ? 'waiting' : 'running'
 }
 
@@ -335,8 +341,8 @@ export function pendingRollback(journal: Journal): StepRecord[] {
   )
 }
 
-export function isRunnable({ parked, backoffMs }: StepRecord): boolean {
-  return parked === undefined && backoffMs === undefined
+export function isRunnable({ parked, backoffMs, isOverdue }: StepRecord): boolean {
+  return parked === undefined && backoffMs === undefined && isOverdue === undefined
 }
 
 /** [SG35] Whether losing the current attempt of a call would only repeat it. */

@@ -19,7 +19,7 @@ const workSynonyms = {
 
 export const checkSagaOptions: OptionCheck = warnOnUnknownOptions<SagaDefinition>(
   'saga',
-  { type: true, steps: true, onFailure: true, retention: true },
+  { type: true, steps: true, onFailure: true, retention: true, exclusiveAttempts: true },
   { onError: 'onFailure' },
 )
 

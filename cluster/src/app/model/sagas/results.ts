@@ -36,6 +36,9 @@ export function payloadBytes(journal: Journal): number {
   const { args, steps, signals = [], failure } = journal
   let bytes = journal.workflow?.movedArgs?.heapBytes ?? storedSizeOf(args)
   for (const { result } of steps) if (result !== undefined) bytes += storedSizeOf(result)
+  // The result of a job replaces its records.
+  if (journal.transactions !== undefined && !steps[0]?.isJob)
+    bytes += storedSizeOf(journal.transactions as unknown as Json)
   for (const { value } of signals) if (value !== undefined) bytes += storedSizeOf(value)
   for (const step of steps) {
     const isExpected = step.signal !== undefined && failure === null && !isPassed(step)
@@ -43,6 +46,14 @@ export function payloadBytes(journal: Journal): number {
       bytes += sagaLimits.maxSignalBytes
   }
   return bytes
+}
+
+/** Whether the journal has space for transaction records of this total size. */
+export function fitsInRow(journal: Journal, recordBytes: number): boolean {
+  return (
+    payloadBytes({ ...journal, transactions: undefined }) + recordBytes <=
+    maxPayloadBytes(journal.steps.length)
+  )
 }
 
 /** Throws unless a new journal can store the value of each of its signals under the name of its step. */

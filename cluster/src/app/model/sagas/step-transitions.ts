@@ -87,6 +87,7 @@ export function beginAttempt(step: StepRecord, wallMs: number | undefined): void
 export function endAttempt(step: StepRecord, wallMs: number | undefined): void {
   if (step.slot !== undefined) delete step.slot
   if (step.isUndoQueued) delete step.isUndoQueued
+  if (step.isOverdue) delete step.isOverdue
   if (wallMs !== undefined && step.times !== undefined && step.times.length % 2 === 1)
     step.times = [...step.times, wallMs]
 }

@@ -1,6 +1,6 @@
 /** The part of the saga state machine that records the outcome of a task. Pure. */
 
-import type { Evaluated, Failed, SagaEffects, Succeeded, TaskOutcome } from './events.ts'
+import type { Evaluated, Failed, Overdue, SagaEffects, Succeeded, TaskOutcome } from './events.ts'
 import {
   actionFor,
   type Journal,
@@ -66,6 +66,21 @@ export function onOutcome(journal: Journal, lease: Lease, outcome: TaskOutcome, 
   if (journal.failure !== null)
     for (const name of endsTask ? task.steps : names) endUndo(stepNamed(journal, name), out.wallMs)
   return schedule(journal, out)
+}
+
+/** The step keeps the key of its queue, as during a backoff. */
+export function onOverdue(
+  journal: Journal,
+  { task }: Lease,
+  { step: name, starts, message }: Overdue,
+): boolean {
+  const step = task.steps.includes(name)
+    ? stepNamed(journal, name)
+    : journal.workflow?.open.find(one => one.name === name && one.isRunning && one.starts === starts)
+  if (step === undefined || step.isOverdue) return false
+  delete step.slot
+  Object.assign(step, { isOverdue: true, error: message })
+  return true
 }
 
 function onEvaluated(journal: Journal, step: StepRecord, { isOmitted, atMs, error }: Evaluated): void {

@@ -36,8 +36,9 @@ import {
 import { ticketsOf } from './lanes.ts'
 import { resetForRestart, unconfirmedStep } from './restart.ts'
 import { failureCounter, resume, schedule } from './scheduling.ts'
+import { dropRecordsOfClosedSteps } from './step-transactions.ts'
 import { clearErrors, conclude, fail, resetReport } from './step-transitions.ts'
-import { onOutcome } from './task-outcomes.ts'
+import { onOutcome, onOverdue } from './task-outcomes.ts'
 import { issueUndoTickets } from './undo-tickets.ts'
 import { onReschedule, signalOutcome } from './waits.ts'
 
@@ -112,7 +113,10 @@ export function transition(journal: Journal, event: SagaEvent, out: SagaEffects)
       return onChildEnded(journal, event, out) && resumeBody(journal, out)
     case 'advance':
       if (!holdsLease(journal, event) || !onAdvance(journal, event, out)) return false
+      dropRecordsOfClosedSteps(journal, event)
       return extendLease(journal, out) && schedule(journal, out)
+    case 'overdue':
+      return holdsLease(journal, event) && onOverdue(journal, journal.lease, event)
     case 'notified':
       return holdsLease(journal, event) && onNotified(journal, event.isDelivered, out)
     case 'renew':

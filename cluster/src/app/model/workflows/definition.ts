@@ -7,6 +7,7 @@ import type { Schema, SchemaType } from '../actors/schema.ts'
 import { type ArgsSchema, checkArgsSchema, parseArgs, type StartArgs } from '../jobs/arguments.ts'
 import { isQueue, type Queue, requireKnownOptions } from '../queues/definition.ts'
 import type {
+  ExtendedStepContext,
   ResultsOf,
   RunInput,
   RunOptions,
@@ -16,7 +17,7 @@ import type {
   StepOptions,
   Steps,
 } from '../sagas/definition.ts'
-import { checkedRetention } from '../sagas/definition.ts'
+import { checkedRetention, isExclusive } from '../sagas/definition.ts'
 import type { Transaction } from '../transaction.ts'
 import type { MustReturnStorableData } from '../values/storable.ts'
 import { bodyName } from './state.ts'
@@ -50,9 +51,11 @@ type ChildInput<Of extends Steps> =
   | [args: RunInput<Of>[0], options: RunOptions & OperationOptions]
 
 /** The options of `ctx.step`. */
-export interface WorkflowStepOptions<Result> extends EffectOptions, Omit<StepOptions, 'concurrency'> {
+export interface WorkflowStepOptions<Result, Extension = unknown>
+  extends EffectOptions,
+    Omit<StepOptions, 'concurrency'> {
   /** Compensates the step if the run fails. */
-  readonly undo?: ((result: Result, context: UndoContext) => unknown) | undefined
+  readonly undo?: ((result: Result, context: UndoContext & Extension) => unknown) | undefined
   /** The retry options of `undo`. With `byKey`, a call in doubt is compensated without a result, instead of being repeated first. */
   readonly undoOptions?:
     | (Omit<StepOptions, 'concurrency'> & { readonly byKey?: boolean | undefined })
@@ -76,7 +79,7 @@ type Named<Signals, Name> = Name extends keyof Signals
   : never
 
 /** The first parameter of a workflow. The function may await only these operations. Their results consist of JSON, dates and bigints. */
-export interface WorkflowContext<Signals = Record<string, unknown>> {
+export interface WorkflowContext<Signals = Record<string, unknown>, Extension = unknown> {
   /** The key that was passed to `run`. */
   readonly key: string
   /** The `version` of the definition that started this run. */
@@ -84,8 +87,9 @@ export interface WorkflowContext<Signals = Record<string, unknown>> {
   /** Calls an external service, at least once. Errors are retried; `Impossible` and `maxAttempts` end in `StepFailed`. */
   step<Result>(
     name: string,
-    call: ((context: WorkflowStepContext) => Result) & MustReturnStorableData<NoInfer<Awaited<Result>>>,
-    options?: WorkflowStepOptions<Awaited<Result>>,
+    call: ((context: WorkflowStepContext & Extension) => Result) &
+      MustReturnStorableData<NoInfer<Awaited<Result>>>,
+    options?: WorkflowStepOptions<Awaited<Result>, Extension>,
   ): Promise<Awaited<Result>>
   /** Runs a transaction that commits exactly once. If `body` throws, it has no effect, and this throws `StepFailed`. */
   transaction<Result>(
@@ -140,6 +144,16 @@ export interface WorkflowContext<Signals = Record<string, unknown>> {
   continueAs(args?: object): Promise<never>
 }
 
+/** The parameter of a compensating call. Later releases may add members. */
+export interface ExtendedUndoContext extends UndoContext, ExtendedStepContext {}
+
+/** The parameter of `ctx.step`. Later releases may add members. */
+export interface ExtendedWorkflowStepContext extends WorkflowStepContext, ExtendedStepContext {}
+
+/** The first parameter of a workflow. Later releases may add members. */
+export interface ExtendedWorkflowContext<Signals = Record<string, unknown>>
+  extends WorkflowContext<Signals, ExtendedStepContext> {}
+
 type SignalValues<Schemas, Side extends 'input' | 'output'> = {
   [Name in keyof Schemas]: SchemaType<Schemas[Name], Side>
 }
@@ -150,6 +164,7 @@ export interface WorkflowDefinition<
   Result = unknown,
   Schemas = Record<string, Schema>,
   Input = unknown,
+  Extension = unknown,
 > extends Omit<SagaDefinition, 'steps'> {
   /** A synchronous, deterministic Standard Schema. A start with other arguments throws `Invalid`, and `run` receives the schema's output. */
   readonly args?: ArgsSchema<Input, Args> | undefined
@@ -164,7 +179,7 @@ export interface WorkflowDefinition<
   /** Lets `cancel`, deadlines and the failure of another branch throw `Cancelled` in the function, so that its `finally` blocks run. Default: false. */
   readonly unwindOnCancel?: boolean | undefined
   /** It is replayed, so it must be deterministic, and do all I/O in steps. */
-  run(ctx: WorkflowContext<SignalValues<Schemas, 'output'>>, args: Args): Promise<Result>
+  run(ctx: WorkflowContext<SignalValues<Schemas, 'output'>, Extension>, args: Args): Promise<Result>
 }
 
 export interface WorkflowStep<Args, Result, Signals> {
@@ -206,7 +221,7 @@ export function workflow<
   Schemas extends Record<string, Schema> = Record<string, Schema>,
   Input = never,
 >(
-  definition: WorkflowDefinition<Args, Result, Schemas, Input>,
+  definition: WorkflowDefinition<Args, Result, Schemas, Input, ExtendedStepContext>,
 ): Workflow<StartArgs<Args, Input>, Result, SignalValues<Schemas, 'input'>> {
   const {
     type,
@@ -232,6 +247,7 @@ export function workflow<
     'run',
     'onFailure',
     'retention',
+    'exclusiveAttempts',
   ])
   if (!Array.isArray(queues) || !queues.every(isQueue))
     throw usageError(`${where}: queues must be an array of results of queue()`)
@@ -257,6 +273,7 @@ export function workflow<
     specs: [{ name: bodyName, kind: 'workflow', version, ...(unwindOnCancel && { unwindOnCancel }) }],
     onFailure,
     retention: checkedRetention(where, definition.retention),
+    exclusiveAttempts: isExclusive(where, definition),
     workflow: { version, run: argsSchema === undefined ? run : parseAndRun, signals, queues },
   }
   return defined as never

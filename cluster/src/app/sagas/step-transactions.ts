@@ -1,0 +1,294 @@
+/** Runs the transactions that a call makes through `context.transaction` or `once`, and records them with its run (SG50 to SG53). */
+import { inspect } from 'node:util'
+import { rangeError, usageError } from '@synod/runtime/protocol'
+import { DefiniteError, Unavailable } from '../../client/errors.ts'
+import { type OnceActor, runOnce } from '../model/idempotency/once.ts'
+import { ResultExpired } from '../model/idempotency/records.ts'
+import { requireKnownOptions } from '../model/queues/definition.ts'
+import type { Fence } from '../model/sagas/events.ts'
+import { nounOf, type StepRecord } from '../model/sagas/journal.ts'
+import type { StoredJournal } from '../model/sagas/journal-format.ts'
+import { fitsInRow, requireStorable } from '../model/sagas/results.ts'
+import {
+  findTransaction,
+  isCurrentAttempt,
+  keepsRecordsOf,
+  type RecordedTransaction,
+  recordBytesWith,
+  transactionRecordLimits,
+  uniqueKeyOf,
+} from '../model/sagas/step-transactions.ts'
+import type { Transaction } from '../model/transaction.ts'
+import { copyValue } from '../model/values/value.ts'
+import type { OperationOptions } from '../model/workflows/definition.ts'
+import { checkedId, labelFor } from '../model/workflows/operation-ids.ts'
+import { workflowLimits } from '../model/workflows/state.ts'
+import type { VersionWait } from '../store/version-gate.ts'
+import type { JournalClient } from './journal-client.ts'
+import type { JournalStore, SagaName } from './journal-store.ts'
+
+type Body<Result> = (tx: Transaction) => Result | Promise<Result>
+
+export interface StepTransactionPorts {
+  readonly journals: JournalStore
+  readonly records: OnceActor
+  /** The same object for all applications of a cluster in this process. */
+  readonly cluster: object
+  readonly awaitVersion: VersionWait
+  /** Runs a transaction as a call of the application. */
+  run<Result>(name: string, key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result>
+}
+
+/** An attempt of a call, for as long as its function runs. */
+export class RunningAttempt {
+  readonly run: SagaName
+  readonly client: JournalClient
+  readonly fence: Fence
+  readonly step: Pick<StepRecord, 'name' | 'isJob'>
+  readonly key: string
+  readonly uniqueKey: string
+  readonly epoch: number | undefined
+  /** The names of the transactions that have committed or are in progress. */
+  readonly names = new Set<string>()
+  readonly pending = new Set<Promise<unknown>>()
+
+  constructor(run: SagaName, client: JournalClient, fence: Fence, { name, isJob }: StepRecord, key: string) {
+    this.run = run
+    this.client = client
+    this.fence = fence
+    this.step = { name, isJob }
+    this.key = key
+    this.uniqueKey = uniqueKeyOf(client.journal.id, key)
+    this.epoch = client.journal.workflow?.epoch
+  }
+
+  get label(): string {
+    return `${nounOf(this.client.journal)} ${this.run.type} ${this.run.key}`
+  }
+
+  track<Result>(transaction: Promise<Result>): Promise<Result> {
+    const tracked = transaction.finally(() => this.pending.delete(tracked))
+    this.pending.add(tracked)
+    return tracked
+  }
+}
+
+/** Aborts a transaction that another attempt, or an earlier try, has committed. */
+class AlreadyRecorded extends Error {
+  readonly journal: StoredJournal
+
+  constructor(journal: StoredJournal) {
+    super('the transaction has already committed')
+    this.journal = journal
+  }
+}
+
+/** By cluster and by idempotency key, the latest attempt last. In a simulation, a step calls another application than its worker. */
+const attemptsByCluster = new WeakMap<object, Map<string, readonly RunningAttempt[]>>()
+
+export class StepTransactions {
+  readonly #ports: StepTransactionPorts
+  readonly #attempts: Map<string, readonly RunningAttempt[]>
+
+  constructor(ports: StepTransactionPorts) {
+    this.#ports = ports
+    this.#attempts = attemptsByCluster.get(ports.cluster) ?? new Map()
+    attemptsByCluster.set(ports.cluster, this.#attempts)
+  }
+
+  /** Runs the function of an attempt. It also awaits the transactions that the function has not, which the outcome would fence. */
+  async during<Result>(attempt: RunningAttempt, run: () => Result): Promise<Result> {
+    const keys = [attempt.key, attempt.uniqueKey]
+    for (const key of keys) this.#attempts.set(key, [...(this.#attempts.get(key) ?? []), attempt])
+    try {
+      return await run()
+    } finally {
+      if (attempt.pending.size > 0) await Promise.allSettled(attempt.pending)
+      for (const key of keys) {
+        const others = this.#attempts.get(key)?.filter(one => one !== attempt) ?? []
+        if (others.length === 0) this.#attempts.delete(key)
+        else this.#attempts.set(key, others)
+      }
+    }
+  }
+
+  /** Implements `context.transaction`. */
+  transaction<Result>(
+    attempt: RunningAttempt,
+    name: string,
+    body: Body<Result>,
+    options: OperationOptions = {},
+  ): Promise<Result> {
+    const id = checkedTransactionId(attempt, name, body, options)
+    attempt.names.add(id)
+    return attempt.track(
+      this.#runNamed(attempt, name, id, body).catch((error: unknown) => {
+        // The function may try again. If the transaction has committed after all, that try finds its record.
+        attempt.names.delete(id)
+        throw error
+      }),
+    )
+  }
+
+  async #runNamed<Result>(
+    attempt: RunningAttempt,
+    name: string,
+    id: string,
+    body: Body<Result>,
+  ): Promise<Result> {
+    const { journals, awaitVersion } = this.#ports
+    const where = `${attempt.label}, transaction ${id}`
+    const earlier = findTransaction(attempt.client.journal, id)
+    if (earlier !== undefined) return copyValue(earlier.result) as Result
+    if (!(await awaitVersion(() => journals.supportsIsolatedRuns()))) {
+      throw new Unavailable(
+        'context.transaction needs cluster version 6; no changes were applied. ' +
+          'Upgrade all members and workers to 0.6.0, and run: synod upgrade --confirm',
+      )
+    }
+    const { result } = await this.#commit(
+      attempt,
+      `${attempt.run.type}.${name}`,
+      id,
+      body,
+      (value, journal) => {
+        if (!isCurrentAttempt(journal, attempt.fence))
+          throw new DefiniteError(
+            `${where}: this attempt has ended or was cancelled; no changes were applied`,
+          )
+        const record = {
+          step: attempt.step.name,
+          id,
+          result: requireStorable(value, `the result of ${where}`),
+        }
+        if (fits(journal, record, transactionRecordLimits.bytes)) return record
+        throw rangeError(
+          `${where}: the names and results of a job's transactions cannot exceed ${transactionRecordLimits.bytes} bytes; ` +
+            'no changes were applied. Return less, change more in each transaction, or use a workflow',
+        )
+      },
+    )
+    return result as Result
+  }
+
+  /** Implements `app.once`. The key of a running attempt is recorded with its run, and any other key on its own. */
+  once<Result>(key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result> {
+    const attempt = this.#attempts.get(key)?.at(-1)
+    return attempt === undefined
+      ? this.#onceAlone(key, body)
+      : attempt.track(this.#onceInRun(attempt, key, body))
+  }
+
+  #onceAlone<Result>(key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result> {
+    return this.#ports.run('once', key, tx => runOnce(tx, this.#ports.records, key, body))
+  }
+
+  async #onceInRun<Result>(
+    attempt: RunningAttempt,
+    key: string,
+    body: (tx: Transaction) => Promise<Result>,
+  ): Promise<Result> {
+    const { journals, records, awaitVersion, run } = this.#ports
+    const { client, step } = attempt
+    // A restart gives a rejected job new keys, but has not compensated its transaction. The name cannot be that of `transaction`.
+    const id = step.isJob ? '' : attempt.uniqueKey
+    const withoutResult = { step: step.name, id, hasExternalResult: true } as const
+    // It starts with the tenant of the run, so that `erase` finds it.
+    const externalKey = `${attempt.run.key.split('/', 1)[0]?.slice(0, maxTenantLength)}/${client.journal.id}${id}`
+    let record = findTransaction(client.journal, id)
+    if (record === undefined) {
+      // A job implies cluster version 5, so this process has yet to learn the version.
+      if (step.isJob) await awaitVersion(() => journals.supportsExtendedJournals())
+      if (
+        !journals.supportsIsolatedRuns() ||
+        !fits(client.journal, withoutResult, transactionRecordLimits.bytes)
+      )
+        return this.#onceAlone(key, body)
+      // An attempt before the upgrade may have used an ordinary record.
+      const adopt = async (tx: Transaction): Promise<unknown> => {
+        const ordinary = await tx.get(records, key).read()
+        if (ordinary?.isExpired) throw new ResultExpired(`the transaction with the key ${key}`)
+        return ordinary === undefined ? body(tx) : ordinary.result
+      }
+      record = await this.#commit(attempt, 'once', id, adopt, async (value, journal, tx) => {
+        const result = requireStorable(value, `the result for the key ${key}`)
+        const whole = { step: step.name, id, result }
+        if (fits(journal, whole, transactionRecordLimits.onceResultBytes)) return whole
+        await tx.get(records, externalKey).record(result)
+        return withoutResult
+      })
+    }
+    if (!record.hasExternalResult) return copyValue(record.result) as Result
+    const external = await run('once', key, tx => tx.get(records, externalKey).read())
+    if (external === undefined || external.isExpired)
+      throw new ResultExpired(`the transaction with the key ${key}`)
+    return external.result as Result
+  }
+
+  /** Commits the changes of `body` with the record that `toRecord` returns, unless the run has one with this ID. */
+  async #commit(
+    attempt: RunningAttempt,
+    name: string,
+    id: string,
+    body: Body<unknown>,
+    toRecord: (
+      value: unknown,
+      journal: StoredJournal,
+      tx: Transaction,
+    ) => RecordedTransaction | Promise<RecordedTransaction>,
+  ): Promise<RecordedTransaction> {
+    const { journals, run } = this.#ports
+    const { client, step, epoch } = attempt
+    const { type, key } = attempt.run
+    const commit = async (tx: Transaction): Promise<StoredJournal> => {
+      // The journal is read last, because each renewal of the lease would conflict with a slow body.
+      const [outcome] = await Promise.allSettled([(async () => body(tx))()])
+      const actor = tx.get(journals.actor(type), key)
+      const journal = await actor.read()
+      if (journal?.id !== client.journal.id || !keepsRecordsOf(journal, step.name, epoch))
+        throw new DefiniteError(
+          `${attempt.label}: step ${step.name} has already ended; no changes were applied`,
+        )
+      if (findTransaction(journal, id) !== undefined) throw new AlreadyRecorded(journal)
+      if (outcome.status === 'rejected') throw outcome.reason
+      return actor.recordTransaction(await toRecord(outcome.value, journal, tx))
+    }
+    const journal = await run(name, key, commit).catch((error: unknown) => {
+      if (error instanceof AlreadyRecorded) return error.journal
+      throw error
+    })
+    client.observe(journal)
+    return copyValue(findTransaction(journal, id)) as RecordedTransaction
+  }
+}
+
+/** It leaves space in a key for two IDs. */
+const maxTenantLength = 800
+
+function fits(journal: StoredJournal, record: RecordedTransaction, maxBytes: number): boolean {
+  const bytes = recordBytesWith(journal, record)
+  return bytes <= maxBytes && fitsInRow(journal, bytes)
+}
+
+/** A job is not replayed, so the order of its transactions cannot identify them. */
+function checkedTransactionId(
+  { run, names }: RunningAttempt,
+  name: unknown,
+  body: unknown,
+  options: OperationOptions,
+): string {
+  const { nameLength } = workflowLimits
+  if (typeof name !== 'string' || name === '' || name.length > nameLength || !name.isWellFormed()) {
+    throw usageError(
+      `the name in context.transaction is ${inspect(name)}: use 1 to ${nameLength} characters, as in context.transaction('credit', tx => …)`,
+    )
+  }
+  const where = `job ${run.type}, transaction ${name}`
+  if (typeof body !== 'function') throw usageError(`${where}: its body is not a function`)
+  requireKnownOptions(where, options, ['id'])
+  const id = labelFor(name, checkedId(where, options.id))
+  if (!names.has(id)) return id
+  throw usageError(
+    `job ${run.type} has already used the transaction ${id} in this attempt: give each one its own name, or pass { id } with the key of its item`,
+  )
+}
