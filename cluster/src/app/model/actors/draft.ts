@@ -41,7 +41,7 @@ import {
   storableState,
 } from './row.ts'
 import { decodeRow, encodeRow, isTaggedRow } from './row-encoding.ts'
-import { checked, requireNoNewIssue, requireRepair } from './schema.ts'
+import { checked, checkedArguments, requireNoNewIssue, requireRepair } from './schema.ts'
 import { countersOf } from './stored-actor.ts'
 
 export interface Method {
@@ -173,7 +173,8 @@ export class Draft {
     const schema = definition.schema?.args?.[name]
     const own = isInternal ? copyTree(args) : copyOf(args)
     // A schema may return an object that it also returns to other calls, such as a default.
-    const given = schema === undefined ? own : copyOf(checked(schema, own, `the arguments of ${name}`))
+    const given =
+      schema === undefined ? own : copyOf(checkedArguments(schema, own, `the arguments of ${name}`))
     const before = this.#row
     const copy = this.#atomically({ span, args }, run => {
       const body = (): unknown => synchronous(method(run.state, given as never, run.context), 'method ', name)

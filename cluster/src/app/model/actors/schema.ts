@@ -1,6 +1,7 @@
 /** Schemas of any library that follows Standard Schema (https://standardschema.dev), such as Zod, Valibot and ArkType. */
 import { isErrorOfClass, placeAt, usageError, withCode } from '@synod/runtime/protocol'
 import { asJson } from '../values/tags.ts'
+import { validateWithinLimit } from './bounded-validation.ts'
 
 /**
  * A synchronous [Standard Schema](https://standardschema.dev) validator, such as a Zod schema.
@@ -28,6 +29,8 @@ interface Issue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined
 }
 
+const maxMessageLength = 2_000
+
 /** An argument or a state does not match its schema. No changes were applied. */
 export class Invalid extends TypeError {
   static readonly code: string = 'SYNOD_INVALID'
@@ -49,6 +52,22 @@ export class Invalid extends TypeError {
 /** The value as the schema returns it. `what` names the value in the error. */
 export function checked(schema: Schema | undefined, value: unknown, what: string): unknown {
   return schema === undefined ? value : validValue(validate(schema, value, what), what)
+}
+
+/** Like `checked`, for arguments, whose size and content a client may control. The caller must own `value`. */
+export function checkedArguments(schema: Schema, value: unknown, what: string): unknown {
+  return validValue(
+    validateArguments(value, () => validate(schema, value, what)),
+    what,
+  )
+}
+
+/** The result of `run`, or an issue if it takes too much memory. */
+export function validateArguments<Result extends Validated | Promise<Validated>>(
+  value: unknown,
+  run: () => Result,
+): Result | Validated {
+  return validateWithinLimit(value, run) ?? { issues: [{ message: 'too many of its values are invalid' }] }
 }
 
 /** The value of a validation. Throws its first issue. */
@@ -104,5 +123,9 @@ function identityOf(issue: Issue, state: unknown): string {
 }
 
 function invalid(issue: Issue, what: string): Invalid {
-  return new Invalid(`${placeAt(keysOf(issue), what)}: ${issue.message}`)
+  const message = `${placeAt(keysOf(issue), what)}: ${issue.message}`
+  // A message can quote the input, and is logged and sent to clients.
+  return new Invalid(
+    message.length > maxMessageLength ? `${message.slice(0, maxMessageLength).toWellFormed()}…` : message,
+  )
 }
