@@ -63,9 +63,10 @@ export class Application {
   constructor(ports: ApplicationPorts) {
     this.#wiring = new Wiring(ports)
     const run: RunCall = (name, key, call) => withCallSite(() => this.#wiring.calls.run(name, key, call))
-    this.sagas = sagaControl(this.#wiring, run)
-    this.queues = queueControl(this.#wiring, run)
-    this.schedules = scheduleControl(this.#wiring, run)
+    const { pacer } = this.#wiring
+    this.sagas = pacer.paceMethods(sagaControl(this.#wiring, run))
+    this.queues = pacer.paceMethods(queueControl(this.#wiring, run))
+    this.schedules = pacer.paceMethods(scheduleControl(this.#wiring, run))
   }
 
   /** For the host of the application. @internal */
@@ -128,7 +129,7 @@ export class Application {
    * run may have started: retry only with the option `key`.
    */
   async start<Of extends Steps>(type: Saga<Of>, ...input: StartInput<Of>): Promise<RunHandle<RunResult<Of>>> {
-    const [key] = await this.#startAll(type, [input])
+    const [key] = await this.#wiring.pacer.pace(() => this.#startAll(type, [input]))
     return this.handle(type, key as string)
   }
 
@@ -137,14 +138,16 @@ export class Application {
     type: Saga<Of>,
     runs: readonly (StartOptions & WithArgs<Of>)[],
   ): Promise<RunHandle<RunResult<Of>>[]> {
-    if (!Array.isArray(runs)) throw usageError('startMany needs an array, like [{ args, delayMs }]')
-    const names = ['args', ...startOptionNames]
-    for (const [at, run] of runs.entries())
-      requireKnownOptions(`entry ${at} of startMany`, run ?? null, names)
-    const keys = await this.#startAll(
-      type,
-      runs.map(({ args, ...options }) => [args, options] as StartInput<Of>),
-    )
+    const keys = await this.#wiring.pacer.pace(() => {
+      if (!Array.isArray(runs)) throw usageError('startMany needs an array, like [{ args, delayMs }]')
+      const names = ['args', ...startOptionNames]
+      for (const [at, run] of runs.entries())
+        requireKnownOptions(`entry ${at} of startMany`, run ?? null, names)
+      return this.#startAll(
+        type,
+        runs.map(({ args, ...options }) => [args, options] as StartInput<Of>),
+      )
+    })
     return keys.map(key => this.handle(type, key))
   }
 
@@ -175,7 +178,7 @@ export class Application {
    * keys can be stored.
    */
   once<Result>(key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result> {
-    return withCallSite(() => this.#wiring.stepTransactions.once(key, body))
+    return withCallSite(() => this.#wiring.pacer.pace(() => this.#wiring.stepTransactions.once(key, body)))
   }
 
   /**
@@ -206,7 +209,9 @@ export class Application {
   erase(prefix: string, options?: EraseOptions): Promise<EraseResult> {
     const call = <Result>(step: (caller: Caller) => Promise<Result>): Promise<Result> =>
       this.#wiring.calls.run('erase', '', step)
-    return withCallSite(() => erase({ ...this.#wiring.erasure, call }, prefix, options))
+    return withCallSite(() =>
+      this.#wiring.pacer.pace(() => erase({ ...this.#wiring.erasure, call }, prefix, options)),
+    )
   }
 
   /**
@@ -276,14 +281,16 @@ export class Application {
     value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
   ): Promise<number>
   count(actor: Actor, scope = '', ...match: unknown[]): Promise<number> {
-    const { calls, registry } = this.#wiring
-    return withCallSite(async () =>
-      count(
-        match.length === 0
-          ? listQuery(registry.prefer(actor), scope, {})
-          : findQuery(registry.require(actor), scope, match[0], {}),
-        caller => this.#wiring.listPorts(caller),
-        read => calls.run(`${actor.type} count`, scope, read),
+    const { calls, registry, pacer } = this.#wiring
+    return withCallSite(() =>
+      pacer.pace(() =>
+        count(
+          match.length === 0
+            ? listQuery(registry.prefer(actor), scope, {})
+            : findQuery(registry.require(actor), scope, match[0], {}),
+          caller => this.#wiring.listPorts(caller),
+          read => calls.run(`${actor.type} count`, scope, read),
+        ),
       ),
     )
   }

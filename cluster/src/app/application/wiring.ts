@@ -10,6 +10,7 @@ import type { Log } from '../../node/logging/log.ts'
 import { applicationBudget } from '../budget/application-budget.ts'
 import { ActorCalls } from '../calls/actor-calls.ts'
 import type { CallLog } from '../calls/call-log.ts'
+import { CallPacer } from '../calls/call-pacer.ts'
 import { CallRunner } from '../calls/call-runner.ts'
 import { type CounterCheck, checkLegacyCounters } from '../calls/compat/legacy-counters.ts'
 import { DropRecorder } from '../calls/dropped-runs.ts'
@@ -55,6 +56,7 @@ import type { WorkerOptions } from '../sagas/worker-options.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { Store } from '../store/store.ts'
 import { versionGate, versionWait } from '../store/version-gate.ts'
+import type { Drafts } from '../transactions/drafts.ts'
 import { type TransactionPorts, transact } from '../transactions/execution.ts'
 import { Sequencer } from '../transactions/sequencer.ts'
 import { Freshness } from '../watch/freshness.ts'
@@ -128,6 +130,7 @@ export class Wiring {
   readonly groups: Groups
   readonly store: Store
   readonly calls: CallRunner
+  readonly pacer: CallPacer
   readonly fence: FenceGuard
   readonly actorCalls: ActorCalls
   readonly drops: DropRecorder
@@ -175,7 +178,8 @@ export class Wiring {
     this.#ports = ports
     this.log = log
     this.spanAttributes = spanAttributes
-    this.fence = new FenceGuard(node.fence)
+    this.pacer = new CallPacer(environment)
+    this.fence = new FenceGuard(node.fence, this.pacer)
     this.#deadlineMs = deadlineMs
     this.cluster = ports.cluster ?? this
     this.registry = new Registry({ warn, replaced: () => ports.onReplaced?.() })
@@ -205,6 +209,7 @@ export class Wiring {
 
     this.actorCalls = new ActorCalls(store, groups, level, drops)
     this.calls = new CallRunner({
+      pacer: this.pacer,
       fence: this.fence,
       cluster: this.cluster,
       log: callLog,
@@ -304,13 +309,19 @@ export class Wiring {
       environment,
       transact: (body, caller, skipsQueue = false) => this.transact(body, { skipsQueue })(caller),
     })
-    this.histories = new Histories({ store, journals, caller: async () => ({ dueAt: await this.#begin() }) })
+    this.histories = new Histories({
+      store,
+      journals,
+      slicer: this.pacer.functions,
+      caller: async () => ({ dueAt: await this.#begin() }),
+    })
     const planning = this.#plannerPorts()
     const shared = { store, groups, registry, actorCalls }
     this.#transactions = {
       ...shared,
       drops,
       level,
+      slicer: this.pacer.functions,
       sequencer: new Sequencer(store, level),
       bodies: new Bodies(environment, deadlineMs, bodyGraceMs),
       largeStates: new LargeStateQueues(environment, 'transactions'),
@@ -390,6 +401,7 @@ export class Wiring {
       queues,
       histories,
       verifiesReplay,
+      pacer: this.pacer,
       cache: new ReplayCache(),
       syncClock: name =>
         journals.locate(name).group.timeFor(undefined, { dueAt: environment.nowMs() + this.#deadlineMs }),
@@ -459,11 +471,11 @@ export class Wiring {
   }
 
   transact<Result>(
-    body: (tx: Transaction) => Promise<Result>,
+    body: (tx: Drafts) => Promise<Result>,
     options?: Pick<TransactionPorts, 'hasFastReads' | 'skipsQueue'>,
   ): (caller: Caller) => Promise<Result> {
     const parts = options === undefined ? this.#transactions : { ...this.#transactions, ...options }
-    return caller => transact(parts, tx => asBody(this.cluster, () => body(tx)), caller)
+    return caller => transact(parts, tx => asBody(this.cluster, tx.pace, () => body(tx)), caller)
   }
 
   listPorts(caller: Caller): ListPorts {

@@ -2,17 +2,20 @@
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Fence } from '../../node/fence.ts'
 import { fencedInFlight, fencedRejection } from '../../node/gateway/fenced.ts'
+import type { CallPacer } from './call-pacer.ts'
 
 type Subscription<Update> = AsyncGenerator<Update, void, undefined>
 
 export class FenceGuard {
   readonly #fence: Pick<Fence, 'reason' | 'lastingReason'> | undefined
+  readonly #pacer: CallPacer
   /** Each rejects a subscriber that waits for its next update. */
   readonly #waiting = new Set<(error: Unavailable) => void>()
 
   /** A client has no fence. */
-  constructor(fence: Pick<Fence, 'reason' | 'lastingReason'> | undefined) {
+  constructor(fence: Pick<Fence, 'reason' | 'lastingReason'> | undefined, pacer: CallPacer) {
     this.#fence = fence
+    this.#pacer = pacer
   }
 
   get reason(): string | undefined {
@@ -32,7 +35,6 @@ export class FenceGuard {
 
   /** The same subscription, which ends with `Unavailable` when the fence closes, unless that is temporary. */
   subscription<Update>(updates: Subscription<Update>): Subscription<Update> {
-    if (this.#fence === undefined) return updates
     const { next } = updates
     let hasStarted = false
     const check = (): void => {
@@ -42,18 +44,23 @@ export class FenceGuard {
     }
     const guarded = async (): Promise<IteratorResult<Update, void>> => {
       const { promise, resolve, reject } = Promise.withResolvers<IteratorResult<Update, void>>()
+      const turn = this.#pacer.turn()
+      let hasUpdate = false
       this.#waiting.add(reject)
       try {
         check()
         next.call(updates).then(resolve, reject)
         const result = await promise
         if (!result.done) check()
+        hasUpdate = !result.done
         return result
       } catch (error) {
         void updates.return()
         throw error
       } finally {
         this.#waiting.delete(reject)
+        // A loop that subscribes again would otherwise spin once this process has left (CY1).
+        if (!hasUpdate && turn === this.#pacer.turn()) await this.#pacer.pause(true)
       }
     }
     return Object.assign(updates, { next: guarded })

@@ -5,6 +5,7 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { usageError } from '@synod/runtime/protocol'
+import type { Pacing } from './time-slices.ts'
 
 interface Body {
   readonly cluster: object
@@ -13,6 +14,14 @@ interface Body {
   /** [WF4] The replay whose function is running. */
   readonly workflow?: object
   readonly isQuery?: boolean
+  /** Paces its calls on the application, which a loop may repeat even though they fail. */
+  readonly pacing?: Pacing
+  readonly step?: Step
+}
+
+/** An attempt of a saga's or workflow's step, or of a job. */
+interface Step {
+  readonly abortReason: Error | undefined
 }
 
 const bodies = new AsyncLocalStorage<Body>()
@@ -20,10 +29,11 @@ const bodies = new AsyncLocalStorage<Body>()
 /** `cluster`: the one of the transaction. A body may call others. */
 export async function asBody<Result>(
   cluster: object,
+  pacing: Pacing,
   run: () => Promise<Result>,
   isQuery = false,
 ): Promise<Result> {
-  const body: Body = { cluster, isOver: false, isQuery }
+  const body: Body = { cluster, isOver: false, isQuery, pacing }
   try {
     return await bodies.run(body, run)
   } finally {
@@ -49,8 +59,18 @@ export function refuseInBody(cluster: object, name: string): void {
   )
 }
 
-export function asWorkflow<Result>(workflow: object, run: () => Result): Result {
-  return bodies.run({ cluster: workflow, isOver: false, workflow }, run)
+export function asWorkflow<Result>(workflow: { readonly pacing: Pacing }, run: () => Result): Result {
+  return bodies.run({ cluster: workflow, isOver: false, workflow, pacing: workflow.pacing }, run)
+}
+
+/** Lets the calls of a step be slowed down once it has been aborted (CY4). */
+export function asStep<Result>(step: Step, run: () => Result): Result {
+  return bodies.run({ cluster: step, isOver: false, step }, run)
+}
+
+export function currentBody(): Pick<Body, 'pacing' | 'step'> | undefined {
+  const body = bodies.getStore()
+  return body?.isOver ? undefined : body
 }
 
 export function currentWorkflow(): object | undefined {

@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
+import { CallPacer } from './call-pacer.ts'
 import { argumentBytesOf, type CallCost, OpenCalls } from './open-calls.ts'
 
 /** By default, two calls fill the reserve, and each tick may start one more. */
@@ -12,8 +13,10 @@ function setUp(limitBytes = 256 << 10) {
     return () => undefined
   }
   const usedBytes = () => state.heapShare * limitBytes
+  const environment = { nowMs: () => state.nowMs, schedule }
   const calls = new OpenCalls({
-    environment: { nowMs: () => state.nowMs, schedule },
+    environment,
+    pacer: new CallPacer({ ...environment, defer: run => void setImmediate().then(run) }),
     deadlineMs: 1_000,
     heap: { limitBytes, usedBytes, oldUsedBytes: usedBytes },
   })

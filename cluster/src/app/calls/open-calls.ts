@@ -10,12 +10,14 @@ import { Unavailable } from '../../client/errors.ts'
 import { Semaphore } from '../budget/semaphore.ts'
 import type { Environment } from '../model/environment.ts'
 import { tryCapture, Unstorable } from '../model/values/value.ts'
+import type { CallPacer } from './call-pacer.ts'
 import type { FenceGuard } from './fence-guard.ts'
 
 export interface OpenCallsPorts {
   readonly environment: Pick<Environment, 'nowMs' | 'schedule'>
   readonly deadlineMs: number
   readonly fence?: FenceGuard
+  readonly pacer: CallPacer
   /** The limit is that of the old generation. The usage includes garbage. */
   readonly heap: { readonly limitBytes: number; usedBytes(): number; oldUsedBytes(): number }
 }
@@ -96,7 +98,7 @@ export class OpenCalls {
   }
 
   run<Result>(call: Call<Result>, cost?: CallCost): Promise<Result> {
-    if (this.#isOver) return Promise.reject(unavailable('has left its cluster'))
+    if (this.#isOver) return this.#ports.pacer.pace(() => Promise.reject(unavailable('has left its cluster')))
     const lane = cost?.kind === 'saga' ? this.#sagas : this.#calls
     const weight = cost?.kind === undefined ? 1 : 2
     const limit = Math.min(maxCalls, Math.floor(this.#ports.heap.limitBytes / heapBytesPerCall / weight))
@@ -124,7 +126,12 @@ export class OpenCalls {
       ),
     )
     this.#scheduleTick()
-    return this.#rejection
+    const rejection = this.#rejection
+    const pause = this.#ports.pacer.pause(true)
+    if (pause === undefined) return rejection
+    // It must not count as unhandled during the pause.
+    rejection.catch(() => undefined)
+    return pause.then(() => rejection)
   }
 
   /** `then` preserves the caller's async context, and takes less memory than an async function. */
@@ -142,14 +149,20 @@ export class OpenCalls {
   }
 
   async #execute<Result>(lane: Lane, bytes: number, call: Call<Result>, waitedMs: number): Promise<Result> {
+    const { fence, pacer } = this.#ports
+    const turn = pacer.turn()
+    let hasFailed = true
     try {
       const result = await call(waitedMs)
-      this.#ports.fence?.requireStillOpen()
+      fence?.requireStillOpen()
+      hasFailed = false
       return result
     } finally {
       if (lane.waiting > 0) this.#expire(lane)
       lane.release(bytes)
       this.#onEnded()
+      const pause = turn === pacer.turn() ? pacer.pause(hasFailed) : undefined
+      if (pause !== undefined) await pause
     }
   }
 

@@ -1,6 +1,7 @@
 /** The `db` of a query. It reduces the four reads to two: rows by key, and pages of a range. */
 import { usageError } from '@synod/runtime/protocol'
 import type { Found, OnKey } from '../../client/optimistic-retry.ts'
+import type { Pacing } from '../calls/time-slices.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { checkKey, rowKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
@@ -32,7 +33,7 @@ type Options = LiveListOptions<boolean>
 /** The reader has its own timeout. */
 const caller = { dueAt: Number.POSITIVE_INFINITY }
 
-export function databaseOf(reader: Reader, registry: Registry): QueryDatabase {
+export function databaseOf(reader: Reader, registry: Registry, pacing: Pacing): QueryDatabase {
   const rows = (keys: readonly OnKey[]): Promise<readonly Found[]> => reader.rows(keys)
   const store = {
     read: rows,
@@ -69,15 +70,26 @@ export function databaseOf(reader: Reader, registry: Registry): QueryDatabase {
     } as never
   }
 
+  async function paced(result: Promise<unknown>): Promise<unknown> {
+    try {
+      return await result
+    } finally {
+      const pause = pacing.pause()
+      if (pause !== undefined) await pause
+    }
+  }
+
   return {
     now: reader.startedAtMs,
-    read: (actor, key) => handled(read(registry.prefer(actor), key)),
+    read: (actor, key) => handled(paced(read(registry.prefer(actor), key))),
     list: (actor, prefix, options) =>
-      handled(select('list', paging => listQuery(registry.prefer(actor), prefix, paging), options)),
+      handled(paced(select('list', paging => listQuery(registry.prefer(actor), prefix, paging), options))),
     find: (actor, index, value, options) =>
-      handled(select('find', paging => findQuery(registry.require(actor), index, value, paging), options)),
+      handled(
+        paced(select('find', paging => findQuery(registry.require(actor), index, value, paging), options)),
+      ),
     entries: (actor, key, field, options = {}) =>
-      handled(readEntries(store, { actor: registry.prefer(actor), key, field }, options, caller)),
+      handled(paced(readEntries(store, { actor: registry.prefer(actor), key, field }, options, caller))),
     expiresAt(time) {
       if (Number.isNaN(Number(time)))
         throw usageError('expiresAt needs a date, or a time in Unix milliseconds')

@@ -10,6 +10,7 @@ import type { Api } from './outcomes.ts'
 import { LiveQueries, type LiveQuery, type QueryListener } from './queries.ts'
 import { type Handshake, handshakeInterrupted, handshakeTicks, Session, type SessionHost } from './session.ts'
 import { type Telemetry, telemetryOf, type Usage } from './telemetry.ts'
+import { Validations } from './validations.ts'
 
 const shuttingDown: Failure = { code: 'UNAVAILABLE', message: 'the server is shutting down' }
 /** A smaller result is cheaper to copy than to send in two fragments. */
@@ -24,6 +25,7 @@ export class Endpoint implements SessionHost, QueryListener {
   readonly authenticate: Authenticate
   readonly log: EndpointLog
   readonly queries: LiveQueries
+  readonly validations: Validations
   readonly sessions = new Set<Session>()
   readonly waiting = new Set<Session>()
   mutationBytes = 0
@@ -43,6 +45,7 @@ export class Endpoint implements SessionHost, QueryListener {
     this.api = api
     this.authenticate = authenticate
     this.log = new EndpointLog(wiring)
+    this.validations = new Validations(wiring.store.environment, api.limits.maxBytes / 4)
     this.queries = new LiveQueries(wiring, api, this)
     this.#telemetry = telemetryOf(wiring)
     this.#telemetry.endpoints.add(this)
@@ -173,6 +176,7 @@ export class Endpoint implements SessionHost, QueryListener {
     const outage = this.#outage()
     if (outage !== undefined) this.disconnectAll(outage)
     this.queries.onTick()
+    this.validations.onTick()
     this.#shed()
     const atMs = Math.max(...this.queries.sources.flatMap(({ probe }) => probe.latest?.requestedMs ?? []))
     const heartbeat = Number.isFinite(atMs)

@@ -7,11 +7,13 @@ import type { Application } from '../application/application.ts'
 import { NewerState } from '../model/actors/row.ts'
 import { runOnce } from '../model/idempotency/once.ts'
 import { ResultExpired } from '../model/idempotency/records.ts'
-import type { Transaction } from '../model/transaction.ts'
+import type { Drafts } from '../transactions/drafts.ts'
 import type { LiveCaller } from './definition.ts'
 import type { EndpointLog } from './endpoint-log.ts'
 import { type Api, invoke, RequestError, subjectOf } from './outcomes.ts'
+import type { Lane } from './scheduler.ts'
 import { telemetryOf } from './telemetry.ts'
+import type { Validations } from './validations.ts'
 
 /** The encoded `Outcome`, or a request to send the mutation again. */
 export type Verdict = string | { readonly isInDoubt: boolean }
@@ -23,28 +25,40 @@ export function keyRetentionMs({ wiring }: Application): number {
 
 /** Never rejects. */
 export async function runMutation(
-  host: { readonly app: Application; readonly api: Api; readonly log: EndpointLog },
+  host: {
+    readonly app: Application
+    readonly api: Api
+    readonly log: EndpointLog
+    readonly validations: Validations
+  },
   caller: LiveCaller,
   request: MutateRequest,
+  lane: Lane,
 ): Promise<Verdict> {
-  const { app, api, log } = host
+  const { app, api, log, validations } = host
   const { name, key, expiresAt, isInDoubt } = request
   const subject = subjectOf(api, 'mutation', name)
   // The key starts with the user, so that `erase` deletes the stored results with the tenant.
   const scopedKey = `${caller.user}/~live/${key}`
   // Even the name is checked only after the key, because a deployment may have removed a mutation that has committed.
-  const once = async (body: (tx: Transaction) => Promise<string>): Promise<string> => {
+  const once = async (body: (tx: Drafts) => Promise<string>): Promise<string> => {
     const { wiring } = app
-    const inTime = (tx: Transaction): Promise<string> => {
+    const inTime = (tx: Drafts): Promise<string> => {
       if (Date.now() <= expiresAt) return body(tx)
       throw new RequestError('UNAVAILABLE', `${name} arrived too late to be run safely`, isInDoubt)
     }
-    const attempt = wiring.transact(tx => runOnce(tx, wiring.once, scopedKey, inTime, keyRetentionMs(app)))
+    const attempt = wiring.transact(tx =>
+      runOnce(tx, wiring.once, scopedKey, () => inTime(tx), keyRetentionMs(app)),
+    )
     return wiring.calls.run('once', scopedKey, attempt, { kind: 'transaction' })
   }
   try {
     return await telemetryOf(app.wiring).measure(subject, () =>
-      once(tx => invoke(api, 'mutation', request, tx, caller)),
+      once(tx =>
+        invoke(api, 'mutation', request, tx, caller, args =>
+          validations.admit(args, { lane, pace: tx.pace }),
+        ),
+      ),
     )
   } catch (error) {
     const verdict = verdictOf(error, name)

@@ -1,9 +1,10 @@
 /** Calls a function with the arguments from a browser, and encodes its outcome (SPEC.md, LQ12). */
 import { errorMessage } from '@synod/runtime/protocol'
 import { decode, encode, type Failure, type LiveErrorCode } from '../../browser/protocol.ts'
-import { Invalid, validValue } from '../model/actors/schema.ts'
+import { Invalid, validateArguments, validValue } from '../model/actors/schema.ts'
 import type { AnyFunction, LiveCaller } from './definition.ts'
 import type { LiveLimits } from './options.ts'
+import type { Permit } from './validations.ts'
 
 /** An error that the endpoint itself reports to the browser. */
 export class RequestError extends Error {
@@ -33,12 +34,20 @@ export async function invoke(
   { name, args }: Call,
   access: object,
   caller: LiveCaller,
+  admit: (args: string) => Promise<Permit> | undefined,
 ): Promise<string> {
   const target = functions.get(name)
   if (target?.kind !== kind) throw new RequestError('NOT_FOUND', `the server has no ${kind} named ${name}`)
-  const text = encode({
-    data: await target.run(access as never, caller, (await parseArgs(target, name, args)) as never),
-  })
+  const admitted = admit(args)
+  const permit = admitted && (await admitted)
+  let text: string
+  try {
+    const parsed = await parseArgs(target, name, args)
+    permit?.onValidated()
+    text = encode({ data: await target.run(access as never, caller, parsed as never) })
+  } finally {
+    permit?.release()
+  }
   if (Buffer.byteLength(text) <= limits.maxResultBytes) return text
   throw new RequestError(
     'LIMIT_EXCEEDED',
@@ -58,8 +67,11 @@ async function parseArgs({ args: schema }: AnyFunction, name: string, text: stri
   }
   if (schema === undefined && args !== undefined)
     throw new RequestError('INVALID_ARGUMENTS', `${name} has no schema in args, so it accepts no arguments`)
+  if (schema === undefined) return undefined
   try {
-    return schema && validValue(await schema['~standard'].validate(args), `the argument of ${name}`)
+    const result = validateArguments(args, () => schema['~standard'].validate(args))
+    // During an `await`, the issues of all validations in this turn would be in memory together.
+    return validValue('then' in result ? await result : result, `the argument of ${name}`)
   } catch (error) {
     throw error instanceof Invalid ? new RequestError('INVALID_ARGUMENTS', error.message) : error
   }

@@ -46,6 +46,8 @@ interface Cache {
 type ReadKind = 'rows' | 'page'
 
 const rowOverheadBytes = 100
+/** Also for a page without rows, so that a loop over empty ranges reaches the limit. */
+const pageOverheadBytes = 400
 const readTimeoutMs = 5_000
 
 export class Pass implements Reader {
@@ -64,6 +66,8 @@ export class Pass implements Reader {
   readonly #startTickets: ReadonlyMap<Source, Ticket>
   readonly #rows = new Set<string>()
   readonly #ranges: ReadRange[] = []
+  /** By range and limit, so that a repeated read takes no further memory. */
+  readonly #listings = new Map<string, Promise<Listing<object>>>()
   /** The last change to each row since the start. */
   readonly #changes = new Map<string, Change>()
   readonly #changedTypes = new Set<string>()
@@ -115,6 +119,7 @@ export class Pass implements Reader {
   async rows(keys: readonly OnKey[]): Promise<readonly Found[]> {
     const { groups, store } = this.#ports.wiring
     const { rows } = this.#cache
+    this.#requireMemory()
     for (const { key } of keys) this.#rows.add(key)
     const load = async ([group, own]: [Group, OnKey[]]): Promise<void> => {
       const source = this.#ports.sources.get(group) as Source
@@ -128,7 +133,8 @@ export class Pass implements Reader {
           tail.isLocal() ? missing.map(({ key }) => group.feed.found(key)) : store.read(missing, caller),
         () => missing.some(({ key }) => this.#changes.has(key)),
       )
-      this.#count(found.reduce((sum, { value }) => sum + sizeOf(value) + rowOverheadBytes, 0))
+      const keyBytes = missing.reduce((sum, { key }) => sum + Math.max(key.length, rowOverheadBytes), 0)
+      this.#count(found.reduce((sum, { value }) => sum + sizeOf(value), keyBytes))
       for (const [at, { key }] of missing.entries()) rows.set(key, found[at] as Found)
     }
     await Promise.all(
@@ -140,7 +146,18 @@ export class Pass implements Reader {
     return keys.map(({ key }) => rows.get(key) as Found)
   }
 
-  async page(query: Query, limit: number): Promise<Listing<object>> {
+  page(query: Query, limit: number): Promise<Listing<object>> {
+    this.#requireMemory()
+    const key = JSON.stringify([query.actor.type, query.index, query.prefix, query.interval, limit])
+    const known = this.#listings.get(key)
+    if (known !== undefined) return known
+    this.#count(pageOverheadBytes + key.length)
+    const listing = this.#readPage(query, limit)
+    this.#listings.set(key, listing)
+    return listing
+  }
+
+  async #readPage(query: Query, limit: number): Promise<Listing<object>> {
     const { groups } = this.#ports.wiring
     const { actor, index, interval, prefix } = query
     const needed = prefix === '' ? groups.all : [groups.of(rowKey(actor.type, prefix))]
@@ -229,17 +246,23 @@ export class Pass implements Reader {
   }
 
   #count(bytes: number): void {
-    const { maxReadBytes } = this.#ports
     this.readBytes += bytes
     this.#cache.bytes += bytes
+    this.#requireMemory()
+    if (bytes <= 0 || this.#ports.canHold(this)) return
+    this.failure ??= new Unavailable('concurrent queries hold more than a quarter of maxBytes')
+    throw this.failure
+  }
+
+  /** A function may catch these errors and continue to read, which must not take further memory. */
+  #requireMemory(): void {
+    const { maxReadBytes } = this.#ports
+    if (this.failure !== undefined) throw this.failure
     if (this.readBytes > maxReadBytes)
       throw new RequestError(
         'LIMIT_EXCEEDED',
         `the query reads more than ${maxReadBytes} bytes, a quarter of maxBytes`,
       )
-    if (bytes <= 0 || this.#ports.canHold(this)) return
-    this.failure ??= new Unavailable('concurrent queries hold more than a quarter of maxBytes')
-    throw this.failure
   }
 
   /** Reads that the function has not awaited never complete. */

@@ -13,9 +13,10 @@ import { type Api, type Call, subjectOf } from './outcomes.ts'
 import type { PassPorts } from './pass.ts'
 import { type MeasuredCall, ReadBudget } from './read-budget.ts'
 import { type Returned, Run } from './run.ts'
-import { Scheduler, type Work } from './scheduler.ts'
+import { Scheduler, suspectLane, type Work } from './scheduler.ts'
 import { Source } from './source.ts'
 import { telemetryOf } from './telemetry.ts'
+import type { Validations } from './validations.ts'
 
 export interface Subscriber {
   readonly caller: LiveCaller
@@ -30,6 +31,7 @@ export interface Subscriber {
 
 export interface QueryListener {
   readonly log: EndpointLog
+  readonly validations: Validations
   /** `currentAt` of some queries has advanced without a run. */
   onConfirmed(): void
   /** `bytes` has increased. */
@@ -40,7 +42,7 @@ const noReads: ReadSet = { rows: [], ranges: [] }
 /** Estimates of the heap that each takes. */
 const queryBytes = 800
 export const subscriberBytes = 300
-const maxRetryTicks = { unavailable: 4, thrown: 32 } as const
+const maxRetryTicks = { unavailable: 4, thrown: 32, timedOut: 32 } as const
 const minExpiryMs = 50
 
 export class LiveQuery implements MeasuredCall {
@@ -64,6 +66,8 @@ export class LiveQuery implements MeasuredCall {
   body: SharedBody | undefined
   bytes = 0
   failures = 0
+  /** Whether a run has timed out since its last result. */
+  isSuspect = false
   /** Of the private error in `outcome`. Failed retries are logged with the same ID, so that they send nothing. */
   errorId: string | undefined
   expiry: ReturnType<typeof setTimeout> | undefined
@@ -121,7 +125,7 @@ export class LiveQueries {
     }
     this.#scheduler = new Scheduler(wiring.store.environment, this.#budget.maxBytes, {
       estimate: query => this.#budget.estimate(query),
-      start: query => this.#start(query),
+      start: (query, onWait) => this.#start(query, onWait),
     })
   }
 
@@ -189,7 +193,8 @@ export class LiveQueries {
   /** A shared query must not wait for the other queries of one of its subscribers. */
   #schedule(query: LiveQuery): void {
     const [first, second] = query.subscribers
-    this.#scheduler.add(query, first !== undefined && second === undefined ? first.lane : query.name)
+    const lane = first !== undefined && second === undefined ? first.lane : query.name
+    this.#scheduler.add(query, query.isSuspect ? suspectLane : lane)
   }
 
   #remove(query: LiveQuery): void {
@@ -231,10 +236,15 @@ export class LiveQueries {
     if (!this.#runs.has(query)) this.#schedule(query)
   }
 
-  #start(query: LiveQuery): Work {
+  #start(query: LiveQuery, onWait: () => void): Work {
     const [owner] = query.subscribers as Iterable<Subscriber> as [Subscriber]
-    const run: Run = new Run(this.#ports, () => {
-      if (query.sharedKey !== undefined && this.#runs.get(query) === run) this.#reserve(query, owner)
+    const run: Run = new Run(this.#ports, {
+      lane: owner.lane,
+      validations: this.#listener.validations,
+      onWait,
+      onReadCaller: () => {
+        if (query.sharedKey !== undefined && this.#runs.get(query) === run) this.#reserve(query, owner)
+      },
     })
     const finish = async (): Promise<void> => {
       this.#budget.record(query, run.pass)
@@ -269,7 +279,8 @@ export class LiveQueries {
         `query ${query.name} has no current result, and will be retried`,
         errorMessage(error),
       )
-      this.#retryLater(query, maxRetryTicks.unavailable)
+      query.isSuspect ||= run.hasTimedOut
+      this.#retryLater(query, run.hasTimedOut ? maxRetryTicks.timedOut : maxRetryTicks.unavailable)
     }
   }
 
@@ -296,6 +307,7 @@ export class LiveQueries {
     this.#dependencies.add(query, query.reads)
     query.sources = [...pass.sources]
     query.outdatedAt = snapshotAt === 'now' ? undefined : snapshotAt
+    query.isSuspect = false
     query.isIncomplete = pass.incomplete.size > 0
     for (const { unreadable } of pass.incomplete)
       this.#listener.log.warn(

@@ -1,28 +1,40 @@
 /** Calls a query function until its reads form a snapshot (SPEC.md, LQ1), and reports when it reads its caller (LQ4). */
 import { Unavailable } from '../../client/errors.ts'
 import { asBody } from '../calls/nested-calls.ts'
+import { Pace } from '../calls/time-slices.ts'
 import { NewerState } from '../model/actors/row.ts'
 import type { Ticket } from '../watch/freshness.ts'
 import { databaseOf } from './database.ts'
 import type { LiveCaller } from './definition.ts'
 import { type Api, type Call, invoke } from './outcomes.ts'
 import { Pass, type PassPorts } from './pass.ts'
+import type { Lane } from './scheduler.ts'
+import type { Validations } from './validations.ts'
 
 /** The encoded `Outcome`, or what the function has thrown. */
 export type Returned = string | { readonly error: unknown }
+
+export interface RunOwner {
+  readonly lane: Lane
+  readonly validations: Validations
+  onReadCaller(): void
+  /** The run waits for its next time slice, or for its validation. */
+  onWait(): void
+}
 
 const maxPasses = 6
 const timeoutTicks = 10
 
 export class Run {
   pass: Pass
-  readonly #onReadCaller: () => void
+  hasTimedOut = false
+  readonly #owner: RunOwner
   readonly #ports: PassPorts
   readonly #aborted = Promise.withResolvers<Returned>()
   #ticks = 0
 
-  constructor(ports: PassPorts, onReadCaller: () => void) {
-    this.#onReadCaller = onReadCaller
+  constructor(ports: PassPorts, owner: RunOwner) {
+    this.#owner = owner
     this.#ports = ports
     this.pass = new Pass(ports)
   }
@@ -33,7 +45,9 @@ export class Run {
   }
 
   onTick(): void {
-    if (++this.#ticks > timeoutTicks) this.abort(`it has not returned within ${timeoutTicks} seconds`)
+    if (++this.#ticks <= timeoutTicks) return
+    this.hasTimedOut = true
+    this.abort(`it has not returned within ${timeoutTicks} seconds`)
   }
 
   /** Calls `publish` directly after the check, so that no change can fall between them. Throws if there is no result. */
@@ -43,12 +57,19 @@ export class Run {
     caller: LiveCaller,
     publish: (returned: Returned, snapshotAt: 'now' | Ticket) => void,
   ): Promise<void> {
-    const { cluster, registry } = this.#ports.wiring
+    const { cluster, registry, pacer } = this.#ports.wiring
+    const { lane, validations, onWait } = this.#owner
     for (let count = 0; count < maxPasses; count++) {
       const { pass } = this
+      const pace = new Pace(pacer.functions, { onPause: onWait })
+      const db = databaseOf(pass, registry, pace)
       const running = asBody(
         cluster,
-        () => invoke(api, 'query', call, databaseOf(pass, registry), this.#observe(caller)),
+        pace,
+        () =>
+          invoke(api, 'query', call, db, this.#observe(caller), args =>
+            validations.admit(args, { lane, pace, onWait }),
+          ),
         true,
       )
       const returned = await Promise.race([
@@ -56,6 +77,7 @@ export class Run {
         this.#aborted.promise,
       ])
       pass.close()
+      pace.close(0)
       if (pass.failure === undefined) await pass.verify()
       if (pass.failure !== undefined) throw pass.failure
       // During a deployment, the page keeps its result until it reaches a process with the new code.
@@ -72,7 +94,7 @@ export class Run {
   /** The target is empty, because `util.inspect` bypasses the traps. */
   #observe(caller: LiveCaller): LiveCaller {
     const read = (): LiveCaller => {
-      this.#onReadCaller()
+      this.#owner.onReadCaller()
       return caller
     }
     return new Proxy({} as LiveCaller, {

@@ -12,7 +12,8 @@ export interface Work {
 export interface Runner<Task> {
   /** What the task is expected to read. */
   estimate(task: Task): number
-  start(task: Task): Work
+  /** After `onWait`, the task no longer counts against `maxRunning`, because another queue limits it. */
+  start(task: Task, onWait: () => void): Work
 }
 
 /** The tasks of different lanes take turns. */
@@ -24,6 +25,9 @@ interface Reservation {
 }
 
 export const maxRunning = 64
+/** The lane of the tasks that have timed out. They will probably do so again, so they get few of the places. */
+export const suspectLane: Lane = -1
+const maxRunningSuspects = 8
 /** A lane with this share of the bytes starts no further task. */
 const laneShare = 1 / 4
 const sliceMs = 5
@@ -89,13 +93,16 @@ export class Scheduler<Task> {
     if (this.#recent.size >= maxRunning) return undefined
     const byLane = new Map<Lane, number>()
     let [smallBytes, largeBytes] = [0, 0]
-    for (const { lane, bytes } of this.#running.values()) {
+    let suspects = 0
+    for (const [work, { lane, bytes }] of this.#running) {
+      if (lane === suspectLane && this.#recent.has(work)) suspects += 1
       byLane.set(lane, (byLane.get(lane) ?? 0) + bytes)
       if (bytes > this.#smallBytes) largeBytes += bytes
       else smallBytes += bytes
     }
     for (const [lane, [task]] of this.#lanes) {
       if (task === undefined || (byLane.get(lane) ?? 0) >= laneShare * this.#maxBytes) continue
+      if (lane === suspectLane && suspects >= maxRunningSuspects) continue
       const bytes = this.#runner.estimate(task)
       // Lanes whose tasks hang leave room for the first task of the others.
       const maxSmallBytes = (byLane.has(lane) ? 1 : 2) * this.#maxBytes
@@ -128,7 +135,11 @@ export class Scheduler<Task> {
 
   #start(task: Task, reservation: Reservation): void {
     this.delete(task)
-    const work = this.#runner.start(task)
+    // The task may call this before `start` has returned.
+    const onWait = (): void => {
+      if (reservation.lane !== suspectLane) queueMicrotask(() => this.#recent.delete(work) && this.#wake())
+    }
+    const work = this.#runner.start(task, onWait)
     this.#running.set(work, reservation)
     this.#recent.add(work)
     void work.done.then(() => {

@@ -20,6 +20,7 @@ import { keyRetentionMs, runMutation } from './mutations.ts'
 import type { LiveRequest } from './options.ts'
 import type { Api, Call } from './outcomes.ts'
 import { type LiveQueries, type LiveQuery, type Subscriber, subscriberBytes } from './queries.ts'
+import type { Validations } from './validations.ts'
 
 /** What the sessions of an endpoint share. */
 export interface SessionHost {
@@ -28,6 +29,7 @@ export interface SessionHost {
   readonly authenticate: Authenticate
   readonly log: EndpointLog
   readonly queries: LiveQueries
+  readonly validations: Validations
   /** The sessions that must `review` their subscriptions after the next read point. */
   readonly waiting: Set<Session>
   /** Of the running mutations, which can outlive their connections. */
@@ -291,7 +293,7 @@ export class Session {
     if (this.openMutations > api.limits.maxMutations || host.mutationBytes >= maxBytes)
       return this.#finishMutation(textOf({ type: 'retry', key, isInDoubt: false }))
     host.mutationBytes += bytes
-    const verdict = await runMutation(host, caller, request)
+    const verdict = await runMutation(host, caller, request, this.openedAt)
     host.mutationBytes -= bytes
     if (typeof verdict !== 'string') return this.#finishMutation(textOf({ type: 'retry', key, ...verdict }))
     const ticket = this.subscriptions.size > 0 ? queries.confirm() : 0

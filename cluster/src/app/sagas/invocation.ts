@@ -1,5 +1,6 @@
 /** A running function that a worker supervises. JavaScript cannot stop it; it can only be asked to return. */
 import type { CallResult } from '../../client/bodies.ts'
+import { asStep } from '../calls/nested-calls.ts'
 
 export class Invocation {
   /** Undefined while it runs. */
@@ -18,7 +19,7 @@ export class Invocation {
       this.end = end
       supervisor.wake()
     }
-    this.ended = run(this).then(
+    this.ended = asStep(this, () => run(this)).then(
       value => finish({ value }),
       error => finish({ error }),
     )

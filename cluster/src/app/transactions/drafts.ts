@@ -2,9 +2,11 @@
 
 import { defaultSessionLimits, type Operation, type Predicate } from '@synod/actors'
 import { assert, supports, usageError } from '@synod/runtime/protocol'
+import { Refused } from '../../client/errors.ts'
 import type { Found, OnKey, PrefetchedRows } from '../../client/optimistic-retry.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import type { Pace } from '../calls/time-slices.ts'
 import type { TransactionBacklogs } from '../calls/timer-backlog.ts'
 import { predicateOf } from '../calls/validated-reads.ts'
 import type { Group, Groups } from '../groups/groups.ts'
@@ -40,6 +42,10 @@ const checkTakeOptions = warnOnUnknownOptions<TakeOptions>(
 
 /** Far below the number of rows that `checks` can validate. */
 const maxGuessedRows = 500
+/** Far above the number of rows that can commit. It bounds the memory of a body that never ends. */
+const maxDrafts = 10 * defaultSessionLimits.operations
+/** Branches of a body that has ended get an error for this many calls. Only a loop that catches it makes more (CY2). */
+const maxLateCalls = 10_000
 
 /** `guessable`: the actor, if a stale row would do, as for `guess`. */
 type ReadRows = (rows: readonly OnKey[], guessable?: Actor) => Promise<readonly Found[]>
@@ -66,6 +72,7 @@ export interface SagaCommands {
 }
 
 export interface DraftPorts {
+  readonly pace: Pace
   readonly read: ReadRows
   /** [TB13] `Group.timeFor`, counted as a read. */
   readonly timeFor: (group: Group, row: Row | undefined) => Promise<void> | undefined
@@ -103,21 +110,49 @@ export class Drafts implements Transaction {
     this.#ports = ports
   }
 
+  get pace(): Pace {
+    return this.#ports.pace
+  }
+
   get<On extends Methods>(given: Actor<On>, key: string): Ref<On> {
     const actor = this.#ports.registry.prefer(given)
     checkKey(actor.type, key)
     return refTo(
       actor,
       async method => {
-        this.#requireOpen()
-        const { backlogs, caller } = this.#ports
-        return backlogs.run(await this.#draftOf(actor, key), method, caller.spans?.[0])
+        const { backlogs, caller, pace } = this.#ports
+        try {
+          this.#requireOpen()
+          return backlogs.run(await this.#draftOf(actor, key), method, caller.spans?.[0])
+        } finally {
+          // The pause follows the method, so methods still run in the order of their calls.
+          const pause = pace.pause()
+          if (pause !== undefined) await pause
+        }
       },
       given,
     )
   }
 
-  async take<Type extends Actor, Name extends IndexOf<Type>>(
+  take<Type extends Actor, Name extends IndexOf<Type>>(
+    given: Type,
+    index: Name,
+    value: ValueOf<Type, Name>,
+    options?: TakeOptions,
+  ): Promise<Taken<Type> | undefined> {
+    return this.#paced(this.#take(given, index, value, options))
+  }
+
+  /** These calls can fail, or find nothing, without calling a method. */
+  async #paced<Result>(call: Promise<Result>): Promise<Result> {
+    try {
+      return await call
+    } finally {
+      await this.#ports.pace.pause()
+    }
+  }
+
+  async #take<Type extends Actor, Name extends IndexOf<Type>>(
     given: Type,
     index: Name,
     value: ValueOf<Type, Name>,
@@ -228,20 +263,24 @@ export class Drafts implements Transaction {
   async run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<void> {
     const [args, options] = input as [args?: object, options?: RunOptions]
     const { sagas, caller } = this.#ports
-    await sagas.start(this.target(saga, key), args, options, caller.spans?.[0])
+    await this.#paced(sagas.start(this.target(saga, key), args, options, caller.spans?.[0]))
   }
 
   start<Of extends Steps>(saga: Saga<Of>, ...[args, options]: StartInput<Of>): Promise<string> {
     const { sagas, caller } = this.#ports
-    return sagas.enqueue(this.target(saga, ''), args as object | undefined, options, caller.spans?.[0])
+    return this.#paced(
+      sagas.enqueue(this.target(saga, ''), args as object | undefined, options, caller.spans?.[0]),
+    )
   }
 
   signal(saga: Saga, key: string, name: string, ...[value, options]: unknown[]): Promise<SignalOutcome> {
-    return this.#ports.sagas.signal(this.target(saga, key), name, value, options as SignalOptions | undefined)
+    return this.#paced(
+      this.#ports.sagas.signal(this.target(saga, key), name, value, options as SignalOptions | undefined),
+    )
   }
 
   reschedule(saga: Saga, key: string, options: RescheduleOptions): Promise<void> {
-    return this.#ports.sagas.reschedule(this.target(saga, key), options)
+    return this.#paced(this.#ports.sagas.reschedule(this.target(saga, key), options))
   }
 
   target(saga: Saga, key: string): SagaTarget {
@@ -256,6 +295,7 @@ export class Drafts implements Transaction {
 
   close(): void {
     this.#hasEnded = true
+    this.#ports.pace.close(maxLateCalls)
   }
 
   end(): Promise<readonly Draft[]> {
@@ -284,6 +324,12 @@ export class Drafts implements Transaction {
     const row = rowKey(actor.type, key)
     const known = this.#drafts.get(row)
     if (known !== undefined) return known
+    if (this.#drafts.size >= maxDrafts)
+      throw new Refused(
+        'tooLarge',
+        0,
+        `a transaction can use at most ${defaultSessionLimits.operations} actors`,
+      )
     const draft = this.#open(actor, key)
     this.#drafts.set(row, draft)
     return draft

@@ -13,6 +13,7 @@ import {
 import type { ActorCalls } from '../calls/actor-calls.ts'
 import type { DropRecorder } from '../calls/dropped-runs.ts'
 import { type LargeStateQueues, StateReservation } from '../calls/large-states.ts'
+import { Pace, type TimeSlicer } from '../calls/time-slices.ts'
 import { TransactionBacklogs } from '../calls/timer-backlog.ts'
 import {
   checksAtSnapshot,
@@ -27,7 +28,6 @@ import type { Draft } from '../model/actors/draft.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
 import { foldTombstoneChecks, needsLeaderRead } from '../model/erasure/tombstones.ts'
-import type { Transaction } from '../model/transaction.ts'
 import type { Store } from '../store/store.ts'
 import { type BatchMember, maxBodyWaitMs } from './contended-batch.ts'
 import { type DraftPorts, Drafts } from './drafts.ts'
@@ -38,6 +38,7 @@ import type { RowOperation, WriteBatch } from './write-batch.ts'
 export interface TransactionPorts extends Pick<DraftPorts, 'groups' | 'registry' | 'level' | 'sagas'> {
   readonly store: Store
   readonly sequencer: Sequencer
+  readonly slicer: TimeSlicer
   readonly actorCalls: ActorCalls
   readonly drops?: DropRecorder
   readonly bodies: Bodies
@@ -49,7 +50,7 @@ export interface TransactionPorts extends Pick<DraftPorts, 'groups' | 'registry'
   catchUp(caller: Caller): Promise<Points>
 }
 
-type Body<Result> = (tx: Transaction) => Promise<Result>
+type Body<Result> = (tx: Drafts) => Promise<Result>
 
 interface Run<Result> extends Attempt<CallResult<Result>> {
   readonly changed: readonly Draft[]
@@ -60,6 +61,8 @@ interface Run<Result> extends Attempt<CallResult<Result>> {
   readonly fallback: readonly Operation[] | undefined
   /** The time for which the body waited for anything but its reads. */
   readonly waitedMs: number
+  /** The time for which it computed. */
+  readonly busyMs: number
 }
 
 const nothing: PrefetchedRows = new Map()
@@ -274,7 +277,12 @@ class Execution<Result> {
     const track: DraftPorts['track'] = predicate => trackPredicate(store, groups, predicate, caller)
     const backlogs = this.#backlogs
     backlogs.beginAttempt()
+    // [CY3] Writers would get in during each pause, so a long body would lose every conflict. One that has finished
+    // before probably finishes again.
+    const graceMs = this.#last && Math.min(2 * this.#last.busyMs + maxBodyWaitMs, caller.dueAt - startedMs)
+    const pace = new Pace(this.#parts.slicer, graceMs === undefined ? undefined : { graceMs })
     const drafts = new Drafts({
+      pace,
       timeFor,
       reserve,
       backlogs,
@@ -313,7 +321,8 @@ class Execution<Result> {
     if (caller.open !== undefined)
       caller.open.path = actorIn(used[0]?.rowKey ?? operations[0]?.key ?? '')?.key ?? ''
     const isShareable = drafts.isShareable && operations.length > 0 && operations.every(isRowOperation)
-    const waitedMs = store.tickMs() - startedMs - readMs
+    const pacedMs = pace.pausedMs > 0 ? pace.pausedMs + pace.busyMs : 0
+    const waitedMs = store.tickMs() - startedMs - readMs - pacedMs
     this.#last = {
       result,
       operations,
@@ -322,6 +331,7 @@ class Execution<Result> {
       shareable: isShareable ? operations : undefined,
       fallback: this.#last && checksAtSnapshot(operations, this.#last.operations, ahead),
       waitedMs,
+      busyMs: pace.busyMs,
     }
     return this.#last
   }

@@ -1,6 +1,7 @@
 /** Decides what the holder of a workflow's lease commits next. It changes only its replay and a copy of the journal. */
 
 import type { Json } from '@synod/runtime/protocol'
+import type { Pacing } from '../calls/time-slices.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 import type { Failed } from '../model/sagas/events.ts'
 import { copyJournal, isSafeToRepeat } from '../model/sagas/journal.ts'
@@ -72,10 +73,12 @@ export class Batch {
   readonly #run: Run
   readonly #prefersSignals: boolean
   readonly #nowMs: number
+  readonly #pacing: Pacing | undefined
   #rows = 0
 
   /** With `prefersSignals`, stored signals reach the function before timers, steps and children that ended earlier. */
-  constructor(run: Run, replay: Replay, nowMs: number, prefersSignals = false) {
+  constructor(run: Run, replay: Replay, nowMs: number, prefersSignals = false, pacing?: Pacing) {
+    this.#pacing = pacing
     this.view = copyJournal(run)
     this.#replay = replay
     this.#run = run
@@ -189,8 +192,9 @@ export class Batch {
   }
 
   /** Moves an operation to the history, and shows it to the function. */
-  close(operation: Operation, result: Result): Promise<void> {
-    return this.#replay.deliver(this.record(operation, result))
+  async close(operation: Operation, result: Result): Promise<void> {
+    await this.#replay.deliver(this.record(operation, result))
+    await this.#pacing?.pause()
   }
 
   /** Like `close`, but the function sees the entry only if it is delivered later. */

@@ -1,6 +1,8 @@
 import type { Json } from '@synod/runtime/protocol'
 import type { CallSpan } from '../../client/tracing.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
+import type { CallPacer } from '../calls/call-pacer.ts'
+import { Pace } from '../calls/time-slices.ts'
 import type { Environment } from '../model/environment.ts'
 import {
   Cancelled,
@@ -31,6 +33,7 @@ import { RunningCalls } from './running-calls.ts'
 
 export interface DriverPorts {
   readonly environment: Environment
+  readonly pacer: CallPacer
   readonly journals: JournalStore
   readonly sagaRequests: Pick<SagaRequests, 'start'>
   readonly queues: Pick<QueueStore, 'publish'>
@@ -65,7 +68,7 @@ export class Driver {
     this.#scope = scope
     this.#ports = ports
     this.#name = { type: planner.saga.type, key: planner.key }
-    this.#calls = new RunningCalls(planner, scope)
+    this.#calls = new RunningCalls(planner, scope, ports.pacer)
     const { beganMs, length } = this.#run.workflow
     this.#firstPosition = beganMs === undefined ? 0 : length + 1
   }
@@ -108,7 +111,8 @@ export class Driver {
     if (this.#problem !== undefined) replay.park(this.#problem)
     this.#calls.update(replay)
     const run = this.#run
-    const batch = new Batch(run, replay, this.#ports.wallMs(this.#name), this.#prefersSignals)
+    const pace = new Pace(this.#ports.pacer.functions)
+    const batch = new Batch(run, replay, this.#ports.wallMs(this.#name), this.#prefersSignals, pace)
     this.#planner.retain(undefined)
     try {
       await batch.absorb(this.#calls.reports)

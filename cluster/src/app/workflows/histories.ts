@@ -2,6 +2,7 @@
 import { inspect } from 'node:util'
 import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
 import { DefiniteError, Unavailable } from '../../client/errors.ts'
+import { Pace, type TimeSlicer } from '../calls/time-slices.ts'
 import { checkKey, keyspace } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
 import { entryPrefix, headIn } from '../model/collections/format.ts'
@@ -46,6 +47,7 @@ export interface Emitted<Value = unknown> {
 export interface HistoryPorts {
   readonly store: Store
   readonly journals: JournalStore
+  readonly slicer: TimeSlicer
   caller(): Promise<Caller>
 }
 
@@ -104,6 +106,7 @@ export class Histories {
 
   /** The entries of `run` from an index. Throws `Unavailable` if the run has been replaced since. */
   async *entries(name: SagaName, run: Run, start: number): AsyncGenerator<HistoryEntry> {
+    const pace = new Pace(this.#ports.slicer)
     for (let from = start; from < run.workflow.length; ) {
       const page = await this.#page<HistoryEntry>(
         name,
@@ -113,7 +116,11 @@ export class Histories {
       )
       if (page.run === undefined || identityOf(page.run) !== identityOf(run) || page.entries.length === 0)
         throw new Unavailable(`workflow ${name.type} ${name.key} changed while its history was read: retry`)
-      yield* page.entries
+      for (const entry of page.entries) {
+        yield entry
+        // The function is blocked between two entries, so a pause here cannot change the order of its replay.
+        await pace.pause()
+      }
       from += page.entries.length
     }
   }

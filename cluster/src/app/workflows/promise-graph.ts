@@ -7,6 +7,7 @@ import { promiseHooks } from 'node:v8'
 import { currentWorkflow } from '../calls/nested-calls.ts'
 import { failedStepsIn } from '../model/sagas/errors.ts'
 import { type Combinator, callingCombinator } from './call-stack.ts'
+import { disconnect, type LoopGuard } from './loop-guard.ts'
 
 type AnyPromise = Promise<unknown>
 
@@ -19,6 +20,11 @@ interface PromiseNode {
   /** The promises to which its outcome only flows on: results of combinators, and of callbacks without side effects. */
   successors?: PromiseNode[]
   hasLostBefore?: true
+  isAwaited?: true
+  /** It is the promise of an operation that has succeeded. */
+  isFulfilled?: true
+  /** Whether the workflow's function has created it. Others may be shared with the rest of the process. */
+  isOwn?: true
   /** The function that has created it. */
   combinator?: Combinator
   error?: unknown
@@ -29,6 +35,7 @@ interface PromiseNode {
 export class PromiseGraph {
   /** Whether the function has called `Promise.allSettled`. */
   hasAllSettled = false
+  readonly #guard: LoopGuard
   readonly #nodes = new WeakMap<AnyPromise, PromiseNode>()
   /** The errors that nothing has subscribed to, with the length of the history when each occurred. */
   readonly #unhandled = new Map<PromiseNode, { readonly error: unknown; readonly position: number }>()
@@ -37,21 +44,23 @@ export class PromiseGraph {
   /** The rejected promises that a combinator awaits, with the length of the history at each rejection. */
   readonly #rejectedBranches = new Map<PromiseNode, number>()
   #resolved: AnyPromise[] = []
-  #newErrors: unknown[] = []
   /** The promises of this activation that have no parent. A combinator creates its result just before it subscribes. */
   #roots: PromiseNode[] = []
   #latest: { readonly promise: AnyPromise; readonly parent: PromiseNode | undefined } | undefined
   #activation = 0
   #position = 0
 
-  /** Call it from a microtask. Resolves when the function has blocked, to the new errors that nothing handles. */
-  async activate(position: number, resume: () => void): Promise<readonly unknown[]> {
+  constructor(guard: LoopGuard) {
+    this.#guard = guard
+  }
+
+  /** Call it from a microtask. Resolves when the function has blocked. */
+  async activate(position: number, resume: () => void): Promise<void> {
     this.#position = position
     const blocked = untilBlocked()
     resume()
     await blocked
     this.#activation += 1
-    return this.#newErrors.splice(0)
   }
 
   /** The errors since a position in the history that are still unhandled. */
@@ -90,6 +99,16 @@ export class PromiseGraph {
 
   onInit(promise: AnyPromise, parent: AnyPromise | undefined, hook: typeof onInit): void {
     const input = parent && this.#nodeOf(parent)
+    this.#nodeOf(promise).isOwn = true
+    if (this.#guard.isStopped) {
+      disconnect(promise)
+      if (input?.isOwn) disconnect(parent as AnyPromise)
+    } else if (input?.isAwaited && input.resolvedIn !== undefined) {
+      // The rest takes a stack trace, which would make a long finite loop look endless. It concerns no fulfilled promise.
+      const isLoop = this.#guard.onAwaitedAgain()
+      if (isLoop && input.isFulfilled) return
+    }
+    if (input !== undefined) input.isAwaited = true
     // A combinator creates its result after its inputs. So the usual `await ctx.step()` needs no stack trace.
     const combinator = input && parent !== this.#latest?.promise ? callingCombinator(hook) : undefined
     const result = combinator && this.#roots.findLast(({ resolvedIn }) => resolvedIn === undefined)
@@ -100,6 +119,10 @@ export class PromiseGraph {
     if (input.successors?.slice(-1).some(isDeadEnd)) input.hasLostBefore = true
     if (result === undefined) input.consumers += 1
     else this.#link(input, Object.assign(result, { combinator }))
+  }
+
+  onFulfilled(operation: AnyPromise): void {
+    this.#nodeOf(operation).isFulfilled = true
   }
 
   /** `derived` is the result of a `then` whose callback only converts the value. */
@@ -121,8 +144,11 @@ export class PromiseGraph {
 
   /** The function may await a rejected promise much later. Until then, the rejection must not end the process. */
   onBlocked(): void {
-    for (const promise of this.#resolved.splice(0))
-      promise.catch((error: unknown) => this.#onRejected(this.#nodeOf(promise), error))
+    // A disconnected promise has no working `catch`.
+    for (const promise of this.#resolved.splice(0)) {
+      const node = this.#nodeOf(promise)
+      Promise.prototype.then.call(promise, undefined, error => this.#onRejected(node, error))
+    }
     this.#roots = []
     this.#latest = undefined
   }
@@ -134,7 +160,6 @@ export class PromiseGraph {
     for (const successor of node.successors ?? []) this.#join(node, successor)
     if (node.consumers > 0 || node.successors !== undefined) return
     this.#unhandled.set(node, { error, position: this.#position })
-    this.#newErrors.push(error)
   }
 
   #link(input: PromiseNode, successor: PromiseNode): void {

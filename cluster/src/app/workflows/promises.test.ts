@@ -178,11 +178,39 @@ test.each([TypeError, SyntaxError])('[WF19] an error in a background loop is rep
     cluster.deploy(version(true))
     await cluster.signal('move')
     await cluster.start()
-    await cluster.settles(Kind === TypeError ? 'parked' : 'waiting')
+    await cluster.settles('waiting')
     expect(cluster.logs.join()).toMatch(/background task.*no address/)
-    cluster.deploy(version(false))
     await cluster.signal('ship')
+    await cluster.settles(Kind === TypeError ? 'parked' : 'completed')
+    cluster.deploy(version(false))
     await cluster.settles('completed')
+  }),
+)
+
+test.each<[string, (ctx: WorkflowContext, name: Promise<string>) => Promise<unknown>, string]>([
+  ['catches it', (_, name) => name.catch(() => 'customer'), 'completed'],
+  ['catches it in a combinator', (_, name) => Promise.allSettled([name]).then(() => 1), 'completed'],
+  ['rethrows it', (_, name) => name, 'parked'],
+  ['fails', ctx => ctx.step('ship', decline), 'parked'],
+  ['continues as a new run', ctx => ctx.continueAs({}), 'parked'],
+  ['waits for nothing else', () => new Promise(() => undefined), 'parked'],
+])('[WF19] after a TypeError in a branch, the function later %s', (_, finish, state) =>
+  withCluster(async cluster => {
+    cluster.deploy(
+      flow(async ctx => {
+        const name = ctx
+          .step('profile', () => null)
+          .then(profile => (profile as never as { name: string }).name)
+        await ctx.receive('go')
+        return finish(ctx, name)
+      }),
+    )
+    await cluster.start()
+    await cluster.settles('waiting')
+    cluster.restart()
+    await cluster.signal('go')
+    const status = await cluster.settles(state as 'parked')
+    expect(JSON.stringify(status).includes('threw TypeError')).toBe(state === 'parked')
   }),
 )
 
@@ -291,6 +319,7 @@ test.each([
     }
     const replay = await Replay.start(Flow, 'a', run as Run, 0)
     await replay.deliver({ name: 'sleep#1', kind: 'wait', state: 'done', closedMs: 1 })
+    await replay.deliver({ name: 'ship#1', kind: 'wait', accepts: ['ship'], state: 'done', closedMs: 2 })
     expect(replay.problem?.name).toBe(name)
   },
 )

@@ -33,6 +33,7 @@ import { Compensations } from './compensations.ts'
 import { contextFor, type Request, requirePayload } from './context.ts'
 import { EarlierRuns, hasSucceeded } from './earlier-runs.ts'
 import { FailureTracker, type Reaction } from './failure-tracker.ts'
+import { LoopGuard } from './loop-guard.ts'
 import { type Decision, OperationMatcher } from './operation-matcher.ts'
 import { PromiseGraph, trackMappings } from './promise-graph.ts'
 import { ResultOrder } from './result-order.ts'
@@ -85,7 +86,11 @@ export class Replay {
   readonly earlier: EarlierRuns
   /** After a restart: the pending requests that must not simply start. */
   readonly decisions = new Map<string, Exclude<Decision, { readonly type: 'run' }>>()
-  readonly promises = new PromiseGraph()
+  readonly pacing: LoopGuard = new LoopGuard(message => {
+    this.#dismissConfirmation()
+    this.park(message)
+  })
+  readonly promises: PromiseGraph = new PromiseGraph(this.pacing)
   /** The number of entries that it has seen. */
   position = 0
   ending: Ending | undefined
@@ -173,9 +178,9 @@ export class Replay {
         if (currentWorkflow() !== this) return this.#nowMs
         this.#enter('now')
         this.#hasReadClock = true
-        return this.#nowMs
+        return this.pacing.pass(this.#nowMs)
       },
-      uuid: () => uuidOf(`${id} ${epoch} ${uuids++}`),
+      uuid: () => this.pacing.pass(uuidOf(`${id} ${epoch} ${uuids++}`)),
       continueAs: next => this.#end({ type: 'continue', args: next }),
     })
     this.#undoing = undoing
@@ -204,6 +209,8 @@ export class Replay {
   }
 
   #end(exit: Exit): void {
+    // A stopped function has received substitutes from `ctx`, so its outcome is meaningless.
+    if (this.pacing.isStopped) return
     if (this.#isActive) this.#exit ??= exit
     else this.park(foreignAwait)
   }
@@ -215,6 +222,8 @@ export class Replay {
   }
 
   #request(given: string, request: Request): { readonly name: string; readonly promise: Promise<never> } {
+    const stopped = this.pacing.onRequest()
+    if (stopped !== undefined) return { name: given, promise: stopped }
     const label = labelFor(given, request.id)
     const occurrence = (this.#occurrences.get(label) ?? 0) + 1
     this.#occurrences.set(label, occurrence)
@@ -329,6 +338,7 @@ export class Replay {
       const value = copyValue(result)
       const error = thrown && new StepFailed(name, thrown, state !== 'rejected')
       if (error) this.#cleanup?.onError(error)
+      else this.promises.onFulfilled(request.settle.promise)
       if (error) request.settle.reject(error)
       else
         request.settle.resolve(
@@ -402,7 +412,19 @@ export class Replay {
   /** [WF3] Call it at the end of the history. */
   checkOpen(open: readonly Operation[]): void {
     for (const operation of open) this.#match(operation, 'the run is waiting for')
-    if (this.ending === undefined && this.pending.size + this.changes.size === 0) this.park(foreignAwait)
+    if (this.ending !== undefined || this.pending.size + this.changes.size > 0) return
+    // The function may be waiting for a task that has failed.
+    if (!this.#parksOnBackgroundBug()) this.park(foreignAwait)
+  }
+
+  /** [WF19] Call it when the function can no longer handle an error. */
+  #parksOnBackgroundBug(): boolean {
+    if (!this.#isChecked) return false
+    const bug = this.promises
+      .unhandledErrors(this.#start >= this.#checkedFrom ? 0 : this.#checkedFrom)
+      .find(error => programmingErrors.includes((error as Error | undefined)?.name as string))
+    if (bug !== undefined) this.#onBug('a background task', bug)
+    return bug !== undefined
   }
 
   #match({ name, kind, accepts, child }: Operation, recorded: string): Pending | undefined {
@@ -458,15 +480,18 @@ export class Replay {
     await undefined
     this.#isActive = true
     this.#latestRequests = []
-    const errors = await this.promises.activate(this.position, () => asWorkflow(this, resume))
+    this.pacing.onActivation()
+    await this.promises.activate(this.position, () => asWorkflow(this, resume))
     this.#isActive = false
-    // The function may still catch other errors when it awaits their promise (WF19).
-    const bug = errors.find(error => programmingErrors.includes((error as Error | undefined)?.name as string))
-    if (bug !== undefined && this.#isChecked) this.#onBug('a background task', bug)
     this.#decide()
     const exit = this.#exit
     if (exit === undefined) return
-    this.ending ??= this.#endingFor(exit)
+    if (this.ending === undefined) {
+      const ending = this.#endingFor(exit)
+      // A cancellation may have kept the function from reaching its `catch`.
+      if (ending !== undefined && this.#cleanup === undefined && this.#parksOnBackgroundBug()) return
+      this.ending = ending
+    }
     this.deferredEnding = this.ending || this.#cleanup || exit.type === 'throw' ? undefined : exit
   }
 
@@ -499,7 +524,7 @@ export class Replay {
   }
 }
 
-/** Invalid data causes other errors, such as a `SyntaxError`, which a correct function may catch later. */
+/** Invalid data causes other errors, such as a `SyntaxError`, which a correct function may ignore. */
 const programmingErrors: readonly string[] = ['TypeError', 'ReferenceError']
 
 const foreignAwait =

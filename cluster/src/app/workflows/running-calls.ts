@@ -3,6 +3,7 @@
 import { heapSizeOf } from '@synod/actors'
 import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
+import type { CallPacer } from '../calls/call-pacer.ts'
 import { Impossible, MisplacedContext, messageOf, storedError } from '../model/sagas/errors.ts'
 import { jsonForm, requireSupported } from '../model/sagas/results.ts'
 import { toBuffer } from '../model/values/tags.ts'
@@ -29,6 +30,7 @@ export class RunningCalls {
   reports: Report[] = []
   readonly #planner: Planner
   readonly #scope: LeaseScope
+  readonly #pacer: CallPacer
   /** Until their outcome is stored. */
   readonly #calls = new Map<string, RunningCall>()
   /** The stream, with the values in `reports`. */
@@ -38,7 +40,8 @@ export class RunningCalls {
   /** By ID: the running calls that the end of the function has aborted. A cleanup can start others afterwards. */
   readonly #outlived = new Set<string>()
 
-  constructor(planner: Planner, scope: LeaseScope) {
+  constructor(planner: Planner, scope: LeaseScope, pacer: CallPacer) {
+    this.#pacer = pacer
     this.#planner = planner
     this.#scope = scope
     this.#stream = { length: 0, bytes: 0, ...this.#run.workflow.stream }
@@ -125,8 +128,11 @@ export class RunningCalls {
     const attempt = { task: { type: 'execute', steps: [name] }, step, options: request.options } as const
     const key = this.#planner.idempotencyKey(step)
     let isOver = false
-    const emit = (value: unknown): Promise<void> =>
-      isOver || !client.holds(fence) ? Promise.resolve() : this.#emit(step, value)
+    const emit = (value: unknown): Promise<void> => {
+      const isDiscarded = isOver || !client.holds(fence)
+      const drained = isDiscarded ? undefined : this.#emit(step, value)
+      return drained ?? this.#pacer.pause(isDiscarded) ?? Promise.resolve()
+    }
     const stopReason = (): string | undefined => this.#stopReason(request)
     const call = await attempts.call(
       attempt,
@@ -196,7 +202,7 @@ export class RunningCalls {
   }
 
   /** Throws at once, because the caller may not await it. */
-  #emit({ name, starts = 1, earlierStarts = 0 }: Operation, given: unknown): Promise<void> {
+  #emit({ name, starts = 1, earlierStarts = 0 }: Operation, given: unknown): Promise<void> | undefined {
     const what = `a value that step ${name} emits`
     const value = requirePayload(given, what, workflowLimits.emittedBytes)
     requireSupported(value, what, this.#scope.attempts.ports.supportsTags())
@@ -212,7 +218,7 @@ export class RunningCalls {
     this.reports.push({ type: 'emitted', entry, bytes, index: this.#stream.length++ })
     this.#stream.bytes += bytes
     if (this.reports.length === 1) this.#scope.client.wake()
-    if (this.#bufferedBytes <= bufferBytes.soft) return Promise.resolve()
+    if (this.#bufferedBytes <= bufferBytes.soft) return undefined
     this.#drained ??= Promise.withResolvers()
     return this.#drained.promise
   }
