@@ -34,7 +34,10 @@ export function apiReference(): string {
     ...['SessionOptions', 'Received'].map(name => [name, find(`${browser}/types.ts`, name)] as const),
   ])
   // The exported interface picks its members from this class.
-  const methods = find(`${app}/application/application.ts`, 'Application').flatMap(members)
+  // It declares its properties itself, with their released types.
+  const methods = find(`${app}/application/application.ts`, 'Application')
+    .flatMap(members)
+    .filter(member => !/^- `\w+:/.test(member))
   const workerOptions = find(`${app}/sagas/worker-options.ts`, 'WorkerOptions').flatMap(members)
   const inherited: Record<string, string[]> = {
     Application: methods,
@@ -49,6 +52,10 @@ export function apiReference(): string {
     `${introduction}${marker}`,
     '## synod',
     ...sections(library, name => inherited[name] ?? []),
+    '## synod/strict',
+    'This entry point has the exports of `synod`, with [other defaults](strict.md). These types extend those of the same ' +
+      'name above, and may gain members in any release.',
+    ...sections(exportsOf(`${app}/strict.ts`, /^Extended/), undefined, () => ' (strict)'),
     '## synod/browser',
     `This entry point imports nothing from Node.js. \`synod\` also exports the types ${sharedTypes.map(code).join(', ')}.`,
     ...sections(forPages, name => inherited[name] ?? []),
@@ -79,13 +86,14 @@ function clientSections(client: Declarations, library: Declarations): string[] {
   ]
 }
 
-/** Types that are re-exported from another package have no declarations. */
-function exportsOf(file: string): Declarations {
+/** Types that are re-exported from another package have no declarations. `only` selects re-exports by their source name. */
+function exportsOf(file: string, only?: RegExp): Declarations {
   const { module } = parseSync(file, readFileSync(file, 'utf8'))
   const found: Declarations = new Map()
   for (const { exportName, importName, moduleRequest } of module.staticExports.flatMap(
     ({ entries }) => entries,
   )) {
+    if (only?.test(importName.name ?? '') === false) continue
     const name = exportName.name
     if (name === null) throw new Error(`${file} must export by name`)
     const from = moduleRequest?.value ?? file

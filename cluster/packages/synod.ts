@@ -12,7 +12,11 @@ import { ownPackage } from './manifest.ts'
 import { bundledMsgpackr, privateZod } from './private-modules.ts'
 import { sourcePath, sourcePaths } from './source-paths.ts'
 
-export const entries = { index: 'cluster/src/app/index.ts', client: 'cluster/src/client/index.ts' }
+export const entries = {
+  index: 'cluster/src/app/index.ts',
+  strict: 'cluster/src/app/strict.ts',
+  client: 'cluster/src/client/index.ts',
+}
 
 /** They start each other by path, so they keep their places in the source layout. */
 const programs: readonly string[] = [
@@ -73,6 +77,7 @@ function chunkFileNames({ moduleIds }: PreRenderedChunk): string {
 export async function buildCode(dist: string): Promise<OutputChunk[]> {
   const input = {
     'synod/index-api': entries.index,
+    'synod/strict-api': entries.strict,
     'synod/client-api': entries.client,
     'synod/node-version': 'cluster/packages/node-version.ts',
     ...Object.fromEntries(programs.map(program => [`synod-cli/${program}`, `${program}.ts`])),

@@ -112,6 +112,16 @@ test('the types for browsers need those of neither Node.js nor React', async () 
   expect((await run(join(root, 'node_modules', '.bin', 'tsc'), ...options, 'page.mts')).stdout).toBe('')
 })
 
+test('[AP200] synod/strict shares one engine with synod', async () => {
+  const program = `
+    import * as plain from 'synod'
+    import * as strict from 'synod/strict'
+    const names = new Set([...Object.keys(plain), ...Object.keys(strict)])
+    console.log([...names].filter(name => plain[name] !== strict[name]).join(' '))`
+  const { stdout } = await run(process.execPath, '--input-type=module', '-e', program)
+  expect(stdout).toBe('actor job simulate workflow\n')
+})
+
 test('the library adds no globals, and leaves the installed msgpackr unchanged', async () => {
   const program = `
     import { pack, unpack } from './node_modules/synod/node_modules/msgpackr/node-index.js'

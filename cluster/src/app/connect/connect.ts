@@ -9,6 +9,7 @@ import { type App, Application, type ExtendedApplication } from '../application/
 import { startBackgroundWork } from '../application/build-phase.ts'
 import { checkLogger, type Logger, type PinoLogger, warningsTo, withLogger } from '../application/logger.ts'
 import { releasableTimers, environment as system } from '../application/releasable-timers.ts'
+import { mergeRunTypes } from '../application/run-types.ts'
 import { runStartupCheck } from '../application/startup-check.ts'
 import { checkWorker, path } from '../join/join-options.ts'
 import { type Actor, byType } from '../model/actors/definition.ts'
@@ -29,7 +30,10 @@ export interface ConnectionOptions extends WorkerOptions {
   /** The actor types that this process calls. */
   // biome-ignore lint/suspicious/noExplicitAny: methods and states are private to each type.
   readonly actors: readonly Actor<any, any>[]
-  /** The saga types that this process starts or runs. */
+  /** The job, workflow and saga types that this process starts or runs. */
+  // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
+  readonly runs?: readonly Saga<any>[] | undefined
+  /** The earlier name of `runs`. Both lists are merged. */
   // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
   readonly sagas?: readonly Saga<any>[] | undefined
   /**
@@ -79,7 +83,8 @@ export function connect(options: ConnectionOptions): Promise<Connected> {
   return detached(() => openClient(options))
 }
 
-async function openClient(options: ConnectionOptions): Promise<ExtendedConnected> {
+async function openClient(given: ConnectionOptions): Promise<ExtendedConnected> {
+  const options = mergeRunTypes('connect', given)
   checkOptions(options)
   const { actors, sagas, worker, logger, token = '' } = options
   const urls = options.urls.map(mountUrl)
@@ -141,6 +146,7 @@ const checkOptionNames = warnOnUnknownOptions<ConnectionOptions>('connect', {
   urls: true,
   token: true,
   actors: true,
+  runs: true,
   sagas: true,
   worker: true,
   drainMs: true,

@@ -68,7 +68,7 @@ function scheduleMetrics({ wiring }: Application): Record<string, number> {
 }
 
 test.each(['skip', 'wait'] as const)(
-  '[JB20, JB21] with the overlap %s, the status and every member report a failing run until it ends',
+  '[JB40, JB41] with the overlap %s, the status and every member report a failing run until it ends',
   overlap =>
     withCluster(async cluster => {
       const run = () => Promise.reject(new Error('refused '.repeat(100)))
@@ -107,7 +107,7 @@ test.each(['skip', 'wait'] as const)(
     }),
 )
 
-test('[JB21] the metrics distinguish a long run from a date that no process can start', () =>
+test('[JB41] the metrics distinguish a long run from a date that no process can start', () =>
   withCluster(async cluster => {
     const Slow = job({ type: 'slow', run: hang })
     cluster.deploy(Slow)
@@ -121,7 +121,7 @@ test('[JB21] the metrics distinguish a long run from a date that no process can 
     })
   }))
 
-test('[JB20] a record that a process of 0.5.0 has left behind is ignored', () => {
+test('[JB40] a record that a process of 0.5.0 has left behind is ignored', () => {
   const state = { schedule: null, dueAtMs: null, retryMs: 0, blockage: { runKey: 'a', sinceMs: 1, dates: 1 } }
   expect(['a', 'b'].map(lastKey => blockageOf({ ...state, lastKey }))).toEqual([state.blockage, undefined])
 })

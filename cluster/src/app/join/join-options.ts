@@ -30,7 +30,10 @@ export interface JoinOptions extends WorkerOptions {
    */
   // biome-ignore lint/suspicious/noExplicitAny: methods and states are private to each type.
   readonly actors: readonly Actor<any, any>[]
-  /** All saga types. Include those that this process does not start, because it may resume them. */
+  /** All job, workflow and saga types. Include those that this process does not start, because it may resume them. */
+  // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
+  readonly runs?: readonly Saga<any>[] | undefined
+  /** The earlier name of `runs`. Both lists are merged. */
   // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
   readonly sagas?: readonly Saga<any>[] | undefined
   /**
@@ -153,6 +156,7 @@ const alone = { name: 'n1', members: { n1: '127.0.0.1:1' } }
 
 const optionNames: OptionNames<JoinOptions> = {
   actors: true,
+  runs: true,
   sagas: true,
   worker: true,
   drainMs: true,

@@ -4,6 +4,7 @@ import { detached } from '../../client/tracing.ts'
 import { loadTls } from '../../config/tls-material.ts'
 import { writableFolder } from '../../process/failure.ts'
 import { deferredApp, deferredMethod, isBuilding } from '../application/build-phase.ts'
+import { mergeRunTypes } from '../application/run-types.ts'
 import { explainBusyStore, lockFolder } from './join-folder.ts'
 import { configOf, type JoinOptions } from './join-options.ts'
 import {
@@ -51,7 +52,8 @@ async function openOnFirstUse(open: () => Promise<ExtendedJoined>): Promise<Exte
   }
 }
 
-async function openMember(options: JoinOptions): Promise<ExtendedJoined> {
+async function openMember(given: JoinOptions): Promise<ExtendedJoined> {
+  const options = mergeRunTypes('join', given)
   const config = configOf(options)
   writableFolder(config.data)
   const folder = realpathSync(config.data)

@@ -118,7 +118,7 @@ function suspensions({ feed, now }: Group): Sample[] {
   })
 }
 
-/** [JB21] A group has samples only for the types of which it stores a schedule. */
+/** [JB41] A group has samples only for the types of which it stores a schedule. */
 function scheduleMetrics(groups: readonly Group[]): Metric[] {
   const delays = groups.flatMap(({ name: group, feed, now }) =>
     scheduleDelays(feed).map(({ type, cause, count, sinceMs }) => {

@@ -1,4 +1,4 @@
-/** [JB21] Orders the schedules of each type by their earliest date that has started no run. */
+/** [JB41] Orders the schedules of each type by their earliest date that has started no run. */
 import type { IndexDefinition } from '@synod/actors'
 import { actorIn } from '../model/actors/keys.ts'
 import { isRow, type Row } from '../model/actors/row.ts'

@@ -60,7 +60,7 @@ describe('a saga', () => {
         message: 'bob',
       })
       const unknown = { ...sendingBy(async () => ''), type: 'unknown' }
-      await expect(app.run(unknown, 'c', { by: 'cem' })).rejects.toThrow('add it to `sagas` of `join`')
+      await expect(app.run(unknown, 'c', { by: 'cem' })).rejects.toThrow('add it to `runs` of `join`')
     })
   })
 

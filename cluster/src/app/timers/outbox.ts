@@ -76,7 +76,7 @@ function batchesOf(requests: readonly SagaRequest[]): Batch[] {
 
 function sagaFor({ type }: SagaRequest, sagas: OutboxPorts['sagas']): Saga {
   const saga = sagas.get(type)
-  if (saga === undefined) throw usageError(`saga ${type} is not registered: add it to \`sagas\``)
+  if (saga === undefined) throw usageError(`saga ${type} is not registered: add it to \`runs\``)
   return saga
 }
 

@@ -1,4 +1,5 @@
 /** Defines actors for applications: plain state, and synchronous methods that change it. */
+
 import { type Nothing, type Synchronous, usageError } from '@synod/runtime/protocol'
 import { suggestion } from '../../../config/suggestions.ts'
 import { warnOnUnknownOptions } from '../../../config/unknown-options.ts'
@@ -9,6 +10,7 @@ import type { RunInput, Saga, Steps } from '../sagas/definition.ts'
 import type { TimerDue } from '../schedules/agenda.ts'
 import type { MustReturnStorableData } from '../values/storable.ts'
 import type { Counter } from './counter.ts'
+import { definingFile } from './defining-file.ts'
 import type { Schema } from './schema.ts'
 import type { CallWithInput, CheckedMethods, MethodsFor, WithSchemas } from './schema-types.ts'
 
@@ -315,7 +317,7 @@ export function actor<
   }
   checkIndexVersions(type, Object.keys(index), definition.indexVersions)
   checkIndexIds(type, Object.keys(index), definition.indexIds)
-  return { type, definition: definition as unknown as Actor['definition'], file: definingFile() }
+  return { type, definition: definition as unknown as Actor['definition'], file: definingFile(actor) }
 }
 
 /** [AP110] */
@@ -359,13 +361,6 @@ function checkIndexVersions(type: string, names: readonly string[], versions: un
       throw usageError(`actor type ${type}: indexVersions.${name} must be an integer of at least 1`)
     }
   }
-}
-
-/** The caller of `actor`, without the position, and without the query that loaders append for a reload. */
-function definingFile(): string | undefined {
-  const trace: { stack?: unknown } = {}
-  Error.captureStackTrace(trace, actor)
-  return /\n\s*at (?:.*? \()?(.*?)(?:\?.*)?:\d+:\d+/.exec(String(trace.stack))?.[1]
 }
 
 /** Throws a `TypeError` if it is not a valid name for a type of actor or saga. */

@@ -49,7 +49,7 @@ export class Registry {
     throw usageError(
       isActor(given)
         ? `actor type ${given.type} is not registered: add it to \`actors\` of \`join\` or \`connect\`, so that its timers fire`
-        : `saga ${given.type} is not registered: add it to \`sagas\` of \`join\` or \`connect\`, so that other processes can resume it`,
+        : `saga ${given.type} is not registered: add it to \`runs\` of \`join\` or \`connect\`, so that other processes can resume it`,
     )
   }
 

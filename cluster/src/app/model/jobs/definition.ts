@@ -128,7 +128,7 @@ const optionNames = [
 ] satisfies (keyof JobDefinition)[]
 
 /**
- * Defines a background job. List it in `sagas`, and start it with `start`. Throws a `TypeError` if the definition is invalid.
+ * Defines a background job. List it in `runs`, and start it with `start`. Throws a `TypeError` if the definition is invalid.
  *
  * @example
  * const Mail = job({

@@ -48,7 +48,7 @@ export interface StoredSchedule {
   readonly args: object
 }
 
-/** [JB20] An unfinished run has kept dates from starting their runs. */
+/** [JB40] An unfinished run has kept dates from starting their runs. */
 export interface Blockage {
   readonly runKey: string
   /** The first of those dates. */

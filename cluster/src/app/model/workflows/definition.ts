@@ -204,7 +204,7 @@ export interface WorkflowCode extends Pick<WorkflowDefinition, 'run' | 'signals'
 }
 
 /**
- * Defines a workflow type. List it in `sagas`, and start it with `run`. Throws a `TypeError` if the definition is invalid.
+ * Defines a workflow type. List it in `runs`, and start it with `run`. Throws a `TypeError` if the definition is invalid.
  *
  * @example
  * const Trial = workflow({

@@ -1,0 +1,57 @@
+/** `synod/strict`: the exports of `synod`, with the recommended defaults (docs/reference/strict.md). */
+import type { ExtendedApplication } from './application/application.ts'
+import type { ExtendedConnected } from './connect/connect.ts'
+import * as synod from './index.ts'
+import type { ExtendedJoined } from './join/member.ts'
+import { definingFile } from './model/actors/defining-file.ts'
+import type { Simulate } from './simulation/simulate.ts'
+
+export type { ExtendedApplication as Application } from './application/application.ts'
+export type { ExtendedConnected as Connected } from './connect/connect.ts'
+export * from './index.ts'
+export type { ExtendedScheduleControl as ScheduleControl } from './jobs/schedules.ts'
+export type { ExtendedJoined as Joined } from './join/member.ts'
+
+/** Defines an actor type, as in `synod`. Default: `alwaysStore: true`. */
+export const actor: typeof synod.actor = (definition: object) => ({
+  ...(synod.actor(withDefaults(definition, { alwaysStore: true }) as never) as synod.Actor<
+    never,
+    never,
+    never
+  >),
+  // Otherwise all definitions would seem to come from this file, and a name clash would pass for a hot reload.
+  file: definingFile(actor),
+})
+
+/** Defines a background job, as in `synod`. Default: `maxAttempts: 20`. */
+export const job: typeof synod.job = definition => synod.job(withDefaults(definition, { maxAttempts: 20 }))
+
+/** Defines a workflow type, as in `synod`. Default: `unwindOnCancel: true`. */
+export const workflow: typeof synod.workflow = definition =>
+  synod.workflow(withDefaults(definition, { unwindOnCancel: true }))
+
+/** Runs a deterministic simulation test, as in `synod`. Default: `failOnBackgroundErrors: true`. */
+export const simulate = ((...[options, ...programs]: Parameters<typeof synod.simulate>) =>
+  synod.simulate(
+    withDefaults(options, { failOnBackgroundErrors: true }),
+    ...programs,
+  )) as Simulate<ExtendedApplication>
+
+/** Starts a cluster member in this process. It is the function of `synod`, and the type of its result may gain members. */
+export const join = synod.join as (options: synod.JoinOptions) => Promise<ExtendedJoined>
+
+/** Connects to an application as a client. It is the function of `synod`, and the type of its result may gain members. */
+export const connect = synod.connect as (options: synod.ConnectionOptions) => Promise<ExtendedConnected>
+
+type Defaults = Partial<
+  synod.JobDefinition & synod.WorkflowDefinition & synod.SimulateOptions & synod.Actor['definition']
+>
+
+/** [AP200] Sets each option that is undefined, in a copy. The function of `synod` does all validation. */
+function withDefaults<Options>(given: Options, defaults: Defaults): Options {
+  if (typeof given !== 'object' || given === null) return given
+  // A definition can be an instance of a class, whose methods are inherited.
+  const copy = Object.assign(Object.create(Object.getPrototypeOf(given)), given)
+  for (const [name, value] of Object.entries(defaults)) if (copy[name] === undefined) copy[name] = value
+  return copy
+}
