@@ -1,10 +1,9 @@
 /** A durable request counter. Run `node counter.ts`, open http://127.0.0.1:3000, and reload the page. */
 import { createServer } from 'node:http'
-import { actor, join } from 'synod'
+import { actor, join } from 'synod/strict'
 
 const Counter = actor({
   type: 'counters',
-  alwaysStore: true,
   state: () => ({ count: 0 }),
   on: { add: counter => ++counter.count },
 })

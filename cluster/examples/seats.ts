@@ -1,9 +1,8 @@
 /** Sells a seat in a transaction: `node seats.ts a1 ann`. The README shows this program. */
-import { actor, join } from 'synod'
+import { actor, join } from 'synod/strict'
 
 const Seat = actor({
   type: 'seats',
-  alwaysStore: true,
   state: () => ({ user: '' }),
   on: {
     sell(seat, { user }: { user: string }) {

@@ -1,13 +1,14 @@
 /** The dashboard of a new project, which has no secret. */
+
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { expect, test } from '@playwright/test'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
-import { builtProgram } from '../build/programs.ts'
+import { applicationFlags, builtProgram } from '../build/programs.ts'
+import { linkLibrary } from '../processes/library-link.fixture.ts'
 
 const children: ChildProcess[] = []
 let project = ''
@@ -15,8 +16,8 @@ let project = ''
 test.beforeEach(() => {
   project = mkdtempSync(join(tmpdir(), 'synod-project-'))
   const template = readFileSync(new URL('../../cluster/examples/new-app/server.ts', import.meta.url), 'utf8')
-  const library = JSON.stringify(pathToFileURL(builtProgram('library')))
-  writeFileSync(join(project, 'server.ts'), template.replace("'synod'", library))
+  linkLibrary(project)
+  writeFileSync(join(project, 'server.ts'), template)
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
 })
 test.afterEach(async () => {
@@ -48,7 +49,7 @@ test('[DB30, DB31, IC11] the dashboard opens without setup, and follows a restar
 }) => {
   const port = await freeBasePort()
   const env = { HOST: '127.0.0.1', PORT: String(port + 1) }
-  const app = await start(['server.ts'], env)
+  const app = await start([...applicationFlags, 'server.ts'], env)
   const dashboard = await start([builtProgram('cli'), 'dashboard', '--port', String(port)])
   await page.goto(dashboard.url)
   await expect(page).toHaveTitle('Healthy · Synod', { timeout: 240_000 })
@@ -61,14 +62,14 @@ test('[DB30, DB31, IC11] the dashboard opens without setup, and follows a restar
   await expect(page.getByText('Connections are refused').first()).toBeVisible()
   await tabs.getByText('Incidents').click()
   await expect(page.getByRole('link', { name: /No contact with any node|Planned shutdown/ })).toBeVisible()
-  await start(['server.ts'], env)
+  await start([...applicationFlags, 'server.ts'], env)
   await expect(page).toHaveTitle('Healthy · Synod')
   await expect(page.getByRole('link', { name: /Planned shutdown/ })).toBeVisible()
 })
 
 test("[DB30] the command changes neither the user's folder nor the settings of a running dashboard", async () => {
   const port = await freeBasePort()
-  await start(['server.ts'], { HOST: '127.0.0.1', PORT: String(port + 1) })
+  await start([...applicationFlags, 'server.ts'], { HOST: '127.0.0.1', PORT: String(port + 1) })
   mkdirSync(join(project, 'dashboard'))
   writeFileSync(join(project, 'dashboard/collected.json'), '[]')
   const command = [builtProgram('cli'), 'dashboard', '--data', '.', '--port', String(port)]

@@ -1,8 +1,9 @@
 /** A release of the Helm chart as real processes on loopback, without a control plane. It ends with its test. */
+
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
 import { request } from 'node:https'
 import { join } from 'node:path'
@@ -13,6 +14,7 @@ import { temporaryFolder } from '../../cluster/src/config/tls.fixture.ts'
 import { createCa, issueCertificate } from '../../cluster/src/launcher/certificates.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { root, until } from '../processes/cluster.fixture.ts'
+import { linkLibrary } from '../processes/library-link.fixture.ts'
 import { findResource, type Resource, resourcesOf } from './chart.ts'
 import { type Pod, type PodProcess, PodRuntime, type Strings } from './pod-runtime.ts'
 
@@ -23,13 +25,7 @@ export function templateProject(example = 'new-app'): string {
   const folder = temporaryFolder()
   for (const name of ['new-app', example])
     cpSync(join(root, 'cluster/examples', name), folder, { recursive: true })
-  const synod = join(folder, 'node_modules/synod')
-  mkdirSync(synod, { recursive: true })
-  writeFileSync(join(synod, 'package.json'), '{ "type": "module", "exports": "./index.js" }')
-  writeFileSync(
-    join(synod, 'index.js'),
-    `export * from ${JSON.stringify(join(root, 'cluster/src/app/index.ts'))}\n`,
-  )
+  linkLibrary(folder)
   symlinkSync(join(root, 'cluster/node_modules/zod'), join(folder, 'node_modules/zod'))
   return folder
 }

@@ -74,7 +74,7 @@ beforeAll(async () => {
   for (const dependency of Object.keys(manifestOf(folder).dependencies)) link(dependency, folder)
   link('@types/node', project)
   const [, program = ''] = /```ts\n(.*?)```/s.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? []
-  expect(program).toContain("from 'synod'")
+  expect(program).toContain("from 'synod/strict'")
   writeFileSync(join(project, 'seats.mts'), program)
   writeFileSync(join(project, 'client.mts'), client)
   writeFileSync(join(project, 'page.mts'), page)

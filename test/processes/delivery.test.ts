@@ -1,7 +1,8 @@
 /** The example `delivery`: three processes behind nginx, killed in turn while customers order and the payments fail. */
+
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -9,6 +10,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { ensureServer } from '../server-package.ts'
 import { root, until } from './cluster.fixture.ts'
+import { linkLibrary } from './library-link.fixture.ts'
 import { LoadBalancer } from './nginx.fixture.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-delivery-'))
@@ -26,11 +28,7 @@ beforeAll(async () => {
     const ours = text.replace(/\b300([1-3])\b/g, (_, digit) => `${base + Number(digit)}`)
     writeFileSync(join(folder, file), ours.replace('3009', `${base + 4}`))
   }
-  const synod = join(folder, 'node_modules', 'synod')
-  mkdirSync(synod, { recursive: true })
-  writeFileSync(join(synod, 'package.json'), '{ "type": "module", "exports": "./index.js" }')
-  const api = join(root, 'cluster', 'src', 'app', 'index.ts')
-  writeFileSync(join(synod, 'index.js'), `export * from ${JSON.stringify(api)}\n`)
+  linkLibrary(folder)
   launch('payments', ['payments.ts'])
   for (const name of names) launch(name, ['server.ts', name])
   door = new LoadBalancer(await ensureServer('nginx'), base, 'cluster/examples/delivery/nginx.conf')

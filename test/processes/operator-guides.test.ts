@@ -1,4 +1,5 @@
 /** Follows the operator guides for an application: deploys their server on three processes, and runs their commands. */
+
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -8,6 +9,7 @@ import { promisify } from 'node:util'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { main, root, until } from './cluster.fixture.ts'
+import { linkLibrary } from './library-link.fixture.ts'
 import { startMinio } from './minio.fixture.ts'
 import { writeFiles } from './recipe.fixture.ts'
 
@@ -19,10 +21,9 @@ let basePort: number
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'synod-operator-guides-'))
   basePort = await freeBasePort()
+  linkLibrary(folder)
   writeFiles(folder, {
     'package.json': '{ "type": "module" }',
-    'node_modules/synod/package.json': '{ "type": "module", "exports": "./index.js" }',
-    'node_modules/synod/index.js': `export * from ${JSON.stringify(join(root, 'cluster/src/app/index.ts'))}`,
     'n1/accounts.csv': block('import-and-export', 'id,credit'),
   })
   await follow('deploy', 'openssl rand')

@@ -1,6 +1,7 @@
 /** Follows the library's tutorials and how-to guides like a reader: saves their files, and runs their commands in order. */
+
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
@@ -9,6 +10,7 @@ import { readLayout } from '../../cluster/src/config/stored-layout.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { main, root, until } from './cluster.fixture.ts'
+import { libraryPaths, linkLibrary } from './library-link.fixture.ts'
 
 /** Tests and compilers write their findings to the output. */
 const run = (program: string, args: readonly string[], options: { cwd: string; env?: NodeJS.ProcessEnv }) =>
@@ -61,20 +63,11 @@ afterAll(async () => {
 
 /** The packages that the files of the guide import. */
 function install(): void {
-  const synod = join(folder, 'node_modules', 'synod')
-  mkdirSync(synod, { recursive: true })
-  const api = join(root, 'cluster', 'src', 'app', 'index.ts')
-  writeFileSync(
-    join(synod, 'package.json'),
-    '{ "type": "module", "exports": { ".": "./index.js", "./*": "./*.js" } }',
-  )
-  const browser = join(root, 'cluster', 'src', 'browser', 'index.ts')
-  writeFileSync(join(synod, 'browser.js'), `export * from ${JSON.stringify(browser)}\n`)
-  writeFileSync(join(synod, 'index.js'), `export * from ${JSON.stringify(api)}\n`)
+  linkLibrary(folder)
   symlinkSync(join(root, 'cluster', 'node_modules', 'zod'), join(folder, 'node_modules', 'zod'))
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
   const compilerOptions = {
-    paths: { synod: [api], 'synod/browser': [browser] },
+    paths: Object.fromEntries(Object.entries(libraryPaths).map(([name, file]) => [name, [file]])),
     typeRoots: [join(root, 'node_modules', '@types')],
   }
   const config = { extends: join(root, 'tsconfig.json'), compilerOptions, include: ['*.ts'], exclude: [] }

@@ -1,6 +1,6 @@
 /** Simulates the agent with the mock model, in virtual time. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Application, IndefiniteError, simulate, Unavailable } from 'synod'
+import { type Application, IndefiniteError, simulate, Unavailable } from 'synod/strict'
 import { expect, test } from 'vitest'
 import { type AgentEvent, type AgentWorkflow, agentWith, Budget, initialCredits } from './agent.ts'
 import { mockModel, mockTools } from './mocks.ts'
@@ -9,7 +9,7 @@ const mails = new Set<string>()
 const tools = mockTools(key => mails.add(key))
 const Agent = agentWith(mockModel(100), tools)
 const Impatient = agentWith(mockModel(100), tools, 5_000)
-const options = { actors: [Budget], sagas: [Agent], failOnBackgroundErrors: true }
+const options = { actors: [Budget], runs: [Agent] }
 const task = { tenant: 'acme', prompt: 'paxos' }
 
 async function retry<Result>(call: () => Promise<Result>): Promise<Result> {
@@ -72,7 +72,7 @@ test('under faults, each turn is debited once, and only approved mail is sent', 
 )
 
 test('the approval of another call is ignored, and the request expires', () =>
-  simulate({ ...options, sagas: [Impatient], faults: false }, async app => {
+  simulate({ ...options, runs: [Impatient], faults: false }, async app => {
     const texts = await converse(app, Impatient, 'other', { approved: true, approvalId: crypto.randomUUID() })
     expect(texts.at(-1)).toBe('The mail was not approved.')
   }))

@@ -1,5 +1,5 @@
 /** An agent: it calls a model in a loop, runs the tools that the model requests, and pays for each turn. */
-import { actor, Impossible, queue, type Workflow, type WorkflowContext, workflow } from 'synod'
+import { actor, Impossible, queue, type Workflow, type WorkflowContext, workflow } from 'synod/strict'
 import { z } from 'zod'
 
 export interface Message {
@@ -46,7 +46,6 @@ const dayMs = 86_400_000
 
 export const Budget = actor({
   type: 'budgets',
-  alwaysStore: true,
   state: () => ({ credits: initialCredits }),
   on: {
     get: ({ credits }) => ({ credits }),
@@ -62,7 +61,6 @@ const Models = queue({ name: 'models', concurrency: 20, perKey: { concurrency: 2
 export function agentWith(model: Model, tools: Tools, approvalTimeoutMs: number = dayMs): AgentWorkflow {
   return workflow({
     type: 'agents',
-    unwindOnCancel: true,
     signals: { decision: Decision },
     async run(ctx, { tenant, prompt }: Task) {
       const messages: Message[] = [{ role: 'user', text: prompt }]

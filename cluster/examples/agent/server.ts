@@ -1,6 +1,6 @@
 /** Runs the agent with a mock model. `MOCK_TOKEN_MS` sets the pause after each of its tokens. */
 import { createServer } from 'node:http'
-import { join, optionsFromEnvironment } from 'synod'
+import { join, optionsFromEnvironment } from 'synod/strict'
 import { agentWith, Budget } from './agent.ts'
 import { mockModel, mockTools } from './mocks.ts'
 import { serve } from './routes.ts'
@@ -14,7 +14,7 @@ const server = createServer()
 // After a crash, a running step resumes when its lease expires.
 const app = await join({
   actors: [Budget],
-  sagas: [Agent],
+  runs: [Agent],
   server,
   data: 'data/agent',
   leaseMs: 3_000,

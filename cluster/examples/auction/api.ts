@@ -1,5 +1,5 @@
 /** Everything that a browser can read or change. The page imports only the types of this file. */
-import { mutation, query } from 'synod'
+import { mutation, query } from 'synod/strict'
 import { z } from 'zod'
 import { Lot } from './actors.ts'
 

@@ -1,7 +1,7 @@
 /** Tests the API through the same client as the page uses, in virtual time. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Application, serve, simulate } from 'synod'
 import { type LiveClient, LiveError } from 'synod/browser'
+import { type Application, serve, simulate } from 'synod/strict'
 import { expect, test } from 'vitest'
 import { Lot, Payment } from './actors.ts'
 import { api } from './api.ts'
@@ -10,7 +10,7 @@ import { mockAuthenticate, mockToken } from './mock-sign-in.ts'
 
 type Client = LiveClient<typeof api>
 
-const options = { actors: [Lot], sagas: [Payment], failOnBackgroundErrors: true }
+const options = { actors: [Lot], runs: [Payment] }
 const offer = { title: 'Atlas', category: 'Books', minutes: 1 } as const
 const closed = { category: 'Books', isOpen: false, limit: 10 } as const
 

@@ -1,6 +1,6 @@
 /** A mock of an identity provider. It checks no password, and its key is public. Replace it before you deploy. */
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import type { LiveCaller, LiveRequest } from 'synod'
+import type { LiveCaller, LiveRequest } from 'synod/strict'
 
 function sign(payload: string): string {
   return `${payload}.${createHmac('sha256', 'mock key').update(payload).digest('base64url')}`

@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import { getRequestListener } from '@hono/node-server'
 import { serveStatic } from '@hono/node-server/serve-static'
 import { Hono } from 'hono'
-import { join, optionsFromEnvironment, serve } from 'synod'
+import { join, optionsFromEnvironment, serve } from 'synod/strict'
 import { Lot, Payment } from './actors.ts'
 import { api } from './api.ts'
 import { mockAuthenticate, mockToken } from './mock-sign-in.ts'
@@ -11,7 +11,7 @@ import { mockAuthenticate, mockToken } from './mock-sign-in.ts'
 const server = createServer()
 const app = await join({
   actors: [Lot],
-  sagas: [Payment],
+  runs: [Payment],
   data: process.env.DATA ?? 'data/auction',
   server,
   ...optionsFromEnvironment(),

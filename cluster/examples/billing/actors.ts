@@ -2,7 +2,7 @@
  * The actors and sagas of a prepaid subscription service. A tenant's keys start with its account ID, so that `erase`
  * finds them. Keys that must outlive a tenant contain a colon, which no account ID does.
  */
-import { actor, collection, saga, type Transaction } from 'synod'
+import { actor, collection, saga, type Transaction } from 'synod/strict'
 import { type Payment, provider } from './provider.ts'
 
 export const monthlyCents = 900
@@ -21,7 +21,6 @@ interface Entry {
 /** A tenant's subscription and wallet. Key: the account ID. */
 export const Account = actor({
   type: 'accounts',
-  alwaysStore: true,
   state: () => ({ isOpen: false, cents: 0, lastPayment: '', ledger: collection<Entry>() }),
   timers: {
     renew(_account, { key, scheduledAtMs, run }): void {
@@ -53,7 +52,6 @@ export const Account = actor({
 /** A purchase of credit. Key: `account/id`, with an ID that the client generates. */
 export const Order = actor({
   type: 'orders',
-  alwaysStore: true,
   state: () => ({ status: 'new' as 'new' | 'pending' | 'paid' | 'expired', cents: 0, placedAt: 0 }),
   index: { byAccount: (order, key) => [accountOf(key), order.placedAt] },
   on: {
@@ -74,7 +72,6 @@ export const Order = actor({
 /** Key: `account/date`, with the renewal date in Unix milliseconds. */
 export const Invoice = actor({
   type: 'invoices',
-  alwaysStore: true,
   state: () => ({ cents: 0, dueAt: 0, isPaid: false }),
   index: { unpaid: invoice => (invoice.isPaid ? undefined : invoice.dueAt) },
   on: {
@@ -94,7 +91,6 @@ export const Invoice = actor({
 /** A uniqueness constraint. Unlike the key of `app.once`, it never expires. */
 export const UniqueId = actor({
   type: 'ids',
-  alwaysStore: true,
   state: () => ({ isUsed: false }),
   on: {
     /** Returns true only the first time. */
@@ -161,4 +157,4 @@ export async function refund(tx: Transaction, payment: Payment): Promise<void> {
 }
 
 export const actors = [Account, Order, Invoice, UniqueId]
-export const sagas = [Checkout, Renewal, Refund]
+export const runs = [Checkout, Renewal, Refund]

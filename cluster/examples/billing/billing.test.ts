@@ -1,18 +1,8 @@
 /** Checks that every cent is accounted for while members, workers, links and the payment provider fail. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Application, ErasureBlocked, IndefiniteError, simulate, Unavailable } from 'synod'
+import { type Application, ErasureBlocked, IndefiniteError, simulate, Unavailable } from 'synod/strict'
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import {
-  Account,
-  actors,
-  dayMs,
-  Invoice,
-  monthlyCents,
-  Order,
-  payInvoice,
-  Rejected,
-  sagas,
-} from './actors.ts'
+import { Account, actors, dayMs, Invoice, monthlyCents, Order, payInvoice, Rejected, runs } from './actors.ts'
 import { deleteAccount, openAccount, placeOrder, receivePayment } from './billing.ts'
 import { provider } from './provider.ts'
 
@@ -60,8 +50,7 @@ async function openWithOrders(app: Application, amounts: Record<string, number>)
 describe.each([{}, { replicas: 3, clients: 2 }])('%j', { timeout: 1_200_000 }, cluster => {
   const options = {
     actors,
-    sagas,
-    failOnBackgroundErrors: true,
+    runs,
     seeds: Number(process.env.SEEDS ?? 12),
     ...cluster,
   }

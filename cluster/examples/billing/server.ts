@@ -1,7 +1,7 @@
 /** `node server.ts` runs the whole service. `node server.ts NAME` runs one of three members, and needs `worker.ts`. */
 import { createServer } from 'node:http'
-import { join, optionsFromEnvironment } from 'synod'
-import { actors, sagas } from './actors.ts'
+import { join, optionsFromEnvironment } from 'synod/strict'
+import { actors, runs } from './actors.ts'
 import { serve } from './routes.ts'
 
 const [name] = process.argv.slice(2)
@@ -10,7 +10,7 @@ const port = Number(name === undefined ? (process.env.PORT ?? 3000) : members[na
 const server = createServer()
 const app = await join({
   actors,
-  sagas,
+  runs,
   server,
   data: `data/${name ?? 'alone'}`,
   recordValues: false,

@@ -1,5 +1,5 @@
 /** The actors of a ticket shop: seats with a ten-minute hold, customer balances, and the revenue of each show. */
-import { type Application, actor, counter } from 'synod'
+import { type Application, actor, counter } from 'synod/strict'
 
 export const price = 40
 export const holdMs = 10 * 60_000
@@ -10,7 +10,6 @@ export class Sorry extends Error {}
 /** Key: `show/seat`, for example `abba/a1`. */
 export const Seat = actor({
   type: 'seats',
-  alwaysStore: true,
   state: () => ({ heldBy: '', soldTo: '' }),
   timers: {
     expire: (_seat, { deleteActor }) => deleteActor(),
@@ -41,7 +40,6 @@ export const Seat = actor({
 
 export const Customer = actor({
   type: 'customers',
-  alwaysStore: true,
   state: () => ({ money: 0, lastDeposit: '' }),
   on: {
     look: customer => customer,
@@ -60,7 +58,6 @@ export const Customer = actor({
 
 export const Show = actor({
   type: 'shows',
-  alwaysStore: true,
   state: () => ({ takings: counter() }),
   on: {
     look: show => show,

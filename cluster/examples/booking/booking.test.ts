@@ -1,6 +1,6 @@
 /** Simulates half an hour of random bookings under injected faults. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Application, simulate } from 'synod'
+import { type Application, simulate } from 'synod/strict'
 import { expect, test } from 'vitest'
 import { actors, holdMs, price } from './actors.ts'
 import { routes } from './routes.ts'
@@ -44,7 +44,7 @@ async function visit(app: Application, by: string): Promise<string[]> {
 
 test('no seat is sold twice, no money is lost, and every hold ends', { timeout: 1_200_000 }, () =>
   simulate(
-    { actors, seeds: 300, failOnBackgroundErrors: true },
+    { actors, seeds: 300 },
     app => Promise.all(customers.map(by => visit(app, by))),
     async (app, tickets) => {
       await sleep(holdMs + 30_000)

@@ -1,5 +1,5 @@
 /** Chat rooms with recent messages, and visitors whose presence expires after their page closes. */
-import { actor } from 'synod'
+import { actor } from 'synod/strict'
 import { z } from 'zod'
 
 const mostMessages = 50
@@ -12,7 +12,6 @@ type Message = z.infer<typeof Message>
 /** Key: its name. */
 export const Room = actor({
   type: 'rooms',
-  alwaysStore: true,
   state: () => ({ messages: [] as Message[] }),
   schema: { args: { say: Message } },
   on: {
@@ -26,7 +25,6 @@ export const Room = actor({
 /** Key: `room/name`. */
 export const Visitor = actor({
   type: 'visitors',
-  alwaysStore: true,
   state: () => ({ isHere: false }),
   timers: {
     leave: (_visitor, { deleteActor }) => deleteActor(),

@@ -1,6 +1,6 @@
 /** Simulates concurrent orders while machines, links, callers and the payment service fail. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Application, simulate, Undone } from 'synod'
+import { type Application, simulate, Undone } from 'synod/strict'
 import { expect, test } from 'vitest'
 import { actors, Courier, Order, Packet, type Payments, placingWith, price, Wallet } from './actors.ts'
 
@@ -63,7 +63,7 @@ async function play({ customers, packets, couriers, seeds }: Evening) {
   })
   const ends = new Set<string>()
   await simulate(
-    { actors, sagas: [Placing], seeds, callers: customers, failOnBackgroundErrors: true },
+    { actors, runs: [Placing], seeds, callers: customers },
     async (app, caller) => {
       if (caller === 0) {
         cards = new Cards()

@@ -4,7 +4,7 @@
  * `nginx.conf` configures a load balancer for them.
  */
 import { createServer } from 'node:http'
-import { join, optionsFromEnvironment } from 'synod'
+import { join, optionsFromEnvironment } from 'synod/strict'
 import { actors, Courier, Packet, placingWith } from './actors.ts'
 import { paymentsAt, paymentsPort, startPayments } from './payments.ts'
 import { serve } from './routes.ts'
@@ -16,7 +16,7 @@ const payments = name === undefined ? await startPayments() : `http://127.0.0.1:
 const Placing = placingWith(paymentsAt(payments))
 const app = await join({
   actors,
-  sagas: [Placing],
+  runs: [Placing],
   data: `data/${name ?? 'alone'}`,
   server,
   ...(name !== undefined && { name, members, secret: process.env.SECRET ?? 'only for this machine' }),

@@ -1,11 +1,10 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { actor, join, optionsFromEnvironment } from 'synod'
+import { actor, join, optionsFromEnvironment } from 'synod/strict'
 
 const Counter = actor({
   type: 'counters',
-  alwaysStore: true,
   state: () => ({ count: 0 }),
   on: {
     add(counter, { by }: { by: number }) {

@@ -1,15 +1,15 @@
 /** Runs the examples of the workflow guide in virtual time. */
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Application, Impossible, simulate } from 'synod'
+import { type Application, Impossible, simulate } from 'synod/strict'
 import { afterEach, expect, test, vi } from 'vitest'
 import { api } from './mock-api.ts'
 import { AddLine, Booking, Build, Crawl, Delivery, Poll, publish, Report, Survey } from './patterns.ts'
 
-const sagas = [AddLine, Booking, Build, Crawl, Delivery, Poll, Report, Survey]
+const runs = [AddLine, Booking, Build, Crawl, Delivery, Poll, Report, Survey]
 const read = (path: string) => readFileSync(new URL(path, import.meta.url), 'utf8')
 const simulated = (program: (app: Application) => Promise<void>) => () =>
-  simulate({ actors: [], sagas, faults: false, failOnBackgroundErrors: true }, program)
+  simulate({ actors: [], runs, faults: false }, program)
 
 afterEach(() => {
   vi.restoreAllMocks()

@@ -1,5 +1,5 @@
 /** The examples of docs/how-to/workflows.md. A test checks that the guide shows exactly this code. */
-import { Impossible, queue, saga, type Transaction, workflow } from 'synod'
+import { Impossible, queue, saga, type Transaction, workflow } from 'synod/strict'
 import { api } from './mock-api.ts'
 
 export const Crawl = workflow({
@@ -44,7 +44,6 @@ export const Booking = workflow({
 
 export const Build = workflow({
   type: 'builds',
-  unwindOnCancel: true,
   async run(ctx) {
     // A restart has another start time, so it creates and deletes its own machine.
     const id = `machines/${ctx.key}-${ctx.now()}`
