@@ -33,6 +33,8 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/examples/delivery/delivery.test.ts',
   'cluster/src/app/join/backup.test.ts',
   'cluster/src/app/collections/collections-simulated.test.ts',
+  'cluster/src/app/jobs/succession.test.ts',
+  'cluster/src/app/jobs/succession-simulated.test.ts',
   'cluster/src/app/connect/cluster.test.ts',
   'cluster/src/app/join/damaged-folder.test.ts',
   'cluster/src/app/erasure/files.test.ts',

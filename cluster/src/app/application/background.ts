@@ -36,9 +36,10 @@ import type { Transaction } from '../model/transaction.ts'
 import { QueueExchange } from '../queues/exchange.ts'
 import { holdsIdleSlot } from '../queues/idle-slots.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
-import { removeIfUnused } from '../sagas/dedupe.ts'
+import { checkDedupeId } from '../sagas/dedupe.ts'
 import type { SagaEngine } from '../sagas/engine.ts'
 import { RunExpiry } from '../sagas/expiry.ts'
+import { followActiveRuns } from '../sagas/handovers.ts'
 import type { JournalStore } from '../sagas/journal-store.ts'
 import type { LeasedJobs } from '../sagas/leased-jobs.ts'
 import type { Store } from '../store/store.ts'
@@ -122,6 +123,13 @@ export class BackgroundWork {
     }
     const leads = (): boolean => mayLead && replica.leads && !this.#isFenced
     const dispatch = this.#dispatch(group, leads)
+    followActiveRuns(group, {
+      leads,
+      check: key =>
+        detached(() => this.#fireWithJournal(dedupeType, key)).catch((error: unknown) =>
+          log('debug', `the next run of ${key} will be examined again: ${messageOf(error)}`),
+        ),
+    })
     const scheduler = new TimerScheduler({
       feed,
       environment: store.environment,
@@ -307,7 +315,7 @@ export class BackgroundWork {
   async #fireWithJournal(type: string, key: string): Promise<undefined> {
     const { calls, transact, journals, log } = this.#ports
     const fire = transact<unknown>(tx =>
-      type === scheduleType ? startDueRun(this.#ports, tx, key) : removeIfUnused(tx, journals, key),
+      type === scheduleType ? startDueRun(this.#ports, tx, key) : checkDedupeId(tx, journals, key),
     )
     const warning = await calls.admit(`${type} timer`, key, fire)
     if (typeof warning === 'string') log('warn', warning)

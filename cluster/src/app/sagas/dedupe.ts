@@ -1,29 +1,145 @@
-/** Finds the waiting run of a deduplication ID (../jobs/SPEC.md, JB5 to JB7). */
-import { dedupeActor } from '../model/jobs/rows.ts'
-import { isUnstarted } from '../model/sagas/journal.ts'
+/** Merges the requests of a deduplication ID, and keeps its runs from overlapping (../jobs/SPEC.md, JB5 to JB7 and JB15 to JB18). */
+import { assert } from '@synod/runtime/protocol'
+import { decideHandover, type FailingStep, failingStepOf } from '../model/jobs/handover.ts'
+import { type DedupeState, dedupeActor, type WaitingRun } from '../model/jobs/rows.ts'
+import type { SagaEvent } from '../model/sagas/events.ts'
+import { isTerminal, isUnstarted } from '../model/sagas/journal.ts'
+import type { StoredJournal } from '../model/sagas/journal-format.ts'
+import { hasEnded } from '../model/sagas/succession.ts'
 import type { Transaction } from '../model/transaction.ts'
-import type { JournalStore } from './journal-store.ts'
+import { isCompleted } from '../model/workflows/state.ts'
+import type { JournalStore, SagaName } from './journal-store.ts'
 
 /** It leaves space in a key for the type, or for the generated part of a run's key. */
 export const maxDedupeIdLength = 800
+/** Bounds the reads of one check. */
+const maxExaminedDescendants = 16
 
 export function dedupeKey(type: string, id: string): string {
   return `${id}/${type}`
 }
 
-/** Handles the timer of the row with this key. */
-export async function removeIfUnused(tx: Transaction, store: JournalStore, rowKey: string): Promise<void> {
-  if ((await waitingRunOf(tx, store, rowKey)) === undefined) await tx.get(dedupeActor, rowKey).remove()
+/** The key of a run is its ID, a slash, and a generated part. Undefined if this key has another form. */
+export function dedupeKeyOfRun({ type, key }: SagaName): string | undefined {
+  const end = key.lastIndexOf('/')
+  return end > 0 ? dedupeKey(type, key.slice(0, end)) : undefined
 }
 
-/** Resolves to the key of the run that a new request may join. */
-export async function waitingRunOf(
+export interface LatestRun {
+  readonly state: DedupeState
+  /** Undefined if the ID has no run, or if that has expired. */
+  readonly journal: StoredJournal | undefined
+  /** Its key, if a new request may join it. */
+  readonly joinableKey: string | undefined
+}
+
+export async function latestRunOf(tx: Transaction, store: JournalStore, rowKey: string): Promise<LatestRun> {
+  const state = await tx.get(dedupeActor, rowKey).read()
+  const journal = state.run === null ? undefined : await read(tx, store, state.run)
+  return { state, journal, joinableKey: journal && isUnstarted(journal) ? state.run?.key : undefined }
+}
+
+/** Records that the run `key` follows the latest one. Resolves to the run that it must wait for, if any. */
+export async function follow(
+  tx: Transaction,
+  store: JournalStore,
+  { state: { run, waiting }, journal }: LatestRun,
+  key: string,
+  option: 'dedupe' | 'debounce',
+): Promise<WaitingRun | undefined> {
+  if (run === null) return undefined
+  // If the successor was cancelled or deleted, the new run takes its place.
+  const inherited = waiting?.key === run.key ? { ...waiting, key } : undefined
+  if (journal === undefined || (journal.failure === null && hasEnded(journal))) return inherited
+  const send = (...events: SagaEvent[]): Promise<unknown> => store.apply(run, { id: journal.id, events }, tx)
+  // A restarted run may not have begun either. Its date must not delay the newer request.
+  const isDormant = journal.predecessor !== undefined || typeof journal.startAtMs === 'number'
+  if (isDormant) await send(...supersession(key))
+  await send({ type: 'succession', change: 'followed', option })
+  return isDormant || hasEnded(journal) ? inherited : { key, after: run.key }
+}
+
+/** Starts the successor of an ID if its turn has come, and deletes an unused row. Resolves to a warning if it has ended a run. */
+export async function checkDedupeId(
   tx: Transaction,
   store: JournalStore,
   rowKey: string,
 ): Promise<string | undefined> {
-  const run = await tx.get(dedupeActor, rowKey).latest()
-  if (run === null) return undefined
-  const journal = await tx.get(store.actor(run.type), run.key).read()
-  return journal !== undefined && isUnstarted(journal) ? run.key : undefined
+  const row = tx.get(dedupeActor, rowKey)
+  const { state, journal: latest } = await latestRunOf(tx, store, rowKey)
+  if (state.run === null) return undefined
+  if (state.waiting === undefined) {
+    // A failed run can be restarted, so the next request must still find it.
+    if (latest === undefined || (latest.failure === null && isTerminal(latest))) await row.remove()
+    return undefined
+  }
+  const { type } = state.run
+  const { key, after, failing: known } = state.waiting
+  const [active, successor] = await Promise.all([after, key].map(one => read(tx, store, { type, key: one })))
+  const send = (to: string, journal: StoredJournal | undefined, ...events: SagaEvent[]): Promise<unknown> =>
+    store.apply({ type, key: to }, { id: journal?.id ?? '', events }, tx)
+  const wallMs = store.wallMs({ type, key })
+  assert(wallMs !== undefined, 'a process knows the clock of a row that it has read')
+  const found = active && (await failingStepIn(tx, store, after, active, wallMs))
+  const failing = found && (known?.id === found.id ? { ...found, sinceMs: known.sinceMs } : found)
+  const handover = decideHandover(active, successor, failing, wallMs)
+  switch (handover.action) {
+    case 'release':
+      if (successor !== undefined) await send(key, successor, { type: 'succession', change: 'released' })
+      await row.set({ run: state.run })
+      return undefined
+    case 'wait':
+      await row.wait({
+        failing: failing && { id: failing.id, sinceMs: failing.sinceMs },
+        delayMs: handover.untilMs && Math.ceil(handover.untilMs - wallMs),
+      })
+      return undefined
+    case 'park': {
+      const message = `it kept failing, and the newer run ${key} has started instead`
+      await send(after, active, { type: 'succession', change: 'parked', message })
+      return undefined
+    }
+    case 'supersede':
+    case 'force':
+      await send(after, active, ...supersession(key, handover.action === 'force'))
+      return `${type} ${after} was cancelled, because it kept failing while the newer run ${key} waited`
+  }
+}
+
+function supersession(by: string, force = false): SagaEvent[] {
+  return [
+    { type: 'cancel', message: `it was superseded by ${by}`, isAutomatic: true, force },
+    { type: 'succession', change: 'superseded', by },
+  ]
+}
+
+/** A workflow has no error of its own while it waits for a child that keeps failing. */
+async function failingStepIn(
+  tx: Transaction,
+  store: JournalStore,
+  key: string,
+  journal: StoredJournal,
+  wallMs: number,
+): Promise<FailingStep | undefined> {
+  const runs = [{ key, journal }]
+  for (const run of runs) {
+    const found = failingStepOf(run.journal, wallMs)
+    if (found !== undefined) return { ...found, id: `${run.journal.id} ${found.id}` }
+    for (const operation of run.journal.workflow?.open ?? []) {
+      if (operation.child === undefined || isCompleted(operation) || runs.length > maxExaminedDescendants)
+        continue
+      const name = { type: operation.child.type, key: run.key + operation.child.suffix }
+      const child = await read(tx, store, name)
+      if (child !== undefined) runs.push({ key: name.key, journal: child })
+    }
+  }
+  return undefined
+}
+
+function read(
+  tx: Transaction,
+  store: JournalStore,
+  { type, key }: SagaName,
+): Promise<StoredJournal | undefined> {
+  return tx.get(store.actor(type), key).read()
 }

@@ -98,6 +98,11 @@ export class JournalStore {
     return { row, group: this.#ports.groups.of(row) }
   }
 
+  /** The wall clock of the run's group, in Unix milliseconds. Undefined until this process has read from that group. */
+  wallMs({ type, key }: SagaName): number | undefined {
+    return this.#ports.settings.wallMs(type, key)
+  }
+
   async read(name: SagaName): Promise<StoredJournal | undefined> {
     const { row, group } = this.locate(name)
     return group.journals.decode(row, await this.#ports.read(row))

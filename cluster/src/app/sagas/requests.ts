@@ -1,6 +1,6 @@
 /** Starts, signals and reschedules sagas, and passes those that need a worker to the engine. */
 
-import { usageError } from '@synod/runtime/protocol'
+import { milliseconds, usageError } from '@synod/runtime/protocol'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import { checkKey } from '../model/actors/keys.ts'
@@ -18,7 +18,7 @@ import {
   type SignalOptions,
   workOf,
 } from '../model/sagas/definition.ts'
-import { SagaCommandRejected } from '../model/sagas/errors.ts'
+import { SagaCommandRejected, Undone } from '../model/sagas/errors.ts'
 import type { Start } from '../model/sagas/events.ts'
 import type { Parent, Task } from '../model/sagas/journal.ts'
 import {
@@ -38,7 +38,7 @@ import type { QueueStore } from '../queues/queue-store.ts'
 import { type VersionWait, versionWait } from '../store/version-gate.ts'
 import type { SagaCommands, SagaTarget } from '../transactions/drafts.ts'
 import type { AwaitingCaller } from './caller-contexts.ts'
-import { dedupeKey, maxDedupeIdLength, waitingRunOf } from './dedupe.ts'
+import { dedupeKey, follow, latestRunOf, maxDedupeIdLength } from './dedupe.ts'
 import { DeferredStart, type StartPorts } from './deferred-start.ts'
 import type { Assignment, SagaEngine } from './engine.ts'
 import { maxDeferralMs } from './journal-client.ts'
@@ -198,10 +198,15 @@ export class SagaRequests implements SagaCommands {
     const type = typeOf('start', requested)
     const saga = this.#registry.require(requested)
     requireKnownOptions('start', options, startOptionNames)
-    const { key: given, priority, dedupe, debounce, ...timing } = options
+    const { key: given, priority, dedupe, debounce, maxWaitMs, ...timing } = options
     const names = Object.entries({ key: given, dedupe, debounce }).filter(([, name]) => name !== undefined)
     if (names.length > 1) throw usageError(`the start of ${type}: use only one of key, dedupe and debounce`)
     for (const [option, name] of names) checkKey(type, name, `the option ${option} of start`)
+    if (maxWaitMs !== undefined) {
+      milliseconds('maxWaitMs', maxWaitMs, { least: 0 })
+      if (debounce === undefined)
+        throw usageError(`the start of ${type}: maxWaitMs needs the option debounce`)
+    }
     const startAs = async (key: string, start: Start, mode: StartMode): Promise<string> => {
       const started = await this.#startIn(tx, saga, key, start, span, mode)
       afterCommit(() => this.#engine.assign(started))
@@ -228,24 +233,56 @@ export class SagaRequests implements SagaCommands {
     const name = dedupeKey(type, id)
     return inCallOrder(tx, {
       name,
-      prepared: this.requireExtendedJournals(option).then(() => this.#prepare(saga, start)),
-      prefetch: async () => read((await waitingRunOf(tx, store, name)) ?? key),
+      prepared: this.#prepareMerge(option, maxWaitMs !== undefined).then(() => this.#prepare(saga, start)),
+      prefetch: async () => read((await latestRunOf(tx, store, name)).joinableKey ?? key),
       async write() {
-        const waitingKey = await waitingRunOf(tx, store, name)
-        if (waitingKey === undefined) {
-          await startAs(key, start, 'wait')
-          await tx.get(dedupeActor, name).set({ type, key })
+        const latest = await latestRunOf(tx, store, name)
+        const { joinableKey } = latest
+        if (joinableKey === undefined) {
+          // A saga or workflow can wait for days, and `dedupe` has never made the next request wait for that.
+          const isOrdered = store.supportsIsolatedRuns() && (debounce !== undefined || saga.specs[0]?.isJob)
+          const waiting = isOrdered
+            ? await follow(tx, store, latest, key, debounce === undefined ? 'dedupe' : 'debounce')
+            : undefined
+          await startAs(key, { ...start, maxWaitMs, predecessor: waiting?.after }, 'wait')
+          await tx.get(dedupeActor, name).set({ run: { type, key }, waiting })
         } else if (debounce !== undefined) {
-          const replacement = checkedStart(saga, waitingKey, start.args as object, timing, priority)
-          await startAs(waitingKey, replacement, 'replace')
+          const replacement = checkedStart(saga, joinableKey, start.args as object, timing, priority)
+          await startAs(joinableKey, { ...replacement, maxWaitMs }, 'replace')
         }
-        return waitingKey ?? key
+        return joinableKey ?? key
       },
     })
   }
 
-  /** Waits for the outcome of a run that any process has started. */
-  async result(name: SagaName): Promise<unknown> {
+  async #prepareMerge(option: string, hasMaxWait: boolean): Promise<void> {
+    const { store } = this.#ports
+    await this.requireExtendedJournals(option)
+    if (!hasMaxWait) return
+    await this.#awaitVersion(() => store.supportsIsolatedRuns())
+    if (store.supportsIsolatedRuns()) return
+    throw new Unavailable(
+      'the option maxWaitMs of start needs cluster version 6; no changes were applied. ' +
+        'Upgrade all members and workers to 0.6.0, and run: synod upgrade --confirm',
+    )
+  }
+
+  /** Waits for the outcome of a run that any process has started. A superseded run has that of its successor (JB17). */
+  async result({ type, key }: SagaName): Promise<unknown> {
+    for (let name = { type, key }; ; ) {
+      try {
+        return await this.#outcomeOf(name)
+      } catch (error) {
+        // Only the key of a run with a deduplication ID can need this read.
+        const mayBeSuperseded = error instanceof Undone && name.key.includes('/')
+        const next = mayBeSuperseded ? (await this.#ports.store.read(name))?.supersededBy : undefined
+        if (next === undefined) throw error
+        name = { type, key: next }
+      }
+    }
+  }
+
+  async #outcomeOf(name: SagaName): Promise<unknown> {
     const journal = await this.#ports.store.read(name)
     if (journal !== undefined) return this.#engine.outcomes.of(name, journal)
     throw new SagaCommandRejected(

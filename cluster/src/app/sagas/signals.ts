@@ -113,10 +113,10 @@ export async function reschedule(
 /** Undefined for the start date. The choice ignores progress, so that a repeated request cannot move a later date. */
 function datedStep(
   subject: string,
-  { steps, startAtMs }: Journal,
+  { steps, startAtMs, notBefore }: Journal,
   given: string | undefined,
 ): string | undefined {
-  if (given === undefined && startAtMs !== undefined) return undefined
+  if (given === undefined && startAtMs !== undefined && !notBefore?.isDelay) return undefined
   const names = steps.filter(({ hasDate }) => hasDate).map(({ name }) => name)
   const matches = names.filter(name => given === undefined || name === given)
   if (matches.length === 1) return matches[0]

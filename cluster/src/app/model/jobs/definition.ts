@@ -70,10 +70,12 @@ export interface StartOptions extends RunOptions {
   readonly key?: string | undefined
   /** From -100 to 100; higher goes first. It replaces the priorities of the run's steps. */
   readonly priority?: number | undefined
-  /** Instead of `key`: if a run with this ID is still waiting for its first attempt, the result is that run. */
+  /** Instead of `key`: if a run with this ID is still waiting for its first attempt, the result is that run. A job also waits for the previous run with this ID. */
   readonly dedupe?: string | undefined
-  /** Like `dedupe`, but the waiting run takes the new arguments and options, and its delay starts again. */
+  /** Like `dedupe`, but the waiting run takes the new arguments and options, and its delay starts again. Sagas and workflows wait for the previous run too. */
   readonly debounce?: string | undefined
+  /** With `debounce`: the run is due at most this long after this request, however many others follow. Default: no limit. */
+  readonly maxWaitMs?: number | undefined
 }
 
 /** @internal */
@@ -85,6 +87,7 @@ export const startOptionNames: readonly (keyof StartOptions)[] = [
   'priority',
   'dedupe',
   'debounce',
+  'maxWaitMs',
 ]
 
 /** Other queue libraries take a name in place of the definition, so that mistake gets its own error. @internal */

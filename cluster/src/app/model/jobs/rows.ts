@@ -1,21 +1,40 @@
 /** The rows that start runs: deduplication IDs and schedules (../../jobs/SPEC.md). */
 import { type Actor, actor, type Context } from '../actors/definition.ts'
 import { rowKey } from '../actors/keys.ts'
+import type { Failing } from './handover.ts'
 
 export const dedupeType = 'synod.dedupe'
 export const scheduleType = 'synod.schedule'
 
+/** A successor, and the active run that it waits for (JB15). */
+export interface WaitingRun {
+  readonly key: string
+  readonly after: string
+  /** What the latest check has found in the active run. */
+  readonly failing?: Failing | undefined
+}
+
 export interface DedupeState {
   /** The latest run with this ID. */
   run: { readonly type: string; readonly key: string } | null
+  waiting?: WaitingRun | undefined
   checkIntervalMs: number
 }
 
-const checkIntervalMs = { first: 60_000, max: 86_400_000 } as const
+/** While a successor waits, the timer also makes up for a change that the leader has missed. */
+const checkIntervalMs = {
+  idle: { first: 60_000, max: 86_400_000 },
+  waiting: { first: 5_000, max: 60_000 },
+} as const
 
 export const dedupeActor: Actor<{
-  latest(state: DedupeState): DedupeState['run']
-  set(state: DedupeState, run: DedupeState['run']): void
+  read(state: DedupeState): DedupeState
+  set(state: DedupeState, runs: Pick<DedupeState, 'run' | 'waiting'>): void
+  /** The successor keeps waiting. The next check is due within `delayMs`. */
+  wait(
+    state: DedupeState,
+    found: Pick<WaitingRun, 'failing'> & { readonly delayMs: number | undefined },
+  ): void
   remove(state: DedupeState): void
 }> = {
   type: dedupeType,
@@ -26,15 +45,28 @@ export const dedupeActor: Actor<{
     timers: {
       // A timer cannot read the journal, so the transaction that fires it does the check.
       check(state, { timer }: Context): void {
-        state.checkIntervalMs = Math.min(2 * state.checkIntervalMs, checkIntervalMs.max)
+        const { max } = checkIntervalMs[state.waiting ? 'waiting' : 'idle']
+        state.checkIntervalMs = Math.min(2 * state.checkIntervalMs, max)
         timer('check', state.checkIntervalMs)
       },
     },
     on: {
-      latest: state => state.run,
-      set(state, run: DedupeState['run'], { timer }: Context): void {
-        Object.assign(state, { run, checkIntervalMs: checkIntervalMs.first })
+      read: state => state,
+      set(state, { run, waiting }: Pick<DedupeState, 'run' | 'waiting'>, { timer }: Context): void {
+        Object.assign(state, {
+          run,
+          waiting,
+          checkIntervalMs: checkIntervalMs[waiting ? 'waiting' : 'idle'].first,
+        })
         timer('check', state.checkIntervalMs)
+      },
+      wait(
+        state,
+        { failing, delayMs }: Pick<WaitingRun, 'failing'> & { readonly delayMs: number | undefined },
+        { timer }: Context,
+      ): void {
+        state.waiting &&= { ...state.waiting, failing }
+        if (delayMs !== undefined && delayMs < state.checkIntervalMs) timer('check', delayMs)
       },
       remove: (_state, _, { deleteActor }: Context): void => deleteActor(),
     },

@@ -13,6 +13,9 @@ export interface Start {
   readonly delayMs?: number | undefined
   readonly withinMs?: number | undefined
   readonly atMs?: number | undefined
+  readonly maxWaitMs?: number | undefined
+  /** The key of the run that must end first. */
+  readonly predecessor?: string | undefined
   /** [SG24] Those that arrived before the start. */
   readonly signals?: readonly Signal[] | undefined
 }
@@ -128,6 +131,15 @@ export interface Restart {
   readonly from?: { readonly indexes: readonly number[]; readonly restarts: number } | undefined
 }
 
+/** A change in the order of the runs of a deduplication ID (succession.ts). */
+export type Succession = { readonly type: 'succession' } & (
+  | { readonly change: 'followed'; readonly option: 'dedupe' | 'debounce' }
+  | { readonly change: 'released' }
+  /** Follows a cancellation in the same batch. */
+  | { readonly change: 'superseded'; readonly by: string }
+  | { readonly change: 'parked'; readonly message: string }
+)
+
 /** [SG15] Operator or application. */
 export type SagaCommand = Cancel | { readonly type: 'retry' } | { readonly type: 'skip' } | Restart
 
@@ -149,6 +161,7 @@ export type SagaEvent =
   | (Abort & { readonly type: SagaTimer })
   | { readonly type: 'signal'; readonly signal: Signal }
   | Reschedule
+  | Succession
   | SagaCommand
 
 /** `wake` ends the initial delay, a lease, or a backoff. `wait` is a date, or the timeout of a signal. */

@@ -32,6 +32,7 @@ import {
   timerNames,
 } from './journal-format.ts'
 import { readinessOf } from './lanes.ts'
+import { keepPlaceIfOverdue, limitWait } from './max-wait.ts'
 import { requireSignalSpace } from './results.ts'
 import { dropRecordsIfCompleted, type RecordedTransaction } from './step-transactions.ts'
 import { endAttempt } from './step-transitions.ts'
@@ -177,9 +178,12 @@ export function journalActor(
     const signals = replaced?.signals ?? bufferedSignals(state)
     if (signals === undefined && replaced === undefined) settings.requireCapacity(type, context.key)
     else context.cancelTimer(timerNames.expire)
-    const journal = newJournal(request, effectsOn(state, context), signals)
-    journal.progressMs = settings.nowMs(type, context.key) + (request.delayMs ?? 0)
-    journal.startedAtMs = settings.wallMs(type, context.key)
+    const wallMs = settings.wallMs(type, context.key)
+    const timed = limitWait(request, replaced, wallMs)
+    const journal = newJournal(timed, effectsOn(state, context), signals)
+    if (timed.dueByMs !== undefined) journal.dueByMs = timed.dueByMs
+    journal.progressMs = settings.nowMs(type, context.key) + (timed.delayMs ?? 0)
+    journal.startedAtMs = wallMs
     if (signals !== undefined || !journal.steps.every(isPlain)) requireSignalSpace(type, journal)
     return journal
   }
@@ -218,9 +222,16 @@ export function journalActor(
         const earlier = decodeJournal(state)
         assert(earlier !== undefined && isUnstarted(earlier), 'only a run that has not started is replaced')
         for (const timer of Object.values(timerNames)) context.cancelTimer(timer)
-        const journal = create(state, { ...request, id: earlier.id }, context, earlier)
+        const journal = create(
+          state,
+          { ...request, id: earlier.id, predecessor: earlier.predecessor },
+          context,
+          earlier,
+        )
+        const out = effectsOn(state, context)
         journal.revision = earlier.revision
-        save(state, journal, effectsOn(state, context))
+        keepPlaceIfOverdue(journal, earlier, out)
+        save(state, journal, out)
         return journal
       },
       apply(state, batch: EventBatch, context: Context): Applied {

@@ -193,6 +193,16 @@ export interface Journal {
   startAtMs?: number | null | undefined
   /** What its calls have committed through `context.transaction` or `once` (SG50). */
   transactions?: readonly RecordedTransaction[] | undefined
+  /** The start date, or the end of the initial delay, in Unix milliseconds. It outlasts a cancellation (JB20). */
+  notBefore?: { readonly atMs: number; readonly isDelay?: true } | undefined
+  /** Further requests do not postpone the start beyond this date (JB19). */
+  dueByMs?: number | undefined
+  /** The key of the run with the same deduplication ID that must end before this one starts (JB15). */
+  predecessor?: string | undefined
+  /** The option of the request that has started a newer run with the same deduplication ID. */
+  followedBy?: 'dedupe' | 'debounce' | undefined
+  /** The key of the newer run for which this one was cancelled (JB17). */
+  supersededBy?: string | undefined
   args: Json
   steps: StepRecord[]
   /** [SG5] The steps that the starting code had retired. Older code must not add them again. */
@@ -234,8 +244,9 @@ export function isPassed({ state }: StepRecord): boolean {
   return state === 'done' || state === 'omitted' || state === 'timedOut'
 }
 
-/** For a signal or a date. */
-export function isWaiting({ startAtMs, steps }: Journal): boolean {
+/** For a signal, a date or a predecessor. */
+export function isWaiting({ startAtMs, steps, predecessor, failure }: Journal): boolean {
+  if (predecessor !== undefined && failure === null) return true
   return typeof startAtMs === 'number' || steps.some(({ state }) => state === 'waiting')
 }
 

@@ -7,6 +7,7 @@ import { messageOf } from './errors.ts'
 import type { Restart, SagaEffects } from './events.ts'
 import { isCompensated, isFinished, isPassed, type Journal, outstanding, type StepRecord } from './journal.ts'
 import type { StoredJournal } from './journal-format.ts'
+import { awaitStartDate } from './start-date.ts'
 import { park } from './step-transitions.ts'
 import { stepFor } from './waits.ts'
 
@@ -22,6 +23,8 @@ export function resetForRestart(
     (journal.parent !== undefined && args === undefined)
   )
     return false
+  // The arguments of a newer request must be applied last (JB18).
+  if (journal.followedBy === 'debounce') return false
   // 0.3.0 expired the arguments of failed sagas too.
   if ((journal as StoredJournal).argsDigest !== undefined) return false
   const { workflow, restarts = 0 } = journal
@@ -77,6 +80,8 @@ export function resetForRestart(
     lease: null,
     restarts: restarts + 1,
   })
+  journal.supersededBy &&= undefined
+  awaitStartDate(journal, out)
   if (journal.parent !== undefined) journal.parent = { ...journal.parent, isNotified: undefined, failures: 0 }
   if (args !== undefined && !workflow?.epoch) setArgs(journal, args)
   out.cancelTimer('expire')

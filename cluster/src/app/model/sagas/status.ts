@@ -165,6 +165,8 @@ export function waitingFor(journal: StoredJournal): string | undefined {
   const steps = outstanding(journal)
   const step = steps.find(({ parked }) => parked !== undefined) ?? steps[0]
   if (step === undefined) return undefined
+  if (journal.predecessor !== undefined && journal.failure === null)
+    return `${step.name}: waiting for the earlier run ${journal.predecessor}`
   if (typeof journal.startAtMs === 'number') return `${step.name}: starts at ${dateText(journal.startAtMs)}`
   const open = journal.workflow?.open.filter(one => !isCompleted(one)) ?? []
   const operation = open.find(({ error }) => error !== undefined) ?? open[0]

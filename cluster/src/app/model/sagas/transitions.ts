@@ -36,16 +36,17 @@ import {
 import { ticketsOf } from './lanes.ts'
 import { resetForRestart, unconfirmedStep } from './restart.ts'
 import { failureCounter, resume, schedule } from './scheduling.ts'
+import { passStartDate, recordStartDate } from './start-date.ts'
 import { dropRecordsOfClosedSteps } from './step-transactions.ts'
 import { clearErrors, conclude, fail, resetReport } from './step-transitions.ts'
+import { holdBehind, onSuccession } from './succession.ts'
 import { onOutcome, onOverdue } from './task-outcomes.ts'
 import { issueUndoTickets } from './undo-tickets.ts'
 import { onReschedule, signalOutcome } from './waits.ts'
 
-export function startSaga(
-  { args, definition, hasOnFailure, delayMs, withinMs, atMs, signals, parent, retention, priority }: Start,
-  out: SagaEffects,
-): Journal {
+export function startSaga(start: Start, out: SagaEffects): Journal {
+  const { args, definition, hasOnFailure, delayMs, withinMs, atMs, signals, parent, retention, priority } =
+    start
   out.setTimer('wake', delayMs ?? 0)
   if (withinMs !== undefined) out.setTimer('deadline', withinMs)
   const journal: Journal = {
@@ -74,7 +75,12 @@ export function startSaga(
     journal.startAtMs = atMs
     out.setTimer('wait', { at: atMs })
   }
-  if (atMs !== undefined || (journal.isDue && (journal.steps[0]?.kind === 'wait' || journal.steps[0]?.queue)))
+  recordStartDate(journal, start, out)
+  if (start.predecessor !== undefined) holdBehind(journal, start.predecessor, out)
+  else if (
+    atMs !== undefined ||
+    (journal.isDue && (journal.steps[0]?.kind === 'wait' || journal.steps[0]?.queue))
+  )
     resume(journal, out)
   return journal
 }
@@ -82,6 +88,7 @@ export function startSaga(
 /** Changes the journal in place. Returns false, and changes nothing, if the event does not apply. */
 export function transition(journal: Journal, event: SagaEvent, out: SagaEffects): boolean {
   if (event.type === 'restart') return resetForRestart(journal, event, out) && resume(journal, out)
+  if (event.type === 'succession') return onSuccession(journal, event, out)
   // [SG2]
   if (isFinished(journal)) return false
   switch (event.type) {
@@ -174,7 +181,7 @@ function onWaitTimer(journal: Journal, out: SagaEffects): boolean {
     return onDates(journal, out) && resumeBody(journal, out)
   if (!isWaiting(journal)) return false
   const step = journal.steps.find(({ state }) => state === 'waiting')
-  if (step === undefined) journal.startAtMs = null
+  if (step === undefined) passStartDate(journal)
   else if (step.signal === undefined) conclude(step, 'done')
   else {
     conclude(step, 'timedOut')

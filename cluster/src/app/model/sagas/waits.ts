@@ -44,7 +44,11 @@ function isOpen({ state }: StepRecord): boolean {
 
 /** [SG22] Passes the waits whose signals have arrived, and starts the next one. */
 export function advanceWaits(journal: Journal, out: SagaEffects): void {
-  while (journal.failure === null && typeof journal.startAtMs !== 'number') {
+  while (
+    journal.failure === null &&
+    typeof journal.startAtMs !== 'number' &&
+    journal.predecessor === undefined
+  ) {
     const [step] = outstanding(journal)
     if (step?.kind !== 'wait' || needsEvaluation(step) || step.inputDigest !== undefined) return
     if (!consumeSignal(journal, step)) {
@@ -70,6 +74,9 @@ function consumeSignal(journal: Journal, step: StepRecord): boolean {
 
 /** [SG25] For a saga that has just failed. */
 export function closeWaits(journal: Journal): void {
+  // An earlier release may have set the date, without recording it for a restart.
+  if (typeof journal.startAtMs === 'number')
+    journal.notBefore = { ...journal.notBefore, atMs: journal.startAtMs }
   if (journal.startAtMs !== undefined) journal.startAtMs = null
   for (const step of journal.steps.filter(isOpen)) {
     if (!consumeSignal(journal, step)) step.state = 'pending'
@@ -81,7 +88,8 @@ export function onReschedule(journal: Journal, { step: name, atMs }: Reschedule,
   if (name === undefined) {
     if (typeof journal.startAtMs !== 'number') return false
     journal.startAtMs = atMs
-    out.setTimer('wait', { at: atMs })
+    journal.notBefore &&= { ...journal.notBefore, atMs }
+    if (journal.predecessor === undefined) out.setTimer('wait', { at: atMs })
     return true
   }
   const step = journal.steps.find(one => one.name === name)

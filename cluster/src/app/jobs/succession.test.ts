@@ -1,0 +1,268 @@
+import { expect, test, vi } from 'vitest'
+import { job } from '../model/jobs/definition.ts'
+import { handoverLimits } from '../model/jobs/handover.ts'
+import { queue } from '../model/queues/definition.ts'
+import { saga } from '../model/sagas/definition.ts'
+import { ResultUnavailable, SagaCommandRejected, Undone } from '../model/sagas/errors.ts'
+import { Ledger } from '../sagas/sagas.fixture.ts'
+import { decline, flow, overrideLimits, range, withCluster } from '../workflows/workflows.fixture.ts'
+import { kinds, typeWith } from './succession.fixture.ts'
+
+const debounce = { debounce: 'a' }
+const reject = (): Promise<never> => Promise.reject(new Error('503'))
+
+test.each([...kinds.map(kind => [kind, 'debounce'] as const), ['job', 'dedupe'] as const])(
+  '[JB15, JB16] while a %s is retried, %s merges the requests into one successor',
+  (kind, option) =>
+    withCluster(async cluster => {
+      const applied: number[] = []
+      let isDown = true
+      const Type = typeWith(kind, n => (isDown ? reject() : applied.push(n) && cluster.nowMs()))
+      cluster.deploy(Type)
+      const runs = []
+      for (const n of range(4)) {
+        runs.push(await cluster.follower.start(Type, { n }, { [option]: 'a', delayMs: 50 }))
+        await cluster.sleep(400)
+      }
+      const [first, second] = runs
+      expect(runs.map(({ key }) => key)).toEqual([first, second, second, second].map(run => run?.key))
+      expect((await second?.status())?.waitingFor).toContain(`waiting for the earlier run ${first?.key}`)
+      isDown = false
+      await first?.result()
+      const endedMs = cluster.nowMs()
+      await second?.result()
+      expect(applied).toEqual([0, option === 'dedupe' ? 1 : 3])
+      // The timer of the ID would take seconds.
+      expect(cluster.nowMs() - endedMs).toBeLessThan(500)
+    }),
+)
+
+test('[JB15] with dedupe, a workflow does not wait for the previous run', () =>
+  withCluster(async cluster => {
+    const Flow = flow(async (ctx, { n }: { n: number }) => n || ctx.receive('go'))
+    cluster.deploy(Flow)
+    await cluster.settles('waiting', (await cluster.app.start(Flow, { n: 0 }, { dedupe: 'a' })).key)
+    expect(await (await cluster.app.start(Flow, { n: 1 }, { dedupe: 'a' })).result()).toBe(1)
+  }))
+
+test('[JB15] a waiting successor has no ticket, so other runs of its queue key pass it', () =>
+  withCluster(async cluster => {
+    const applied: number[] = []
+    const Job = job({
+      type: 'runs',
+      queue: queue({ name: 'q', perKey: { concurrency: 1 } }),
+      queueKey: () => 'key',
+      run: async ({ n }: { n: number }) => applied.push(n) && cluster.sleep(500),
+    })
+    cluster.deploy(Job)
+    await cluster.app.start(Job, { n: 0 }, debounce)
+    await cluster.until(() => applied.length)
+    const successor = await cluster.app.start(Job, { n: 2 }, debounce)
+    expect(await cluster.app.queues.list()).toMatchObject([{ depth: 0 }])
+    await cluster.app.start(Job, { n: 1 })
+    await successor.result()
+    expect(applied).toEqual([0, 1, 2])
+  }))
+
+test.each(['job', 'workflow'])('[JB15] a %s can request its own ID', kind =>
+  withCluster(async cluster => {
+    const events: string[] = []
+    const Job = job({
+      type: 'runs',
+      async run({ n }: { n: number }): Promise<void> {
+        if (n < 2) await cluster.app.start(Job, { n: n + 1 }, debounce)
+        await cluster.sleep(300 - 100 * n)
+        events.push(`${n}`)
+      },
+    })
+    const Flow = flow(async (ctx, { n }: { n: number }): Promise<void> => {
+      if (n < 2) await ctx.transaction('again', tx => tx.start(Flow, { n: n + 1 }, debounce))
+      await ctx.sleep(300 - 100 * n)
+      await ctx.step('end', () => events.push(`${n}`))
+    })
+    cluster.deploy(Job, Flow)
+    await cluster.app.start(kind === 'job' ? Job : Flow, { n: 0 }, debounce)
+    await cluster.until(() => events.length === 3)
+    expect(events).toEqual(['0', '1', '2'])
+  }),
+)
+
+test('[JB16] a successor waits until the attempt of a cancelled job has returned, also if it replaces another', () =>
+  withCluster(async cluster => {
+    const events: string[] = []
+    const Job = typeWith('job', async n => {
+      events.push(`start ${n}`)
+      await cluster.sleep(2_000)
+      events.push(`end ${n}`)
+    })
+    cluster.deploy(Job)
+    const first = await cluster.app.start(Job, { n: 0 }, debounce)
+    await cluster.until(() => events.length)
+    await (await cluster.app.start(Job, { n: 1 }, debounce)).cancel()
+    const third = await cluster.app.start(Job, { n: 2 }, debounce)
+    await first.cancel()
+    await third.result()
+    expect(events).toEqual(['start 0', 'end 0', 'start 2', 'end 2'])
+  }))
+
+test('[JB16] a successor keeps its own delay, and its place through a restart', () =>
+  withCluster(async cluster => {
+    const startedMs: number[] = []
+    const Job = typeWith('job', () => startedMs.push(cluster.nowMs()) && cluster.sleep(2_000))
+    cluster.deploy(Job)
+    const { app } = cluster
+    await app.start(Job, { n: 0 }, debounce)
+    await cluster.until(() => startedMs.length)
+    const second = await app.start(Job, { n: 1 }, debounce)
+    await second.cancel()
+    await cluster.sleep(300)
+    await app.sagas.restart(Job, second.key)
+    await cluster.until(() => startedMs.length === 2)
+    await (await app.start(Job, { n: 2 }, { ...debounce, delayMs: 4_000 })).result()
+    const [a, b, c] = startedMs as [number, number, number]
+    expect([b - a >= 2_000, c - b >= 4_000]).toEqual([true, true])
+  }))
+
+test.each([
+  ...kinds.map(kind => [kind, 'fails'] as const),
+  ['parent', 'fails'] as const,
+  ['job', 'is parked'] as const,
+])('[JB17] a %s that %s for too long is superseded, and has the result of its successor', (kind, how) =>
+  withCluster(async cluster => {
+    overrideLimits(handoverLimits, { failingMs: 2_000 })
+    const work = (n: number): unknown =>
+      n > 0 ? n : how === 'fails' ? reject() : Promise.reject(new ResultUnavailable('parked'))
+    const Child = typeWith(kind === 'parent' ? 'job' : kind, work)
+    const Type =
+      kind === 'parent' ? flow((ctx, args: { n: number }) => ctx.child('child', Child, args)) : Child
+    cluster.deploy(...new Set([Type, Child]))
+    const first = await cluster.app.start(Type, { n: 0 }, debounce)
+    await cluster.sleep(500)
+    const second = await cluster.app.start(Type, { n: 1 }, debounce)
+    await cluster.sleep(500)
+    expect((await second.status())?.state).toBe('waiting')
+    const result = await second.result()
+    expect(await cluster.connect().handle(Type, first.key).result()).toEqual(result)
+    expect((await first.status())?.failure?.message).toBe(`it was superseded by ${second.key}`)
+  }),
+)
+
+test('[JB17, JB19] with maxWaitMs, a failing job gives way by then, without a report', () =>
+  withCluster(async cluster => {
+    const onFailure = vi.fn()
+    const Job = job({ type: 'runs', onFailure, run: ({ n }: { n: number }) => n || reject() })
+    cluster.deploy(Job)
+    const first = await cluster.app.start(Job, { n: 0 }, debounce)
+    await cluster.sleep(500)
+    await cluster.app.start(Job, { n: 1 }, { ...debounce, maxWaitMs: 1_000 })
+    expect(await first.result()).toBe(1)
+    await cluster.sleep(1_000)
+    expect(onFailure).not.toHaveBeenCalled()
+  }))
+
+test('[JB17] a superseded saga is compensated first, and is parked if that keeps failing', () =>
+  withCluster(async cluster => {
+    overrideLimits(handoverLimits, { failingMs: 500, uncancellableMs: 3_000 })
+    const Saga = saga({
+      type: 'runs',
+      steps: {
+        book: {
+          change: (tx, { n }: { n: number }) => tx.get(Ledger, 'a').append(`${n}`),
+          undo: { change: (tx, { n }: { n: number }) => tx.get(Ledger, 'a').append(`-${n}`) },
+        },
+        send: { call: ({ n }: { n: number }) => n || reject(), undo: { call: () => undefined } },
+      },
+    })
+    cluster.deploy(Saga)
+    const first = await cluster.app.start(Saga, { n: 0 }, debounce)
+    await cluster.sleep(300)
+    await (await cluster.app.start(Saga, { n: 1 }, debounce)).result()
+    expect([await cluster.ledger(), (await first.status())?.state]).toEqual([['0', '-0', '1'], 'parked'])
+  }))
+
+test('[JB18] a failed run can be restarted until a newer run has its ID, however much later', () =>
+  withCluster(async cluster => {
+    const Job = typeWith('job', n => n || decline())
+    cluster.deploy(Job)
+    const { app } = cluster
+    const first = await app.start(Job, { n: 0 }, debounce)
+    await cluster.settles('compensated', first.key)
+    await app.sagas.restart(Job, first.key)
+    await expect(first.result()).rejects.toThrow(Undone)
+    await cluster.sleep(62_000)
+    await (await app.start(Job, { n: 1 }, debounce)).result()
+    await expect(app.sagas.restart(Job, first.key)).rejects.toThrow(SagaCommandRejected)
+    expect(await app.sagas.restartAll(Job)).toEqual({ restarted: 0, skipped: 1 })
+  }))
+
+test.each(kinds)('[JB19] a stream of requests does not postpone a %s beyond maxWaitMs', kind =>
+  withCluster(async cluster => {
+    const startedMs: number[] = []
+    const Type = typeWith(kind, () => startedMs.push(cluster.nowMs()))
+    cluster.deploy(Type)
+    await expect(cluster.app.start(Type, { n: 0 }, { maxWaitMs: 1 })).rejects.toThrow(
+      'needs the option debounce',
+    )
+    const fromMs = cluster.nowMs()
+    while (cluster.nowMs() < fromMs + 3_800) {
+      await cluster.app.start(Type, { n: 0 }, { ...debounce, delayMs: 1_000, maxWaitMs: 1_500 })
+      await cluster.sleep(100)
+    }
+    expect(startedMs.map(ms => Math.floor((ms - fromMs) / 1_500))).toEqual([1, 2])
+  }),
+)
+
+test('[JB19] an overdue run keeps its place in its queue', () =>
+  withCluster(async cluster => {
+    const applied: number[] = []
+    const Single = queue({ name: 'single', concurrency: 1 })
+    const Job = job({ type: 'runs', queue: Single, run: ({ n }: { n: number }) => applied.push(n) })
+    cluster.deploy(Job)
+    const { app } = cluster
+    const options = { ...debounce, delayMs: 1_000, maxWaitMs: 200 }
+    await app.queues.pause(Single)
+    await app.start(Job, { n: 0 }, options)
+    await cluster.sleep(500)
+    const other = await app.start(Job, { n: 2 })
+    await app.start(Job, { n: 1 }, options)
+    await app.queues.resume(Single)
+    await other.result()
+    expect(applied).toEqual([1, 2])
+  }))
+
+test('[JB15, JB19] before the upgrade is finalized, no run waits for another', () =>
+  withCluster(
+    async cluster => {
+      const Job = typeWith('job', n => n || reject())
+      cluster.deploy(Job)
+      await cluster.app.start(Job, { n: 0 }, debounce)
+      await cluster.sleep(300)
+      expect(await (await cluster.app.start(Job, { n: 1 }, debounce)).result()).toBe(1)
+      const start = cluster.app.start(Job, { n: 1 }, { ...debounce, maxWaitMs: 1 })
+      await expect(start).rejects.toThrow('needs cluster version 6')
+    },
+    { level: () => 5 },
+  ))
+
+test.each(kinds.flatMap(kind => [[kind, 'at'] as const, [kind, 'delayMs'] as const]))(
+  '[JB20] a %s that was cancelled before its start waits for its %s after a restart',
+  (kind, option) =>
+    withCluster(async cluster => {
+      const startedMs: number[] = []
+      const Type = typeWith(kind, () => (startedMs.push(cluster.nowMs()) === 1 ? decline() : 1))
+      cluster.deploy(Type)
+      const { app } = cluster
+      await app.get(Ledger, 'a').append('starts the clock')
+      const fromMs = cluster.nowMs()
+      const at = Number(app.wiring.journals.wallMs({ type: 'runs', key: 'a' })) + 3_000
+      const run = await app.start(Type, { n: 0 }, option === 'at' ? { at } : { delayMs: 3_000 })
+      await run.cancel()
+      await cluster.settles('compensated', run.key)
+      await cluster.sleep(1_000)
+      expect((await app.sagas.restart(Type, run.key)).phase).toBe('delayed')
+      await cluster.settles('compensated', run.key)
+      await app.sagas.restart(Type, run.key)
+      await run.result()
+      expect(startedMs.map(ms => Math.round((ms - fromMs) / 3_000))).toEqual([1, 1])
+    }),
+)

@@ -1,0 +1,80 @@
+/** Decides when the active run of a deduplication ID gives way to its successor (../../jobs/SPEC.md, JB16 and JB17). Pure. */
+import {
+  irreversibleCall,
+  isTerminal,
+  type Journal,
+  outstanding,
+  type StepRecord,
+  sagaState,
+} from '../sagas/journal.ts'
+import { hasEnded } from '../sagas/succession.ts'
+import { isCompleted } from '../workflows/state.ts'
+
+export const handoverLimits = {
+  /** A shorter outage cancels no run. An error does not show whether the service or the arguments have caused it. */
+  failingMs: 180_000,
+  /** For a run that cannot be cancelled. It is longer, because parking that run needs an operator. */
+  uncancellableMs: 3_600_000,
+} as const
+
+/** A step that keeps failing, or is parked. */
+export interface Failing {
+  /** Changes when the run makes progress, or begins its compensation. */
+  readonly id: string
+  /** In Unix milliseconds. */
+  readonly sinceMs: number
+}
+
+export interface FailingStep extends Failing {
+  /** No attempt is running, so a cancellation would abort nothing that could still succeed. */
+  readonly isIdle: boolean
+}
+
+export type Handover =
+  | { readonly action: 'release' | 'supersede' | 'force' | 'park' }
+  /** `untilMs`: when the decision changes even if the journals do not. */
+  | { readonly action: 'wait'; readonly untilMs?: number }
+
+/** The step has kept its error since the first of its consecutive failures. */
+export function failingStepOf(journal: Journal, wallMs: number): FailingStep | undefined {
+  const { workflow, failure, lease } = journal
+  const operations = workflow?.open.filter(one => !isCompleted(one)) ?? []
+  const step = [...outstanding(journal), ...operations].find(({ error }: StepRecord) => error !== undefined)
+  if (step === undefined) return undefined
+  const isForward = failure === null && workflow?.cancellation === undefined
+  return {
+    id: `${step.name} ${workflow?.epoch ?? 0} ${isForward ? 'forward' : 'backward'}`,
+    sinceMs: (isForward ? step.times?.[1] : undefined) ?? wallMs,
+    isIdle: lease === null || step.backoffMs !== undefined || step.parked !== undefined,
+  }
+}
+
+/** A missing journal was deleted, or has expired. */
+export function decideHandover(
+  active: Journal | undefined,
+  successor: Journal | undefined,
+  failing: FailingStep | undefined,
+  wallMs: number,
+): Handover {
+  if (active === undefined || hasEnded(active)) return { action: 'release' }
+  if (failing === undefined || isTerminal(active) || successor?.failure !== null) return { action: 'wait' }
+  const action = actionAgainst(active)
+  const limitMs = action === 'force' || action === 'park' ? 'uncancellableMs' : 'failingMs'
+  // A job has nothing to compensate, so it gives way as soon as the successor must start.
+  const jobLimitMs = successor.predecessor === undefined ? 0 : successor.dueByMs
+  const untilMs = Math.max(
+    successor.notBefore?.atMs ?? 0,
+    Math.min(
+      failing.sinceMs + handoverLimits[limitMs],
+      (active.steps[0]?.isJob ? jobLimitMs : undefined) ?? Number.POSITIVE_INFINITY,
+    ),
+  )
+  if (wallMs < untilMs) return { action: 'wait', untilMs }
+  return { action: failing.isIdle ? action : 'wait' }
+}
+
+function actionAgainst(active: Journal): Exclude<Handover['action'], 'wait'> {
+  if (active.failure === null && irreversibleCall(active) === undefined)
+    return active.workflow?.cancellation === undefined ? 'supersede' : 'force'
+  return sagaState(active) === 'parked' ? 'release' : 'park'
+}
