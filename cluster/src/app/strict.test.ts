@@ -22,7 +22,7 @@ test('[AP200] both entry points have the same names, and share everything that h
   const released = exportsOf('index.ts')
   expect([...exportsOf('strict.ts').keys()].filter(name => !released.has(name))).toEqual([null])
   const replaced = Object.entries(strict).filter(([name, value]) => value !== Reflect.get(synod, name))
-  expect(replaced.map(([name]) => name).sort()).toEqual(['actor', 'job', 'simulate', 'workflow'])
+  expect(replaced.map(([name]) => name).sort()).toEqual(['actor', 'job', 'saga', 'simulate', 'workflow'])
 })
 
 test('[AP201] every extended interface is exported under its plain name', () => {
@@ -38,18 +38,22 @@ test('[AP201] every extended interface is exported under its plain name', () => 
 
 test('[AP200] a definition equals that of synod with the single options', () => {
   expect(strict.actor(counter)).toEqual(synod.actor({ ...counter, alwaysStore: true }))
-  expect(strict.job({ type: 'a', run }).specs).toEqual(synod.job({ type: 'a', run, maxAttempts: 20 }).specs)
+  const exclusive = { type: 'a', exclusiveAttempts: true }
+  const { specs } = synod.job({ ...exclusive, run, maxAttempts: 20 })
+  expect(strict.job({ type: 'a', run })).toMatchObject({ ...exclusive, specs })
+  const steps = { first: { call: run } }
+  expect(strict.saga({ type: 'a', steps })).toEqual(synod.saga({ ...exclusive, steps }))
   expect(strict.workflow({ type: 'a', run })).toEqual(
-    synod.workflow({ type: 'a', run, unwindOnCancel: true }),
+    synod.workflow({ ...exclusive, run, unwindOnCancel: true }),
   )
 })
 
 test('[AP200] an explicit value wins, and undefined counts as absent', () => {
   expect(strict.actor({ ...counter, alwaysStore: false }).definition.alwaysStore).toBe(false)
-  const attempts = [3, undefined].map(maxAttempts =>
+  const attempts = [3, undefined, Number.POSITIVE_INFINITY].map(maxAttempts =>
     strict.job(Object.freeze({ type: 'a', run, maxAttempts })),
   )
-  expect(attempts.map(({ specs }) => specs[0]?.maxAttempts)).toEqual([3, 20])
+  expect(attempts.map(({ specs }) => specs[0]?.maxAttempts)).toEqual([3, 20, undefined])
 })
 
 test('[AP200] the functions accept and reject the same definitions, and infer the same types', () => {

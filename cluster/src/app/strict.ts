@@ -4,6 +4,8 @@ import type { ExtendedConnected } from './connect/connect.ts'
 import * as synod from './index.ts'
 import type { ExtendedJoined } from './join/member.ts'
 import { definingFile } from './model/actors/defining-file.ts'
+import type { ExtendedJobContext } from './model/jobs/definition.ts'
+import type { ExtendedStepContext } from './model/sagas/definition.ts'
 import type { Simulate } from './simulation/simulate.ts'
 
 export type { ExtendedApplication as Application } from './application/application.ts'
@@ -11,6 +13,32 @@ export type { ExtendedConnected as Connected } from './connect/connect.ts'
 export * from './index.ts'
 export type { ExtendedScheduleControl as ScheduleControl } from './jobs/schedules.ts'
 export type { ExtendedJoined as Joined } from './join/member.ts'
+export type { ExtendedJobContext as JobContext } from './model/jobs/definition.ts'
+export type { ExtendedStepContext as StepContext } from './model/sagas/definition.ts'
+export type {
+  ExtendedUndoContext as UndoContext,
+  ExtendedWorkflowContext as WorkflowContext,
+  ExtendedWorkflowStepContext as WorkflowStepContext,
+} from './model/workflows/definition.ts'
+
+/** The argument of `job`. */
+export type JobDefinition<Args = never, Result = unknown, Input = unknown> = synod.JobDefinition<
+  Args,
+  Result,
+  Input,
+  ExtendedJobContext
+>
+
+/** The argument of `workflow`. */
+export type WorkflowDefinition<
+  Args = never,
+  Result = unknown,
+  Schemas = Record<string, synod.Schema>,
+  Input = unknown,
+> = synod.WorkflowDefinition<Args, Result, Schemas, Input, ExtendedStepContext>
+
+/** The options of `ctx.step`. */
+export type WorkflowStepOptions<Result> = synod.WorkflowStepOptions<Result, ExtendedStepContext>
 
 /** Defines an actor type, as in `synod`. Default: `alwaysStore: true`. */
 export const actor: typeof synod.actor = (definition: object) => ({
@@ -23,12 +51,17 @@ export const actor: typeof synod.actor = (definition: object) => ({
   file: definingFile(actor),
 })
 
-/** Defines a background job, as in `synod`. Default: `maxAttempts: 20`. */
-export const job: typeof synod.job = definition => synod.job(withDefaults(definition, { maxAttempts: 20 }))
+/** Defines a background job, as in `synod`. Defaults: `maxAttempts: 20` and `exclusiveAttempts: true`. */
+export const job: typeof synod.job = definition =>
+  synod.job(withDefaults(definition, { maxAttempts: 20, exclusiveAttempts: true }))
 
-/** Defines a workflow type, as in `synod`. Default: `unwindOnCancel: true`. */
+/** Defines a saga type, as in `synod`. Default: `exclusiveAttempts: true`. */
+export const saga: typeof synod.saga = definition =>
+  synod.saga(withDefaults(definition, { exclusiveAttempts: true }))
+
+/** Defines a workflow type, as in `synod`. Defaults: `unwindOnCancel: true` and `exclusiveAttempts: true`. */
 export const workflow: typeof synod.workflow = definition =>
-  synod.workflow(withDefaults(definition, { unwindOnCancel: true }))
+  synod.workflow(withDefaults(definition, { unwindOnCancel: true, exclusiveAttempts: true }))
 
 /** Runs a deterministic simulation test, as in `synod`. Default: `failOnBackgroundErrors: true`. */
 export const simulate = ((...[options, ...programs]: Parameters<typeof synod.simulate>) =>

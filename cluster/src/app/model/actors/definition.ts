@@ -94,8 +94,8 @@ export interface Definition<
    */
   readonly state: () => State
   /**
-   * Stores the actor from its first write until `deleteActor`, even if its state equals the initial state. Recommended.
-   * By default such a state is not stored, so it changes when a later release changes `state`.
+   * Stores the actor from its first write until `deleteActor`, even if its state equals the initial state. Otherwise such
+   * a state is not stored, so it changes when a later release changes `state`. Default: false; true in `synod/strict`.
    */
   readonly alwaysStore?: boolean
   /**

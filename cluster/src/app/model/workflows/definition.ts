@@ -176,7 +176,7 @@ export interface WorkflowDefinition<
   readonly concurrency?: number | undefined
   /** The queues that its steps use. Optional: it lets a deployment change their limits while all runs are waiting. */
   readonly queues?: readonly Queue[] | undefined
-  /** Lets `cancel`, deadlines and the failure of another branch throw `Cancelled` in the function, so that its `finally` blocks run. Default: false. */
+  /** Lets `cancel`, deadlines and the failure of another branch throw `Cancelled` in the function, so that its `finally` blocks run. Default: false; true in `synod/strict`. */
   readonly unwindOnCancel?: boolean | undefined
   /** It is replayed, so it must be deterministic, and do all I/O in steps. */
   run(ctx: WorkflowContext<SignalValues<Schemas, 'output'>, Extension>, args: Args): Promise<Result>
