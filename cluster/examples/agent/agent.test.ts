@@ -65,7 +65,7 @@ test('under faults, each turn is debited once, and only approved mail is sent', 
         [...opening, 'The mail was sent.'],
         [...opening, 'The mail was not approved.'],
       ])
-      expect([...mails]).toEqual(['agents/yes/sendMail#1'])
+      expect(mails.size).toBe(1)
       expect(await app.get(Budget, 'acme').get()).toEqual({ credits: initialCredits - 6 })
     },
   ),

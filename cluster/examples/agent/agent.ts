@@ -19,7 +19,7 @@ export interface Reply {
 
 export interface CallOptions {
   /** The same in every attempt. A tool with side effects must deduplicate by it. */
-  readonly key: string
+  readonly idempotencyKey: string
   readonly signal: AbortSignal
 }
 
@@ -69,7 +69,8 @@ export function agentWith(model: Model, tools: Tools, approvalTimeoutMs: number 
         await ctx.transaction('debit', tx => tx.get(Budget, tenant).debit())
         const { text, calls } = await ctx.step(
           'model',
-          ({ key, signal, emit }) => model(messages, { key, signal, onToken: token => emit({ token }) }),
+          ({ idempotencyKey, signal, emit }) =>
+            model(messages, { idempotencyKey, signal, onToken: token => emit({ token }) }),
           { queue: Models, queueKey: tenant },
         )
         if (calls.length === 0) return text

@@ -30,8 +30,8 @@ export function mockModel(tokenMs: number): Model {
 export function mockTools(onMail: (key: string, text: string) => void): Tools {
   return {
     search: async query => `a mock result for ${query}`,
-    async sendMail(text, { key }) {
-      onMail(key, text)
+    async sendMail(text, { idempotencyKey }) {
+      onMail(idempotencyKey, text)
       return 'sent'
     },
   }

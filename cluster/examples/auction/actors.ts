@@ -63,7 +63,7 @@ interface Sale {
 export const Payment: Workflow<Sale, void> = workflow({
   type: 'payments',
   async run(ctx, { id, user, amount }: Sale): Promise<void> {
-    const isPaid = await ctx.step('charge', ({ key }) => mockCharge(key, { user, amount }))
+    const isPaid = await ctx.step('charge', step => mockCharge(step.idempotencyKey, { user, amount }))
     await ctx.transaction('settle', tx => tx.get(Lot, id).settle({ isPaid }))
   },
 })

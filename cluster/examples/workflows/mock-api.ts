@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
 interface RequestOptions {
-  readonly key: string
+  readonly idempotencyKey: string
   readonly signal: AbortSignal
 }
 

@@ -62,7 +62,7 @@ export const Delivery = saga({
   type: 'deliveries',
   steps: {
     send: {
-      call: ({ topic, text }: Message, key, { signal }) => api.put(topic, text, { key, signal }),
+      call: ({ topic, text }: Message, _key, step) => api.put(topic, text, step),
       queue: Outbox,
       queueKey: ({ topic }: Message) => topic,
     },

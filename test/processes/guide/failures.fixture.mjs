@@ -18,16 +18,18 @@ Object.assign(Seat.definition.on, { expire })
 const app = await join({ actors: [Seat, Account], sagas: [Order], data: 'data/failures' })
 
 const charges = new Map()
+const cardsByKey = new Map()
 const refunds = new EventEmitter()
 const cards = createServer(async (request, response) => {
   const [key, body] = [request.headers['idempotency-key'], await text(request)]
   if (request.url === '/refunds') {
     charges.set(body, 'refunded')
-    return response.end(() => refunds.emit(body))
+    return response.end(() => refunds.emit(cardsByKey.get(body)))
   }
   if (body === 'declined') return response.writeHead(402).end()
   if (charges.has(key)) return response.end(key)
   charges.set(key, 'paid')
+  cardsByKey.set(key, body)
   if (body === 'expired') {
     await app.get(Seat, body).expire()
     await app.get(Seat, body).hold({ user: 'bob' })
@@ -38,9 +40,7 @@ await once(cards.listen(port, '127.0.0.1'), 'listening')
 
 const order = (card, options) => app.run(Order, card, { seat: card, user: 'ann', card }, options)
 const refunded = Promise.all(
-  ['expired', 'silent'].map(card =>
-    once(refunds, `orders/${card}/charge`, { signal: AbortSignal.timeout(30_000) }),
-  ),
+  ['expired', 'silent'].map(card => once(refunds, card, { signal: AbortSignal.timeout(30_000) })),
 )
 await order('good')
 await assert.rejects(order('declined'), { name: 'Undone', step: 'charge' })
