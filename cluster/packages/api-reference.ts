@@ -151,6 +151,9 @@ function bases({ source, node }: Declaration, all: Declarations): string[] {
   return node.extends.flatMap(base => {
     const text = signature(source, base)
     const [, name = ''] = /^(?:Omit<)?(\w+)/.exec(text) ?? []
+    const plain = name.replace(/^Extended/, '')
+    if (plain !== name && all.has(plain))
+      return [`Extends [${code(plain)} (strict)](#${plain.toLowerCase()}-strict).`]
     return all.has(name) ? [`Extends [${code(text)}](#${name.toLowerCase()}).`] : []
   })
 }
