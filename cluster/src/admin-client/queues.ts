@@ -1,6 +1,8 @@
 /** Lists and controls the queues of an application, for the command line and the dashboard. */
 import type {
   DrainStatus,
+  PurgeBody,
+  PurgeStatus,
   QueueCommandBody,
   QueueCommandName,
   QueueList,
@@ -48,18 +50,37 @@ export async function startQueueDrain(found: FoundCluster, name: string): Promis
 }
 
 /** The member delays its response for a few seconds while the drain runs. Throws `Failure`. */
-export async function pollQueueDrain(
+export async function pollQueueDrain(found: FoundCluster, { node, id }: QueueDrain): Promise<QueueDrain> {
+  return { ...(await poll<DrainStatus>(found, 'drain', node, id)), node }
+}
+
+/** Sends the request once, and polls until the purge has ended. `onPending` gets the member that runs a long one. */
+export async function purgeQueue(
+  found: FoundCluster,
+  body: PurgeBody,
+  onPending: (node: string) => void,
+): Promise<PurgeStatus> {
+  const { node } = await readQueue(found, body.name)
+  let status = await post<PurgeStatus>(found, node, 'purge', body, 'queue')
+  if (status.deleted === undefined) onPending(node.id)
+  while (status.deleted === undefined) status = await poll<PurgeStatus>(found, 'purge', node.id, status.id)
+  return status
+}
+
+async function poll<Status>(
   { nodes, token }: FoundCluster,
-  { node, id }: QueueDrain,
-): Promise<QueueDrain> {
+  command: 'drain' | 'purge',
+  node: string,
+  id: string,
+): Promise<Status> {
   try {
     const member = nodes.find(one => one.id === node)
     if (member === undefined) throw new Failure(`${node} is not running`)
-    const url = `${member.url}/admin/sagas/queues/drain?${queryString({ id })}`
+    const url = `${member.url}/admin/sagas/queues/${command}?${queryString({ id })}`
     const response = await request(url, { token, timeoutMs: operationTimeoutMs })
-    return { ...((await answerOf(response, url)) as DrainStatus), node }
+    return (await answerOf(response, url)) as Status
   } catch (error) {
-    const message = `${(error as Error).message}; the drain may be incomplete: check the depth of the queue`
+    const message = `${(error as Error).message}; the ${command} may be incomplete: check the depth of the queue`
     throw new Failure(message, outcomeUnknownExitCode)
   }
 }

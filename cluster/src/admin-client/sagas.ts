@@ -123,6 +123,11 @@ export async function signalSaga(found: FoundCluster, body: SignalBody): Promise
   return post(found, (await readSaga(found, body)).node, 'signal', body)
 }
 
+/** Sends the request once, because a newer run may get the key. Throws as `commandSaga` does. */
+export async function deleteSaga(found: FoundCluster, id: SagaId): Promise<{ readonly isDeleted: boolean }> {
+  return post(found, (await readSaga(found, id)).node, 'delete', id)
+}
+
 export interface BulkRestart extends Pick<RunQuery, 'since' | 'until'> {
   readonly type: string
   readonly isDryRun: boolean
@@ -180,7 +185,7 @@ class NotApplicable extends Failure {}
 export async function post<Result>(
   found: FoundCluster,
   node: NodeAt,
-  command: SagaCommandName | 'signal' | QueueCommandName | 'drain',
+  command: SagaCommandName | 'signal' | 'delete' | QueueCommandName | 'drain' | 'purge',
   body: SagaCommandBody | SignalBody | QueueCommandBody,
   subject: 'saga' | 'queue' = 'saga',
 ): Promise<Result> {

@@ -16,6 +16,7 @@ export { type Connected, type ConnectionOptions, connect } from './connect/conne
 export type { EraseOptions, EraseResult } from './erasure/erase.ts'
 export type { RunSummary } from './groups/remote/run-queries.ts'
 export type { RunHandle } from './jobs/handle.ts'
+export type { PurgeOptions, PurgePhase, PurgeResult } from './jobs/purge.ts'
 export type { DrainResult, QueueControl } from './jobs/queue-control.ts'
 export type {
   ScheduleBlockage,

@@ -11,6 +11,7 @@ import type { Simulate } from './simulation/simulate.ts'
 export type { ExtendedApplication as Application } from './application/application.ts'
 export type { ExtendedConnected as Connected } from './connect/connect.ts'
 export * from './index.ts'
+export type { ExtendedQueueControl as QueueControl } from './jobs/queue-control.ts'
 export type { ExtendedScheduleControl as ScheduleControl } from './jobs/schedules.ts'
 export type { ExtendedJoined as Joined } from './join/member.ts'
 export type { ExtendedJobContext as JobContext } from './model/jobs/definition.ts'
@@ -20,6 +21,7 @@ export type {
   ExtendedWorkflowContext as WorkflowContext,
   ExtendedWorkflowStepContext as WorkflowStepContext,
 } from './model/workflows/definition.ts'
+export type { ExtendedSagaControl as SagaControl } from './sagas/control.ts'
 
 /** The argument of `job`. */
 export type JobDefinition<Args = never, Result = unknown, Input = unknown> = synod.JobDefinition<

@@ -16,6 +16,8 @@ test.each([
   'limit mail --rate 5',
   'limit mail --rate 5/0s',
   'drain mail',
+  'purge mail',
+  'purge mail --phase running --confirm',
 ])('[RT11] queue %s sends no command', async line => {
   expect(await run(line)).toMatchObject({ code: 2, posts: 0 })
 })
@@ -33,6 +35,18 @@ test.each([
 ])('[RT12] a long drain is polled, and never sent again: %j', async (response, expected) => {
   const routes = { 'POST /admin/sagas/queues/drain': { id: 'x' }, 'GET /admin/sagas/queues/drain': response }
   expect(await run('drain mail --confirm', routes)).toMatchObject({ ...expected, posts: 1 })
+})
+
+test('[RT13] a long purge is polled, and reports the runs that it has skipped', async () => {
+  const routes = {
+    'POST /admin/sagas/queues/purge': { id: 'x' },
+    'GET /admin/sagas/queues/purge': { id: 'x', deleted: 7, skipped: 2 },
+  }
+  expect(await run('purge mail --confirm', routes)).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('7 deleted, 2 skipped'),
+    posts: 1,
+  })
 })
 
 test('a member of an earlier release is reported', async () => {

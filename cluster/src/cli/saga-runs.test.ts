@@ -181,7 +181,32 @@ describe.each([
       .toMatch(/queues\/pause.*queues\/limit.*queues\/drain.*queues\/resume/s)
   })
 
+  test('[RT13] an operator deletes a run and purges a queue, and both commands are audited', async () => {
+    const operate = (line: string) => cluster(...line.split(' '), ...where())
+    for (const key of ['p1', 'p2', 'p3']) await app.transaction(tx => tx.run(Mail, key))
+    expect(await operate('saga delete mails p1')).toMatchObject({
+      code: 0,
+      out: expect.stringContaining('was deleted'),
+    })
+    expect(await operate('saga delete mails p1')).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('no saga'),
+    })
+    expect(await operate('queue purge daily')).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('depth of 2'),
+    })
+    expect((await operate('queue purge daily --phase delayed,parked --confirm')).out).toContain('0 deleted')
+    expect((await operate('queue purge daily --type mails --confirm')).out).toContain('2 deleted')
+    await expect
+      .poll(() => readFileSync(join(member.folder, 'n1', 'node.log'), 'utf8'))
+      .toMatch(/sagas\/delete.*queues\/purge/s)
+  })
+
   test.each([
+    ['purge', { name: 'none' }, 409],
+    ['purge', { name: 'daily', phases: ['running'] }, 400],
+    ['purge', { name: 'daily', type: 'a/b' }, 400],
     ['pause', { name: 'a b' }, 400],
     ['drain', { name: 'none' }, 409],
     ['limit', { name: 'daily' }, 400],

@@ -57,6 +57,7 @@ export const ofNodes = {
     POST /admin/sagas/restart                POST /admin/sagas/signal
     POST /admin/sagas/queues/pause           POST /admin/sagas/queues/resume         POST /admin/sagas/queues/limit
     POST /admin/sagas/queues/drain           GET /admin/sagas/queues/drain
+    POST /admin/sagas/queues/purge           GET /admin/sagas/queues/purge           POST /admin/sagas/delete
     POST /admin/sagas/cancel                 POST /admin/sagas/retry                 POST /admin/sagas/skip`,
 }
 export const ofDashboards = {

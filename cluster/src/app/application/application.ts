@@ -6,7 +6,7 @@ import { refuseInBody } from '../calls/nested-calls.ts'
 import { argumentBytesOf } from '../calls/open-calls.ts'
 import { type EraseOptions, type EraseResult, erase } from '../erasure/erase.ts'
 import { type RunHandle, runHandle } from '../jobs/handle.ts'
-import { type QueueControl, queueControl } from '../jobs/queue-control.ts'
+import { type ExtendedQueueControl, type QueueControl, queueControl } from '../jobs/queue-control.ts'
 import { type ExtendedScheduleControl, type ScheduleControl, scheduleControl } from '../jobs/schedules.ts'
 import { copyOf } from '../model/actors/copy.ts'
 import type {
@@ -45,16 +45,16 @@ import {
 } from '../queries/list.ts'
 import { findQuery, type IndexRange, listQuery } from '../queries/query.ts'
 import { type ReadResult, readState } from '../queries/read.ts'
-import { type RunCall, type SagaControl, sagaControl } from '../sagas/control.ts'
+import { type ExtendedSagaControl, type RunCall, type SagaControl, sagaControl } from '../sagas/control.ts'
 import type { Update, WatchOptionsWith } from '../watch/update.ts'
 import type { Emitted, StreamOptions } from '../workflows/histories.ts'
 import { type ApplicationPorts, Wiring } from './wiring.ts'
 
 export class Application {
   /** Inspects, cancels and retries the sagas of all processes. */
-  readonly sagas: SagaControl
+  readonly sagas: ExtendedSagaControl
   /** Pauses, resumes and drains queues, and changes their limits. */
-  readonly queues: QueueControl
+  readonly queues: ExtendedQueueControl
   /** Starts runs on cron schedules. */
   readonly schedules: ExtendedScheduleControl
   readonly #wiring: Wiring

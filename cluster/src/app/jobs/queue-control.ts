@@ -1,6 +1,6 @@
 /** Operates queues without a deployment (../queues/SPEC.md, QU10 to QU12). */
 import { usageError } from '@synod/runtime/protocol'
-import { actorIn } from '../model/actors/keys.ts'
+import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
 import {
   isQueue,
@@ -9,13 +9,14 @@ import {
   queue,
   requireKnownOptions,
 } from '../model/queues/definition.ts'
-import type { QueueSettings } from '../model/queues/queue-actor.ts'
+import { type QueueSettings, queueRow } from '../model/queues/queue-actor.ts'
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import { ticketsOf } from '../model/sagas/lanes.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { QueueStatus, QueueStore } from '../queues/queue-store.ts'
 import { leadingNumber, sortableLength } from '../replica/timer-index.ts'
 import type { ControlPorts, RunCall } from '../sagas/control.ts'
+import { allOrFirstError, type PurgeOptions, type PurgeResult, purge, purgeRequest } from './purge.ts'
 
 /** The result of `queues.drain`. */
 export interface DrainResult {
@@ -40,7 +41,16 @@ export interface QueueControl {
   drain(queue: Queue | string): Promise<DrainResult>
 }
 
-export const queueMethods = ['list', 'pause', 'resume', 'setLimits', 'drain'] as const
+/** `QueueControl` of `synod/strict`. Later releases may add members, so do not implement it. */
+export interface ExtendedQueueControl extends QueueControl {
+  /**
+   * Deletes the runs that are in the queue now, as `sagas.delete` does, but in batches. It also works while storage is full.
+   * After an error, some runs may have been deleted: call it again.
+   */
+  purge(queue: Queue | string, options?: PurgeOptions): Promise<PurgeResult>
+}
+
+export const queueMethods = ['list', 'pause', 'resume', 'setLimits', 'drain', 'purge'] as const
 
 export interface QueueControlPorts extends ControlPorts {
   readonly queues: Pick<QueueStore, 'statuses' | 'publish' | 'slots'>
@@ -49,7 +59,7 @@ export interface QueueControlPorts extends ControlPorts {
 
 const drainPageSize = 64
 
-export function queueControl(ports: QueueControlPorts, run: RunCall): QueueControl {
+export function queueControl(ports: QueueControlPorts, run: RunCall): ExtendedQueueControl {
   const configure = async (
     command: string,
     given: Queue | string,
@@ -66,8 +76,7 @@ export function queueControl(ports: QueueControlPorts, run: RunCall): QueueContr
     if (await apply()) return
     // Only a new queue gets the limits of this process, which may be an operator's outdated script.
     if (isQueue(given)) await ports.queues.publish(given)
-    if (!isQueue(given) || !(await apply()))
-      throw new SagaCommandRejected(`there is no queue ${name}; no changes were applied`)
+    if (!isQueue(given) || !(await apply())) throw unknownQueue(name)
   }
   return {
     list: () =>
@@ -85,7 +94,21 @@ export function queueControl(ports: QueueControlPorts, run: RunCall): QueueContr
       await configure('drain', given, {})
       return drain(ports, run, nameOf(given))
     },
+    async purge(given, options = {}) {
+      const request = purgeRequest(nameOf(given), options)
+      const call = <Result>(step: (caller: Caller) => Promise<Result>): Promise<Result> =>
+        run('queues purge', request.queue, step)
+      const [found] = await call(caller =>
+        ports.store.readRows([{ keyspace, key: queueRow(request.queue) }], caller),
+      )
+      if (!isQueue(given) && found?.version === 0) throw unknownQueue(request.queue)
+      return purge(ports, request, call)
+    },
   }
+}
+
+function unknownQueue(name: string): SagaCommandRejected {
+  return new SagaCommandRejected(`there is no queue ${name}; no changes were applied`)
 }
 
 /** Throws a `TypeError` if the name is invalid. */
@@ -119,12 +142,6 @@ async function drain(ports: QueueControlPorts, run: RunCall, queue: string): Pro
   })
   await allOrFirstError(drains)
   return { cancelled }
-}
-
-/** Unlike `Promise.all`, it leaves no cancellation running after the caller has received an error. */
-async function allOrFirstError<Value>(promises: readonly Promise<Value>[]): Promise<Value[]> {
-  await Promise.allSettled(promises)
-  return Promise.all(promises)
 }
 
 async function cancelIfWaiting(

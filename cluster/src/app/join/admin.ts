@@ -81,6 +81,7 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
             ? app.sagas.restart(body, key, { from })
             : app.sagas[command](body, key)
         }).then(withTags),
+      delete: id => forRun(id, 'write', () => app.sagas.delete(id, id.key)),
       runs: query =>
         query.prefix === undefined
           ? withHttpErrors('read', () => unrecorded.list(query))
@@ -94,6 +95,8 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
         resume: name => withHttpErrors('write', () => app.queues.resume(name)),
         setLimits: (name, limits) => withHttpErrors('write', () => app.queues.setLimits(name, limits)),
         drain: name => withHttpErrors('write', () => drain(app, name)),
+        purge: ({ name, ...options }) =>
+          withHttpErrors('write', () => inBatches('purge', app.queues.purge(name, options))),
       },
       signal: body => forRun(body, 'write', () => signal(app, body)),
     },
@@ -115,12 +118,20 @@ function kindOf(journal: StoredJournal | undefined): RunKind {
   return runKind({ isJob: journal?.steps[0]?.isJob, workflow: journal?.workflow })
 }
 
-/** A drain has many transactions, so the definite failure of one does not mean that nothing has changed. */
 async function drain(app: Application, name: string): Promise<DrainResult> {
   await app.wiring.sagaRequests.requireExtendedJournals(`drain of queue ${name}`)
-  return app.queues.drain(name).catch((error: unknown) => {
+  return inBatches('drain', app.queues.drain(name))
+}
+
+/** These commands have many transactions, so the definite failure of one does not mean that nothing has changed. */
+function inBatches<Result>(command: 'drain' | 'purge', result: Promise<Result>): Promise<Result> {
+  return result.catch((error: unknown) => {
     if (error instanceof SagaCommandRejected || !(error instanceof DefiniteError)) throw error
-    throw new HttpProblem(`the drain stopped at a failed request (${error.message})`, 504, 'outcome-unknown')
+    throw new HttpProblem(
+      `the ${command} stopped at a failed request (${error.message})`,
+      504,
+      'outcome-unknown',
+    )
   })
 }
 

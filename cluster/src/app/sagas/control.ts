@@ -7,6 +7,7 @@ import { checkKey } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import type { Saga } from '../model/sagas/definition.ts'
+import { obstacleTexts } from '../model/sagas/deletion.ts'
 import { messageOf, SagaCommandRejected } from '../model/sagas/errors.ts'
 import type { Restart, SagaCommand } from '../model/sagas/events.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
@@ -15,6 +16,7 @@ import { withArgsFrom } from '../model/workflows/moved-args.ts'
 import { workflowLimits } from '../model/workflows/state.ts'
 import { isWorkflow, type WorkflowJournal } from '../model/workflows/transitions.ts'
 import type { QueueStatus, QueueStore } from '../queues/queue-store.ts'
+import { type DeletionPorts, deleteRuns } from './deletion.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
 import { listRuns, type RunList, type RunListOptions, type RunListPorts, type TimeRange } from './run-list.ts'
 
@@ -98,6 +100,16 @@ export interface SagaControl {
   queues(): Promise<readonly QueueStatus[]>
 }
 
+/** `SagaControl` of `synod/strict`. Later releases may add members, so do not implement it. */
+export interface ExtendedSagaControl extends SagaControl {
+  /**
+   * Deletes a run with its history, and frees its key. It calls neither compensations nor `onFailure`, and also works while
+   * storage is full. Resolves to whether the run existed. It throws `SagaCommandRejected` if an attempt is running, or if a
+   * compensation, a parent, a child or a report depends on the run.
+   */
+  delete(saga: SagaType | string, key: string): Promise<boolean>
+}
+
 export const controlMethods = [
   'status',
   'cancel',
@@ -109,6 +121,7 @@ export const controlMethods = [
   'history',
   'check',
   'queues',
+  'delete',
 ] as const
 
 /** Runs an API call. `name`: for its trace. */
@@ -118,14 +131,13 @@ export type RunCall = <Result>(
   call: (caller: Caller) => Promise<Result>,
 ) => Promise<Result>
 
-export interface ControlPorts extends RunListPorts {
-  readonly journals: JournalStore
+export interface ControlPorts extends RunListPorts, DeletionPorts {
   readonly queues: Pick<QueueStore, 'statuses'>
   readonly sagaRequests: {
     requireWorkflows(type: string): Promise<void>
     requireExtendedJournals(feature: string): Promise<void>
   }
-  readonly histories: {
+  readonly histories: DeletionPorts['histories'] & {
     history(name: SagaName, options?: HistoryOptions): Promise<HistoryPage>
     indexesOf(
       name: SagaName,
@@ -138,7 +150,7 @@ export interface ControlPorts extends RunListPorts {
 
 const bulkLimits = { restarts: 64, replays: 4, problems: 100 } as const
 
-export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
+export function sagaControl(ports: ControlPorts, run: RunCall): ExtendedSagaControl {
   const { journals: store, sagaRequests, histories } = ports
   /** A run that changes meanwhile moves to the front of the list, so it is not visited twice. */
   const forEach = async (
@@ -227,6 +239,18 @@ export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
     },
     queues: () =>
       run('queues list', '', async caller => ports.queues.statuses(await ports.points(caller), caller)),
+    async delete(saga, key) {
+      const type = typeof saga === 'string' ? saga : saga?.type
+      checkType(type)
+      checkKey(type, key)
+      const [outcome] = await deleteRuns(ports, {
+        names: [{ type, key }],
+        selects: () => true,
+        call: step => run(`${type} delete`, key, step),
+      })
+      if (outcome === undefined || outcome === 'deleted') return outcome === 'deleted'
+      throw new SagaCommandRejected(`${type} ${key} was not deleted, because ${obstacleTexts[outcome]}`)
+    },
   }
 }
 
@@ -276,6 +300,10 @@ async function execute(store: JournalStore, name: SagaName, command: SagaCommand
   }
   const status = statusOf(type, key, withArgsFrom(applied.journal, found))
   if (applied.isAccepted || (command.type === 'cancel' && status.failure !== undefined)) return status
+  if (command.type === 'restart' && applied.journal.followedBy === 'debounce')
+    throw new SagaCommandRejected(
+      `${type} ${key} was not restarted, because a newer run has its debounce ID: restart that run, or start a new one`,
+    )
   throw new SagaCommandRejected(
     `saga ${type} ${key} is ${status.state}, and ${preconditions[command.type]}; no changes were applied`,
   )

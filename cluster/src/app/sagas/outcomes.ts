@@ -103,13 +103,13 @@ export class Outcomes {
       if (journal?.id === started.id) onJournal(journal)
       else
         waiter.reject(
-          new IndefiniteError('the saga finished, but its key expired before the outcome was read'),
+          new IndefiniteError('the run was deleted, or its key expired before the outcome was read'),
         )
     }
     this.#waiters.add(waiter)
     const stops = [this.#store.subscribe(name, onJournal)]
-    if (started.retention !== undefined && !this.#store.needsFollowing) {
-      // If the run has already expired, the replica will never report it.
+    if (!this.#store.needsFollowing) {
+      // If the run has already expired or was deleted, the replica will never report it.
       let cancel: (() => void) | undefined
       stops.push(() => cancel?.())
       const check = (delayMs: number): void => {

@@ -5,10 +5,11 @@ import {
   commandQueue,
   listQueues,
   pollQueueDrain,
+  purgeQueue,
   readQueue,
   startQueueDrain,
 } from '../../admin-client/queues.ts'
-import type { QueueLimits } from '../../node/admin/saga-messages.ts'
+import { type PurgeBody, purgePhases, type QueueLimits } from '../../node/admin/saga-messages.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { past, within } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
@@ -20,6 +21,8 @@ interface Options extends QueryCommandOptions, Pick<QueueLimits, 'concurrency' |
   readonly perKey?: number
   readonly reset?: true
   readonly confirm?: true
+  readonly phase?: PurgeBody['phases']
+  readonly type?: string
 }
 
 const positive = within(1, Number.MAX_SAFE_INTEGER)
@@ -31,6 +34,8 @@ export const queue: CommandDefinition = {
     'queue limit mail --concurrency 2 --rate 100/1m --url 3001/_synod',
     'queue limit mail --reset --url 3001/_synod',
     'queue drain mail --confirm --url 3001/_synod',
+    'queue purge mail --confirm --url 3001/_synod',
+    'queue purge mail --phase completed,failed --confirm --url 3001/_synod',
   ],
   define(command) {
     subcommand(command, 'list', 'show the backlog, limits and state of each queue', printQueues)
@@ -61,6 +66,14 @@ export const queue: CommandDefinition = {
       '--confirm',
       'required; without it, the command only reports the backlog',
     )
+    subcommand(command, 'purge <name>', 'delete the runs of a queue, also while storage is full', purge)
+      .option(
+        '--phase <phases>',
+        `a comma-separated list of ${purgePhases.join(', ')} (default: the first three)`,
+        parsePhases,
+      )
+      .option('--type <type>', 'only runs of this type')
+      .option('--confirm', 'required; without it, the command only reports the backlog')
   },
 }
 
@@ -91,6 +104,15 @@ function parseRate(text: string): QueueLimits['rate'] {
   return { count: positive(count), perMs: unit === 'ms' ? Number(length) : past(length + unit) }
 }
 
+function parsePhases(text: string, earlier: PurgeBody['phases'] = []): PurgeBody['phases'] {
+  const phases = text.split(',').map(given => {
+    const phase = purgePhases.find(one => one === given)
+    if (phase === undefined) throw new InvalidArgumentError(`It must list some of ${purgePhases.join(', ')}.`)
+    return phase
+  })
+  return [...earlier, ...phases]
+}
+
 async function limit(options: Options, name: string): Promise<void> {
   const { concurrency, rate, perKey, reset = false } = options
   if (reset === ((concurrency ?? rate ?? perKey) !== undefined))
@@ -118,4 +140,22 @@ async function drain(options: Options, name: string): Promise<void> {
   while (status.cancelled === undefined) status = await pollQueueDrain(found, status)
   const { cancelled } = status
   report(options, { name, cancelled }, `drained queue ${name}: ${cancelled} cancelled`)
+}
+
+async function purge(options: Options, name: string): Promise<void> {
+  const { phase: phases, type, confirm, json } = options
+  const found = await findCluster(options)
+  if (confirm !== true) {
+    const { depth } = (await readQueue(found, name)).queue
+    const runs = `${phases?.join(', ') ?? 'queued, delayed and retrying'} runs`
+    throw new Failure(
+      `queue ${name} has a depth of ${depth}. To delete its ${runs} permanently, add --confirm; no changes were applied`,
+      exitCode.usage,
+    )
+  }
+  const { deleted, skipped = 0 } = await purgeQueue(found, { name, phases, type }, node => {
+    if (json !== true) print(`${node} is purging queue ${name}, and continues if you interrupt this command`)
+  })
+  const rest = skipped === 0 ? '' : `, ${skipped} skipped; saga delete reports why a run cannot be deleted`
+  report(options, { name, deleted, skipped }, `purged queue ${name}: ${deleted} deleted${rest}`)
 }

@@ -4,6 +4,7 @@ import { type Command, Option } from 'commander'
 import { findCluster, sameCluster, whereOptions } from '../../admin-client/find-cluster.ts'
 import {
   commandSaga,
+  deleteSaga,
   listRuns,
   listSagas,
   outcomeUnknownExitCode,
@@ -87,6 +88,7 @@ export const saga: CommandDefinition = {
     'saga restart orders --since 2h --dry-run --url 3001/_synod',
     'saga restart orders order-7 --from reserve --url 3001/_synod',
     'saga signal orders order-7 approved true --url 3001/_synod',
+    'saga delete orders order-7 --url 3001/_synod',
     'saga queues --url 3001/_synod',
   ],
   define(command) {
@@ -160,6 +162,12 @@ export const saga: CommandDefinition = {
     )
       .option('--id <id>', 'for a workflow: a repeated signal with this ID is ignored')
       .option('--tagged', 'read {"$date":"…"} and {"$bigint":"…"} as a Date and a bigint')
+    subcommand(
+      command,
+      'delete <type> <key>',
+      'delete a run and free its key, also while storage is full',
+      remove,
+    )
     subcommand(command, 'queues', 'the same as queue list', printQueues)
   },
 }
@@ -255,6 +263,12 @@ async function restartRange(options: Options, type: string): Promise<void> {
   const summary = `${done}, ${counts.omitted} omitted`
   if (counts.rejected > 0) throw new Failure(`${summary}, ${counts.rejected} rejected`)
   if (json !== true) print(summary)
+}
+
+async function remove(options: Options, id: SagaId): Promise<void> {
+  const result = await deleteSaga(await findCluster(options), id)
+  if (options.json === true) printJson(result)
+  else print(printable(`${id.type} ${id.key} ${result.isDeleted ? 'was deleted' : 'no longer exists'}`))
 }
 
 async function signal(

@@ -1,41 +1,42 @@
-/** [RT12] The drains of queues on this member. A drain can take longer than a proxy keeps a request open. */
+/** [RT12] The drains or the purges of queues on this member. They can take longer than a proxy keeps a request open. */
 import { nanoid } from 'nanoid'
 import { HttpProblem } from '../gateway/problem.ts'
 import type { Log } from '../logging/log.ts'
-import type { DrainStatus } from './saga-messages.ts'
 
-type Outcome = { readonly cancelled: number } | { readonly error: unknown }
+type Outcome<Result> = { readonly result: Result } | { readonly error: unknown }
 
-interface Drain {
+interface Drain<Result> {
   readonly queue: string
   readonly waiters: Set<() => void>
-  outcome?: Outcome
+  outcome?: Outcome<Result>
 }
 
 const maxWaitMs = 5_000
 const maxOutcomes = 100
 
-export class QueueDrains {
+export class QueueDrains<Result extends object> {
+  readonly #command: 'drain' | 'purge'
   readonly #log: Log
   /** By ID. The finished ones are in the order of their end. */
-  readonly #drains = new Map<string, Drain>()
+  readonly #drains = new Map<string, Drain<Result>>()
 
-  constructor(log: Log) {
+  constructor(log: Log, command: 'drain' | 'purge' = 'drain') {
+    this.#command = command
     this.#log = log
   }
 
   /** Returns the ID of the drain. */
-  start(queue: string, run: () => Promise<{ readonly cancelled: number }>): string {
+  start(queue: string, run: () => Promise<Result>): string {
     if ([...this.#drains.values()].some(other => other.queue === queue && other.outcome === undefined))
       throw new HttpProblem(
-        `queue ${queue} is already being drained; wait until that drain ends`,
+        `queue ${queue} is already being ${this.#command === 'drain' ? 'drained' : 'purged'}; wait until that ${this.#command} ends`,
         409,
         'refused',
       )
     const id = nanoid()
-    const drain: Drain = { queue, waiters: new Set() }
+    const drain: Drain<Result> = { queue, waiters: new Set() }
     run().then(
-      result => this.#finish(id, drain, result),
+      result => this.#finish(id, drain, { result }),
       (error: unknown) => this.#finish(id, drain, { error }),
     )
     this.#drains.set(id, drain)
@@ -43,10 +44,14 @@ export class QueueDrains {
   }
 
   /** Waits a few seconds for the outcome. Throws the error of a drain that has failed. */
-  async status(id: string): Promise<DrainStatus> {
+  async status(id: string): Promise<{ readonly id: string } & Partial<Result>> {
     const drain = this.#drains.get(id)
     if (drain === undefined)
-      throw new HttpProblem('this member does not know the drain; it may have restarted', 404, 'not-found')
+      throw new HttpProblem(
+        `this member does not know the ${this.#command}; it may have restarted`,
+        404,
+        'not-found',
+      )
     if (drain.outcome === undefined) {
       const { promise, resolve } = Promise.withResolvers<void>()
       const timer = setTimeout(resolve, maxWaitMs)
@@ -57,10 +62,11 @@ export class QueueDrains {
     }
     const { outcome } = drain
     if (outcome !== undefined && 'error' in outcome) throw outcome.error
-    return { id, ...outcome }
+    const counts: Partial<Result> = outcome?.result ?? {}
+    return { id, ...counts }
   }
 
-  #finish(id: string, drain: Drain, outcome: Outcome): void {
+  #finish(id: string, drain: Drain<Result>, outcome: Outcome<Result>): void {
     const { queue, waiters } = drain
     drain.outcome = outcome
     for (const wake of waiters) wake()
@@ -68,7 +74,8 @@ export class QueueDrains {
     this.#drains.set(id, drain)
     const finished = [...this.#drains].filter(([, other]) => other.outcome !== undefined)
     for (const [oldId] of finished.slice(0, -maxOutcomes)) this.#drains.delete(oldId)
-    if ('error' in outcome) this.#log('warn', 'a queue drain failed', { queue, error: String(outcome.error) })
-    else this.#log('info', 'a queue drain finished', { queue, ...outcome })
+    if ('error' in outcome)
+      this.#log('warn', `a queue ${this.#command} failed`, { queue, error: String(outcome.error) })
+    else this.#log('info', `a queue ${this.#command} finished`, { queue, ...outcome.result })
   }
 }

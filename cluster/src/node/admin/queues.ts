@@ -5,7 +5,13 @@ import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
 import type { Log } from '../logging/log.ts'
 import { QueueDrains } from './queue-drains.ts'
-import type { QueueLimits, QueueStatus } from './saga-messages.ts'
+import {
+  type PurgeBody,
+  type PurgeCounts,
+  purgePhases,
+  type QueueLimits,
+  type QueueStatus,
+} from './saga-messages.ts'
 
 /** Provided by the application in this process. Expected failures are thrown as `HttpProblem`. */
 export interface QueueAdmin {
@@ -14,6 +20,7 @@ export interface QueueAdmin {
   resume(name: string): Promise<void>
   setLimits(name: string, limits: QueueLimits | null): Promise<void>
   drain(name: string): Promise<{ readonly cancelled: number }>
+  purge(body: PurgeBody): Promise<PurgeCounts>
 }
 
 const positive = z.number().int().min(1)
@@ -28,14 +35,23 @@ const limitSchema = nameSchema.extend({
     .refine(limits => Object.keys(limits).length > 0, 'must have a limit, or be null to remove the overrides')
     .nullable(),
 })
+const purgeSchema = nameSchema.extend({
+  phases: z.array(z.enum(purgePhases)).min(1).optional(),
+  type: z.string().optional(),
+})
 const drainSchema = z.strictObject({ id: z.string() })
 
 /** Each command is logged first, because it may take effect even if this process never learns its outcome. */
 export function queueRoutes(admin: () => QueueAdmin, log: Log): Hono {
-  const drains = new QueueDrains(log)
+  const drains = new QueueDrains<{ readonly cancelled: number }>(log)
   const drainResponse = async (c: Context, id: string): Promise<Response> => {
     const status = await drains.status(id)
     return c.json(status, status.cancelled === undefined ? 202 : 200)
+  }
+  const purges = new QueueDrains<PurgeCounts>(log, 'purge')
+  const purgeResponse = async (c: Context, id: string): Promise<Response> => {
+    const status = await purges.status(id)
+    return c.json(status, status.deleted === undefined ? 202 : 200)
   }
   const app = new Hono()
   app.get('/', async c => c.json<object>({ queues: await admin().list() }))
@@ -60,5 +76,16 @@ export function queueRoutes(admin: () => QueueAdmin, log: Log): Hono {
     return drainResponse(c, id)
   })
   app.get('/drain', c => drainResponse(c, parse(drainSchema, c.req.query()).id))
+  app.post('/purge', async c => {
+    const body = parse(purgeSchema, await jsonBody(c))
+    log('info', 'an operator requested queue purge', {
+      queue: body.name,
+      phases: body.phases,
+      saga: body.type,
+    })
+    const id = purges.start(body.name, () => admin().purge(body))
+    return purgeResponse(c, id)
+  })
+  app.get('/purge', c => purgeResponse(c, parse(drainSchema, c.req.query()).id))
   return app
 }

@@ -209,6 +209,32 @@ export interface QueueList {
 export const queueCommands = ['pause', 'resume', 'limit'] as const
 export type QueueCommandName = (typeof queueCommands)[number]
 
+export const purgePhases = [
+  'queued',
+  'delayed',
+  'retrying',
+  'parked',
+  'completed',
+  'failed',
+  'cancelled',
+] as const
+
+export interface PurgeBody {
+  readonly name: string
+  readonly phases?: readonly (typeof purgePhases)[number][] | undefined
+  readonly type?: string | undefined
+}
+
+export interface PurgeCounts {
+  readonly deleted: number
+  readonly skipped: number
+}
+
+/** The counts are missing while the purge runs. */
+export interface PurgeStatus extends Partial<PurgeCounts> {
+  readonly id: string
+}
+
 export interface QueueCommandBody {
   readonly name: string
   /** For `limit` only. Null removes all overrides. */

@@ -33,6 +33,7 @@ export interface SagaAdmin {
   list(query: SagaQuery): NodeSagas
   status(id: SagaId): Promise<SagaDetails | undefined>
   execute(command: SagaCommandName, body: SagaCommandBody): Promise<SagaDetails>
+  delete(id: SagaId): Promise<boolean>
   runs(query: RunQuery): Promise<RunList>
   counts(): Promise<RunCounts['counts']>
   history(query: HistoryQuery): Promise<HistoryPage>
@@ -134,6 +135,12 @@ export function sagaRoutes({ sagas, log }: SagaRoutePorts): Hono {
       signal: body.name,
     })
     return c.json<SignalResult>({ outcome: await admin().signal(body) })
+  })
+  app.post('/delete', async c => {
+    const id = parse(idSchema, await jsonBody(c))
+    const { state } = await status(id)
+    log('info', 'an operator requested saga delete', { saga: id.type, key: id.key, state })
+    return c.json({ ...id, isDeleted: await admin().delete(id) })
   })
   for (const command of sagaCommands) {
     app.post(`/${command}`, async c => {

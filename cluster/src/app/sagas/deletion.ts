@@ -1,0 +1,156 @@
+/** Deletes runs in batches, without their code and without firing their timers (../jobs/SPEC.md, JB30 to JB33). */
+import type { Operation } from '@synod/actors'
+import {
+  type Attempt,
+  type Committer,
+  type Found,
+  type PrefetchedRows,
+  untilCommitted,
+} from '../../client/optimistic-retry.ts'
+import { keyspace, rowKey } from '../model/actors/keys.ts'
+import type { Row } from '../model/actors/row.ts'
+import { foundIn } from '../model/actors/stored-actor.ts'
+import { garbageMarker } from '../model/collections/writes.ts'
+import type { Caller } from '../model/environment.ts'
+import { leaseOf, mayBeLeased } from '../model/queues/leases.ts'
+import { slotsRow, stateIn } from '../model/queues/queue-actor.ts'
+import { type Obstacle, obstacleOf, owesCompensation } from '../model/sagas/deletion.ts'
+import { isTerminal, type StepSpec } from '../model/sagas/journal.ts'
+import type { StoredJournal } from '../model/sagas/journal-format.ts'
+import type { HistoryEntry } from '../model/workflows/state.ts'
+import { isWorkflow, type WorkflowJournal } from '../model/workflows/transitions.ts'
+import type { Store } from '../store/store.ts'
+import type { JournalStore, SagaName } from './journal-store.ts'
+
+export interface DeletionPorts {
+  readonly store: Store
+  readonly journals: JournalStore
+  readonly registry: { readonly sagas: ReadonlyMap<string, { readonly specs: readonly StepSpec[] }> }
+  readonly histories: {
+    entries(name: SagaName, run: StoredJournal & WorkflowJournal, from: number): AsyncIterable<HistoryEntry>
+  }
+}
+
+export interface DeletionRequest<Name extends SagaName> {
+  /** At most `maxDeletedRuns`. */
+  readonly names: readonly Name[]
+  /** Other runs are left alone, and are missing from the result. */
+  selects(name: Name, journal: StoredJournal): boolean
+  /** Runs one step as a call with its own timeout. */
+  call<Result>(step: (caller: Caller) => Promise<Result>): Promise<Result>
+}
+
+export type DeletionOutcome = 'deleted' | Obstacle
+
+/** A run takes up to four of the 1,000 operations of a transaction: one for its row, and one for each collection. */
+export const maxDeletedRuns = 200
+/** How often a run is examined if it changes before the commit. */
+const maxRounds = 4
+
+interface Candidate<Name extends SagaName = SagaName> {
+  readonly name: Name
+  readonly key: string
+  readonly version: number
+  readonly row: Row
+  readonly journal: StoredJournal
+}
+
+/** Resolves to an outcome for each selected run, in no particular order. */
+export async function deleteRuns<Name extends SagaName>(
+  ports: DeletionPorts,
+  { names, selects, call }: DeletionRequest<Name>,
+): Promise<DeletionOutcome[]> {
+  const outcomes: DeletionOutcome[] = []
+  let pending = names
+  for (let round = 0; round < maxRounds && pending.length > 0; round++) {
+    const candidates: Candidate<Name>[] = []
+    for (const run of await call(caller => readRuns(ports, pending, caller))) {
+      if (!selects(run.name, run.journal)) continue
+      const obstacle = await examine(ports, run)
+      if (obstacle === undefined) candidates.push(run)
+      else outcomes.push(obstacle)
+    }
+    const results = candidates.length === 0 ? [] : await call(caller => commit(ports, candidates, caller))
+    outcomes.push(...results.filter(result => result !== 'changed'))
+    pending = candidates.filter((_, at) => results[at] === 'changed').map(({ name }) => name)
+  }
+  return [...outcomes, ...pending.map(() => 'running' as const)]
+}
+
+async function readRuns<Name extends SagaName>(
+  { store, journals }: DeletionPorts,
+  names: readonly Name[],
+  caller: Caller,
+): Promise<Candidate<Name>[]> {
+  const keys = names.map(name => ({ keyspace, key: rowKey(name.type, name.key) }))
+  const found = await store.read(keys, caller)
+  return names.flatMap((name, at) => {
+    const { row: key, group } = journals.locate(name)
+    const { value, version } = found[at] as Found
+    const row = value as unknown as Row
+    const journal = group.journals.decode(key, row)
+    return journal === undefined ? [] : { name, key, version, row, journal }
+  })
+}
+
+/** The compensations of a workflow are in its history. The version of its row also covers that collection. */
+async function examine(ports: DeletionPorts, { name, journal }: Candidate): Promise<Obstacle | undefined> {
+  const obstacle = obstacleOf(journal, ports.registry.sagas.get(name.type)?.specs)
+  if (obstacle !== undefined || !isWorkflow(journal) || isTerminal(journal)) return obstacle
+  for await (const entry of ports.histories.entries(name, journal, 0))
+    if (owesCompensation(entry)) return 'compensation'
+  return undefined
+}
+
+/** Deletes the candidates that still have the version that was examined, and that no worker has leased (QU18). */
+async function commit(
+  { store, journals }: DeletionPorts,
+  candidates: readonly Candidate[],
+  caller: Caller,
+): Promise<(DeletionOutcome | 'changed')[]> {
+  const read = async (keys: readonly string[], claimed: PrefetchedRows): Promise<readonly Found[]> => {
+    const rows = keys.map(key => ({ keyspace, key }))
+    return foundIn(claimed, rows) ?? (rows.length === 0 ? [] : store.read(rows, caller))
+  }
+  const groupOf = ({ name }: Candidate) => journals.locate(name).group
+  for (const group of new Set(candidates.map(groupOf))) await group.timeFor(undefined, caller)
+  const queueRows = [...new Set(candidates.flatMap(run => leaseRowOf(run) ?? []))]
+  let isRepeated = false
+  const attempt = async (claimed: PrefetchedRows): Promise<Attempt<(DeletionOutcome | 'changed')[]>> => {
+    const keys = candidates.map(({ key }) => key)
+    const current = isRepeated ? await read(keys, claimed) : candidates
+    isRepeated = true
+    // The row of a busy queue changes often, so it is read last.
+    const queues = await read(queueRows, claimed)
+    const leases = queues.flatMap(({ value }) => stateIn(value)?.leases ?? [])
+    const result = candidates.map((run, at) => {
+      if (current[at]?.version !== run.version) return 'changed'
+      return mayBeLeased(run.journal) && leaseOf(leases, run.journal.id) ? 'running' : 'deleted'
+    })
+    const deletions = candidates
+      .filter((_, at) => result[at] === 'deleted')
+      .flatMap(run => deletionOf(run, groupOf(run).now().earliestMs))
+    const checks = queueRows.map(
+      (key, at): Operation => ({ op: 'check', keyspace, key, version: (queues[at] as Found).version }),
+    )
+    return { result, operations: deletions.length === 0 ? [] : [...checks, ...deletions] }
+  }
+  // The queue may be in another group, and such a commit cannot share a transaction with other calls.
+  const committer: Committer = {
+    ...store.committer(caller),
+    commit: (operations, hasClaims) => store.commitAlone(operations, caller, hasClaims),
+  }
+  return untilCommitted(attempt, committer)
+}
+
+/** The row that may have the only record of the run's claim. */
+function leaseRowOf({ journal }: Candidate): string | undefined {
+  return mayBeLeased(journal) ? slotsRow(journal.steps[0]?.queue?.name ?? '') : undefined
+}
+
+function deletionOf({ name, key, version, row }: Candidate, nowMs: number): Operation[] {
+  const markers = Object.entries(row.collections ?? {}).map(([field, head]) =>
+    garbageMarker({ type: name.type, key: name.key, field }, head, nowMs),
+  )
+  return [{ op: 'delete', keyspace, key, version }, ...markers]
+}
