@@ -57,7 +57,9 @@ export class Endpoint implements SessionHost, QueryListener {
   get isBusy(): boolean {
     const isActive = ({ caller, openMutations }: Session): boolean =>
       caller === undefined || openMutations > 0
-    return this.queries.isBusy || this.waiting.size > 0 || [...this.sessions].some(isActive)
+    const awaitsResult = ({ subscriptions }: Session): boolean =>
+      [...subscriptions.values()].some(({ query, since }) => query.currentAt < since && !query.keepsTimingOut)
+    return this.queries.isBusy || [...this.waiting].some(awaitsResult) || [...this.sessions].some(isActive)
   }
 
   /** Returns why a new connection must go elsewhere, if it must. */

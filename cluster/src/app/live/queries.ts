@@ -77,6 +77,11 @@ export class LiveQuery implements MeasuredCall {
     this.args = args
   }
 
+  /** If so, its subscribers cannot expect a result soon. */
+  get keepsTimingOut(): boolean {
+    return this.isSuspect && 2 ** this.failures > maxRetryTicks.timedOut / 2
+  }
+
   /** The outcome includes every change that was acknowledged before this. */
   get currentAt(): Ticket {
     if (this.outdatedAt !== undefined) return this.outdatedAt

@@ -5,15 +5,18 @@
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import type { LiveError } from '../../browser/types.ts'
+import { sliceLimits } from '../calls/time-slices.ts'
 import {
   type Application,
   mutation,
+  PublicError,
   type QueryDatabase,
   query,
   serve,
   simulate,
   type Transaction,
 } from '../index.ts'
+import { overrideLimits, range } from '../workflows/workflows.fixture.ts'
 import { Lot, observe, sleep } from './live.fixture.ts'
 
 interface Write {
@@ -165,3 +168,101 @@ test.each(seeds)('[LQ1, LQ2, LQ3, LQ4, LQ6, LQ7, LQ8] seed %i', { timeout: 300_0
     }
   }
 })
+
+const faults = ['block', 'throw', 'loop', 'catch', 'hang', 'fail'] as const
+type Fault = (typeof faults)[number]
+
+/** Synchronous code takes no virtual time, so `block` computes for seconds between calls instead. */
+async function misbehave(fault: Fault, call: () => Promise<unknown>): Promise<never> {
+  await call()
+  if (fault === 'block') for (const _ of range(500)) await call()
+  if (fault === 'loop') for (;;) await call()
+  if (fault === 'catch') for (;;) await call().catch(() => undefined)
+  if (fault === 'hang') await new Promise(() => undefined)
+  throw fault === 'fail' ? new PublicError('rejected') : new TypeError('a bug')
+}
+
+const mixedApi = {
+  count: query({ run: async db => (await db.read(Lot, 's')).state.price }),
+  write: mutation({ args: z.string(), run: (tx, _, id) => tx.get(Lot, 's').raise(id) }),
+  /** It misbehaves while the price of its lot is odd. */
+  badQuery: query({
+    args: z.tuple([z.enum(faults), z.string()]),
+    async run(db, _, [fault, key]) {
+      const { price } = (await db.read(Lot, key)).state
+      return price % 2 === 0 ? price : misbehave(fault, () => db.list(Lot, 's/'))
+    },
+  }),
+  badMutation: mutation({
+    args: z.enum(faults),
+    async run(tx, _, fault) {
+      await tx.get(Lot, 's').raise('uncommitted')
+      await misbehave(fault, () => tx.get(Lot, 's').price())
+    },
+  }),
+}
+
+const hourMs = 3_600_000
+
+async function until(condition: () => boolean, timeoutMs: number): Promise<void> {
+  for (const dueMs = Date.now() + timeoutMs; !condition(); await sleep(100))
+    expect(Date.now()).toBeLessThan(dueMs)
+}
+
+/** Three days, in each of which the functions misbehave for a while. One query never recovers. */
+async function liveForDays(app: Application, timeoutMs: number) {
+  const live = serve(app, { api: mixedApi, authenticate: ({ token = '' }) => ({ user: token }) })
+  const writers = ['u1', 'u2'].map(token => live.client({ token, timeoutMs: 600_000 }))
+  const hasty = live.client({ token: 'u3', timeoutMs: 3_000 })
+  const clients = [...writers, hasty]
+  await app.get(Lot, 'broken').set({ price: 1 })
+  observe(pick(clients).badQuery, [pick(faults), 'broken'])
+  const counts = clients.map(client => observe(client.count))
+  const recovering = faults.map(fault => observe(pick(clients).badQuery, [fault, 'switch']))
+  const results = new Map<string, number>()
+  for (const day of range(3)) {
+    await app.get(Lot, 'switch').set({ price: 2 * day + 1 })
+    const failing = range(3).map(() => expect(hasty.badMutation(pick(faults))).rejects.toThrow())
+    const write = async (client: typeof hasty, number: number) => {
+      for (const at of range(5)) {
+        const [id, startMs] = [`${day} ${number} ${at}`, Date.now()]
+        results.set(id, await client.write(id))
+        expect(Date.now() - startMs).toBeLessThan(timeoutMs)
+        await sleep(pick([0, 20, 3_000]))
+      }
+    }
+    await Promise.all([...writers.map(write), ...failing])
+    await until(
+      () => counts.every(({ last, data }) => data() === results.size && !last()?.isStale),
+      timeoutMs,
+    )
+    await app.get(Lot, 'switch').set({ price: 2 * day + 2 })
+    await until(() => recovering.every(({ data }) => data() === 2 * day + 2), timeoutMs + 45_000)
+    await sleep(24 * hourMs)
+  }
+  return { results, counts }
+}
+
+test.each(seeds.slice(0, Math.ceil(seeds.length / 3)))(
+  '[LQ6, LQ17] healthy work finishes once beside functions that misbehave for days, seed %i',
+  { timeout: 600_000 },
+  async seed => {
+    overrideLimits(sliceLimits, { simulatedCallMs: 2 })
+    const layout = [{ faults: false }, {}, { clients: 2 }, { replicas: 3 }][seed % 4]
+    await simulate(
+      { actors: [Lot], from: seed, seeds: 1, ...layout },
+      // Without faults, a response waits at most until the endless queries of its connection are stale.
+      app => liveForDays(app, layout?.faults === false ? 6_000 : 300_000),
+      async (app, { results, counts }) => {
+        const { entries } = await app.entries(Lot, 's', 'bids')
+        expect(new Map(entries.map(({ value }, at) => [value, at + 1]))).toEqual(results)
+        expect(entries).toHaveLength(30)
+        for (const { states } of counts) {
+          const seen = states.flatMap(({ data }) => data ?? [])
+          expect(seen).toEqual(seen.toSorted((a, b) => a - b))
+          expect(states.filter(({ error }) => error !== undefined)).toEqual([])
+        }
+      },
+    )
+  },
+)
