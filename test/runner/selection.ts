@@ -51,6 +51,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/watch/recovery.test.ts',
   'cluster/src/app/queries/page-snapshot.test.ts',
   'cluster/src/app/queues/large-search.test.ts',
+  'cluster/src/app/queues/mixed-code.test.ts',
   'cluster/src/app/queues/retries.test.ts',
   'cluster/src/app/queues/undo.test.ts',
   'cluster/src/app/workflows/large-args.test.ts',

@@ -132,6 +132,7 @@ export type { IndexRange } from './queries/query.ts'
 export type { ReadResult } from './queries/read.ts'
 export type { Listed, Unreadable } from './queries/readable.ts'
 export type { QueueStatus } from './queues/queue-store.ts'
+export type { QueueWaitReason } from './queues/wait-reasons.ts'
 export type {
   CancelOptions,
   CheckResult,

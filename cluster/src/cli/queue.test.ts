@@ -26,6 +26,12 @@ test('the list shows the end of a throttle', async () => {
   expect((await run('list')).out).toContain('throttled until 1970-01-01T00:00:01')
 })
 
+test('[QU23] the list says why a queue waits', async () => {
+  const waitReasons = [{ cause: 'concurrency', message: 'the concurrency limit of 2 is reached' }]
+  const { out } = await run('list', { 'GET /admin/sagas/queues': { queues: [{ ...mail, waitReasons }] } })
+  expect(out.split('\n')).toContain('mail waits: the concurrency limit of 2 is reached')
+})
+
 test.each([
   [
     { id: 'x', cancelled: 7 },

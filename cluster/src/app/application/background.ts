@@ -78,6 +78,7 @@ export interface BackgroundPorts {
 
 const offerAfterMs = 1_000
 const sweepIntervalMs = 1_000
+const maxPublishWaitMs = 1_000
 const timersWithoutCode: readonly string[] = Object.values(timerNames).filter(
   name => name !== timerNames.wake,
 )
@@ -207,8 +208,8 @@ export class BackgroundWork {
         return
       sweptMs = environment.nowMs()
       exchange.tick()
-      // A member polls only while there is ready work, which a blocked queue may never produce.
-      if (this.#ports.isWorker && feed.runs?.queues().length) this.#ports.engine.publishQueues()
+      // A member polls only while there is ready work, but its limits apply only while it publishes them.
+      this.#publishQueues()
       const lanes = (leads() && feed.runs?.lanes()) || []
       for (const { name } of lanes) summon(name.slice(0, name.indexOf(' ')))
       for (const row of ready.sweep(lanes)) {
@@ -244,7 +245,7 @@ export class BackgroundWork {
       environment: store.environment,
       log,
       types: () => {
-        engine.publishQueues()
+        this.#publishQueues()
         return types()
       },
       leases: this.#ports.leases,
@@ -258,7 +259,26 @@ export class BackgroundWork {
         return this.#fire(row, kept)
       },
     }
-    void this.#context.runInAsyncScope(() => detached(() => pollForWork(group, ports)))
+    const poll = async (): Promise<void> => {
+      // Otherwise a new worker could receive a backlog under the limits of other code.
+      this.#publishQueues()
+      const { pending } = this.#ports.queues.publisher
+      if (pending.length > 0)
+        await Promise.race([Promise.allSettled(pending), store.environment.sleep(maxPublishWaitMs)])
+      await pollForWork(group, ports)
+    }
+    void this.#context.runInAsyncScope(() => detached(poll))
+  }
+
+  /** [QU6] */
+  #publishQueues(): void {
+    const { isWorker, engine, queues, log } = this.#ports
+    if (!isWorker) return
+    engine.publishQueues()
+    for (const renewal of queues.publisher.renew())
+      renewal.catch((error: unknown) =>
+        log('debug', `the limits of a queue will be published again: ${messageOf(error)}`),
+      )
   }
 
   /** [BW2, BW5] A large row stays due while it waits for a worker or for space, and is not loaded for each retry. */

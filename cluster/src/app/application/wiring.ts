@@ -19,7 +19,7 @@ import { checkInitialStates } from '../calls/initial-state.ts'
 import { LargeStateQueues } from '../calls/large-states.ts'
 import { asBody } from '../calls/nested-calls.ts'
 import type { ErasurePorts } from '../erasure/erase.ts'
-import { catchUp, mark, type Points } from '../groups/catch-up.ts'
+import { catchUp, catchUpGroup, mark, type Points } from '../groups/catch-up.ts'
 import { type Group, Groups } from '../groups/groups.ts'
 import { markAsClient } from '../groups/log-position.ts'
 import { RemoteClient } from '../groups/remote/client.ts'
@@ -259,9 +259,13 @@ export class Wiring {
       groups,
       remote: this.remote,
       journals: type => journals.actor(type),
+      points: caller => this.points(caller),
+      pointOf: (group, caller) =>
+        (ports.access === undefined ? catchUpGroup : markAsClient)(store, groups, group, caller),
+      isWorker,
       supportsLeases: () => retention.supportsExtendedJournals(),
       read: row => this.#readRow(row),
-      publish: (key, limits) => this.#internalRef(queueActor, key).publish(limits),
+      publish: (key, limits, role) => this.#internalRef(queueActor, key).publish({ limits, role }),
       transact: (body, caller) => this.transact(body)(caller),
     })
     this.stepTransactions = new StepTransactions({

@@ -86,7 +86,7 @@ export class ReadyWork {
   }
 
   /** Records the poll, and lends the first sagas of each lane that fit. */
-  take(capacities: readonly LaneCapacity[]): Required<Omit<WorkResponse, 'leases'>> {
+  take(capacities: readonly LaneCapacity[]): Required<Pick<WorkResponse, 'items' | 'backlog'>> {
     const nowMs = this.#environment.nowMs()
     if (this.#polled.size > limits.lanes) this.#polled.clear()
     if (this.#turns.size > limits.lanes) this.#turns.clear()

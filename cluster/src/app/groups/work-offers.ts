@@ -32,6 +32,8 @@ interface Queue {
 export interface Exchange {
   request(queue: string): void
   hasWorker(lane: string): boolean
+  /** The lanes in which the steps of a queue wait, in any group. */
+  waitingLanes(queue: string): readonly string[]
   onPoll(poll: WorkQuery & { readonly worker: string }): void
   leasesFor(poll: WorkQuery & { readonly worker: string }): Required<Pick<WorkResponse, 'items' | 'leases'>>
 }

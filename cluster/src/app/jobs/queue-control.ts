@@ -53,7 +53,7 @@ export interface ExtendedQueueControl extends QueueControl {
 export const queueMethods = ['list', 'pause', 'resume', 'setLimits', 'drain', 'purge'] as const
 
 export interface QueueControlPorts extends ControlPorts {
-  readonly queues: Pick<QueueStore, 'statuses' | 'publish' | 'slots'>
+  readonly queues: Pick<QueueStore, 'statuses' | 'missingWorkers' | 'publish' | 'slots'>
   transact<Result>(body: (tx: Transaction) => Promise<Result>): (caller: Caller) => Promise<Result>
 }
 
@@ -79,8 +79,7 @@ export function queueControl(ports: QueueControlPorts, run: RunCall): ExtendedQu
     if (!isQueue(given) || !(await apply())) throw unknownQueue(name)
   }
   return {
-    list: () =>
-      run('queues list', '', async caller => ports.queues.statuses(await ports.points(caller), caller)),
+    list: () => run('queues list', '', caller => ports.queues.statuses(caller)),
     pause: given => configure('pause', given, { isPaused: true }),
     resume: given => configure('resume', given, { isPaused: false }),
     async setLimits(given, limits) {

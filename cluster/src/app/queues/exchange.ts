@@ -6,13 +6,15 @@ import type { Log } from '../../node/logging/log.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { WorkResponse } from '../groups/remote/client-protocol.ts'
 import type { Caller, Environment } from '../model/environment.ts'
+import { withinBytes } from '../model/queues/bounded-list.ts'
 import type { QueueLease } from '../model/queues/leases.ts'
 import { queueIn, queueType, slotsRow, stateIn } from '../model/queues/queue-actor.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 import { allSteps, sagaLimits } from '../model/sagas/journal.ts'
-import { currentJournalIn } from '../model/sagas/lanes.ts'
+import { codeOf, codeText, currentJournalIn } from '../model/sagas/lanes.ts'
 import { tryRead } from '../replica/try-read.ts'
 import { isCompensationLane } from './abandoned-compensations.ts'
+import { idleMs } from './idle-slots.ts'
 import type { QueueStore, Workers } from './queue-store.ts'
 import { freeSlotsIn, type Poll, unreceived, WorkerPolls } from './worker-polls.ts'
 
@@ -34,13 +36,21 @@ interface Tracked {
   hasChanged?: boolean | undefined
   /** Its steps in progress. The journal of a workflow forgets a ticket when its slot becomes free. */
   held: number
-  /** The lanes that wait for a worker's slot. For one without any worker, the value is the time at which to warn or to park. */
-  starved: Map<string, number | undefined>
+  /** The lanes that wait for a worker's slot, with the absence of those that have no worker at all. */
+  starved: Map<string, Absence | undefined>
+  /** The lanes of its waiting steps in all groups, as of the latest admission. */
+  waitingLanes: readonly string[]
   /** When its latest admission began. */
   checkedMs?: number
   /** When this leader first saw each lease, by its sequence number. */
   seenMs: Map<number, number>
   onPoll?: (() => void) | undefined
+}
+
+interface Absence {
+  readonly sinceMs: number
+  /** When to warn or to park. */
+  readonly dueMs: number
 }
 
 const retryMs = { first: 5, max: 5_000 } as const
@@ -95,7 +105,7 @@ export class QueueExchange {
     const known = this.#queues.get(queue)
     if (known?.hasChanged !== undefined) known.hasChanged = true
     else if (this.#ports.isActive())
-      void this.#run(queue, known ?? { held: 0, starved: new Map(), seenMs: new Map() })
+      void this.#run(queue, known ?? { held: 0, starved: new Map(), waitingLanes: [], seenMs: new Map() })
   }
 
   onPoll(poll: Poll): void {
@@ -108,6 +118,10 @@ export class QueueExchange {
 
   hasWorker(lane: string): boolean {
     return this.#polls.hasWorker(lane)
+  }
+
+  waitingLanes(queue: string): readonly string[] {
+    return this.#queues.get(queue)?.waitingLanes ?? []
   }
 
   /** The worker reads those rows itself of which this process has no replica. */
@@ -160,7 +174,8 @@ export class QueueExchange {
       )
     }
     tracked.hasChanged = undefined
-    if (tracked.held + tracked.starved.size + this.#leasesOf(queue).length === 0) this.#queues.delete(queue)
+    if (tracked.held + tracked.waitingLanes.length + this.#leasesOf(queue).length === 0)
+      this.#queues.delete(queue)
   }
 
   /** Resolves to false if it must be retried. */
@@ -173,7 +188,8 @@ export class QueueExchange {
     tracked.seenMs = new Map(
       this.#leasesOf(queue).map(({ sequence }) => [sequence, tracked.seenMs.get(sequence) ?? nowMs]),
     )
-    const workers = this.#workers(queue, tracked)
+    const waitingLanes: string[] = []
+    const workers = this.#workers(queue, tracked, waitingLanes)
     const leases = await call(caller => queues.exchange(queue, group, workers, caller)).catch(
       (error: unknown) => {
         if (!this.#hasEnded)
@@ -182,6 +198,7 @@ export class QueueExchange {
       },
     )
     if (leases === undefined) return false
+    tracked.waitingLanes = waitingLanes
     if (leases.length > 0) await this.#deliver(queue, tracked, leases)
     if (this.#count(queue, 'admitted') >= batching.minUnclaimed) await environment.sleep(batching.delayMs)
     return true
@@ -201,39 +218,54 @@ export class QueueExchange {
     cancel()
   }
 
-  #workers(queue: string, tracked: Tracked): Workers {
+  #workers(queue: string, tracked: Tracked, waitingLanes: string[]): Workers {
     const { environment, summon } = this.#ports
     const earlier = tracked.starved
+    const { arrivals } = this.#polls
     tracked.starved = new Map()
     return {
       demand: (lane, ready, state) => {
         summon(lane.slice(0, lane.indexOf(' ')))
+        waitingLanes.push(lane)
         const free = this.#polls.demand(queue, lane, state)
         if (free === undefined) tracked.starved.set(lane, this.#warnIfDue(queue, lane, earlier.get(lane)))
         else if (free <= ready) tracked.starved.set(lane, undefined)
-        return (free ?? 0) - ready
+        if (this.#polls.arrivals === arrivals) return (free ?? 0) - ready
+        // The new worker may have published other limits since this admission read them (QU6).
+        tracked.hasChanged = true
+        return 0
       },
       abandoned: () =>
-        [...tracked.starved].flatMap(([lane, dueMs]) =>
-          isCompensationLane(lane) && dueMs !== undefined && environment.nowMs() >= dueMs ? lane : [],
+        [...tracked.starved].flatMap(([lane, absence]) =>
+          isCompensationLane(lane) && absence && environment.nowMs() >= absence.dueMs ? lane : [],
         ),
+      unserved: recorded =>
+        withinBytes(
+          [...tracked.starved]
+            .flatMap(([lane, absence]) =>
+              absence && (recorded.includes(lane) || environment.nowMs() >= absence.sinceMs + idleMs)
+                ? lane
+                : [],
+            )
+            .sort(),
+        ),
+      arePresent: () => waitingLanes.some(lane => tracked.starved.get(lane) === undefined),
+      onWaitingLanes: lanes => void waitingLanes.push(...lanes),
       lessees: state => this.#polls.lessees(queue, state, environment.nowMs()),
       hasExpired: ({ sequence, durationMs }) =>
         environment.nowMs() >= (tracked.seenMs.get(sequence) ?? Number.POSITIVE_INFINITY) + durationMs,
     }
   }
 
-  /** Returns the time of the next warning. */
-  #warnIfDue(queue: string, lane: string, dueMs: number | undefined): number {
+  /** Returns the absence with the time of the next warning. */
+  #warnIfDue(queue: string, lane: string, absence: Absence | undefined): Absence {
     const nowMs = this.#ports.environment.nowMs()
-    if (dueMs === undefined || nowMs < dueMs) return dueMs ?? nowMs + sagaLimits.definitionWaitMs
-    // Those steps are parked instead, which reports each of them.
-    if (isCompensationLane(lane)) return dueMs
-    const [name = '', version] = lane.split('@')
-    const [type, , , step] = name.split(' ')
-    const code = step === undefined ? `version ${version}` : `the step "${decodeURIComponent(step)}"`
-    const text = `runs of ${type} are waiting in queue ${queue}, but no worker defines ${code} of that type`
+    if (absence === undefined) return { sinceMs: nowMs, dueMs: nowMs + sagaLimits.definitionWaitMs }
+    // Compensations are parked instead, which reports each of them.
+    if (nowMs < absence.dueMs || isCompensationLane(lane)) return absence
+    const { type } = codeOf(lane)
+    const text = `runs of ${type} are waiting in queue ${queue}, but no worker defines ${codeText(lane)} of that type`
     this.#ports.log('warn', `${text}: deploy such a worker, or cancel the runs`, { queue, saga: type })
-    return nowMs + warnIntervalMs
+    return { ...absence, dueMs: nowMs + warnIntervalMs }
   }
 }

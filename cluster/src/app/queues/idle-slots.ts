@@ -7,7 +7,7 @@ import { currentJournalIn, laneAfterAdmission, ticketsOf } from '../model/sagas/
 import { overdueMs } from '../model/schedules/timers.ts'
 
 /** Members need a few seconds to respond to an invitation, and clients to find a new leader. */
-const idleMs = 5_000
+export const idleMs = 5_000
 
 /** For a row whose wake timer is due: no worker polls its lane, or none has taken over its expired lease. */
 export function holdsIdleSlot(group: Group, row: string, stored: Row | undefined): boolean {
@@ -19,6 +19,8 @@ export function holdsIdleSlot(group: Group, row: string, stored: Row | undefined
     // With a worker whose code is incompatible, the step would be admitted again and again, and never be parked (SG5).
     if (journal.lease === null) return !group.offers.exchange?.hasWorker(own)
     // The worker may only be disconnected. Its outcome stays acceptable unless other code needs the slot.
-    return group.feed.runs?.counts(ticket.name, false).lanes?.some(([lane]) => lane !== own)
+    // Those steps may be in any group. A leader of 0.5.0 does not report them, so the local ones count too.
+    const local = group.feed.runs?.counts(ticket.name, false).lanes?.map(([lane]) => lane) ?? []
+    return [...local, ...(group.offers.exchange?.waitingLanes(ticket.name) ?? [])].some(lane => lane !== own)
   })
 }

@@ -2,15 +2,16 @@
 
 import type { Found } from '../../client/optimistic-retry.ts'
 import type { Points } from '../groups/catch-up.ts'
-import type { Group, Groups } from '../groups/groups.ts'
-import type { RemoteClient } from '../groups/remote/client.ts'
+import type { Group } from '../groups/groups.ts'
 import type { Actor, Ref } from '../model/actors/definition.ts'
 import { actorIn, keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import type { Queue, QueueLimits } from '../model/queues/definition.ts'
-import type { QueueLease } from '../model/queues/leases.ts'
+import { filterJobs, type QueueLease } from '../model/queues/leases.ts'
+import { type PublisherRole, publishedLimits } from '../model/queues/publications.ts'
 import {
+  initialState,
   limitsOf,
   type QueueState,
   queueActor,
@@ -25,12 +26,14 @@ import type { JournalActor } from '../model/sagas/journal-actor.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { valuesEqual } from '../model/values/value.ts'
 import type { QueueCounts } from '../replica/run-index.ts'
-import type { Store } from '../store/store.ts'
 import { parkingEvents, stepsIn } from './abandoned-compensations.ts'
 import { type Admission, type AdmissionPorts, planAdmission, sum } from './admission.ts'
 import { grant } from './grants.ts'
+import { MissingWorkers } from './missing-workers.ts'
+import { Publisher } from './publisher.ts'
 import type { TicketSource } from './selection.ts'
-import { sourceId, TicketSources } from './ticket-sources.ts'
+import { sourceId, type TicketSourcePorts, TicketSources } from './ticket-sources.ts'
+import { type QueueWaitReason, unavailableGroup, waitReasons } from './wait-reasons.ts'
 import type { LeaseState, Lessee } from './worker-polls.ts'
 
 /** The state of a queue in the whole cluster. */
@@ -57,19 +60,20 @@ export interface QueueStatus {
   readonly oldestAgeMs: number
   /** How many attempts have been given a slot so far. */
   readonly admitted: number
+  /** Why steps wait for a slot. Missing if none does, and all replication groups are available. */
+  readonly waitReasons?: readonly QueueWaitReason[]
 }
 
-export interface QueueStorePorts {
-  readonly store: Store
-  readonly groups: Groups
-  readonly remote: RemoteClient
+export interface QueueStorePorts extends TicketSourcePorts {
+  /** Whether this process runs steps. */
+  readonly isWorker: boolean
   journals(type: string): JournalActor
   /** Whether the cluster version allows `slotsRow`. */
   supportsLeases(): boolean
   /** A linearizable read, also from within a transaction. */
   read(row: string): Promise<Row | undefined>
   /** Calls the row of a queue, also from within a transaction. */
-  publish(key: string, limits: QueueLimits): Promise<void>
+  publish(key: string, limits: QueueLimits, role: PublisherRole): Promise<void>
   transact<Result>(body: (tx: Transaction) => Promise<Result>, caller: Caller): Promise<Result>
 }
 
@@ -78,49 +82,47 @@ export interface Workers extends Pick<AdmissionPorts, 'demand' | 'hasExpired'> {
   lessees(state: LeaseState): readonly Lessee[]
   /** After the calls of `demand`: the lanes of compensations that have had no worker for a minute. */
   abandoned(): readonly string[]
+  /** After the calls of `demand`: the lanes that have had no worker for some seconds, or since they were `recorded`. */
+  unserved(recorded: readonly string[]): readonly string[]
+  /** After the calls of `demand`: whether a worker has the code of a waiting step. */
+  arePresent(): boolean
+  /** Receives the lanes of the waiting steps from the leader that admits them. */
+  onWaitingLanes(lanes: readonly string[]): void
 }
 
 type RefOf<Type> = Type extends Actor<infer On> ? Ref<On> : never
 
-/** [QU6] */
-const publishIntervalMs = 60_000
 const pagePauseMs = 10
 const statusPageSize = 64
 
 export class QueueStore {
   readonly #ports: QueueStorePorts
   readonly #sources: TicketSources
-  /** By name and limits. `pending` is undefined once they are stored. */
-  readonly #published = new Map<string, { readonly atMs: number; pending: Promise<void> | undefined }>()
+  readonly publisher: Publisher
 
   constructor(ports: QueueStorePorts) {
     this.#ports = ports
     this.#sources = new TicketSources(ports)
+    this.publisher = new Publisher({
+      isWorker: ports.isWorker,
+      nowMs: () => ports.store.environment.nowMs(),
+      store: (queue, role) => this.#storeLimits(queue, role),
+    })
   }
 
   /** [QU6] Undefined if the limits were published recently. */
-  publish({ name, limits }: Queue): Promise<void> | undefined {
-    const nowMs = this.#ports.store.environment.nowMs()
-    const id = name + JSON.stringify(limits)
-    const known = this.#published.get(id)
-    if (known !== undefined && nowMs < known.atMs + publishIntervalMs) return known.pending
-    for (const [other, { atMs }] of this.#published)
-      if (nowMs >= atMs + publishIntervalMs) this.#published.delete(other)
-    const pending = this.#storeLimits(name, limits).then(
-      () => void this.#published.set(id, { atMs: nowMs, pending: undefined }),
-      (error: unknown) => {
-        this.#published.delete(id)
-        throw error
-      },
-    )
-    this.#published.set(id, { atMs: nowMs, pending })
-    return pending
+  publish(queue: Queue): Promise<void> | undefined {
+    return this.publisher.publish(queue)
+  }
+
+  missingWorkers(caller: Caller): MissingWorkers {
+    return new MissingWorkers(this.#ports.store, this.#ports.supportsLeases(), caller)
   }
 
   /** Limits that are already in effect need not wait for the group that lists all queues (QU19). */
-  async #storeLimits(name: string, limits: QueueLimits): Promise<void> {
+  async #storeLimits({ name, limits }: Queue, role: PublisherRole): Promise<void> {
     const { groups, publish, read } = this.#ports
-    const written = publish(queueKey(name), limits)
+    const written = publish(queueKey(name), limits, role)
     if (groups.all.length === 1) return written
     const inEffect = read(slotsRow(name)).then(row =>
       valuesEqual(stateIn(row)?.limits, limits) ? undefined : written,
@@ -157,12 +159,14 @@ export class QueueStore {
     const { store, groups, remote, supportsLeases, transact } = this.#ports
     const home = groups.of(slotsRow(name))
     if (supportsLeases() && home !== group) {
-      await remote.ask(home, { type: 'work', types: [], limit: 0, changedQueue: name }, caller)
+      const query = { type: 'work', types: [], limit: 0, changedQueue: name } as const
+      workers.onWaitingLanes((await remote.ask(home, query, caller)).waitingLanes ?? [])
       return []
     }
-    const { key, found } = await this.#load(name, caller)
-    const state = stateIn(found.value)
-    if (!state?.limits) return []
+    const { key, found, published } = await this.#load(name, caller)
+    const stored = stateIn(found.value)
+    if (!stored?.limits) return []
+    const state = key === queueKey(name) ? { ...stored, limits: publishedLimits(stored) } : stored
     const clock = groups.of(rowKey(queueActor.type, key))
     const sources = await this.#sources.open(name, state, found.version, caller)
     await clock.timeFor(undefined, caller)
@@ -172,6 +176,16 @@ export class QueueStore {
       now: clock.now,
       pause: () => store.environment.sleep(pagePauseMs),
     })
+    const unserved = workers.unserved(state.unserved ?? [])
+    if (!valuesEqual(unserved, state.unserved ?? []))
+      await transact(tx => tx.get(queueActor, key).setUnserved(unserved), caller)
+    // The limits of an earlier release matter only if it has workers, which then are the only ones to poll (QU22).
+    if (
+      published?.limits &&
+      workers.arePresent() &&
+      !valuesEqual(published.limits, publishedLimits(published))
+    )
+      await this.publisher.publishAs({ name, limits: published.limits }, 'unknown')
     const abandoned = workers.abandoned()
     if (abandoned.length > 0)
       await Promise.all(sources.sources.map(one => this.#park(one, abandoned, caller)))
@@ -210,7 +224,10 @@ export class QueueStore {
   }
 
   /** Reads the row that has the state, after it has received the published limits. */
-  async #load(name: string, caller: Caller): Promise<{ key: string; found: Found }> {
+  async #load(
+    name: string,
+    caller: Caller,
+  ): Promise<{ key: string; found: Found; published?: QueueState | undefined }> {
     const { store, groups, supportsLeases, transact } = this.#ports
     const read = async (key: string): Promise<Found> =>
       groups.all.length === 1 && groups.all[0].isHere
@@ -219,17 +236,18 @@ export class QueueStore {
     const listed = await this.#sources.ifAvailable(groups.of(queueRow(name)), () => read(queueRow(name)))
     const published = stateIn(listed?.value)
     if (listed && published?.movedAt === undefined && !supportsLeases())
-      return { key: queueKey(name), found: listed }
+      return { key: queueKey(name), found: listed, published }
     const found = await read(slotsRow(name))
     const { admitted = 0 } = stateIn(found.value) ?? {}
     if (published && published.admitted < admitted && !timersOf(found).includes('cleanup'))
       await transact(tx => tx.get(queueActor, queueKey(name)).copyAdmitted(admitted), caller)
-    const limits = published?.limits
-    if (!limits || valuesEqual(limits, stateIn(found.value)?.limits)) return { key: slotsKey(name), found }
+    const limits = published && publishedLimits(published)
+    if (!limits || valuesEqual(limits, stateIn(found.value)?.limits))
+      return { key: slotsKey(name), found, published }
     await transact(async tx => {
       const slots = await this.slots(tx, name)
       // A deposed leader may have read outdated limits.
-      await slots.publish((await tx.get(queueActor, queueKey(name)).moveOut())?.limits ?? limits)
+      await slots.copyLimits((await tx.get(queueActor, queueKey(name)).moveOut())?.limits ?? limits)
     }, caller)
     return { key: slotsKey(name), found: await read(slotsRow(name)) }
   }
@@ -260,7 +278,8 @@ export class QueueStore {
   }
 
   /** All queues that were ever used, by name. */
-  async statuses(points: Points, caller: Caller): Promise<QueueStatus[]> {
+  async statuses(caller: Caller): Promise<QueueStatus[]> {
+    const points = await this.#sources.availablePoints(caller)
     const prefix = queueRow('')
     const statuses: QueueStatus[] = []
     for (let [after, more] = [undefined as string | undefined, true]; more; ) {
@@ -279,18 +298,40 @@ export class QueueStore {
   async #status(name: string, listed: QueueState, points: Points, caller: Caller): Promise<QueueStatus> {
     const { store, groups, remote } = this.#ports
     const key = listed.movedAt === undefined ? queueRow(name) : slotsRow(name)
-    const [moved] = listed.movedAt === undefined ? [] : await store.readRows([{ keyspace, key }], caller)
-    const state = { ...(stateIn(moved?.value) ?? listed), limits: listed.limits }
+    const home = groups.of(key)
+    const isMoved = listed.movedAt !== undefined && points.has(home)
+    const [moved] = isMoved ? await store.readRows([{ keyspace, key }], caller) : []
+    // The listed row has an outdated copy of the state that has moved, except for the count of admissions.
+    const stored =
+      stateIn(moved?.value) ??
+      (listed.movedAt === undefined ? listed : { ...initialState(), admitted: listed.admitted })
+    const state = { ...stored, limits: publishedLimits(listed) }
     const leased = state.leases?.flatMap(({ jobs }) => jobs) ?? []
+    const running = new Set<string>()
     const counts = await Promise.all(
       Array.from(points, async ([group, point]) => {
         const query = { type: 'queueCounts', point, queues: [name], withAge: true, leased } as const
         const { items, unrecorded = [] } = await remote.ask(group, query, caller)
+        for (const id of unrecorded) running.add(id)
         return withLeased(items[0] as QueueCounts, unrecorded.length)
       }),
     )
-    await groups.of(key).timeFor(undefined, caller)
-    return queueStatus(name, state, counts, groups.of(key).now().wallMs)
+    const clock = points.has(home) ? home : groups.of(queueRow(name))
+    await clock.timeFor(undefined, caller)
+    const stopsQueue = (group: Group): boolean => group === home || limitsOf(state).perKey !== undefined
+    const missing = groups.all.filter(group => !points.has(group))
+    const reasons = missing.map(group => unavailableGroup(group.name, stopsQueue(group)))
+    const leases = filterJobs(state.leases ?? [], ([, id]) => running.has(id))
+    const sources = this.#sources.at(points, name, caller)
+    if (!missing.some(stopsQueue))
+      reasons.push(
+        ...(await waitReasons({ ...state, leases }, counts, clock.now(), {
+          sources,
+          pause: () => store.environment.sleep(pagePauseMs),
+        })),
+      )
+    const status = queueStatus(name, state, counts, clock.now().wallMs)
+    return reasons.length === 0 ? status : { ...status, waitReasons: reasons }
   }
 }
 

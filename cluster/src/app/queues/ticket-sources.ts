@@ -1,6 +1,6 @@
 /** Reads the tickets of a queue from those groups that are available (QU19). */
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
-import { catchUp, catchUpGroup } from '../groups/catch-up.ts'
+import { catchUp, catchUpGroup, type Points } from '../groups/catch-up.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
 import { keyspace } from '../model/actors/keys.ts'
@@ -15,6 +15,10 @@ export interface TicketSourcePorts {
   readonly store: Store
   readonly groups: Groups
   readonly remote: RemoteClient
+  /** The log positions that include all acknowledged changes. A read-only client can find them too. */
+  points(caller: Caller): Promise<Points>
+  /** The same for one group, but without its prepared transactions. */
+  pointOf(group: Group, caller: Caller): Promise<number>
 }
 
 /** It names the group's keys, because a restore can distribute them differently. */
@@ -87,6 +91,22 @@ export class TicketSources {
     }
   }
 
+  /** Like `points`, but it omits the groups that have not responded shortly before the deadline. */
+  async availablePoints(caller: Caller): Promise<Points> {
+    const { store, groups, points: allPoints, pointOf } = this.#ports
+    if (groups.all.length === 1) return allPoints(caller)
+    const inHalfTheTime = (): Caller => ({ ...caller, dueAt: (store.environment.nowMs() + caller.dueAt) / 2 })
+    const all = await unlessTimedOut(allPoints(inHalfTheTime()))
+    if (all !== undefined) return all
+    const points = await Promise.all(groups.all.map(group => unlessTimedOut(pointOf(group, inHalfTheTime()))))
+    return new Map(groups.all.flatMap((group, at) => (points[at] === undefined ? [] : [[group, points[at]]])))
+  }
+
+  /** The sources for a reader that commits nothing. */
+  at(points: Points, queue: string, caller: Caller): TicketSource[] {
+    return Array.from(points.keys(), group => this.#source(group, new Map(points), queue, caller))
+  }
+
   #source(group: Group, points: Map<Group, number>, queue: string, caller: Caller): TicketSource {
     const { remote, groups } = this.#ports
     const point = (): number => points.get(group) as number
@@ -124,6 +144,14 @@ export class TicketSources {
         ).items,
     }
   }
+}
+
+/** Resolves to undefined if the group of the request is unavailable. */
+export function unlessTimedOut<Result>(request: Promise<Result>): Promise<Result | undefined> {
+  return request.catch((error: unknown) => {
+    if (!isTimeout(error)) throw error
+    return undefined
+  })
 }
 
 function isTimeout(error: unknown): boolean {

@@ -19,8 +19,11 @@ export class WorkerPolls {
   /** The oldest first. */
   readonly #polls = new Map<string, Poll & { readonly atMs: number }>()
 
+  /** How many workers have appeared so far. */
+  arrivals = 0
+
   record(poll: Poll, nowMs: number): void {
-    this.#polls.delete(poll.worker)
+    if (!this.#polls.delete(poll.worker)) this.arrivals += 1
     this.#polls.set(poll.worker, { ...poll, atMs: nowMs })
     this.expire(nowMs)
   }

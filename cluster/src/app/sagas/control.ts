@@ -132,7 +132,7 @@ export type RunCall = <Result>(
 ) => Promise<Result>
 
 export interface ControlPorts extends RunListPorts, DeletionPorts {
-  readonly queues: Pick<QueueStore, 'statuses'>
+  readonly queues: Pick<QueueStore, 'statuses' | 'missingWorkers'>
   readonly sagaRequests: {
     requireWorkflows(type: string): Promise<void>
     requireExtendedJournals(feature: string): Promise<void>
@@ -191,10 +191,12 @@ export function sagaControl(ports: ControlPorts, run: RunCall): ExtendedSagaCont
     run(`${type} ${command.type}`, key, () => execute(store, { type, key }, command))
   return {
     status: ({ type }, key) =>
-      run(`${type} status`, key, async () => {
+      run(`${type} status`, key, async caller => {
         checkKey(type, key)
         const journal = await store.readForStatus({ type, key })
-        return journal && statusOf(type, key, journal)
+        return (
+          journal && ports.queues.missingWorkers(caller).explainStatus(statusOf(type, key, journal), journal)
+        )
       }),
     cancel: async (saga, key, reason = 'it was cancelled', options = {}) => {
       requireKnownOptions('cancel', options, ['force'])
@@ -237,8 +239,7 @@ export function sagaControl(ports: ControlPorts, run: RunCall): ExtendedSagaCont
       })
       return result
     },
-    queues: () =>
-      run('queues list', '', async caller => ports.queues.statuses(await ports.points(caller), caller)),
+    queues: () => run('queues list', '', caller => ports.queues.statuses(caller)),
     async delete(saga, key) {
       const type = typeof saga === 'string' ? saga : saga?.type
       checkType(type)

@@ -9,6 +9,7 @@ import type { Caller } from '../model/environment.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import { unixMsOf } from '../model/sagas/evaluation.ts'
 import type { SagaState } from '../model/sagas/journal.ts'
+import type { QueueStore } from '../queues/queue-store.ts'
 import type { RunCount, RunFilter } from '../replica/run-index.ts'
 
 /** A range of the time at which a run ended, or started if it has not ended. */
@@ -56,7 +57,7 @@ const states: readonly string[] = [
 ]
 
 export async function listRuns(
-  { remote, points }: RunListPorts,
+  { remote, points, queues }: RunListPorts & { readonly queues: Pick<QueueStore, 'missingWorkers'> },
   options: RunListOptions,
   caller: Caller,
   isOpen = false,
@@ -77,8 +78,9 @@ export async function listRuns(
     .at(-1)
   const all = pages.flatMap(({ items }) => items).filter(({ position }) => position >= (end ?? ''))
   const page = all.sort((a, b) => (a.position < b.position ? 1 : -1)).slice(0, limit)
+  const missing = queues.missingWorkers(caller)
   return {
-    runs: page.map(({ run }) => run),
+    runs: await Promise.all(page.map(({ run, awaited = [] }) => missing.explainSummary(run, awaited))),
     next: end !== undefined || all.length > limit ? page.at(-1)?.position : undefined,
   }
 }

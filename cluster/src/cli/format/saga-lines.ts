@@ -100,17 +100,28 @@ export function stackText(stack: string): string {
 
 export function queueTable(queues: readonly QueueStatus[]): string {
   const counts = ['depth', 'ready', 'running', 'paused'] as const
-  return table(queues, [
-    { title: 'queue', value: queue => printable(queue.name) },
-    ...counts.map(title => ({
-      title,
-      right: true as const,
-      value: (queue: QueueStatus): number => queue[title],
-    })),
-    { title: 'oldest', right: true, value: queue => (queue.depth === 0 ? '' : duration(queue.oldestAgeMs)) },
-    { title: 'limits', value: queue => limitsText(queue.limits, queue.overrides) },
-    { title: 'state', value: queueStateText },
-  ])
+  return (
+    table(queues, [
+      { title: 'queue', value: queue => printable(queue.name) },
+      ...counts.map(title => ({
+        title,
+        right: true as const,
+        value: (queue: QueueStatus): number => queue[title],
+      })),
+      {
+        title: 'oldest',
+        right: true,
+        value: queue => (queue.depth === 0 ? '' : duration(queue.oldestAgeMs)),
+      },
+      { title: 'limits', value: queue => limitsText(queue.limits, queue.overrides) },
+      { title: 'state', value: queueStateText },
+    ]) + queues.flatMap(waitLines).join('')
+  )
+}
+
+/** They follow the table, because a column would be too wide. */
+function waitLines({ name, waitReasons = [] }: QueueStatus): string[] {
+  return waitReasons.map(({ message }) => `\n${printable(name)} waits: ${printable(message)}`)
 }
 
 function queueStateText({ isPaused, throttledUntil }: QueueStatus): string {

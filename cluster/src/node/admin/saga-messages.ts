@@ -200,6 +200,13 @@ export interface QueueStatus {
   readonly paused: number
   readonly oldestAgeMs: number
   readonly admitted: number
+  readonly waitReasons?: readonly {
+    readonly cause: string
+    readonly message: string
+    readonly type?: string
+    readonly step?: string
+    readonly group?: string
+  }[]
 }
 
 export interface QueueList {

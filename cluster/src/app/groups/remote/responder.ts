@@ -45,7 +45,7 @@ async function responseTo(
   }
   if (replica.leads && query.changedQueue !== undefined) {
     offers.exchange?.request(query.changedQueue)
-    return { items: [] }
+    return { items: [], waitingLanes: offers.exchange?.waitingLanes(query.changedQueue) ?? [] }
   }
   if (replica.leads && (query.limit > 0 || query.lanes !== undefined)) return await offers.poll(query)
   offers.announce(query.types)

@@ -6,7 +6,7 @@ import { actorIn } from '../../model/actors/keys.ts'
 import { isUnrecorded, type LeasedJob } from '../../model/queues/leases.ts'
 import { type SagaFailure, type SagaState, sagaState } from '../../model/sagas/journal.ts'
 import type { StoredJournal } from '../../model/sagas/journal-format.ts'
-import { currentJournalIn } from '../../model/sagas/lanes.ts'
+import { type AwaitedLane, awaitedLanes, currentJournalIn } from '../../model/sagas/lanes.ts'
 import { type RunPhase, runPhase } from '../../model/sagas/phase.ts'
 import { waitingFor } from '../../model/sagas/status.ts'
 import type {
@@ -72,7 +72,12 @@ export type RunQuery = { readonly point: number } & (
 export interface RunResponses {
   /** `more`: older matches may follow. */
   readonly runs: {
-    readonly items: readonly { readonly position: string; readonly run: RunSummary }[]
+    readonly items: readonly {
+      readonly position: string
+      readonly run: RunSummary
+      /** A member of 0.5.0 omits it. */
+      readonly awaited?: readonly AwaitedLane[]
+    }[]
     readonly more: boolean
     /** Of all runs, whatever the filter is. A member of 0.4.0 ignores `withCounts`. */
     readonly counts?: readonly RunCount[]
@@ -154,7 +159,10 @@ function listRuns(
     const journal = journals.decode(row, feed.read(row).kept)
     if (journal === undefined) continue
     bytes += heapSizeOf(journal)
-    items.push({ position, run: runSummary(row, journal) })
+    const run = runSummary(row, journal)
+    // A workflow has one lane, however many of its steps wait in a queue.
+    const awaited = new Map(awaitedLanes(run.type, journal).map(one => [`${one.queue} ${one.lane}`, one]))
+    items.push({ position, run, awaited: [...awaited.values()] })
   }
   return { items, more: false }
 }

@@ -4,8 +4,10 @@ import { type Actor, actor, type Context } from '../actors/definition.ts'
 import { actorIn, rowKey } from '../actors/keys.ts'
 import { isRow } from '../actors/row.ts'
 import type { ClusterTime } from '../environment.ts'
+import { valuesEqual } from '../values/value.ts'
 import type { QueueLimits } from './definition.ts'
 import { leaseLimits, leaseOf, type QueueLease } from './leases.ts'
+import { afterPublication, type Published, type PublisherRole, publishedLimits } from './publications.ts'
 import type { Turns } from './turns.ts'
 
 export const queueType = 'synod.queue'
@@ -53,9 +55,8 @@ export function usageOf({ usage, admitted, movedAt }: QueueState, group: string)
 
 export type RateLog = readonly (readonly [atMs: number, count: number])[]
 
-export interface QueueState {
-  /** [QU6] Null until a process has published them. */
-  limits: QueueLimits | null
+/** In `slotsRow`, `limits` is a copy of `publishedLimits` of the other row, and `publications` has no meaning. */
+export interface QueueState extends Published {
   /** An operator's limits. They are separate, because any process, also of 0.4.0, can replace `limits`. */
   overrides?: QueueLimits | undefined
   isPaused?: true | undefined
@@ -79,8 +80,14 @@ export interface QueueState {
   leases?: readonly QueueLease[] | undefined
   /** The latest workers that have left. Their last polls may still be open. */
   departed?: readonly string[] | undefined
+  /** The lanes of waiting steps that no worker polls (QU23). */
+  unserved?: readonly string[] | undefined
   /** By group, if there are several. */
   usage?: Readonly<Record<string, GroupUsage>> | undefined
+}
+
+export function initialState(): QueueState {
+  return { limits: null, sequence: 0, admitted: 0, unclaimed: 0, log: [], cursors: {} }
 }
 
 /** Missing fields stay as they are. */
@@ -116,7 +123,12 @@ export const queueActor: Actor<{
   copyAdmitted(state: QueueState, admitted: number): void
   /** The worker will start no lease above the sequence number `received`. */
   depart(state: QueueState, departure: { readonly worker: string; readonly received: number }): void
-  publish(state: QueueState, limits: QueueLimits): void
+  publish(
+    state: QueueState,
+    publication: { readonly limits: QueueLimits; readonly role: PublisherRole },
+  ): void
+  copyLimits(state: QueueState, limits: QueueLimits): void
+  setUnserved(state: QueueState, lanes: readonly string[]): void
   /** Returns false if no process has published the queue. */
   configure(state: QueueState, settings: QueueSettings): boolean
   throttle(state: QueueState, delayMs: number): void
@@ -127,7 +139,7 @@ export const queueActor: Actor<{
   isInternal: true,
   definition: actor({
     type: queueType,
-    state: (): QueueState => ({ limits: null, sequence: 0, admitted: 0, unclaimed: 0, log: [], cursors: {} }),
+    state: initialState,
     // The change of the row starts an admission.
     timers: { refill(): void {}, cleanup(): void {} },
     on: {
@@ -137,7 +149,7 @@ export const queueActor: Actor<{
         if (state.limits === null) return undefined
         // The new number rejects the admissions that were planned on this row.
         state.movedAt ??= ++state.sequence
-        return state
+        return { ...state, limits: publishedLimits(state), publications: undefined }
       },
       moveIn(state, moved: QueueState): void {
         if (state.limits === null) Object.assign(state, moved)
@@ -151,7 +163,19 @@ export const queueActor: Actor<{
         state.departed = [...(state.departed ?? []), worker].slice(-leaseLimits.departedWorkers)
         state.sequence += 1
       },
-      publish(state, limits: QueueLimits): void {
+      publish(
+        state,
+        { limits, role }: { readonly limits: QueueLimits; readonly role: PublisherRole },
+        { now }: Context,
+      ): void {
+        const next = afterPublication(state, limits, role, now())
+        if (!valuesEqual(next.limits, state.limits) || !valuesEqual(next.publications, state.publications))
+          Object.assign(state, next, { sequence: state.sequence + 1 })
+      },
+      setUnserved(state, lanes: readonly string[]): void {
+        state.unserved = lanes.length > 0 ? lanes : undefined
+      },
+      copyLimits(state, limits: QueueLimits): void {
         if (JSON.stringify(limits) !== JSON.stringify(state.limits))
           Object.assign(state, { limits, sequence: state.sequence + 1 })
       },

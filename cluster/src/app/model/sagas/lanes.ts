@@ -31,6 +31,19 @@ export function laneName(
   return `${type} ${action} ${kind} ${encodeURIComponent(name.toWellFormed())}`
 }
 
+/** The code that a lane with its version needs. A workflow has no `step`. */
+export function codeOf(lane: string): { type: string; step: string | undefined; version: number } {
+  const [name = '', version] = lane.split('@')
+  const [type = '', , , step] = name.split(' ')
+  return { type, step: step && decodeURIComponent(step), version: Number(version) }
+}
+
+/** The same for a message, without the type. */
+export function codeText(lane: string): string {
+  const { step, version } = codeOf(lane)
+  return step === undefined ? `version ${version}` : `the step "${step}"`
+}
+
 export interface Readiness {
   readonly lane: string
   /** [WF5] The lowest version of the code that can run it. */
@@ -114,6 +127,21 @@ export function ticketsOf(journal: Journal): QueuedStep[] {
 export function laneAfterAdmission(type: string, journal: Journal, step: StepRecord): string {
   const code = journal.workflow === undefined ? step : (journal.steps[0] as StepRecord)
   return `${laneName(type, actionFor(journal, step), code)}@${code.version ?? 0}`
+}
+
+/** A step that waits in a queue, and the lane in which it needs a worker. */
+export interface AwaitedLane {
+  readonly step: string
+  readonly queue: string
+  readonly lane: string
+}
+
+export function awaitedLanes(type: string, journal: Journal): AwaitedLane[] {
+  return ticketsOf(journal).flatMap(({ step, ticket, status }) =>
+    status === 'waiting'
+      ? { step: step.name, queue: ticket.name, lane: laneAfterAdmission(type, journal, step) }
+      : [],
+  )
 }
 
 /** A paused call in doubt must not block the compensations of its own run (QU9). */
