@@ -272,6 +272,7 @@ export class Wiring {
       journals,
       records: this.once,
       cluster,
+      pacer: this.pacer,
       awaitVersion: versionWait(environment),
       run: (name, key, body) => calls.run(name, key, this.transact(body), { kind: 'transaction' }),
     })

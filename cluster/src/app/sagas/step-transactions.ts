@@ -2,6 +2,7 @@
 import { inspect } from 'node:util'
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import { DefiniteError, Unavailable } from '../../client/errors.ts'
+import type { CallPacer } from '../calls/call-pacer.ts'
 import { type OnceActor, runOnce } from '../model/idempotency/once.ts'
 import { ResultExpired } from '../model/idempotency/records.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
@@ -35,6 +36,7 @@ export interface StepTransactionPorts {
   /** The same object for all applications of a cluster in this process. */
   readonly cluster: object
   readonly awaitVersion: VersionWait
+  readonly pacer: Pick<CallPacer, 'pace'>
   /** Runs a transaction as a call of the application. */
   run<Result>(name: string, key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result>
 }
@@ -119,15 +121,18 @@ export class StepTransactions {
     body: Body<Result>,
     options: OperationOptions = {},
   ): Promise<Result> {
-    const id = checkedTransactionId(attempt, name, body, options)
-    attempt.names.add(id)
-    return attempt.track(
-      this.#runNamed(attempt, name, id, body).catch((error: unknown) => {
+    const run = async (): Promise<Result> => {
+      const id = checkedTransactionId(attempt, name, body, options)
+      attempt.names.add(id)
+      try {
+        return await this.#runNamed(attempt, name, id, body)
+      } catch (error) {
         // The function may try again. If the transaction has committed after all, that try finds its record.
         attempt.names.delete(id)
         throw error
-      }),
-    )
+      }
+    }
+    return attempt.track(this.#ports.pacer.pace(run))
   }
 
   async #runNamed<Result>(
