@@ -60,6 +60,8 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/workflows/random-programs.test.ts',
   'cluster/src/app/workflows/workflows-simulated.test.ts',
   'cluster/src/app/transactions/take-simulated.test.ts',
+  'cluster/src/app/jobs/random.test.ts',
+  'cluster/src/app/sagas/isolation.test.ts',
   'cluster/src/app/jobs/schedules.test.ts',
   'cluster/src/app/queues/deployments.test.ts',
   'cluster/src/app/join/run-search.test.ts',

@@ -184,3 +184,24 @@ test('[SG55] an overdue attempt is repeated once its worker is lost, and the las
     expect((await cluster.settles('compensated')).failure?.message).toContain('ignored the abort signal')
     expect(starts).toBe(2)
   }))
+
+test('[SG55] the loss of an overdue attempt does not add to earlier crashes', () =>
+  withCluster(async cluster => {
+    let starts = 0
+    const Job = job({
+      type: 'exports',
+      exclusiveAttempts: true,
+      timeoutMs: 500,
+      run: () => ++starts && hang(),
+    })
+    cluster.deploy(Job)
+    await cluster.start()
+    for (const [at, aliveMs] of [200, 11_000].entries()) {
+      await cluster.until(() => starts > at)
+      await cluster.sleep(aliveMs)
+      cluster.restart()
+    }
+    await cluster.until(() => starts === 3)
+    const journal = await cluster.app.wiring.journals.read({ type: 'exports', key: 'a' })
+    expect(journal?.steps[0]).toMatchObject({ crashes: 1, timeouts: 1, failures: 2 })
+  }))

@@ -118,6 +118,11 @@ function revokeLease(
   out: SagaEffects,
 ): void {
   journal.lease = null
+  // An overdue attempt has left the quarantine, so another step may have caused the crash (SG55).
+  for (const step of allSteps(journal).filter(({ isOverdue }) => isOverdue)) {
+    increment(step, 'timeouts')
+    for (const name of steps) delete stepNamed(journal, name).crashes
+  }
   revokeOperations(journal, out)
   for (const name of steps) endAttempt(stepNamed(journal, name), out.wallMs)
   for (const name of steps) endUndo(stepNamed(journal, name), out.wallMs)
