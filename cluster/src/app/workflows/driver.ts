@@ -46,6 +46,8 @@ const retryMs = { first: 100, max: 5_000 } as const
 /** The clock of a client lags, so a date that it finds due may not be due in the commit. */
 const minDateWaitMs = 10
 const cancelledTogether = 16
+/** A body that gets less of the time may have missed its deadline because of other work. */
+const busyShare = 0.75
 
 export class Driver {
   readonly #planner: WorkflowPlanner
@@ -276,13 +278,23 @@ export class Driver {
       hasMovedOn = false
     }
     let attemptCount = 0
+    /** The latest execution of the body, unless it has ended in time. */
+    let unfinished: { readonly pace: Pace; readonly sinceMs: number } | undefined
     const attempt = async (tx: Transaction): Promise<SagaEvent[]> => {
       const own = ++attemptCount
       await rewind()
       const request = replay.changes.get(name)
       if (request === undefined) throw new Fenced('the replay differs')
+      const { pace } = tx as Drafts
+      let value: unknown
+      unfinished = { pace, sinceMs: this.#ports.environment.nowMs() }
+      try {
+        value = await request.body(tx)
+      } finally {
+        if (!pace.isClosed) unfinished = undefined
+      }
       const result = requirePayload(
-        await request.body(tx),
+        value,
         `the result of transaction ${name}`,
         workflowLimits.stepResultBytes,
       )
@@ -303,6 +315,12 @@ export class Driver {
       await inSpanUntilEnd(span, client.commitWith(attempts.label(task), span, attempt))
     } catch (error) {
       attemptCount += 1
+      // [WF24] Immediate retries would occupy a core.
+      if (
+        unfinished &&
+        unfinished.pace.busyMs > busyShare * (this.#ports.environment.nowMs() - unfinished.sinceMs)
+      )
+        this.#problem = `${name}: its body was still computing at its deadline`
       if (isInterruption(error)) throw error
       await client.flush()
       // [WF4]

@@ -58,6 +58,27 @@ test.each<[string, (ctx: WorkflowContext) => unknown]>([
   }),
 )
 
+test('[WF24] a transaction that loops parks the run, until it is corrected', () =>
+  withCluster(
+    async cluster => {
+      overrideLimits(sliceLimits, { simulatedCallMs: 2 })
+      const version = (count: number) =>
+        flow(ctx =>
+          ctx.transaction('walk', async tx => {
+            for (const _ of range(count)) await tx.get(Ledger, 'a').read()
+          }),
+        )
+      cluster.deploy(version(maxCalls))
+      await cluster.start()
+      expect(JSON.stringify(await cluster.settles('parked'))).toContain(
+        'walk#1: its body was still computing',
+      )
+      cluster.deploy(version(1))
+      await cluster.settles('completed')
+    },
+    { deadlineMs: 1_000, leaseMs: 5_000 },
+  ))
+
 test('[WF24] pauses between the entries of a replay do not change the order of its branches', () =>
   withCluster(async cluster => {
     overrideLimits(sliceLimits, { simulatedCallMs: 2 })
