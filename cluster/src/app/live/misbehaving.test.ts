@@ -75,6 +75,36 @@ test('[LQ17] many endless queries, and their retries, do not delay a healthy one
   })
 })
 
+test.each(['new', 'known'])(
+  '[LQ17] %s queries that hold much and never end do not delay small updates',
+  kind => {
+    const hoard = query({
+      args: z.number(),
+      async run(db) {
+        if ((await db.read(Lot, 'large')).state.price > 0)
+          await db.read(Lot, 'text').then(() => new Promise(() => undefined))
+      },
+    })
+    return playLive(
+      { ...auction, hoard },
+      async ({ connect, apps: [app] }) => {
+        const [client] = connect()
+        const price = observe(client.price, 'a')
+        await app.get(Lot, 'text').set({ text: 'x'.repeat(300_000) } as never)
+        if (kind === 'known') observe(client.hoard, 0)
+        await sleep(300)
+        await app.get(Lot, 'large').raise('u')
+        if (kind === 'new') for (const at of range(20)) observe(client.hoard, at)
+        await sleep(2_000)
+        await app.get(Lot, 'a').raise('u')
+        await sleep(100)
+        expect(price.data()).toBe(1)
+      },
+      { limits: { maxBytes: 4e6 } },
+    )
+  },
+)
+
 test('[LQ17] a loop over empty ranges reaches the limit of its reads, and then takes no more memory', () => {
   const scan = query({
     args: z.number(),

@@ -151,7 +151,6 @@ export class Pass implements Reader {
     const key = JSON.stringify([query.actor.type, query.index, query.prefix, query.interval, limit])
     const known = this.#listings.get(key)
     if (known !== undefined) return known
-    this.#count(pageOverheadBytes + key.length)
     const listing = this.#readPage(query, limit)
     this.#listings.set(key, listing)
     return listing
@@ -185,7 +184,8 @@ export class Pass implements Reader {
     }
     let countedBytes = 0
     const count = ({ bytes, items }: Selection): void => {
-      const addedBytes = bytes + rowOverheadBytes * items.length - countedBytes
+      const addedBytes =
+        pageOverheadBytes + key.length + bytes + rowOverheadBytes * items.length - countedBytes
       countedBytes += addedBytes
       this.#count(addedBytes)
     }

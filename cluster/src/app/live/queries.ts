@@ -199,7 +199,9 @@ export class LiveQueries {
   #schedule(query: LiveQuery): void {
     const [first, second] = query.subscribers
     const lane = first !== undefined && second === undefined ? first.lane : query.name
-    this.#scheduler.add(query, query.isSuspect ? suspectLane : lane)
+    // The updates of a small result must not queue behind large or unknown queries, which may never end.
+    const isSmall = this.#budget.isSmall(query)
+    this.#scheduler.add(query, query.isSuspect ? suspectLane : isSmall ? `small ${lane}` : lane)
   }
 
   #remove(query: LiveQuery): void {

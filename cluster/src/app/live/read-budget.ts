@@ -25,6 +25,11 @@ export class ReadBudget {
     return readBytes ?? this.#bytesByName.get(name) ?? this.maxBytes / 16
   }
 
+  /** Whether its own last run has read little. */
+  isSmall({ readBytes }: MeasuredCall): boolean {
+    return readBytes !== undefined && readBytes <= this.#smallBytes
+  }
+
   /** Corrects the estimates after the last pass of a run. */
   record(call: MeasuredCall, { heldBytes, failure }: Pass): void {
     // A run that was interrupted would have read more.

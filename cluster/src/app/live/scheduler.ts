@@ -91,19 +91,24 @@ export class Scheduler<Task> {
 
   #next(): [Task, Reservation] | undefined {
     if (this.#recent.size >= maxRunning) return undefined
-    const byLane = new Map<Lane, number>()
+    // A run that has outgrown its estimate does not hold up the small tasks of its lane.
+    const [byLane, smallByLane] = [new Map<Lane, number>(), new Map<Lane, number>()]
     let [smallBytes, largeBytes] = [0, 0]
     let suspects = 0
     for (const [work, { lane, bytes }] of this.#running) {
       if (lane === suspectLane && this.#recent.has(work)) suspects += 1
       byLane.set(lane, (byLane.get(lane) ?? 0) + bytes)
       if (bytes > this.#smallBytes) largeBytes += bytes
-      else smallBytes += bytes
+      else {
+        smallBytes += bytes
+        smallByLane.set(lane, (smallByLane.get(lane) ?? 0) + bytes)
+      }
     }
     for (const [lane, [task]] of this.#lanes) {
-      if (task === undefined || (byLane.get(lane) ?? 0) >= laneShare * this.#maxBytes) continue
-      if (lane === suspectLane && suspects >= maxRunningSuspects) continue
+      if (task === undefined || (lane === suspectLane && suspects >= maxRunningSuspects)) continue
       const bytes = this.#runner.estimate(task)
+      const laneBytes = (bytes <= this.#smallBytes ? smallByLane : byLane).get(lane) ?? 0
+      if (laneBytes >= laneShare * this.#maxBytes) continue
       // Lanes whose tasks hang leave room for the first task of the others.
       const maxSmallBytes = (byLane.has(lane) ? 1 : 2) * this.#maxBytes
       if (bytes <= this.#smallBytes ? smallBytes < maxSmallBytes : largeBytes < this.#maxBytes)
