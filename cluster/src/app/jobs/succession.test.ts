@@ -3,7 +3,7 @@ import { job } from '../model/jobs/definition.ts'
 import { handoverLimits } from '../model/jobs/handover.ts'
 import { queue } from '../model/queues/definition.ts'
 import { saga } from '../model/sagas/definition.ts'
-import { ResultUnavailable, SagaCommandRejected, Undone } from '../model/sagas/errors.ts'
+import { ResultUnavailable, RetryAfter, Undone } from '../model/sagas/errors.ts'
 import { Ledger } from '../sagas/sagas.fixture.ts'
 import { decline, flow, overrideLimits, range, withCluster } from '../workflows/workflows.fixture.ts'
 import { kinds, typeWith } from './succession.fixture.ts'
@@ -105,6 +105,52 @@ test('[JB16] a successor waits until the attempt of a cancelled job has returned
     expect(events).toEqual(['start 0', 'end 0', 'start 2', 'end 2'])
   }))
 
+test('[JB16] a successor starts when its predecessor is deleted, and is purged or erased with it', () =>
+  withCluster(async cluster => {
+    const Search = queue({ name: 'search', concurrency: 1 })
+    const Job = typeWith('job', n => n || Promise.reject(new RetryAfter(60_000)), Search)
+    cluster.deploy(Job)
+    const { app } = cluster
+    const startBoth = async () => {
+      const active = await app.start(Job, { n: 0 }, { debounce: 'acme/a' })
+      await cluster.sleep(500)
+      return { active, successor: await app.start(Job, { n: 1 }, { debounce: 'acme/a' }) }
+    }
+    const { active, successor } = await startBoth()
+    await app.sagas.delete(Job, active.key)
+    await cluster.sleep(500)
+    expect((await successor.status())?.state).toBe('completed')
+    await startBoth()
+    expect(await app.queues.purge(Search)).toEqual({ deleted: 2, skipped: 0 })
+    await startBoth()
+    await app.erase('acme/', { cancelSagas: true })
+    await cluster.sleep(6_000)
+    expect(app.wiring.groups.all[0].feed.snapshot('acme/')).toEqual([])
+  }))
+
+test('[JB15, JB16] a bulk of 300 successors starts, and outlasts a crash of every process', () =>
+  withCluster(async cluster => {
+    const applied = new Set<number>()
+    const Job = job({
+      type: 'runs',
+      run: ({ n }: { n: number }, { attempt }) =>
+        n < 300 && attempt === 1 ? Promise.reject(new RetryAfter(3_000)) : applied.add(n).size,
+    })
+    cluster.deploy(Job)
+    const start = (from: number) =>
+      cluster.app.startMany(
+        Job,
+        range(300).map(n => ({ args: { n: from + n }, debounce: `${n}` })),
+      )
+    await start(0)
+    await cluster.sleep(1_000)
+    await start(300)
+    cluster.restart()
+    await cluster.until(() => applied.size === 600)
+    const order = [...applied]
+    expect(range(300).filter(n => order.indexOf(n) > order.indexOf(300 + n))).toEqual([])
+  }))
+
 test('[JB16] a successor keeps its own delay, and its place through a restart', () =>
   withCluster(async cluster => {
     const startedMs: number[] = []
@@ -191,7 +237,7 @@ test('[JB18] a failed run can be restarted until a newer run has its ID, however
     await expect(first.result()).rejects.toThrow(Undone)
     await cluster.sleep(62_000)
     await (await app.start(Job, { n: 1 }, debounce)).result()
-    await expect(app.sagas.restart(Job, first.key)).rejects.toThrow(SagaCommandRejected)
+    await expect(app.sagas.restart(Job, first.key)).rejects.toThrow('a newer run has its debounce ID')
     expect(await app.sagas.restartAll(Job)).toEqual({ restarted: 0, skipped: 1 })
   }))
 
@@ -265,4 +311,23 @@ test.each(kinds.flatMap(kind => [[kind, 'at'] as const, [kind, 'delayMs'] as con
       await run.result()
       expect(startedMs.map(ms => Math.round((ms - fromMs) / 3_000))).toEqual([1, 1])
     }),
+)
+
+test.each([4, 6])('[JB20] a restart waits for a date that was moved, at cluster version %d', level =>
+  withCluster(
+    async cluster => {
+      const Saga = typeWith('saga', () => 1)
+      cluster.deploy(Saga)
+      const { app } = cluster
+      const at = Date.parse('2100-01-01')
+      await app.transaction(tx => tx.run(Saga, 'a', { n: 0 }, { at: at + 1 }))
+      await app.transaction(tx => tx.reschedule(Saga, 'a', { at }))
+      await app.sagas.cancel(Saga, 'a')
+      await cluster.until(
+        async () => (await app.wiring.journals.read({ type: 'runs', key: 'a' }))?.reportAttemptsLeft === 0,
+      )
+      expect(await app.sagas.restart(Saga, 'a')).toMatchObject({ state: 'waiting', at })
+    },
+    { level: () => level },
+  ),
 )

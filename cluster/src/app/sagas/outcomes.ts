@@ -37,6 +37,12 @@ export class Outcomes {
     const journal = hasOutcome(started) ? started : await this.#wait(name, started, worker)
     const { failure } = journal
     const saga = `saga ${name.type} ${name.key}`
+    if (failure !== null && journal.supersededBy !== undefined) {
+      // Its successor does the work, as if the two requests had been merged (JB17).
+      const next = { type: name.type, key: journal.supersededBy }
+      const successor = await this.#store.read(next)
+      if (successor !== undefined) return this.of(next, successor)
+    }
     if (failure !== null) {
       const pending = outstanding(journal).map(step => step.name)
       const { stack } = journal

@@ -18,7 +18,7 @@ import {
   type SignalOptions,
   workOf,
 } from '../model/sagas/definition.ts'
-import { SagaCommandRejected, Undone } from '../model/sagas/errors.ts'
+import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import type { Start } from '../model/sagas/events.ts'
 import type { Parent, Task } from '../model/sagas/journal.ts'
 import {
@@ -267,22 +267,8 @@ export class SagaRequests implements SagaCommands {
     )
   }
 
-  /** Waits for the outcome of a run that any process has started. A superseded run has that of its successor (JB17). */
-  async result({ type, key }: SagaName): Promise<unknown> {
-    for (let name = { type, key }; ; ) {
-      try {
-        return await this.#outcomeOf(name)
-      } catch (error) {
-        // Only the key of a run with a deduplication ID can need this read.
-        const mayBeSuperseded = error instanceof Undone && name.key.includes('/')
-        const next = mayBeSuperseded ? (await this.#ports.store.read(name))?.supersededBy : undefined
-        if (next === undefined) throw error
-        name = { type, key: next }
-      }
-    }
-  }
-
-  async #outcomeOf(name: SagaName): Promise<unknown> {
+  /** Waits for the outcome of a run that any process has started. */
+  async result(name: SagaName): Promise<unknown> {
     const journal = await this.#ports.store.read(name)
     if (journal !== undefined) return this.#engine.outcomes.of(name, journal)
     throw new SagaCommandRejected(

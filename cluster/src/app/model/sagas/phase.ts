@@ -5,7 +5,7 @@ import { isQueued, type Journal, outstanding, type StepRecord, sagaState } from 
 /**
  * What a run is doing. Later releases may add phases.
  *
- * - `delayed`: its start date has not come.
+ * - `delayed`: its start date has not come, or the previous run with its deduplication ID has not ended.
  * - `queued`: it waits for a slot in a queue, or for a worker.
  * - `retrying`: the latest attempt of a step has failed, and the next one is pending or in progress.
  * - `waiting`: it waits for a signal, a date or a child.
@@ -27,7 +27,7 @@ export function runPhase(journal: Journal): RunPhase {
   const state = sagaState(journal)
   if (state === 'compensated') return journal.failure?.cause === 'cancelled' ? 'cancelled' : 'failed'
   if (state !== 'running' && state !== 'waiting') return state
-  if (typeof journal.startAtMs === 'number') return 'delayed'
+  if (typeof journal.startAtMs === 'number' || journal.predecessor !== undefined) return 'delayed'
   if (latestError(journal) !== undefined) return 'retrying'
   if (journal.lease !== null) return 'running'
   const step = outstanding(journal)[0] as StepRecord
