@@ -68,6 +68,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/sagas/waits-downtime.test.ts',
   'cluster/src/app/sagas/waits-simulated.test.ts',
   'cluster/src/app/jobs/deletion.test.ts',
+  'cluster/src/app/join/full-storage.test.ts',
   'cluster/src/app/timers/dates-simulated.test.ts',
   'cluster/src/app/simulation/step-faults.test.ts',
   'cluster/src/app/simulation/background-errors.test.ts',

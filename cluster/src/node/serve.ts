@@ -8,6 +8,8 @@ import { type AdminOptions, adminApp } from './admin/admin.ts'
 import { auditWrites } from './admin/audit-log.ts'
 import { transferLeadership } from './admin/leadership.ts'
 import type { SagaAdmin } from './admin/sagas.ts'
+import type { ClientRequest } from './capacity/growth.ts'
+import type { CommitGrowth } from './capacity/monitor.ts'
 import { Admission, admitting, defaultAdmission } from './gateway/admission.ts'
 import { DashboardAddress } from './gateway/dashboard-address.ts'
 import type { RawWriteGuard } from './gateway/node.ts'
@@ -58,6 +60,7 @@ interface ApplicationAdmin {
   readonly sagas: SagaAdmin
   readonly actors: ActorService
   readonly rawWriteGuard: RawWriteGuard
+  readonly commitGrowth: CommitGrowth
   readonly stuck: AdminOptions['stuck']
   metrics(): readonly Metric[]
 }
@@ -190,7 +193,8 @@ export function serve(
   const quorums = registers && new Set(Object.keys(registers))
   const options = {
     edge,
-    capacityErrorFor: capacity.capacityErrorFor,
+    capacityErrorFor: (request: ClientRequest) =>
+      capacity.capacityErrorFor(request, application?.commitGrowth),
     quorums,
     fence,
     unconfirmedMap: actors.unconfirmedMap,

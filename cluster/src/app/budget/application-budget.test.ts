@@ -7,6 +7,7 @@ import type { Application } from '../application/application.ts'
 import { WorkOffers } from '../groups/work-offers.ts'
 import { actor } from '../model/actors/definition.ts'
 import type { Environment } from '../model/environment.ts'
+import { job } from '../model/jobs/definition.ts'
 import { saga } from '../model/sagas/definition.ts'
 import { workflow } from '../model/workflows/definition.ts'
 import { Process, type ProcessOptions } from '../simulation/process.ts'
@@ -22,7 +23,7 @@ interface Member {
   readonly app: Application
   readonly environment: Pick<Environment, 'sleep'>
   readonly budget: Budget
-  readonly disk: { isFull: boolean }
+  readonly disk: { isFull: boolean; rejects: number }
   readonly errors: readonly string[]
   readonly ended: readonly ActivityStatus[]
 }
@@ -47,13 +48,17 @@ const large = 'x'.repeat(100_000)
 
 function play(sagas: ProcessOptions['sagas'], program: (member: Member) => Promise<void>): Promise<void> {
   const sim = new Simulation({ seed: 1, nodes: ['n1'] })
-  const [disk, errors, ended] = [{ isFull: false }, [] as string[], [] as ActivityStatus[]]
+  const [disk, errors, ended] = [
+    { isFull: false, rejects: storageGrowth.rows as number },
+    [] as string[],
+    [] as ActivityStatus[],
+  ]
   const budget = new Budget({ onEnd: activity => ended.push(activity) })
   const options: ProcessOptions = {
     actors: [File],
     sagas,
     budget,
-    capacityError: left => (disk.isFull && left >= storageGrowth.rows ? 'the disk is full' : undefined),
+    capacityError: left => (disk.isFull && left >= disk.rejects ? 'the disk is full' : undefined),
     logger: (level, message) => void (level === 'error' && errors.push(message)),
   }
   fired.length = 0
@@ -181,6 +186,7 @@ test.each(['charge', 'record'])('[BW5] a saga survives storage that fills during
     },
   })
   return play([Order], async ({ app, environment, budget, disk, errors }) => {
+    disk.rejects = storageGrowth.backlog
     onStep = name => {
       disk.isFull ||= name === step
     }
@@ -193,6 +199,34 @@ test.each(['charge', 'record'])('[BW5] a saga survives storage that fills during
     expect([(await app.read(File, 'a')).state.text, charges, errors]).toEqual(['paid', 1, []])
   })
 })
+
+test.each([
+  { maxAttempts: 2, state: 'completed' },
+  { maxAttempts: 1, state: 'compensated' },
+])(
+  '[BW5] a job with $maxAttempts attempts whose own write is rejected ends as $state',
+  ({ maxAttempts, state }) => {
+    const Export = job({
+      type: 'exports',
+      maxAttempts,
+      run: (_: object, { transaction }) =>
+        transaction('store', tx => tx.get(File, 'a').set({ text: 'exported' })).catch((cause: unknown) => {
+          throw new Error('the export failed', { cause })
+        }),
+    })
+    const Cleanup = job({ type: 'cleanups', run: () => 'done' })
+    return play([Export, Cleanup], async ({ app, environment, disk }) => {
+      const run = await app.start(Export, {}, { delayMs: 100 })
+      const cleanup = await app.start(Cleanup, {}, { delayMs: 100 })
+      disk.isFull = true
+      expect(await cleanup.result()).toBe('done')
+      await environment.sleep(10_000)
+      disk.isFull = false
+      await run.result().catch((error: unknown) => expect(error).toMatchObject({ name: 'Undone' }))
+      expect(await run.status()).toMatchObject({ state })
+    })
+  },
+)
 
 test('[BW6] an erasure reports the rows that it has deleted', () =>
   play([], async ({ app, ended }) => {

@@ -4,14 +4,26 @@ import { Refused } from '../../client/errors.ts'
 import { storageGrowth } from '../../node/capacity/growth.ts'
 import type { CapacityCheck } from '../model/environment.ts'
 
+const maxCauses = 8
+
 export function isStorageFull(error: unknown): boolean {
   return error instanceof Refused && error.isStorageFull === true
 }
 
+/** [BW5] Whether a call has failed because full storage rejected one of its writes. Its code may have wrapped the error. */
+export function isCausedByFullStorage(error: unknown, depth = maxCauses): boolean {
+  if (isStorageFull(error)) return true
+  return depth > 0 && error instanceof Error && isCausedByFullStorage(error.cause, depth - 1)
+}
+
+/** The writes that each kind of work needs. */
+const growthOfWork = { sagas: storageGrowth.backlog, timers: storageGrowth.rows } as const
+type Work = keyof typeof growthOfWork
+
 export class StoragePause {
   readonly #activities: Activities
   readonly #capacityError: CapacityCheck
-  readonly #paused = new Set<string>()
+  readonly #paused = new Set<Work>()
 
   /** A client has no `capacityError`, and learns of full storage only from rejections. */
   constructor(activities: Activities, capacityError: CapacityCheck = () => undefined) {
@@ -19,8 +31,13 @@ export class StoragePause {
     this.#capacityError = capacityError
   }
 
+  /** Whether storage is too full even for the runs that it already has (FU35). */
   get isFull(): boolean {
-    return this.#capacityError(storageGrowth.rows) !== undefined
+    return this.#lacksSpace('sagas')
+  }
+
+  #lacksSpace(work: Work): boolean {
+    return this.#capacityError(growthOfWork[work]) !== undefined
   }
 
   /** How many kinds of writes are rejected. */
@@ -28,9 +45,9 @@ export class StoragePause {
     return Object.values(storageGrowth).filter(kind => this.#capacityError(kind) !== undefined).length
   }
 
-  /** Returns whether storage is full. If so, the activity is reported as paused until there is space. */
-  pauses(name: string): boolean {
-    if (!this.isFull) return false
+  /** Returns whether storage is too full for this work. If so, the activity is reported as paused until there is space. */
+  pauses(name: Work): boolean {
+    if (!this.#lacksSpace(name)) return false
     this.#paused.add(name)
     this.#activities.pause(name)
     return true
@@ -38,8 +55,10 @@ export class StoragePause {
 
   /** Call it about once a second. */
   refresh(): void {
-    if (this.#paused.size === 0 || this.isFull) return
-    for (const name of this.#paused) this.#activities.release(name)
-    this.#paused.clear()
+    for (const name of this.#paused) {
+      if (this.#lacksSpace(name)) continue
+      this.#activities.release(name)
+      this.#paused.delete(name)
+    }
   }
 }

@@ -295,11 +295,7 @@ export class ActorCalls {
       if (!givesSameResults(stored, current))
         return this.#attempt(batch, prefetched, { stored: current, isValidated: true })
     }
-    if (draft.isChanged)
-      this.#store.requireCapacity(
-        () => draft.isLarger,
-        () => draft.isSmaller,
-      )
+    if (draft.isChanged) this.#store.requireCapacity([draft])
     const operations = draft.isChanged
       ? commitOperations(draft, this.#clusterVersion(), prefetched.size > 0)
       : []

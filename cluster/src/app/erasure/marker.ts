@@ -169,7 +169,7 @@ export class ErasureMarker {
         return await this.commit(caller, attempt)
       }
       if (!isStorageFull(error) || write?.op !== 'put') throw error
-      // A full cluster accepts only deletions from a client, and erasing is a way to free space.
+      // A full cluster accepts no new row from a client, and erasing is a way to free space.
       this.#isStorageFull = true
       log('warn', 'the cluster is too full to record an erasure: if it is interrupted, erase again')
       return await this.commit(caller, attempt)

@@ -18,6 +18,7 @@ import type { ActorService } from '../../node/routes/actors.ts'
 import type { Served } from '../../node/serve.ts'
 import { codeOf } from '../../process/failure.ts'
 import type { Application } from '../application/application.ts'
+import { growthOfOperations } from '../budget/commit-growth.ts'
 import type { Group } from '../groups/groups.ts'
 import { callMethod } from '../inspection/call.ts'
 import { rawWriteGuard } from '../inspection/loss.ts'
@@ -67,6 +68,7 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
     metrics: () => tryRead(() => applicationMetrics(app.wiring)) ?? [],
     actors: actorService(app),
     rawWriteGuard,
+    commitGrowth: operations => growthOfOperations(operations, row => groups.of(row).feed.kept(row)?.row),
     sagas: {
       list: query => ({
         groups: groups.all.map(({ name }) => name),

@@ -1,7 +1,7 @@
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
-import { isStorageFull } from '../budget/storage-pause.ts'
+import { isCausedByFullStorage, isStorageFull } from '../budget/storage-pause.ts'
 import { NewerState } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
 import { CapacityExceeded } from '../model/idempotency/records.ts'
@@ -229,7 +229,11 @@ export class Attempts {
         isShutdown,
       }
     if (abortReason?.name === 'TimeoutError') return this.failed(attempt, 'timeout', abortReason)
-    return this.failed(attempt, failureKind(error), abortReason ?? error)
+    // Like a shutdown, full storage uses no attempt, unless the call may happen at most once (BW5).
+    const { task, step } = attempt
+    const isRepeatable = (task.type === 'execute' ? step.maxAttempts : step.maxUndoAttempts) !== 1
+    const isInterrupted = isRepeatable && failureKind(error) === 'error' && isCausedByFullStorage(error)
+    return this.failed(attempt, isInterrupted ? 'interrupted' : failureKind(error), abortReason ?? error)
   }
 
   failed({ task, step, options }: Attempt, kind: Failed['kind'], error: unknown): Failed {

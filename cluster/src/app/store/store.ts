@@ -9,7 +9,8 @@ import { type CallResponse, readError, results } from '../../client/responses.ts
 import { Session } from '../../client/session.ts'
 import { checkLogEntries, checkOperationCount, checkValueSizes } from '../../client/size-limits.ts'
 import type { RetryReason } from '../../client/tracing.ts'
-import { storageGrowth } from '../../node/capacity/growth.ts'
+import { rejectionOf, storageGrowth } from '../../node/capacity/growth.ts'
+import { growthOfChanges, type RowChange } from '../budget/commit-growth.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import type { StoredActor } from '../model/actors/row.ts'
@@ -107,12 +108,11 @@ export class Store {
     this.#claimSession = new Session(`${name}.t`)
   }
 
-  /** [AP16] Throws `Refused` if the nodes are full. A change that only deletes data is always accepted. */
-  requireCapacity(isLarger: () => boolean, isSmaller: () => boolean = () => false): void {
-    const reason = this.#capacityError(storageGrowth.rows)
-    if (reason === undefined) return
-    if ((this.#capacityError(storageGrowth.change) === undefined || isSmaller()) && !isLarger()) return
-    throw storageFull(reason)
+  /** [AP16] Throws `Refused` if the nodes are too full for these changes. */
+  requireCapacity(changes: readonly RowChange[]): void {
+    if (changes.length === 0 || this.#capacityError(storageGrowth.rows) === undefined) return
+    const reason = rejectionOf(growthOfChanges(changes), this.#capacityError)
+    if (reason !== undefined) throw storageFull(reason)
   }
 
   /** A clock that advances only between ticks, so that it measures waiting and not the CPU time of other calls. */

@@ -306,11 +306,7 @@ class Execution<Result> {
     const result = await bodies.run(run, caller.dueAt).finally(() => drafts.close())
     backlogs.endAttempt()
     const changed = used.filter(draft => draft.isChanged)
-    if (changed.length > 0)
-      store.requireCapacity(
-        () => used.some(draft => draft.isLarger),
-        () => used.some(draft => draft.isSmaller),
-      )
+    store.requireCapacity(changed)
     const operationsOf = (draft: Draft): readonly Operation[] =>
       commitOperations(draft, level(), claimed?.has(draft.rowKey) === true)
     const operations =

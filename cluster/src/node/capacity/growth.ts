@@ -5,12 +5,25 @@ export type ClientRequest = SessionRequest | OrdersRequest | StockRequest | Paym
 
 export const storageGrowth = {
   nothing: 0,
+  /** Advances runs that are already stored (FU34). Nodes report this class separately, so it is never their `refuses`. */
+  backlog: 0.5,
   /** Changes numbers or removes rows. Allowed at full capacity, so that users can free space. */
   change: 1,
   /** A result that is stored for retries: for a day under an `Idempotency-Key`. */
   answer: 2,
   rows: 3,
 } as const
+
+/** Why a write is rejected, if it is. `errorFor`: why the nodes lack the capacity for a class. */
+export function rejectionOf(
+  growth: number,
+  errorFor: (growth: number) => string | undefined,
+): string | undefined {
+  if (growth === storageGrowth.nothing) return undefined
+  // Above the disk reserve, a shortage only keeps further tasks from starting, so that running ones can record their outcome.
+  if (growth === storageGrowth.backlog && errorFor(storageGrowth.change) === undefined) return undefined
+  return errorFor(growth)
+}
 
 export function growthOf(request: ClientRequest): number {
   const own = growthWithoutResult(request)

@@ -1,5 +1,11 @@
 /** Monitors the heap and disk of this node and its peers, and rejects requests for which capacity is lacking. */
-import { directoryGroup, type GroupConfig, type GroupFigures, replicaAddress } from '@synod/actors'
+import {
+  directoryGroup,
+  type GroupConfig,
+  type GroupFigures,
+  type Operation,
+  replicaAddress,
+} from '@synod/actors'
 import type { RunningNode, StoreSpace } from '@synod/runtime/host'
 import { Budget, type Figures, heapShares, type NodeId } from '@synod/runtime/protocol'
 import type { GossipSubscriber } from '../gossip/gossip.ts'
@@ -10,12 +16,14 @@ import type { Log } from '../logging/log.ts'
 import type { Metric } from '../metrics/metric.ts'
 import { ActivityLog } from './activity-log.ts'
 import { type DescribedActivity, listedActivities } from './activity-text.ts'
+import { BacklogAllowance } from './backlog-allowance.ts'
 import { DiskGauge, noData } from './disk-gauge.ts'
 import {
   type ClientRequest,
   DeletionAllowance,
   growthOf,
   isDeletion,
+  rejectionOf,
   rowsOfBatch,
   storageGrowth,
 } from './growth.ts'
@@ -25,6 +33,7 @@ import { activityMetrics, capacityMetrics } from './metrics.ts'
 import {
   capacityOf,
   decideCapacity,
+  isBacklogPaused,
   majorityHasDiskSpace,
   rejectedByAll,
   rejectsNone,
@@ -49,6 +58,9 @@ export interface CapacityPorts {
   readonly log: Log
   readonly events: EventRing
 }
+
+/** The `storageGrowth` of a commit, if the application of this node can tell it from the stored rows (FU34). */
+export type CommitGrowth = (operations: readonly Operation[]) => number | undefined
 
 type Running = Pick<RunningNode, 'tell' | 'turn' | 'space' | 'kernel'>
 
@@ -75,6 +87,8 @@ export class CapacityMonitor implements GossipSubscriber {
   readonly #disk: DiskGauge
   readonly #reports = new Map<NodeId, CapacityReport>()
   readonly #keyedDeletions = new DeletionAllowance()
+  readonly #backlog = new BacklogAllowance()
+  #isBacklogPaused = false
   #running: Running | undefined
   #own: CapacityReport
   #rejectedGrowth: number = rejectsNone
@@ -110,10 +124,12 @@ export class CapacityMonitor implements GossipSubscriber {
   }
 
   /** Why the request is rejected, or undefined if it is accepted. */
-  readonly capacityErrorFor = (request: ClientRequest): string | undefined => {
+  readonly capacityErrorFor = (request: ClientRequest, commitGrowth?: CommitGrowth): string | undefined => {
     if (this.#rejectedGrowth === rejectsNone && request.type !== 'batchInit') return undefined
+    const isCommit = request.type === 'transact' && !('retainMs' in request)
+    const growth = (isCommit ? commitGrowth?.(request.operations) : undefined) ?? growthOf(request)
     const isRejected =
-      growthOf(request) >= this.#rejectedGrowth &&
+      rejectionOf(growth, this.capacityError) !== undefined &&
       !isDeletion(request) &&
       !this.#keyedDeletions.admits(request)
     const why = isRejected ? this.#error : batchCapacityError(rowsOfBatch(request), this.#own)
@@ -121,9 +137,12 @@ export class CapacityMonitor implements GossipSubscriber {
     return why
   }
 
-  /** The same for an application's write with this `storageGrowth`. */
-  readonly capacityError = (growth: number): string | undefined =>
-    growth >= this.#rejectedGrowth ? this.#error : undefined
+  /** Why the nodes lack the capacity for this `storageGrowth`, if they do. */
+  readonly capacityError = (growth: number): string | undefined => {
+    const isLacking =
+      growth === storageGrowth.backlog ? this.#isBacklogPaused : growth >= this.#rejectedGrowth
+    return isLacking ? this.#error : undefined
+  }
 
   /** The bytes of further rows that a node can store. Undefined without a report. */
   freeBytesOn(node: NodeId): number | undefined {
@@ -154,18 +173,20 @@ export class CapacityMonitor implements GossipSubscriber {
     this.#running = running
     const before = this.#own.refuses
     const figures = this.#figures()
+    const dirtyBytes = totalOf(figures, 'dirtyBytes')
     this.#disk.sample()
     const disk = this.#disk.use({
       store: running.space(),
       state: this.#ports.stateSpace() ?? noData.state,
-      dirtyBytes: totalOf(figures, 'dirtyBytes'),
+      dirtyBytes,
       segmentBytes: totalOf(figures, 'segmentBytes'),
     })
     // The last measurement may include garbage, such as deleted data and evicted rows.
     if (decideCapacity(this.#heapUse(figures), disk, before).lacks === 'heap')
       this.#collectGarbage(running.turn())
     const heap = this.#heapUse(figures)
-    this.#own = { heap, disk, ...decideCapacity(heap, disk, before) }
+    const report = { heap, disk, ...decideCapacity(heap, disk, before) }
+    this.#own = { ...report, runsBacklog: this.#backlog.permits(report, dirtyBytes) }
     this.#reports.set(this.#ports.node, this.#own)
     if (disk.freeBytes < disk.sweepBytes) this.#holdSweeps(running)
     this.#lowDiskTicks = disk.freeBytes < disk.lowBytes ? this.#lowDiskTicks + 1 : 0
@@ -234,10 +255,9 @@ export class CapacityMonitor implements GossipSubscriber {
     const current = this.#ports.members()
     for (const id of this.#reports.keys()) if (!current.includes(id)) this.#reports.delete(id)
     const previous = this.#rejectedGrowth
-    this.#rejectedGrowth = rejectedByAll(
-      this.#ports.groups().map(({ members }) => members),
-      this.#reports,
-    )
+    const groups = this.#ports.groups().map(({ members }) => members)
+    this.#rejectedGrowth = rejectedByAll(groups, this.#reports)
+    this.#isBacklogPaused = isBacklogPaused(groups, this.#reports)
     this.#keyedDeletions.observe(this.#rejectedGrowth)
     this.#error = this.#rejectedGrowth === rejectsNone ? undefined : capacityErrorText(this.#reports)
     if (previous === this.#rejectedGrowth) return
@@ -265,6 +285,6 @@ function transitionText(growth: number): string {
     case storageGrowth.answer:
       return 'capacity for stored results is also exhausted: requests with an Idempotency-Key are rejected'
     default:
-      return 'the disk is almost full: all writes except deletions are rejected'
+      return 'the disk is almost full: all writes are rejected, except deletions and a limited amount of work on stored runs'
   }
 }

@@ -44,10 +44,17 @@ export function capacityOf(
   return inHeap === undefined ? onDisk : Math.min(onDisk, share * heap.limitBytes - inHeap)
 }
 
+function limitingHeap(heap: HeapUse): HeapUse {
+  return isLimitedByRollback(heap) ? { ...heap, usedBytes: heap.rollbackBytes ?? 0 } : residentHeap(heap)
+}
+
+export function hasHeapForResults(heap: HeapUse): boolean {
+  const { usedBytes, limitBytes } = limitingHeap(heap)
+  return usedBytes < maxShareWithResults * limitBytes
+}
+
 export function decideCapacity(heap: HeapUse, disk: DiskUse, before: number): CapacityDecision {
-  const { usedBytes, limitBytes } = isLimitedByRollback(heap)
-    ? { ...heap, usedBytes: heap.rollbackBytes ?? 0 }
-    : residentHeap(heap)
+  const { usedBytes, limitBytes } = limitingHeap(heap)
   const { freeBytes, lowBytes, untouchedBytes } = disk
   const isFilled = (share: number, growth: number) =>
     usedBytes >= (share - (before <= growth ? hysteresis.heap : 0)) * limitBytes
@@ -67,13 +74,32 @@ export function rejectedByAll(
   groups: readonly (readonly NodeId[])[],
   reports: ReadonlyMap<NodeId, CapacityReport>,
 ): number {
-  const isAtRisk = (growth: number) =>
-    groups.some(members => {
-      const reported = members.flatMap(member => reports.get(member) ?? [])
-      const accepting = reported.filter(({ refuses }) => refuses > growth)
-      return accepting.length < reported.length && 2 * accepting.length <= members.length
-    })
-  return [storageGrowth.change, storageGrowth.answer, storageGrowth.rows].find(isAtRisk) ?? rejectsNone
+  const isRejected = (growth: number): boolean => isAtRisk(groups, reports, ({ refuses }) => refuses > growth)
+  return [storageGrowth.change, storageGrowth.answer, storageGrowth.rows].find(isRejected) ?? rejectsNone
+}
+
+/** [FU35] The same for stored runs. A node of 0.5.0 has no allowance, so they continue only while it accepts stored results. */
+export function isBacklogPaused(
+  groups: readonly (readonly NodeId[])[],
+  reports: ReadonlyMap<NodeId, CapacityReport>,
+): boolean {
+  return isAtRisk(
+    groups,
+    reports,
+    ({ runsBacklog, refuses }) => runsBacklog ?? refuses > storageGrowth.answer,
+  )
+}
+
+function isAtRisk(
+  groups: readonly (readonly NodeId[])[],
+  reports: ReadonlyMap<NodeId, CapacityReport>,
+  accepts: (report: CapacityReport) => boolean,
+): boolean {
+  return groups.some(members => {
+    const reported = members.flatMap(member => reports.get(member) ?? [])
+    const accepting = reported.filter(accepts)
+    return accepting.length < reported.length && 2 * accepting.length <= members.length
+  })
 }
 
 /** [FU31] Whether a majority of these members is reachable, and has disk space for new data. */

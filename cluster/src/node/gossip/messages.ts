@@ -21,6 +21,8 @@ export interface CapacityReport {
   /** The lowest `storageGrowth` that the node rejects. */
   readonly refuses: number
   readonly lacks: 'heap' | 'disk' | null
+  /** Whether stored runs may continue on this node (FU35). Missing before 0.6.0. */
+  readonly runsBacklog?: boolean
 }
 
 /** The live data in the heap, and the heap's limit. */
@@ -38,7 +40,7 @@ export interface DiskUse {
   readonly freeBytes: number
   /** With less free space than this, no rows are accepted. */
   readonly lowBytes: number
-  /** With less free space than this, only deletions are accepted. */
+  /** With less free space than this, only deletions and a limited amount of work on stored runs are accepted. */
   readonly untouchedBytes: number
   /** With less free space than this, no sweep rewrites the data, because it needs space before it frees any. */
   readonly sweepBytes: number

@@ -1,0 +1,156 @@
+/** A real member whose disk reports little free space, with a worker on the member or in a client. */
+import { readdirSync, statSync } from 'node:fs'
+import { join as inFolder } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import type { App, ExtendedApplication } from '../application/application.ts'
+import { isStorageFull } from '../budget/storage-pause.ts'
+import { connect } from '../connect/connect.ts'
+import { actor } from '../model/actors/definition.ts'
+import { job } from '../model/jobs/definition.ts'
+import { queue } from '../model/queues/definition.ts'
+import { workflow } from '../model/workflows/definition.ts'
+import { range } from '../workflows/workflows.fixture.ts'
+import { startOrders } from './admin.fixture.ts'
+
+const disk = vi.hoisted(() => ({ freeBytes: (): number => 2 ** 40 }))
+vi.mock(import('@synod/runtime/disk-space'), async original => ({
+  ...(await original()),
+  freeBytesAt: () => disk.freeBytes(),
+}))
+vi.setConfig({ testTimeout: 180_000 })
+
+const mb = 2 ** 20
+const patiently = { timeout: 90_000, interval: 200 }
+const Note = actor({
+  type: 'notes',
+  state: () => ({ text: '' }),
+  on: { write: (note, text: string) => void Object.assign(note, { text }) },
+})
+const Mails = queue({ name: 'mails', concurrency: 5 })
+const retention = { completedMs: 1_000, failedMs: 1_000 }
+
+async function start(where: string) {
+  disk.freeBytes = () => 2 ** 40
+  const sent: string[] = []
+  const Mail = job({
+    type: 'mails',
+    queue: Mails,
+    retention,
+    run: (_: object, { key }) => void sent.push(key),
+  })
+  const Digest = workflow({
+    type: 'digests',
+    retention,
+    async run(ctx) {
+      await ctx.step('collect', () => 'x'.repeat(2_000), { queue: Mails })
+      await ctx.transaction('mark', tx => tx.get(Note, 'digest').write('sent'))
+    },
+  })
+  const code = { actors: [Note], sagas: [Mail, Digest], deadlineMs: 60_000 }
+  const member = await startOrders(1, { ...code, worker: where === 'member' })
+  onTestFinished(member.stop)
+  const open = async () => {
+    const response = await fetch(`${member.url}/admin/tokens/worker`, {
+      method: 'PUT',
+      headers: { authorization: `Bearer ${member.token}`, 'content-type': 'application/json' },
+      body: JSON.stringify({ write: ['app'] }),
+    })
+    const { token } = (await response.json()) as { token: string }
+    const client = await connect({ ...code, urls: [member.url], token })
+    onTestFinished(() => client.close())
+    return client
+  }
+  await member.app.queues.pause(Mails)
+  const app = (where === 'member' ? member.app : await open()) as App as ExtendedApplication
+  await app.get(Note, 'digest').write('open')
+  /** Resolves to whether full storage rejects this text. Its length decides whether the write enlarges the actor. */
+  const rejects = (key: string, text: string): Promise<boolean> =>
+    app
+      .get(Note, key)
+      .write(text)
+      .then(
+        () => false,
+        (error: unknown) => isStorageFull(error) || Promise.reject(error),
+      )
+  let probes = 1_000
+  return {
+    app,
+    Mail,
+    Digest,
+    sent,
+    folder: member.folder,
+    rejectsNewData: () => rejects(`new-${probes++}`, 'new'),
+    rejectsChanges: () => rejects('digest', `${probes++}`),
+    stored: async () => (await app.sagas.list({ limit: 1_000 })).runs.length,
+  }
+}
+
+test.each([
+  { where: 'member', freeMb: 100 },
+  { where: 'client', freeMb: 100 },
+  { where: 'member', freeMb: 50 },
+  { where: 'client', freeMb: 50 },
+])(
+  '[FU34, FU35] a $where runs, cancels and erases a backlog with $freeMb MB free',
+  async ({ where, freeMb }) => {
+    const { app, Mail, Digest, sent, stored, rejectsNewData, rejectsChanges } = await start(where)
+    const keys = [...range(20).map(n => `kept/${n}`), 'erased/1', 'cancelled']
+    await app.startMany(
+      Mail,
+      keys.map(key => ({ key, args: {} })),
+    )
+    await app.start(Digest, {})
+    disk.freeBytes = () => freeMb * mb
+    await expect.poll(rejectsNewData, patiently).toBe(true)
+    expect(await rejectsChanges()).toBe(freeMb < 64)
+    await app.sagas.cancel(Mail, 'cancelled')
+    await app.erase('erased/', { cancelSagas: true })
+    await app.queues.setLimits(Mails, { concurrency: 3 })
+    await app.queues.resume(Mails)
+    await expect.poll(stored, patiently).toBe(0)
+    expect([new Set(sent).size, (await app.read(Note, 'digest')).state.text]).toEqual([20, 'sent'])
+    await expect(app.start(Mail, {})).rejects.toMatchObject({ isStorageFull: true })
+  },
+)
+
+test.each(['member', 'client'])(
+  '[FU35, JB32] a %s starts no run deep in the reserve, but deletes runs',
+  async where => {
+    const { app, Mail, sent, stored, rejectsChanges } = await start(where)
+    await app.startMany(
+      Mail,
+      range(20).map(n => ({ key: `${n}`, args: {} })),
+    )
+    disk.freeBytes = () => 20 * mb
+    await expect.poll(rejectsChanges, patiently).toBe(true)
+    await app.queues.resume(Mails)
+    await expect(app.sagas.cancel(Mail, '0')).rejects.toMatchObject({ isStorageFull: true })
+    expect(await app.sagas.delete(Mail, '0')).toBe(true)
+    expect(await app.queues.purge(Mails)).toEqual({ deleted: 19, skipped: 0 })
+    expect([sent, await stored()]).toEqual([[], 0])
+  },
+)
+
+test('[FU2, JB32] purging the backlog that has filled a disk lets it accept new data again', async () => {
+  const { app, Mail, folder, rejectsNewData } = await start('member')
+  const usedBytes = (): number =>
+    readdirSync(folder, { recursive: true, encoding: 'utf8' })
+      .map(name => statSync(inFolder(folder, name), { throwIfNoEntry: false })?.size ?? 0)
+      .reduce((sum, size) => sum + size, 0)
+  disk.freeBytes = () => 320 * mb - usedBytes()
+  const args = { text: 'x'.repeat(100_000) }
+  const batch = range(10).map(() => ({ args }))
+  let started = 0
+  // The limit also counts the space that was used in the last seconds, so the first rejections are temporary.
+  const fill = async (): Promise<boolean> => {
+    while (
+      await app.startMany(Mail, batch).then(Boolean, error => !isStorageFull(error) && Promise.reject(error))
+    )
+      started += batch.length
+    return disk.freeBytes() < 200 * mb
+  }
+  await expect.poll(fill, patiently).toBe(true)
+  expect(await app.queues.purge(Mails)).toEqual({ deleted: started, skipped: 0 })
+  await expect.poll(disk.freeBytes, patiently).toBeGreaterThan(220 * mb)
+  await expect.poll(rejectsNewData, patiently).toBe(false)
+})
