@@ -1,4 +1,4 @@
-/** Deletes runs in batches, without their code and without firing their timers (../jobs/SPEC.md, JB30 to JB33). */
+/** Deletes runs in batches, without their code and without firing their timers (../jobs/SPEC.md, JB30 to JB32). */
 import type { Operation } from '@synod/actors'
 import {
   type Attempt,
@@ -17,6 +17,7 @@ import { slotsRow, stateIn } from '../model/queues/queue-actor.ts'
 import { type Obstacle, obstacleOf, owesCompensation } from '../model/sagas/deletion.ts'
 import { isTerminal, type StepSpec } from '../model/sagas/journal.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
+import { storedSizeOf } from '../model/values/tags.ts'
 import type { HistoryEntry } from '../model/workflows/state.ts'
 import { isWorkflow, type WorkflowJournal } from '../model/workflows/transitions.ts'
 import type { Store } from '../store/store.ts'
@@ -44,6 +45,8 @@ export type DeletionOutcome = 'deleted' | Obstacle
 
 /** A run takes up to four of the 1,000 operations of a transaction: one for its row, and one for each collection. */
 export const maxDeletedRuns = 200
+/** After a conflict, one request claims and reads all rows of a commit, and its response is limited to 4 MiB. */
+const maxBatchBytes = 1 << 20
 /** How often a run is examined if it changes before the commit. */
 const maxRounds = 4
 
@@ -70,11 +73,27 @@ export async function deleteRuns<Name extends SagaName>(
       if (obstacle === undefined) candidates.push(run)
       else outcomes.push(obstacle)
     }
-    const results = candidates.length === 0 ? [] : await call(caller => commit(ports, candidates, caller))
+    const results: (DeletionOutcome | 'changed')[] = []
+    for (const batch of batchesOf(candidates))
+      results.push(...(await call(caller => commit(ports, batch, caller))))
     outcomes.push(...results.filter(result => result !== 'changed'))
     pending = candidates.filter((_, at) => results[at] === 'changed').map(({ name }) => name)
   }
   return [...outcomes, ...pending.map(() => 'running' as const)]
+}
+
+function* batchesOf(candidates: readonly Candidate[]): Generator<readonly Candidate[]> {
+  let [start, bytes] = [0, 0]
+  for (const [at, { row }] of candidates.entries()) {
+    const size = storedSizeOf(row)
+    if (at > start && bytes + size > maxBatchBytes) {
+      yield candidates.slice(start, at)
+      start = at
+      bytes = 0
+    }
+    bytes += size
+  }
+  if (start < candidates.length) yield candidates.slice(start)
 }
 
 async function readRuns<Name extends SagaName>(
@@ -82,11 +101,13 @@ async function readRuns<Name extends SagaName>(
   names: readonly Name[],
   caller: Caller,
 ): Promise<Candidate<Name>[]> {
-  const keys = names.map(name => ({ keyspace, key: rowKey(name.type, name.key) }))
-  const found = await store.read(keys, caller)
+  // Separate reads share requests as far as their size permits.
+  const found = await Promise.all(
+    names.map(({ type, key }) => store.readRows([{ keyspace, key: rowKey(type, key) }], caller)),
+  )
   return names.flatMap((name, at) => {
     const { row: key, group } = journals.locate(name)
-    const { value, version } = found[at] as Found
+    const [{ value, version }] = found[at] as [Found]
     const row = value as unknown as Row
     const journal = group.journals.decode(key, row)
     return journal === undefined ? [] : { name, key, version, row, journal }
