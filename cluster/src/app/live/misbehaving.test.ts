@@ -174,7 +174,7 @@ test('[LQ18] a validation that takes too much memory is stopped, also in a metho
     type: 'imports',
     state: () => ({}),
     schema: { args: { add: args } },
-    on: { add: () => 1 },
+    on: { add: (_, rows: unknown[]) => rows.length },
   })
   const api = {
     direct: mutation({ args, run: () => 1 }),
