@@ -10,7 +10,6 @@ export interface PublisherPorts {
 
 /** A workflow can create queues without limit. Beyond this many, a worker publishes a queue only when it uses it. */
 const maxRenewedQueues = 256
-const renewalCheckMs = 1_000
 
 export class Publisher {
   readonly #ports: PublisherPorts
@@ -42,7 +41,8 @@ export class Publisher {
   renew(): Promise<void>[] {
     const nowMs = this.#ports.nowMs()
     if (nowMs < this.#renewAtMs) return []
-    this.#renewAtMs = nowMs + renewalCheckMs
+    // This is also the pause before a failed publication is repeated.
+    this.#renewAtMs = nowMs + publishing.workerIntervalMs / 3
     return [...this.#used.values()].flatMap(queue => this.publishAs(queue, 'worker') ?? [])
   }
 
