@@ -28,6 +28,7 @@ jobs:
           - releases-1
           - releases-2
           - releases-3
+          - releases-4
           - packages
           - chaos
           - browser

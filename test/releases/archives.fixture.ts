@@ -14,8 +14,18 @@ export function named(kind: string): string[] {
   return names
 }
 
-/** These are slow to check, and the CI suite opens the application data of their release with `studio` and `bucket`. */
-const outsideCi: readonly string[] = ['6d6827d0-warehouse.tar.br', '6d6827d0-club.tar.br']
+/** The CI suite leaves these to the full suite. It still opens application data of each of their releases. */
+const outsideCi: readonly string[] = [
+  '686c67cb-warehouse',
+  '6d6827d0-backup',
+  '6d6827d0-bucket',
+  '6d6827d0-club',
+  '6d6827d0-cluster',
+  '6d6827d0-warehouse',
+  '6908c58a-club',
+  '6908c58a-studio',
+  '6908c58a-warehouse',
+].map(name => `${name}.tar.br`)
 
 export function namedInCi(kind: string): string[] {
   return named(kind).filter(name => !outsideCi.includes(name))

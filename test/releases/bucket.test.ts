@@ -1,6 +1,7 @@
 /** The timelines in the bucket of a release, and their continuation by the current code. */
-import { rmSync } from 'node:fs'
+import { globSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { supports } from '@synod/runtime/protocol'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { cli } from '../processes/cluster.fixture.ts'
 import { commitOf, named } from './archives.fixture.ts'
@@ -8,7 +9,7 @@ import { latestMarkers, markersOf, openBucket } from './bucket.fixture.ts'
 import { finalize } from './club.fixture.ts'
 import { outputOf } from './commands.ts'
 import { officeOf, studioToday } from './offices.ts'
-import { checkOut } from './released.ts'
+import { checkOut, releases } from './released.ts'
 import { startStudio } from './studio.fixture.ts'
 import type { Studio } from './studio-films.ts'
 
@@ -26,6 +27,12 @@ describe.each(named('bucket'))('%s', name => {
     )
     for (const timeline of ['original', confirmed.abandonedTimeline, 'latest'])
       await outputOf(cli('verify', ...where, '--timeline', timeline))
+  })
+
+  test('[HD17] the prefix has a head if the release had cluster version 5', async () => {
+    const { data } = await openBucket(name)
+    const records = globSync(join(data, 'bucket/studio/*-head/*'))
+    expect(records.length > 0).toBe(supports(releases[commitOf(name)].clusterVersion, 'backupHead'))
   })
 
   test('[HD19] the options of the last restore of the release do not take effect again', async () => {

@@ -1,4 +1,6 @@
 /** What the clients of a released program knew when it was killed. It is packed with the folder that they wrote. */
+import type { JobName } from './depot.ts'
+import type { WrittenJob } from './depot-jobs.ts'
 import type { ExternalCall } from './provider.ts'
 import type { StudioSettings } from './studio.ts'
 import type { WrittenFilm } from './studio-films.ts'
@@ -131,6 +133,16 @@ export interface ConfirmedByClub {
 
 export interface ConfirmedByStudio {
   readonly films: readonly WrittenFilm[]
+}
+
+export interface ConfirmedByDepot {
+  readonly jobs: readonly WrittenJob[]
+  /** The runs of `writeSuccessor`. */
+  readonly edits: readonly JobName[]
+  /** The run of `writeFreight`. */
+  readonly pallet: JobName
+  /** The run of `writeSchedules`. */
+  readonly scheduled: JobName
 }
 
 /** write-bucket.ts describes the timelines and their restore points. */

@@ -16,20 +16,23 @@ function valuesIn(exported: string): Record<string, unknown> {
   )
 }
 
-test.each(['686c67cb', '6d6827d0'])('[IM2, IM11] an export of %s loads into a new cluster', async commit => {
-  const source = await checkOut(commit)
-  onTestFinished(() => rmSync(source, { recursive: true }))
-  const { data } = await opened(`${commit}-backup.tar.br`)
-  const file = join(source, 'export.ndjson')
-  const options = ['--timeline', 'original', '--keyspace', 'kv,orders,stock,payment', '--output', file]
-  await promisify(execFile)(process.execPath, [
-    join(source, 'cluster/src/cli/main.ts'),
-    'export',
-    data,
-    ...options,
-  ])
-  const cluster = await startCluster(join(dirname(data), 'imported'), '--nodes', '1')
-  expect(await outputOf(cluster.cli('import', file))).toMatch(/\d created/)
-  expect(valuesIn(await outputOf(cluster.cli('export')))).toEqual(valuesIn(readFileSync(file, 'utf8')))
-  await cluster.verified()
-})
+test.each(['686c67cb', '6d6827d0', '6908c58a'])(
+  '[IM2, IM11] an export of %s loads into a new cluster',
+  async commit => {
+    const source = await checkOut(commit)
+    onTestFinished(() => rmSync(source, { recursive: true }))
+    const { data } = await opened(`${commit}-backup.tar.br`)
+    const file = join(source, 'export.ndjson')
+    const options = ['--timeline', 'original', '--keyspace', 'kv,orders,stock,payment', '--output', file]
+    await promisify(execFile)(process.execPath, [
+      join(source, 'cluster/src/cli/main.ts'),
+      'export',
+      data,
+      ...options,
+    ])
+    const cluster = await startCluster(join(dirname(data), 'imported'), '--nodes', '1')
+    expect(await outputOf(cluster.cli('import', file))).toMatch(/\d created/)
+    expect(valuesIn(await outputOf(cluster.cli('export')))).toEqual(valuesIn(readFileSync(file, 'utf8')))
+    await cluster.verified()
+  },
+)

@@ -1,4 +1,4 @@
-/** A rolling deployment from 0.4.0 with full queues. The worker `w1` is never upgraded. */
+/** A rolling deployment from a release with full queues. The worker `w1` is never upgraded. */
 import { join } from 'node:path'
 import { newestClusterVersion } from '@synod/runtime/host'
 import { expect } from 'vitest'
@@ -8,21 +8,25 @@ import type { Topology } from '../processes/hosts.fixture.ts'
 import { connectCaller, startHost, startJobCluster } from '../processes/jobs/cluster.fixture.ts'
 import { interrupt } from '../processes/jobs/faults.fixture.ts'
 import { JobLoad } from '../processes/jobs/load.fixture.ts'
-import { jobTypes, sagaTypes } from '../processes/jobs/model.fixture.ts'
-import { installationOf, releases } from './released.ts'
+import { type JobType, jobTypes, kinds, sagaTypes } from '../processes/jobs/model.fixture.ts'
+import { installationOf, type ReleasedCommit, releases } from './released.ts'
 
-export async function expectJobsSurviveDeployment(topology: Topology): Promise<void> {
+export async function expectJobsSurviveDeployment(commit: ReleasedCommit, topology: Topology): Promise<void> {
+  const { version, clusterVersion } = releases[commit]
   const cluster = await startJobCluster(
     topology,
-    join(await installationOf('6d6827d0'), 'cluster/src/app/index.ts'),
+    join(await installationOf(commit), 'cluster/src/app/index.ts'),
   )
   const expectClusterVersion = async (level: number): Promise<void> => {
     for (const url of cluster.urls)
       await expect.poll(async () => (await asOwner(`${url}/admin/level`)).json()).toMatchObject({ level })
   }
   const load = new JobLoad(await connectCaller(cluster))
-  load.add(sagaTypes)
-  await load.progress('on 0.4.0')
+  const hasJobs = commit !== '6d6827d0'
+  // No client of the current code runs before the first deployment.
+  const isEarly = (type: JobType): boolean => hasJobs && kinds[type].runsOn !== 'client'
+  load.add([...sagaTypes, ...jobTypes.filter(isEarly)])
+  await load.progress(`on ${version}`)
 
   const released = cluster.args
   const deploy = async (args: typeof released, names: readonly string[]): Promise<void> => {
@@ -36,10 +40,10 @@ export async function expectJobsSurviveDeployment(topology: Topology): Promise<v
     }
   }
   await deploy([], ['n1', 'w2', ...cluster.members.slice(1)])
-  // The two releases index waiting steps differently, so each must rebuild the index of the other.
+  // Releases can index waiting steps differently, so each must rebuild the index of the other.
   if (topology.replicas === undefined) for (const args of [released, []]) await deploy(args, cluster.members)
   await cluster.startWorker('w3')
-  await expectClusterVersion(releases['6d6827d0'].clusterVersion)
+  await expectClusterVersion(clusterVersion)
 
   // These calls occupy slots from before the finalization, so new jobs must not get those slots.
   const first = await cluster.service.hold('faxes', 'large')
@@ -48,7 +52,7 @@ export async function expectJobsSurviveDeployment(topology: Topology): Promise<v
     .poll(() => cli('upgrade', '--confirm', '--url', cluster.urls[0] as string))
     .toMatchObject({ code: 0 })
   await expectClusterVersion(newestClusterVersion)
-  load.add(jobTypes)
+  load.add(jobTypes.filter(type => !isEarly(type)))
   await load.progress('beside calls from before the finalization')
   first.release()
   second.release()

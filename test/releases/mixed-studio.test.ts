@@ -9,50 +9,53 @@ import { expectBlockedJobsRun, expectFilmsFinish, expectOutboxDrains, startStudi
 import { blockedFilms, idleFilms, type Studio, untilState, writeFilms } from './studio-films.ts'
 import { job, writeBlockedJobs, writeOutbox } from './studio-jobs.ts'
 
-test('[LV1, LV2] workflows and queues survive a rolling upgrade from 6d6827d0, a rollback, and finalization', async () => {
-  const source = await checkOut('6d6827d0')
-  onTestFinished(() => rmSync(source, { recursive: true }))
-  const released = officeOf(source, studioToday)
-  const data = join(source, 'data')
-  let program = released
-  const studio = await startStudio(data, 3, { replicas: 3, deployment: 1, leaseMs: 20_000 }, () => program)
-  const { app, provider } = studio
-  await writeBlockedJobs(studio)
-  // Only the release parks a job whose code no process has. Deployment 2 must resume it.
-  await untilState(app, { type: 'archives', key: 'archive-1' }, 'parked')
-  const throughout = await writeFilms(studio, 'throughout', { ...idleFilms, ...blockedFilms })
-  const busy: string[] = []
+test.each(['6d6827d0', '6908c58a'] as const)(
+  '[LV1, LV2] workflows and queues survive a rolling upgrade from %s, a rollback, and finalization',
+  async commit => {
+    const source = await checkOut(commit)
+    onTestFinished(() => rmSync(source, { recursive: true }))
+    const released = officeOf(source, studioToday)
+    const data = join(source, 'data')
+    let program = released
+    const studio = await startStudio(data, 3, { replicas: 3, deployment: 1, leaseMs: 20_000 }, () => program)
+    const { app, provider } = studio
+    await writeBlockedJobs(studio)
+    // Only 0.4.0 parks a job whose code no process has. Deployment 2 must resume it.
+    if (commit === '6d6827d0') await untilState(app, { type: 'archives', key: 'archive-1' }, 'parked')
+    const throughout = await writeFilms(studio, 'throughout', { ...idleFilms, ...blockedFilms })
+    const busy: string[] = []
 
-  const steps = [
-    ['mixed', studioToday, ['n1']],
-    ['upgraded', studioToday, ['n2', 'n3']],
-    ['rolled-back', released, app.names],
-    ['upgraded-again', studioToday, app.names],
-  ] as const
-  for (const [batch, next, names] of steps) {
-    program = next
-    await expectSurvives(studio, batch, async () => {
-      for (const name of names) {
-        busy.push(...(await startJobs(studio, `${batch}-${name}`)))
-        await app.stop('SIGKILL', name)
-        await app.start(name)
-      }
-    })
-    await expectClusterVersion(app, releases['6d6827d0'].clusterVersion)
-  }
-  await expectSurvives(studio, 'finalized', () => finalize(app))
+    const steps = [
+      ['mixed', studioToday, ['n1']],
+      ['upgraded', studioToday, ['n2', 'n3']],
+      ['rolled-back', released, app.names],
+      ['upgraded-again', studioToday, app.names],
+    ] as const
+    for (const [batch, next, names] of steps) {
+      program = next
+      await expectSurvives(studio, batch, async () => {
+        for (const name of names) {
+          busy.push(...(await startJobs(studio, `${batch}-${name}`)))
+          await app.stop('SIGKILL', name)
+          await app.start(name)
+        }
+      })
+      await expectClusterVersion(app, releases[commit].clusterVersion)
+    }
+    await expectSurvives(studio, 'finalized', () => finalize(app))
 
-  for (const key of busy) {
-    await untilState(app, job(key), 'completed')
-    expect(await app.call(0, '/ledger', { key }), key).toEqual(['finished'])
-    // A crash can repeat a call, but only with the same idempotency key.
-    expect(new Set(provider.takeCalls(key).map(call => call.key))).toEqual(new Set([`jobs/${key}/work#1`]))
-  }
-  await app.stop('SIGTERM')
-  const deployed = await startStudio(data, 3, { replicas: 3 })
-  await Promise.all([expectFilmsFinish(deployed, throughout), expectBlockedJobsRun(deployed)])
-  await deployed.app.verified()
-})
+    for (const key of busy) {
+      await untilState(app, job(key), 'completed')
+      expect(await app.call(0, '/ledger', { key }), key).toEqual(['finished'])
+      // A crash can repeat a call, but only with the same idempotency key.
+      expect(new Set(provider.takeCalls(key).map(call => call.key))).toEqual(new Set([`jobs/${key}/work#1`]))
+    }
+    await app.stop('SIGTERM')
+    const deployed = await startStudio(data, 3, { replicas: 3 })
+    await Promise.all([expectFilmsFinish(deployed, throughout), expectBlockedJobsRun(deployed)])
+    await deployed.app.verified()
+  },
+)
 
 /** Writes a batch, runs `change`, and then finishes the batch. */
 async function expectSurvives(studio: Studio, batch: string, change: () => Promise<void>): Promise<void> {

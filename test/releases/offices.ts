@@ -1,4 +1,4 @@
-/** Starts the processes of the ticket office, the warehouse, the club or the studio, and calls them. */
+/** Starts the processes of the ticket office, the warehouse, the club, the studio or the depot, and calls them. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { copyFileSync, mkdirSync, symlinkSync } from 'node:fs'
@@ -9,6 +9,7 @@ import { applicationFlags } from '../build/programs.ts'
 import { cli, until } from '../processes/cluster.fixture.ts'
 import type { ClubSettings } from './club.ts'
 import { noKeepAlive } from './confirmed.ts'
+import type { DepotSettings } from './depot.ts'
 import type { Start } from './office.ts'
 import type { StudioSettings } from './studio.ts'
 import type { WarehouseSettings } from './warehouse.ts'
@@ -17,6 +18,9 @@ export const officeToday = join(import.meta.dirname, 'office.ts')
 export const warehouseToday = join(import.meta.dirname, 'warehouse.ts')
 export const clubToday = join(import.meta.dirname, 'club.ts')
 export const studioToday = join(import.meta.dirname, 'studio.ts')
+export const depotToday = join(import.meta.dirname, 'depot.ts')
+
+type Settings = WarehouseSettings | ClubSettings | StudioSettings | DepotSettings
 
 /** The program with the library of a release, from its sources. */
 export function officeOf(source: string, file: string = officeToday): string {
@@ -37,17 +41,12 @@ export class Offices {
   readonly names: readonly string[]
   readonly #programOf: (name: string) => string
   readonly #data: string
-  readonly #settings: WarehouseSettings | ClubSettings | StudioSettings | undefined
+  readonly #settings: Settings | undefined
   readonly #running = new Map<string, ChildProcess>()
   #members: Readonly<Record<string, string>> = {}
 
   /** `programOf`: where the `office.ts` of a process lies, which decides about the library that it imports. */
-  constructor(
-    programOf: (name: string) => string,
-    data: string,
-    settings?: WarehouseSettings | ClubSettings | StudioSettings,
-    size = 3,
-  ) {
+  constructor(programOf: (name: string) => string, data: string, settings?: Settings, size = 3) {
     this.names = Array.from({ length: size }, (_, at) => `n${at + 1}`)
     this.#programOf = programOf
     this.#data = data

@@ -1,14 +1,8 @@
 /** The slower operations on released data: restart, finalizing the upgrade, membership changes, and restoring sagas. */
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { named, namedOutsideCi, opened } from './archives.fixture.ts'
-import {
-  expectBatches,
-  expectClubRestoresEarlierPoint,
-  expectClubResumes,
-  finalize,
-  startClub,
-} from './club.fixture.ts'
+import { named, opened } from './archives.fixture.ts'
+import { expectBatches, finalize, startClub } from './club.fixture.ts'
 import { clusterHolds, expectWritable, startCluster } from './cluster.fixture.ts'
 import { outputOf } from './commands.ts'
 import type {
@@ -83,23 +77,5 @@ test.each(named('studio'))(
     const studio = await startStudio(join(data, 'restored'), 1, { restore: join(data, 'backup.synod') })
     await expectStudioResumes(studio, confirmed)
     await studio.app.verified()
-  },
-)
-
-test.each(namedOutsideCi('club'))(
-  'five members resume the collections, schedules and sagas of %s',
-  expectClubResumes,
-)
-
-test.each(namedOutsideCi('club'))(
-  'five members restore an earlier restore point of %s',
-  expectClubRestoresEarlierPoint,
-)
-
-test.each(namedOutsideCi('warehouse'))(
-  'an application resumes the sagas, once records and timers of %s',
-  async name => {
-    const { data, confirmed } = await opened<ConfirmedByWarehouse>(name)
-    await expectWarehouseResumes(data, confirmed)
   },
 )

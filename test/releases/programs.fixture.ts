@@ -203,6 +203,7 @@ export function testPrograms(commit: ReleasedCommit, replaced: readonly string[]
         'examples/delivery/',
         ...(isBefore030 ? [] : ['examples/billing/']),
         ...(clusterVersion < 4 ? [] : ['examples/agent/', 'examples/workflows/']),
+        ...(clusterVersion < 5 ? [] : ['examples/auction/']),
       )
     })
   }

@@ -1,4 +1,4 @@
-/** A mock of the external service that warehouse.ts, club.ts and studio.ts call. It records every call. */
+/** A mock of the external service that warehouse.ts, club.ts, studio.ts and depot.ts call. It records every call. */
 import { once } from 'node:events'
 import { createServer, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -45,6 +45,10 @@ export class Provider {
   /** Returns the URL. */
   async listen(): Promise<string> {
     await once(this.#server.listen(0, '127.0.0.1'), 'listening')
+    return this.url
+  }
+
+  get url(): string {
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`
   }
 

@@ -4,6 +4,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { newestClusterVersion } from '@synod/runtime/host'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { actor, collection, counter, join as joinApp, queue, workflow } from '../../cluster/src/app/index.ts'
 import { parseExport } from '../../cluster/src/export/export.fixture.ts'
@@ -15,7 +16,12 @@ import { checkOut } from './released.ts'
 import { get, send, sendAll } from './requests.ts'
 import type { ScoresOptions } from './scores.ts'
 
-const commits = { '0.2.0': 'd7cd9f5c', '0.3.0': '686c67cb', '0.4.0': '6d6827d0' } as const
+const commits = {
+  '0.2.0': 'd7cd9f5c',
+  '0.3.0': '686c67cb',
+  '0.4.0': '6d6827d0',
+  '0.5.0': '6908c58a',
+} as const
 type Release = keyof typeof commits | 'current'
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-formats-'))
@@ -47,17 +53,24 @@ async function backupBy(release: Release, ...where: readonly string[]): Promise<
   return file
 }
 
-describe.each([4, 5])('a cluster of version %i', version => {
+/** Each cluster version, with the release that creates such a cluster. */
+const creators = [
+  [4, '0.4.0'],
+  [5, '0.5.0'],
+  [newestClusterVersion, 'current'],
+] as const
+
+describe.each(creators)('a cluster of version %i', (version, creator) => {
   let cluster: RealCluster
   let where: readonly string[]
   let rows: readonly unknown[]
 
-  // Release 0.4.0 creates the cluster of version 4, which then runs the current code.
+  // The cluster of an earlier release is restarted with the current code.
   beforeAll(async () => {
     const [data, config, port] = [newPath(), newPath(), await freeBasePort()]
     where = ['--data', data]
     writeFileSync(config, JSON.stringify({ keyspaces: { presence: { replication: 'registers' } } }))
-    cluster = new RealCluster(data, port, version === 4 ? programOf('0.4.0') : undefined)
+    cluster = new RealCluster(data, port, creator === 'current' ? undefined : programOf(creator))
     await cluster.start('--config', config)
     await until(`the cluster has version ${version}`, async () => {
       const status = await (await asOwner(`${cluster.url(0)}/admin/level`)).json()
@@ -70,15 +83,15 @@ describe.each([4, 5])('a cluster of version %i', version => {
     await outputOf(cli('order', 'demo', ...where))
     rows = await exported('current', ...where)
     expect(rows.length).toBeGreaterThan(4)
-    if (version !== 4) return
-    await outputOf(run('0.4.0', 'verify', await backupBy('current', ...where)))
+    if (creator === 'current') return
+    await outputOf(run(creator, 'verify', await backupBy('current', ...where)))
     await cluster.stop()
     cluster = new RealCluster(data, port)
     await cluster.start('--config', config)
   })
   afterAll(() => cluster.stop())
 
-  test.each(['0.3.0', '0.4.0'] as const)('[BU96] the CLI of %s exports every row', async release => {
+  test.each(['0.3.0', '0.4.0', '0.5.0'] as const)('[BU96] the CLI of %s exports every row', async release => {
     expect(await exported(release, ...where)).toEqual(rows)
   })
 
@@ -91,6 +104,7 @@ describe.each([4, 5])('a cluster of version %i', version => {
     ['0.2.0', 2],
     ['0.3.0', 3],
     ['0.4.0', 4],
+    ['0.5.0', 5],
   ] as const)(
     '[BU97] [BU98] %s verifies its backup, and restores it only if it knows the version',
     async (release, known) => {
@@ -116,7 +130,7 @@ describe.each([4, 5])('a cluster of version %i', version => {
     }
     const writing = write()
     try {
-      for (const release of ['0.2.0', '0.3.0', '0.4.0'] as const)
+      for (const release of ['0.2.0', '0.3.0', '0.4.0', '0.5.0'] as const)
         await outputOf(run(release, 'verify', ...where))
     } finally {
       isWriting = false
@@ -125,54 +139,57 @@ describe.each([4, 5])('a cluster of version %i', version => {
   })
 })
 
-test.each([4, 5])('[BU97] earlier CLIs export and back up an application of version %i', async version => {
-  const Wallet = actor({
-    type: 'wallets',
-    state: () => ({ owner: '', cents: counter(), ledger: collection<number>() }),
-    index: { owner: ({ owner }) => owner },
-    on: {
-      pay(wallet) {
-        wallet.owner = 'ann'
-        wallet.cents.add(5)
-        wallet.ledger.append(5)
+test.each(creators)(
+  '[BU97] earlier CLIs export and back up an application of version %i',
+  async (version, creator) => {
+    const Wallet = actor({
+      type: 'wallets',
+      state: () => ({ owner: '', cents: counter(), ledger: collection<number>() }),
+      index: { owner: ({ owner }) => owner },
+      on: {
+        pay(wallet) {
+          wallet.owner = 'ann'
+          wallet.cents.add(5)
+          wallet.ledger.append(5)
+        },
       },
-    },
-  })
-  const Mails = queue({ name: 'mails', concurrency: 1 })
-  let mails = 0
-  const Signup = workflow({
-    type: 'signups',
-    async run(ctx) {
-      await ctx.step('mail', async () => ++mails, { queue: Mails })
-      await ctx.transaction('pay', tx => tx.get(Wallet, 'a').pay())
-      await ctx.receive('confirmed', { timeoutMs: 86_400_000 })
-    },
-  })
-  const [data, port, server] = [newPath(), await freeBasePort(), createServer()]
-  if (version === 4) await scores('0.4.0', { data })
-  const settings = { actors: [Wallet], sagas: [Signup], deadlineMs: 120_000 }
-  const app = await joinApp({ ...settings, data, server, secret: 'a secret of the scores' })
-  onTestFinished(() => app.leave().finally(() => server.close()))
-  await once(server.listen(port, '127.0.0.1'), 'listening')
-  await app.transaction(tx => tx.run(Signup, 'a', {}))
-  await expect.poll(() => app.find(Wallet, 'owner', 'ann')).toHaveLength(1)
+    })
+    const Mails = queue({ name: 'mails', concurrency: 1 })
+    let mails = 0
+    const Signup = workflow({
+      type: 'signups',
+      async run(ctx) {
+        await ctx.step('mail', async () => ++mails, { queue: Mails })
+        await ctx.transaction('pay', tx => tx.get(Wallet, 'a').pay())
+        await ctx.receive('confirmed', { timeoutMs: 86_400_000 })
+      },
+    })
+    const [data, port, server] = [newPath(), await freeBasePort(), createServer()]
+    if (creator !== 'current') await scores(creator, { data })
+    const settings = { actors: [Wallet], sagas: [Signup], deadlineMs: 120_000 }
+    const app = await joinApp({ ...settings, data, server, secret: 'a secret of the scores' })
+    onTestFinished(() => app.leave().finally(() => server.close()))
+    await once(server.listen(port, '127.0.0.1'), 'listening')
+    await app.transaction(tx => tx.run(Signup, 'a', {}))
+    await expect.poll(() => app.find(Wallet, 'owner', 'ann')).toHaveLength(1)
 
-  const where = ['--url', `http://127.0.0.1:${port}/_synod`]
-  const rows = await exported('current', ...where)
-  expect(rows.length).toBeGreaterThanOrEqual(3)
-  expect(await exported('0.4.0', ...where)).toEqual(rows)
-  // Release 0.3.0 does not recognize the rows of workflows and queues as internal.
-  expect(await exported('0.3.0', ...where)).toEqual(expect.arrayContaining([...rows]))
+    const where = ['--url', `http://127.0.0.1:${port}/_synod`]
+    const rows = await exported('current', ...where)
+    expect(rows.length).toBeGreaterThanOrEqual(3)
+    for (const release of ['0.4.0', '0.5.0'] as const) expect(await exported(release, ...where)).toEqual(rows)
+    // Release 0.3.0 does not recognize the rows of workflows and queues as internal.
+    expect(await exported('0.3.0', ...where)).toEqual(expect.arrayContaining([...rows]))
 
-  const restore = await backupBy('0.2.0', ...where)
-  await expect(scores('0.3.0', { join: { restore } })).rejects.toThrow(`needs Synod 0.${version}.0`)
-  const restored = await joinApp({ ...settings, data: newPath(), restore })
-  onTestFinished(() => restored.leave())
-  await restored.transaction(tx => tx.signal(Signup, 'a', 'confirmed', true))
-  await restored.run(Signup, 'a', {})
-  expect(await restored.find(Wallet, 'owner', 'ann')).toMatchObject([{ state: { ledger: 1 } }])
-  expect(mails).toBe(1)
-})
+    const restore = await backupBy('0.2.0', ...where)
+    await expect(scores('0.3.0', { join: { restore } })).rejects.toThrow(`needs Synod 0.${version}.0`)
+    const restored = await joinApp({ ...settings, data: newPath(), restore })
+    onTestFinished(() => restored.leave())
+    await restored.transaction(tx => tx.signal(Signup, 'a', 'confirmed', true))
+    await restored.run(Signup, 'a', {})
+    expect(await restored.find(Wallet, 'owner', 'ann')).toMatchObject([{ state: { ledger: 1 } }])
+    expect(mails).toBe(1)
+  },
+)
 
 interface Scores {
   readonly results: readonly { readonly total: number }[]

@@ -52,7 +52,7 @@ export const renders: Readonly<Record<string, Omit<JobArgs, 'queue'>>> = {
 }
 export const archives: readonly RunName[] = [1, 2, 3].map(at => ({ type: 'archives', key: `archive-${at}` }))
 
-/** Leaves jobs behind a rate limit, and behind a job that has a slot but no worker. */
+/** Leaves jobs behind a rate limit, and jobs without a worker. In 0.4.0, the first of those holds a slot. */
 export async function writeBlockedJobs({ app }: Studio): Promise<void> {
   const start = async (key: string, args: JobArgs, state: 'completed' | 'waiting'): Promise<void> => {
     await app.call(0, '/start', { ...job(key), args })
@@ -65,7 +65,10 @@ export async function writeBlockedJobs({ app }: Studio): Promise<void> {
   await start('over-quota', { queue: 'quota', tenant: 'eve' }, 'waiting')
 
   await app.call(0, '/archive', { keys: archives.map(({ key }) => key), token: adminToken(secret) })
-  await until('an archive has a slot', async () => (await queuesOf(app)).archive?.ready === 1)
+  await until('the archives are in their queue', async () => {
+    const { depth = 0, ready = 0, paused = 0 } = (await queuesOf(app)).archive ?? {}
+    return depth + ready + paused === archives.length
+  })
 }
 
 /** Leaves a job behind one that holds the only slot in a call that never returns. */

@@ -1,4 +1,4 @@
-/** Clients and the CLI of 0.4.0 with an application at the newest cluster version. */
+/** Clients and the CLI of 0.4.0 and 0.5.0 with an application at the newest cluster version. */
 import { rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
@@ -38,8 +38,8 @@ async function connectWith(library: typeof current, url: string, worker: boolean
   return { app, Sale }
 }
 
-async function startFinalized() {
-  const source = await checkOut('6d6827d0')
+async function startFinalized(commit: string) {
+  const source = await checkOut(commit)
   onTestFinished(() => rmSync(source, { recursive: true }))
   const released: typeof current = createRequire(import.meta.url)(join(source, 'cluster/src/app/index.ts'))
   const members = new Offices(() => officeToday, join(source, 'data'), undefined, 1)
@@ -49,33 +49,35 @@ async function startFinalized() {
   return { source, released, url: members.url(0) }
 }
 
-test.each(['caller', 'worker'])(
-  'a %s and the CLI of 6d6827d0 run workflows on a finalized cluster',
-  async role => {
-    const { source, released, url } = await startFinalized()
-    const command = (...args: string[]): Promise<string> =>
-      outputOf(runProgram(join(source, 'cluster/src/cli/main.ts'), ...args, '--url', `${url}/_synod`))
-    const keys: string[] = []
-    await connectWith(role === 'worker' ? released : current, url, true, keys)
-    const { app, Sale } = await connectWith(role === 'caller' ? released : current, url, false, keys)
+test.each([
+  ['caller', '6d6827d0'],
+  ['worker', '6d6827d0'],
+  ['caller', '6908c58a'],
+  ['worker', '6908c58a'],
+])('a %s and the CLI of %s run workflows on a finalized cluster', async (role, commit) => {
+  const { source, released, url } = await startFinalized(commit)
+  const command = (...args: string[]): Promise<string> =>
+    outputOf(runProgram(join(source, 'cluster/src/cli/main.ts'), ...args, '--url', `${url}/_synod`))
+  const keys: string[] = []
+  await connectWith(role === 'worker' ? released : current, url, true, keys)
+  const { app, Sale } = await connectWith(role === 'caller' ? released : current, url, false, keys)
 
-    await expect(app.run(Sale, 'sale-1', {})).rejects.toThrow('declined')
-    await expect.poll(() => command('saga', 'list', '--state', 'failed')).toContain('sale-1')
-    await expect.poll(() => app.sagas.restart(Sale, 'sale-1')).toMatchObject({ restarts: 1 })
-    await command('saga', 'signal', 'sales', 'sale-1', 'collected', '"ann"')
-    expect(await app.run(Sale, 'sale-1', {})).toEqual(['ann', 1])
-    expect(keys).toEqual(['sales/sale-1/charge#1', 'sales/sale-1/charge#1~1'])
-    const emitted: unknown[] = []
-    for await (const { value } of app.stream(Sale, 'sale-1')) emitted.push(value)
-    expect(emitted).toEqual(['paid'])
-    expect(await app.sagas.queues()).toMatchObject([{ name: 'cards', depth: 0, admitted: 2 }])
-    expect(await command('saga', 'queues')).toContain('cards')
-    expect(await command('app', 'get', 'tills', 'a')).toMatch(/sales\W+1/)
-  },
-)
+  await expect(app.run(Sale, 'sale-1', {})).rejects.toThrow('declined')
+  await expect.poll(() => command('saga', 'list', '--state', 'failed')).toContain('sale-1')
+  await expect.poll(() => app.sagas.restart(Sale, 'sale-1')).toMatchObject({ restarts: 1 })
+  await command('saga', 'signal', 'sales', 'sale-1', 'collected', '"ann"')
+  expect(await app.run(Sale, 'sale-1', {})).toEqual(['ann', 1])
+  expect(keys).toEqual(['sales/sale-1/charge#1', 'sales/sale-1/charge#1~1'])
+  const emitted: unknown[] = []
+  for await (const { value } of app.stream(Sale, 'sale-1')) emitted.push(value)
+  expect(emitted).toEqual(['paid'])
+  expect(await app.sagas.queues()).toMatchObject([{ name: 'cards', depth: 0, admitted: 2 }])
+  expect(await command('saga', 'queues')).toContain('cards')
+  expect(await command('app', 'get', 'tills', 'a')).toMatch(/sales\W+1/)
+})
 
 test('[VL2, VL3] a client of 6d6827d0 gets NewerState for dates, and its objects keep their meaning', async () => {
-  const { released, url } = await startFinalized()
+  const { released, url } = await startFinalized('6d6827d0')
   const open = async ({ actor, collection, connect, workflow }: typeof current, worker: boolean) => {
     const Box = actor({
       type: 'boxes',

@@ -5,6 +5,8 @@
  * 1. The original timeline has `first`, the restore point `originalAt`, and `second`. It ends with a shutdown.
  * 2. An automatic restore adds `third`, the restore point `forkAt`, and `abandoned`. It ends with a crash.
  * 3. A restore of `forkAt` adds `last`. It ends with a crash.
+ *
+ * From 0.5.0 on, the prefix also has a head, which names the third timeline.
  */
 import assert from 'node:assert/strict'
 import { rmSync, writeFileSync } from 'node:fs'
@@ -19,7 +21,7 @@ import { Provider } from './provider.ts'
 import { removeRecordings } from './stored-files.ts'
 import type { StudioSettings } from './studio.ts'
 import { nextRestorePoint } from './write-backup.ts'
-import { writeOpenRuns, writerSettings } from './write-studio.ts'
+import { shortLease, writeOpenRuns, writerSettings } from './write-studio.ts'
 
 const prefix = 's3://backups/studio'
 
@@ -65,7 +67,7 @@ export async function writeBucket(source: string, data: string): Promise<Confirm
       await replaceMachine('SIGTERM')
       forkAt = await mark('third')
       await mark('abandoned')
-      await replaceMachine('SIGKILL', { at: forkAt, timeline: (await timelines())[1] })
+      await replaceMachine('SIGKILL', { at: forkAt, timeline: (await timelines())[1], ...shortLease })
       // The remaining runs are then only in the segments after the full backup.
       await restorePoint()
       return { app, provider }

@@ -9,12 +9,15 @@ import type { StudioSettings } from './studio.ts'
 import { blockedFilms, datedFilms, hangingFilms, idleFilms, type Studio, writeFilms } from './studio-films.ts'
 import { writeBlockedJobs, writeHangingJob, writeOutbox } from './studio-jobs.ts'
 
-/** The lease is short, because a test waits for the rest of it before it takes over the calls in progress. */
+/** For the last processes of a writer. A test waits for the rest of this lease before it takes over the calls in progress. */
+export const shortLease = { leaseMs: 4_000 } as const
+
+/** A lease that expired on an overloaded machine would leave its run in another state. */
 export async function writerSettings(provider: Provider): Promise<StudioSettings> {
   return {
     provider: await provider.listen(),
     deployment: 1,
-    leaseMs: 2_000,
+    leaseMs: 120_000,
     clockOffsetMs: writtenAt - Date.now(),
   }
 }
@@ -41,13 +44,15 @@ export async function writeOpenRuns(
 export async function writeStudio(source: string, data: string): Promise<ConfirmedByStudio> {
   const program = officeOf(source, studioToday)
   const provider = new Provider({})
-  const app = new Offices(() => program, data, { ...(await writerSettings(provider)), replicas: 3 })
+  const settings = { ...(await writerSettings(provider)), replicas: 3 }
+  let app = new Offices(() => program, data, settings)
   try {
     await app.start()
     await app.call(0, '/append', { key: 'markers', entry: checkpointed })
     const confirmed = await writeOpenRuns({ app, provider }, async () => {
       // A shutdown empties the write-ahead logs, which would otherwise be most of the archive.
       await app.stop('SIGTERM')
+      app = new Offices(() => program, data, { ...settings, ...shortLease })
       await app.start()
       return { app, provider }
     })

@@ -12,6 +12,7 @@ import { writeBackup } from './write-backup.ts'
 import { writeBucket } from './write-bucket.ts'
 import { writeClub } from './write-club.ts'
 import { writeCluster } from './write-cluster.ts'
+import { writeDepot } from './write-depot.ts'
 import { writeOffice } from './write-office.ts'
 import { writeStudio } from './write-studio.ts'
 import { writeWarehouse } from './write-warehouse.ts'
@@ -19,7 +20,7 @@ import { writeWarehouse } from './write-warehouse.ts'
 /** Some moments cannot be forced: an election may come in between. */
 const mostTries = 5
 
-type Kind = 'cluster' | 'office' | 'warehouse' | 'backup' | 'club' | 'studio' | 'bucket'
+type Kind = 'cluster' | 'office' | 'warehouse' | 'backup' | 'club' | 'studio' | 'bucket' | 'depot'
 interface Features {
   readonly kinds: readonly Kind[]
   readonly quorums: string | undefined
@@ -27,7 +28,7 @@ interface Features {
   readonly hasVersion3: boolean
 }
 const current: Features = {
-  kinds: ['cluster', 'warehouse', 'backup', 'club', 'studio', 'bucket'],
+  kinds: ['cluster', 'warehouse', 'backup', 'club', 'studio', 'bucket', 'depot'],
   quorums: 'presence',
   canReconfigure: true,
   hasVersion3: true,
@@ -37,6 +38,7 @@ const earlier: Readonly<Record<string, Features>> = {
   f3f364cc: { kinds: ['cluster', 'office'], quorums: 'presence', canReconfigure: false, hasVersion3: false },
   d7cd9f5c: { ...current, kinds: ['cluster', 'office', 'warehouse', 'backup'], hasVersion3: false },
   '686c67cb': { ...current, kinds: ['cluster', 'warehouse', 'backup', 'club'] },
+  '6d6827d0': { ...current, kinds: ['cluster', 'warehouse', 'backup', 'club', 'studio', 'bucket'] },
 }
 
 const [commit, ...selected] = process.argv.slice(2)
@@ -57,6 +59,7 @@ const writers: Readonly<Record<Kind, (data: string) => Promise<unknown>>> = {
   club: data => writeClub(source, data),
   studio: data => writeStudio(source, data),
   bucket: data => writeBucket(source, data),
+  depot: data => writeDepot(source, data),
 }
 for (const kind of kinds)
   if (selected.length === 0 || selected.includes(kind)) await write(kind, writers[kind])

@@ -33,7 +33,7 @@ const rules: readonly Rule[] = [
     '{runtime,actors,cluster}/src/**/{index,edge,protocol,*messages}.ts',
     '{runtime,actors,cluster}/src/**/compat/**',
     'cluster/src/{backup,export,node/cluster-version}/**',
-    'cluster/src/app/{model,calls,sagas,workflows,queues}/**',
+    'cluster/src/app/{model,calls,sagas,workflows,queues,jobs}/**',
     '{runtime,actors,cluster}/package.json',
     'test/formats/**',
     'test/releases/{folders,exports}/**',

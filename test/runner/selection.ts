@@ -225,7 +225,7 @@ export function filesOf(suite: SuiteName): Files {
 }
 
 /** The stages of the full suite that would take more than 40 minutes as a whole, and their number of parts. */
-const partCounts: Partial<Record<VitestStage, number>> = { processes: 3, operators: 3, releases: 3 }
+const partCounts: Partial<Record<VitestStage, number>> = { processes: 3, operators: 3, releases: 4 }
 
 export interface Part {
   readonly name: string

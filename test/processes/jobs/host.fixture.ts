@@ -1,4 +1,4 @@
-/** A member or a `connect` worker that runs jobs. Its optional argument is the path of the library of 0.4.0. */
+/** A member or a `connect` worker that runs jobs. Its optional argument is the path of a released library. */
 import { createServer } from 'node:http'
 import type * as Synod from '@synod/cluster/app'
 import { type Handlers, openChannel } from '../../contract/channel.ts'
@@ -9,7 +9,7 @@ const released = process.argv[2]
 const library: typeof Synod = await import(released ?? '@synod/cluster/app')
 
 function optionsOf(role: Role): { actors: []; sagas: Definition[]; worker: true; leaseMs: number } {
-  const sagas = [...sagaTypes, ...(released ? [] : jobTypes)]
+  const sagas = [...sagaTypes, ...('job' in library ? jobTypes : [])]
     .filter(type => (kinds[type].runsOn ?? role) === role)
     .map(type => define(library, type, service))
   return { actors: [], sagas, worker: true, leaseMs: 3_000 }
