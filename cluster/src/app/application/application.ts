@@ -364,9 +364,9 @@ export interface App
 /** `Application` of `synod/strict`. Later releases may add members, so do not implement it. */
 export interface ExtendedApplication extends App {
   /** Inspects, cancels and retries the sagas of all processes. */
-  readonly sagas: Application['sagas']
+  readonly sagas: ExtendedSagaControl
   /** Pauses, resumes and drains queues, and changes their limits. */
-  readonly queues: Application['queues']
+  readonly queues: ExtendedQueueControl
   /** Starts runs on cron schedules, and reports their status. */
-  readonly schedules: Application['schedules']
+  readonly schedules: ExtendedScheduleControl
 }

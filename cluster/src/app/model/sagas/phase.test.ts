@@ -36,7 +36,10 @@ test('[SG70] the status and the list show the phase of each run', () =>
     const later = { delayMs: 60_000 }
     const cancelled = await app.start(Job, { does: 'finish' }, later)
     await cancelled.cancel()
+    await app.start(Job, { does: 'hang' }, { debounce: 'a' })
+    await cluster.sleep(200)
     const runs = [
+      ['delayed', await app.start(Job, { does: 'finish' }, { debounce: 'a' })],
       ['cancelled', cancelled],
       ['running', await app.start(Queued, { does: 'hang' })],
       ['queued', await app.start(Queued, { does: 'finish' })],
