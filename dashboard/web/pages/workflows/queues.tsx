@@ -1,4 +1,5 @@
 /** The backlog, throughput and limits of each queue. */
+import { printable } from '@synod/cluster/printable'
 import type { ReactNode } from 'react'
 import type { QueueRow } from '../../../server/workflows/workflows.view.ts'
 import { dateTime, digits, durationText } from '../../components/numbers.ts'
@@ -40,9 +41,20 @@ const columns: readonly Column<QueueRow>[] = [
   { head: 'commands', cell: row => <QueueCommands queue={row} />, align: 'right' },
 ]
 
-function stateCell({ isPaused, throttledUntil }: QueueRow): ReactNode {
+function stateCell({ isPaused, throttledUntil, waitReasons = [] }: QueueRow): ReactNode {
   const text = isPaused ? 'paused' : throttledUntil && `throttled until ${dateTime(throttledUntil)}`
-  return text ? <span className="font-semibold text-warntext">{text}</span> : 'active'
+  // The first line already shows these two causes.
+  const reasons = waitReasons.filter(({ cause }) => cause !== 'paused' && cause !== 'throttled')
+  return (
+    <>
+      {text ? <span className="font-semibold text-warntext">{text}</span> : 'active'}
+      {reasons.map(({ message }) => (
+        <span key={message} className="block min-w-40 text-ink2">
+          {printable(message)}
+        </span>
+      ))}
+    </>
+  )
 }
 
 function limitsText({ limits: { concurrency, rate, perKey }, overrides = {} }: QueueRow): string {
