@@ -65,7 +65,7 @@ export async function purge(
     // A newer run may have the key by now.
     journal.startedAtMs === startedAt &&
     isInQueue(queue, journal) &&
-    phases.includes(phaseOf(journal) as PurgePhase)
+    phases.includes(runPhase(journal) as PurgePhase)
   const purgeList = async (group: Group, point: number, filter: RunFilter): Promise<void> => {
     for (let before: string | undefined = '~'; before !== undefined; ) {
       const query = { type: 'runs', point, filter: { ...filter, before }, limit: maxDeletedRuns } as const
@@ -89,12 +89,6 @@ export async function purge(
   })
   await allOrFirstError(purges)
   return result
-}
-
-/** The successor of a deduplication ID is part of the backlog: it would start as soon as its predecessor was deleted. */
-function phaseOf(journal: Journal): RunPhase {
-  const phase = runPhase(journal)
-  return phase === 'waiting' && journal.predecessor !== undefined ? 'queued' : phase
 }
 
 /** A finished workflow has no record of the queues of its steps. */
