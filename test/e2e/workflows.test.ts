@@ -120,7 +120,7 @@ test('[DB17] the Workflows page shows queues and runs, and an operator repairs r
 
   await test.step('a viewer sees queues, and pages through runs and a history', async () => {
     await enter('viewer')
-    await expect(page.getByText('No queue has been used.')).toBeVisible()
+    await expect(cells('mail').nth(3)).toHaveText('0')
     await Promise.all(
       Array.from({ length: 52 }, (_, at) => app.transaction(tx => tx.run(Mail, String(at), {}))),
     )
