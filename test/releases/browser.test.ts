@@ -51,33 +51,33 @@ test.each([
     ofServer === commit ? released : depotToday,
   )
   const client = open(ofClient, app, 'ann')
-  const listed = (): unknown => client.accounts.state('a').data?.map(({ key, state }) => [key, state.cents])
-  client.accounts.subscribe('a', () => undefined)
+  const listed = (): unknown => client.accounts.state('a/').data?.map(({ key, state }) => [key, state.cents])
+  client.accounts.subscribe('a/', () => undefined)
   await expect.poll(listed).toEqual([])
 
   // A mutation resolves after the subscriptions of its client show its effect.
-  for (const order of ['a2', 'a1', 'b1']) expect(await client.credit({ order, cents, at })).toBe(cents)
+  for (const order of ['a/2', 'a/1', 'b/1']) expect(await client.credit({ order, cents, at })).toBe(cents)
   expect(listed()).toEqual([
-    ['a1', cents],
-    ['a2', cents],
+    ['a/1', cents],
+    ['a/2', cents],
   ])
-  await app.call(0, '/credit', { order: 'a1', cents: '1n', at: `@${at.toISOString()}` })
+  await app.call(0, '/credit', { order: 'a/1', cents: '1n', at: `@${at.toISOString()}` })
   await expect.poll(listed).toEqual([
-    ['a1', cents + 1n],
-    ['a2', cents],
+    ['a/1', cents + 1n],
+    ['a/2', cents],
   ])
-  expect(await client.account.read('a2')).toEqual({ cents, paidAt: at, payments: 1 })
+  expect(await client.account.read('a/2')).toEqual({ cents, paidAt: at, payments: 1 })
 
   const key = await client.send({ order: 'letter', cents, at })
   await expectJobState(app, { type: 'letters', key }, 'completed')
   expect(provider.calls).toMatchObject([{ key: 'letters/letter/run' }])
 
   const rejected = { code: 'REJECTED', data: { cents: -1n }, mayHaveTakenEffect: false }
-  await expect(client.credit({ order: 'a1', cents: -1n, at })).rejects.toMatchObject(rejected)
+  await expect(client.credit({ order: 'a/1', cents: -1n, at })).rejects.toMatchObject(rejected)
   const invalid = { code: 'INVALID_ARGUMENTS' }
-  await expect(client.credit({ order: 'a1', cents: 1 as never, at })).rejects.toMatchObject(invalid)
+  await expect(client.credit({ order: 'a/1', cents: 1 as never, at })).rejects.toMatchObject(invalid)
   await expect(client.account.read(1 as never)).rejects.toMatchObject(invalid)
-  await expect(open(ofClient, app, undefined).account.read('a1')).rejects.toMatchObject({
+  await expect(open(ofClient, app, undefined).account.read('a/1')).rejects.toMatchObject({
     code: 'UNAUTHENTICATED',
   })
 })

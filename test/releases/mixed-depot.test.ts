@@ -75,13 +75,26 @@ test(`a worker of ${commit} and a current one finish the jobs of each other on a
   const members = await startDepot(data, 1, { worker: false })
   await expectClusterVersion(members.app, newestClusterVersion)
 
-  let worker = await connectTo(members, released)
-  for (const [batch, next] of Object.entries({ released: depotToday, current: released })) {
-    const jobs = await writeJobs(worker, batch, idleJobs)
-    await worker.app.stop('SIGKILL')
-    worker = await connectTo(members, next)
-    await expectJobsFinish(worker, jobs)
-  }
+  const first = await connectTo(members, released)
+  const ofRelease = await writeJobs(first, 'released', idleJobs)
+  await first.app.stop('SIGKILL')
+  const second = await connectTo(members, depotToday)
+  await expectJobsFinish(second, ofRelease)
+  const ofCurrent = await writeJobs(second, 'current', idleJobs)
+  await second.app.stop('SIGKILL')
+
+  const worker = await connectTo(members, released)
+  const recorded = ofCurrent.filter(({ type }) => type === 'credits' || type === 'refunds')
+  await expectJobsFinish(
+    worker,
+    ofCurrent.filter(job => !recorded.includes(job)),
+  )
+  // The release would repeat a transaction that is recorded with its run, so such a job needs a current worker (SG53).
+  for (const { type, key } of recorded)
+    await expect(worker.app.call(0, '/retry', { type, key })).rejects.toThrow('update its code')
+  const third = await connectTo(members, depotToday)
+  await expectJobsFinish(third, recorded)
+  await third.app.stop('SIGKILL')
 
   // A member sets the schedule, and only the released worker can run its jobs.
   const schedule = { type: 'flyers', name: 'often', cron: '* * * * * *' } as const
