@@ -94,7 +94,9 @@ async function creditAndDeliver(args: Order, context: JobContext): Promise<Payme
   return deliver({ ...args, cents }, context)
 }
 
-function delivery(type: string, options: Partial<JobDefinition<Order>> = {}): Job<Order> {
+type DeliveryOptions = Partial<Pick<JobDefinition<Order>, 'run' | 'queue' | 'backoff' | 'maxAttempts'>>
+
+function delivery(type: string, options: DeliveryOptions = {}): Job<Order> {
   return job<Order>({ type, backoff, timeoutMs, run: deliver, ...options })
 }
 
