@@ -99,7 +99,7 @@ async function play(seed: number): Promise<void> {
         plain: { concurrency: 3 },
       }
       return types.map(type =>
-        job({
+        job<Args>({
           type,
           ...options[type],
           exclusiveAttempts: true,

@@ -4,6 +4,8 @@ import { createClient } from '@synod/cluster/browser'
 import {
   type Application,
   actor,
+  type Job,
+  type JobDefinition,
   job,
   type LiveCaller,
   mutation,
@@ -13,6 +15,8 @@ import {
   type Schema,
   serve,
   type Transaction,
+  type WorkflowDefinition,
+  workflow,
 } from 'synod'
 
 declare const app: Application
@@ -51,3 +55,11 @@ const api = {
 }
 export const serveBidders = serve<typeof api, Bidder>
 export const client = createClient<typeof api>({ url: '' })
+
+// A wrapper passes on a definition that has the released type.
+type Order = { id: string }
+declare const jobDefinition: JobDefinition<Order, number>
+declare const workflowDefinition: WorkflowDefinition<Order, number>
+export const inferredJob = job(jobDefinition)
+export const explicitJob: Job<Order, number> = job<Order, number>(jobDefinition)
+export const inferredWorkflow = workflow(workflowDefinition)

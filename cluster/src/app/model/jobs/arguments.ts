@@ -12,7 +12,7 @@ export type ArgsSchema<Input, Output> = Schema & {
 }
 
 /** What a start accepts: the input of the schema, or without one, the arguments of the function. */
-export type StartArgs<Args, Input> = [Input] extends [never] ? Args : NoInfer<Input>
+export type StartArgs<Args, Input> = unknown extends Input ? Args : NoInfer<Input>
 
 /** @internal */
 export function checkArgsSchema(where: string, schema: Schema | undefined): void {

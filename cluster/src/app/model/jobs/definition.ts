@@ -140,7 +140,7 @@ const optionNames = [
  *   run: ({ to }: { to: string }, { idempotencyKey }) => mail.send(to, 'Welcome', idempotencyKey),
  * })
  */
-export function job<Args extends object, Result = unknown, Input = never>(
+export function job<Args extends object, Result = unknown, Input = unknown>(
   definition: JobDefinition<Args, Result, Input, ExtendedJobContext>,
 ): Job<StartArgs<Args, Input>, Awaited<Result>> {
   const {

@@ -219,7 +219,7 @@ export function workflow<
   Args extends object,
   Result,
   Schemas extends Record<string, Schema> = Record<string, Schema>,
-  Input = never,
+  Input = unknown,
 >(
   definition: WorkflowDefinition<Args, Result, Schemas, Input, ExtendedStepContext>,
 ): Workflow<StartArgs<Args, Input>, Result, SignalValues<Schemas, 'input'>> {
