@@ -21,16 +21,17 @@ export function validateWithinLimit<Result>(value: unknown, validate: () => Resu
   if (fields.length === 0) return validate()
   const { maxBytes, maxBytesPerValue, valuesPerCheck } = validationLimits
   const maxGrowth = Math.max(maxBytes, maxBytesPerValue * valuesPerCheck * fields.length)
-  let minBytes = retainedBytes()
+  const min = heapUsage()
   let isStopped = false
   let isOver = false
   const check = (): void => {
     // A getter remains if the schema has frozen its object.
     if (isOver) return
-    const bytes = retainedBytes()
+    const { oldBytes, totalBytes } = heapUsage()
     // A garbage collection during the validation would otherwise hide its growth.
-    minBytes = Math.min(minBytes, bytes)
-    isStopped ||= bytes - minBytes > maxGrowth
+    min.oldBytes = Math.min(min.oldBytes, oldBytes)
+    min.totalBytes = Math.min(min.totalBytes, totalBytes)
+    isStopped ||= Math.min(oldBytes - min.oldBytes, totalBytes - min.totalBytes) > maxGrowth
     if (isStopped) throw new RangeError('the validation takes too much memory')
   }
   const restores = fields.map(field => intercept(field, check))
@@ -48,12 +49,17 @@ export function validateWithinLimit<Result>(value: unknown, validate: () => Resu
   return undefined
 }
 
-/** It omits the young generation, where the garbage of a valid input dies. */
-function retainedBytes(): number {
-  let bytes = 0
-  for (const space of getHeapSpaceStatistics())
-    if (!space.space_name.startsWith('new_')) bytes += space.space_used_size
-  return bytes
+/**
+ * Only what a validation retains raises both numbers. The garbage of a valid input dies in the young generation, and a collection
+ * that promotes the objects of other code leaves the total unchanged.
+ */
+function heapUsage(): { oldBytes: number; totalBytes: number } {
+  const usage = { oldBytes: 0, totalBytes: 0 }
+  for (const { space_name: name, space_used_size: bytes } of getHeapSpaceStatistics()) {
+    usage.totalBytes += bytes
+    if (!name.startsWith('new_')) usage.oldBytes += bytes
+  }
+  return usage
 }
 
 /** The fields of the arrays and plain objects in a value, at regular distances. */
