@@ -278,6 +278,7 @@ export class Wiring {
     })
     this.engine = new SagaEngine(registry, {
       transactions: this.stepTransactions,
+      pacer: this.pacer,
       isPaced: ports.isPaced ?? true,
       isNodeFenced: () => this.fence.reason !== undefined,
       expectsHandover: ports.expectsHandover,

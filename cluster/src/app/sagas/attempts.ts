@@ -2,6 +2,7 @@ import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
 import { isCausedByFullStorage, isStorageFull } from '../budget/storage-pause.ts'
+import type { CallPacer } from '../calls/call-pacer.ts'
 import { NewerState } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
 import { CapacityExceeded } from '../model/idempotency/records.ts'
@@ -40,6 +41,7 @@ export interface AttemptPorts {
   readonly log: Log
   readonly planner: Pick<Planner, 'idempotencyKey'>
   readonly transactions: StepTransactions
+  readonly pacer: Pick<CallPacer, 'pause'>
   /** The option `exclusiveAttempts` of the definition. */
   readonly isExclusive: boolean
   supportsIsolatedRuns(): boolean
@@ -168,6 +170,8 @@ export class Attempts {
       progress: value => {
         this.#client.setProgress(running.fence, value)
         onProgress()
+        // Its type is void, but a loop may await it (CY1).
+        return this.ports.pacer.pause(signal.aborted)
       },
       transaction: (name, body, options) =>
         this.ports.transactions.transaction(running, name, body, options) as never,

@@ -4,6 +4,7 @@ import type { Attributes } from '@opentelemetry/api'
 import { type CallSpan, inSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
 import type { ApplicationBudget } from '../budget/application-budget.ts'
+import type { CallPacer } from '../calls/call-pacer.ts'
 import type { LaneCapacity } from '../groups/remote/client-protocol.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import type { Row } from '../model/actors/row.ts'
@@ -38,6 +39,7 @@ import { defaultDrainMs, type WorkerOptions, workerSettings } from './worker-opt
 export interface SagaEnginePorts extends WorkerOptions {
   readonly store: JournalStore
   readonly transactions: StepTransactions
+  readonly pacer: Pick<CallPacer, 'pause'>
   /** Whether steps can block the event loop (SG54). */
   readonly isPaced: boolean
   readonly environment: Environment
@@ -311,6 +313,7 @@ export class SagaEngine {
       limiter: this.limiter,
       quarantine: this.#quarantine,
       transactions: this.#ports.transactions,
+      pacer: this.#ports.pacer,
       isExclusive: saga.exclusiveAttempts === true,
       isAwaited: isAwaited === true && !saga.specs[0]?.isJob,
       supportsIsolatedRuns: () => store.supportsIsolatedRuns(),

@@ -259,3 +259,23 @@ test('[SG53] a run with records has version 4 whenever a worker could claim it',
     cluster.restart({ worker: false })
     await cluster.until(() => version() === 4)
   }))
+
+test.each(['progress', 'transaction'])(
+  '[CY1] a job that loops over context.%s still reaches its timeout',
+  method =>
+    withCluster(async cluster => {
+      const Job = job({
+        type: 'loops',
+        timeoutMs: 100,
+        maxAttempts: 1,
+        async run(_args, { signal, progress, transaction }) {
+          for (let count = 0; count < 100_000; count++) {
+            signal.throwIfAborted()
+            await (method === 'progress' ? progress(count) : transaction('', () => 1).catch(() => 0))
+          }
+        },
+      })
+      cluster.deploy(Job)
+      expect(String(await cluster.run())).toContain('timed out after 100 ms')
+    }),
+)
