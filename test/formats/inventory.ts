@@ -40,7 +40,10 @@ export class Inventory {
 }
 
 /** Entries of an index whose version has been raised since. Every release rebuilds an index of another version from the rows. */
-const rebuiltIndexEntries: readonly string[] = ['index of runs: "p/*/*" "q/*/*/*"']
+const rebuiltIndexEntries: readonly string[] = [
+  'index of runs: "p/*/*" "q/*/*/*"',
+  'index of runs: "p/*//*" "q/*/*@*/*/*" "q/*//*/*"',
+]
 
 /** Describes what the file lists and the source lacks. */
 export function removalReport(text: string, source: Inventory): string | undefined {
