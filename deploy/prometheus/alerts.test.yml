@@ -152,8 +152,14 @@ tests:
   - name: a failing run blocks the schedule of reports, and a long run that of exports
     interval: 1m
     input_series:
-      - { series: 'synod_app_schedule_delay_seconds{cause="failing_run", group="app.0", type="reports"}', values: "0+60x10" }
-      - { series: 'synod_app_schedule_delay_seconds{cause="unfinished_run", group="app.0", type="exports"}', values: "0+60x10" }
+      - {
+          series: 'synod_app_schedule_delay_seconds{cause="failing_run", group="app.0", type="reports"}',
+          values: "0+60x10",
+        }
+      - {
+          series: 'synod_app_schedule_delay_seconds{cause="unfinished_run", group="app.0", type="exports"}',
+          values: "0+60x10",
+        }
     alert_rule_test:
       - { alertname: ScheduleStalled, eval_time: 2m }
       - alertname: ScheduleStalled
