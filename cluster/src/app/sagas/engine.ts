@@ -170,7 +170,8 @@ export class SagaEngine {
       lanesOf(saga).map(pool => ({
         name: pool.name,
         version: saga.workflow?.version ?? 0,
-        free: this.limiter.freeSlots(pool),
+        // The leader subtracts the ready steps from this, but waiting suspects use no capacity.
+        free: this.limiter.freeSlots(pool) + this.#quarantine.waitingIn(pool.name),
       })),
     )
   }

@@ -205,3 +205,24 @@ test('[SG55] the loss of an overdue attempt does not add to earlier crashes', ()
     const journal = await cluster.app.wiring.journals.read({ type: 'exports', key: 'a' })
     expect(journal?.steps[0]).toMatchObject({ crashes: 1, timeouts: 1, failures: 2 })
   }))
+
+test.each([undefined, queue({ name: 'exports', concurrency: 20 })])(
+  '[SG8] waiting suspects are shown as retrying, and new jobs pass them: %#',
+  queued =>
+    withCluster(async cluster => {
+      const Job = job({ type: 'exports', queue: queued, run: ({ n }: { n: number }) => (n < 0 ? n : hang()) })
+      cluster.deploy(Job)
+      cluster.restart({ worker: false })
+      const first = cluster.startWorker()
+      await startAll(cluster, Job, 8)
+      await cluster.sleep(1_000)
+      first.kill()
+      cluster.startWorker({ isPaced: true })
+      await cluster.sleep(6_000)
+      const phases = await Promise.all(range(8).map(async n => (await cluster.status(`k${n}`))?.phase))
+      expect(new Set(phases)).toEqual(new Set(['retrying']))
+      const startedMs = cluster.nowMs()
+      expect(await cluster.run('new', { n: -1 })).toBe(-1)
+      expect(cluster.nowMs() - startedMs).toBeLessThan(3_000)
+    }),
+)

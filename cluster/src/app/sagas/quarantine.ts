@@ -6,6 +6,8 @@ import { allSteps, type Journal, type StepRecord, sagaLimits, stepNamed } from '
 export type Suspicion = 'first' | 'alone'
 
 export interface Suspect {
+  /** The lane in which it is ready. */
+  lane: string
   /** False once a running step has made progress, as a workflow does under one lease. */
   isStillSuspect(): boolean
   /** It may start. */
@@ -53,6 +55,12 @@ export class Quarantine {
 
   get waitingCount(): number {
     return this.#waiting.size
+  }
+
+  waitingIn(lane: string): number {
+    let count = 0
+    for (const suspect of this.#waiting.keys()) if (suspect.lane === lane) count += 1
+    return count
   }
 
   /** Returns whether the suspect may start. If not, it waits until it is woken or leaves. Idempotent. */

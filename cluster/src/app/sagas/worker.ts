@@ -53,7 +53,9 @@ export interface WorkerPorts extends AttemptPorts {
 }
 
 /** A task needs these, in this order. The quarantine has its own queue, and the limiter has the others. */
-type Requirement = Pool | { readonly name: typeof quarantineName; readonly suspicion: Suspicion }
+type Requirement =
+  | Pool
+  | { readonly name: typeof quarantineName; readonly suspicion: Suspicion; readonly lane: string }
 
 const quarantineName = 'quarantine'
 /** [BW8] For the results of one step and size class that are being committed. */
@@ -79,6 +81,7 @@ export class Worker {
     this.#ports = ports
     this.#attempts = new Attempts({ type: saga.type, key }, client, ports, () => this.#onOverdue())
     this.#suspect = {
+      lane: '',
       // Until its claim commits, the journal may not show the crash.
       isStillSuspect: () =>
         client.journal.isDue || client.journal.steps.some(({ crashes }) => crashes !== undefined),
@@ -124,6 +127,9 @@ export class Worker {
     // No `await`, which would retain `claimed`.
     if (this.#acquire(pools))
       return this.client.commit([{ ...claim, only: claimed.lease?.task ?? null }]).then(() => true)
+    // The quarantine can take minutes, during which the run must not appear to be running on its lost worker.
+    if (this.client.journal.lease !== null && pools[0]?.name === quarantineName)
+      return this.client.commit([{ ...claim, only: null }]).then(() => true)
     if (pools.some(pool => this.#isOverflow(pool))) return false
     this.client.unloadPayload()
     return this.client.wait().then(() => true)
@@ -419,16 +425,16 @@ export class Worker {
     const task = journal.lease?.task
     if (task === undefined || task.steps.length === 0 || task.type === 'evaluate') return []
     const [suspicion, pool] = [suspicionOf(journal), poolOf(this.#saga, task)]
-    return suspicion === undefined ? [pool] : [{ name: quarantineName, suspicion }, pool]
+    return suspicion === undefined ? [pool] : [{ name: quarantineName, suspicion, lane: pool.name }, pool]
   }
 
   #acquire(pools: readonly Requirement[]): boolean {
     const { limiter, quarantine, isAwaited } = this.#ports
     return pools.every(pool => {
       this.#pools.add(pool.name)
-      return 'size' in pool
-        ? limiter.acquire(pool, this.client, isAwaited)
-        : quarantine.enter(this.#suspect, pool.suspicion)
+      if ('size' in pool) return limiter.acquire(pool, this.client, isAwaited)
+      this.#suspect.lane = pool.lane
+      return quarantine.enter(this.#suspect, pool.suspicion)
     })
   }
 
