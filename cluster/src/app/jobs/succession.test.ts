@@ -331,3 +331,31 @@ test.each([4, 6])('[JB20] a restart waits for a date that was moved, at cluster 
     { level: () => level },
   ),
 )
+
+test.each([
+  ['dedupe', 'running'],
+  ['debounce', 'parked'],
+] as const)(
+  '[JB17] with %s, a failing job that has committed a transaction is not cancelled',
+  (option, state) =>
+    withCluster(async cluster => {
+      overrideLimits(handoverLimits, { failingMs: 500, uncancellableMs: 2_000 })
+      let isDown = true
+      const Job = job({
+        type: 'runs',
+        async run({ n }: { n: number }, context) {
+          await context.transaction('debit', tx => tx.get(Ledger, 'a').append(`${n}`))
+          return n === 0 && isDown ? reject() : n
+        },
+      })
+      cluster.deploy(Job)
+      const first = await cluster.app.start(Job, { n: 0 }, { [option]: 'a' })
+      await cluster.sleep(300)
+      expect(await (await cluster.app.start(Job, { n: 1 }, { [option]: 'a' })).result()).toBe(1)
+      expect((await first.status())?.state).toBe(state)
+      isDown = false
+      if (state === 'parked') await cluster.app.sagas.retry(Job, first.key)
+      expect(await first.result()).toBe(0)
+      expect(await cluster.ledger()).toEqual(['0', '1'])
+    }),
+)

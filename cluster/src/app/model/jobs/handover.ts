@@ -74,7 +74,10 @@ export function decideHandover(
 }
 
 function actionAgainst(active: Journal): Exclude<Handover['action'], 'wait'> {
-  if (active.failure === null && irreversibleCall(active) === undefined)
+  // With `dedupe`, the newer request does not make the earlier one obsolete, so both run.
+  if (active.followedBy === 'dedupe') return 'release'
+  // A cancellation would leave a recorded transaction without the rest of its work.
+  if (active.failure === null && irreversibleCall(active) === undefined && active.transactions === undefined)
     return active.workflow?.cancellation === undefined ? 'supersede' : 'force'
   return sagaState(active) === 'parked' ? 'release' : 'park'
 }
