@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { ResultExpired } from '../model/idempotency/records.ts'
 import { job } from '../model/jobs/definition.ts'
 import { queue } from '../model/queues/definition.ts'
 import { saga } from '../model/sagas/definition.ts'
@@ -218,7 +219,7 @@ test('[SG52] the records have a limit, and a workflow drops those of its complet
     await cluster.settles('waiting')
     expect(await cluster.ledger()).toHaveLength(10)
     expect((await journal(cluster, 'flows'))?.transactions).toBeUndefined()
-    expect(rows(cluster).filter(({ row }) => row.includes('synod.once'))).toEqual([])
+    expect(rows(cluster).filter(({ row }) => row.startsWith('flows/synod.once'))).toEqual([])
   }))
 
 test('[SG52] an abandoned attempt cannot repeat the transaction after its run has completed', () =>
@@ -279,3 +280,41 @@ test.each(['progress', 'transaction'])(
       expect(String(await cluster.run())).toContain('timed out after 100 ms')
     }),
 )
+
+test('[SG51] other code cannot repeat the key of a step, during its run or afterwards', () =>
+  withCluster(async cluster => {
+    const Job = job({
+      type: 'credits',
+      async run(_args, { key, idempotencyKey }) {
+        await cluster.app.once(key, credit('first'))
+        await cluster.app.once(idempotencyKey, credit('second'))
+        await cluster.sleep(1_000)
+      },
+    })
+    cluster.deploy(Job)
+    await cluster.start()
+    const repeat = () => cluster.follower.once('credits/a/run', credit('again'))
+    await cluster.until(async () => (await cluster.ledger()).length === 2)
+    await expect(repeat()).rejects.toThrow('only the step that has committed it')
+    await cluster.settles('completed')
+    await expect(repeat()).rejects.toThrow(ResultExpired)
+    expect(await cluster.ledger()).toEqual(['first', 'second'])
+  }))
+
+test('[SG51] the late attempt of a deleted run does not use the record of a newer run with its key', () =>
+  withCluster(async cluster => {
+    const Job = job({
+      type: 'credits',
+      async run({ entry, delayMs }: { entry: string; delayMs: number }, { key }) {
+        await cluster.sleep(delayMs)
+        await cluster.app.once(key, credit(entry))
+      },
+    })
+    cluster.deploy(Job)
+    await cluster.start('a', { entry: 'deleted', delayMs: 12_000 })
+    await cluster.sleep(100)
+    await cluster.app.sagas.cancel(Job, 'a')
+    await cluster.until(() => cluster.app.sagas.delete(Job, 'a').catch(() => false))
+    await cluster.run('a', { entry: 'new', delayMs: 4_000 })
+    expect(await cluster.ledger()).toEqual(['new'])
+  }))

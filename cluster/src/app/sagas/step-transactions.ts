@@ -1,8 +1,10 @@
 /** Runs the transactions that a call makes through `context.transaction` or `once`, and records them with its run (SG50 to SG53). */
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { inspect } from 'node:util'
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import { DefiniteError, Unavailable } from '../../client/errors.ts'
 import type { CallPacer } from '../calls/call-pacer.ts'
+import { markRecordedWithRun } from '../model/erasure/tombstones.ts'
 import { type OnceActor, runOnce } from '../model/idempotency/once.ts'
 import { ResultExpired } from '../model/idempotency/records.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
@@ -85,32 +87,28 @@ class AlreadyRecorded extends Error {
   }
 }
 
-/** By cluster and by idempotency key, the latest attempt last. In a simulation, a step calls another application than its worker. */
-const attemptsByCluster = new WeakMap<object, Map<string, readonly RunningAttempt[]>>()
+/** The attempt whose function is running. A key alone cannot identify it, because a late attempt may belong to an earlier run. */
+const currentAttempt = new AsyncLocalStorage<{
+  readonly cluster: object
+  attempt: RunningAttempt | undefined
+}>()
 
 export class StepTransactions {
   readonly #ports: StepTransactionPorts
-  readonly #attempts: Map<string, readonly RunningAttempt[]>
 
   constructor(ports: StepTransactionPorts) {
     this.#ports = ports
-    this.#attempts = attemptsByCluster.get(ports.cluster) ?? new Map()
-    attemptsByCluster.set(ports.cluster, this.#attempts)
   }
 
   /** Runs the function of an attempt. It also awaits the transactions that the function has not, which the outcome would fence. */
   async during<Result>(attempt: RunningAttempt, run: () => Result): Promise<Result> {
-    const keys = [attempt.key, attempt.uniqueKey]
-    for (const key of keys) this.#attempts.set(key, [...(this.#attempts.get(key) ?? []), attempt])
+    const scope = { cluster: this.#ports.cluster, attempt: attempt as RunningAttempt | undefined }
     try {
-      return await run()
+      return await currentAttempt.run(scope, run)
     } finally {
-      if (attempt.pending.size > 0) await Promise.allSettled(attempt.pending)
-      for (const key of keys) {
-        const others = this.#attempts.get(key)?.filter(one => one !== attempt) ?? []
-        if (others.length === 0) this.#attempts.delete(key)
-        else this.#attempts.set(key, others)
-      }
+      while (attempt.pending.size > 0) await Promise.allSettled(attempt.pending)
+      // A timer or a socket that the function has created keeps its context.
+      scope.attempt = undefined
     }
   }
 
@@ -176,12 +174,12 @@ export class StepTransactions {
     return result as Result
   }
 
-  /** Implements `app.once`. The key of a running attempt is recorded with its run, and any other key on its own. */
+  /** Implements `app.once`. A key of the calling attempt is recorded with its run, and any other key on its own. */
   once<Result>(key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result> {
-    const attempt = this.#attempts.get(key)?.at(-1)
-    return attempt === undefined
-      ? this.#onceAlone(key, body)
-      : attempt.track(this.#onceInRun(attempt, key, body))
+    const { cluster, attempt } = currentAttempt.getStore() ?? {}
+    return cluster === this.#ports.cluster && attempt && (key === attempt.key || key === attempt.uniqueKey)
+      ? attempt.track(this.#onceInRun(attempt, key, body))
+      : this.#onceAlone(key, body)
   }
 
   #onceAlone<Result>(key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result> {
@@ -195,11 +193,10 @@ export class StepTransactions {
   ): Promise<Result> {
     const { journals, records, awaitVersion, run } = this.#ports
     const { client, step } = attempt
-    // A restart gives a rejected job new keys, but has not compensated its transaction. The name cannot be that of `transaction`.
-    const id = step.isJob ? '' : attempt.uniqueKey
+    const id = uniqueKeyOf(client.journal.id, key)
     const withoutResult = { step: step.name, id, hasExternalResult: true } as const
     // It starts with the tenant of the run, so that `erase` finds it.
-    const externalKey = `${attempt.run.key.split('/', 1)[0]?.slice(0, maxTenantLength)}/${client.journal.id}${id}`
+    const externalKey = `${attempt.run.key.split('/', 1)[0]?.slice(0, maxTenantLength)}/${id}`
     let record = findTransaction(client.journal, id)
     if (record === undefined) {
       // A job implies cluster version 5, so this process has yet to learn the version.
@@ -217,6 +214,7 @@ export class StepTransactions {
       }
       record = await this.#commit(attempt, 'once', id, adopt, async (value, journal, tx) => {
         const result = requireStorable(value, `the result for the key ${key}`)
+        await markRecordedWithRun(tx, records, key)
         const whole = { step: step.name, id, result }
         if (fits(journal, whole, transactionRecordLimits.onceResultBytes)) return whole
         await tx.get(records, externalKey).record(result)
@@ -267,7 +265,7 @@ export class StepTransactions {
   }
 }
 
-/** It leaves space in a key for two IDs. */
+/** It leaves space in a key for an ID. */
 const maxTenantLength = 800
 
 function fits(journal: StoredJournal, record: RecordedTransaction, maxBytes: number): boolean {

@@ -6,7 +6,8 @@ import { createHash } from 'node:crypto'
 import { defaultSessionLimits, type Operation, placement } from '@synod/actors'
 import { type Actor, actor } from '../actors/definition.ts'
 import { actorIn, checkKey, keyspace, rowKey } from '../actors/keys.ts'
-import { onceType, replaceState } from '../idempotency/records.ts'
+import type { OnceActor, OnceRecord } from '../idempotency/once.ts'
+import { onceType, ResultExpired, replaceState } from '../idempotency/records.ts'
 import type { JournalActor } from '../sagas/journal-actor.ts'
 import { timerNames } from '../sagas/journal-format.ts'
 import type { Transaction } from '../transaction.ts'
@@ -17,7 +18,9 @@ const Tombstone = {
     type: onceType,
     state: (): object => ({}),
     timers: { [timerNames.expire]: (state: object): void => replaceState(state, {}) },
-    on: { exists: (state): boolean => 'isExpired' in state },
+    on: {
+      read: (state): OnceRecord | undefined => ('isExpired' in state ? (state as OnceRecord) : undefined),
+    },
   }),
   isInternal: true,
 } as const
@@ -51,7 +54,23 @@ export function tombstoneWrites(type: string, key: string, expiresAtMs: number):
   return [{ op: 'put', keyspace, key: rowKey(onceType, tombstone), value }]
 }
 
-/** Throws `KeyErased`. The commit of `tx` validates the check. */
+/**
+ * Keeps other callers of `once` from repeating a transaction that is recorded with a run (SG51). They read the key's tombstone
+ * anyway, and it reveals nothing about a tenant, so `erase` need not find it.
+ */
+export async function markRecordedWithRun(
+  tx: Pick<Transaction, 'get'>,
+  records: OnceActor,
+  key: string,
+): Promise<void> {
+  const tombstone = tombstoneKey(onceType, key)
+  if (tombstone === undefined) return
+  const record = tx.get(records, tombstone)
+  await record.admit()
+  await record.markRecordedWithRun()
+}
+
+/** Throws `KeyErased`, or `ResultExpired` if a run has the record of the key. The commit of `tx` validates the check. */
 export async function requireNotErased(
   tx: Pick<Transaction, 'get'>,
   type: string,
@@ -60,7 +79,13 @@ export async function requireNotErased(
   checkKey(type, key)
   const tombstone = tombstoneKey(type, key)
   const definition = type === onceType ? Tombstone : SagaTombstone
-  if (tombstone === undefined || !(await tx.get(definition, tombstone).exists())) return
+  const found = tombstone && (await tx.get(definition, tombstone).read())
+  if (!found) return
+  if (found.isRecordedWithRun)
+    throw new ResultExpired(
+      `the transaction with the key ${key}`,
+      'only the step that has committed it can read its result',
+    )
   throw new KeyErased(
     `the key ${key} was used before its tenant was erased, so its work was not run again: use another key for new work`,
   )

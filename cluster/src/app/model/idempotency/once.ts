@@ -14,6 +14,8 @@ export { onceType }
 export interface OnceRecord {
   readonly isExpired: boolean
   readonly result?: Json | undefined
+  /** In the place of a tombstone: the journal of a run has the record of the key (SG51). */
+  readonly isRecordedWithRun?: true
 }
 
 export type OnceActor = Actor<{
@@ -21,6 +23,7 @@ export type OnceActor = Actor<{
   admit(state: object): OnceRecord | undefined
   read(state: object): OnceRecord | undefined
   record(state: object, result: Json | undefined): void
+  markRecordedWithRun(state: object): void
   expireIn(state: object, retentionMs: number): void
   expireResult(state: object): void
 }>
@@ -47,6 +50,10 @@ export function onceActor(settings: RecordSettings): OnceActor {
           ? { ...emptyLegacyJournal, done: [{ step: '', result }] }
           : { isExpired: false, result }
         replaceState(state, fields)
+        timer(timerNames.expire, settings.retentionMs)
+      },
+      markRecordedWithRun(state, _, { timer }: Context): void {
+        replaceState(state, { isExpired: true, isRecordedWithRun: true })
         timer(timerNames.expire, settings.retentionMs)
       },
       expireIn: (_state, retentionMs: number, { timer }: Context): void =>

@@ -60,11 +60,11 @@ export class ResultExpired extends SynodError {
   override readonly name = 'ResultExpired'
 
   /** `subject`: like `saga orders 7`. */
-  constructor(subject: string) {
-    super(
-      `${subject} has already completed, and was not run again, but its result has expired: ` +
-        'return at most 1 KiB, or raise idempotency.maxResultBytes',
-    )
+  constructor(
+    subject: string,
+    cause = 'its result has expired: return at most 1 KiB, or raise idempotency.maxResultBytes',
+  ) {
+    super(`${subject} has already completed, and was not run again, but ${cause}`)
   }
 }
 
