@@ -351,7 +351,11 @@ test.each([
       cluster.deploy(Job)
       const first = await cluster.app.start(Job, { n: 0 }, { [option]: 'a' })
       await cluster.sleep(300)
-      expect(await (await cluster.app.start(Job, { n: 1 }, { [option]: 'a' })).result()).toBe(1)
+      const options = option === 'dedupe' ? { dedupe: 'a' } : { debounce: 'a', maxWaitMs: 100 }
+      const second = await cluster.app.start(Job, { n: 1 }, options)
+      await cluster.sleep(1_000)
+      expect((await first.status())?.state).toBe('running')
+      expect(await second.result()).toBe(1)
       expect((await first.status())?.state).toBe(state)
       isDown = false
       if (state === 'parked') await cluster.app.sagas.retry(Job, first.key)

@@ -6,16 +6,16 @@ import { DefiniteError, Unavailable } from '../../client/errors.ts'
 import type { CallPacer } from '../calls/call-pacer.ts'
 import { markRecordedWithRun } from '../model/erasure/tombstones.ts'
 import { type OnceActor, runOnce } from '../model/idempotency/once.ts'
-import { ResultExpired } from '../model/idempotency/records.ts'
+import { ResultExpired, resultExpired } from '../model/idempotency/records.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import type { Fence } from '../model/sagas/events.ts'
 import { nounOf, type StepRecord } from '../model/sagas/journal.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { fitsInRow, requireStorable } from '../model/sagas/results.ts'
 import {
+  acceptsRecordsOf,
   findTransaction,
   isCurrentAttempt,
-  keepsRecordsOf,
   type RecordedTransaction,
   recordBytesWith,
   transactionRecordLimits,
@@ -70,6 +70,15 @@ export class RunningAttempt {
     return `${nounOf(this.client.journal)} ${this.run.type} ${this.run.key}`
   }
 
+  hasKey(key: string): boolean {
+    return key === this.key || key === this.uniqueKey
+  }
+
+  hasRecordOf(key: string): boolean {
+    const { journal } = this.client
+    return this.hasKey(key) && findTransaction(journal, uniqueKeyOf(journal.id, key)) !== undefined
+  }
+
   track<Result>(transaction: Promise<Result>): Promise<Result> {
     const tracked = transaction.finally(() => this.pending.delete(tracked))
     this.pending.add(tracked)
@@ -93,22 +102,30 @@ const currentAttempt = new AsyncLocalStorage<{
   attempt: RunningAttempt | undefined
 }>()
 
+/** By cluster. In a simulation, a step calls another application than that of its worker. */
+const runningAttempts = new WeakMap<object, Set<RunningAttempt>>()
+
 export class StepTransactions {
   readonly #ports: StepTransactionPorts
+  readonly #running: Set<RunningAttempt>
 
   constructor(ports: StepTransactionPorts) {
     this.#ports = ports
+    this.#running = runningAttempts.get(ports.cluster) ?? new Set()
+    runningAttempts.set(ports.cluster, this.#running)
   }
 
   /** Runs the function of an attempt. It also awaits the transactions that the function has not, which the outcome would fence. */
   async during<Result>(attempt: RunningAttempt, run: () => Result): Promise<Result> {
     const scope = { cluster: this.#ports.cluster, attempt: attempt as RunningAttempt | undefined }
+    this.#running.add(attempt)
     try {
       return await currentAttempt.run(scope, run)
     } finally {
       while (attempt.pending.size > 0) await Promise.allSettled(attempt.pending)
       // A timer or a socket that the function has created keeps its context.
       scope.attempt = undefined
+      this.#running.delete(attempt)
     }
   }
 
@@ -177,9 +194,14 @@ export class StepTransactions {
   /** Implements `app.once`. A key of the calling attempt is recorded with its run, and any other key on its own. */
   once<Result>(key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result> {
     const { cluster, attempt } = currentAttempt.getStore() ?? {}
-    return cluster === this.#ports.cluster && attempt && (key === attempt.key || key === attempt.uniqueKey)
-      ? attempt.track(this.#onceInRun(attempt, key, body))
-      : this.#onceAlone(key, body)
+    if (cluster === this.#ports.cluster && attempt?.hasKey(key))
+      return attempt.track(this.#onceInRun(attempt, key, body))
+    return this.#onceAlone(key, body).catch((error: unknown) => {
+      // A step can lose its async context, for example in a connection pool. Its retry still needs the recorded result.
+      const owner = error instanceof ResultExpired && [...this.#running].find(one => one.hasRecordOf(key))
+      if (!owner) throw error
+      return this.#onceInRun(owner, key, body)
+    })
   }
 
   #onceAlone<Result>(key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result> {
@@ -209,7 +231,7 @@ export class StepTransactions {
       // An attempt before the upgrade may have used an ordinary record.
       const adopt = async (tx: Transaction): Promise<unknown> => {
         const ordinary = await tx.get(records, key).read()
-        if (ordinary?.isExpired) throw new ResultExpired(`the transaction with the key ${key}`)
+        if (ordinary?.isExpired) throw resultExpired(key)
         return ordinary === undefined ? body(tx) : ordinary.result
       }
       record = await this.#commit(attempt, 'once', id, adopt, async (value, journal, tx) => {
@@ -223,8 +245,7 @@ export class StepTransactions {
     }
     if (!record.hasExternalResult) return copyValue(record.result) as Result
     const external = await run('once', key, tx => tx.get(records, externalKey).read())
-    if (external === undefined || external.isExpired)
-      throw new ResultExpired(`the transaction with the key ${key}`)
+    if (external === undefined || external.isExpired) throw resultExpired(key)
     return external.result as Result
   }
 
@@ -248,7 +269,7 @@ export class StepTransactions {
       const [outcome] = await Promise.allSettled([(async () => body(tx))()])
       const actor = tx.get(journals.actor(type), key)
       const journal = await actor.read()
-      if (journal?.id !== client.journal.id || !keepsRecordsOf(journal, step.name, epoch))
+      if (journal?.id !== client.journal.id || !acceptsRecordsOf(journal, step.name, epoch))
         throw new DefiniteError(
           `${attempt.label}: step ${step.name} has already ended; no changes were applied`,
         )

@@ -7,7 +7,7 @@ import { defaultSessionLimits, type Operation, placement } from '@synod/actors'
 import { type Actor, actor } from '../actors/definition.ts'
 import { actorIn, checkKey, keyspace, rowKey } from '../actors/keys.ts'
 import type { OnceActor, OnceRecord } from '../idempotency/once.ts'
-import { onceType, ResultExpired, replaceState } from '../idempotency/records.ts'
+import { onceType, replaceState, resultExpired } from '../idempotency/records.ts'
 import type { JournalActor } from '../sagas/journal-actor.ts'
 import { timerNames } from '../sagas/journal-format.ts'
 import type { Transaction } from '../transaction.ts'
@@ -63,9 +63,8 @@ export async function markRecordedWithRun(
   records: OnceActor,
   key: string,
 ): Promise<void> {
-  const tombstone = tombstoneKey(onceType, key)
-  if (tombstone === undefined) return
-  const record = tx.get(records, tombstone)
+  // A key without a tombstone is the UUID of a step, which no other run uses.
+  const record = tx.get(records, tombstoneKey(onceType, key) ?? key)
   await record.admit()
   await record.markRecordedWithRun()
 }
@@ -81,11 +80,7 @@ export async function requireNotErased(
   const definition = type === onceType ? Tombstone : SagaTombstone
   const found = tombstone && (await tx.get(definition, tombstone).read())
   if (!found) return
-  if (found.isRecordedWithRun)
-    throw new ResultExpired(
-      `the transaction with the key ${key}`,
-      'only the step that has committed it can read its result',
-    )
+  if (found.isRecordedWithRun) throw resultExpired(key, found)
   throw new KeyErased(
     `the key ${key} was used before its tenant was erased, so its work was not run again: use another key for new work`,
   )

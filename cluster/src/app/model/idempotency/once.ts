@@ -7,14 +7,14 @@ import { requireNotErased } from '../erasure/tombstones.ts'
 import { timerNames } from '../sagas/journal-format.ts'
 import { requireStorable } from '../sagas/results.ts'
 import type { Transaction } from '../transaction.ts'
-import { onceType, type RecordSettings, ResultExpired, replaceState } from './records.ts'
+import { onceType, type RecordSettings, replaceState, resultExpired } from './records.ts'
 
 export { onceType }
 
 export interface OnceRecord {
   readonly isExpired: boolean
   readonly result?: Json | undefined
-  /** In the place of a tombstone: the journal of a run has the record of the key (SG51). */
+  /** The journal of a run has the record of the key (SG51). */
   readonly isRecordedWithRun?: true
 }
 
@@ -77,7 +77,7 @@ export async function runOnce<Result>(
   checkKey(onceType, key, 'an idempotency key')
   const record = tx.get(records, key)
   const [, earlier] = await Promise.all([requireNotErased(tx, onceType, key), record.admit()])
-  if (earlier?.isExpired === true) throw new ResultExpired(`the transaction with the key ${key}`)
+  if (earlier?.isExpired === true) throw resultExpired(key, earlier)
   if (earlier !== undefined) return earlier.result as Result
   const result = await body(tx)
   await record.record(requireStorable(result, `the result for the key ${key}`))

@@ -79,3 +79,9 @@ export function replaceState(state: object, fields: object): void {
   for (const name of Object.keys(state)) if (!(name in fields)) Reflect.deleteProperty(state, name)
   Object.assign(state, fields)
 }
+
+/** For a key of `once` whose record has no result. */
+export function resultExpired(key: string, record?: { readonly isRecordedWithRun?: true }): ResultExpired {
+  const cause = record?.isRecordedWithRun && 'only the step that has committed it can read its result'
+  return new ResultExpired(`the transaction with the key ${key}`, cause)
+}

@@ -66,7 +66,7 @@ export function decideHandover(
     successor.notBefore?.atMs ?? 0,
     Math.min(
       failing.sinceMs + handoverLimits[limitMs],
-      (active.steps[0]?.isJob ? jobLimitMs : undefined) ?? Number.POSITIVE_INFINITY,
+      (active.steps[0]?.isJob && action !== 'park' ? jobLimitMs : undefined) ?? Number.POSITIVE_INFINITY,
     ),
   )
   if (wallMs < untilMs) return { action: 'wait', untilMs }
@@ -76,8 +76,9 @@ export function decideHandover(
 function actionAgainst(active: Journal): Exclude<Handover['action'], 'wait'> {
   // With `dedupe`, the newer request does not make the earlier one obsolete, so both run.
   if (active.followedBy === 'dedupe') return 'release'
-  // A cancellation would leave a recorded transaction without the rest of its work.
-  if (active.failure === null && irreversibleCall(active) === undefined && active.transactions === undefined)
+  // A job cannot compensate a recorded transaction, so it must keep the rest of its work.
+  const hasChangedActors = active.steps[0]?.isJob && active.transactions !== undefined
+  if (active.failure === null && irreversibleCall(active) === undefined && !hasChangedActors)
     return active.workflow?.cancellation === undefined ? 'supersede' : 'force'
   return sagaState(active) === 'parked' ? 'release' : 'park'
 }

@@ -33,8 +33,12 @@ export function recordBytesWith({ transactions = [] }: Journal, added: RecordedT
   return storedSizeOf([...transactions, added] as unknown as Json)
 }
 
-/** Whether the journal still has the records of this step. Otherwise a late attempt could repeat a transaction. */
-export function keepsRecordsOf(journal: Journal, step: string, epoch: number | undefined): boolean {
+/**
+ * Whether a late attempt of this step may still commit. Once its records are dropped, it could repeat a transaction. In a superseded
+ * run, it would change actors after the newer run.
+ */
+export function acceptsRecordsOf(journal: Journal, step: string, epoch: number | undefined): boolean {
+  if (journal.supersededBy !== undefined && isTerminal(journal)) return false
   if (isCompleted(journal) || journal.workflow?.epoch !== epoch) return false
   return allSteps(journal).some(({ name }) => name === step)
 }

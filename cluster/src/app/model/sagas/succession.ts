@@ -34,7 +34,7 @@ export function onSuccession(journal: Journal, event: Succession, out: SagaEffec
       return resume(journal, out)
     case 'superseded':
       journal.supersededBy = event.by
-      if (!isTerminal(journal) || journal.lease !== null) return true
+      if (!isTerminal(journal) || journal.lease !== null || journal.transactions !== undefined) return true
       // Nothing was compensated, and the successor does the work, so this is not a failure to report.
       resetReport(journal, 0)
       return schedule(journal, out)
