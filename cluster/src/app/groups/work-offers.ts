@@ -3,6 +3,7 @@ import { heapSizeOf } from '@synod/actors'
 import type { Change } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
 import { needsWorkflowSupport } from '../model/sagas/journal.ts'
+import { isWritableBy } from '../model/sagas/journal-format.ts'
 import { currentJournalIn } from '../model/sagas/lanes.ts'
 import type { ChangeFeed } from '../replica/change-feed.ts'
 import { type Loan, nextLoan, presenceMs, type ReadyWork } from './ready-work.ts'
@@ -86,7 +87,7 @@ export class WorkOffers {
   }
 
   async poll(query: WorkQuery): Promise<WorkResponse> {
-    const { types, limit, lanes, worker } = query
+    const { types, limit, lanes, worker, journalVersion } = query
     const announced = types.flatMap(type => this.#queueOf(type) ?? [])
     const queues = limit > 0 ? announced : []
     const pull = { isOver: false, wake: (): void => undefined }
@@ -104,11 +105,11 @@ export class WorkOffers {
     let cancel: (() => void) | undefined
     try {
       while (worker === undefined || this.#pulls.get(worker) === pull) {
-        const ready = lanes && this.#ready?.take(lanes)
+        const ready = lanes && this.#ready?.take(lanes, journalVersion)
         const waiting = queues.filter(({ rows }) => rows.size > 0)
         const share = Math.ceil(Math.min(limit, workLimits.batch) / waiting.length)
         const due = waiting.flatMap(queue =>
-          this.#take(queue, share, workLimits.batchBytes / waiting.length, lanes === undefined),
+          this.#take(queue, share, workLimits.batchBytes / waiting.length, query),
         )
         const items = [...(ready?.items ?? []), ...due]
         const leased = worker === undefined ? undefined : this.exchange?.leasesFor({ ...query, worker })
@@ -146,7 +147,12 @@ export class WorkOffers {
     return queue
   }
 
-  #take({ rows, sent }: Queue, limit: number, maxBytes: number, isEarlierRelease: boolean): Change[] {
+  #take(
+    { rows, sent }: Queue,
+    limit: number,
+    maxBytes: number,
+    { lanes, journalVersion }: WorkQuery,
+  ): Change[] {
     let bytes = 0
     const items: Change[] = []
     if (sent.size >= workLimits.offers) sent.clear()
@@ -157,7 +163,8 @@ export class WorkOffers {
       if (kept === undefined) continue
       const journal = currentJournalIn(kept)
       // [SG46]
-      if (isEarlierRelease && journal !== undefined && needsWorkflowSupport(journal)) continue
+      if (lanes === undefined && journal !== undefined && needsWorkflowSupport(journal)) continue
+      if (journal !== undefined && !isWritableBy(journalVersion, kept.state)) continue
       sent.set(row, { version, ...nextLoan(sent.get(row), this.#environment.nowMs()) })
       bytes += heapSizeOf(kept)
       items.push({ row, kept: this.#ready?.asDue(row, kept) ?? kept })

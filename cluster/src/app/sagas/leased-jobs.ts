@@ -13,7 +13,7 @@ import {
   type QueueLease,
 } from '../model/queues/leases.ts'
 import { messageOf } from '../model/sagas/errors.ts'
-import type { StoredJournal } from '../model/sagas/journal-format.ts'
+import { newestJournalVersion, type StoredJournal } from '../model/sagas/journal-format.ts'
 import { preview } from '../model/sagas/transitions.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
 import type { SagaEngine } from './engine.ts'
@@ -45,12 +45,16 @@ export class LeasedJobs {
   }
 
   /** The fields of a poll. */
-  request(): Pick<WorkQuery, 'worker' | 'leasing'> {
+  request(): Pick<WorkQuery, 'worker' | 'leasing' | 'journalVersion'> {
     const { engine, journals, environment } = this.#ports
     this.#worker ??= environment.unique()
     if (!journals.supportsExtendedJournals()) return { worker: this.#worker }
     const leasing = { nowMs: environment.nowMs(), durationMs: engine.leaseMs, received: [...this.#received] }
-    return { worker: this.#worker, leasing }
+    return {
+      worker: this.#worker,
+      leasing,
+      ...(journals.supportsIsolatedRuns() && { journalVersion: newestJournalVersion }),
+    }
   }
 
   /** Starts the jobs of the new leases. It resolves when they occupy their slots, so that the next poll is accurate. */

@@ -19,7 +19,7 @@ export interface WorkPollPorts {
   readonly log: Log
   types(): readonly string[]
   readonly leases: {
-    request(): Pick<WorkQuery, 'worker' | 'leasing'>
+    request(): Pick<WorkQuery, 'worker' | 'leasing' | 'journalVersion'>
     receive(response: WorkResponse): Promise<void>
   }
   activeSagas(): number

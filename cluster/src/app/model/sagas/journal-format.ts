@@ -83,3 +83,10 @@ export function journalVersion(state: object): number | undefined {
 function hasOverdue(steps: readonly StepRecord[] | undefined): boolean {
   return Array.isArray(steps) && steps.some(step => step?.isOverdue)
 }
+
+export const newestJournalVersion = 4
+
+/** Whether a worker can write this row. One that reports no `version` is of release 0.5.0 or earlier. */
+export function isWritableBy(version: number | undefined, state: unknown): boolean {
+  return (journalVersion(Object(state)) ?? 1) <= (version ?? 3)
+}
