@@ -145,6 +145,7 @@ export class BackgroundWork {
       look: () => {
         this.#interruptIfFenced()
         budget.storage.refresh()
+        this.#ports.engine.limiter.checkSpace()
         group.offers.expire()
         group.records.sample()
         if (!this.#isFenced) dispatch()
@@ -180,6 +181,7 @@ export class BackgroundWork {
       this.onWorkerWanted(group, type)
     }
     ready.isPaused = () => budget.storage.pauses('sagas')
+    offers.isStorageFull = () => budget.storage.rejectsNewData
     ready.onReady = (type, row, isAttended) => {
       if (!leads()) return
       offers.wake()
@@ -239,7 +241,7 @@ export class BackgroundWork {
   }
 
   #poll(group: Group, types: WorkPollPorts['types']): void {
-    const { store, remote, engine, log, begin } = this.#ports
+    const { store, remote, engine, budget, log, begin } = this.#ports
     const ports: WorkPollPorts = {
       remote,
       environment: store.environment,
@@ -253,6 +255,11 @@ export class BackgroundWork {
       isPaused: () => this.#isFenced,
       onFreeSlot: listener => engine.limiter.onFreeSlot(listener),
       onBacklog: lanes => engine.limiter.setBacklog(group.name, lanes),
+      onStorage: isFull => {
+        // A member knows its own capacity, and would keep an outdated report when it stops polling.
+        if (!this.#hasStarted) budget.storage.isReportedFull = isFull
+        engine.limiter.checkSpace()
+      },
       activeSagas: () => engine.activeCount,
       fire: async ({ row, kept }) => {
         await group.timeFor(kept, { dueAt: await begin() })
@@ -270,7 +277,7 @@ export class BackgroundWork {
     void this.#context.runInAsyncScope(() => detached(poll))
   }
 
-  /** [QU6] */
+  /** [QU6] A queue has the limits of its workers only while they keep publishing them. */
   #publishQueues(): void {
     const { isWorker, engine, queues, log } = this.#ports
     if (!isWorker) return

@@ -201,29 +201,37 @@ test.each(['charge', 'record'])('[BW5] a saga survives storage that fills during
 })
 
 test.each([
-  { maxAttempts: 2, state: 'completed' },
-  { maxAttempts: 1, state: 'compensated' },
+  { kind: 'job', maxAttempts: 2, calls: 2 },
+  { kind: 'job', maxAttempts: 1, calls: 1 },
+  { kind: 'workflow', maxAttempts: 2, calls: 2 },
+  { kind: 'workflow', maxAttempts: 1, calls: 1 },
 ])(
-  '[BW5] a job with $maxAttempts attempts whose own write is rejected ends as $state',
-  ({ maxAttempts, state }) => {
-    const Export = job({
-      type: 'exports',
-      maxAttempts,
-      run: (_: object, { transaction }) =>
-        transaction('store', tx => tx.get(File, 'a').set({ text: 'exported' })).catch((cause: unknown) => {
-          throw new Error('the export failed', { cause })
-        }),
-    })
+  '[BW5] a $kind with $maxAttempts attempts that needs space waits for it',
+  ({ kind, maxAttempts, calls }) => {
+    let started = 0
+    let write = (): Promise<unknown> => Promise.reject(new Error('too early'))
+    const run = () => {
+      started += 1
+      return write().catch((cause: unknown) => {
+        throw new Error('the export failed', { cause })
+      })
+    }
+    const Export =
+      kind === 'job'
+        ? job({ type: 'exports', maxAttempts, run })
+        : workflow({ type: 'exports', run: ctx => ctx.step('export', run, { maxAttempts }) })
     const Cleanup = job({ type: 'cleanups', run: () => 'done' })
     return play([Export, Cleanup], async ({ app, environment, disk }) => {
-      const run = await app.start(Export, {}, { delayMs: 100 })
-      const cleanup = await app.start(Cleanup, {}, { delayMs: 100 })
+      write = () => app.get(File, 'a').set({ text: 'exported' })
+      const exported = await app.start(Export as typeof Cleanup, {} as never, { delayMs: 100 })
+      const cleanup = await app.start(Cleanup, {} as never, { delayMs: 100 })
       disk.isFull = true
       expect(await cleanup.result()).toBe('done')
       await environment.sleep(10_000)
+      expect(started).toBe(calls - 1)
       disk.isFull = false
-      await run.result().catch((error: unknown) => expect(error).toMatchObject({ name: 'Undone' }))
-      expect(await run.status()).toMatchObject({ state })
+      await exported.result()
+      expect(started).toBe(calls)
     })
   },
 )

@@ -24,8 +24,10 @@ export class StoragePause {
   readonly #activities: Activities
   readonly #capacityError: CapacityCheck
   readonly #paused = new Set<Work>()
+  /** In a client: whether the latest poll for work reported that storage rejects new data. */
+  isReportedFull = false
 
-  /** A client has no `capacityError`, and learns of full storage only from rejections. */
+  /** A client has no `capacityError`. */
   constructor(activities: Activities, capacityError: CapacityCheck = () => undefined) {
     this.#activities = activities
     this.#capacityError = capacityError
@@ -34,6 +36,10 @@ export class StoragePause {
   /** Whether storage is too full even for the runs that it already has (FU35). */
   get isFull(): boolean {
     return this.#lacksSpace('sagas')
+  }
+
+  get rejectsNewData(): boolean {
+    return this.isReportedFull || this.#capacityError(storageGrowth.rows) !== undefined
   }
 
   #lacksSpace(work: Work): boolean {

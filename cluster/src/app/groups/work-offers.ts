@@ -42,6 +42,8 @@ export interface Exchange {
 /** The offers of one group on a member. */
 export class WorkOffers {
   exchange: Exchange | undefined
+  /** Whether storage rejects new data. */
+  isStorageFull = (): boolean => false
   readonly #feed: Pick<ChangeFeed, 'kept'>
   readonly #environment: Environment
   /** By type, for the types that clients poll. */
@@ -87,6 +89,15 @@ export class WorkOffers {
   }
 
   async poll(query: WorkQuery): Promise<WorkResponse> {
+    // A worker of 0.5.0 would ignore the report, and start calls that then fail (BW5).
+    const busy = query.journalVersion === undefined && this.isStorageFull() ? query.lanes : undefined
+    const response = await this.#poll(
+      busy ? { ...query, lanes: busy.map(lane => ({ ...lane, free: 0 })) } : query,
+    )
+    return this.isStorageFull() ? { ...response, isStorageFull: true } : response
+  }
+
+  async #poll(query: WorkQuery): Promise<WorkResponse> {
     const { types, limit, lanes, worker, journalVersion } = query
     const announced = types.flatMap(type => this.#queueOf(type) ?? [])
     const queues = limit > 0 ? announced : []

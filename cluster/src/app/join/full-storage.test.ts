@@ -46,7 +46,13 @@ async function start(where: string) {
       await ctx.transaction('mark', tx => tx.get(Note, 'digest').write('sent'))
     },
   })
-  const code = { actors: [Note], sagas: [Mail, Digest], deadlineMs: 60_000 }
+  const Charge = job({
+    type: 'charges',
+    queue: Mails,
+    maxAttempts: 1,
+    run: (_: object, { key }): Promise<unknown> => app.get(Note, key).write('charged'),
+  })
+  const code = { actors: [Note], sagas: [Mail, Digest, Charge], deadlineMs: 60_000 }
   const member = await startOrders(1, { ...code, worker: where === 'member' })
   onTestFinished(member.stop)
   const open = async () => {
@@ -77,6 +83,7 @@ async function start(where: string) {
     app,
     Mail,
     Digest,
+    Charge,
     sent,
     folder: member.folder,
     rejectsNewData: () => rejects(`new-${probes++}`, 'new'),
@@ -110,6 +117,24 @@ test.each([
     await expect.poll(stored, patiently).toBe(0)
     expect([new Set(sent).size, (await app.read(Note, 'digest')).state.text]).toEqual([20, 'sent'])
     await expect(app.start(Mail, {})).rejects.toMatchObject({ isStorageFull: true })
+  },
+)
+
+test.each(['member', 'client'])(
+  '[BW5] a %s starts no at-most-once job until there is space, and other jobs pass it',
+  async where => {
+    const { app, Mail, Charge, sent, rejectsNewData } = await start(where)
+    const charges = await app.startMany(
+      Charge,
+      range(8).map(() => ({ args: {} })),
+    )
+    await app.start(Mail, {})
+    disk.freeBytes = () => 100 * mb
+    await expect.poll(rejectsNewData, patiently).toBe(true)
+    await app.queues.resume(Mails)
+    await expect.poll(() => sent.length, patiently).toBe(1)
+    disk.freeBytes = () => 2 ** 40
+    expect(await Promise.all(charges.map(charge => charge.result()))).toHaveLength(8)
   },
 )
 

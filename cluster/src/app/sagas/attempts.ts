@@ -58,6 +58,14 @@ export interface AttemptPorts {
   onError(error: unknown): void
 }
 
+/** What an attempt needs from the worker that holds its slots. */
+export interface AttemptHost {
+  /** An exclusive attempt has ignored its timeout, and keeps its lease. */
+  onOverdue(): void
+  /** Returns whether storage rejects new data. If so, the process starts no further task like this one until there is space. */
+  awaitSpace(task: Task): boolean
+}
+
 export interface Attempt {
   readonly task: Task
   readonly step: StepRecord
@@ -73,11 +81,10 @@ export class Attempts {
   readonly ports: AttemptPorts
   readonly #name: SagaName
   readonly #client: JournalClient
-  readonly #onOverdue: () => void
+  readonly host: AttemptHost
 
-  /** `onOverdue`: an exclusive attempt has ignored its timeout, and keeps its lease. */
-  constructor(name: SagaName, client: JournalClient, ports: AttemptPorts, onOverdue: () => void) {
-    this.#onOverdue = onOverdue
+  constructor(name: SagaName, client: JournalClient, ports: AttemptPorts, host: AttemptHost) {
+    this.host = host
     this.#name = name
     this.#client = client
     this.ports = ports
@@ -189,7 +196,7 @@ export class Attempts {
   #reportOverdue({ step }: Attempt, fence: Fence, cause: string): void {
     const message = `${cause}, but has not returned; the next attempt waits until it does, or until its process ends`
     this.warn(`step ${step.name}: ${message}`)
-    this.#onOverdue()
+    this.host.onOverdue()
     if (!this.ports.supportsIsolatedRuns()) return
     const { starts } = step as Operation
     this.#client
@@ -237,6 +244,7 @@ export class Attempts {
     const { task, step } = attempt
     const isRepeatable = (task.type === 'execute' ? step.maxAttempts : step.maxUndoAttempts) !== 1
     const isInterrupted = isRepeatable && failureKind(error) === 'error' && isCausedByFullStorage(error)
+    if (isInterrupted) this.host.awaitSpace(task)
     return this.failed(attempt, isInterrupted ? 'interrupted' : failureKind(error), abortReason ?? error)
   }
 

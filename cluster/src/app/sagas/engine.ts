@@ -117,7 +117,7 @@ export class SagaEngine {
     this.#ports = ports
     this.#awaitVersion = versionWait(ports.environment)
     this.#settings = workerSettings(ports)
-    this.limiter = new ConcurrencyLimiter(ports.budget.sagas, ports.environment, ports.isPaced)
+    this.limiter = new ConcurrencyLimiter(ports.budget, ports.environment, ports.isPaced)
     this.#quarantine = new Quarantine(ports.environment)
     this.outcomes = new Outcomes(ports.store, ports.environment)
     for (const type of registry.sagas.keys()) this.#countersOf(type)

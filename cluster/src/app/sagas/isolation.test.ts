@@ -226,3 +226,28 @@ test.each([undefined, queue({ name: 'exports', concurrency: 20 })])(
       expect(cluster.nowMs() - startedMs).toBeLessThan(3_000)
     }),
 )
+
+test('[SG8] suspects that fill a queue leave slots to new jobs, and still share the quarantine in time', () =>
+  withCluster(async cluster => {
+    overrideLimits(quarantineLimits, { doublingMs: 8_000 })
+    let repeated = 0
+    const Job = job({
+      type: 'exports',
+      queue: queue({ name: 'exports', concurrency: 6 }),
+      run: ({ n }: { n: number }, { attempt }) => {
+        repeated += attempt - 1
+        return n < 0 ? n : hang()
+      },
+    })
+    cluster.deploy(Job)
+    cluster.restart({ worker: false })
+    const first = cluster.startWorker()
+    await startAll(cluster, Job, 6)
+    await cluster.sleep(1_000)
+    first.kill()
+    cluster.startWorker()
+    await cluster.until(() => repeated === 1)
+    await cluster.sleep(1_000)
+    expect([await cluster.run('new', { n: -1 }), repeated]).toEqual([-1, 1])
+    await cluster.until(() => repeated === 6)
+  }))

@@ -6,6 +6,8 @@ import { allSteps, type Journal, type StepRecord, sagaLimits, stepNamed } from '
 export type Suspicion = 'first' | 'alone'
 
 export interface Suspect {
+  /** That of its journal. */
+  readonly id: string
   /** The lane in which it is ready. */
   lane: string
   /** False once a running step has made progress, as a workflow does under one lease. */
@@ -18,6 +20,10 @@ export const quarantineLimits = {
   /** A failed machine can leave thousands of suspects. Each time one has waited this long, it accepts twice the company. */
   doublingMs: 30_000,
   checkIntervalMs: 1_000,
+  /** How long a waiting suspect keeps its slot in a queue. */
+  slotMs: 5_000,
+  /** Of suspects whose time of arrival is kept. */
+  arrivals: 10_000,
 }
 
 /** The suspicion of the task under the journal's lease, if any. */
@@ -47,6 +53,8 @@ export class Quarantine {
   readonly #running = new Map<Suspect, Suspicion>()
   /** In order of arrival. */
   readonly #waiting = new Map<Suspect, { readonly suspicion: Suspicion; readonly sinceMs: number }>()
+  /** By ID, until the suspect starts. One that gives up its queue slot leaves, and its wait continues when it returns. */
+  readonly #arrivals = new Map<string, number>()
   #cancelCheck: (() => void) | undefined
 
   constructor(environment: Pick<Environment, 'nowMs' | 'schedule'>) {
@@ -66,7 +74,10 @@ export class Quarantine {
   /** Returns whether the suspect may start. If not, it waits until it is woken or leaves. Idempotent. */
   enter(suspect: Suspect, suspicion: Suspicion): boolean {
     if (!this.#running.has(suspect) && !this.#waiting.has(suspect)) {
-      this.#waiting.set(suspect, { suspicion, sinceMs: this.#environment.nowMs() })
+      if (this.#arrivals.size >= quarantineLimits.arrivals) this.#arrivals.clear()
+      const sinceMs = this.#arrivals.get(suspect.id) ?? this.#environment.nowMs()
+      this.#arrivals.set(suspect.id, sinceMs)
+      this.#waiting.set(suspect, { suspicion, sinceMs })
       this.#admit()
     }
     return this.#running.has(suspect)
@@ -81,6 +92,7 @@ export class Quarantine {
     for (const [suspect, { suspicion, sinceMs }] of this.#waiting) {
       if (this.#running.size >= this.#capacityFor(suspicion, sinceMs)) break
       this.#waiting.delete(suspect)
+      this.#arrivals.delete(suspect.id)
       this.#running.set(suspect, suspicion)
       suspect.wake()
     }

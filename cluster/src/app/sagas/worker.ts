@@ -23,7 +23,7 @@ import {
   type Task,
 } from '../model/sagas/journal.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
-import { readinessOf } from '../model/sagas/lanes.ts'
+import { readinessOf, ticketsOf } from '../model/sagas/lanes.ts'
 import { callSucceeded, inputFor, requireResult } from '../model/sagas/results.ts'
 import { preview } from '../model/sagas/transitions.ts'
 import type { Transaction } from '../model/transaction.ts'
@@ -35,7 +35,7 @@ import { type ConcurrencyLimiter, type Pool, poolOf, queueLimits } from './concu
 import { Invocation } from './invocation.ts'
 import type { JournalClient } from './journal-client.ts'
 import type { Planner } from './planner.ts'
-import { type Quarantine, type Suspect, type Suspicion, suspicionOf } from './quarantine.ts'
+import { type Quarantine, quarantineLimits, type Suspect, type Suspicion, suspicionOf } from './quarantine.ts'
 
 export interface WorkerPorts extends AttemptPorts {
   readonly limiter: ConcurrencyLimiter
@@ -79,8 +79,12 @@ export class Worker {
     this.#key = key
     this.client = client
     this.#ports = ports
-    this.#attempts = new Attempts({ type: saga.type, key }, client, ports, () => this.#onOverdue())
+    this.#attempts = new Attempts({ type: saga.type, key }, client, ports, {
+      onOverdue: () => this.#onOverdue(),
+      awaitSpace: task => ports.limiter.awaitSpace(poolOf(saga, task)),
+    })
     this.#suspect = {
+      id: client.journal.id,
       lane: '',
       // Until its claim commits, the journal may not show the crash.
       isStillSuspect: () =>
@@ -123,7 +127,7 @@ export class Worker {
     this.#releaseExcept(pools)
     const waitsInLane =
       !isPulled && this.#ports.usesLanes() && readinessOf(this.#saga.type, this.client.journal) !== undefined
-    if (waitsInLane && (this.#wouldOvertake(pools) || !this.#acquire(pools))) return false
+    if (waitsInLane && (this.#mustWaitInLane(pools) || !this.#acquire(pools))) return false
     // No `await`, which would retain `claimed`.
     if (this.#acquire(pools))
       return this.client.commit([{ ...claim, only: claimed.lease?.task ?? null }]).then(() => true)
@@ -132,7 +136,18 @@ export class Worker {
       return this.client.commit([{ ...claim, only: null }]).then(() => true)
     if (pools.some(pool => this.#isOverflow(pool))) return false
     this.client.unloadPayload()
+    if (pools[0]?.name === quarantineName) return this.#waitAsSuspect().then(() => true)
     return this.client.wait().then(() => true)
+  }
+
+  /** [SG8] A queue gives half of the returned slots to new work, and the others to its suspects again. */
+  async #waitAsSuspect(): Promise<void> {
+    const { client } = this
+    const { environment } = this.#ports
+    const releaseAtMs = environment.nowMs() + quarantineLimits.slotMs
+    await client.wait(releaseAtMs)
+    const holdsSlot = ticketsOf(client.journal).some(({ status }) => status === 'admitted')
+    if (holdsSlot && environment.nowMs() >= releaseAtMs) await client.commit([{ type: 'release' }])
   }
 
   /** The outcome, and a claim of the next task in the same commit if there is capacity for it. */
@@ -146,13 +161,14 @@ export class Worker {
     const claim = this.#ports.claim(false)
     const claimed = this.#attempts.isLeaving ? undefined : preview(this.client.journal, event, claim)
     const pools = claimed === undefined ? [] : this.#poolsFor(claimed)
-    if (!claimed?.lease || this.#wouldOvertake(pools) || !this.#acquire(pools)) return { events: [event] }
+    if (!claimed?.lease || this.#mustWaitInLane(pools) || !this.#acquire(pools)) return { events: [event] }
     return { events: [event, { ...claim, only: claimed.lease.task }], claimed }
   }
 
-  /** [SG43] */
-  #wouldOvertake(pools: readonly Requirement[]): boolean {
-    return pools.some(pool => 'size' in pool && this.#ports.limiter.hasBacklog(pool))
+  /** [SG43, BW5] Even with a slot from its previous task, a run neither overtakes others nor starts without storage space. */
+  #mustWaitInLane(pools: readonly Requirement[]): boolean {
+    const { limiter } = this.#ports
+    return pools.some(pool => 'size' in pool && (limiter.hasBacklog(pool) || limiter.lacksSpace(pool)))
   }
 
   /** Whether more runs wait for it in this process than SG31 allows. */

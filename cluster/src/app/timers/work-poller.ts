@@ -29,6 +29,8 @@ export interface WorkPollPorts {
   onFreeSlot(listener: () => void): () => void
   /** [SG43] */
   onBacklog(lanes: readonly string[]): void
+  /** [BW5] Called before the work of each response starts. */
+  onStorage(isFull: boolean): void
   fire(change: Change): Promise<TimerFailure | undefined>
 }
 
@@ -77,6 +79,7 @@ export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<v
       if (hasEnded) return
       if (work?.backlog !== undefined) ports.onBacklog(work.backlog)
       if (work === undefined) return environment.sleep(pollPauseMs)
+      ports.onStorage(work.isStorageFull === true)
       const due = work.items.filter(({ leasedVersion }) => leasedVersion === undefined)
       await Promise.all([ports.leases.receive(work), ...due.map(fire)])
     }

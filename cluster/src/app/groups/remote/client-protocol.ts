@@ -96,6 +96,8 @@ export interface WorkResponse {
   readonly leases?: readonly { readonly queue: string; readonly lease: QueueLease }[]
   /** [SG43] The requested lanes in which more sagas wait. */
   readonly backlog?: readonly string[]
+  /** [BW5] Present while storage rejects new data. */
+  readonly isStorageFull?: true
   /** In response to `changedQueue`: the lanes in which its steps wait, in any group. A member of 0.5.0 omits it. */
   readonly waitingLanes?: readonly string[]
 }

@@ -19,7 +19,7 @@ export const paceLimits = {
 } as const
 
 /** The state of one lane. It has no clock. */
-export class Pace {
+export class StartWindow {
   #window = 1
   /** The recent starts that count against the window. It decays, and a step that ends no longer counts. */
   #recent = 0
@@ -72,10 +72,10 @@ export class Pace {
 }
 
 /** Measures the stalls of this process while steps are running, and keeps the pace of each lane. */
-export class Pacer {
+export class StartPacer {
   readonly #environment: Pick<Environment, 'nowMs' | 'schedule'>
   readonly #onTick: () => void
-  readonly #lanes = new Map<string, Pace>()
+  readonly #lanes = new Map<string, StartWindow>()
   /** By lane: the jobs that were claimed with their start since the last tick. Their commits may still be in flight. */
   readonly #reserved = new Map<string, number>()
   /** Infinite while no step is running. */
@@ -117,8 +117,8 @@ export class Pacer {
     return this.#environment.nowMs() >= this.#tickAtMs + paceLimits.minStallMs
   }
 
-  #paceOf(lane: string): Pace {
-    const pace = this.#lanes.get(lane) ?? new Pace()
+  #paceOf(lane: string): StartWindow {
+    const pace = this.#lanes.get(lane) ?? new StartWindow()
     this.#lanes.set(lane, pace)
     return pace
   }
