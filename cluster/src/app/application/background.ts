@@ -145,7 +145,6 @@ export class BackgroundWork {
       look: () => {
         this.#interruptIfFenced()
         budget.storage.refresh()
-        this.#ports.engine.limiter.checkSpace()
         group.offers.expire()
         group.records.sample()
         if (!this.#isFenced) dispatch()
@@ -258,7 +257,6 @@ export class BackgroundWork {
       onStorage: isFull => {
         // A member knows its own capacity, and would keep an outdated report when it stops polling.
         if (!this.#hasStarted) budget.storage.isReportedFull = isFull
-        engine.limiter.checkSpace()
       },
       activeSagas: () => engine.activeCount,
       fire: async ({ row, kept }) => {

@@ -228,7 +228,10 @@ test.each([
       disk.isFull = true
       expect(await cleanup.result()).toBe('done')
       await environment.sleep(10_000)
-      expect(started).toBe(calls - 1)
+      expect([started, (await exported.status())?.waitingFor]).toEqual([
+        calls - 1,
+        expect.stringContaining('waits for space'),
+      ])
       disk.isFull = false
       await exported.result()
       expect(started).toBe(calls)

@@ -115,6 +115,13 @@ export class QueueStore {
     return this.publisher.publish(queue)
   }
 
+  /** Whether a rate limit is in effect, which an operator may have set. */
+  async hasRate(name: string): Promise<boolean> {
+    const { read } = this.#ports
+    const state = stateIn((await read(slotsRow(name))) ?? (await read(queueRow(name))))
+    return state !== undefined && limitsOf(state).rate !== undefined
+  }
+
   missingWorkers(caller: Caller): MissingWorkers {
     return new MissingWorkers(this.#ports.store, this.#ports.supportsLeases(), caller)
   }

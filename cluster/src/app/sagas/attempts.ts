@@ -1,7 +1,7 @@
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
-import { isCausedByFullStorage, isStorageFull } from '../budget/storage-pause.ts'
+import { isCausedByFullStorage, isStorageFull, type StoragePause } from '../budget/storage-pause.ts'
 import type { CallPacer } from '../calls/call-pacer.ts'
 import { NewerState } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
@@ -41,6 +41,7 @@ export interface AttemptPorts {
   readonly log: Log
   readonly planner: Pick<Planner, 'idempotencyKey'>
   readonly transactions: StepTransactions
+  readonly storage: Pick<StoragePause, 'rejectsNewData'>
   readonly pacer: Pick<CallPacer, 'pause'>
   /** The option `exclusiveAttempts` of the definition. */
   readonly isExclusive: boolean
@@ -58,14 +59,6 @@ export interface AttemptPorts {
   onError(error: unknown): void
 }
 
-/** What an attempt needs from the worker that holds its slots. */
-export interface AttemptHost {
-  /** An exclusive attempt has ignored its timeout, and keeps its lease. */
-  onOverdue(): void
-  /** Returns whether storage rejects new data. If so, the process starts no further task like this one until there is space. */
-  awaitSpace(task: Task): boolean
-}
-
 export interface Attempt {
   readonly task: Task
   readonly step: StepRecord
@@ -76,15 +69,21 @@ export interface Attempt {
 const shutdownGraceMs = 1_000
 const shuttingDown = 'its process was shutting down'
 const never = Number.POSITIVE_INFINITY
+/** Each check for space takes two commits, and a whole backlog can be waiting. */
+const spaceBackoffMs = { first: 5_000, max: 300_000 } as const
+
+/** Ends an attempt before the user's code has started. */
+class Postponed extends Error {}
 
 export class Attempts {
   readonly ports: AttemptPorts
   readonly #name: SagaName
   readonly #client: JournalClient
-  readonly host: AttemptHost
+  readonly #onOverdue: () => void
 
-  constructor(name: SagaName, client: JournalClient, ports: AttemptPorts, host: AttemptHost) {
-    this.host = host
+  /** `onOverdue`: an exclusive attempt has ignored its timeout, and keeps its lease. */
+  constructor(name: SagaName, client: JournalClient, ports: AttemptPorts, onOverdue: () => void) {
+    this.#onOverdue = onOverdue
     this.#name = name
     this.#client = client
     this.ports = ports
@@ -123,9 +122,11 @@ export class Attempts {
     }
     const running = new RunningAttempt(this.#name, client, fence, step, planner.idempotencyKey(step))
     const call = new Invocation(client, ({ signal }) =>
-      traced(this.label(task), span, () =>
-        transactions.during(running, () => run(this.#contextFor(attempt, running, signal, onProgress))),
-      ),
+      this.#mustAwaitSpace(attempt)
+        ? Promise.reject(new Postponed('storage is full, so the call waits for space'))
+        : traced(this.label(task), span, () =>
+            transactions.during(running, () => run(this.#contextFor(attempt, running, signal, onProgress))),
+          ),
     )
     const timedOut = `it timed out after ${timeoutMs} ms`
     while (call.end === undefined) {
@@ -186,6 +187,11 @@ export class Attempts {
     return jobContext
   }
 
+  /** [BW5] A rejected write would fail a call that has only one attempt, or make one repeat its external effects again. */
+  #mustAwaitSpace(attempt: Attempt): boolean {
+    return (attempt.step.needsSpace === true || isAtMostOnce(attempt)) && this.ports.storage.rejectsNewData
+  }
+
   /** [SG55] Whether abandoning this attempt would start another one beside it, against the wish of its definition. */
   #mustAwaitReturn({ task, step }: Attempt): boolean {
     const isRepeated = actionFor(this.#client.journal, step) === task.type
@@ -196,7 +202,7 @@ export class Attempts {
   #reportOverdue({ step }: Attempt, fence: Fence, cause: string): void {
     const message = `${cause}, but has not returned; the next attempt waits until it does, or until its process ends`
     this.warn(`step ${step.name}: ${message}`)
-    this.host.onOverdue()
+    this.#onOverdue()
     if (!this.ports.supportsIsolatedRuns()) return
     const { starts } = step as Operation
     this.#client
@@ -230,6 +236,20 @@ export class Attempts {
       // At shutdown, the call has not had its grace period yet.
       return this.isLeaving ? { ...failed, backoffMs: sagaLimits.leaseMs, isShutdown } : failed
     }
+    if (error instanceof Postponed) {
+      const { first, max } = spaceBackoffMs
+      const delayMs = Math.min(max, first * 2 ** (attempt.step.interruptions ?? 0))
+      const backoff = Math.round(delayMs * (1 - this.ports.environment.random() / 2))
+      const { steps } = attempt.task
+      return {
+        type: 'failed',
+        steps,
+        kind: 'interrupted',
+        message: error.message,
+        backoffMs: backoff,
+        needsSpace: true,
+      }
+    }
     if (isShutdown)
       return {
         type: 'failed',
@@ -241,11 +261,9 @@ export class Attempts {
       }
     if (abortReason?.name === 'TimeoutError') return this.failed(attempt, 'timeout', abortReason)
     // Like a shutdown, full storage uses no attempt, unless the call may happen at most once (BW5).
-    const { task, step } = attempt
-    const isRepeatable = (task.type === 'execute' ? step.maxAttempts : step.maxUndoAttempts) !== 1
-    const isInterrupted = isRepeatable && failureKind(error) === 'error' && isCausedByFullStorage(error)
-    if (isInterrupted) this.host.awaitSpace(task)
-    return this.failed(attempt, isInterrupted ? 'interrupted' : failureKind(error), abortReason ?? error)
+    if (!isAtMostOnce(attempt) && failureKind(error) === 'error' && isCausedByFullStorage(error))
+      return { ...this.failed(attempt, 'interrupted', abortReason ?? error), needsSpace: true }
+    return this.failed(attempt, failureKind(error), abortReason ?? error)
   }
 
   failed({ task, step, options }: Attempt, kind: Failed['kind'], error: unknown): Failed {
@@ -271,6 +289,10 @@ export class Attempts {
       ...(stack && { stack }),
     })
   }
+}
+
+function isAtMostOnce({ task, step }: Attempt): boolean {
+  return (task.type === 'execute' ? step.maxAttempts : step.maxUndoAttempts) === 1
 }
 
 /** The change was not committed, for a reason that says nothing about the step. */

@@ -1,10 +1,8 @@
 /** [SG9] Limits how many tasks of a kind a process runs at once. Waiting workers are admitted in order. */
 
-import type { ApplicationBudget } from '../budget/application-budget.ts'
 import { type HeapAllowance, smallRowBytes } from '../budget/heap-allowance.ts'
 import { Overcommit } from '../budget/overcommit.ts'
 import { Semaphore, type Waiter } from '../budget/semaphore.ts'
-import type { StoragePause } from '../budget/storage-pause.ts'
 import type { Environment } from '../model/environment.ts'
 import { type Saga, workOf } from '../model/sagas/definition.ts'
 import type { StepSpec, Task } from '../model/sagas/journal.ts'
@@ -16,8 +14,6 @@ export interface Pool {
   readonly size: number
   /** Its holders have reserved their heap in another pool. */
   readonly isWeightless?: boolean
-  /** Its tasks are calls that cannot be repeated, so a rejected write would fail them. */
-  readonly isAtMostOnce?: boolean
 }
 
 export interface SlotHolder {
@@ -30,7 +26,6 @@ export interface SlotHolder {
 interface Slots {
   readonly name: string
   readonly isWeightless: boolean
-  readonly isAtMostOnce: boolean
   size: number
   /** Its weights are heap bytes. */
   readonly semaphore: Semaphore<SlotHolder>
@@ -56,43 +51,20 @@ export class ConcurrencyLimiter {
   readonly #allowance: HeapAllowance
   readonly #overcommit: Overcommit
   readonly #pacer: StartPacer | undefined
-  readonly #storage: Pick<StoragePause, 'rejectsNewData'>
-  /** The pools that start no task until storage has space again. */
-  readonly #awaitingSpace = new Set<string>()
 
   /** `isPaced`: whether steps can block the event loop. In virtual time they cannot. */
   constructor(
-    { sagas: allowance, storage }: Pick<ApplicationBudget, 'sagas' | 'storage'>,
+    allowance: HeapAllowance,
     environment: Pick<Environment, 'nowMs' | 'schedule'>,
     isPaced = false,
   ) {
-    this.#pacer = isPaced ? new StartPacer(environment, () => this.#admitWaiting()) : undefined
+    this.#pacer = isPaced ? new StartPacer(environment, () => this.#onPaceChanged()) : undefined
     this.#overcommit = new Overcommit(environment, bytes => this.#admitMore(bytes))
     this.#allowance = allowance
-    this.#storage = storage
-  }
-
-  /** [BW5] Returns whether storage rejects new data. If so, the pool starts no task until there is space. */
-  awaitSpace({ name }: Pick<Pool, 'name'>): boolean {
-    if (this.#storage.rejectsNewData) this.#awaitingSpace.add(name)
-    return this.#awaitingSpace.has(name)
-  }
-
-  /** Call it about once a second. */
-  checkSpace(): void {
-    if (this.#awaitingSpace.size === 0 || this.#storage.rejectsNewData) return
-    this.#awaitingSpace.clear()
-    this.#admitWaiting()
-  }
-
-  lacksSpace(pool: Pick<Pool, 'name' | 'isAtMostOnce'>): boolean {
-    return pool.isAtMostOnce ? this.awaitSpace(pool) : this.#awaitingSpace.has(pool.name)
   }
 
   /** [BW2] Large sagas that wait for memory leave the other slots to small ones. */
-  freeSlots(pool: Pool): number {
-    if (this.lacksSpace(pool)) return 0
-    const { name, size } = pool
+  freeSlots({ name, size }: Pool): number {
     const slots = this.#pools.get(name)
     const free = Math.min(size - (slots?.holders.size ?? 0), this.#pacer?.allowance(name) ?? size)
     return Math.max(0, free - (slots?.queue.size ?? 0))
@@ -101,8 +73,7 @@ export class ConcurrencyLimiter {
   /** For a saga that has not waited in its lane. */
   hasFreeSlot(pool: Pool): boolean {
     const slots = this.#pools.get(pool.name)
-    const isFree = (slots?.holders.size ?? 0) < pool.size && !slots?.queue.size
-    return isFree && !this.hasBacklog(pool) && !this.lacksSpace(pool)
+    return (slots?.holders.size ?? 0) < pool.size && !slots?.queue.size && !this.hasBacklog(pool)
   }
 
   /** Returns whether the pace of the pool allows a further job, whose start has yet to commit. */
@@ -160,7 +131,7 @@ export class ConcurrencyLimiter {
     return holders.has(holder)
   }
 
-  #addPool({ name, size, isWeightless = false, isAtMostOnce = false }: Pool): Slots {
+  #addPool({ name, size, isWeightless = false }: Pool): Slots {
     const semaphore = new Semaphore<SlotHolder>({
       weightOf: holder => weightOf(slots, holder),
       fits: bytes => this.#isOnPace(slots) && this.#mayStart(slots, bytes),
@@ -172,7 +143,6 @@ export class ConcurrencyLimiter {
     const slots: Slots = {
       name,
       isWeightless,
-      isAtMostOnce,
       size,
       semaphore,
       holders: new Map(),
@@ -247,7 +217,7 @@ export class ConcurrencyLimiter {
     return waiting.length > 0
   }
 
-  #admitWaiting(): void {
+  #onPaceChanged(): void {
     for (const { semaphore } of this.#pools.values()) semaphore.admit()
     for (const listener of this.#listeners) listener()
   }
@@ -262,7 +232,7 @@ export class ConcurrencyLimiter {
   }
 
   #mayStart(slots: Slots, bytes: number, overcommits = false): boolean {
-    if (slots.holders.size >= slots.size || this.lacksSpace(slots)) return false
+    if (slots.holders.size >= slots.size) return false
     // A step leaves as much memory as it uses, and can always run one saga, so a step that hangs blocks no other (BW2).
     if (bytes === 0 || slots.semaphore.weight === 0 || this.#fits(slots, bytes) || overcommits) return true
     this.#overcommit.request()
@@ -290,9 +260,8 @@ export function poolOf(saga: Saga, task: Task): Pool {
     workflow === undefined ? specs.find(({ name }) => name === task.steps[0]) : specs[0]
   ) as StepSpec
   const own: Task = workflow === undefined ? task : { type: 'execute', steps: [spec.name] }
-  const { concurrency: size = defaultConcurrency, call, maxAttempts } = workOf(saga, own)
-  const name = laneName(type, own.type, spec) ?? `${type} rollback ${spec.name}`
-  return { name, size, isAtMostOnce: call !== undefined && maxAttempts === 1 }
+  const size = workOf(saga, own).concurrency ?? defaultConcurrency
+  return { name: laneName(type, own.type, spec) ?? `${type} rollback ${spec.name}`, size }
 }
 
 /** [SG41] A pool has the name of its lane. */

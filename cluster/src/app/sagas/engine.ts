@@ -43,7 +43,7 @@ export interface SagaEnginePorts extends WorkerOptions {
   /** Whether steps can block the event loop (SG54). */
   readonly isPaced: boolean
   readonly environment: Environment
-  readonly queues: Pick<QueueStore, 'publish'>
+  readonly queues: Pick<QueueStore, 'publish' | 'hasRate'>
   throttle(queue: string, delayMs: number): Promise<void>
   workflowPlanner(workflow: Saga, key: string, client: JournalClient): Planner
   readonly budget: Pick<ApplicationBudget, 'sagas' | 'storage'>
@@ -117,7 +117,7 @@ export class SagaEngine {
     this.#ports = ports
     this.#awaitVersion = versionWait(ports.environment)
     this.#settings = workerSettings(ports)
-    this.limiter = new ConcurrencyLimiter(ports.budget, ports.environment, ports.isPaced)
+    this.limiter = new ConcurrencyLimiter(ports.budget.sagas, ports.environment, ports.isPaced)
     this.#quarantine = new Quarantine(ports.environment)
     this.outcomes = new Outcomes(ports.store, ports.environment)
     for (const type of registry.sagas.keys()) this.#countersOf(type)
@@ -326,6 +326,8 @@ export class SagaEngine {
       supportsTags: () => store.supportsExtendedJournals(),
       awaitVersion: this.#awaitVersion,
       throttle: this.#ports.throttle,
+      hasRate: queue => this.#ports.queues.hasRate(queue),
+      storage: this.#ports.budget.storage,
       usesLanes: () => store.supportsWorkflows(),
       notify: (tx, child) => notifyParent(store, tx, key, child),
       shutdownMs: () => this.#shutdownMs,

@@ -251,3 +251,21 @@ test('[SG8] suspects that fill a queue leave slots to new jobs, and still share 
     expect([await cluster.run('new', { n: -1 }), repeated]).toEqual([-1, 1])
     await cluster.until(() => repeated === 6)
   }))
+
+test('[SG8] waiting suspects do not use up the rate of their queue', () =>
+  withCluster(async cluster => {
+    const Job = job({
+      type: 'exports',
+      queue: queue({ name: 'exports', concurrency: 4, rate: { count: 7, perMs: 3_600_000 } }),
+      run: ({ n }: { n: number }, { attempt }) => (n < 0 ? n : attempt === 1 ? hang() : cluster.sleep(7_000)),
+    })
+    cluster.deploy(Job)
+    cluster.restart({ worker: false })
+    const first = cluster.startWorker()
+    await startAll(cluster, Job, 3)
+    await cluster.sleep(1_000)
+    first.kill()
+    cluster.startWorker()
+    await cluster.until(async () => (await statesOf(cluster, 3)).every(state => state === 'completed'))
+    expect(await cluster.run('new', { n: -1 })).toBe(-1)
+  }))

@@ -44,6 +44,7 @@ export interface WorkerPorts extends AttemptPorts {
   /** Whether a caller of `run` in this process waits for the run. */
   readonly isAwaited: boolean
   claim(isLastResort: boolean): Claim
+  hasRate(queue: string): Promise<boolean>
   /** [SG42] Whether a ready saga waits in its lane, and not in this process. */
   usesLanes(): boolean
   /** [SG14] */
@@ -79,10 +80,7 @@ export class Worker {
     this.#key = key
     this.client = client
     this.#ports = ports
-    this.#attempts = new Attempts({ type: saga.type, key }, client, ports, {
-      onOverdue: () => this.#onOverdue(),
-      awaitSpace: task => ports.limiter.awaitSpace(poolOf(saga, task)),
-    })
+    this.#attempts = new Attempts({ type: saga.type, key }, client, ports, () => this.#onOverdue())
     this.#suspect = {
       id: client.journal.id,
       lane: '',
@@ -127,7 +125,7 @@ export class Worker {
     this.#releaseExcept(pools)
     const waitsInLane =
       !isPulled && this.#ports.usesLanes() && readinessOf(this.#saga.type, this.client.journal) !== undefined
-    if (waitsInLane && (this.#mustWaitInLane(pools) || !this.#acquire(pools))) return false
+    if (waitsInLane && (this.#wouldOvertake(pools) || !this.#acquire(pools))) return false
     // No `await`, which would retain `claimed`.
     if (this.#acquire(pools))
       return this.client.commit([{ ...claim, only: claimed.lease?.task ?? null }]).then(() => true)
@@ -143,11 +141,13 @@ export class Worker {
   /** [SG8] A queue gives half of the returned slots to new work, and the others to its suspects again. */
   async #waitAsSuspect(): Promise<void> {
     const { client } = this
-    const { environment } = this.#ports
+    const { environment, hasRate } = this.#ports
     const releaseAtMs = environment.nowMs() + quarantineLimits.slotMs
     await client.wait(releaseAtMs)
-    const holdsSlot = ticketsOf(client.journal).some(({ status }) => status === 'admitted')
-    if (holdsSlot && environment.nowMs() >= releaseAtMs) await client.commit([{ type: 'release' }])
+    const slot = ticketsOf(client.journal).find(({ status }) => status === 'admitted')
+    if (slot === undefined || environment.nowMs() < releaseAtMs) return
+    // A rate limit counts each returned slot as an attempt.
+    if (!(await hasRate(slot.ticket.name))) await client.commit([{ type: 'release' }])
   }
 
   /** The outcome, and a claim of the next task in the same commit if there is capacity for it. */
@@ -161,14 +161,13 @@ export class Worker {
     const claim = this.#ports.claim(false)
     const claimed = this.#attempts.isLeaving ? undefined : preview(this.client.journal, event, claim)
     const pools = claimed === undefined ? [] : this.#poolsFor(claimed)
-    if (!claimed?.lease || this.#mustWaitInLane(pools) || !this.#acquire(pools)) return { events: [event] }
+    if (!claimed?.lease || this.#wouldOvertake(pools) || !this.#acquire(pools)) return { events: [event] }
     return { events: [event, { ...claim, only: claimed.lease.task }], claimed }
   }
 
-  /** [SG43, BW5] Even with a slot from its previous task, a run neither overtakes others nor starts without storage space. */
-  #mustWaitInLane(pools: readonly Requirement[]): boolean {
-    const { limiter } = this.#ports
-    return pools.some(pool => 'size' in pool && (limiter.hasBacklog(pool) || limiter.lacksSpace(pool)))
+  /** [SG43] A backlog in the lane goes first, also if this run has a slot from its previous task. */
+  #wouldOvertake(pools: readonly Requirement[]): boolean {
+    return pools.some(pool => 'size' in pool && this.#ports.limiter.hasBacklog(pool))
   }
 
   /** Whether more runs wait for it in this process than SG31 allows. */

@@ -65,7 +65,7 @@ export class Batch {
   }[] = []
   /** [SG35] Whether losing the batch would only repeat calls that may be repeated. */
   isRepeatable = true
-  /** [BW5, BW9] Whether its calls must wait for storage or memory. */
+  /** [BW9] Whether its calls must wait for memory. */
   isThrottled = false
   bytes = 0
   readonly #replay: Replay

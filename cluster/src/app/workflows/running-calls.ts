@@ -74,17 +74,12 @@ export class RunningCalls {
     )
   }
 
-  /** [BW5, BW9] Returns whether storage and heap have space for the calls that the function has requested. */
+  /** [BW9] Returns whether the calls that the function has requested may start. */
   reserve(run: Run, replay: Replay): boolean {
     const { pending } = replay
     let calls = 0
-    for (const request of pending.values()) {
-      if (request.kind !== 'call') continue
-      const isAtMostOnce = request.options.maxAttempts === 1 && !this.#calls.has(request.name)
-      if (isAtMostOnce && this.#scope.attempts.host.awaitSpace({ type: 'execute', steps: [request.name] }))
-        return false
-      if (++calls === workflowLimits.openOperations) break
-    }
+    for (const { kind } of pending.values())
+      if (kind === 'call' && ++calls === workflowLimits.openOperations) break
     if (calls <= weights.freeCalls) return true
     return this.#scope.reserve(
       calls * weights.callBytes + pending.size * weights.requestBytes,

@@ -55,6 +55,8 @@ export interface Failed {
   readonly isShutdown?: boolean | undefined
   /** The service has rejected the call because of its rate limit, so it does not count as an attempt (QU13). */
   readonly isThrottled?: boolean | undefined
+  /** The call must not start again while storage is full (BW5). */
+  readonly needsSpace?: true | undefined
   /**
    * `interrupted`: the cluster did not commit a change. `permanent`: a retry with the same code cannot succeed.
    * `abandoned`: the call is still running.

@@ -92,6 +92,8 @@ export interface StepRecord extends StepSpec {
   timeouts?: number | undefined
   /** Attempts of a change that ended without an outcome. They have no effect, so they are not failures. */
   interruptions?: number | undefined
+  /** Full storage has rejected a write of its last attempt, or kept that attempt from starting (BW5). */
+  needsSpace?: true | undefined
   /** Consecutive attempts whose lease was taken over. */
   crashes?: number | undefined
   /** The last error. */

@@ -63,7 +63,7 @@ export function conclude(step: StepRecord, state: StepRecord['state']): void {
 }
 
 export function clearErrors(step: StepRecord): void {
-  for (const field of ['error', 'backoffMs', 'parked', 'crashes', 'interruptions'] as const)
+  for (const field of ['error', 'backoffMs', 'parked', 'crashes', 'interruptions', 'needsSpace'] as const)
     delete step[field]
 }
 
@@ -106,7 +106,7 @@ export function endUndo(step: StepRecord, wallMs: number | undefined): void {
 /** [SG4, SG7, SG40] `attempt` identifies it if it was abandoned. */
 export function countFailure(
   step: StepRecord,
-  { kind, isShutdown, isThrottled }: Failed,
+  { kind, isShutdown, isThrottled, needsSpace }: Failed,
   isForward: boolean,
   attempt: number,
 ): void {
@@ -115,6 +115,8 @@ export function countFailure(
   if (!isThrottled) increment(step, isFree ? 'interruptions' : isForward ? 'failures' : 'undoFailures')
   if (!isShutdown && (kind === 'timeout' || kind === 'abandoned')) increment(step, 'timeouts')
   if (kind === 'abandoned' && isForward) step.abandoned = [...(step.abandoned ?? []), attempt]
+  if (needsSpace) step.needsSpace = true
+  else delete step.needsSpace
   delete step.crashes
 }
 
