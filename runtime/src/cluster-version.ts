@@ -81,6 +81,8 @@ export const featureVersions = {
   sharedHeartbeats: 5,
   /** Journals, queue rows and messages that isolate a misbehaving run from the others. 0.5.0 would ignore or drop their fields. */
   isolatedRuns: 6,
+  /** [HD24] A writer hands over only to a process that shows its secrets. 0.5.0 shows none. */
+  provenHandovers: 6,
 } as const
 
 export type Feature = keyof typeof featureVersions

@@ -7,11 +7,11 @@ import { codeOf, exitCode, Failure } from '../process/failure.ts'
 import { supersededTimelines } from './compat/superseded.ts'
 import { type BackupHeader, salvageWarnings, timelineName } from './format.ts'
 import { headsIn } from './head/head-log.ts'
-import type { Head } from './head/record.ts'
+import { type Head, idleTimeOf } from './head/record.ts'
 import { rejectSharedHead } from './head/shared-prefix.ts'
 import { type BackupReader, type Contents, type Extent, withReader } from './reader.ts'
 import { isDeltaName, isScheduledName, logSuffix } from './segments.ts'
-import { BucketError, namesObject, within } from './storage/storage.ts'
+import { BucketError, isContentError, namesObject, within } from './storage/storage.ts'
 import { formatTimestamp, parseTimestamp } from './time-format.ts'
 
 /** The intact restore points of a file. Times are Unix milliseconds. */
@@ -41,6 +41,7 @@ export interface Catalog {
 
 export interface RestorePoint {
   readonly file: string
+  readonly begin: BackupHeader
   readonly atMs: number
   /** Where it ends in the file. */
   readonly bytes: number
@@ -69,13 +70,16 @@ export interface Entry extends Contents {
   readonly isSkipped?: true
   /** For an archived object: it cannot hold a restore point after this time. */
   readonly storedMs?: number | undefined
+  /** Its last point also stands for the times up to this one (BU105). */
+  readonly idleUntilMs?: number
 }
 
 /** Checks every byte of a backup, or of those in a folder. Throws `Failure` if there is none. */
 export function catalogOf(path: string, timeline?: string, identity?: string): Promise<Catalog> {
   return withReader(path, identity, async reader => {
-    const all = await entriesIn(reader, path, false)
-    const heads = await headsBeside(reader, path, all)
+    const found = await entriesIn(reader, path, false)
+    const heads = await headsBeside(reader, path, found)
+    const all = withIdleTimes(found, heads)
     const entries = ofTimeline(
       path,
       timeline === latestTimeline ? withoutReplaced(path, all, heads, false) : all,
@@ -91,8 +95,11 @@ export function catalogOf(path: string, timeline?: string, identity?: string): P
 }
 
 /** Only the ranges, without a report of corruption. Throws `Failure` if there is no backup file. */
-export async function rangesIn(path: string): Promise<readonly RestoreRange[]> {
-  return rangesOf(await withReader(path, undefined, reader => entriesIn(reader, path, true)))
+export function rangesIn(path: string): Promise<readonly RestoreRange[]> {
+  return withReader(path, undefined, async reader => {
+    const entries = await entriesIn(reader, path, true)
+    return rangesOf(withIdleTimes(entries, await headsBeside(reader, path, entries)))
+  })
 }
 
 /**
@@ -118,6 +125,13 @@ export async function findWith(
   { checksFrames = false }: FindOptions = {},
 ): Promise<RestorePoint> {
   let entries = await entriesIn(reader, path, true)
+  if (atMs !== undefined) {
+    // A corrupt head only hides idle times, and must not prevent a recovery to an earlier time.
+    const heads = await headsBeside(reader, path, entries).catch((error: unknown) =>
+      isContentError(error) ? new Map<string, Head>() : Promise.reject(error),
+    )
+    entries = withIdleTimes(entries, heads)
+  }
   if (timeline === latestTimeline || (timeline === undefined && atMs === undefined)) {
     const heads = await headsBeside(reader, path, entries)
     const headers = entries.flatMap(({ begin }) => begin ?? [])
@@ -160,6 +174,7 @@ export async function findWith(
       const nextInMs = checked.last?.nextInMs
       return {
         file,
+        begin: outline.begin as BackupHeader,
         atMs: checked.last?.atMs ?? fromMs,
         bytes,
         ...(nextInMs !== undefined && { nextInMs }),
@@ -313,9 +328,10 @@ function backupsAmong(folder: string, names: readonly string[]): readonly string
 }
 
 export function rangesOf(entries: readonly Entry[]): readonly RestoreRange[] {
-  const ranges = entries.flatMap(({ file, begin, last, bytes }) => {
+  const ranges = entries.flatMap(({ file, begin, last, bytes, idleUntilMs = 0 }) => {
     if (begin === undefined || bytes === undefined) return []
-    return [{ file, ...historyOf(begin), fromMs: begin.madeMs, toMs: last?.atMs ?? begin.madeMs, bytes }]
+    const toMs = Math.max(last?.atMs ?? begin.madeMs, idleUntilMs)
+    return [{ file, ...historyOf(begin), fromMs: begin.madeMs, toMs, bytes }]
   })
   return ranges.sort((a, b) => a.fromMs - b.fromMs)
 }
@@ -380,6 +396,23 @@ async function headsBeside(
   return entries.some(({ file }) => file !== path && isScheduledName(file))
     ? headsIn(reader.storage, path)
     : new Map()
+}
+
+/** [BU105] The head records how long the current backup has been idle, and the timeline that replaces it takes over that record. */
+function withIdleTimes(entries: readonly Entry[], heads: ReadonlyMap<string, Head>): readonly Entry[] {
+  const records = [
+    ...entries.flatMap(({ begin }) => begin?.timeline?.takeover?.idle ?? []),
+    ...[...heads.values()].flatMap(head => idleTimeOf(head) ?? []),
+  ]
+  return entries.map(entry => {
+    // A backup that has lost its last segments lacks the point that was idle.
+    const own = records.filter(
+      ({ file, segments }) => file === basename(entry.file) && segments <= (entry.extent?.segments ?? 0),
+    )
+    return own.length === 0
+      ? entry
+      : { ...entry, idleUntilMs: Math.max(...own.map(({ untilMs }) => untilMs)) }
+  })
 }
 
 /** Omits the timelines that a head has replaced. For the latest point, the head also selects among the scheduled backups. */

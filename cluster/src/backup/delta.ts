@@ -7,10 +7,9 @@ import { randomUUID } from 'node:crypto'
 import { basename } from 'node:path/posix'
 import { isDeepStrictEqual } from 'node:util'
 import { directoryGroup, type ShardMap } from '@synod/actors'
-import { newestClusterVersion } from '@synod/runtime/protocol'
 import type { RestoredTimeline } from '../config/history.ts'
 import { type BackupFrame, type Begin, type DeltaBase, encodeFrame } from './format.ts'
-import type { StagedBackup } from './restore.ts'
+import { restoredVersion, type StagedBackup } from './restore.ts'
 import { isScheduledName } from './segments.ts'
 import { nextSecond } from './time-format.ts'
 import { versionFloor } from './timeline.ts'
@@ -38,10 +37,6 @@ export class DeltaBuilder {
   #copied: BackupFrame[] | undefined
   #copiedBytes = 0
 
-  get segments(): number {
-    return this.#segments
-  }
-
   readonly add = (frame: BackupFrame): void => {
     if (frame.type === 'begin') {
       this.#header = frame
@@ -62,8 +57,7 @@ export class DeltaBuilder {
     recipients: readonly string[] | undefined,
   ): DeltaFactory | undefined {
     const header = this.#header
-    if (header === undefined || header.level !== newestClusterVersion || !isScheduledName(file))
-      return undefined
+    if (header === undefined || !isScheduledName(file)) return undefined
     const groups = staged.groups.filter(({ config }) => config.group !== directoryGroup)
     const isUnchanged =
       isDeepStrictEqual(placementOf(header.map), placementOf(map)) &&
@@ -82,7 +76,8 @@ export class DeltaBuilder {
     const slots = Object.fromEntries(groups.map(({ config, position }) => [config.group, position.slot + 1]))
     const { highestVersion, begin, enabledTokens } = staged
     return timeline => {
-      if (timeline.restorePoint !== begin.id) return undefined
+      if (timeline.restorePoint !== begin.id || header.level !== restoredVersion(header, timeline.takeover))
+        return undefined
       // The token table of a new timeline counts its versions from 1 again.
       const tokens = begin.tokens && { tokens: { ...begin.tokens, version: 0, enabled: enabledTokens } }
       return {

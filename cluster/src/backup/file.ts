@@ -30,6 +30,12 @@ export interface Backup extends GroupStates {
   readonly warnings: readonly string[]
 }
 
+export interface ReadOptions extends LoadOptions {
+  readonly identity?: string | undefined
+  /** For a backup with segments: the frames that follow the selected point, which is after this many segments. */
+  readonly follow?: ((reader: BackupReader, segments: number) => AsyncIterable<BackupFrame>) | undefined
+}
+
 /**
  * The state at the point that `findRestorePoint` selects from a file or folder, or at the last one in a pipe. `-` is
  * standard input. Throws `Failure` if the backup is missing, corrupt or ambiguous.
@@ -38,7 +44,7 @@ export function readBackup(
   path: string,
   atMs?: number,
   timeline?: string,
-  options?: LoadOptions & { readonly identity?: string | undefined },
+  options?: ReadOptions,
 ): Promise<Backup> {
   return withReader(path, options?.identity, async reader => {
     const { file, frames, warnings } = await openBackup(reader, path, atMs, timeline, options)
@@ -60,7 +66,7 @@ async function openBackup(
   path: string,
   atMs?: number,
   timeline?: string,
-  options?: LoadOptions,
+  options?: ReadOptions,
 ): Promise<OpenedBackup> {
   if (path !== '-' && !(await isStream(path))) {
     const inode = await inodeOf(path)
@@ -88,7 +94,14 @@ async function openBackup(
         throw error
       }
     }
-    return { file, frames: frames(), warnings }
+    async function* followed(segments: number): AsyncGenerator<BackupFrame> {
+      yield* frames()
+      for await (const frame of options?.follow?.(reader, segments) ?? []) {
+        options?.onFrame?.(frame)
+        yield frame
+      }
+    }
+    return { file, frames: extent && options?.follow ? followed(extent.segments) : frames(), warnings }
   }
   if (atMs !== undefined || timeline !== undefined) {
     throw new Failure('--at and --timeline need a file or folder: save the stream to a file', exitCode.usage)

@@ -47,6 +47,7 @@ export interface Contents extends Pick<Inspection, 'bytes' | 'damage' | 'tornByt
 }
 
 const maxPrefetchBytes = 8 << 20
+const usualMaxSegmentBytes = 1 << 20
 
 export async function withReader<Result>(
   path: string,
@@ -127,6 +128,15 @@ export class BackupReader {
         yield* this.#baseFrames(file, base)
       } else if (!isDelta || frame.type !== 'end') yield frame
     }
+  }
+
+  /** The frames of the segments from `start` to before `end`, which must exist. It lists nothing. */
+  async *segmentRange(file: string, start: number, end: number): AsyncGenerator<BackupFrame> {
+    const segments = Array.from({ length: Math.max(0, end - start) }, (_, at) => ({
+      file: segmentFile(file, start + at),
+      size: usualMaxSegmentBytes,
+    }))
+    for await (const { frames } of this.#readSegments(segments)) yield* frames
   }
 
   async *#baseFrames(delta: string, base: DeltaBase): AsyncGenerator<BackupFrame> {

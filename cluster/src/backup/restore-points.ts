@@ -26,6 +26,8 @@ export interface RestorePointPorts {
   wallMs(): number
   /** Throws `Failure` if the cluster cannot take a cut. */
   cluster(): Promise<ClusterAccess>
+  /** [BU105] Returns whether it is recorded elsewhere that no write has followed the point. If so, no new point is stored. */
+  confirmIdle?(point: Point, untilMs: number): boolean
 }
 
 /** The log that is being appended to. */
@@ -180,7 +182,7 @@ export class RestorePointWriter {
       for (const group of dataGroups(map)) await this.#readLog(archive, asker, group)
       const isRequested = this.#requests > this.#storedRequests && !isSpool(archive.end)
       if (isForced || isRequested || asker.outside.nowMs() >= this.#dueMs)
-        await this.#addRestorePoint(archive, cluster)
+        await this.#addRestorePoint(archive, cluster, isForced || isRequested)
     } catch (error) {
       // After an I/O error, the content of the file is unknown.
       if (
@@ -193,7 +195,11 @@ export class RestorePointWriter {
     return archive
   }
 
-  async #addRestorePoint(archive: Archive, { asker, map }: ClusterAccess): Promise<void> {
+  async #addRestorePoint(
+    archive: Archive,
+    { asker, map }: ClusterAccess,
+    isRequired: boolean,
+  ): Promise<void> {
     const { cluster, wallMs, everyMs } = this.#ports
     const requests = this.#requests
     const groups = dataGroups(map)
@@ -206,6 +212,10 @@ export class RestorePointWriter {
     for (const [at, group] of groups.entries()) await this.#readLog(archive, asker, group, slots[at])
     const atMs = Math.max(nextSecond(nowMs), archive.atMs)
     const hasNewTokens = tokens !== undefined && tokens.version !== archive.tokensVersion
+    if (!isRequired && !hasNewTokens && this.#confirmIdle(archive, atMs)) {
+      this.#dueMs = asker.outside.nowMs() + everyMs
+      return
+    }
     const cuts = Object.fromEntries(archive.positions)
     const point: Moment = { type: 'moment', atMs, cuts, ...(hasNewTokens && { tokens }) }
     const isAlone = new Set(Object.values(map.groups).flatMap(({ members }) => members)).size === 1
@@ -218,6 +228,12 @@ export class RestorePointWriter {
       this.#storedRequests = requests
     }
     this.#dueMs = asker.outside.nowMs() + everyMs
+  }
+
+  #confirmIdle({ end, buffered }: Archive, untilMs: number): boolean {
+    const last = this.#last
+    const isUnchanged = last?.file === end.file && last.segments === end.segments && buffered.size === 0
+    return isUnchanged && this.#ports.confirmIdle?.(last, untilMs) === true
   }
 
   async #open(cluster: ClusterAccess, maySpool: boolean): Promise<Archive> {

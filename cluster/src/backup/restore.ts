@@ -25,8 +25,8 @@ import {
   stateFilePath,
   type Write,
 } from '@synod/runtime/host'
-import { type ActorId, actorId, type NodeId } from '@synod/runtime/protocol'
-import type { RestoredTimeline } from '../config/history.ts'
+import { type ActorId, actorId, type NodeId, supports } from '@synod/runtime/protocol'
+import type { RestoredTimeline, Takeover } from '../config/history.ts'
 import { type KeyspaceSettings, written } from '../config/keyspaces.ts'
 import { ensureLayout, keyspacesOf, settingsOf, storeFacts } from '../config/stored-layout.ts'
 import { syncFolder } from '../process/durable-file.ts'
@@ -53,6 +53,8 @@ export interface Restore {
   readonly spelling?: readonly [source: string, at: string | number | undefined]
   /** The restored cluster takes no scheduled backups. */
   readonly isDrill?: boolean | undefined
+  /** The request takes effect at every start on an empty folder, and not only once (HD5). */
+  readonly isRepeated?: boolean | undefined
   /** The id or name of a timeline, if the folder has several. */
   readonly timeline?: string | undefined
   /** For values that name a time by the clock of their group. */
@@ -190,15 +192,15 @@ export function restoreInto(storage: Storage, staged: StagedBackup, target: Rest
     const rows = own.map(({ key, value, version }) => restoredRow(key, value, version))
     writeRows(storage, actorId(quorumReplicaType, set), [...rows, counterFloorRow(floor)])
   }
-  // There is no earlier release to go back to, and the rows may be of the newest level.
-  storage.raise?.(newestClusterVersion)
+  const version = restoredVersion(staged.begin, timeline.takeover)
+  storage.raise?.(version)
   ensureLayout(data, map)
   // Only backups of 0.2.0 lack both fields. A backup of a stopped node lacks the version.
   const upgradedFrom = staged.begin.level ?? (staged.begin.clusterId === undefined ? 2 : undefined)
   storeFacts(data, {
     id: timeline.id,
     timeline,
-    written: newestClusterVersion,
+    written: version,
     ...(upgradedFrom && { upgradedFrom }),
   })
   const seen = nodesOf(map)
@@ -206,6 +208,15 @@ export function restoreInto(storage: Storage, staged: StagedBackup, target: Rest
     .map(member => [member, { incarnation: firstIncarnation(timeline, member), turn: 0 }] as const)
   const incarnation = firstIncarnation(timeline, node)
   storage.setIdentity({ cluster, node, incarnation, amnesiac: false }, new Map(seen))
+}
+
+/**
+ * [BU106] A restore is how an application in a bucket deploys, so it must not end the rollback window. Any other restore has
+ * no earlier release to go back to, and below version 5 the new timeline could not claim its prefix.
+ */
+export function restoredVersion({ level = 0 }: Pick<Begin, 'level'>, takeover: Takeover | undefined): number {
+  const isInBucket = takeover !== undefined && !takeover.isDrill
+  return isInBucket && supports(level, 'backupHead') ? level : newestClusterVersion
 }
 
 function installGroup(

@@ -105,6 +105,8 @@ export interface NodeConfig extends Settings {
   readonly isEverywhere?: boolean
   readonly data: string
   readonly secret: string
+  /** Whether the operator has configured none, so that it differs at each start. */
+  readonly isSecretRandom?: boolean
   /** Accepted but never sent, during a rotation of the secret. */
   readonly acceptedSecret?: string | undefined
   /** The token that callers from other machines must send. Without it, only callers on this machine are answered. */

@@ -19,6 +19,8 @@ const takeoverSchema = z.object({
   hasWholeParent: z.literal(true).exactOptional(),
   /** A single process with a lease continues a whole parent, so its tokens and clients stay valid (TK16, CN34). */
   isSeamless: z.literal(true).exactOptional(),
+  /** The backup with the point that it follows had no later write up to this time (BU105). */
+  idle: z.object({ file: z.string(), segments: z.number(), untilMs: z.number() }).exactOptional(),
   legacyTimelines: z.array(z.string()).exactOptional(),
   isDrill: z.literal(true).exactOptional(),
 })

@@ -4,8 +4,9 @@
  */
 import { monotonicMs, type NodeOptions, type RunningNode, type Storage } from '@synod/runtime/host'
 import { nodeId } from '@synod/runtime/protocol'
-import { restoreInto } from '../backup/restore.ts'
+import { restoredVersion, restoreInto } from '../backup/restore.ts'
 import { decideRestore, type RestoreView } from '../backup/restore-decision.ts'
+import { logRestore } from '../backup/restore-report.ts'
 import { securityWarnings } from '../backup/security.ts'
 import { formatTimestamp } from '../backup/time-format.ts'
 import { firstIncarnation, newTimeline } from '../backup/timeline.ts'
@@ -15,7 +16,8 @@ import { mapOf } from '../config/shard-map.ts'
 import { storeFacts } from '../config/stored-layout.ts'
 import type { ClusterVersion } from './cluster-version/cluster-version.ts'
 import type { Log } from './logging/log.ts'
-import type { OpenData, PendingRestore } from './open-data.ts'
+import type { OpenData } from './open-data.ts'
+import type { PendingRestore } from './prepare-restore.ts'
 
 type EmptyStore = Parameters<NonNullable<NodeOptions['initialize']>>[0]
 
@@ -152,14 +154,12 @@ export class Bootstrap implements History {
   }
 
   #restore(storage: Storage): void {
-    const { staged, takeover } = this.#pending ?? {}
-    if (staged === undefined) throw new Error('only a node that has offered a restore point restores it')
+    const { staged, takeover, report } = this.#pending ?? {}
+    if (staged === undefined || report === undefined)
+      throw new Error('only a node that has offered a restore point restores it')
     const { cluster, data, node } = this.#config
     const timeline = this.timeline() ?? newTimeline(staged.begin, Date.now(), takeover)
-    this.#log('info', 'restoring from a backup', {
-      of: formatTimestamp(staged.begin.madeMs),
-      timeline: timeline.name,
-    })
+    logRestore(this.#log, report, timeline.name)
     for (const warning of securityWarnings(staged.begin, this.#config, staged.enabledTokens))
       this.#log('warn', warning, {})
     restoreInto(storage, staged, {
@@ -169,7 +169,7 @@ export class Bootstrap implements History {
       map: mapOf(this.#config),
       timeline,
     })
-    this.#level.restored(timeline.id)
+    this.#level.restored(timeline.id, restoredVersion(staged.begin, timeline.takeover))
     this.#history = { id: timeline.id, timeline }
     this.#pending = undefined
   }

@@ -2,6 +2,7 @@
  * Stops a node from serving data that may not be current (SPEC.md, ND70 to ND73). Only the paths of clients consult the
  * fence. Replication, backups, status and metrics continue behind it.
  */
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Log } from './logging/log.ts'
 
 /** Returns a reason while the node must not serve. It runs several times per request, so it must be cheap. */
@@ -16,12 +17,24 @@ interface Condition {
   readonly isTemporary: () => boolean
 }
 
+/** What the paths of clients use. Those that have a deadline wait for a renewal before they reject a request. */
+export type FenceView = Pick<Fence, 'reason' | 'lastingReason'> &
+  Partial<Pick<Fence, 'isRenewing' | 'whenRenewed'>>
+
+const renewalPollMs = 10
+
 export class Fence {
   /** Precedes a planned closure. An application replaces it, to finish its running steps. Returns a function that resumes. */
   drain: () => Promise<() => void> = async () => () => undefined
+  /** [ND74] Whether the closure will probably end within a round trip, because the node is renewing its lease. */
+  isRenewing: () => boolean = () => false
+  /** Returns a reason once only a restart of the process can end the closure. */
+  restartReason: FenceCondition = () => undefined
   readonly #log: Log
   readonly #conditions: Condition[] = []
-  #wasClosed = false
+  /** That of the last entry about the current closure. */
+  #loggedLevel: Level | undefined
+  #pause: Promise<void> | undefined
 
   constructor(log: Log = () => undefined) {
     this.#log = log
@@ -48,16 +61,31 @@ export class Fence {
     for (const { check, level } of this.#conditions) {
       const reason = check()
       if (reason === undefined) continue
-      if (!this.#wasClosed) this.#logClosure(reason, level)
-      this.#wasClosed = true
+      if (this.#loggedLevel !== 'error') this.#logClosure(reason, this.isRenewing() ? 'info' : level)
       return reason
     }
-    if (this.#wasClosed) this.#log('info', 'this node serves requests again', {})
-    this.#wasClosed = false
+    if (this.#loggedLevel !== undefined) this.#log('info', 'this node serves requests again', {})
+    this.#loggedLevel = undefined
     return undefined
   }
 
+  /** Resolves when the renewal has ended in any way, or after the timeout. Undefined if there is none to wait for. */
+  whenRenewed(timeoutMs: number): Promise<void> | undefined {
+    return this.isRenewing() ? this.#awaitRenewal(performance.now() + timeoutMs) : undefined
+  }
+
+  async #awaitRenewal(untilMs: number): Promise<void> {
+    while (this.isRenewing() && performance.now() < untilMs) {
+      // All waiting requests share one timer.
+      this.#pause ??= sleep(renewalPollMs).finally(() => {
+        this.#pause = undefined
+      })
+      await this.#pause
+    }
+  }
+
   #logClosure(reason: string, level: Level): void {
-    this.#log(level, `this node has stopped serving requests: ${reason}`, {})
+    if (level !== this.#loggedLevel) this.#log(level, `this node has stopped serving requests: ${reason}`, {})
+    this.#loggedLevel = level
   }
 }

@@ -35,12 +35,14 @@ export function isDrill(
 }
 
 /** Undefined unless the node has scheduled backups in a bucket. */
-export function openPrefix({ backup, cluster, data }: NodeConfig, log: Log): BackupPrefix | undefined {
+export function openPrefix(config: NodeConfig, log: Log): BackupPrefix | undefined {
+  const { backup, cluster, data, secret, acceptedSecret } = config
   if (backup === undefined || !isBucket(backup.folder)) return undefined
   if (!hasStore(data)) resetFolderRecord(data, backup.folder)
   return new BackupPrefix({
     settings: backup,
     cluster,
+    secrets: config.isSecretRandom ? [] : [secret, ...(acceptedSecret ? [acceptedSecret] : [])],
     log,
     record: readFolderRecord(data, backup.folder),
     save: record => saveFolderRecord(data, backup.folder, record),
@@ -65,13 +67,16 @@ export function intentReader(
   }
 }
 
-/** For a node that restores nothing. Throws `Failure` if it is a single process whose folder is not current. */
+/**
+ * For a node that has data, or starts empty. Resolves to `stale` if it is a single process whose folder is not current. Throws
+ * `Failure` if it would be a side timeline, and its settings forbid that (HD23).
+ */
 export async function checkFolder(
   prefix: BackupPrefix,
   config: NodeConfig,
   restore: Restore | undefined,
   awaitsContact: boolean,
-): Promise<void> {
+): Promise<'stale' | 'usable'> {
   const { data, node, members, later = [] } = config
   const isNew = !hasStore(data)
   const layout = isNew ? undefined : readLayout(data)
@@ -80,7 +85,7 @@ export async function checkFolder(
     : [...members, ...later].map(({ id }) => id)
   const hasPeers = nodes.some(id => id !== node) || (isNew && awaitsContact)
   // Such a member learns its timeline from its peers.
-  if (layout?.id === undefined && (hasPeers || !isNew)) return
+  if (layout?.id === undefined && (hasPeers || !isNew)) return 'usable'
   const intentOf = intentReader(prefix, restore)
   const mayClaim = !hasPeers && (isNew || supports(layout?.written ?? 0, 'backupHead'))
   prefix.data = (): LocalData => ({
@@ -93,14 +98,27 @@ export async function checkFolder(
   })
   const { claim } = prefix
   await Promise.race([prefix.step(), sleep(checkTimeoutMs, undefined, { ref: false })])
-  if (hasPeers) return
+  if (hasPeers) return 'usable'
   await prefix.waitForWriter(() => claim.role === 'current')
-  if (claim.state === 'stale') throw new Failure(`${data} was not opened, because ${prefix.staleMessage()}`)
+  if (claim.state === 'stale') return 'stale'
+  if (claim.state === 'side' && prefix.isExclusive) {
+    const remedy = `Set restore to ${prefix.url} to continue with its data, or use another backup.folder`
+    throw new Failure(
+      isNew
+        ? `${prefix.url} already has data, so the writes of an empty start would be lost at the next one; nothing was changed. ${remedy}`
+        : `${data} was not opened, because ${prefix.sideMessage()}`,
+    )
+  }
   const fulfilled = [...claim.head.requests, ...intentOf(layout?.timeline).requests]
-  if (claim.state === 'hold' && isNewRequest(requestHashes(restore, prefix.url), fulfilled)) {
+  if (
+    claim.state === 'hold' &&
+    !restore?.isRepeated &&
+    isNewRequest(requestHashes(restore, prefix.url), fulfilled)
+  ) {
     const message =
       'the restore options are ignored, because the data folder has data. ' +
       'If they stay in the configuration, they replace the current data at the next start with an empty folder'
     prefix.options.log('warn', message, {})
   }
+  return 'usable'
 }

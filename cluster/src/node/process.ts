@@ -1,6 +1,7 @@
 /** The life of one node process: configuration, port, node, readiness, and the ways it ends. */
 import { errorMessage } from '@synod/runtime/errors'
 import { DamagedRow } from '@synod/runtime/host'
+import { Replaced } from '../backup/head/active-writer.ts'
 import { loadNodeConfig, type NodeConfig } from '../config/config.ts'
 import { loadNodeTls } from '../config/tls-material.ts'
 import { exitCode, Failure, PortTaken, writableFolder } from '../process/failure.ts'
@@ -86,6 +87,7 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
   parent.tell({ type: 'listening' })
   const onFatal = (error: unknown) => {
     if (error instanceof PortTaken) exitWithoutRestart(error.message, error.exitCode, error.port)
+    if (error instanceof Replaced) fail(error)
     if (error instanceof Failure) exitWithoutRestart(error.message, error.exitCode)
     if (error instanceof DamagedRow) exitWithoutRestart(error.message, exitCode.failed)
     log('fatal', 'the store or an essential actor has failed, so this process is exiting', {

@@ -267,6 +267,7 @@ export function serve(
       ...(application?.metrics() ?? []),
     ],
     notReady: () => readiness.whyNot(now.report().groups) ?? part.notReadyReason() ?? tokens.notReady(),
+    restartReason: () => fence.restartReason(),
     onDefect,
   })
   const rotation = new SecretRotation(config, () => running.links(), log)

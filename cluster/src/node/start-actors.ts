@@ -80,6 +80,8 @@ export interface StartedActors {
   readonly capacity: CapacityMonitor
   readonly leaders: LocalLeaders
   readonly fence: Fence
+  /** Tells the owner of the process that it must exit. */
+  readonly onFatal: NodeOptions['onFatal']
   readonly purge: PurgeService
   readonly membership: MembershipFences
   /** Undefined if the cluster was never restored. Known once the node takes part. */
@@ -282,6 +284,7 @@ export async function startActors(
     capacity,
     leaders,
     fence,
+    onFatal,
     purge,
     membership,
     stop,

@@ -141,7 +141,8 @@ export function startBackups(
   }
   // Pods of different namespaces have the same host name, folder and node name.
   const peers = isBucket(backup.folder) ? config.members.map(({ host }) => host) : []
-  const writer = prefix && attachWriter(prefix, config, actors, source, () => scheduler)
+  const { writer, isDisconnected = () => false } =
+    prefix === undefined ? {} : attachWriter(prefix, config, actors, source, () => scheduler)
   const scheduler: BackupScheduler = new BackupScheduler(backup, {
     head: writer,
     delta() {
@@ -159,8 +160,8 @@ export function startBackups(
       .update([hostname(), data, node, ...peers].join(' '))
       .digest('hex')
       .slice(0, 12),
-    isLeader: () => !writer?.isDisconnected && leadsDirectory(running),
-    isDisconnected: () => writer?.isDisconnected === true,
+    isLeader: () => !isDisconnected() && leadsDirectory(running),
+    isDisconnected,
     wallMs: () => Date.now(),
     monotonicMs,
     log,
@@ -197,8 +198,10 @@ function attachWriter(
   actors: StartedActors,
   source: BackupSource,
   scheduler: () => BackupScheduler,
-): ActiveWriter {
+): { readonly writer: ActiveWriter; isDisconnected(): boolean } {
   const { running, level, fence, records } = actors
+  // Its replica may still consider itself the leader, although the peers have elected another.
+  let isDisconnected = false
   const intentOf = intentReader(prefix, records.data.restore)
   const planned = prefix.data()
   // A running node restores nothing more, and what an empty member has decided says nothing about its cluster.
@@ -214,7 +217,8 @@ function attachWriter(
       hasPeers: hasPeers(actors),
       mayClaim:
         atStart?.mayClaim === true || (running.ready() && supports(running.writtenLevel, 'backupHead')),
-      isLeader: !hasPeers(actors) || (!writer.isDisconnected && leadsDirectory(running)),
+      isLeader: !hasPeers(actors) || (!isDisconnected && leadsDirectory(running)),
+      mayRollBack: !supports(running.writtenLevel, 'provenHandovers'),
     }
   }
   prefix.logCheck = new LogCheck(prefix.claim, () => source.cluster())
@@ -225,8 +229,12 @@ function attachWriter(
       if (!hasPeers(actors) || dataGroups(actors.present.now).length !== 1) return false
       before?.()
       await running.disconnect()
+      isDisconnected = true
       return true
     },
+    isDisconnected: () => isDisconnected,
+    restoresAtStart: records.data.restore !== undefined,
+    end: actors.onFatal,
     hasQuorumKeyspaces: () => Object.keys(actors.present.now.registers ?? {}).length > 0,
     drain: () => fence.drain(),
     backUpTo: url => source.writeTo(url),
@@ -237,6 +245,8 @@ function attachWriter(
     'error',
     () => prefix.claim.state !== 'stale',
   )
+  fence.isRenewing = () => writer.isRenewing
+  fence.restartReason = () => writer.endReason
   running.whenReady
     .then(() => writer.start())
     .catch((error: unknown) => {
@@ -248,7 +258,7 @@ function attachWriter(
       'backup.leaseMs and backup.handover apply only to a single process whose upgrade is finalized'
     prefix.options.log('warn', message, {})
   }
-  return writer
+  return { writer, isDisconnected: () => isDisconnected }
 }
 
 /** Until a restored timeline is current, the previous process can resume, and it would not know of a revocation. */

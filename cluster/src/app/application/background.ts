@@ -165,7 +165,7 @@ export class BackgroundWork {
   #interruptIfFenced(): void {
     const { fence, engine } = this.#ports
     const { reason } = fence
-    if (reason === undefined) return
+    if (reason === undefined || fence.isRenewing) return
     fence.endSubscriptions()
     engine.outcomes.interrupt(reason)
   }

@@ -507,9 +507,10 @@ export class Wiring {
 
   /** Waits until the cluster's time is known, and returns the deadline of a call that starts now. */
   async #begin(waitedMs = 0): Promise<number> {
+    const dueAt = this.store.environment.nowMs() + this.#deadlineMs - waitedMs
+    if (this.fence.isRenewing) await this.fence.whenRenewed(this.#deadlineMs - waitedMs)
     this.fence.requireOpen()
     const access = this.#ports.access?.()
-    const dueAt = this.store.environment.nowMs() + this.#deadlineMs - waitedMs
     if (this.subscriptions.starting.size > 0) await this.subscriptions.whenStarted(dueAt)
     const isReady = this.groups.remoteClient && (() => access?.aborted || this.#ports.waits?.() === undefined)
     await this.groups.all[0].clock.known(dueAt, isReady, this.fence)

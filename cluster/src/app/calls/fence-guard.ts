@@ -1,25 +1,37 @@
 /** Applies the fence of a node to the calls and subscriptions of its application (../../node/SPEC.md, ND70 and ND71). */
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
-import type { Fence } from '../../node/fence.ts'
+import type { FenceView } from '../../node/fence.ts'
 import { fencedInFlight, fencedRejection } from '../../node/gateway/fenced.ts'
 import type { CallPacer } from './call-pacer.ts'
 
 type Subscription<Update> = AsyncGenerator<Update, void, undefined>
 
+/** A subscription has no deadline. */
+const maxRenewalWaitMs = 10_000
+
 export class FenceGuard {
-  readonly #fence: Pick<Fence, 'reason' | 'lastingReason'> | undefined
+  readonly #fence: FenceView | undefined
   readonly #pacer: CallPacer
   /** Each rejects a subscriber that waits for its next update. */
   readonly #waiting = new Set<(error: Unavailable) => void>()
 
   /** A client has no fence. */
-  constructor(fence: Pick<Fence, 'reason' | 'lastingReason'> | undefined, pacer: CallPacer) {
+  constructor(fence: FenceView | undefined, pacer: CallPacer) {
     this.#fence = fence
     this.#pacer = pacer
   }
 
   get reason(): string | undefined {
     return this.#fence?.reason
+  }
+
+  get isRenewing(): boolean {
+    return this.#fence?.isRenewing?.() === true
+  }
+
+  /** [ND74] Undefined if there is no renewal to wait for. */
+  whenRenewed(timeoutMs: number): Promise<void> | undefined {
+    return this.#fence?.whenRenewed?.(timeoutMs)
   }
 
   requireOpen(): void {
@@ -48,6 +60,7 @@ export class FenceGuard {
       let hasUpdate = false
       this.#waiting.add(reject)
       try {
+        if (!hasStarted && this.isRenewing) await this.whenRenewed(maxRenewalWaitMs)
         check()
         next.call(updates).then(resolve, reject)
         const result = await promise

@@ -30,6 +30,7 @@ export const maxPendingQueries = 10_000
 const reservedQueries = 1_000
 /** A client repeats its handshake every second, and renews its leases at least every three. The rest is a margin. */
 const handoverNoticeMs = 6_000
+const handshakeWaitMs = 1_000
 
 const requestSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('app.hello') }),
@@ -89,6 +90,9 @@ export class ClientService {
         type: 'denied',
         detail: `token ${token.name} lacks ${access} permission on keyspace ${keyspace}`,
       }
+    const { fence } = this.#ports
+    if (fence?.isRenewing?.())
+      await fence.whenRenewed?.('deadlineMs' in request ? request.deadlineMs : handshakeWaitMs)
     const rejection = this.#rejectionIfFenced()
     if (rejection !== undefined) return rejection
     if (request.type === 'app.hello') {

@@ -70,7 +70,7 @@ export interface JoinOptions extends WorkerOptions {
   readonly replicas?: number | undefined
   /**
    * The shared secret with which members authenticate each other: at least 16 characters. Required with more than one
-   * member.
+   * member. A single process with `backup.handover` hands over only to a process with its secret.
    */
   readonly secret?: string | undefined
   /**
@@ -100,7 +100,8 @@ export interface JoinOptions extends WorkerOptions {
   readonly begin?: boolean | undefined
   /**
    * A backup file, folder or `s3://` URL from which to restore a new cluster, the same for all members. The membership may differ
-   * from that of the backup. The restore waits for all members (see `begin`). Ignored if any member has data.
+   * from that of the backup. The restore waits for all members (see `begin`). Ignored if any member has data, except that a
+   * single process replaces data that its bucket shows to be outdated.
    *
    * If it is the bucket URL of `backup.folder`, the current timeline is restored, and the cluster starts empty if the prefix
    * has no backup yet. With backups in a bucket, any other source, `at` or `timeline` takes effect only once.
@@ -117,6 +118,11 @@ export interface JoinOptions extends WorkerOptions {
   readonly identity?: string | undefined
   /** With `restore`: tests the restore. The cluster takes no scheduled backups, so it never changes what production restores. */
   readonly drill?: boolean | undefined
+  /**
+   * With `restore` and backups in a bucket: restores that source at every start on an empty folder, and not only once. Use it
+   * for staging that copies production. Each such start replaces the current data of `backup.folder`. Default: false.
+   */
+  readonly alwaysRestore?: boolean | undefined
   /**
    * Scheduled backups. One member writes a full backup to `folder` every `everyMs` (default: 24 hours), and retains
    * the latest `keep` (default: 7). In between, it writes a restore point every `momentsMs` (default: 10,000; 0
@@ -146,7 +152,10 @@ export interface JoinOptions extends WorkerOptions {
    * the new features, and disables rollback. Default: false.
    */
   readonly finalizeUpgrade?: boolean | undefined
-  /** Called after an unrecoverable storage error. The process must then exit. Default: an uncaught exception. */
+  /**
+   * Called after an unrecoverable storage error, and when a process that has replaced this one in its backup bucket has stopped.
+   * The process must then exit. Default: an uncaught exception.
+   */
   readonly onFatal?: ((error: unknown) => void) | undefined
 }
 
@@ -178,6 +187,7 @@ const optionNames: OptionNames<JoinOptions> = {
   timeline: true,
   identity: true,
   drill: true,
+  alwaysRestore: true,
   backup: true,
   deadlineMs: true,
   idempotency: true,
@@ -219,6 +229,7 @@ export function configOf(options: JoinOptions): NodeConfig {
     data: folder,
     keyspaces: layoutFor(members.length, replicas),
     secret: secret ?? randomBytes(16).toString('hex'),
+    isSecretRandom: secret === undefined,
     acceptedSecret: acceptedSecretOf(options),
     tls: tlsSettingsOf(options.tls, options.server),
     token: undefined,
@@ -239,9 +250,18 @@ export function checkWorker(worker: unknown = true): void {
 }
 
 /** Throws a `TypeError` if `at` is no time. */
-export function restoreOf({ restore, at, timeline, identity, drill }: JoinOptions): Restore | undefined {
+export function restoreOf({
+  restore,
+  at,
+  timeline,
+  identity,
+  drill,
+  alwaysRestore,
+}: JoinOptions): Restore | undefined {
   if (drill !== undefined && typeof drill !== 'boolean') throw usageError('drill must be true or false')
   if (drill && restore === undefined) throw usageError('drill requires restore')
+  if (alwaysRestore !== undefined && typeof alwaysRestore !== 'boolean')
+    throw usageError('alwaysRestore must be true or false')
   if (restore === undefined) return undefined
   const atMs = at instanceof Date ? at.getTime() : at && parseTimestamp(at, Date.now())
   if (at !== undefined && !Number.isFinite(atMs))
@@ -256,6 +276,7 @@ export function restoreOf({ restore, at, timeline, identity, drill }: JoinOption
     atMs: atMs || undefined,
     spelling: [restore, at instanceof Date ? at.getTime() : at],
     isDrill: drill,
+    isRepeated: alwaysRestore,
     timeline,
     carried,
   }

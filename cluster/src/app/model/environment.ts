@@ -2,7 +2,7 @@
 import type { Answer } from '@synod/runtime/host'
 import type { Address } from '@synod/runtime/protocol'
 import type { CallSpan } from '../../client/tracing.ts'
-import type { Fence } from '../../node/fence.ts'
+import type { FenceView } from '../../node/fence.ts'
 import type { OpenRequest } from '../../node/gateway/request-recorder.ts'
 
 export interface Environment {
@@ -63,7 +63,7 @@ export function dueSecond({ dueAt }: Caller): number {
 export interface SessionNode {
   readonly session: Address
   /** Only for the node of this process. */
-  readonly fence?: Pick<Fence, 'reason' | 'lastingReason'> | undefined
+  readonly fence?: FenceView | undefined
   ask(to: Address, message: unknown, timeoutMs: number, open?: OpenRequest, span?: CallSpan): Promise<Answer>
 }
 

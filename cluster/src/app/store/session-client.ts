@@ -79,6 +79,7 @@ export class SessionClient {
     let last: CallResponse | Denied = notSent
     while (sentAt < endsAt) {
       const node = this.#node
+      if (node.fence?.isRenewing?.()) await node.fence.whenRenewed?.(dueAt - sentAt)
       const reason = node.fence?.reason
       if (reason !== undefined) {
         // Some callers retry at once, and would otherwise block the event loop.
@@ -93,6 +94,7 @@ export class SessionClient {
         isRetry: last !== notSent,
         maxWaitMs: endsAt - sentAt,
       })
+      if (node.fence?.isRenewing?.()) await node.fence.whenRenewed?.(dueAt - environment.nowMs())
       const lateReason = node.fence?.reason
       if (lateReason !== undefined) return fencedResult(lateReason, request.type === 'transact')
       last = responseOf(answer)

@@ -1,126 +1,124 @@
-/** What the claim means for a running node: when it serves, and what happens to its last writes when it stops. */
+/** What the claim means for a running node: when it serves, hands over, resumes and ends. `writer-phase.ts` has the decisions. */
 import { basename } from 'node:path/posix'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { errorMessage } from '@synod/runtime/errors'
+import { assert } from '@synod/runtime/protocol'
 import { Failure } from '../../process/failure.ts'
-import type { BackupScheduler, HeadPorts } from '../scheduled/scheduler.ts'
-import { displacedFolder, keepFile } from '../segments.ts'
+import type { HeadPorts } from '../scheduled/scheduler.ts'
 import { within } from '../storage/storage.ts'
-import { formatTimestamp } from '../time-format.ts'
-import { isBehind } from './decision.ts'
-import type { FolderRecord } from './folder-record.ts'
+import { type DisplacedPorts, DisplacedWrites } from './displaced-writes.ts'
+import { LastPoint, type LastPointPorts } from './last-point.ts'
 import type { BackupPrefix } from './prefix.ts'
 import type { Point } from './record.ts'
+import { isTransition, nextPhase } from './writer-phase.ts'
 
-export interface WriterPorts {
-  scheduler(): BackupScheduler
-  /** By group: the last slot that this node or a connected peer has applied. */
-  lastSlots(): Promise<Point['slots']>
+export interface WriterPorts extends LastPointPorts, Pick<DisplacedPorts, 'backUpTo'> {
   /** Finishes the running steps of an application, and starts no more until the result is called. */
   drain(): Promise<() => void>
-  /** Ends this node's part in replication. Returns false instead if it has no peers, or if a restore point needs them. */
-  disconnect(before?: () => void): Promise<boolean>
-  hasQuorumKeyspaces(): boolean
-  /** Takes a full backup under a prefix. */
-  backUpTo(url: string): Promise<void>
+  /** Whether the next start on this folder restores the current data. */
+  readonly restoresAtStart: boolean
+  /** Asks the process to exit. */
+  end(error: Replaced): void
 }
 
-const flushTimeoutMs = 10_000
+/** [HD22] The process has outdated data, and no other process serves. Unlike other failures, a restart solves it. */
+export class Replaced extends Failure {}
+
+type Phase =
+  | { readonly name: 'serving' }
+  | { readonly name: 'draining'; readonly ended: Promise<void> }
+  | { readonly name: 'flushing'; readonly ended: Promise<void>; resume(): void }
+  | { readonly name: 'handedOver'; resume(): void }
+  | { readonly name: 'displaced'; readonly writes: DisplacedWrites }
+  | { readonly name: 'ending'; readonly reason: string; readonly writes: DisplacedWrites | undefined }
+  | { readonly name: 'stopping'; writes: DisplacedWrites | undefined }
+  /** The released claim resembles a displacement, so it keeps the reason that the fence had before. */
+  | { readonly name: 'stopped'; readonly reason: string | undefined }
+
 /** Platforms kill a process a few seconds after SIGTERM, so a slow shutdown must say early what is at risk. */
 const slowFlushMs = 3_000
 const releaseTimeoutMs = 5_000
-const lastReadTimeoutMs = 5_000
+const handedOverReason = 'this process has handed its data over to its replacement'
 
 export class ActiveWriter implements HeadPorts {
   readonly #prefix: BackupPrefix
   readonly #ports: WriterPorts
-  /** The last point that this process stored, or its state at the start. */
-  #stored: Pick<Point, 'slots' | 'atMs'> = { slots: {}, atMs: Date.now() }
-  /** Set from the request of a successor until this process serves again. */
-  #handover: Promise<void> | undefined
-  /** Set when a handover has drained the application. */
-  #resume: (() => void) | undefined
-  #hasHandedOver = false
-  /** Set while another writer has displaced this one. Resolves to the report of a loss, if there was one. */
-  #displacement: Promise<string | undefined> | undefined
-  #hasHeldClaim = false
-  #isSavingTail = false
+  readonly #lastPoint: LastPoint
+  #phase: Phase = { name: 'serving' }
   #reportedProblem: string | undefined
   #staleMessage = ''
-  #isStopping = false
-  #isDisconnected = false
-  /** A shutdown is giving up its own claim. The claim's state then resembles a displacement, but is no cause for an error. */
-  #isReleasing = false
 
   constructor(prefix: BackupPrefix, ports: WriterPorts) {
     this.#prefix = prefix
     this.#ports = ports
+    this.#lastPoint = new LastPoint(prefix, ports)
     prefix.onStep = () => this.#react()
   }
 
   /** Call it when the node is ready. */
   async start(): Promise<void> {
-    const { claim } = this.#prefix
-    const initial = this.#stored
-    const { slots, atMs } = claim.record.stored ?? { ...initial, slots: await this.#ports.lastSlots() }
-    if (this.#stored === initial) this.#stored = { slots, atMs }
-    this.#record({ stored: { slots, atMs }, shutdownReport: undefined })
+    this.#prefix.record({ stored: await this.#lastPoint.start(), shutdownReport: undefined })
     this.#react()
   }
 
-  /** These facts only improve reports, so a full disk must not stop a start or a shutdown. */
-  #record(facts: Pick<FolderRecord, 'stored' | 'shutdownReport' | 'displacedTo'>): void {
-    try {
-      if (!this.#prefix.isClosed) this.#prefix.claim.save(facts)
-    } catch (error) {
-      this.#prefix.options.log('warn', 'cannot record the state of the backups', { why: errorMessage(error) })
-    }
-  }
-
-  /** Its replica may still consider itself the leader, although the peers have elected another. */
-  get isDisconnected(): boolean {
-    return this.#isDisconnected
+  #enter(next: Phase): void {
+    const { name } = this.#phase
+    assert(isTransition(name, next.name), `a backup writer cannot go from ${name} to ${next.name}`)
+    if (next.name === 'serving' && 'resume' in this.#phase) this.#phase.resume()
+    this.#phase = next
   }
 
   get handoverReason(): string | undefined {
-    return this.#resume && 'this process has handed its data over to its replacement'
+    const phase = this.#phase
+    if (phase.name === 'flushing' || phase.name === 'handedOver') return handedOverReason
+    return phase.name === 'stopped' && phase.reason === handedOverReason ? handedOverReason : undefined
+  }
+
+  /** Why the process must be restarted. */
+  get endReason(): string | undefined {
+    return this.#phase.name === 'ending' ? this.#phase.reason : undefined
   }
 
   /** Why the node must not serve, other than a handover. */
   get fenceReason(): string | undefined {
-    const { claim, url, options } = this.#prefix
-    if (this.#isReleasing) return undefined
+    const { claim, url } = this.#prefix
+    if ('reason' in this.#phase) return this.#phase.reason
     if (claim.state === 'stale') {
       this.#staleMessage ||= this.#prefix.staleMessage()
       return this.#staleMessage
     }
     if (claim.state === 'unknown' && claim.record.isStale)
       return `this data was not current when it was last compared with ${url}, and a new check has not succeeded yet`
-    if (this.#isDisplaced) return `another process has claimed ${url}`
+    if (this.#prefix.isDisplaced) return `another process has claimed ${url}`
+    return this.#unconfirmedReason
+  }
+
+  /** [HD14, HD23] A process with a lease or a handover serves only as the current timeline. */
+  get #unconfirmedReason(): string | undefined {
+    const { claim, url, options } = this.#prefix
     const { leaseMs } = options.settings
-    if (leaseMs === undefined || claim.ageMs < leaseMs) return undefined
-    const data = this.#prefix.data()
-    if (!data?.mayClaim || data.hasPeers || claim.role === 'side') return undefined
-    return `the claim on ${url} was not confirmed within backup.leaseMs; check the connection to the bucket`
+    const isExpired = leaseMs !== undefined && claim.ageMs >= leaseMs
+    if ((!isExpired && claim.record.role === 'current') || !this.#prefix.isExclusive) return undefined
+    if (claim.state === 'side') return this.#prefix.sideMessage()
+    if (isExpired)
+      return `the claim on ${url} was not confirmed within backup.leaseMs; check the connection to the bucket`
+    return claim.role === 'current' ? undefined : `the claim on ${url} was not confirmed yet`
   }
 
-  get #isDisplaced(): boolean {
-    const { claim } = this.#prefix
-    return claim.state === 'stale' || (claim.state === 'wait' && claim.role === 'current')
-  }
-
-  /** A side timeline and a cluster below version 5 take backups without a claim. */
-  get #needsNoClaim(): boolean {
-    const { state } = this.#prefix.claim
-    return state === 'side' || (state === 'claim' && this.#prefix.data()?.mayClaim === false)
+  /** [HD25] Whether the next step will probably let the node serve, as after a suspension of its machine. */
+  get isRenewing(): boolean {
+    const { claim, error } = this.#prefix
+    const isServing = this.#phase.name === 'serving' || this.#phase.name === 'draining'
+    const mayHold = claim.state === 'hold' || claim.state === 'claim'
+    return isServing && mayHold && error === undefined && this.#unconfirmedReason !== undefined
   }
 
   mayWrite(): boolean {
-    return this.mayDelete() || this.#isSavingTail
+    return this.mayDelete() || ('writes' in this.#phase && this.#phase.writes?.isAppending === true)
   }
 
   mayDelete(): boolean {
-    return this.#prefix.claim.state === 'hold' || this.#needsNoClaim
+    return this.#prefix.claim.state === 'hold' || this.#prefix.needsNoClaim
   }
 
   currentBackup(): ReturnType<HeadPorts['currentBackup']> {
@@ -143,10 +141,117 @@ export class ActiveWriter implements HeadPorts {
 
   async publish(point: Point): Promise<boolean> {
     const isStored =
-      this.#needsNoClaim || (await this.#prefix.claim.publish({ ...point, file: basename(point.file) }))
-    if (isStored && !isBehind(point.slots, this.#stored.slots)) this.#stored = point
+      this.#prefix.needsNoClaim ||
+      (await this.#prefix.claim.publish({ ...point, file: basename(point.file) }))
+    if (isStored) this.#lastPoint.add(point)
     this.#react()
     return isStored
+  }
+
+  confirmIdle(point: Point, untilMs: number): boolean {
+    return this.#prefix.claim.confirmIdle({ ...point, file: basename(point.file) }, untilMs)
+  }
+
+  #react(): void {
+    const { claim, options } = this.#prefix
+    const data = this.#prefix.data()
+    if (data?.timeline === undefined) return
+    this.#lastPoint.observeHead()
+    // The fence and the step report their own problems.
+    const problem =
+      this.#prefix.error === undefined && this.fenceReason === undefined ? this.problem() : undefined
+    if (problem !== undefined && problem !== this.#reportedProblem) options.log('error', problem, {})
+    this.#reportedProblem = problem
+    if (claim.state === 'hold') this.#staleMessage = ''
+    const phase = this.#phase
+    const writes = phase.name === 'displaced' ? phase.writes : undefined
+    const isRestartable = !data.hasPeers && (this.#ports.restoresAtStart || this.#prefix.isExclusive)
+    if (isRestartable) writes?.retry()
+    const next = nextPhase(phase.name, {
+      claim: claim.state,
+      isDisplaced: this.#isDisplacedByOther,
+      hasSuccessor: claim.head.successor !== undefined && !data.hasPeers,
+      hasLiveWriter: claim.head.writer !== undefined && claim.activity !== 'silent',
+      mayEnd: isRestartable && writes?.isStored !== false,
+    })
+    if (next === phase.name) return
+    if (next === 'serving') this.#resume()
+    else if (next === 'draining') void this.#handOver()
+    else if (next === 'displaced') this.#enter({ name: next, writes: this.#storeDisplacedWrites() })
+    else void this.#end(writes)
+  }
+
+  /** A restart waits for the lease of its own earlier process, which displaces nothing. */
+  get #isDisplacedByOther(): boolean {
+    const { claim, isDisplaced } = this.#prefix
+    return isDisplaced && !(claim.state === 'wait' && claim.followsOwnFolder)
+  }
+
+  #storeDisplacedWrites(): DisplacedWrites {
+    return new DisplacedWrites(this.#prefix, {
+      ...this.#ports,
+      describeUnstored: () => this.#lastPoint.describeUnstored(),
+    })
+  }
+
+  #resume(): void {
+    this.#enter({ name: 'serving' })
+    this.#prefix.options.log('warn', 'this process has the claim on its backups again, and resumes', {})
+  }
+
+  /** [HD15] Never rejects. */
+  async #handOver(): Promise<void> {
+    const { claim, options } = this.#prefix
+    const { promise: ended, resolve } = Promise.withResolvers<void>()
+    this.#enter({ name: 'draining', ended })
+    try {
+      const rejection = claim.acceptsSuccessor ? await this.#transferClaim(ended) : untrustedSuccessor
+      if (rejection !== undefined) {
+        options.log('error', `the handover was rejected, because ${rejection}`, {})
+        await claim.cancelHandover()
+      }
+    } catch (error) {
+      options.log('error', 'the handover has failed', { why: errorMessage(error) })
+    } finally {
+      if (this.#phase.name === 'draining' || this.#phase.name === 'flushing') this.#enter({ name: 'serving' })
+      resolve()
+    }
+  }
+
+  /** Resolves to the reason if the request must be rejected. */
+  async #transferClaim(ended: Promise<void>): Promise<string | undefined> {
+    const { claim, options } = this.#prefix
+    // The segments of a day take dozens of requests to list, so the node still serves meanwhile.
+    await this.#ports.scheduler().checkChain()
+    const resume = await this.#ports.drain()
+    this.#enter({ name: 'flushing', ended, resume })
+    if (claim.head.successor === undefined) return undefined
+    if (!(await this.#lastPoint.flush({ mayTakeBackup: true, isChainChecked: true })))
+      return 'the last writes could not be stored'
+    await claim.release(true, () => this.#enter({ name: 'handedOver', resume }))
+    this.#prefix.record({ stored: this.#lastPoint.stored })
+    const next = 'If the replacement stops, this process resumes, or exits so that it can be restarted'
+    options.log('warn', `${handedOverReason}, and rejects calls. ${next}`, {})
+    return undefined
+  }
+
+  /** The commits since the node stopped serving were never acknowledged, so the next start must not report them as lost. */
+  async #recordAllStored(displacedTo?: string): Promise<void> {
+    const { atMs } = this.#lastPoint.stored
+    const slots = { ...this.#lastPoint.stored.slots, ...(await this.#ports.lastSlots()) }
+    this.#prefix.record({ stored: { slots, atMs }, displacedTo })
+  }
+
+  async #end(writes: DisplacedWrites | undefined): Promise<void> {
+    const { url, options } = this.#prefix
+    const remedy = this.#ports.restoresAtStart
+      ? 'restart this process, which then restores the current data'
+      : `restart this process with the option restore set to ${url}`
+    const reason = `another process has replaced this one and has since stopped, so ${url} has later data: ${remedy}`
+    this.#enter({ name: 'ending', reason, writes })
+    await this.#recordAllStored(writes?.location)
+    options.log('error', reason, {})
+    if (this.#phase.name === 'ending') this.#ports.end(new Replaced(reason))
   }
 
   /**
@@ -154,31 +259,47 @@ export class ActiveWriter implements HeadPorts {
    * has displaced some, or if the settings declare that the disk is disposable and some are only there.
    */
   async stop(beforeDisconnect?: () => void): Promise<void> {
-    const { claim, options } = this.#prefix
-    const { log, settings } = options
-    this.#isStopping = true
-    await this.#handover
-    if (this.#hasHandedOver) return
-    this.#record({ shutdownReport: 'the node was killed before it had stored its last writes in the bucket' })
-    const slow = setTimeout(() => {
-      log(
-        'warn',
-        'the shutdown waits for the bucket; until it ends, the last writes are only on local disks',
-        {},
-      )
-    }, slowFlushMs)
+    while ('ended' in this.#phase) await this.#phase.ended
+    const phase = this.#phase
+    let failure: string | undefined
+    if (phase.name === 'handedOver') {
+      this.#enter({ name: 'stopped', reason: handedOverReason })
+      await this.#recordAllStored()
+    } else if (phase.name === 'ending') {
+      this.#enter({ name: 'stopped', reason: phase.reason })
+      failure = await phase.writes?.report
+    } else
+      failure = await this.#shutDown(phase.name === 'displaced' ? phase.writes : undefined, beforeDisconnect)
+    if (failure !== undefined) throw new Failure(failure)
+  }
+
+  /** Resolves to the message of a failure. */
+  async #shutDown(
+    writes: DisplacedWrites | undefined,
+    beforeDisconnect?: () => void,
+  ): Promise<string | undefined> {
+    const prefix = this.#prefix
+    const lastPoint = this.#lastPoint
+    const { log, settings } = prefix.options
+    const phase: Phase = { name: 'stopping', writes }
+    this.#enter(phase)
+    prefix.record({
+      shutdownReport: 'the node was killed before it had stored its last writes in the bucket',
+    })
+    const warning =
+      'the shutdown waits for the bucket; until it ends, the last writes are only on local disks'
+    const slow = setTimeout(() => log('warn', warning, {}), slowFlushMs)
     const isDisposable = settings.leaseMs !== undefined || settings.handover === true
-    const isStored = await this.#flushAndDisconnect(isDisposable, beforeDisconnect).finally(() =>
-      clearTimeout(slow),
-    )
-    this.#react()
-    const displaced = await this.#displacement
+    const isStored = await lastPoint
+      .flushAndDisconnect(isDisposable, beforeDisconnect)
+      .finally(() => clearTimeout(slow))
+    if (this.#isDisplacedByOther) phase.writes ??= this.#storeDisplacedWrites()
+    const displaced = await phase.writes?.report
     const why = this.#ports.scheduler().status().problem
-    const unstored = isStored || this.#displacement ? undefined : await this.#describeShutdownGap()
-    if (this.#quorumGap && this.#prefix.data()?.hasPeers)
-      log('warn', `the bucket lacks ${this.#quorumGap}`, {})
-    const isComplete = isStored && displaced === undefined
-    if (claim.state === 'side') log('error', this.#prefix.sideMessage(), {})
+    const unstored = isStored || phase.writes ? undefined : await lastPoint.describeShutdownGap()
+    if (lastPoint.quorumGap && prefix.data()?.hasPeers)
+      log('warn', `the bucket lacks ${lastPoint.quorumGap}`, {})
+    if (prefix.claim.state === 'side') log('error', prefix.sideMessage(), {})
     const report =
       unstored && `the last writes are not in the bucket: keep the data folder. The bucket lacks ${unstored}`
     if (report !== undefined) {
@@ -186,172 +307,13 @@ export class ActiveWriter implements HeadPorts {
         settings.momentsMs === 0 ? 'backup.momentsMs is 0' : 'no restore point was stored in time'
       log('error', report, { why: why ?? reason })
     }
-    this.#record({ stored: this.#storedPoint, shutdownReport: displaced ?? report })
-    this.#isReleasing = this.fenceReason === undefined
-    await Promise.race([this.#prefix.release(isComplete), sleep(releaseTimeoutMs, undefined, { ref: false })])
-    const failure = displaced ?? (isDisposable ? report : undefined)
-    if (failure !== undefined) throw new Failure(failure)
-  }
-
-  /**
-   * [BU138] During the first flush, this member still commits the writes of its peers. Followers learn of a commit only with
-   * the next message, so it can be the only member that is able to store the last one. It cannot disconnect earlier, because
-   * the first flush may need the peers for a full backup.
-   */
-  async #flushAndDisconnect(mayTakeBackup: boolean, beforeDisconnect?: () => void): Promise<boolean> {
-    if (!(await this.#flush(mayTakeBackup))) return false
-    if (!(await this.#ports.disconnect(beforeDisconnect))) return true
-    this.#isDisconnected = true
-    const slots = await this.#ports.lastSlots()
-    return !isBehind(this.#storedPoint.slots, slots) || this.#flush(false)
-  }
-
-  /** Returns whether every write so far is stored. */
-  async #flush(mayTakeBackup: boolean): Promise<boolean> {
-    const prefix = this.#prefix
-    const target = await this.#ports.lastSlots()
-    const isStored = (): boolean =>
-      !isBehind(this.#storedPoint.slots, target) && this.#storedPoint.file !== undefined
-    const hasPeers = prefix.data()?.hasPeers !== false
-    const needsBackup = !hasPeers && this.#ports.hasQuorumKeyspaces()
-    const isWritten = await this.#ports.scheduler().flush({
-      timeoutMs: flushTimeoutMs,
-      needsBackup,
-      mayTakeBackup,
-      // A single process always adds a point, because changes of its tokens are in no data log.
-      isDone: () => this.#isDisplaced || (hasPeers && isStored()),
-      refresh: () => this.#refresh(),
-    })
-    // A peer may have stored the writes while this member was busy with its own attempt.
-    if (hasPeers && !isStored() && prefix.error === undefined)
-      await Promise.race([this.#refresh(), sleep(lastReadTimeoutMs, undefined, { ref: false })])
-    return isStored() && (isWritten || hasPeers)
-  }
-
-  /** Learns what the peers have stored. Never rejects. */
-  async #refresh(): Promise<void> {
-    await this.#prefix.step()
-    if (!this.#isDisconnected || !this.#needsNoClaim) return
-    // No head names the points of this cluster, and a disconnected member cannot add its own after a later one.
-    const point = await this.#ports.scheduler().readLastPoint()
-    if (point !== undefined && !isBehind(point.slots, this.#stored.slots)) this.#stored = point
-  }
-
-  /** Quorum keyspaces have no log, so no restore point has their writes. */
-  get #quorumGap(): string | undefined {
-    return this.#ports.hasQuorumKeyspaces()
-      ? 'any writes to quorum keyspaces since the last full backup'
-      : undefined
-  }
-
-  /** In a cluster, any member may have stored it. */
-  get #storedPoint(): Pick<Point, 'slots' | 'atMs'> & Partial<Point> {
-    const { head, state } = this.#prefix.claim
-    return (state === 'hold' && head.timeline === this.#prefix.data()?.timeline && head.point) || this.#stored
-  }
-
-  async #describeShutdownGap(): Promise<string | undefined> {
-    const unstored = await this.#describeUnstored()
-    if (unstored === undefined) return this.#quorumGap
-    // A member cannot know what its peers have stored since its last successful read of the bucket.
-    return this.#prefix.data()?.hasPeers
-      ? `${unstored}, unless another member has stored them since this member last read the bucket`
-      : unstored
-  }
-
-  async #describeUnstored(): Promise<string | undefined> {
-    const { slots, atMs } = this.#storedPoint
-    const count = Object.entries(await this.#ports.lastSlots()).reduce(
-      (sum, [group, slot]) => sum + Math.max(0, slot - (slots[group] ?? 0)),
-      0,
-    )
-    if (count === 0) return undefined
-    return `the writes since ${formatTimestamp(atMs)} (up to ${count} ${count === 1 ? 'commit' : 'commits'})`
-  }
-
-  #react(): void {
-    const { claim, options } = this.#prefix
-    const data = this.#prefix.data()
-    if (data?.timeline === undefined) return
-    this.#stored = this.#storedPoint
-    // The fence and the step report their own problems.
-    const problem =
-      this.#prefix.error === undefined && this.fenceReason === undefined ? this.problem() : undefined
-    if (problem !== undefined && problem !== this.#reportedProblem) options.log('error', problem, {})
-    this.#reportedProblem = problem
-    const awaitsOwnLease = claim.state === 'wait' && claim.followsOwnFolder
-    if (this.#isDisplaced && !this.#hasHandedOver && !awaitsOwnLease)
-      this.#displacement ??= this.#reportDisplacement()
-    if (claim.state !== 'hold' || this.#isStopping) return
-    this.#hasHeldClaim = true
-    this.#displacement = undefined
-    this.#staleMessage = ''
-    if (this.#hasHandedOver) this.#endHandover()
-    if (claim.head.successor !== undefined && !data.hasPeers) this.#handover ??= this.#handOver()
-  }
-
-  async #handOver(): Promise<void> {
-    const { claim, options } = this.#prefix
-    try {
-      this.#resume = await this.#ports.drain()
-      if (await this.#flush(true)) {
-        await claim.release(true, () => {
-          this.#hasHandedOver = true
-        })
-        return
-      }
-      options.log('error', 'the handover was rejected, because the last writes could not be stored', {})
-      await claim.cancelHandover()
-    } catch (error) {
-      options.log('error', 'the handover has failed', { why: errorMessage(error) })
-    } finally {
-      if (!this.#hasHandedOver) this.#endHandover()
-    }
-  }
-
-  #endHandover(): void {
-    this.#resume?.()
-    this.#resume = undefined
-    this.#handover = undefined
-    this.#hasHandedOver = false
-  }
-
-  async #reportDisplacement(): Promise<string | undefined> {
-    const { claim, url, options } = this.#prefix
-    const unstored = await this.#describeUnstored()
-    if (unstored === undefined) return undefined
-    const report = `another writer has taken over ${url}, and its timeline may lack ${unstored}. Keep this data folder`
-    options.log('error', report, {})
-    if (this.#prefix.data()?.isLeader !== true) return report
-    try {
-      const earlier = claim.record.displacedTo
-      const displacedTo = earlier ?? (await this.#saveTail())
-      if (claim.state === 'stale') this.#record({ displacedTo })
-      const saved = `${earlier ? 'an earlier start has stored its displaced writes' : 'the displaced writes are stored'} in ${displacedTo}`
-      options.log('error', saved, {})
-      return `${report}; ${saved}`
-    } catch (error) {
-      options.log('error', 'the displaced writes are only in the data folder', { why: errorMessage(error) })
-      return report
-    }
-  }
-
-  /** Returns where the writes are. */
-  async #saveTail(): Promise<string> {
-    const { claim, url, storage } = this.#prefix
-    const { timeline } = this.#prefix.data() ?? {}
-    const successorTimeline = claim.state === 'stale' ? claim.head.timeline : claim.head.writer?.timeline
-    // A copy of the same folder continues this timeline, so a point of this process would enter its backups.
-    // If this process never had the claim, an earlier one may have released the timeline as complete, so retention deletes it.
-    if (timeline !== undefined && successorTimeline !== timeline && this.#hasHeldClaim) {
-      await storage.create(keepFile(url, timeline), Buffer.alloc(0))
-      this.#isSavingTail = true
-      const isSaved = await this.#ports.scheduler().flush({ timeoutMs: flushTimeoutMs, mayTakeBackup: true })
-      this.#isSavingTail = false
-      if (isSaved) return `timeline ${timeline} of ${url}`
-    }
-    const target = displacedFolder(url)
-    await this.#ports.backUpTo(target)
-    return `the newest backup in ${target}`
+    prefix.record({ stored: lastPoint.stored, shutdownReport: displaced ?? report })
+    this.#enter({ name: 'stopped', reason: this.fenceReason })
+    const released = prefix.release(isStored && displaced === undefined)
+    await Promise.race([released, sleep(releaseTimeoutMs, undefined, { ref: false })])
+    return displaced ?? (isDisposable ? report : undefined)
   }
 }
+
+const untrustedSuccessor =
+  'the other process has not shown the secret of this one, or runs a release that cannot read its data'

@@ -4,6 +4,7 @@ import { Claim, type ClaimPorts, type LocalData } from './claim.ts'
 import { type Standing, withPromotion } from './decision.ts'
 import { emptyRecord } from './folder-record.ts'
 import { HeadLog, type HeadStorage } from './head-log.ts'
+import { SecretProofs } from './secret-proof.ts'
 
 let objects: Map<string, Uint8Array>
 let nowMs: number
@@ -45,7 +46,7 @@ const openLog = () => new HeadLog(storage, 's3://backups/app', 'app', () => {})
 function start(
   local: Partial<LocalData> = {},
   record = emptyRecord,
-  settings: Partial<ClaimPorts['settings']> = {},
+  { secrets = [], ...settings }: Partial<ClaimPorts['settings']> & { secrets?: string[] } = {},
 ) {
   const id = `p${++starts}`
   const data = {
@@ -63,6 +64,7 @@ function start(
     id,
     log: openLog(),
     settings: { momentsMs: 1_000, ...settings },
+    secrets: new SecretProofs(secrets),
     record,
     save: saved => void Object.assign(folder, { record: saved }),
     data: () => data,

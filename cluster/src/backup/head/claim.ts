@@ -3,6 +3,7 @@
  * goes through ports, so a test can drive several of them in virtual time.
  */
 import { isDeepStrictEqual } from 'node:util'
+import { isOutOfSpace } from '@synod/runtime/disk-space'
 import type { BackupSettings } from '../../config/config.ts'
 import type { Takeover } from '../../config/history.ts'
 import {
@@ -10,7 +11,6 @@ import {
   type Activity,
   type Candidate,
   decide,
-  isNewRequest,
   isOutdated,
   type Standing,
   withClaim,
@@ -21,6 +21,7 @@ import {
 import type { FolderRecord } from './folder-record.ts'
 import type { HeadLog } from './head-log.ts'
 import { type Head, initialMark, type Point, type Writer } from './record.ts'
+import type { SecretProofs } from './secret-proof.ts'
 
 /** The data of the process, as far as it is known. */
 export interface LocalData {
@@ -29,6 +30,8 @@ export interface LocalData {
   readonly hasPeers: boolean
   /** False below cluster version 5, and for a member that does not know its cluster yet. */
   readonly mayClaim: boolean
+  /** Whether the cluster version still permits a rollback to a release without `proofs`. */
+  readonly mayRollBack?: boolean
   /** Whether this process renews the claim of its cluster. */
   readonly isLeader: boolean
   readonly requests: readonly string[]
@@ -39,6 +42,7 @@ export interface ClaimPorts {
   readonly id: string
   readonly log: HeadLog
   readonly settings: Pick<BackupSettings, 'momentsMs' | 'leaseMs' | 'handover'>
+  readonly secrets: SecretProofs
   readonly record: FolderRecord
   /** Durable when it returns. */
   save(record: FolderRecord): void
@@ -60,18 +64,22 @@ export const waitPollMs = 500
 /** A read that took longer may have spanned an outage, in which the writer could not show progress either. */
 const maxSilencePerReadMs = 3 * waitPollMs
 const maxIntervalMs = 30_000
-/** A restore point follows its interval by up to a tick and an upload. Until then, it replaces the renewal. */
-const renewalMarginMs = 1_500
+/** A restore point follows its interval by up to a tick. */
+const tickMarginMs = 1_000
+/** A renewal can be this late before a waiting process takes the writer for silent. */
+const renewalMarginMs = 3_500
 const timeoutMarginMs = 6_000
 const electionMarginMs = 4_000
 const leaseMarginMs = 2_000
-/** A restore can block its process for seconds, so a former writer waits longer before it takes the claim back. */
-const reclaimFactor = 4
+/** The end of a restore can block its process for seconds, so a former writer waits longer before it takes the claim back. */
+const reclaimFactor = 2
 
 export class Claim {
   state: ClaimState = 'unknown'
   /** The record that preceded this process's claim. */
   predecessor: Head | undefined
+  /** Whether this process has ever held the claim. */
+  hasHeld = false
   readonly #ports: ClaimPorts
   #record: FolderRecord
   #verified: Candidate['verified']
@@ -83,6 +91,8 @@ export class Claim {
   /** When the last confirmed record was sent. */
   #renewedAt: { readonly monotonicMs: number; readonly wallMs: number } | undefined
   #hasAskedForHandover = false
+  /** The current point with a later `idleUntilMs`, for the next renewal. */
+  #idlePoint: Point | undefined
   #queue: Promise<unknown> = Promise.resolve()
 
   constructor(ports: ClaimPorts) {
@@ -115,14 +125,40 @@ export class Claim {
     const { writer, renewed } = this.head
     if (this.#ports.data().takeover?.silentSince === renewed) return 'silent'
     if (writer === undefined || this.#observed?.renewed !== renewed) return 'unknown'
-    const factor = this.predecessor === undefined ? 1 : reclaimFactor
+    const factor = this.predecessor === undefined || this.state === 'stale' ? 1 : reclaimFactor
     if (this.#observed.silentMs >= factor * writer.timeoutMs) return 'silent'
     return this.#observed.isActive ? 'active' : 'unknown'
   }
 
+  /** Each point is a renewal, so only an idle writer needs more. It finds a request for a handover only when it renews. */
   get renewalMs(): number {
     const { leaseMs = Number.POSITIVE_INFINITY } = this.#ports.settings
-    return Math.min(this.#intervalMs + renewalMarginMs, leaseMs / 3)
+    const twoPointsMs = 2 * (this.#intervalMs + tickMarginMs)
+    return Math.min(twoPointsMs, leaseMs / 3, this.#timeoutMs(false) - renewalMarginMs)
+  }
+
+  /** [HD24] Whether the process that asks for the claim may have it. */
+  get acceptsSuccessor(): boolean {
+    const { secrets, data } = this.#ports
+    const { successor } = this.head
+    return successor !== undefined && secrets.accepts(successor, data().mayRollBack === true)
+  }
+
+  /** [HD24] Whether this process would ask for a handover, but lacks the secret of the writer. */
+  get lacksSecret(): boolean {
+    const { secrets, settings, data } = this.#ports
+    const { writer } = this.head
+    return (
+      settings.handover === true && data().isEmpty && writer !== undefined && secrets.lacksSecretOf(writer)
+    )
+  }
+
+  /** [BU105] Returns whether the next renewal will record that no write has followed this point. */
+  confirmIdle(point: Point, idleUntilMs: number): boolean {
+    const current = this.head.point
+    if (this.state !== 'hold' || !isSamePoint(current, point)) return false
+    this.#idlePoint = { ...point, idleUntilMs }
+    return true
   }
 
   /** The monotonic clock stops while a machine is suspended, and the wall clock can go back, so the larger age counts. */
@@ -202,7 +238,10 @@ export class Claim {
       // If the outcome stays unknown, the process must not serve until it has read the head again.
       if (this.state === 'hold') this.state = 'wait'
       onStart?.()
-      while (log.head.writer?.id === id) await log.append(withRelease(log.head, isComplete))
+      while (log.head.writer?.id === id) {
+        const successor = this.acceptsSuccessor ? log.head.successor : undefined
+        await log.append(withRelease({ ...log.head, successor }, isComplete))
+      }
     })
   }
 
@@ -220,17 +259,38 @@ export class Claim {
     const { id, data, settings } = this.#ports
     const { mayClaim, isLeader, isEmpty } = data()
     const { head } = this
-    if (action === 'hold') return isLeader ? withClaim(head, this.#writer()) : undefined
+    if (action === 'hold') return isLeader ? this.#renewal() : undefined
     if (!mayClaim) return undefined
-    const isNew = isNewRequest(data().requests, [...head.requests, ...(head.writer?.requests ?? [])])
-    const mayAsk =
-      isEmpty && !isNew && settings.handover && !this.#hasAskedForHandover && head.successor === undefined
+    const isFirstRequest = !this.#hasAskedForHandover && head.successor === undefined
+    const mayAsk = isEmpty && settings.handover && isFirstRequest && !this.lacksSecret
     const asks =
       action === 'wait' && mayAsk && head.writer?.allowsHandover && head.writer.timeline !== undefined
     if (action !== 'claim' && !asks) return undefined
     const formerWriters = this.#record.formerWriters.filter(former => former === head.writer?.id)
     this.save({ formerWriters: [...formerWriters, id] })
     return asks ? withSuccessor(head, this.#writer()) : withClaim(head, this.#writer())
+  }
+
+  #renewal(): Head {
+    const { head } = this
+    const writer = this.#writer()
+    if (head.timeline !== writer.timeline || head.point === undefined) return withClaim(head, writer)
+    // A start after a crash can then tell that the bucket has all writes of this folder (HD27).
+    if (!isDeepStrictEqual(this.#record.stored?.slots, head.point.slots))
+      this.#trySave({ stored: head.point })
+    return withClaim(
+      isSamePoint(this.#idlePoint, head.point) ? { ...head, point: this.#idlePoint } : head,
+      writer,
+    )
+  }
+
+  /** A full disk must not cost the process its lease. The next renewal repeats the write, and the node reports its disk. */
+  #trySave(changes: Partial<FolderRecord>): void {
+    try {
+      this.save(changes)
+    } catch (error) {
+      if (!isOutOfSpace(error)) throw error
+    }
   }
 
   async #decide(): Promise<Action> {
@@ -257,6 +317,7 @@ export class Claim {
     this.state = action
     if (action !== 'hold') this.#renewedAt = undefined
     if (isEmpty) return action
+    this.hasHeld ||= action === 'hold'
     if (action === 'stale') this.save({ isStale: true })
     else if (this.#record.isStale) this.save({ isStale: undefined, displacedTo: undefined })
     if (action === 'hold') this.save({ role: 'current' })
@@ -299,21 +360,26 @@ export class Claim {
   }
 
   #writer(): Writer {
-    const { id, data, settings } = this.#ports
+    const { id, data, settings, secrets } = this.#ports
     const { timeline, hasPeers, requests } = data()
-    const timeoutMs = Math.max(
-      this.#intervalMs + timeoutMarginMs + (hasPeers ? electionMarginMs : 0),
-      (settings.leaseMs ?? 0) + leaseMarginMs,
-    )
+    const allowsHandover = settings.handover === true && !hasPeers
     return {
       id,
       timeline,
       hasPeers,
-      timeoutMs,
+      timeoutMs: this.#timeoutMs(hasPeers),
       hasLease: settings.leaseMs !== undefined,
-      allowsHandover: settings.handover === true && !hasPeers,
+      allowsHandover,
+      proofs: allowsHandover ? secrets.of(id) : [],
       requests,
     }
+  }
+
+  #timeoutMs(hasPeers: boolean): number {
+    return Math.max(
+      this.#intervalMs + timeoutMarginMs + (hasPeers ? electionMarginMs : 0),
+      (this.#ports.settings.leaseMs ?? 0) + leaseMarginMs,
+    )
   }
 
   get #intervalMs(): number {
@@ -332,4 +398,8 @@ export class Claim {
     this.#queue = result
     return result
   }
+}
+
+function isSamePoint(one: Point | undefined, other: Point): boolean {
+  return one?.file === other.file && one.segments === other.segments
 }

@@ -45,7 +45,13 @@ export function decide(head: Head, self: Candidate, activity: Activity): Action 
   // This folder may be a copy, whose original still serves under its lease.
   if (activity === 'silent' || (self.formerWriters.includes(writer.id) && !writer.hasLease)) return 'claim'
   const isNew = isNewRequest(self.writer.requests, [...head.requests, ...writer.requests])
-  return isNew && activity === 'active' && self.role !== 'current' ? 'side' : 'wait'
+  const mayBeSide = isNew && self.role !== 'current' && !isExclusive(self.writer)
+  return mayBeSide && activity === 'active' ? 'side' : 'wait'
+}
+
+/** [HD23] Whether its settings declare that the bucket has the only lasting copy of its data. */
+export function isExclusive(writer: Pick<Writer, 'hasPeers' | 'hasLease' | 'allowsHandover'>): boolean {
+  return !writer.hasPeers && (writer.hasLease === true || writer.allowsHandover)
 }
 
 function standingOf(head: Head, self: Candidate): Standing | 'verify' {
@@ -103,6 +109,7 @@ export function withPoint(
     timeline: writer.timeline,
     isReplicated: writer.hasPeers,
     isLeased: writer.hasLease,
+    proofs: writer.proofs,
     requests: [...new Set([...head.requests, ...writer.requests])].slice(-maxRequestHashes),
     legacyTimelines: [...new Set([...head.legacyTimelines, ...legacyTimelines])],
   }

@@ -10,16 +10,19 @@ import { legacyStanding } from '../compat/legacy-prefix.ts'
 import { Bucket } from '../storage/bucket.ts'
 import { formatTimestamp } from '../time-format.ts'
 import { Claim, type LocalData, waitPollMs } from './claim.ts'
-import type { Standing } from './decision.ts'
+import { isExclusive, type Standing } from './decision.ts'
 import type { FolderRecord } from './folder-record.ts'
 import { HeadLog } from './head-log.ts'
 import type { LogCheck } from './log-check.ts'
 import type { Head } from './record.ts'
+import { SecretProofs } from './secret-proof.ts'
 import { fullBackupHeaders, sharingClusters } from './shared-prefix.ts'
 
 export interface PrefixOptions {
   readonly settings: BackupSettings
   readonly cluster: string
+  /** Those that the operator has configured. */
+  readonly secrets?: readonly string[]
   readonly record: FolderRecord
   save(record: FolderRecord): void
   readonly log: Log
@@ -27,6 +30,8 @@ export interface PrefixOptions {
 
 const tickMs = 100
 const maxBackoffMs = 4_000
+/** A replaced process can stay for hours, and only waits for its replacement to stop. */
+const replacedPollMs = 1_250
 /** How long a start waits for a writer that keeps running. */
 const maxWaitMs = 45_000
 /** A writer that hands over first finishes its steps, and may have to upload a full backup. */
@@ -36,6 +41,7 @@ export class BackupPrefix {
   readonly claim: Claim
   readonly storage: Bucket = new Bucket()
   readonly options: PrefixOptions
+  readonly secrets: SecretProofs
   /** Each phase of the start replaces it. The head is not consulted while it returns undefined. */
   data: () => LocalData | undefined = () => undefined
   /** Set when the node runs. */
@@ -54,8 +60,10 @@ export class BackupPrefix {
   constructor(options: PrefixOptions) {
     const { settings, cluster, log } = options
     this.options = options
+    this.secrets = new SecretProofs(options.secrets ?? [])
     this.claim = new Claim({
       ...options,
+      secrets: this.secrets,
       id: randomBytes(8).toString('hex'),
       log: new HeadLog(this.storage, settings.folder, cluster, message => log('warn', message, {})),
       data: () => this.data() as LocalData,
@@ -76,9 +84,42 @@ export class BackupPrefix {
     return this.options.settings.folder
   }
 
+  /** Whether another process has the claim that this data had. */
+  get isDisplaced(): boolean {
+    const { state, role } = this.claim
+    return state === 'stale' || (state === 'wait' && role === 'current')
+  }
+
+  /** A side timeline and a cluster below version 5 take backups without a claim. */
+  get needsNoClaim(): boolean {
+    const { state } = this.claim
+    return state === 'side' || (state === 'claim' && this.data()?.mayClaim === false)
+  }
+
+  /** [HD23] Whether this process may serve only as the current timeline. */
+  get isExclusive(): boolean {
+    // The fence asks for each request, so the settings are checked before the more expensive data.
+    const data = this.wouldBeExclusive(false) ? this.data() : undefined
+    return data?.mayClaim === true && !data.hasPeers
+  }
+
+  wouldBeExclusive(hasPeers: boolean): boolean {
+    const { leaseMs, handover = false } = this.options.settings
+    return isExclusive({ hasPeers, hasLease: leaseMs !== undefined, allowsHandover: handover })
+  }
+
+  /** Without these facts, a later start only reports or stores more. So a full disk must not stop a start or a shutdown. */
+  record(facts: Pick<FolderRecord, 'stored' | 'shutdownReport' | 'displacedTo'>): void {
+    try {
+      if (!this.isClosed) this.claim.save(facts)
+    } catch (error) {
+      this.options.log('warn', 'cannot record the state of the backups', { why: errorMessage(error) })
+    }
+  }
+
   /** Never rejects: a failure is logged, and sets `error`. */
   step(): Promise<void> {
-    if (this.data() === undefined) return Promise.resolve()
+    if (this.isClosed || this.data() === undefined) return Promise.resolve()
     this.#stepping ??= this.#step().finally(() => {
       this.#stepping = undefined
     })
@@ -97,7 +138,10 @@ export class BackupPrefix {
         })
       const { renewed } = claim.head
       await sleep(waitPollMs)
+      if (this.isClosed) throw new Failure('the start was abandoned')
       await this.step()
+      if (claim.state === 'wait' && claim.activity === 'active' && claim.lacksSecret)
+        throw this.#secretError()
       if (monotonicMs() - startedMs < maxWaitMs) continue
       if (this.error !== undefined) throw new Failure(this.error)
       if (claim.state !== 'wait' || claim.head.renewed === renewed) continue
@@ -114,6 +158,13 @@ export class BackupPrefix {
           `${delay} within ${maxHandoverMinutes} minutes; nothing was changed. Check its log and its drainMs, or stop it first`,
         )
     }
+  }
+
+  #secretError(): Failure {
+    return new Failure(
+      `the process that writes ${this.url} has another secret, so it does not hand over to this one; nothing was changed. ` +
+        'Give each environment its own backup.folder. To change the secret, deploy the new one with the old one as acceptedSecret',
+    )
   }
 
   activeWriterError(): Failure {
@@ -165,8 +216,14 @@ export class BackupPrefix {
 
   /** After a failed start, which has acknowledged no write. Never rejects. */
   async abandon(): Promise<void> {
-    const { predecessor } = this.claim
-    if (predecessor !== undefined) await this.release(predecessor.isComplete)
+    const { claim } = this
+    clearInterval(this.#timer)
+    // The writer would otherwise stop serving, and pass its claim to a process that has ended.
+    if (claim.awaitsHandover)
+      await claim.cancelHandover().catch((error: unknown) => {
+        this.options.log('warn', 'cannot withdraw the request for a handover', { why: errorMessage(error) })
+      })
+    if (claim.head.writer?.id === claim.id) await this.release((claim.predecessor ?? claim.head).isComplete)
     this.close()
   }
 
@@ -184,6 +241,8 @@ export class BackupPrefix {
     if (this.error !== undefined) return true
     if (state === 'hold' && data.isLeader)
       return ageMs >= renewalMs && sinceMs >= Math.min(waitPollMs, renewalMs / 2)
+    const isReplaced = state === 'stale' || (state === 'wait' && this.claim.hasHeld)
+    if (isReplaced && !data.hasPeers) return sinceMs >= replacedPollMs
     const isUndecided = state === 'wait' || state === 'unknown' || (state === 'claim' && data.mayClaim)
     return sinceMs >= (isUndecided ? waitPollMs : renewalMs)
   }

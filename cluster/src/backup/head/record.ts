@@ -1,6 +1,6 @@
 /** The stored form of a head. It is not encrypted, so it has nothing that the label of a backup lacks, except opaque IDs. */
 import { z } from 'zod'
-import { type Mark, markSchema } from '../../config/history.ts'
+import { type Mark, markSchema, type Takeover } from '../../config/history.ts'
 
 const pointSchema = z.object({
   /** The name of a backup within the prefix. */
@@ -9,6 +9,8 @@ const pointSchema = z.object({
   segments: z.number(),
   /** In Unix milliseconds. It never decides which timeline is current. */
   atMs: z.number(),
+  /** Its writer has found no later write up to this time, and so has stored no further segment (BU105). */
+  idleUntilMs: z.number().optional(),
   /** By group: the last log slot, and the checksum of its entry where that is known. */
   slots: z.record(z.string(), z.number()),
   checksums: z.record(z.string(), z.number()),
@@ -24,6 +26,8 @@ const writerSchema = z.object({
   timeoutMs: z.number(),
   allowsHandover: z.boolean(),
   hasLease: z.boolean().optional(),
+  /** See `secret-proof.ts`. Empty without a secret or `handover`. Release 0.5.0 omits it, also in the records of others. */
+  proofs: z.array(z.string()).readonly().optional(),
   /** The restore requests that its first point will fulfil. */
   requests: z.array(z.string()).readonly(),
 })
@@ -43,6 +47,8 @@ export const headSchema = z.object({
   isComplete: z.boolean(),
   /** Whether the writer of the point has a lease, so that its folder cannot serve again without a new claim. */
   isLeased: z.boolean().optional(),
+  /** The `proofs` of the writer of the point, whose ID is in `mark`. */
+  proofs: z.array(z.string()).readonly().optional(),
   /** Absent after a release. */
   writer: writerSchema.optional(),
   /** The number of the last record that showed progress of the writer. */
@@ -73,4 +79,9 @@ export const emptyHead: Head = {
   renewed: 0,
   requests: [],
   legacyTimelines: [],
+}
+
+export function idleTimeOf({ point }: Head): Takeover['idle'] {
+  if (point?.idleUntilMs === undefined) return undefined
+  return { file: point.file, segments: point.segments, untilMs: point.idleUntilMs }
 }

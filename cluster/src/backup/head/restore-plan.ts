@@ -15,7 +15,7 @@ import type { LocalData } from './claim.ts'
 import { isBehind, isNewRequest } from './decision.ts'
 import { hashOf } from './folder-record.ts'
 import type { BackupPrefix } from './prefix.ts'
-import type { Head, Point } from './record.ts'
+import { type Head, idleTimeOf, type Point } from './record.ts'
 import { fullBackupHeaders, rejectSharedHead, rootsOf } from './shared-prefix.ts'
 
 export interface RestorePlan {
@@ -23,6 +23,8 @@ export interface RestorePlan {
   readonly source: Pick<Restore, 'path' | 'atMs' | 'timeline'> | undefined
   /** Whether the source is the backup with the current point. */
   readonly isCurrentPoint?: boolean
+  /** For the current point: the head before this process has claimed it. */
+  readonly head?: Head
   readonly takeover?: Takeover
 }
 
@@ -33,6 +35,8 @@ export interface PlanOptions {
   readonly hasPeers: boolean
   /** With `--fresh`, a request is new even if it was fulfilled before. */
   readonly isFresh?: boolean
+  /** The backup that the process has been reading since before its claim, and whose segments it has thereby checked. */
+  readonly downloaded?: string | undefined
 }
 
 /** Identifies a request both by its meaning and by its spelling. The first changes with the date or the working directory. */
@@ -41,6 +45,11 @@ export function requestHashes(restore: Restore | undefined, prefix: string | und
   const { path, atMs, timeline = latestTimeline, spelling } = restore
   if (path === prefix && atMs === undefined && timeline === latestTimeline) return []
   return [hashOf([path, atMs, timeline]), ...(spelling === undefined ? [] : [hashOf([spelling, timeline])])]
+}
+
+/** Whether the options ask for other data than the current point, and must still take effect. */
+export function isNewRestore(prefix: BackupPrefix, restore: Restore, fulfilled: readonly string[]): boolean {
+  return isNewRequest(requestHashes(restore, prefix.url), restore.isRepeated ? [] : fulfilled)
 }
 
 /** For a drill, and for a cluster that has no backups in a bucket. */
@@ -53,21 +62,37 @@ export function planWithoutHead(restore: Restore, backupFolder: string | undefin
   }
 }
 
+/** Reads the head, and rejects what must not lead to a request for a handover. Call it before `planRestore`. */
+export async function checkRequest(prefix: BackupPrefix, restore: Restore, hasPeers: boolean): Promise<void> {
+  const { claim, url } = prefix
+  if (requestHashes(restore, url).length === 0) return checkForOtherClusters(prefix)
+  const read = claim.read()
+  // The plan reports the failure, and decides whether the restore can do without the head.
+  if (!prefix.wouldBeExclusive(hasPeers)) return void (await Promise.allSettled([read]))
+  await read.catch((error: Error) => Promise.reject(failureFrom(error)))
+  if (!isNewRestore(prefix, restore, claim.head.requests) || restore.isRepeated) return
+  if (await restoresOtherCluster(prefix, restore))
+    throw new Failure(
+      `the restore selects another application than the one that is current in ${url}, so its writes would be lost at the next start; ` +
+        `nothing was changed. Give it its own backup.folder, or make it current: ${prefix.promoteCommand(undefined)}`,
+    )
+}
+
 /** A single process holds the claim afterwards, unless it is a side timeline. Throws `Failure` if the head is unreadable. */
 export async function planRestore(prefix: BackupPrefix, options: PlanOptions): Promise<RestorePlan> {
-  const { restore, hasPeers, isFresh = false } = options
+  const { restore, hasPeers } = options
   const { claim, url } = prefix
   const { log, settings } = prefix.options
   const requests = requestHashes(restore, url)
-  if (restore !== undefined && requests.length === 0) await checkForOtherClusters(prefix)
+  const isFresh = options.isFresh === true || (restore?.isRepeated === true && requests.length > 0)
   const empty = { timeline: undefined, hasPeers, mayClaim: !hasPeers, isLeader: !hasPeers, requests }
   prefix.data = (): LocalData => ({ ...empty, isEmpty: true, takeover: undefined })
   await prefix.step()
   await prefix.waitForWriter(() => !hasPeers || claim.activity !== 'active')
-  // Without a lease, credentials that may only read can still restore. The step has reported that nothing is stored.
-  if (prefix.error !== undefined && (claim.state === 'unknown' || settings.leaseMs !== undefined)) {
-    if (settings.leaseMs !== undefined || `${restore?.path}/`.startsWith(`${url}/`))
-      throw new Failure(prefix.error)
+  // Without a lease or a handover, credentials that may only read can still restore. The step has reported that nothing is stored.
+  const needsClaim = settings.leaseMs !== undefined || prefix.isExclusive
+  if (prefix.error !== undefined && (claim.state === 'unknown' || needsClaim)) {
+    if (needsClaim || `${restore?.path}/`.startsWith(`${url}/`)) throw new Failure(prefix.error)
     // Another source must stay usable in an outage. Its data will replace nothing, because the request may be an old one.
     prefix.data = () => undefined
     return { source: restore }
@@ -84,7 +109,10 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
   const isForeign =
     isNew && !isFresh && restore !== undefined && (await restoresOtherCluster(prefix, restore))
   const isSide = isLegacyActive || isForeign || (isNew && (claim.state === 'side' || claim.state === 'wait'))
+  if (isSide && prefix.isExclusive) throw prefix.activeWriterError()
+  if (!isSide) reportOtherSecret(prefix, claim.predecessor)
   const hasWholeParent = !isNew && head.point !== undefined && (claim.predecessor ?? head).isComplete
+  const idle = idleTimeOf(head)
   const takeover: Takeover = {
     prefix: hashOf(url),
     requests,
@@ -96,6 +124,7 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
       head.isLeased &&
       !hasPeers &&
       settings.leaseMs !== undefined && { isSeamless: true }),
+    ...(idle && { idle }),
     ...(legacy && { legacyTimelines: legacy.formerTimelines() }),
   }
   // From here on, the process may claim only while the current point is the one that it has planned for.
@@ -108,14 +137,17 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
   if (requests.length > 0) {
     const message =
       `the restore options have already taken effect once, so the current data in ${url} is used instead. ` +
-      'To repeat that restore deliberately, change "at" by a second, or give its backup another name'
+      'To repeat that restore once, change "at" by a second, or give its backup another name. ' +
+      'To repeat it at every start on an empty folder, as for staging, use alwaysRestore of join, synod node --always-restore, or synod start --fresh'
     log('warn', message, {})
   }
   if (head.point !== undefined) {
-    reportCrash(prefix, claim.predecessor)
+    const file = within(url, head.point.file)
+    const isChecked = file === options.downloaded && claim.predecessor?.isComplete === true
     return {
-      source: { path: await currentBackup(prefix, head, head.point, restore.identity) },
+      source: { path: isChecked ? file : await currentBackup(prefix, head, head.point, restore.identity) },
       isCurrentPoint: true,
+      head: claim.predecessor ?? head,
       takeover,
     }
   }
@@ -181,14 +213,14 @@ function reportReplacement(
   prefix.options.log('warn', message, {})
 }
 
-function reportCrash({ options }: BackupPrefix, previous: Head | undefined): void {
-  if (previous?.point === undefined || previous.isComplete || previous.isReplicated) return
-  const time = formatTimestamp(previous.point.atMs)
-  options.log(
-    'warn',
-    `the previous process did not shut down cleanly, so its writes since ${time} may be missing`,
-    {},
-  )
+/** A process that has stopped cannot check its successor, and a recovery must be possible without its secret (HD24). */
+function reportOtherSecret({ options, secrets, url }: BackupPrefix, previous: Head | undefined): void {
+  if (previous === undefined || !secrets.lacksSecretOf({ id: previous.mark.writer, proofs: previous.proofs }))
+    return
+  const message =
+    `the previous writer of ${url} had another secret. If it belongs to another environment, stop this process, ` +
+    'and give it its own backup.folder: that environment cannot start while this one runs, and will restore its writes'
+  options.log('warn', message, {})
 }
 
 /** Later segments of the same backup extend the current point, so the restore reads the backup to its end. */

@@ -19,6 +19,10 @@ export interface Salvaged extends Salvage {
   readonly lastMs: number
   /** The backup, in pieces. */
   readonly pieces: AsyncIterable<Uint8Array>
+  /** By data group: the last slot of its log. */
+  readonly lastSlots: Readonly<Record<string, number>>
+  /** For a caller that does not read the pieces. */
+  close(): void
 }
 
 const keysPerFrame = 100
@@ -44,7 +48,7 @@ function salvageFolder(folder: string, model: KeyspaceModel | undefined, isStore
   try {
     stopped = new StoppedNode(folder, scratch, isStoreDamaged)
     const { frames, ...found } = contentsOf(folder, stopped, kept, model)
-    return { ...found, pieces: pieces(frames) }
+    return { ...found, pieces: pieces(frames), close: () => stopped?.close() }
   } catch (error) {
     stopped?.close()
     const isOfLaterRelease = (kept.written ?? 0) > newestClusterVersion
@@ -59,7 +63,7 @@ function contentsOf(
   stopped: StoppedNode,
   { present: latest, timeline, ...first }: ShardMap & StoredFacts,
   model: KeyspaceModel | undefined,
-): Omit<Salvaged, 'pieces'> & { readonly frames: Iterable<BackupFrame> } {
+): Omit<Salvaged, 'pieces' | 'close'> & { readonly frames: Iterable<BackupFrame> } {
   const map = latest ?? first
   const { storage, level } = stopped
   const stored = storage.identity()
@@ -143,7 +147,10 @@ function contentsOf(
     }
     yield { type: 'end', groups: own.map(({ group }) => group) }
   }
-  return { ...salvage, lastMs, frames: frames() }
+  const lastSlots = Object.fromEntries(
+    copies.map(({ copy, values }) => [copy.group, copy.position.slot + values.length]),
+  )
+  return { ...salvage, lastMs, lastSlots, frames: frames() }
 }
 
 function storeDamage(hasQuorumKeyspaces: boolean): string {

@@ -314,6 +314,7 @@ test('[BU103] a deleted segment causes one full backup within five minutes', asy
       mayWrite: () => true,
       mayDelete: () => true,
       publish: async () => true,
+      confirmIdle: () => false,
       problem: () => undefined,
     },
   )

@@ -43,6 +43,8 @@ export interface HeadPorts extends NonNullable<FolderPorts['head']> {
   mayDelete(): boolean
   /** Returns whether the point counts as stored. */
   publish(point: Point): Promise<boolean>
+  /** Returns whether the head will record that no write has followed the point up to this time. */
+  confirmIdle(point: Point, untilMs: number): boolean
   problem(): string | undefined
 }
 
@@ -53,6 +55,8 @@ export interface FlushOptions {
   readonly mayTakeBackup: boolean
   /** Requests a full backup instead of a restore point. */
   readonly needsBackup?: boolean
+  /** The caller has just called `checkChain`. */
+  readonly isChainChecked?: boolean
   /** Ends the wait early. */
   readonly isDone?: () => boolean
   /** A follower calls it before each attempt, to learn what its peers have stored. */
@@ -107,6 +111,11 @@ export class BackupScheduler {
       freeBytes: () => this.#folder.freeBytes,
       wallMs: ports.wallMs,
       cluster: () => ports.source.cluster(),
+      confirmIdle: (point, untilMs) => {
+        if (ports.head?.confirmIdle(point, untilMs) !== true) return false
+        this.#stored = { ...point, atMs: untilMs }
+        return true
+      },
     })
   }
 
@@ -125,11 +134,11 @@ export class BackupScheduler {
     }
     const tasks = onTick(this.#schedule, now).map(task => this.#run(task))
     const isCheckDue = now.isLeader && now.monotonicMs - this.#segmentsCheckedMs >= segmentCheckMs
-    await Promise.all([...tasks, isCheckDue && this.#repairChain()])
+    await Promise.all([...tasks, isCheckDue && this.checkChain()])
   }
 
   /** Requests a full backup if the current point has lost a segment, and returns whether it has. Never rejects. */
-  async #repairChain(): Promise<boolean> {
+  async checkChain(): Promise<boolean> {
     const { log, monotonicMs } = this.#ports
     this.#segmentsCheckedMs = monotonicMs()
     try {
@@ -157,9 +166,10 @@ export class BackupScheduler {
   /** [BU88] Waits for a restore point with all writes so far. Returns false if this node has not written one in time. */
   async flush(options: FlushOptions): Promise<boolean> {
     const isStored = await this.#flush(options)
-    if (!(isStored || options.isDone?.()) || !this.#ports.isLeader()) return isStored
+    if (!(isStored || options.isDone?.()) || !this.#ports.isLeader() || options.isChainChecked)
+      return isStored
     const needsBackup = await Promise.race([
-      this.#repairChain(),
+      this.checkChain(),
       sleep(lastSegmentCheckTimeoutMs, false, { ref: false }),
     ])
     return needsBackup
@@ -176,7 +186,8 @@ export class BackupScheduler {
   }: FlushOptions): Promise<boolean> {
     if (this.#restorePoints === undefined && !mayTakeBackup) return false
     const { monotonicMs, isLeader } = this.#ports
-    const isWritten = this.#requestPoint(needsBackup)
+    // `checkChain` may have requested a backup, because a point in the current one would restore nothing.
+    const isWritten = this.#requestPoint(needsBackup || this.#backupRequests > this.#storedBackupRequests)
     const { backup, poll, scan } = this.#schedule.tasks
     let deadlineMs = monotonicMs() + timeoutMs
     let isPolling = false

@@ -145,7 +145,7 @@ async function fromFolder(target: Target, folder: string, { json }: Options): Pr
   const { salvaged } = await import('../../backup/salvage/salvage.ts')
   const { salvageWarnings } = await import('../../backup/format.ts')
   const { applicationModel } = await import('../../app/model/salvage.ts')
-  const { lastMs, pieces, ...salvage } = salvaged(folder, applicationModel)
+  const { lastMs, pieces, lastSlots: _slots, close: _close, ...salvage } = salvaged(folder, applicationModel)
   const written = await write(pieces)
   const { bytes, url: file = target.file } = written
   if (json === true) {

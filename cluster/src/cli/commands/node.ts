@@ -21,6 +21,7 @@ interface Options {
   readonly restore?: string
   readonly at?: { readonly ms: number; readonly text: string }
   readonly drill?: true
+  readonly alwaysRestore?: true
   readonly timeline?: string
   readonly identity?: string
 }
@@ -36,12 +37,16 @@ export const node: CommandDefinition = {
       .option('--identity <file>', identityHelp, identityFile)
       .option('--timeline <name>', timelineHelp)
       .option('--drill', drillHelp)
-      .action(async ({ config, begin, restore, at, timeline, identity, drill }: Options) => {
+      .option(
+        '--always-restore',
+        'with backups in a bucket: restore at every start on an empty folder, not only once',
+      )
+      .action(async ({ config, begin, restore, at, timeline, identity, drill, alwaysRestore }: Options) => {
         outliveReader()
         const source = restored(restore, at?.ms, timeline, identity, { isDrill: drill, atText: at?.text })
         await runNode(config, process.cwd(), {
           begin,
-          restore: source,
+          restore: source && { ...source, isRepeated: alwaysRestore },
         })
         // Never resolves: a signal ends the process.
         await new Promise(() => undefined)

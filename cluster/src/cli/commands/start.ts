@@ -19,7 +19,6 @@ import {
   usualData,
 } from '../../admin-client/paths.ts'
 import type { Restore } from '../../backup/restore.ts'
-import { formatTimestamp } from '../../backup/time-format.ts'
 import { isBucket } from '../../config/backup.ts'
 import { clusterLine, quoted } from '../../config/command.ts'
 import { type ClusterConfig, loadClusterConfig } from '../../config/config.ts'
@@ -162,12 +161,18 @@ async function chosen(restore: Restore | undefined): Promise<Restore | undefined
   const { identity } = restore
   // The launcher checks what it downloads, before it changes anything.
   const checksFrames = isBucket(restore.path)
-  const { file, atMs, warnings } = await findRestorePoint(restore.path, restore.atMs, restore.timeline, {
-    identity,
-    checksFrames,
-  })
+  const { file, begin, atMs, warnings } = await findRestorePoint(
+    restore.path,
+    restore.atMs,
+    restore.timeline,
+    {
+      identity,
+      checksFrames,
+    },
+  )
   for (const warning of warnings) printError(`warning: ${warning}`)
-  printError(`restoring ${formatTimestamp(atMs)}, from ${file}`)
+  const { restoreReport } = await import('../../backup/restore-report.ts')
+  printError((await restoreReport({ file, begin: { ...begin, madeMs: atMs } }, restore)).message)
   return { path: file, atMs, identity, isDrill: restore.isDrill }
 }
 

@@ -8,7 +8,12 @@ import type { Begin } from '../../backup/format.ts'
 import type { GroupStates } from '../../backup/group-states.ts'
 import { emptyRecord, saveFolderRecord } from '../../backup/head/folder-record.ts'
 import { BackupPrefix } from '../../backup/head/prefix.ts'
-import { planRestore, planWithoutHead, type RestorePlan } from '../../backup/head/restore-plan.ts'
+import {
+  checkRequest,
+  planRestore,
+  planWithoutHead,
+  type RestorePlan,
+} from '../../backup/head/restore-plan.ts'
 import {
   copyStaged,
   layoutOf,
@@ -18,10 +23,10 @@ import {
   stageBackup,
   stagingFolder,
 } from '../../backup/restore.ts'
+import { restoreReport } from '../../backup/restore-report.ts'
 import { salvageGaps } from '../../backup/salvage/report.ts'
 import { type Scratch, withScratch } from '../../backup/scratch.ts'
 import { securityWarnings } from '../../backup/security.ts'
-import { formatTimestamp } from '../../backup/time-format.ts'
 import { newTimeline } from '../../backup/timeline.ts'
 import { isBucket } from '../../config/backup.ts'
 import type { ClusterConfig, KeyspaceSettings } from '../../config/config.ts'
@@ -64,7 +69,7 @@ export async function prepareData(
   }
   const nodes = Array.from({ length: config.nodes }, (_, index) => `n${index + 1}`)
   let settled = config
-  const { source, takeover } = await planData(config, options)
+  const { source, takeover, head } = await planData(config, options)
   if (restore === undefined) {
     replacement.begin(nodes, [config.tokenFile])
     settleLayout(replacement.staged(), config)
@@ -88,7 +93,8 @@ export async function prepareData(
       })
       if (takeover && !takeover.isDrill) {
         for (const warning of copies.warnings) options.report?.(`warning: ${warning}`)
-        options.report?.(`restoring ${formatTimestamp(copies.begin.madeMs)}, from ${copies.file}`)
+        const { message } = await restoreReport(copies, { atMs, isDrill: false }, head)
+        options.report?.(message)
       }
       await stage(settled, copies, scratch, replacement, takeover)
     }
@@ -116,6 +122,7 @@ async function planData(
     log: (level, message) => report?.(level === 'info' ? message : `warning: ${message}`),
   })
   try {
+    if (restore !== undefined) await checkRequest(prefix, restore, true)
     return await planRestore(prefix, { restore, hasPeers: true, isFresh: fresh })
   } finally {
     prefix.close()

@@ -129,10 +129,10 @@ export class ClusterVersion implements GossipSubscriber {
     }
   }
 
-  /** The running node has restored a backup, whose rows may be of the newest version. */
-  restored(id: string): void {
+  /** The running node has restored a backup. All nodes that restore it store the same version. */
+  restored(id: string, version: number = newestClusterVersion): void {
     this.clusterId.adoptRestored(id)
-    if (this.#node !== undefined) this.#write(this.#node, newestClusterVersion)
+    if (this.#node !== undefined) this.#write(this.#node, version)
   }
 
   /** Whether nodes of 0.1.0 may be members, now or after a rollback. */

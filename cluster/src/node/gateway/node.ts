@@ -26,7 +26,9 @@ export interface GatewayNode {
   /** Whether the node has passed its data loss check and runs its actors. */
   ready(): boolean
   /** Has a reason while the node must not serve (../fence.ts). */
-  readonly fence?: { readonly reason: string | undefined } | undefined
+  readonly fence?:
+    | { readonly reason: string | undefined; whenRenewed?(timeoutMs: number): Promise<void> | undefined }
+    | undefined
   /** Why a request is rejected for lack of capacity (capacity/SPEC.md), or undefined if it is not. */
   capacityErrorFor?(request: ClientRequest): string | undefined
   /** The node's shard map, while it may lack changes from before the node's start. */
@@ -103,6 +105,19 @@ export function requestOfActor<Result>(
     if (open?.principal) open.principal.missingPermission = missing
     throw new HttpProblem(missing, 403, 'forbidden')
   }
+  // [ND74] Half of the deadline remains for the request itself.
+  const renewed = node.fence?.whenRenewed?.(request.deadlineMs / 2)
+  if (renewed === undefined) send(node, type, request, open, done)
+  else void renewed.then(() => send(node, type, request, open, done))
+}
+
+function send<Result>(
+  node: GatewayNode,
+  type: string,
+  request: { readonly deadlineMs: number },
+  open: OpenRequest | undefined,
+  done: (reply: ServiceReply<Result>) => void,
+): void {
   const rejection =
     rejectionOf(node, request as unknown as ClientRequest) ??
     (type === sessionType ? staleMapRejection(node, request as SessionRequest) : undefined)

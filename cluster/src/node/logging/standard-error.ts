@@ -49,16 +49,16 @@ class Printer {
   }
 }
 
-/** Writes every entry to `log`, and prints warnings and errors while `isEnabled` returns true. */
+/** Writes every entry to `log`, and prints warnings, errors and entries with `isNotice` while `isEnabled` returns true. */
 export function withStandardError(
   log: Log,
   node: string,
   isEnabled: () => boolean,
   secrets: Secrets = [],
 ): Log {
-  return (level, message, fields = {}) => {
+  return (level, message, { isNotice, ...fields } = {}) => {
     log(level, message, fields)
-    if (level === 'debug' || level === 'info' || !isEnabled()) return
+    if (level === 'debug' || (level === 'info' && isNotice !== true) || !isEnabled()) return
     // These counters change with each repetition.
     const identity = entryText(
       node,

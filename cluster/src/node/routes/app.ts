@@ -9,14 +9,16 @@ import { honoPath, methods, type Route } from '../gateway/route.ts'
 import { validateUrl } from '../gateway/url.ts'
 import type { Metric } from '../metrics/metric.ts'
 import { type ActorRoutePorts, actorRoutes, actorTag } from './actors.ts'
-import { healthRoutes } from './health.ts'
+import { type Health, healthRoutes } from './health.ts'
 import { type Home, homeRoute } from './home.ts'
 import { kvRoutes } from './kv.ts'
 import { openapi } from './openapi.ts'
 import { shopRoutes } from './shop.ts'
 import { txRoutes } from './tx.ts'
 
-export interface GatewayOptions extends Pick<Home, 'cluster' | 'statusPage' | 'shop' | 'notReady'> {
+export interface GatewayOptions
+  extends Pick<Home, 'cluster' | 'statusPage' | 'shop' | 'notReady'>,
+    Pick<Health, 'restartReason'> {
   readonly node: TransactingNode
   /** Only for the node of an application. */
   readonly actors?: ActorRoutePorts | undefined

@@ -10,13 +10,18 @@ import { type Metric, prometheus } from '../metrics/metric.ts'
 import { responses } from './schemas.ts'
 
 export interface Health {
-  readonly node: Pick<GatewayNode, 'node'>
+  readonly node: Pick<GatewayNode, 'node' | 'fence'>
   readonly metrics: () => readonly Metric[]
   /** The reason why this node cannot serve, or undefined if it can. */
   readonly notReady: () => string | undefined
+  /** The reason why only a restart can make it serve again, if there is one. */
+  readonly restartReason?: (() => string | undefined) | undefined
 }
 
-export function healthRoutes({ node, metrics, notReady }: Health): readonly Route[] {
+/** Probes often time out after a second. */
+const maxRenewalWaitMs = 800
+
+export function healthRoutes({ node, metrics, notReady, restartReason }: Health): readonly Route[] {
   const tag = 'operations'
   return [
     {
@@ -26,9 +31,15 @@ export function healthRoutes({ node, metrics, notReady }: Health): readonly Rout
       operationId: 'getLiveness',
       summary: 'Liveness probe',
       result: responses.alive,
-      answers: { 200: 'The process is running.' },
+      answers: {
+        200: 'The process is running.',
+        503: 'The process must be restarted, because another one has replaced it and has since stopped.',
+      },
       probe: true,
-      handle: c => c.json({ status: 'alive', node: node.node }),
+      handle: c => {
+        const why = restartReason?.()
+        return why === undefined ? c.json({ status: 'alive', node: node.node }) : unready(c, why)
+      },
     },
     {
       method: 'GET',
@@ -42,7 +53,8 @@ export function healthRoutes({ node, metrics, notReady }: Health): readonly Rout
         503: 'The node is not ready.',
       },
       probe: true,
-      handle: c => {
+      handle: async c => {
+        await node.fence?.whenRenewed?.(maxRenewalWaitMs)
         const why = notReady()
         return why === undefined ? c.json({ status: 'ready', node: node.node }) : unready(c, why)
       },

@@ -1,0 +1,86 @@
+/** [HD27] Lets a single process replace a data folder that its backup prefix shows to be outdated, without losing its writes. */
+import { readdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { writeBackup } from '../backup/file.ts'
+import { emptyRecord, resetFolderRecord, saveFolderRecord } from '../backup/head/folder-record.ts'
+import { describeWritesAfter } from '../backup/head/last-point.ts'
+import { BackupPrefix } from '../backup/head/prefix.ts'
+import { fullBackupHeaders, rootOf, rootsOf } from '../backup/head/shared-prefix.ts'
+import type { Restore } from '../backup/restore.ts'
+import { salvaged } from '../backup/salvage/salvage.ts'
+import { displacedFolder } from '../backup/segments.ts'
+import type { NodeConfig } from '../config/config.ts'
+import { readLayout } from '../config/stored-layout.ts'
+import { syncFolder } from '../process/durable-file.ts'
+import { Failure } from '../process/failure.ts'
+import type { RestoreRequest } from './prepare-restore.ts'
+
+/** The recordings go too, because they can hold values that the current timeline has erased. */
+const dataFiles =
+  /^(node\.db-(wal|shm)|node\.commit|state|tokens\.json|(detail|requests|kept|values|tape)\.rec)$/
+
+/** Closes the prefix, and returns a request with a new one. Throws `Failure`, and changes no data, if the folder must stay. */
+export async function replaceStaleFolder(
+  stale: BackupPrefix,
+  config: NodeConfig,
+  restore: Restore | undefined,
+): Promise<RestoreRequest> {
+  const { data } = config
+  const { options, claim, url } = stale
+  const mayReplace = restore !== undefined && !claim.head.isReplicated && (await hasBackupsOf(stale, config))
+  if (!mayReplace || !(await storeMissingWrites(stale, config)))
+    throw new Failure(`${data} was not opened, because ${stale.staleMessage()}`)
+  stale.close()
+  // Until the old data is gone, its record must keep saying that it is stale.
+  let isDiscarded = false
+  const prefix = new BackupPrefix({
+    ...options,
+    record: { ...emptyRecord, formerWriters: claim.record.formerWriters },
+    save: record => isDiscarded && saveFolderRecord(data, url, record),
+  })
+  const discardFolder = (): void => {
+    options.log('warn', `the data in ${data} is outdated, so the current data in ${url} replaces it`, {})
+    // Without the store, the folder counts as empty, so a crash after this line is harmless.
+    rmSync(join(data, 'node.db'))
+    syncFolder(data)
+    for (const name of readdirSync(data))
+      if (dataFiles.test(name)) rmSync(join(data, name), { recursive: true })
+    resetFolderRecord(data, url)
+    isDiscarded = true
+    saveFolderRecord(data, url, prefix.claim.record)
+  }
+  return { restore, prefix, discardFolder }
+}
+
+/** A prefix that was emptied and used again no longer has what the folder has stored there. */
+async function hasBackupsOf({ storage, url }: BackupPrefix, { cluster, data }: NodeConfig): Promise<boolean> {
+  const { id, timeline } = readLayout(data) ?? {}
+  const root = rootOf({ cluster, madeMs: 0, timeline, map: { id } })
+  return root !== undefined && rootsOf(await fullBackupHeaders(storage, url, cluster)).includes(root)
+}
+
+/** Resolves to whether the bucket has every write of the folder. Only a process on a disposable machine uploads the rest. */
+async function storeMissingWrites(prefix: BackupPrefix, { data, backup }: NodeConfig): Promise<boolean> {
+  const { claim, url, options } = prefix
+  const { stored = { slots: {}, atMs: 0 }, displacedTo } = claim.record
+  if (displacedTo !== undefined) return true
+  const folder = salvaged(data)
+  try {
+    // Quorum keyspaces and damaged files have no position that could be compared.
+    const isComparable = folder.damage === undefined && readLayout(data)?.registers === undefined
+    const missing = isComparable ? describeWritesAfter(stored, folder.lastSlots) : 'its last writes'
+    if (missing === undefined) return true
+    if (!prefix.isExclusive) return false
+    const written = await writeBackup(displacedFolder(url), folder.pieces, { encryption: backup?.encryption })
+    const location = written.url ?? displacedFolder(url)
+    claim.save({ displacedTo: location })
+    options.log(
+      'error',
+      `the current timeline of ${url} may lack ${missing} of ${data}; they are stored in ${location}`,
+      {},
+    )
+    return true
+  } finally {
+    folder.close()
+  }
+}
