@@ -9,6 +9,8 @@ import { labelOf } from './segments.ts'
 import type { Write } from './storage/storage.ts'
 
 export interface Written {
+  /** The name of the cluster. */
+  readonly cluster: string
   readonly bytes: number
   readonly groups: readonly string[]
   /** Of an encrypted backup. */
@@ -86,6 +88,6 @@ export async function encodeBackup(
         await frames.return(undefined)
       }
     },
-    written: () => ({ bytes, groups, ...(hash && { sha256: hash.digest('hex') }) }),
+    written: () => ({ cluster: begin.cluster, bytes, groups, ...(hash && { sha256: hash.digest('hex') }) }),
   }
 }

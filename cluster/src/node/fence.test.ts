@@ -28,3 +28,22 @@ test('[ND70, ND71] the gateway withholds a response in flight, and sends no furt
   ])
   expect(ask).toHaveBeenCalledOnce()
 })
+
+test('[ND74, HD25] a request waits for the renewal of a lease, which is no error unless it fails', async () => {
+  const log = vi.fn()
+  const fence = new Fence(log)
+  let lease = 'renewing'
+  fence.addCondition(() => (lease === 'valid' ? undefined : 'no lease'))
+  fence.isRenewing = () => lease === 'renewing'
+  const ask = async () => ({ outcome: 'answered', result: 'committed' }) as const
+  const request = async (outcome: string) => {
+    lease = 'renewing'
+    expect(fence.reason).toBe('no lease')
+    const response = askActor({ ...nodeWhere(ask), fence }, 'session', { deadlineMs: 600_000 }, undefined)
+    await new Promise(setImmediate)
+    lease = outcome
+    return (await response).status
+  }
+  expect([await request('valid'), await request('failed')]).toEqual(['answered', 'unavailable'])
+  expect(log.mock.calls.map(([level]) => level)).toEqual(['info', 'info', 'info', 'error'])
+})

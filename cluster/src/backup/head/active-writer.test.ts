@@ -1,5 +1,10 @@
 import { expect, test, vi } from 'vitest'
 import { ActiveWriter } from './active-writer.ts'
+import { BackupPrefix } from './prefix.ts'
+
+/** A prefix whose claim and requests the test scripts. */
+const scripted = (fields: object): BackupPrefix =>
+  Object.create(BackupPrefix.prototype, Object.getOwnPropertyDescriptors(fields))
 
 test.each([
   ['hold', undefined],
@@ -21,8 +26,13 @@ test.each([
       step() {},
     }
     const scheduler = () => ({ flush: async () => true, status: () => ({}) })
-    const ports = { scheduler, lastSlots: async () => ({}), hasQuorumKeyspaces: () => false }
-    const writer = new ActiveWriter(prefix as never, ports as never)
+    const ports = {
+      scheduler,
+      lastSlots: async () => ({}),
+      hasQuorumKeyspaces: () => false,
+      isDisconnected: () => false,
+    }
+    const writer = new ActiveWriter(scripted(prefix), ports as never)
     await writer.stop()
     expect(release).toHaveResolvedWith(reason)
   },
@@ -52,10 +62,11 @@ function stoppingMember(state = 'hold', hasQuorumKeyspaces = false) {
     scheduler: () => ({ flush, readLastPoint, status: () => ({}) }),
     lastSlots: async () => ({ ...applied }),
     disconnect,
+    isDisconnected: () => disconnect.mock.calls.length > 0,
     hasQuorumKeyspaces: () => hasQuorumKeyspaces,
   }
   return {
-    writer: new ActiveWriter(prefix as never, ports as never),
+    writer: new ActiveWriter(scripted(prefix), ports as never),
     store,
     log,
     flush,

@@ -1,9 +1,10 @@
 import { seededRandom } from '@synod/runtime/simulation'
 import { beforeEach, expect, test } from 'vitest'
 import { Claim, type ClaimPorts, type LocalData } from './claim.ts'
-import { type Standing, withPromotion } from './decision.ts'
+import { type Standing, withPromotion, withSuccessor } from './decision.ts'
 import { emptyRecord } from './folder-record.ts'
 import { HeadLog, type HeadStorage } from './head-log.ts'
+import type { Writer } from './record.ts'
 import { SecretProofs } from './secret-proof.ts'
 
 let objects: Map<string, Uint8Array>
@@ -177,10 +178,7 @@ test('[HD11] only observed silence ends the wait, but a release or the same fold
 
 test('[HD12] a new request beside an active writer is a side timeline, unless that writer has the same request', async () => {
   const writer = await running({ requests: ['old'] }, { handover: true })
-  const [novel, leftover] = [
-    start({ requests: ['new'] }, emptyRecord, { handover: true }),
-    start({ requests: ['old'] }),
-  ]
+  const [novel, leftover] = [start({ requests: ['new'] }), start({ requests: ['old'] })]
   for (const process of [novel, leftover, writer]) await process.step()
   expect([await novel.step(), await leftover.step()]).toEqual(['side', 'wait'])
   expect(writer.claim.head.successor).toBeUndefined()
@@ -199,9 +197,52 @@ test('[HD15] a handover transfers the claim, which returns if the successor stor
     'wait',
   ])
   expect(successor.claim.predecessor).toMatchObject({ isComplete: true, point: { segments: 2 } })
-  expect([await msUntilClaim(writer), writer.claim.state]).toEqual([28_000, 'hold'])
+  expect([await msUntilClaim(writer), writer.claim.state]).toEqual([14_000, 'hold'])
   expect([writer.folder.reclaims, successor.folder.reclaims]).toEqual([1, 0])
 })
+
+test.each([
+  [{ handover: true }, true],
+  [{ leaseMs: 9_000 }, false],
+])('[HD23] a new request with %j never becomes a side timeline', async (settings, asks) => {
+  const writer = await running({}, { handover: true })
+  const recovery = start({ requests: ['new'] }, emptyRecord, settings)
+  for (const process of [recovery, writer, recovery, writer]) await process.step()
+  expect([await recovery.step(), recovery.claim.awaitsHandover]).toEqual(['wait', asks])
+})
+
+test.each([
+  { own: ['a'], other: ['a'], isGranted: true },
+  { own: ['a'], other: ['b', 'a'], isGranted: true },
+  { own: ['a', 'b'], other: ['b'], isGranted: true },
+  { own: [], other: ['b'], isGranted: true },
+  { own: ['a'], other: ['b'], isGranted: false },
+  { own: ['a'], other: [], isGranted: false },
+])('[HD24] a handover from the secrets $own to $other: $isGranted', async ({ own, other, isGranted }) => {
+  const writer = await running({}, { handover: true, secrets: own })
+  const successor = start({}, emptyRecord, { handover: true, secrets: other })
+  await successor.step()
+  expect([successor.claim.awaitsHandover, successor.claim.lacksSecret]).toEqual([isGranted, !isGranted])
+  await writer.step()
+  expect(writer.claim.acceptsSuccessor).toBe(isGranted)
+})
+
+test.each([
+  { proofs: undefined, mayRollBack: true, isGranted: true },
+  { proofs: undefined, mayRollBack: false, isGranted: false },
+  { proofs: 'copied', mayRollBack: true, isGranted: false },
+])(
+  '[HD24] the writer itself checks a successor with proofs $proofs (rollback: $mayRollBack)',
+  async ({ proofs, mayRollBack, isGranted }) => {
+    const { claim } = await running({ mayRollBack }, { handover: true, secrets: ['a'] })
+    const log = openLog()
+    const head = await log.read()
+    const own = head.writer as Writer
+    await log.append(withSuccessor(head, { ...own, id: 'other', proofs: proofs ? own.proofs : undefined }))
+    await claim.release(true)
+    expect(claim.head.writer?.id).toBe(isGranted ? 'other' : undefined)
+  },
+)
 
 test('[HD2] a full backup replaces a restore point only if it is ahead of it', async () => {
   const { claim } = await running({}, { leaseMs: 9_000 })

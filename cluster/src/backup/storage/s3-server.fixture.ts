@@ -94,7 +94,8 @@ function list({ objects, deleted }: S3Server, query: URLSearchParams): Reply {
     .map(key => {
       const end = query.has('delimiter') ? key.indexOf('/', prefix.length) + 1 : 0
       if (end > 0) return `<CommonPrefixes><Prefix>${key.slice(0, end)}</Prefix></CommonPrefixes>`
-      return objects.has(key) ? `<Contents><Key>${key}</Key></Contents>` : ''
+      const size = objects.get(key)?.length
+      return size === undefined ? '' : `<Contents><Key>${key}</Key><Size>${size}</Size></Contents>`
     })
   return [200, `<Result><IsTruncated>false</IsTruncated>${[...new Set(entries)].join('')}</Result>`]
 }

@@ -72,6 +72,9 @@ function repeated(value: string, earlier: readonly string[] = []): readonly stri
   return [...earlier, value]
 }
 
+/** The cluster name that `join` uses. */
+const applicationCluster = 'app'
+
 const configHint =
   'Add --config with your configuration to keep its certificates, access token and backup schedule. For a test, also add --drill.'
 
@@ -91,15 +94,40 @@ async function act(name: string, timeline: string | undefined, options: Options)
   if (options.identity !== undefined)
     throw new Failure('--identity requires --list; to encrypt a backup, use --recipient', exitCode.usage)
   const target = await targetOf(name, await encryptionOf(options))
-  const { url: file = target.file, sha256 } =
-    options.from === undefined
-      ? await fromCluster(target, options)
-      : await fromFolder(target, resolve(options.from), options)
+  const {
+    url: file = target.file,
+    cluster,
+    sha256,
+  } = options.from === undefined
+    ? await fromCluster(target, options)
+    : await fromFolder(target, resolve(options.from), options)
   if (options.json === true || target.isStream) return
-  const key = sha256 === undefined ? [] : ['--identity', 'KEY_FILE']
-  print(`Verify it   ${clusterLine('verify', file, ...key)}`)
-  print(`Restore it  ${clusterLine('start', '--restore', file, ...key, '--data', 'restored')}`)
-  print(configHint)
+  const settings = sha256 === undefined ? {} : { identity: 'KEY_FILE' }
+  print(`Verify it   ${clusterLine('verify', file, ...flagsOf(settings))}`)
+  printRestore('Restore it ', file, settings, cluster === applicationCluster)
+}
+
+/** Their names are the same as flags and as options of `join`. */
+type RestoreSettings = Partial<Record<'timeline' | 'at' | 'identity', string | undefined>>
+
+function flagsOf(settings: RestoreSettings): string[] {
+  return Object.entries(settings).flatMap(([name, value]) =>
+    value === undefined ? [] : [`--${name}`, value],
+  )
+}
+
+/** `synod start` cannot run an application, because it lacks the code of its actors. */
+function printRestore(label: string, path: string, settings: RestoreSettings, isApplication: boolean): void {
+  if (!isApplication) {
+    print(`${label} ${clusterLine('start', '--restore', path, ...flagsOf(settings), '--data', 'restored')}`)
+    print(configHint)
+    return
+  }
+  const options = Object.entries({ data: 'restored', restore: path, ...settings }).flatMap(([name, value]) =>
+    value === undefined ? [] : `${name}: ${JSON.stringify(value)}`,
+  )
+  print(`${label} await join({ ...options, ${options.join(', ')} })`)
+  print('Add these options to the join call of your application. For a test, also add drill: true.')
 }
 
 async function encryptionOf({
@@ -203,18 +231,15 @@ async function list(path: string, { json, timeline, identity }: Options): Promis
   if (json === true) printJson(ranges)
   else if (ranges.length > 0) {
     const lastMs = Math.max(...ranges.map(({ toMs }) => toMs))
-    const selected = timeline === undefined ? [] : ['--timeline', timeline]
     // Only the operator knows whether the newest timeline is a recovery or a drill.
-    const flags =
+    const settings =
       byHistory(ranges).length > 1
-        ? ['--timeline', 'NAME_OR_ID']
-        : [...selected, '--at', formatTimestamp(lastMs)]
-    if (identity !== undefined) flags.push('--identity', identity)
+        ? { timeline: 'NAME_OR_ID', identity }
+        : { timeline, at: formatTimestamp(lastMs), identity }
     print(`${formatRanges(ranges, current)}\n`)
-    print(`Verify one   ${clusterLine('verify', path, ...flags)}`)
-    print(`Restore one  ${clusterLine('start', '--restore', path, ...flags, '--data', 'restored')}`)
-    print(configHint)
-    print('To restore an application, use the option restore of join instead.')
+    print(`Verify one   ${clusterLine('verify', path, ...flagsOf(settings))}`)
+    const isApplication = ranges.every(({ cluster }) => cluster === applicationCluster)
+    printRestore('Restore one ', path, settings, isApplication)
   }
   for (const warning of warnings) printError(`warning: ${warning}`)
   if (errors.length > 0) throw new Failure(errors.join('\n'))
