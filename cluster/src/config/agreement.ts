@@ -74,7 +74,7 @@ export interface LevelExchange {
 }
 
 /** Room for the terms that are added while the node runs. */
-const reserve = ' '.repeat(512)
+const reserve = ' '.repeat(1_024)
 
 export function agreementOf(
   node: string,
