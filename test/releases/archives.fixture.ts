@@ -16,6 +16,8 @@ export function named(kind: string): string[] {
 
 /** The CI suite leaves these to the full suite. It still opens application data of each of their releases. */
 const outsideCi: readonly string[] = [
+  '686c67cb-backup',
+  '686c67cb-cluster',
   '686c67cb-warehouse',
   '6d6827d0-backup',
   '6d6827d0-bucket',
@@ -25,6 +27,8 @@ const outsideCi: readonly string[] = [
   '6908c58a-club',
   '6908c58a-studio',
   '6908c58a-warehouse',
+  'd7cd9f5c-cluster',
+  'd7cd9f5c-warehouse',
 ].map(name => `${name}.tar.br`)
 
 export function namedInCi(kind: string): string[] {
