@@ -26,7 +26,7 @@ interface Restored {
 /** `ownHead`: for the current point of the node's own prefix, the head before the node has claimed it. */
 export async function restoreReport(
   backup: Restored,
-  { atMs, isDrill }: Pick<Restore, 'atMs' | 'isDrill'>,
+  { atMs, isDrill, isRepeated }: Pick<Restore, 'atMs' | 'isDrill' | 'isRepeated'>,
   ownHead?: Head,
 ): Promise<RestoreReport> {
   const reached = `restoring ${formatTimestamp(backup.begin.madeMs)}, from ${backup.file}`
@@ -39,9 +39,10 @@ export async function restoreReport(
   const incomplete = (why: string): RestoreReport => ({ message: `${reached}; ${why}`, isComplete: false })
   if (head === undefined || point === undefined) return incomplete('any later writes are missing')
   if (ownHead === undefined && head.writer !== undefined) {
-    const advice = isDrill
-      ? ''
-      : '. To move an application to another prefix, stop it before you start its successor'
+    const advice =
+      isDrill || isRepeated
+        ? ''
+        : '. To move an application to another prefix, stop it before you start its successor'
     return incomplete(
       `the writer of ${dirname(backup.file)} has not released it and may still be running, so its writes since ${time} are missing${advice}`,
     )
@@ -49,7 +50,7 @@ export async function restoreReport(
   if (!isLast) return incomplete('its timeline has later writes, which are missing')
   if (head.isComplete)
     return {
-      message: `${reached}; its writer had stopped cleanly, so no acknowledged write is missing`,
+      message: `${reached}; its writer had stopped cleanly, so no write of that process is missing`,
       isComplete: true,
     }
   return incomplete(

@@ -123,7 +123,7 @@ async function stage(options: RestoreOptions, hasPeers: boolean): Promise<Staged
     if (source === undefined) return undefined
     const copies = backup ?? (await load(source))
     for (const warning of copies.warnings) log('warn', warning, {})
-    const report = await restoreReport(copies, { atMs: source.atMs, isDrill: restore.isDrill }, plan.head)
+    const report = await restoreReport(copies, { ...restore, atMs: source.atMs }, plan.head)
     const staged = await stageBackup(copies, scratch, map, restore.carried, takeover?.isSeamless)
     work.release('restore')
     const recipients = recipientsOf(config.backup?.encryption)

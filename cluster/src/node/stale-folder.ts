@@ -3,8 +3,8 @@ import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { writeBackup } from '../backup/file.ts'
 import { emptyRecord, resetFolderRecord, saveFolderRecord } from '../backup/head/folder-record.ts'
-import { describeWritesAfter } from '../backup/head/last-point.ts'
 import { BackupPrefix } from '../backup/head/prefix.ts'
+import { isNewRestore } from '../backup/head/restore-plan.ts'
 import { fullBackupHeaders, rootOf, rootsOf } from '../backup/head/shared-prefix.ts'
 import type { Restore } from '../backup/restore.ts'
 import { salvaged } from '../backup/salvage/salvage.ts'
@@ -23,13 +23,24 @@ const dataFiles =
 export async function replaceStaleFolder(
   stale: BackupPrefix,
   config: NodeConfig,
-  restore: Restore | undefined,
+  given: Restore | undefined,
 ): Promise<RestoreRequest> {
   const { data } = config
   const { options, claim, url } = stale
-  const mayReplace = restore !== undefined && !claim.head.isReplicated && (await hasBackupsOf(stale, config))
-  if (!mayReplace || !(await storeMissingWrites(stale, config)))
-    throw new Failure(`${data} was not opened, because ${stale.staleMessage()}`)
+  const layout = readLayout(data)
+  const rejection = (remedy = ''): Failure =>
+    new Failure(`${data} was not opened, because ${stale.staleMessage()}${remedy}`)
+  if (given === undefined || claim.head.isReplicated || !(await hasBackupsOf(stale, config)))
+    throw rejection()
+  // The folder is not empty, so it neither repeats a request, nor fulfils one that it has ignored so far.
+  const restore = { ...given, isRepeated: false }
+  const known = [...claim.head.requests, ...(layout?.timeline?.takeover?.requests ?? [])]
+  if (isNewRestore(stale, restore, known))
+    throw rejection(
+      '. The restore options select other data than the current, and take effect only on an empty folder',
+    )
+  if (!(await storeMissingWrites(stale, config))) throw rejection()
+  const undo = stale.promoteCommand(layout?.id)
   stale.close()
   // Until the old data is gone, its record must keep saying that it is stale.
   let isDiscarded = false
@@ -39,7 +50,10 @@ export async function replaceStaleFolder(
     save: record => isDiscarded && saveFolderRecord(data, url, record),
   })
   const discardFolder = (): void => {
-    options.log('warn', `the data in ${data} is outdated, so the current data in ${url} replaces it`, {})
+    const message =
+      `the data in ${data} is not current, so the current data in ${url} replaces it. ` +
+      `If a recovery to an earlier time has left out writes that you need, return to them with: ${undo}`
+    options.log('warn', message, {})
     // Without the store, the folder counts as empty, so a crash after this line is harmless.
     rmSync(join(data, 'node.db'))
     syncFolder(data)
@@ -62,21 +76,22 @@ async function hasBackupsOf({ storage, url }: BackupPrefix, { cluster, data }: N
 /** Resolves to whether the bucket has every write of the folder. Only a process on a disposable machine uploads the rest. */
 async function storeMissingWrites(prefix: BackupPrefix, { data, backup }: NodeConfig): Promise<boolean> {
   const { claim, url, options } = prefix
-  const { stored = { slots: {}, atMs: 0 }, displacedTo } = claim.record
-  if (displacedTo !== undefined) return true
+  const { inBucket, displacedTo } = claim.record
   const folder = salvaged(data)
   try {
-    // Quorum keyspaces and damaged files have no position that could be compared.
-    const isComparable = folder.damage === undefined && readLayout(data)?.registers === undefined
-    const missing = isComparable ? describeWritesAfter(stored, folder.lastSlots) : 'its last writes'
-    if (missing === undefined) return true
+    // Quorum keyspaces and damaged files have no position, so only a full backup of the folder covers them.
+    const hasPosition = folder.damage === undefined && readLayout(data)?.registers === undefined
+    const isCovered = Object.entries(folder.lastSlots).every(
+      ([group, slot]) => slot <= (inBucket?.[group] ?? 0),
+    )
+    if (isCovered && (hasPosition || displacedTo !== undefined)) return true
     if (!prefix.isExclusive) return false
     const written = await writeBackup(displacedFolder(url), folder.pieces, { encryption: backup?.encryption })
     const location = written.url ?? displacedFolder(url)
-    claim.save({ displacedTo: location })
+    claim.save({ displacedTo: location, inBucket: folder.lastSlots })
     options.log(
       'error',
-      `the current timeline of ${url} may lack ${missing} of ${data}; they are stored in ${location}`,
+      `the current timeline of ${url} may lack the last writes of ${data}; that folder is stored in ${location}`,
       {},
     )
     return true

@@ -90,7 +90,7 @@ export interface StartedActors {
 }
 
 const finalizeReminder =
-  'the upgrade is not finalized, so new features are disabled and the data must fit in memory; to finalize it (this disables rollback): synod upgrade --confirm, or the option finalizeUpgrade of join'
+  'the upgrade is not finalized, so new features are disabled (and data of 0.2.0 must fit in memory); to finalize it (this disables rollback): synod upgrade --confirm, or the option finalizeUpgrade of join'
 
 /** Throws `Failure` if the store is damaged or belongs to another node. */
 export async function startActors(

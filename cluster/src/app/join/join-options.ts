@@ -120,7 +120,8 @@ export interface JoinOptions extends WorkerOptions {
   readonly drill?: boolean | undefined
   /**
    * With `restore` and backups in a bucket: restores that source at every start on an empty folder, and not only once. Use it
-   * for staging that copies production. Each such start replaces the current data of `backup.folder`. Default: false.
+   * for staging that copies production. Each such start replaces the current data of `backup.folder`, and resumes the unfinished
+   * runs of the source, so isolate it from production services. Default: false.
    */
   readonly alwaysRestore?: boolean | undefined
   /**

@@ -2,6 +2,7 @@
 import { basename } from 'node:path/posix'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { errorMessage } from '@synod/runtime/errors'
+import { monotonicMs } from '@synod/runtime/host'
 import { assert } from '@synod/runtime/protocol'
 import { Failure } from '../../process/failure.ts'
 import type { HeadPorts } from '../scheduled/scheduler.ts'
@@ -27,7 +28,7 @@ export class Replaced extends Failure {}
 type Phase =
   | { readonly name: 'serving' }
   | { readonly name: 'draining'; readonly ended: Promise<void> }
-  | { readonly name: 'flushing'; readonly ended: Promise<void>; resume(): void }
+  | { readonly name: 'offering' | 'flushing'; readonly ended: Promise<void>; resume(): void }
   | { readonly name: 'handedOver'; resume(): void }
   | { readonly name: 'displaced'; readonly writes: DisplacedWrites }
   | { readonly name: 'ending'; readonly reason: string; readonly writes: DisplacedWrites | undefined }
@@ -38,6 +39,7 @@ type Phase =
 /** Platforms kill a process a few seconds after SIGTERM, so a slow shutdown must say early what is at risk. */
 const slowFlushMs = 3_000
 const releaseTimeoutMs = 5_000
+const offerPollMs = 250
 const handedOverReason = 'this process has handed its data over to its replacement'
 
 export class ActiveWriter implements HeadPorts {
@@ -108,7 +110,7 @@ export class ActiveWriter implements HeadPorts {
   /** [HD25] Whether the next step will probably let the node serve, as after a suspension of its machine. */
   get isRenewing(): boolean {
     const { claim, error } = this.#prefix
-    const isServing = this.#phase.name === 'serving' || this.#phase.name === 'draining'
+    const isServing = ['serving', 'draining', 'offering'].includes(this.#phase.name)
     const mayHold = claim.state === 'hold' || claim.state === 'claim'
     return isServing && mayHold && error === undefined && this.#unconfirmedReason !== undefined
   }
@@ -190,7 +192,7 @@ export class ActiveWriter implements HeadPorts {
   #storeDisplacedWrites(): DisplacedWrites {
     return new DisplacedWrites(this.#prefix, {
       ...this.#ports,
-      describeUnstored: () => this.#lastPoint.describeUnstored(),
+      stored: () => this.#lastPoint.stored,
     })
   }
 
@@ -213,7 +215,7 @@ export class ActiveWriter implements HeadPorts {
     } catch (error) {
       options.log('error', 'the handover has failed', { why: errorMessage(error) })
     } finally {
-      if (this.#phase.name === 'draining' || this.#phase.name === 'flushing') this.#enter({ name: 'serving' })
+      if ('ended' in this.#phase) this.#enter({ name: 'serving' })
       resolve()
     }
   }
@@ -224,32 +226,47 @@ export class ActiveWriter implements HeadPorts {
     // The segments of a day take dozens of requests to list, so the node still serves meanwhile.
     await this.#ports.scheduler().checkChain()
     const resume = await this.#ports.drain()
-    this.#enter({ name: 'flushing', ended, resume })
+    this.#enter({ name: 'offering', ended, resume })
+    if (!(await this.#isAccepted())) return 'the other process has stopped responding'
     if (claim.head.successor === undefined) return undefined
+    this.#enter({ name: 'flushing', ended, resume })
     if (!(await this.#lastPoint.flush({ mayTakeBackup: true, isChainChecked: true })))
       return 'the last writes could not be stored'
+    const { slots } = this.#lastPoint.stored
     await claim.release(true, () => this.#enter({ name: 'handedOver', resume }))
-    this.#prefix.record({ stored: this.#lastPoint.stored })
+    this.#prefix.record({ inBucket: slots })
     const next = 'If the replacement stops, this process resumes, or exits so that it can be restarted'
     options.log('warn', `${handedOverReason}, and rejects calls. ${next}`, {})
     return undefined
   }
 
+  /** [HD28] A deployment can be cancelled while the steps drain. Resolves to false if the successor has not responded in time. */
+  async #isAccepted(): Promise<boolean> {
+    const { claim } = this.#prefix
+    await claim.offerHandover()
+    const untilMs = monotonicMs() + (claim.head.successor?.timeoutMs ?? 0)
+    while (claim.head.successor?.handover === 'offered') {
+      if (monotonicMs() > untilMs) return false
+      await sleep(offerPollMs)
+      await claim.read()
+    }
+    return true
+  }
+
   /** The commits since the node stopped serving were never acknowledged, so the next start must not report them as lost. */
-  async #recordAllStored(displacedTo?: string): Promise<void> {
-    const { atMs } = this.#lastPoint.stored
-    const slots = { ...this.#lastPoint.stored.slots, ...(await this.#ports.lastSlots()) }
-    this.#prefix.record({ stored: { slots, atMs }, displacedTo })
+  async #recordHandover(): Promise<void> {
+    const { slots } = this.#lastPoint.stored
+    this.#prefix.record({ inBucket: { ...slots, ...(await this.#ports.lastSlots()) } })
   }
 
   async #end(writes: DisplacedWrites | undefined): Promise<void> {
     const { url, options } = this.#prefix
     const remedy = this.#ports.restoresAtStart
-      ? 'restart this process, which then restores the current data'
-      : `restart this process with the option restore set to ${url}`
-    const reason = `another process has replaced this one and has since stopped, so ${url} has later data: ${remedy}`
+      ? 'restart this process'
+      : 'restart this process with the option restore'
+    const reason = `another process has replaced this one, and has since stopped. To continue with its data in ${url}, ${remedy}`
     this.#enter({ name: 'ending', reason, writes })
-    await this.#recordAllStored(writes?.location)
+    if (writes === undefined) await this.#recordHandover()
     options.log('error', reason, {})
     if (this.#phase.name === 'ending') this.#ports.end(new Replaced(reason))
   }
@@ -264,7 +281,7 @@ export class ActiveWriter implements HeadPorts {
     let failure: string | undefined
     if (phase.name === 'handedOver') {
       this.#enter({ name: 'stopped', reason: handedOverReason })
-      await this.#recordAllStored()
+      await this.#recordHandover()
     } else if (phase.name === 'ending') {
       this.#enter({ name: 'stopped', reason: phase.reason })
       failure = await phase.writes?.report
@@ -307,7 +324,9 @@ export class ActiveWriter implements HeadPorts {
         settings.momentsMs === 0 ? 'backup.momentsMs is 0' : 'no restore point was stored in time'
       log('error', report, { why: why ?? reason })
     }
-    prefix.record({ stored: lastPoint.stored, shutdownReport: displaced ?? report })
+    const { stored } = lastPoint
+    const inBucket = isStored && phase.writes === undefined && { inBucket: stored.slots }
+    prefix.record({ stored, shutdownReport: displaced ?? report, ...inBucket })
     this.#enter({ name: 'stopped', reason: this.fenceReason })
     const released = prefix.release(isStored && displaced === undefined)
     await Promise.race([released, sleep(releaseTimeoutMs, undefined, { ref: false })])

@@ -244,6 +244,18 @@ test.each([
   },
 )
 
+test('[HD28] a successor accepts the offer of the writer at its next step', async () => {
+  const writer = await running({}, { handover: true })
+  const successor = start({}, emptyRecord, { handover: true })
+  const states = []
+  for (const act of [successor.step, () => writer.claim.offerHandover(), writer.step, successor.step]) {
+    await act()
+    await writer.claim.read()
+    states.push(writer.claim.head.successor?.handover)
+  }
+  expect(states).toEqual(['requested', 'offered', 'offered', 'accepted'])
+})
+
 test('[HD2] a full backup replaces a restore point only if it is ahead of it', async () => {
   const { claim } = await running({}, { leaseMs: 9_000 })
   for (const [kv, file] of [

@@ -245,6 +245,15 @@ export class Claim {
     })
   }
 
+  /** [HD28] Asks the successor to show that it is still running. */
+  offerHandover(): Promise<void> {
+    return this.#serially(async () => {
+      const { id, log } = this.#ports
+      while (log.head.writer?.id === id && log.head.successor?.handover === 'requested')
+        await log.append(withSuccessor(log.head, { ...log.head.successor, handover: 'offered' }))
+    })
+  }
+
   /** The writer rejects the request for a handover, or the successor withdraws it. */
   cancelHandover(): Promise<void> {
     return this.#serially(async () => {
@@ -261,6 +270,8 @@ export class Claim {
     const { head } = this
     if (action === 'hold') return isLeader ? this.#renewal() : undefined
     if (!mayClaim) return undefined
+    if (action === 'wait' && this.awaitsHandover && head.successor?.handover === 'offered')
+      return withSuccessor(head, { ...head.successor, handover: 'accepted' })
     const isFirstRequest = !this.#hasAskedForHandover && head.successor === undefined
     const mayAsk = isEmpty && settings.handover && isFirstRequest && !this.lacksSecret
     const asks =
@@ -268,7 +279,8 @@ export class Claim {
     if (action !== 'claim' && !asks) return undefined
     const formerWriters = this.#record.formerWriters.filter(former => former === head.writer?.id)
     this.save({ formerWriters: [...formerWriters, id] })
-    return asks ? withSuccessor(head, this.#writer()) : withClaim(head, this.#writer())
+    const writer = this.#writer()
+    return asks ? withSuccessor(head, { ...writer, handover: 'requested' }) : withClaim(head, writer)
   }
 
   #renewal(): Head {
@@ -276,8 +288,7 @@ export class Claim {
     const writer = this.#writer()
     if (head.timeline !== writer.timeline || head.point === undefined) return withClaim(head, writer)
     // A start after a crash can then tell that the bucket has all writes of this folder (HD27).
-    if (!isDeepStrictEqual(this.#record.stored?.slots, head.point.slots))
-      this.#trySave({ stored: head.point })
+    this.#trySave({ inBucket: head.point.slots })
     return withClaim(
       isSamePoint(this.#idlePoint, head.point) ? { ...head, point: this.#idlePoint } : head,
       writer,

@@ -1,25 +1,21 @@
 /** [HD4] Reports the acknowledged writes that a displaced writer could not add to the current timeline, and stores them elsewhere. */
 import { errorMessage } from '@synod/runtime/errors'
 import { monotonicMs } from '@synod/runtime/host'
-import type { BackupScheduler } from '../scheduled/scheduler.ts'
 import { displacedFolder, keepFile } from '../segments.ts'
+import { describeWritesAfter, flushTimeoutMs, type LastPointPorts, type StoredPoint } from './last-point.ts'
 import type { BackupPrefix } from './prefix.ts'
 
-export interface DisplacedPorts {
-  /** Describes the writes after the last stored point. Undefined if there are none. */
-  describeUnstored(): Promise<string | undefined>
-  scheduler(): BackupScheduler
+export interface DisplacedPorts
+  extends Pick<LastPointPorts, 'scheduler' | 'lastSlots' | 'hasQuorumKeyspaces'> {
+  stored(): StoredPoint
   /** Takes a full backup under a prefix. */
   backUpTo(url: string): Promise<void>
 }
 
 type State =
-  | { readonly name: 'checking' | 'appending' }
-  /** `location` is undefined if nothing had to be stored. */
-  | { readonly name: 'stored'; readonly location: string | undefined }
+  | { readonly name: 'checking' | 'appending' | 'stored' }
   | { readonly name: 'unstored'; readonly sinceMs: number }
 
-export const flushTimeoutMs = 10_000
 const retryMs = 30_000
 
 export class DisplacedWrites {
@@ -45,10 +41,6 @@ export class DisplacedWrites {
     return this.#state.name === 'stored'
   }
 
-  get location(): string | undefined {
-    return this.#state.name === 'stored' ? this.#state.location : undefined
-  }
-
   /** Repeats a failed attempt, unless it was recent. */
   retry(): void {
     if (this.#state.name !== 'unstored' || monotonicMs() - this.#state.sinceMs < retryMs) return
@@ -58,9 +50,12 @@ export class DisplacedWrites {
 
   async #store(): Promise<string | undefined> {
     const { claim, url, options } = this.#prefix
-    const unstored = await this.#ports.describeUnstored()
+    const point = this.#ports.stored()
+    const slots = await this.#ports.lastSlots()
+    const unstored = describeWritesAfter(point, slots)
     if (unstored === undefined) {
-      this.#state = { name: 'stored', location: undefined }
+      if (point.file !== undefined) this.#prefix.record({ inBucket: point.slots })
+      this.#state = { name: 'stored' }
       return undefined
     }
     const report = `another writer has taken over ${url}, and its timeline may lack ${unstored}`
@@ -69,8 +64,9 @@ export class DisplacedWrites {
       if (this.#prefix.data()?.isLeader === true) {
         const earlier = claim.record.displacedTo
         const location = earlier ?? (await this.#upload())
-        this.#state = { name: 'stored', location }
+        if (earlier === undefined) this.#prefix.record({ inBucket: slots })
         if (claim.state === 'stale') this.#prefix.record({ displacedTo: location })
+        this.#state = { name: 'stored' }
         const saved = `${earlier ? 'an earlier start has stored its displaced writes' : 'the displaced writes are stored'} in ${location}`
         options.log('error', saved, {})
         return `${report}; ${saved}`
@@ -94,7 +90,10 @@ export class DisplacedWrites {
     if (timeline !== undefined && successorTimeline !== timeline && claim.hasHeld) {
       await storage.create(keepFile(url, timeline), Buffer.alloc(0))
       this.#state = { name: 'appending' }
-      const isSaved = await this.#ports.scheduler().flush({ timeoutMs: flushTimeoutMs, mayTakeBackup: true })
+      const needsBackup = this.#ports.hasQuorumKeyspaces()
+      const isSaved = await this.#ports
+        .scheduler()
+        .flush({ timeoutMs: flushTimeoutMs, mayTakeBackup: true, needsBackup })
       this.#state = { name: 'checking' }
       if (isSaved) return `timeline ${timeline} of ${url}`
     }

@@ -12,8 +12,10 @@ import type { Point } from './record.ts'
 export interface FolderRecord extends Pick<Candidate, 'marks' | 'formerWriters' | 'role'> {
   /** From `--fresh` without a backup. A restore records its takeover in its timeline. */
   readonly takeover?: Takeover | undefined
-  /** The bucket has at least the writes up to here. A later start counts the unstored ones from it. */
+  /** The last stored point, or else the state at the first start. A later start counts the unstored writes from it. */
   readonly stored?: Pick<Point, 'slots' | 'atMs'> | undefined
+  /** The bucket has every acknowledged write up to these slots, in any timeline. Only this permits deleting the data (HD27). */
+  readonly inBucket?: Point['slots'] | undefined
   /** The last decision found the data not current, so the next start does not serve before its own decision. */
   readonly isStale?: boolean | undefined
   /** Where the displaced writes of this stale data are stored. */

@@ -3,7 +3,6 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { BackupScheduler, FlushOptions } from '../scheduled/scheduler.ts'
 import { formatTimestamp } from '../time-format.ts'
 import { isBehind } from './decision.ts'
-import { flushTimeoutMs } from './displaced-writes.ts'
 import type { BackupPrefix } from './prefix.ts'
 import type { Point } from './record.ts'
 
@@ -17,8 +16,10 @@ export interface LastPointPorts {
   hasQuorumKeyspaces(): boolean
 }
 
-type StoredPoint = Pick<Point, 'slots' | 'atMs'> & Partial<Point>
+/** It has a `file` only if it is known to be in the bucket. */
+export type StoredPoint = Pick<Point, 'slots' | 'atMs'> & Partial<Point>
 
+export const flushTimeoutMs = 10_000
 const lastReadTimeoutMs = 5_000
 
 export class LastPoint {
@@ -107,17 +108,12 @@ export class LastPoint {
   }
 
   async describeShutdownGap(): Promise<string | undefined> {
-    const unstored = await this.describeUnstored()
+    const unstored = describeWritesAfter(this.stored, await this.#ports.lastSlots())
     if (unstored === undefined) return this.quorumGap
     // A member cannot know what its peers have stored since its last successful read of the bucket.
     return this.#prefix.data()?.hasPeers
       ? `${unstored}, unless another member has stored them since this member last read the bucket`
       : unstored
-  }
-
-  async describeUnstored(): Promise<string | undefined> {
-    const { stored } = this
-    return describeWritesAfter(stored, await this.#ports.lastSlots())
   }
 }
 

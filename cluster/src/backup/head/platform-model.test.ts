@@ -50,9 +50,9 @@ function started(id: number, requests: readonly string[], folder?: Process): Pro
   return { self, phase: 'starting', data: '' }
 }
 
-function hasLiveWriter({ head, processes }: World): boolean {
-  return processes.some(({ self, phase }) => self.writer.id === head.writer?.id && phase !== 'exited')
-}
+const isRunning = ({ processes }: World, id: string | undefined): boolean =>
+  processes.some(({ self, phase }) => self.writer.id === id && phase !== 'exited')
+const hasLiveWriter = (world: World): boolean => isRunning(world, world.head.writer?.id)
 
 function actionOf(world: World, { self }: Process, bug?: Bug) {
   const isPlain = bug === 'a recovery is a side timeline'
@@ -61,7 +61,8 @@ function actionOf(world: World, { self }: Process, bug?: Bug) {
 }
 
 const serves = (world: World, process: Process, bug?: Bug): boolean =>
-  ['serving', 'draining'].includes(process.phase) && ['hold', 'side'].includes(actionOf(world, process, bug))
+  ['serving', 'draining', 'offering'].includes(process.phase) &&
+  ['hold', 'side'].includes(actionOf(world, process, bug))
 
 function withStoredPoint(world: World, at: number): World {
   const process = world.processes[at] as Process
@@ -112,7 +113,11 @@ function step(world: World, at: number, bug?: Bug): World {
     }
     return next({ phase: 'serving', data: isRecovery ? 'R' : stored(head), self: restored })
   }
-  if (phase === 'draining') return next({ phase: 'flushing' })
+  if (phase === 'draining') return next({ phase: 'offering' })
+  if (phase === 'offering') {
+    if (isRunning(world, head.successor?.id)) return next({ phase: 'flushing' })
+    return next({ phase: 'serving' }, world, { head: withSuccessor(head, undefined) })
+  }
   if (phase === 'flushing') {
     const flushed = withStoredPoint(world, at)
     return next({ phase: 'handedOver' }, flushed, { head: withRelease(flushed.head, true) })
@@ -166,7 +171,7 @@ function* disturbances(world: World, bug?: Bug): Iterable<World> {
 }
 
 /** After the last disturbance, a process must serve from this round on. In a round, each process takes one step. */
-const maxRounds = 12
+const maxRounds = 14
 
 function violationOf(start: World, bug?: Bug): string | undefined {
   const serving = (world: World) => world.processes.filter(process => serves(world, process, bug))

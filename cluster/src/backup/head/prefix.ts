@@ -69,7 +69,7 @@ export class BackupPrefix {
       data: () => this.data() as LocalData,
       onReclaim() {
         const message =
-          'another process had claimed the backups, but stored no restore point; this data continues without any writes that it acknowledged'
+          'another process had claimed the backups, but stored no restore point; this data continues, and lacks only the writes that the other process has acknowledged, if any'
         log('warn', message, { path: settings.folder })
       },
       verify: head => this.#verify(head),
@@ -86,8 +86,8 @@ export class BackupPrefix {
 
   /** Whether another process has the claim that this data had. */
   get isDisplaced(): boolean {
-    const { state, role } = this.claim
-    return state === 'stale' || (state === 'wait' && role === 'current')
+    const { claim } = this
+    return claim.state === 'stale' || (claim.state === 'wait' && claim.role === 'current')
   }
 
   /** A side timeline and a cluster below version 5 take backups without a claim. */
@@ -109,7 +109,7 @@ export class BackupPrefix {
   }
 
   /** Without these facts, a later start only reports or stores more. So a full disk must not stop a start or a shutdown. */
-  record(facts: Pick<FolderRecord, 'stored' | 'shutdownReport' | 'displacedTo'>): void {
+  record(facts: Pick<FolderRecord, 'stored' | 'inBucket' | 'shutdownReport' | 'displacedTo'>): void {
     try {
       if (!this.isClosed) this.claim.save(facts)
     } catch (error) {

@@ -28,6 +28,8 @@ const writerSchema = z.object({
   hasLease: z.boolean().optional(),
   /** See `secret-proof.ts`. Empty without a secret or `handover`. Release 0.5.0 omits it, also in the records of others. */
   proofs: z.array(z.string()).readonly().optional(),
+  /** For a successor: how far its request has come (HD28). Release 0.5.0 omits it. */
+  handover: z.enum(['requested', 'offered', 'accepted']).optional(),
   /** The restore requests that its first point will fulfil. */
   requests: z.array(z.string()).readonly(),
 })

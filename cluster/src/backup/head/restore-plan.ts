@@ -135,10 +135,13 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
     return { source: restore, takeover }
   }
   if (requests.length > 0) {
+    // Advice to repeat a recovery of this prefix would rewind it at every deployment.
+    const repetition = `${restore.path}/`.startsWith(`${url}/`)
+      ? ''
+      : '. To repeat it at every start on an empty folder, as for staging, use alwaysRestore of join, synod node --always-restore, or synod start --fresh'
     const message =
       `the restore options have already taken effect once, so the current data in ${url} is used instead. ` +
-      'To repeat that restore once, change "at" by a second, or give its backup another name. ' +
-      'To repeat it at every start on an empty folder, as for staging, use alwaysRestore of join, synod node --always-restore, or synod start --fresh'
+      `To repeat that restore once, change "at" by a second, or give its backup another name${repetition}`
     log('warn', message, {})
   }
   if (head.point !== undefined) {

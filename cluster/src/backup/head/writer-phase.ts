@@ -4,6 +4,7 @@ import type { Action } from './decision.ts'
 /**
  * - `serving`: it serves as far as its claim and its lease allow.
  * - `draining`: a successor has asked for the claim. The node still serves while its running steps finish.
+ * - `offering`: it still serves, and waits for the successor to show that it is running.
  * - `flushing`: it has stopped serving, and stores its last point.
  * - `handedOver`: it has passed on the claim with all its writes.
  * - `displaced`: another writer has taken the claim without a handover.
@@ -14,6 +15,7 @@ import type { Action } from './decision.ts'
 export type PhaseName =
   | 'serving'
   | 'draining'
+  | 'offering'
   | 'flushing'
   | 'handedOver'
   | 'displaced'
@@ -23,7 +25,8 @@ export type PhaseName =
 
 const transitions: Readonly<Record<PhaseName, readonly PhaseName[]>> = {
   serving: ['draining', 'displaced', 'stopping'],
-  draining: ['flushing', 'serving'],
+  draining: ['offering', 'serving'],
+  offering: ['flushing', 'serving'],
   flushing: ['handedOver', 'serving'],
   handedOver: ['serving', 'ending', 'stopped'],
   displaced: ['serving', 'ending', 'stopping'],
@@ -61,6 +64,7 @@ export function nextPhase(phase: PhaseName, now: Observation): PhaseName {
       // A restart beside a live writer would take the service away from the release that has replaced this one.
       return now.claim === 'stale' && !now.hasLiveWriter && now.mayEnd ? 'ending' : phase
     case 'draining':
+    case 'offering':
     case 'flushing':
     case 'ending':
     case 'stopping':
