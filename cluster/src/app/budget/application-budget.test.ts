@@ -239,6 +239,29 @@ test.each([
   },
 )
 
+test.each(['saga', 'workflow'])(
+  '[BW5] a %s that is cancelled while a call waits for space never makes that call',
+  kind => {
+    const calls: string[] = []
+    const charge = () => void calls.push('charge')
+    const undo = () => void calls.push('refund')
+    const Order =
+      kind === 'saga'
+        ? saga({ type: 'orders', steps: { charge: { call: charge, maxAttempts: 1, undo: { call: undo } } } })
+        : workflow({ type: 'orders', run: ctx => ctx.step('charge', charge, { maxAttempts: 1, undo }) })
+    return play([Order], async ({ app, environment, disk }) => {
+      const order = await app.start(Order as never, {} as never, { delayMs: 100 })
+      disk.isFull = true
+      await environment.sleep(1_000)
+      await order.cancel()
+      disk.isFull = false
+      await expect(order.result()).rejects.toMatchObject({ name: 'Undone' })
+      await environment.sleep(10_000)
+      expect([calls, (await order.status())?.state]).toEqual([[], 'compensated'])
+    })
+  },
+)
+
 test('[BW6] an erasure reports the rows that it has deleted', () =>
   play([], async ({ app, ended }) => {
     for (const name of 'ab') await app.get(File, `acme/${name}`).set({ name })

@@ -248,6 +248,7 @@ export class Attempts {
         message: error.message,
         backoffMs: backoff,
         needsSpace: true,
+        isPostponed: true,
       }
     }
     if (isShutdown)

@@ -147,7 +147,10 @@ export class Worker {
     const slot = ticketsOf(client.journal).find(({ status }) => status === 'admitted')
     if (slot === undefined || environment.nowMs() < releaseAtMs) return
     // A rate limit counts each returned slot as an attempt.
-    if (!(await hasRate(slot.ticket.name))) await client.commit([{ type: 'release' }])
+    const mayHaveRate = await hasRate(slot.ticket.name).catch((error: unknown) =>
+      isInterruption(error) ? true : Promise.reject(error),
+    )
+    if (!mayHaveRate) await client.commit([{ type: 'release' }])
   }
 
   /** The outcome, and a claim of the next task in the same commit if there is capacity for it. */

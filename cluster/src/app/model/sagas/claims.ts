@@ -26,6 +26,7 @@ import {
   endUndo,
   holdCompensations,
   increment,
+  markInDoubt,
   park,
 } from './step-transitions.ts'
 import { issueUndoTickets } from './undo-tickets.ts'
@@ -77,8 +78,7 @@ function defersReport(journal: Journal, { definition, hasOnFailure, isLastResort
 
 function grantLease(journal: Journal, claim: Claim, task: Task, out: SagaEffects): void {
   const step = task.steps.length === 0 ? undefined : stepNamed(journal, task.steps[0])
-  // The call may take effect even if its outcome is never recorded (SG4).
-  if (task.type === 'execute' && step?.kind === 'call') step.state = 'inDoubt'
+  if (task.type === 'execute' && step?.kind === 'call') markInDoubt(step)
   if (task.type === 'execute' && step !== undefined && step.kind !== 'workflow')
     beginAttempt(step, claim.startedAtMs ?? out.wallMs)
   if (task.type === 'compensate')

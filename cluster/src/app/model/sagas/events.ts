@@ -57,6 +57,8 @@ export interface Failed {
   readonly isThrottled?: boolean | undefined
   /** The call must not start again while storage is full (BW5). */
   readonly needsSpace?: true | undefined
+  /** The code of the call has not run in this attempt. */
+  readonly isPostponed?: true | undefined
   /**
    * `interrupted`: the cluster did not commit a change. `permanent`: a retry with the same code cannot succeed.
    * `abandoned`: the call is still running.

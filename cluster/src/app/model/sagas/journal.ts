@@ -94,6 +94,8 @@ export interface StepRecord extends StepSpec {
   interruptions?: number | undefined
   /** Full storage has rejected a write of its last attempt, or kept that attempt from starting (BW5). */
   needsSpace?: true | undefined
+  /** It had never run before its current claim, so it is no longer in doubt if this attempt is postponed. */
+  wasPending?: true | undefined
   /** Consecutive attempts whose lease was taken over. */
   crashes?: number | undefined
   /** The last error. */

@@ -63,7 +63,15 @@ export function conclude(step: StepRecord, state: StepRecord['state']): void {
 }
 
 export function clearErrors(step: StepRecord): void {
-  for (const field of ['error', 'backoffMs', 'parked', 'crashes', 'interruptions', 'needsSpace'] as const)
+  for (const field of [
+    'error',
+    'backoffMs',
+    'parked',
+    'crashes',
+    'interruptions',
+    'needsSpace',
+    'wasPending',
+  ] as const)
     delete step[field]
 }
 
@@ -76,6 +84,14 @@ type Counter = 'failures' | 'undoFailures' | 'timeouts' | 'interruptions' | 'cra
 
 /** The start and end times of four attempts. */
 const maxTimes = 8
+
+/** [SG4] The call may take effect even if its outcome is never recorded. */
+export function markInDoubt(step: StepRecord): void {
+  // Only such a call can be postponed before it has ever run (BW5).
+  if (step.state === 'pending' && step.maxAttempts === 1) step.wasPending = true
+  else if (step.wasPending) delete step.wasPending
+  step.state = 'inDoubt'
+}
 
 export function beginAttempt(step: StepRecord, wallMs: number | undefined): void {
   if (step.slot !== undefined) step.slot = 'running'
@@ -106,7 +122,7 @@ export function endUndo(step: StepRecord, wallMs: number | undefined): void {
 /** [SG4, SG7, SG40] `attempt` identifies it if it was abandoned. */
 export function countFailure(
   step: StepRecord,
-  { kind, isShutdown, isThrottled, needsSpace }: Failed,
+  { kind, isShutdown, isThrottled, needsSpace, isPostponed }: Failed,
   isForward: boolean,
   attempt: number,
 ): void {
@@ -115,6 +131,8 @@ export function countFailure(
   if (!isThrottled) increment(step, isFree ? 'interruptions' : isForward ? 'failures' : 'undoFailures')
   if (!isShutdown && (kind === 'timeout' || kind === 'abandoned')) increment(step, 'timeouts')
   if (kind === 'abandoned' && isForward) step.abandoned = [...(step.abandoned ?? []), attempt]
+  if (isPostponed && step.wasPending) step.state = 'pending'
+  delete step.wasPending
   if (needsSpace) step.needsSpace = true
   else delete step.needsSpace
   delete step.crashes

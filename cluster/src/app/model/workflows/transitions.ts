@@ -10,6 +10,7 @@ import {
   enqueue,
   fail,
   increment,
+  markInDoubt,
   park,
   recordStack,
 } from '../sagas/step-transitions.ts'
@@ -98,7 +99,8 @@ export function applyAction(journal: WorkflowJournal, action: Action, nowMs: num
       break
     case 'start': {
       const operation = operationNamed(workflow, action.name)
-      Object.assign(operation, { state: 'inDoubt', isRunning: true, starts: (operation.starts ?? 0) + 1 })
+      markInDoubt(operation)
+      Object.assign(operation, { isRunning: true, starts: (operation.starts ?? 0) + 1 })
       beginAttempt(operation, nowMs)
       break
     }
