@@ -1,6 +1,7 @@
 /** [HD27] Lets a single process replace a data folder that its backup prefix shows to be outdated, without losing its writes. */
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { rangesIn } from '../backup/catalog.ts'
 import { writeBackup } from '../backup/file.ts'
 import { emptyRecord, resetFolderRecord, saveFolderRecord } from '../backup/head/folder-record.ts'
 import { BackupPrefix } from '../backup/head/prefix.ts'
@@ -9,6 +10,7 @@ import { fullBackupHeaders, rootOf, rootsOf } from '../backup/head/shared-prefix
 import type { Restore } from '../backup/restore.ts'
 import { salvaged } from '../backup/salvage/salvage.ts'
 import { displacedFolder } from '../backup/segments.ts'
+import { within } from '../backup/storage/storage.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { readLayout } from '../config/stored-layout.ts'
 import { syncFolder } from '../process/durable-file.ts'
@@ -66,7 +68,7 @@ export async function replaceStaleFolder(
   return { restore, prefix, discardFolder }
 }
 
-/** A prefix that was emptied and used again no longer has what the folder has stored there. */
+/** A prefix that was emptied may now belong to another application, or to an accidental empty start. */
 async function hasBackupsOf({ storage, url }: BackupPrefix, { cluster, data }: NodeConfig): Promise<boolean> {
   const { id, timeline } = readLayout(data) ?? {}
   const root = rootOf({ cluster, madeMs: 0, timeline, map: { id } })
@@ -76,24 +78,27 @@ async function hasBackupsOf({ storage, url }: BackupPrefix, { cluster, data }: N
 /** Resolves to whether the bucket has every write of the folder. Only a process on a disposable machine uploads the rest. */
 async function storeMissingWrites(prefix: BackupPrefix, { data, backup }: NodeConfig): Promise<boolean> {
   const { claim, url, options } = prefix
-  const { inBucket, displacedTo } = claim.record
+  const { inBucket } = claim.record
+  const { id, registers } = readLayout(data) ?? {}
+  // The prefix may have been refilled from an older copy since the record was made.
+  const isStillThere =
+    inBucket !== undefined &&
+    (await rangesIn(url)).some(({ timelineId, toMs }) => timelineId === id && toMs >= inBucket.atMs)
   const folder = salvaged(data)
   try {
-    // Quorum keyspaces and damaged files have no position, so only a full backup of the folder covers them.
-    const hasPosition = folder.damage === undefined && readLayout(data)?.registers === undefined
+    // Quorum keyspaces and damaged files have no position that could be compared.
+    const hasPosition = folder.damage === undefined && registers === undefined
     const isCovered = Object.entries(folder.lastSlots).every(
-      ([group, slot]) => slot <= (inBucket?.[group] ?? 0),
+      ([group, slot]) => slot <= (inBucket?.slots[group] ?? 0),
     )
-    if (isCovered && (hasPosition || displacedTo !== undefined)) return true
+    if (isStillThere && hasPosition && isCovered) return true
     if (!prefix.isExclusive) return false
-    const written = await writeBackup(displacedFolder(url), folder.pieces, { encryption: backup?.encryption })
-    const location = written.url ?? displacedFolder(url)
-    claim.save({ displacedTo: location, inBucket: folder.lastSlots })
-    options.log(
-      'error',
-      `the current timeline of ${url} may lack the last writes of ${data}; that folder is stored in ${location}`,
-      {},
-    )
+    // A start that keeps failing replaces this object, instead of adding one each time.
+    const name = `${id}-${folder.lastMs}.synod${backup?.encryption ? '.age' : ''}`
+    const file = within(displacedFolder(url), name)
+    await writeBackup(file, folder.pieces, { encryption: backup?.encryption })
+    const message = `the current timeline of ${url} may lack the last writes of ${data}; that folder is stored in ${file}`
+    options.log('error', message, {})
     return true
   } finally {
     folder.close()

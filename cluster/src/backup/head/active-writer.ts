@@ -46,6 +46,7 @@ export class ActiveWriter implements HeadPorts {
   readonly #prefix: BackupPrefix
   readonly #ports: WriterPorts
   readonly #lastPoint: LastPoint
+  readonly #shutdown = new AbortController()
   #phase: Phase = { name: 'serving' }
   #reportedProblem: string | undefined
   #staleMessage = ''
@@ -192,7 +193,7 @@ export class ActiveWriter implements HeadPorts {
   #storeDisplacedWrites(): DisplacedWrites {
     return new DisplacedWrites(this.#prefix, {
       ...this.#ports,
-      stored: () => this.#lastPoint.stored,
+      lastPoint: this.#lastPoint,
     })
   }
 
@@ -232,9 +233,9 @@ export class ActiveWriter implements HeadPorts {
     this.#enter({ name: 'flushing', ended, resume })
     if (!(await this.#lastPoint.flush({ mayTakeBackup: true, isChainChecked: true })))
       return 'the last writes could not be stored'
-    const { slots } = this.#lastPoint.stored
+    const { slots, atMs } = this.#lastPoint.stored
     await claim.release(true, () => this.#enter({ name: 'handedOver', resume }))
-    this.#prefix.record({ inBucket: slots })
+    this.#prefix.record({ inBucket: { slots, atMs } })
     const next = 'If the replacement stops, this process resumes, or exits so that it can be restarted'
     options.log('warn', `${handedOverReason}, and rejects calls. ${next}`, {})
     return undefined
@@ -245,7 +246,8 @@ export class ActiveWriter implements HeadPorts {
     const { claim } = this.#prefix
     await claim.offerHandover()
     const untilMs = monotonicMs() + (claim.head.successor?.timeoutMs ?? 0)
-    while (claim.head.successor?.handover === 'offered') {
+    // A node that is shutting down has stopped serving anyway, and must store its last writes soon.
+    while (claim.head.successor?.handover === 'offered' && !this.#shutdown.signal.aborted) {
       if (monotonicMs() > untilMs) return false
       await sleep(offerPollMs)
       await claim.read()
@@ -255,8 +257,8 @@ export class ActiveWriter implements HeadPorts {
 
   /** The commits since the node stopped serving were never acknowledged, so the next start must not report them as lost. */
   async #recordHandover(): Promise<void> {
-    const { slots } = this.#lastPoint.stored
-    this.#prefix.record({ inBucket: { ...slots, ...(await this.#ports.lastSlots()) } })
+    const { slots, atMs } = this.#lastPoint.stored
+    this.#prefix.record({ inBucket: { slots: { ...slots, ...(await this.#ports.lastSlots()) }, atMs } })
   }
 
   async #end(writes: DisplacedWrites | undefined): Promise<void> {
@@ -276,6 +278,7 @@ export class ActiveWriter implements HeadPorts {
    * has displaced some, or if the settings declare that the disk is disposable and some are only there.
    */
   async stop(beforeDisconnect?: () => void): Promise<void> {
+    this.#shutdown.abort()
     while ('ended' in this.#phase) await this.#phase.ended
     const phase = this.#phase
     let failure: string | undefined
@@ -325,7 +328,8 @@ export class ActiveWriter implements HeadPorts {
       log('error', report, { why: why ?? reason })
     }
     const { stored } = lastPoint
-    const inBucket = isStored && phase.writes === undefined && { inBucket: stored.slots }
+    const inBucket = isStored &&
+      phase.writes === undefined && { inBucket: { slots: stored.slots, atMs: stored.atMs } }
     prefix.record({ stored, shutdownReport: displaced ?? report, ...inBucket })
     this.#enter({ name: 'stopped', reason: this.fenceReason })
     const released = prefix.release(isStored && displaced === undefined)

@@ -249,7 +249,12 @@ export class Claim {
   offerHandover(): Promise<void> {
     return this.#serially(async () => {
       const { id, log } = this.#ports
-      while (log.head.writer?.id === id && log.head.successor?.handover === 'requested')
+      // An acceptance from an earlier attempt does not count.
+      while (
+        log.head.writer?.id === id &&
+        log.head.successor?.handover &&
+        log.head.successor.handover !== 'offered'
+      )
         await log.append(withSuccessor(log.head, { ...log.head.successor, handover: 'offered' }))
     })
   }
@@ -288,7 +293,7 @@ export class Claim {
     const writer = this.#writer()
     if (head.timeline !== writer.timeline || head.point === undefined) return withClaim(head, writer)
     // A start after a crash can then tell that the bucket has all writes of this folder (HD27).
-    this.#trySave({ inBucket: head.point.slots })
+    this.#trySave({ inBucket: { slots: head.point.slots, atMs: head.point.atMs } })
     return withClaim(
       isSamePoint(this.#idlePoint, head.point) ? { ...head, point: this.#idlePoint } : head,
       writer,

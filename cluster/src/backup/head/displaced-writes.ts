@@ -2,12 +2,12 @@
 import { errorMessage } from '@synod/runtime/errors'
 import { monotonicMs } from '@synod/runtime/host'
 import { displacedFolder, keepFile } from '../segments.ts'
-import { describeWritesAfter, flushTimeoutMs, type LastPointPorts, type StoredPoint } from './last-point.ts'
+import { describeWritesAfter, flushTimeoutMs, type LastPoint, type LastPointPorts } from './last-point.ts'
 import type { BackupPrefix } from './prefix.ts'
 
 export interface DisplacedPorts
   extends Pick<LastPointPorts, 'scheduler' | 'lastSlots' | 'hasQuorumKeyspaces'> {
-  stored(): StoredPoint
+  readonly lastPoint: Pick<LastPoint, 'stored' | 'quorumGap'>
   /** Takes a full backup under a prefix. */
   backUpTo(url: string): Promise<void>
 }
@@ -50,11 +50,12 @@ export class DisplacedWrites {
 
   async #store(): Promise<string | undefined> {
     const { claim, url, options } = this.#prefix
-    const point = this.#ports.stored()
+    const { stored: point, quorumGap } = this.#ports.lastPoint
     const slots = await this.#ports.lastSlots()
-    const unstored = describeWritesAfter(point, slots)
+    const unstored = describeWritesAfter(point, slots) ?? quorumGap
     if (unstored === undefined) {
-      if (point.file !== undefined) this.#prefix.record({ inBucket: point.slots })
+      if (point.file !== undefined)
+        this.#prefix.record({ inBucket: { slots: point.slots, atMs: point.atMs } })
       this.#state = { name: 'stored' }
       return undefined
     }
@@ -64,7 +65,7 @@ export class DisplacedWrites {
       if (this.#prefix.data()?.isLeader === true) {
         const earlier = claim.record.displacedTo
         const location = earlier ?? (await this.#upload())
-        if (earlier === undefined) this.#prefix.record({ inBucket: slots })
+        if (earlier === undefined) this.#prefix.record({ inBucket: { slots, atMs: point.atMs } })
         if (claim.state === 'stale') this.#prefix.record({ displacedTo: location })
         this.#state = { name: 'stored' }
         const saved = `${earlier ? 'an earlier start has stored its displaced writes' : 'the displaced writes are stored'} in ${location}`

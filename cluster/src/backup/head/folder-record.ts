@@ -14,8 +14,11 @@ export interface FolderRecord extends Pick<Candidate, 'marks' | 'formerWriters' 
   readonly takeover?: Takeover | undefined
   /** The last stored point, or else the state at the first start. A later start counts the unstored writes from it. */
   readonly stored?: Pick<Point, 'slots' | 'atMs'> | undefined
-  /** The bucket has every acknowledged write up to these slots, in any timeline. Only this permits deleting the data (HD27). */
-  readonly inBucket?: Point['slots'] | undefined
+  /**
+   * The bucket has every acknowledged write up to these slots, as long as its backups of this timeline reach `atMs`. Only this
+   * permits deleting the data (HD27).
+   */
+  readonly inBucket?: Pick<Point, 'slots' | 'atMs'> | undefined
   /** The last decision found the data not current, so the next start does not serve before its own decision. */
   readonly isStale?: boolean | undefined
   /** Where the displaced writes of this stale data are stored. */

@@ -17,7 +17,7 @@ export interface LastPointPorts {
 }
 
 /** It has a `file` only if it is known to be in the bucket. */
-export type StoredPoint = Pick<Point, 'slots' | 'atMs'> & Partial<Point>
+type StoredPoint = Pick<Point, 'slots' | 'atMs'> & Partial<Point>
 
 export const flushTimeoutMs = 10_000
 const lastReadTimeoutMs = 5_000
