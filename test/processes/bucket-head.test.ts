@@ -124,15 +124,36 @@ test('[HD4, HD14] a lease ends the service during an outage, and leave then repo
   expect([await machine.stop(), machine.stderr]).toEqual([1, expect.stringContaining('not in the bucket')])
 })
 
-test('[HD3] a process that loses its claim during the restore fails, and its next start has the newer data', async () => {
+test('[HD26] a process that is overtaken during its download has the newer data', async () => {
   const platform = await newPlatform()
   await live(platform)
+  const { number } = await platform.head()
+  const paused = platform.launch()
+  await new Promise<void>(resolve => {
+    minio.fault = ({ url }) => {
+      if (!url?.includes('.synod.log/')) return undefined
+      minio.fault = undefined
+      resolve(paused.signal('SIGSTOP'))
+    }
+  })
+  expect(await platform.head(), 'the claim precedes the download').toMatchObject({ number })
+  await live(platform)
+  paused.signal('SIGCONT')
+  await platform.write(paused)
+})
+
+test('[HD3] a process that loses its claim during the restore fails, and its next start has the newer data', async () => {
+  const platform = await newPlatform()
+  // Only after a crash does a process read the backup again once it has the claim.
+  const crashed = await platform.write(platform.launch())
+  await platform.whenStored()
+  await crashed.stop('SIGKILL')
   const paused = platform.launch()
   await new Promise<void>(resolve => {
     let hasClaimed = false
     minio.fault = ({ method, url }) => {
       hasClaimed ||= method === 'PUT'
-      if (!hasClaimed || !url?.includes('.synod?')) return undefined
+      if (!hasClaimed || !url?.includes('.synod')) return undefined
       minio.fault = undefined
       resolve(paused.signal('SIGSTOP'))
     }
@@ -143,12 +164,12 @@ test('[HD3] a process that loses its claim during the restore fails, and its nex
   await live(platform, { data: paused.data })
 })
 
-test('[HD3, HD4] writes after a clean stop are stored once, outside the timeline that retention considers complete', async () => {
+test('[HD3, HD4, HD22] writes after a clean stop are stored once, outside the timeline that retention considers complete', async () => {
   const platform = await newPlatform()
   const { data } = await live(platform)
   await live(platform)
   minio.fault = () => 'reset'
-  const old = platform.launch({ data })
+  const old = platform.launch({ data, restore: undefined })
   const displaced = await old.send('displaced')
   expect(displaced).toEqual([platform.expected[0], 'displaced'])
   minio.fault = undefined
@@ -158,10 +179,22 @@ test('[HD3, HD4] writes after a clean stop are stored once, outside the timeline
   expect(await drill.send()).toEqual(displaced)
 
   minio.fault = () => 'reset'
-  const again = platform.launch({ data })
+  const again = platform.launch({ data, restore: undefined })
   expect(await again.send('late')).toContain('was not current')
   minio.fault = undefined
   await again.whenPrinted('an earlier start has stored')
+  await again.stop()
+
+  // With `restore`, a restart solves the problem, so the process exits.
+  minio.fault = () => 'reset'
+  const restartable = platform.launch({ data })
+  expect(await restartable.send('late')).toContain('was not current')
+  minio.fault = undefined
+  expect([await restartable.whenExited(), restartable.stderr]).toEqual([
+    1,
+    expect.stringContaining('restart this process'),
+  ])
+  await live(platform, { data })
   expect(await minio.objects(`${platform.url}/displaced`)).toHaveLength(1)
 })
 
@@ -169,7 +202,7 @@ test('[HD16] the command that a stale folder prints makes it current', async () 
   const platform = await newPlatform()
   const { data } = await live(platform)
   await live(platform)
-  await runPrintedPromotion(await platform.launch({ data }).send())
+  await runPrintedPromotion(await platform.launch({ data, restore: undefined }).send())
   platform.expected.pop()
   await live(platform, { data })
   await live(platform)

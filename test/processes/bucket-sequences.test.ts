@@ -18,6 +18,13 @@ afterEach(() => {
 })
 afterAll(() => minio.stop())
 
+async function startOnStaleFolder(platform: Platform, data: string): Promise<Machine> {
+  const machine = platform.launch({ data })
+  expect(await machine.send(), 'a stale folder serves').toEqual(platform.expected)
+  await machine.whenPrinted('is outdated, so the current data')
+  return machine
+}
+
 /** Each operation takes the running machine, and returns the one that serves afterwards. */
 const operations: Record<string, (platform: Platform, old: Machine, random: Random) => Promise<Machine>> = {
   async 'restart on the same disk'(platform, old, random) {
@@ -34,20 +41,16 @@ const operations: Record<string, (platform: Platform, old: Machine, random: Rand
   async 'move, and return to the old disk'(platform, old) {
     await old.stop()
     expect(await (await platform.write(platform.launch())).stop()).toBe(0)
-    expect(String(await platform.launch({ data: old.data }).send()), 'a stale folder serves').toContain(
-      'is not current',
-    )
-    return platform.launch()
+    const withoutRestore = platform.launch({ data: old.data, restore: undefined })
+    expect(String(await withoutRestore.send()), 'a stale folder serves').toContain('is not current')
+    return startOnStaleFolder(platform, old.data)
   },
   async 'start from an older snapshot'(platform, old) {
     await old.stop()
     const data = platform.newPath()
     cpSync(old.data, data, { recursive: true })
     await (await platform.write(platform.launch({ data: old.data }))).stop()
-    expect(String(await platform.launch({ data }).send()), 'a stale folder serves').toContain(
-      'is not current',
-    )
-    return platform.launch()
+    return startOnStaleFolder(platform, data)
   },
   async 'overlap with a handover'(platform, old) {
     const next = await platform.write(platform.launch())
@@ -107,7 +110,8 @@ const operations: Record<string, (platform: Platform, old: Machine, random: Rand
   },
   async 'start empty without restore'(platform, old) {
     await old.stop()
-    const empty = platform.launch({ restore: undefined })
+    expect(await platform.launch({ restore: undefined }).send('side')).toContain('already has data')
+    const empty = platform.launch({ restore: undefined, backup: { handover: false } })
     expect(await empty.send('side')).toEqual(['side'])
     await empty.whenPrinted('has another current timeline')
     await empty.stop()
@@ -139,7 +143,7 @@ async function runSequence(seed: string, patches: readonly Patch[] = []): Promis
 const timeout = 900_000
 
 test.for([1, 2])(
-  '[HD1, HD2, HD3, HD4, HD5, HD12, HD13, HD15] sequence %i loses no write silently',
+  '[HD1, HD2, HD3, HD4, HD5, HD12, HD13, HD15, HD23, HD27] sequence %i loses no write silently',
   { timeout },
   number => runSequence(`${testSeed} ${number}`),
 )
@@ -162,12 +166,12 @@ test.for([
   [
     'a shutdown stores no last point',
     'active-writer',
-    'this.#flushAndDisconnect\\(isDisposable, beforeDisconnect\\)',
+    'lastPoint\\s+\\.flushAndDisconnect\\(isDisposable, beforeDisconnect\\)',
     'Promise.resolve(true)',
     /has other entries|stale folder|deeply equal|To undo this/,
   ],
 ] as const)(
-  'a sequence finds the planted bug that %s',
+  '[HD2, HD3, HD5] a sequence finds the planted bug that %s',
   { timeout },
   async ([, file, pattern, replacement, finding]) => {
     const patch = { file: `cluster/src/backup/head/${file}.ts`, pattern, replacement }

@@ -4,7 +4,7 @@ import { registerHooks } from 'node:module'
 import { createInterface } from 'node:readline'
 import { applyPatches } from '../contract/patches.ts'
 
-const { options, port, clockOffsetMs = 0, patches = [] } = JSON.parse(process.argv[2] ?? '')
+const { options, port, library, clockOffsetMs = 0, patches = [] } = JSON.parse(process.argv[2] ?? '')
 const { now } = Date
 Date.now = () => now() + clockOffsetMs
 registerHooks({
@@ -15,7 +15,9 @@ registerHooks({
       : loaded
   },
 })
-const { actor, join } = await import('../../cluster/src/app/index.ts')
+const { actor, join }: typeof import('../../cluster/src/app/index.ts') = await import(
+  library ?? '../../cluster/src/app/index.ts'
+)
 
 const Journal = actor({
   type: 'journals',

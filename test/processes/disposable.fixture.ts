@@ -21,10 +21,14 @@ export class Platform {
   /** The configuration of the deployment. */
   options: { readonly backup: object; readonly [option: string]: unknown }
   clockOffsetMs = 0
+  /** The entry point of a release, which later processes use instead of the current code. */
+  library: string | undefined
   readonly #root = mkdtempSync(join(tmpdir(), 'synod-disposable-'))
   readonly #bucket = new Bucket()
   readonly #patches: readonly Patch[]
   #count = 0
+  /** Of the process that was launched last. */
+  #lastClockOffsetMs = 0
 
   constructor(url: string, patches: readonly Patch[] = []) {
     this.url = url
@@ -53,7 +57,9 @@ export class Platform {
       data,
       backup: { ...this.options.backup, ...changes.backup },
     }
-    const settings = { options, port, clockOffsetMs: this.clockOffsetMs, patches: this.#patches }
+    const { clockOffsetMs, library } = this
+    this.#lastClockOffsetMs = clockOffsetMs
+    const settings = { options, port, clockOffsetMs, library, patches: this.#patches }
     const program = join(import.meta.dirname, 'disposable-app.fixture.ts')
     const child = spawn(
       process.execPath,
@@ -83,6 +89,11 @@ export class Platform {
         child.kill(signal)
         return (await exited)[0]
       },
+      /** Resolves to the exit code of a process that ends without a signal. */
+      async whenExited(): Promise<number | null> {
+        await until(`${name} has exited`, () => child.exitCode !== null)
+        return (await exited)[0]
+      },
       isRunning: () => child.exitCode === null && child.signalCode === null,
       signal: (signal: NodeJS.Signals) => void child.kill(signal),
       whenPrinted: (text: string) => expect.poll(() => machine.stderr).toContain(text),
@@ -106,13 +117,23 @@ export class Platform {
     return machine
   }
 
-  /** Resolves when the head names a point that was taken after this call. */
+  /** The time up to which the head has every write, by the clock of its writer. An idle writer stores no new point (BU105). */
+  async storedUntilMs(): Promise<number> {
+    const { point } = await this.head()
+    return point?.segments ? Math.max(point.atMs, point.idleUntilMs ?? 0) : 0
+  }
+
+  /** Resolves when the head has every write that was acknowledged before this call. */
   async whenStored(): Promise<void> {
+    // The times of points are rounded up to a second.
+    const afterMs = Date.now() + this.#lastClockOffsetMs + 1_000
+    let lastMs = await this.storedUntilMs()
+    // A point gets its time after its cut, so only the second one is certain to have started after this call.
     for (let points = 0; points < 2; points++) {
-      const before = JSON.stringify((await this.head()).mark)
-      await until('there is another restore point', async () => {
-        const { mark, point } = await this.head()
-        return JSON.stringify(mark) !== before && Boolean(point?.segments)
+      const beforeMs = lastMs
+      await until('the head has a later restore point', async () => {
+        lastMs = await this.storedUntilMs()
+        return lastMs !== beforeMs && lastMs >= afterMs
       })
     }
   }

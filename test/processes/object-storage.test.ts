@@ -70,7 +70,7 @@ async function start(options: Partial<JoinOptions>): Promise<Joined> {
   return app
 }
 
-/** Returns the time of a restore point with all writes so far. */
+/** Returns the time of a restore point with all writes so far. A range includes the idle time that the head records (BU105). */
 async function nextRestorePoint(): Promise<number> {
   const afterMs = Date.now() + 1_000
   const latest = async (): Promise<number> => Math.max(...(await rangesIn(folder)).map(({ toMs }) => toMs))
@@ -154,7 +154,7 @@ test('[HD11] a replacement that starts too early has the last writes of the old 
   expect(await add(await replacement)).toBe(2)
 })
 
-test('[HD15] a handover repeats no running step, and the old process resumes if its replacement fails', async () => {
+test('[HD15, HD26] a handover repeats no running step, and the old process keeps serving if a download fails', async () => {
   const calls: string[] = []
   const isAsked = async () =>
     (await new HeadLog(bucket, folder, 'app', console.warn).read()).successor !== undefined
@@ -178,11 +178,13 @@ test('[HD15] a handover repeats no running step, and the old process resumes if 
   const old = await start(options)
   await nextRestorePoint()
   await expect(start({ ...options, identity: undefined })).rejects.toThrow('is encrypted')
-  await until('the old process serves again', async () => (await add(old)) > 0)
+  expect(await add(old), 'a failed download interrupts nothing').toBe(1)
   const first = Promise.allSettled([old.run(Mail, 'welcome', { to: 'customer' })])
   await until('the step runs', () => calls.length > 0)
   await (await start(options)).run(Mail, 'welcome', { to: 'customer' })
   await first
+  // It would end this process if its replacement left first (HD22).
+  await old.leave()
   expect(calls).toEqual(['customer'])
 })
 
