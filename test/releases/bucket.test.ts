@@ -1,14 +1,21 @@
 /** The timelines in the bucket of a release, and their continuation by the current code. */
-import { globSync, rmSync } from 'node:fs'
+import { globSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { newestClusterVersion } from '@synod/runtime/host'
 import { supports } from '@synod/runtime/protocol'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { asOwner } from '../as-owner.fixture.ts'
 import { cli } from '../processes/cluster.fixture.ts'
+import { type Machine, Platform } from '../processes/disposable.fixture.ts'
 import { commitOf, named } from './archives.fixture.ts'
 import { latestMarkers, markersOf, openBucket } from './bucket.fixture.ts'
 import { finalize } from './club.fixture.ts'
 import { outputOf } from './commands.ts'
-import { officeOf, studioToday } from './offices.ts'
+import { MockBucket } from './mock-bucket.ts'
+import { officeOf, secret, studioToday } from './offices.ts'
 import { checkOut, releases } from './released.ts'
 import { startStudio } from './studio.fixture.ts'
 import type { Studio } from './studio-films.ts'
@@ -80,4 +87,52 @@ describe.each(named('bucket'))('%s', name => {
     expect(await markersOf(restored)).toEqual([...latestMarkers, 'upgraded', 'rolled back', 'finalized'])
     await restored.app.verified()
   })
+})
+
+test('[BU106, HD24] on disposable machines, 0.5.0 can take over again until the upgrade is finalized', async () => {
+  const checkout = await checkOut('6908c58a')
+  const folder = mkdtempSync(join(tmpdir(), 'synod-bucket-'))
+  const bucket = new MockBucket(folder)
+  await bucket.listen()
+  onTestFinished(() => {
+    bucket.close()
+    for (const path of [checkout, folder]) rmSync(path, { recursive: true })
+  })
+  const platform = new Platform('s3://backups/app')
+  const backup = { ...platform.options.backup, leaseMs: 10_000, handover: true }
+  platform.options = { ...platform.options, backup, secret, deadlineMs: 120_000 }
+  const released = join(checkout, 'cluster/src/app/index.ts')
+  const port = await freeBasePort()
+  const urlOf = (at: number): string => `http://127.0.0.1:${port + at}/_synod`
+  const clusterVersionOf = async (at: number): Promise<number> =>
+    ((await (await asOwner(`${urlOf(at)}/admin/level`)).json()) as { level: number }).level
+  const launch = (library: string | undefined, at: number): Machine => {
+    platform.library = library
+    return platform.launch({}, port + at)
+  }
+  const replace = async (old: Machine, library: string | undefined, at: number): Promise<Machine> => {
+    await platform.whenStored()
+    const next = await platform.write(launch(library, at))
+    expect(await old.send('late')).toContain('handed its data over')
+    expect(await old.stop(), old.stderr).toBe(0)
+    return next
+  }
+
+  const original = await platform.write(launch(released, 0))
+  const upgraded = await replace(original, undefined, 1)
+  expect(await clusterVersionOf(1)).toBe(releases['6908c58a'].clusterVersion)
+  const rolledBack = await replace(upgraded, released, 2)
+  const current = await replace(rolledBack, undefined, 3)
+  expect(await clusterVersionOf(3)).toBe(releases['6908c58a'].clusterVersion)
+  await expect.poll(() => cli('upgrade', '--confirm', '--url', urlOf(3))).toMatchObject({ code: 0 })
+  await expect.poll(() => clusterVersionOf(3)).toBe(newestClusterVersion)
+
+  const tooOld = launch(released, 4)
+  const exited = tooOld.whenExited()
+  // The pause limits the size of the journal.
+  for (; tooOld.isRunning(); await sleep(200)) await platform.write(current)
+  expect([await exited, tooOld.stderr]).toEqual([1, expect.stringContaining('still writes backups')])
+  expect(current.stderr).toContain('the handover was rejected')
+  await replace(current, undefined, 5)
+  expect(await clusterVersionOf(5)).toBe(newestClusterVersion)
 })
