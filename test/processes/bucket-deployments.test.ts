@@ -99,7 +99,10 @@ const operations = {
       return head.successor !== undefined || head.writer?.id !== writer?.id
     })
     await machine.stop('SIGKILL')
-    await until('the old one has handed over', async () => (await platform.head()).writer?.id !== writer?.id)
+    await until(
+      'the old one has ended the request',
+      async () => (await platform.head()).successor === undefined,
+    )
   },
   async 'a one-off script'({ platform }) {
     const script = await platform.write(platform.launch())
@@ -197,8 +200,8 @@ test('[HD27] a crashed folder stores and reports its unstored writes, and then s
   await platform.whenStored()
 
   const restarted = await platform.write(platform.launch({ data: crashed.data }))
-  await restarted.whenPrinted(`they are stored in ${platform.url}/displaced/`)
-  expect(restarted.stderr).toMatch(/may lack the writes since .* \(up to \d+ commits?\)/)
+  await restarted.whenPrinted(`that folder is stored in ${platform.url}/displaced/`)
+  expect(restarted.stderr).toContain(`may lack the last writes of ${crashed.data}`)
   expect(await minio.objects(`${platform.url}/displaced`)).toHaveLength(1)
   const drill = platform.launch({ restore: `${platform.url}/displaced`, drill: true })
   expect(await drill.send()).toEqual(displaced)
@@ -293,7 +296,7 @@ test('[BU104] a restore reports its time and its gap after a clean stop, after a
   expect(await reportOf(afterStop)).toMatchObject({
     reachedMs: point?.atMs,
     file: `${platform.url}/${point?.file}`,
-    rest: expect.stringContaining('no acknowledged write is missing'),
+    rest: expect.stringContaining('no write of that process is missing'),
   })
 
   const at = await recoveryTime(platform)

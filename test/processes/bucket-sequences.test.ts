@@ -21,7 +21,7 @@ afterAll(() => minio.stop())
 async function startOnStaleFolder(platform: Platform, data: string): Promise<Machine> {
   const machine = platform.launch({ data })
   expect(await machine.send(), 'a stale folder serves').toEqual(platform.expected)
-  await machine.whenPrinted('is outdated, so the current data')
+  await machine.whenPrinted('is not current, so the current data')
   return machine
 }
 
