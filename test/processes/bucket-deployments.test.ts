@@ -187,6 +187,20 @@ test('[HD22] a sequence finds the planted bug that a replaced process never exit
   )
 })
 
+test('[HD22] the old process resumes if its replacement is killed before its first restore point', async () => {
+  const platform = await newPlatform()
+  const old = await platform.write(platform.launch())
+  await platform.whenStored()
+  const next = platform.launch()
+  minio.fault = ({ method, url }) => (method === 'PUT' && url?.includes('.delta') ? 'hang' : undefined)
+  expect(await next.send()).toEqual(platform.expected)
+  await old.whenPrinted('has handed its data over')
+  await next.stop('SIGKILL')
+  minio.fault = undefined
+  await old.whenPrinted('has the claim on its backups again')
+  await platform.write(old)
+})
+
 test('[HD27] a crashed folder stores and reports its unstored writes, and then serves the current data', async () => {
   const platform = await newPlatform()
   const crashed = await platform.write(platform.launch())
