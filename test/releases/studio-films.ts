@@ -214,7 +214,8 @@ export async function viewOf(app: Offices, run: RunName, member: number): Promis
     history: await app.call(member, '/history', run),
     stream: await app.call(member, '/stream', { ...run, limit: 2 }),
   }
-  const omitted = ['waitingFor', 'error', 'message', 'stack', 'needsConfirmation']
+  // After a rollback, a release that predates `phase` reads what the current code has written.
+  const omitted = ['waitingFor', 'error', 'message', 'stack', 'needsConfirmation', 'phase']
   return JSON.parse(JSON.stringify(view, (name, value) => (omitted.includes(name) ? undefined : value)))
 }
 
