@@ -184,6 +184,7 @@ test('[HD3, HD4, HD22] writes after a clean stop are stored once, outside the ti
   minio.fault = undefined
   await again.whenPrinted('an earlier start has stored')
   await again.stop()
+  expect(await minio.objects(`${platform.url}/displaced`)).toHaveLength(1)
 
   // With `restore`, a restart solves the problem, so the process exits.
   minio.fault = () => 'reset'
@@ -195,7 +196,7 @@ test('[HD3, HD4, HD22] writes after a clean stop are stored once, outside the ti
     expect.stringContaining('restart this process'),
   ])
   await live(platform, { data })
-  expect(await minio.objects(`${platform.url}/displaced`)).toHaveLength(1)
+  expect(await minio.objects(`${platform.url}/displaced`)).toHaveLength(2)
 })
 
 test('[HD16] the command that a stale folder prints makes it current', async () => {

@@ -168,7 +168,7 @@ export class ActiveWriter implements HeadPorts {
     if (claim.state === 'hold') this.#staleMessage = ''
     const phase = this.#phase
     const writes = phase.name === 'displaced' ? phase.writes : undefined
-    const isRestartable = !data.hasPeers && (this.#ports.restoresAtStart || this.#prefix.isExclusive)
+    const isRestartable = this.#isRestartable
     if (isRestartable) writes?.retry()
     const next = nextPhase(phase.name, {
       claim: claim.state,
@@ -184,6 +184,11 @@ export class ActiveWriter implements HeadPorts {
     else void this.#end(writes)
   }
 
+  get #isRestartable(): boolean {
+    const prefix = this.#prefix
+    return prefix.data()?.hasPeers === false && (this.#ports.restoresAtStart || prefix.isExclusive)
+  }
+
   /** A restart waits for the lease of its own earlier process, which displaces nothing. */
   get #isDisplacedByOther(): boolean {
     const { claim, isDisplaced } = this.#prefix
@@ -194,6 +199,7 @@ export class ActiveWriter implements HeadPorts {
     return new DisplacedWrites(this.#prefix, {
       ...this.#ports,
       lastPoint: this.#lastPoint,
+      isRestartable: this.#isRestartable,
     })
   }
 

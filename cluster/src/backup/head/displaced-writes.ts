@@ -7,6 +7,8 @@ import type { BackupPrefix } from './prefix.ts'
 
 export interface DisplacedPorts
   extends Pick<LastPointPorts, 'scheduler' | 'lastSlots' | 'hasQuorumKeyspaces'> {
+  /** Whether the process exits once its writes are stored and no other one serves (HD22). */
+  readonly isRestartable: boolean
   readonly lastPoint: Pick<LastPoint, 'stored' | 'quorumGap'>
   /** Takes a full backup under a prefix. */
   backUpTo(url: string): Promise<void>
@@ -63,7 +65,8 @@ export class DisplacedWrites {
     options.log('error', report, {})
     try {
       if (this.#prefix.data()?.isLeader === true) {
-        const earlier = claim.record.displacedTo
+        // Each start adds to the log, so only a new copy can show that the folder may be deleted.
+        const earlier = this.#ports.isRestartable ? undefined : claim.record.displacedTo
         const location = earlier ?? (await this.#upload())
         if (earlier === undefined) this.#prefix.record({ inBucket: { slots, atMs: point.atMs } })
         if (claim.state === 'stale') this.#prefix.record({ displacedTo: location })
