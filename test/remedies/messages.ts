@@ -7,7 +7,7 @@ const root = join(import.meta.dirname, '..', '..')
 const sources = [
   'runtime/src/{storage,state-files}/**/*.ts',
   'actors/src/replica/{rebuild,repair,start}.ts',
-  'cluster/src/node/{open-data,orphaned-state,status/readiness}.ts',
+  'cluster/src/node/{open-data,prepare-restore,orphaned-state,status/readiness}.ts',
   'cluster/src/backup/{restore,scratch,salvage/salvage,salvage/stopped-node}.ts',
   'cluster/src/launcher/data/restore.ts',
 ]

@@ -88,6 +88,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/backup/head/platform-model.test.ts',
   'cluster/src/backup/head/prefix.test.ts',
   'cluster/src/backup/restore-points.test.ts',
+  'cluster/src/cli/backup.test.ts',
   'cluster/src/cli/values.test.ts',
   'cluster/src/import/round-trip.test.ts',
   'cluster/src/lab/commit.test.ts',
