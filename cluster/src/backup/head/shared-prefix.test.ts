@@ -5,7 +5,7 @@ import { type S3Server, startS3Server } from '../storage/s3-server.fixture.ts'
 import { emptyRecord } from './folder-record.ts'
 import { BackupPrefix } from './prefix.ts'
 import { promote } from './promote.ts'
-import { planRestore, type RestorePlan } from './restore-plan.ts'
+import { checkRequest, planRestore, type RestorePlan } from './restore-plan.ts'
 
 const url = 's3://backups/app'
 const log = vi.fn()
@@ -55,7 +55,10 @@ async function upgradeBeside(other: Partial<Begin>): Promise<void> {
 }
 
 async function restore(timeline?: string): Promise<RestorePlan['source']> {
-  return (await planRestore(open(), { restore: { path: url, timeline }, hasPeers: false })).source
+  const prefix = open()
+  const request = { path: url, timeline }
+  await checkRequest(prefix, request, false)
+  return (await planRestore(prefix, { restore: request, hasPeers: false })).source
 }
 
 test('[HD21] if applications of 0.4.0 share a prefix, a restore needs a timeline', async () => {
