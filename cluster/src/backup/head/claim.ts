@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { isOutOfSpace } from '@synod/runtime/disk-space'
 import type { BackupSettings } from '../../config/config.ts'
 import type { Takeover } from '../../config/history.ts'
+import { maxSilencePerReadMs, reclaimFactor, renewalIntervalMs, writerTimeoutMs } from './claim-timing.ts'
 import {
   type Action,
   type Activity,
@@ -59,20 +60,6 @@ export interface ClaimPorts {
 
 /** `claim` remains only if the data may claim but this process cannot. `unknown` lasts until the current point is verified. */
 export type ClaimState = Exclude<Action, 'verify'> | 'unknown'
-
-export const waitPollMs = 500
-/** A read that took longer may have spanned an outage, in which the writer could not show progress either. */
-const maxSilencePerReadMs = 3 * waitPollMs
-const maxIntervalMs = 30_000
-/** A restore point follows its interval by up to a tick. */
-const tickMarginMs = 1_000
-/** A renewal can be this late before a waiting process takes the writer for silent. */
-const renewalMarginMs = 3_500
-const timeoutMarginMs = 6_000
-const electionMarginMs = 4_000
-const leaseMarginMs = 2_000
-/** The end of a restore can block its process for seconds, so a former writer waits longer before it takes the claim back. */
-const reclaimFactor = 2
 
 export class Claim {
   state: ClaimState = 'unknown'
@@ -130,11 +117,8 @@ export class Claim {
     return this.#observed.isActive ? 'active' : 'unknown'
   }
 
-  /** Each point is a renewal, so only an idle writer needs more. It finds a request for a handover only when it renews. */
   get renewalMs(): number {
-    const { leaseMs = Number.POSITIVE_INFINITY } = this.#ports.settings
-    const twoPointsMs = 2 * (this.#intervalMs + tickMarginMs)
-    return Math.min(twoPointsMs, leaseMs / 3, this.#timeoutMs(false) - renewalMarginMs)
+    return renewalIntervalMs(this.#ports.settings)
   }
 
   /** [HD24] Whether the process that asks for the claim may have it. */
@@ -383,23 +367,12 @@ export class Claim {
       id,
       timeline,
       hasPeers,
-      timeoutMs: this.#timeoutMs(hasPeers),
+      timeoutMs: writerTimeoutMs(settings, hasPeers),
       hasLease: settings.leaseMs !== undefined,
       allowsHandover,
       proofs: allowsHandover ? secrets.of(id) : [],
       requests,
     }
-  }
-
-  #timeoutMs(hasPeers: boolean): number {
-    return Math.max(
-      this.#intervalMs + timeoutMarginMs + (hasPeers ? electionMarginMs : 0),
-      (this.#ports.settings.leaseMs ?? 0) + leaseMarginMs,
-    )
-  }
-
-  get #intervalMs(): number {
-    return Math.min(this.#ports.settings.momentsMs || maxIntervalMs, maxIntervalMs)
   }
 
   /** Durably changes the record in the data folder. */
