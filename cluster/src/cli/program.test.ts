@@ -36,6 +36,7 @@ describe('wrong usage ends with 2, and explains the right usage', () => {
     [['events', '--file', 'docs'], 'docs: it is a folder'],
     [['start', '--restore', 'none', '--data', data], `there is no file ${join(process.cwd(), 'none')}`],
     [['start', '--at', '10:01', '--data', data], '--at requires --restore with a backup folder'],
+    [['node', '--config', 'none.yaml', '--always-restore'], '--always-restore requires --restore'],
     [['verify', '--at', '10:01'], '--at requires a backup folder'],
     [
       ['verify', 'backups', '--at', 'noon'],

@@ -11,6 +11,7 @@ import {
   timelineHelp,
 } from '../../admin-client/paths.ts'
 import { runNode } from '../../node/process.ts'
+import { exitCode, Failure } from '../../process/failure.ts'
 import { moment } from '../arguments.ts'
 import { outliveReader } from '../closed-pipe.ts'
 import type { CommandDefinition } from '../command.ts'
@@ -44,6 +45,8 @@ export const node: CommandDefinition = {
       .action(async ({ config, begin, restore, at, timeline, identity, drill, alwaysRestore }: Options) => {
         outliveReader()
         const source = restored(restore, at?.ms, timeline, identity, { isDrill: drill, atText: at?.text })
+        if (alwaysRestore && source === undefined)
+          throw new Failure('--always-restore requires --restore', exitCode.usage)
         await runNode(config, process.cwd(), {
           begin,
           restore: source && { ...source, isRepeated: alwaysRestore },
