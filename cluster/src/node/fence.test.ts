@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { Fence } from './fence.ts'
 import { askActor } from './gateway/node.ts'
 import { nodeWhere } from './gateway.fixture.ts'
@@ -46,4 +46,18 @@ test('[ND74, HD25] a request waits for the renewal of a lease, which is no error
   }
   expect([await request('valid'), await request('failed')]).toEqual(['answered', 'unavailable'])
   expect(log.mock.calls.map(([level]) => level)).toEqual(['info', 'info', 'info', 'error'])
+})
+
+test('[ND74] the wait for a renewal counts against the deadline of the request', async () => {
+  const fence = new Fence()
+  let isRenewing = true
+  fence.isRenewing = () => isRenewing
+  const now = vi.spyOn(performance, 'now').mockReturnValue(1_000)
+  onTestFinished(() => now.mockRestore())
+  const ask = vi.fn(async (..._: unknown[]) => ({ outcome: 'answered', result: 'committed' }) as const)
+  const response = askActor({ ...nodeWhere(ask), fence }, 'session', { deadlineMs: 10_000 }, undefined)
+  now.mockReturnValue(4_000)
+  isRenewing = false
+  await response
+  expect(ask.mock.calls[0]?.[1]).toEqual({ deadlineMs: 7_000 })
 })

@@ -69,19 +69,24 @@ export class Fence {
     return undefined
   }
 
-  /** Resolves when the renewal has ended in any way, or after the timeout. Undefined if there is none to wait for. */
-  whenRenewed(timeoutMs: number): Promise<void> | undefined {
-    return this.isRenewing() ? this.#awaitRenewal(performance.now() + timeoutMs) : undefined
+  /**
+   * Resolves when the renewal has ended in any way, or after the timeout, to the time that the caller must deduct from its
+   * deadline. Undefined if there is no renewal to wait for.
+   */
+  whenRenewed(timeoutMs: number): Promise<number> | undefined {
+    return this.isRenewing() ? this.#awaitRenewal(timeoutMs) : undefined
   }
 
-  async #awaitRenewal(untilMs: number): Promise<void> {
-    while (this.isRenewing() && performance.now() < untilMs) {
+  async #awaitRenewal(timeoutMs: number): Promise<number> {
+    const startedMs = performance.now()
+    while (this.isRenewing() && performance.now() < startedMs + timeoutMs) {
       // All waiting requests share one timer.
       this.#pause ??= sleep(renewalPollMs).finally(() => {
         this.#pause = undefined
       })
       await this.#pause
     }
+    return Math.floor(Math.min(timeoutMs, performance.now() - startedMs))
   }
 
   #logClosure(reason: string, level: Level): void {

@@ -30,7 +30,7 @@ export class FenceGuard {
   }
 
   /** [ND74] Undefined if there is no renewal to wait for. */
-  whenRenewed(timeoutMs: number): Promise<void> | undefined {
+  whenRenewed(timeoutMs: number): Promise<number> | undefined {
     return this.#fence?.whenRenewed?.(timeoutMs)
   }
 

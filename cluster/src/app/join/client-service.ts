@@ -90,9 +90,11 @@ export class ClientService {
         type: 'denied',
         detail: `token ${token.name} lacks ${access} permission on keyspace ${keyspace}`,
       }
-    const { fence } = this.#ports
-    if (fence?.isRenewing?.())
-      await fence.whenRenewed?.('deadlineMs' in request ? request.deadlineMs : handshakeWaitMs)
+    // Half of the deadline remains for the request itself.
+    const renewed = this.#ports.fence?.whenRenewed?.(
+      'deadlineMs' in request ? request.deadlineMs / 2 : handshakeWaitMs,
+    )
+    const waitedMs = renewed === undefined ? 0 : await renewed
     const rejection = this.#rejectionIfFenced()
     if (rejection !== undefined) return rejection
     if (request.type === 'app.hello') {
@@ -103,7 +105,7 @@ export class ClientService {
     const limit = maxPendingQueries - (question?.type === 'changes' ? reservedQueries : 0)
     if (this.#pending >= limit)
       return { type: 'failed', status: 'overloaded', detail: `${limit} queries are pending` }
-    const response = await this.#forward(request.to as NodeId, request.message, request.deadlineMs)
+    const response = await this.#forward(request.to as NodeId, request.message, request.deadlineMs - waitedMs)
     return this.#rejectionIfFenced() ?? response
   }
 

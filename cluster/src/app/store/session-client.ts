@@ -79,7 +79,12 @@ export class SessionClient {
     let last: CallResponse | Denied = notSent
     while (sentAt < endsAt) {
       const node = this.#node
-      if (node.fence?.isRenewing?.()) await node.fence.whenRenewed?.(dueAt - sentAt)
+      const renewed = node.fence?.whenRenewed?.(dueAt - sentAt - minAttemptMs)
+      if (renewed !== undefined) {
+        const waitedMs = await renewed
+        sentAt += waitedMs
+        endsAt = Math.min(dueAt, endsAt + waitedMs)
+      }
       const reason = node.fence?.reason
       if (reason !== undefined) {
         // Some callers retry at once, and would otherwise block the event loop.

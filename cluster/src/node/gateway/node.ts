@@ -108,7 +108,10 @@ export function requestOfActor<Result>(
   // [ND74] Half of the deadline remains for the request itself.
   const renewed = node.fence?.whenRenewed?.(request.deadlineMs / 2)
   if (renewed === undefined) send(node, type, request, open, done)
-  else void renewed.then(() => send(node, type, request, open, done))
+  else
+    void renewed.then(waitedMs =>
+      send(node, type, { ...request, deadlineMs: request.deadlineMs - waitedMs }, open, done),
+    )
 }
 
 function send<Result>(
