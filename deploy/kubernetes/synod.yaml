@@ -74,7 +74,7 @@ metadata:
     app.kubernetes.io/name: synod
     app.kubernetes.io/instance: "synod"
   annotations:
-    checksum/pod: "116554d45437e1cef007c7ab06b3d97d45f1bc9dd3e94b38c6bc66f761083e51"
+    checksum/pod: "9d7c4f54f74108cae6ee94edc366b4595f8fd46c486a8c2a3b9682f9bb876f19"
     synod/rollout-policy: synod-rollout.default.synod
 spec:
   serviceName: synod
