@@ -27,7 +27,7 @@ export interface GatewayNode {
   ready(): boolean
   /** Has a reason while the node must not serve (../fence.ts). */
   readonly fence?:
-    | { readonly reason: string | undefined; whenRenewed?(timeoutMs: number): Promise<void> | undefined }
+    | { readonly reason: string | undefined; whenRenewed?(timeoutMs: number): Promise<number> | undefined }
     | undefined
   /** Why a request is rejected for lack of capacity (capacity/SPEC.md), or undefined if it is not. */
   capacityErrorFor?(request: ClientRequest): string | undefined
