@@ -131,7 +131,7 @@ export function countFailure(
   if (!isThrottled) increment(step, isFree ? 'interruptions' : isForward ? 'failures' : 'undoFailures')
   if (!isShutdown && (kind === 'timeout' || kind === 'abandoned')) increment(step, 'timeouts')
   if (kind === 'abandoned' && isForward) step.abandoned = [...(step.abandoned ?? []), attempt]
-  if (isPostponed && step.wasPending) step.state = 'pending'
+  if (isForward && isPostponed && step.wasPending) step.state = 'pending'
   delete step.wasPending
   if (needsSpace) step.needsSpace = true
   else delete step.needsSpace
