@@ -186,17 +186,32 @@ test('[HD3, HD4, HD22] writes after a clean stop are stored once, outside the ti
   await again.stop()
   expect(await minio.objects(`${platform.url}/displaced`)).toHaveLength(1)
 
-  // With `restore`, a restart solves the problem, so the process exits.
-  minio.fault = () => 'reset'
-  const restartable = platform.launch({ data })
-  expect(await restartable.send('late')).toContain('was not current')
-  minio.fault = undefined
-  expect([await restartable.whenExited(), restartable.stderr]).toEqual([
-    1,
-    expect.stringContaining('restart this process'),
-  ])
+  // With `restore`, the start waits for a slow bucket, and replaces the folder. It does not rely on the earlier copy.
+  for (const copy of await minio.objects(`${platform.url}/displaced`))
+    await minio.client.deleteObject(objectAt(copy))
+  let firstRequestMs: number | undefined
+  minio.fault = () => {
+    firstRequestMs ??= Date.now()
+    return Date.now() < firstRequestMs + 7_000 ? 'reset' : undefined
+  }
   await live(platform, { data })
-  expect(await minio.objects(`${platform.url}/displaced`)).toHaveLength(2)
+  expect(await minio.objects(`${platform.url}/displaced`)).toHaveLength(1)
+  const secondDrill = platform.launch({ restore: `${platform.url}/displaced`, drill: true })
+  expect(await secondDrill.send()).toEqual(displaced)
+})
+
+test('[HD27] a folder that was stopped cleanly is replaced after retention has deleted its timeline', async () => {
+  const platform = await newPlatform()
+  const backup = { keep: 1, everyMs: 2_000 }
+  const { data } = await live(platform, { backup })
+  const earlier = await fullBackups(platform)
+  const successor = await platform.write(platform.launch({ backup }))
+  await expect
+    .poll(async () => (await fullBackups(platform)).filter(name => earlier.includes(name)))
+    .toEqual([])
+  expect(await successor.stop(), successor.stderr).toBe(0)
+  await live(platform, { data })
+  expect(await minio.objects(`${platform.url}/displaced`)).toHaveLength(1)
 })
 
 test('[HD16] the command that a stale folder prints makes it current', async () => {

@@ -1,5 +1,6 @@
 /** Compares the data folder of a starting node with the head of its backup prefix (../backup/head/SPEC.md). */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { monotonicMs } from '@synod/runtime/host'
 import { supports } from '@synod/runtime/protocol'
 import type { LocalData } from '../backup/head/claim.ts'
 import { isNewRequest } from '../backup/head/decision.ts'
@@ -21,6 +22,8 @@ import type { Log } from './logging/log.ts'
 
 /** A node that needs no restore starts after this time even if the bucket has not responded. The check then continues. */
 const checkTimeoutMs = 5_000
+const staleCheckTimeoutMs = 45_000
+const staleCheckRetryMs = 2_000
 
 /** A timeline that began as a drill stays one for the prefix that was configured then. */
 export function isDrill(
@@ -99,6 +102,7 @@ export async function checkFolder(
   const { claim } = prefix
   await Promise.race([prefix.step(), sleep(checkTimeoutMs, undefined, { ref: false })])
   if (hasPeers) return 'usable'
+  if (restore !== undefined && claim.record.isStale) await awaitHead(prefix)
   await prefix.waitForWriter(() => claim.role === 'current')
   if (claim.state === 'stale') return 'stale'
   if (claim.state === 'side' && prefix.isExclusive) {
@@ -121,4 +125,17 @@ export async function checkFolder(
     prefix.options.log('warn', message, {})
   }
   return 'usable'
+}
+
+/**
+ * Stale data does not serve, and only a start can replace it. If the bucket responded a little too late at each start, the
+ * process would exit and restart without end.
+ */
+async function awaitHead(prefix: BackupPrefix): Promise<void> {
+  const untilMs = monotonicMs() + staleCheckTimeoutMs
+  const timeout = sleep(staleCheckTimeoutMs, undefined, { ref: false })
+  while (prefix.claim.state === 'unknown' && !prefix.isClosed && monotonicMs() < untilMs) {
+    await Promise.race([prefix.step(), timeout])
+    if (prefix.claim.state === 'unknown') await sleep(staleCheckRetryMs)
+  }
 }

@@ -75,12 +75,12 @@ async function hasBackupsOf({ storage, url }: BackupPrefix, { cluster, data }: N
   return root !== undefined && rootsOf(await fullBackupHeaders(storage, url, cluster)).includes(root)
 }
 
-/** Resolves to whether the bucket has every write of the folder. Only a process on a disposable machine uploads the rest. */
+/** Resolves to whether the bucket has every write of the folder. It is false if an operator must decide about those that it lacks. */
 async function storeMissingWrites(prefix: BackupPrefix, { data, backup }: NodeConfig): Promise<boolean> {
   const { claim, url, options } = prefix
-  const { inBucket } = claim.record
+  const { inBucket, wasDisplaced = false } = claim.record
   const { id, registers } = readLayout(data) ?? {}
-  // The prefix may have been refilled from an older copy since the record was made.
+  // Since the record was made, retention may have deleted the point, or the prefix may have been refilled from an older copy.
   const isStillThere =
     inBucket !== undefined &&
     (await rangesIn(url)).some(({ timelineId, toMs }) => timelineId === id && toMs >= inBucket.atMs)
@@ -92,7 +92,8 @@ async function storeMissingWrites(prefix: BackupPrefix, { data, backup }: NodeCo
       ([group, slot]) => slot <= (inBucket?.slots[group] ?? 0),
     )
     if (isStillThere && hasPosition && isCovered) return true
-    if (!prefix.isExclusive) return false
+    // On a persistent disk, writes that were never reported as displaced may be the ones that the operator wants to keep.
+    if (!(prefix.isExclusive || wasDisplaced || isCovered)) return false
     // A start that keeps failing replaces this object, instead of adding one each time.
     const name = `${id}-${folder.lastMs}.synod${backup?.encryption ? '.age' : ''}`
     const file = within(displacedFolder(url), name)

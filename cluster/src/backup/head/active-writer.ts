@@ -199,7 +199,6 @@ export class ActiveWriter implements HeadPorts {
     return new DisplacedWrites(this.#prefix, {
       ...this.#ports,
       lastPoint: this.#lastPoint,
-      isRestartable: this.#isRestartable,
     })
   }
 

@@ -320,7 +320,8 @@ export class Claim {
     this.hasHeld ||= action === 'hold'
     if (action === 'stale') this.save({ isStale: true })
     else if (this.#record.isStale) this.save({ isStale: undefined, displacedTo: undefined })
-    if (action === 'hold') this.save({ role: 'current' })
+    if (action === 'hold')
+      this.save({ role: 'current', ...(this.#record.wasDisplaced && { wasDisplaced: undefined }) })
     if (action === 'side') this.save({ role: 'side' })
     return action
   }

@@ -7,8 +7,6 @@ import type { BackupPrefix } from './prefix.ts'
 
 export interface DisplacedPorts
   extends Pick<LastPointPorts, 'scheduler' | 'lastSlots' | 'hasQuorumKeyspaces'> {
-  /** Whether the process exits once its writes are stored and no other one serves (HD22). */
-  readonly isRestartable: boolean
   readonly lastPoint: Pick<LastPoint, 'stored' | 'quorumGap'>
   /** Takes a full backup under a prefix. */
   backUpTo(url: string): Promise<void>
@@ -58,19 +56,17 @@ export class DisplacedWrites {
     if (unstored === undefined) {
       if (point.file !== undefined)
         this.#prefix.record({ inBucket: { slots: point.slots, atMs: point.atMs } })
-      this.#state = { name: 'stored' }
+      this.#onStored()
       return undefined
     }
     const report = `another writer has taken over ${url}, and its timeline may lack ${unstored}`
     options.log('error', report, {})
     try {
       if (this.#prefix.data()?.isLeader === true) {
-        // Each start adds to the log, so only a new copy can show that the folder may be deleted.
-        const earlier = this.#ports.isRestartable ? undefined : claim.record.displacedTo
+        const earlier = claim.record.displacedTo
         const location = earlier ?? (await this.#upload())
-        if (earlier === undefined) this.#prefix.record({ inBucket: { slots, atMs: point.atMs } })
         if (claim.state === 'stale') this.#prefix.record({ displacedTo: location })
-        this.#state = { name: 'stored' }
+        this.#onStored()
         const saved = `${earlier ? 'an earlier start has stored its displaced writes' : 'the displaced writes are stored'} in ${location}`
         options.log('error', saved, {})
         return `${report}; ${saved}`
@@ -82,6 +78,11 @@ export class DisplacedWrites {
     }
     this.#state = { name: 'unstored', sinceMs: monotonicMs() }
     return `${report}. Keep this data folder`
+  }
+
+  #onStored(): void {
+    this.#prefix.record({ wasDisplaced: true })
+    this.#state = { name: 'stored' }
   }
 
   /** Returns where the writes are. */

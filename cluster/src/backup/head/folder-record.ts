@@ -15,14 +15,16 @@ export interface FolderRecord extends Pick<Candidate, 'marks' | 'formerWriters' 
   /** The last stored point, or else the state at the first start. A later start counts the unstored writes from it. */
   readonly stored?: Pick<Point, 'slots' | 'atMs'> | undefined
   /**
-   * The bucket has every acknowledged write up to these slots, as long as its backups of this timeline reach `atMs`. Only this
-   * permits deleting the data (HD27).
+   * The restore point of this timeline at `atMs` has every acknowledged write up to these slots. Only this permits deleting the
+   * data without uploading it first (HD27).
    */
   readonly inBucket?: Pick<Point, 'slots' | 'atMs'> | undefined
   /** The last decision found the data not current, so the next start does not serve before its own decision. */
   readonly isStale?: boolean | undefined
   /** Where the displaced writes of this stale data are stored. */
   readonly displacedTo?: string | undefined
+  /** Its process has been displaced, and has reported any missing writes, so a restart needs no decision of an operator. */
+  readonly wasDisplaced?: boolean | undefined
   /** What the last shutdown has left out of the bucket, for the launcher to print. */
   readonly shutdownReport?: string | undefined
 }

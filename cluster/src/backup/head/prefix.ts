@@ -110,7 +110,9 @@ export class BackupPrefix {
   }
 
   /** Without these facts, a later start only reports or stores more. So a full disk must not stop a start or a shutdown. */
-  record(facts: Pick<FolderRecord, 'stored' | 'inBucket' | 'shutdownReport' | 'displacedTo'>): void {
+  record(
+    facts: Pick<FolderRecord, 'stored' | 'inBucket' | 'shutdownReport' | 'displacedTo' | 'wasDisplaced'>,
+  ): void {
     try {
       if (!this.isClosed) this.claim.save(facts)
     } catch (error) {
