@@ -2,26 +2,16 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
+import { type Item, smallDataset } from './items.ts'
 import { ServiceLoad, Totals } from './load.ts'
-import { routes } from './routes.ts'
-import { add, zipf } from './workloads.ts'
+import { type Backend, routes } from './routes.ts'
+import { add, type Workload, workloads, zipf } from './workloads.ts'
 
-/** Runs a round against a service that applies each increment `times` times, and then fails with `failure`. */
-async function roundWith(times: number, failure?: string) {
-  let balance = 0
-  const unused = () => Promise.reject(new Error('not part of this workload'))
+const unused = (): Promise<never> => Promise.reject(new Error('not part of this workload'))
+
+async function loadOn(backend: Partial<Backend>): Promise<ServiceLoad> {
   const server = createServer(
-    routes({
-      async add(_, amount) {
-        balance += times * amount
-        if (failure !== undefined) throw new Error(failure)
-        return balance
-      },
-      read: async () => balance,
-      transfer: unused,
-      saga: unused,
-      isRejection: error => String(error).includes('overloaded'),
-    }),
+    routes({ add: unused, read: unused, transfer: unused, saga: unused, ...backend }),
   )
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const urls = [`http://127.0.0.1:${(server.address() as AddressInfo).port}`]
@@ -36,6 +26,21 @@ async function roundWith(times: number, failure?: string) {
   onTestFinished(async () => {
     await load.close()
     await once(server.close(), 'close')
+  })
+  return load
+}
+
+/** Runs a round against a service that applies each increment `times` times, and then fails with `failure`. */
+async function roundWith(times: number, failure?: string) {
+  let balance = 0
+  const load = await loadOn({
+    async add(_, amount) {
+      balance += times * amount
+      if (failure !== undefined) throw new Error(failure)
+      return balance
+    },
+    read: async () => balance,
+    isRejection: error => String(error).includes('overloaded'),
   })
   const totals = new Totals()
   await load.round({ title: '', callers: 2, target: 1, next: () => add(0) }, 0.01, totals)
@@ -66,6 +71,43 @@ test('rejections are counted, and are not part of the rate', async () => {
   await load.verify()
   expect(totals.measured().rate).toBe(0)
   expect(totals.measured().rejected).toBeGreaterThan(0)
+})
+
+type Fault = (matches: Item[]) => Item[]
+
+/** Runs a round of a query workload against a store whose results pass through `fault`. */
+async function queryRound(name: string, fault: Fault): Promise<{ stored: Item[]; totals: Totals }> {
+  const stored: Item[] = []
+  const between = (from: number, to: number): Item[] =>
+    stored.filter(({ position }) => position >= from && position < to)
+  const load = await loadOn({
+    items: {
+      async insert(items) {
+        for (const item of items) stored[item.id] = item
+      },
+      find: async (from, limit) => fault(between(from, Infinity).slice(0, limit)),
+      count: async (from, to) => fault(between(from, to)).length,
+    },
+  })
+  await load.createItems()
+  const totals = new Totals()
+  await load.round({ ...(workloads[name] as Workload), callers: 1 }, 0.01, totals)
+  return { stored, totals }
+}
+
+test.each(['find10', 'find100', 'count'])('%s accepts correct results', async name => {
+  const { stored, totals } = await queryRound(name, matches => matches)
+  expect(Object.keys(stored)).toHaveLength(smallDataset.rows)
+  expect(totals.outcomes.done).toBeGreaterThan(0)
+})
+
+test.each<[string, string, Fault]>([
+  ['find10', 'a missing row', matches => matches.slice(1)],
+  ['find100', 'a wrong order', matches => matches.toReversed()],
+  ['find100', 'rows without their text', matches => matches.map(item => ({ ...item, text: '' }))],
+  ['count', 'a missing row', matches => matches.slice(1)],
+])('%s fails on %s', async (name, _, fault) => {
+  await expect(queryRound(name, fault)).rejects.toThrow(/got .+, expected/)
 })
 
 test('the Zipf sampler picks each rank in proportion to its weight', () => {

@@ -3,7 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Pool } from 'undici'
 import type { Measured } from '../figures/figure.ts'
 import { Latencies } from '../figures/latencies.ts'
+import { waitFor } from '../harness/wait.ts'
 import { ExpectedBalances, type Outcome } from './balances.ts'
+import { type Dataset, smallDataset } from './items.ts'
 import { rejectedStatus } from './routes.ts'
 import type { System } from './systems.ts'
 import {
@@ -20,6 +22,8 @@ import {
 const initialBalance = 1_000_000_000
 const setupCallers = 64
 const timeoutMs = 60_000
+const rowsPerInsert = 250
+const insertCallers = 3
 
 /** The sum of several rounds. */
 export class Totals {
@@ -62,14 +66,16 @@ const exponential = (mean: number): number => -mean * Math.log(1 - Math.random()
 
 export class ServiceLoad {
   readonly system: System
+  readonly #dataset: Dataset
   readonly #pools: readonly Pool[]
   readonly #expected = new ExpectedBalances()
   #sent = 0
   /** Of the whole run, including warm-ups. */
   readonly failures = { rejected: 0, unknown: 0, last: '' }
 
-  constructor(system: System) {
+  constructor(system: System, dataset: Dataset = smallDataset) {
     this.system = system
+    this.#dataset = dataset
     this.#pools = system.urls.map(
       url => new Pool(url, { headersTimeout: timeoutMs, keepAliveTimeout: 600_000 }),
     )
@@ -78,6 +84,22 @@ export class ServiceLoad {
   async createAccounts(): Promise<void> {
     await this.#sendAll(Array.from({ length: accounts }, (_, account) => add(account, initialBalance)))
     this.#expected.takeTouched()
+  }
+
+  async createItems(): Promise<void> {
+    const { rows, textBytes } = this.#dataset
+    let nextId = 0
+    await concurrently(insertCallers, async () => {
+      while (nextId < rows) {
+        const path = `/insert/${nextId}/${Math.min(rowsPerInsert, rows - nextId)}/${textBytes}`
+        nextId += rowsPerInsert
+        // A system may reject writes while its disk catches up with a bulk load.
+        await waitFor(`${this.system.name}: ${path}`, timeoutMs, async () =>
+          (await this.#send({ path, changes: [] })) === 'done' ? true : undefined,
+        ).catch(cause => Promise.reject(new Error(`${cause}; last error: ${this.failures.last}`)))
+      }
+    })
+    await this.#sendAll([{ path: '/analyze', changes: [] }])
   }
 
   /** Reads every account that was written since the last check. Throws if a balance is wrong. */
@@ -95,7 +117,7 @@ export class ServiceLoad {
     let callerMs = 0
     await concurrently(callers, async () => {
       for (let start = from; start < until; ) {
-        const outcome = await this.#send(next())
+        const outcome = await this.#send(next(this.#dataset))
         const end = performance.now()
         totals.outcomes[outcome]++
         if (outcome === 'done') totals.latencies.add(end - start)
@@ -147,16 +169,18 @@ export class ServiceLoad {
   }
 
   async #send(operation: Operation): Promise<Outcome> {
-    const { path, reads } = operation
+    const { path, reads, expected } = operation
     const pool = this.#pools[this.#sent++ % this.#pools.length] as Pool
     try {
-      const { status, body } = await request(pool, reads === undefined ? 'POST' : 'GET', path)
+      const { status, body } = await request(pool, (reads ?? expected) === undefined ? 'POST' : 'GET', path)
       const outcome = status === 200 ? 'done' : status === rejectedStatus ? 'rejected' : 'unknown'
       this.#expected.record(operation, outcome)
       if (outcome !== 'done') {
         this.failures[outcome]++
         this.failures.last = `${path}: ${body}`
       } else if (reads !== undefined) this.#expected.check(reads, Number(body))
+      else if (expected !== undefined && body !== expected)
+        throw new Error(`got ${body}, expected ${expected}`)
       return outcome
     } catch (cause) {
       throw new Error(`${this.system.name}: ${path}: ${cause}`, { cause })

@@ -2,6 +2,18 @@
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
 import { saveProfile, startProfile } from '../harness/cpu-profile.ts'
+import { createItems, type Item, summarize } from './items.ts'
+
+export interface ItemStore {
+  /** A repeated call has no further effect. */
+  insert(items: readonly Item[]): Promise<unknown>
+  /** Runs once after the last insert. */
+  analyze?(): Promise<unknown>
+  /** Resolves to the first `limit` items from the position `from`, in index order. */
+  find(from: number, limit: number): Promise<readonly Item[]>
+  /** Counts the positions from `from` up to, but excluding, `to`. */
+  count(from: number, to: number): Promise<number>
+}
 
 export interface Backend {
   /** Resolves to the new balance. */
@@ -15,6 +27,8 @@ export interface Backend {
   readonly workflow?: Backend['saga'] | undefined
   /** A saga of three external calls. Only Synod implements it. */
   calls?(id: string): Promise<unknown>
+  /** Only the systems that run the query workloads have it. */
+  readonly items?: ItemStore
   /** Whether the error guarantees that the request had no effect. */
   isRejection?(error: unknown): boolean
 }
@@ -49,6 +63,24 @@ function route(backend: Backend, url: string): Promise<unknown> {
     case 'calls':
       return backend.calls?.(first) ?? Promise.reject(new Error('only Synod has this workload'))
     default:
+      if (backend.items === undefined) throw new Error(`no route for ${url}`)
+      return routeItems(backend.items, url)
+  }
+}
+
+async function routeItems(items: ItemStore, url: string): Promise<unknown> {
+  const [, name, ...parameters] = url.split('/')
+  const [first = 0, second = 0, third = 0] = parameters.map(Number)
+  switch (name) {
+    case 'insert':
+      return items.insert(createItems(first, second, third))
+    case 'analyze':
+      return items.analyze?.()
+    case 'find':
+      return summarize(await items.find(first, second))
+    case 'count':
+      return items.count(first, second)
+    default:
       throw new Error(`no route for ${url}`)
   }
 }
@@ -57,7 +89,7 @@ export function routes(backend: Backend): RequestListener {
   return async ({ url = '' }, response) => {
     try {
       const result = await route(backend, url)
-      response.end(typeof result === 'number' ? String(result) : 'ok')
+      response.end(typeof result === 'number' || typeof result === 'string' ? String(result) : 'ok')
     } catch (error) {
       response.statusCode = backend.isRejection?.(error) ? rejectedStatus : 500
       response.end(String(error))

@@ -21,6 +21,7 @@ import {
   interactivePostgresSystem,
   postgresSystem,
   restateSystem,
+  type Setup,
   type System,
   synodSystem,
 } from './systems.ts'
@@ -38,13 +39,15 @@ const idleFactor = 3
 interface Baseline {
   /** Explains how to install it, unless it is installed. */
   missing(): string | undefined
-  start(): Promise<System>
+  start(setup: Setup): Promise<System>
+  /** Whether it implements the query workloads. */
+  readonly hasQueries?: true
 }
 
 const needsPostgres = (): string | undefined => (findPostgres() === undefined ? missingPostgres : undefined)
 const baselines: Readonly<Record<string, Baseline>> = {
-  connect: { missing: () => undefined, start: connectSystem },
-  postgres: { missing: needsPostgres, start: postgresSystem },
+  connect: { missing: () => undefined, start: connectSystem, hasQueries: true },
+  postgres: { missing: needsPostgres, start: postgresSystem, hasQueries: true },
   'postgres-interactive': { missing: needsPostgres, start: interactivePostgresSystem },
   restate: { missing: () => missingPackages('Restate', restatePackages), start: restateSystem },
   dbos: { missing: () => missingPackages('DBOS', dbosPackages) ?? needsPostgres(), start: dbosSystem },
@@ -74,12 +77,13 @@ export function benchService(options: BenchOptions): Promise<BenchReport> {
 async function compareSystems(options: BenchOptions): Promise<BenchReport> {
   const { rate, fsyncDelayMs, progress } = options
   const { starts, notes } = await selectSystems(options)
+  const hasItems = rate === undefined && selectWorkloads(options).some(([, { isQuery }]) => isQuery)
   const sides: Side[] = []
   let comparisons: Comparison[]
   try {
     for (const [id, start] of starts) {
       progress(`service: starting ${id}`)
-      sides.push({ id, load: new ServiceLoad(await start()) })
+      sides.push({ id, load: new ServiceLoad(await start({ hasItems })) })
     }
     for (const { load } of sides) await load.createAccounts()
     comparisons =
@@ -102,11 +106,20 @@ async function compareSystems(options: BenchOptions): Promise<BenchReport> {
   }
 }
 
+function selectWorkloads(options: BenchOptions): [name: string, workload: Workload][] {
+  return Object.entries(workloads).filter(([name]) => options.workloads?.includes(name) ?? true)
+}
+
 async function runWorkloads(sides: readonly Side[], options: BenchOptions): Promise<Comparison[]> {
   const { seconds, warmUp = serviceWarmUpSeconds, fsyncDelayMs, progress } = options
   const comparisons: Comparison[] = []
-  for (const [name, workload] of Object.entries(workloads)) {
-    if (options.workloads?.includes(name) === false) continue
+  const selected = selectWorkloads(options)
+  const firstQuery = selected.find(([, { isQuery }]) => isQuery)?.[1]
+  for (const [name, workload] of selected) {
+    if (workload === firstQuery) {
+      progress('service: inserting the rows')
+      await Promise.all(sidesOf(sides, workload).map(({ load }) => load.createItems()))
+    }
     progress(`service: ${workload.title}`)
     const run = (forSeconds: number): Promise<Result[]> =>
       interleave(emptyResults(sides, workload), forSeconds, (side, roundSeconds) =>
@@ -139,7 +152,8 @@ async function measureIdle(sides: readonly Side[], { seconds, progress }: BenchO
   }
 }
 
-function sidesOf(sides: readonly Side[], { isSynodOnly }: Workload): readonly Side[] {
+function sidesOf(sides: readonly Side[], { isSynodOnly, isQuery }: Workload): readonly Side[] {
+  if (isQuery) return sides.filter(({ id }) => !(id in baselines) || baselines[id]?.hasQueries)
   return isSynodOnly ? sides.filter(({ id }) => !(id in baselines)) : sides
 }
 
@@ -208,7 +222,7 @@ async function selectSystems({
     progress(`building ${against}`)
     const checkout = await checkOut(against)
     atExit(() => removeFolder(checkout))
-    starts.set('against', () => synodSystem(`Synod ${against}`, checkout))
+    starts.set('against', setup => synodSystem(setup, `Synod ${against}`, checkout))
   }
   return { starts, notes }
 }

@@ -30,6 +30,12 @@ export interface System {
   stop(): Promise<void>
 }
 
+/** What all systems of one run have in common. */
+export interface Setup {
+  /** Whether a query workload will run. */
+  readonly hasItems: boolean
+}
+
 interface Servers {
   readonly name: string
   readonly pids: readonly number[]
@@ -72,6 +78,7 @@ const libraryOf = (checkout: string): string => pathToFileURL(join(checkout, 'cl
 
 /** `checkout`: the root folder of the sources. */
 export async function synodSystem(
+  setup: Setup,
   name = 'Synod',
   checkout: string = root,
 ): Promise<System & { readonly secret: string; readonly memberUrls: string[] }> {
@@ -85,6 +92,7 @@ export async function synodSystem(
       addresses = Array.from({ length: processes }, (_, n) => `127.0.0.1:${port + n}`)
       return {
         library: libraryOf(checkout),
+        hasItems: setup.hasItems,
         name: `n${at + 1}`,
         members: Object.fromEntries(addresses.map((address, n) => [`n${n + 1}`, address])),
         peerPort: port + at,
@@ -97,8 +105,8 @@ export async function synodSystem(
 }
 
 /** Three dedicated members, and three web processes that `connect` to them with a scoped token. */
-export async function connectSystem(): Promise<System> {
-  const members = await synodSystem('Synod with connect')
+export async function connectSystem(setup: Setup): Promise<System> {
+  const members = await synodSystem(setup, 'Synod with connect')
   const urls = members.memberUrls
   // A new cluster rejects the request until it has agreed on its version.
   const token = await waitFor('a scoped token', 60_000, async () => {
@@ -109,7 +117,12 @@ export async function connectSystem(): Promise<System> {
     })
     return ((await response.json()) as { token?: string }).token
   })
-  return startWeb<SynodSettings>('synod', members, () => ({ library: libraryOf(root), urls, token }))
+  return startWeb<SynodSettings>('synod', members, () => ({
+    library: libraryOf(root),
+    hasItems: setup.hasItems,
+    urls,
+    token,
+  }))
 }
 
 function startDatabase(): Promise<PostgresCluster> {

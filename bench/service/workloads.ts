@@ -1,11 +1,14 @@
 /** The requests of the service benchmark, and the effect that each must have. */
 import { randomUUID } from 'node:crypto'
+import { type Dataset, expectedSummary, lowestPosition } from './items.ts'
 
 export interface Operation {
   readonly path: string
   readonly changes: readonly (readonly [account: number, amount: number])[]
   /** The account whose balance the response must contain. Only for workloads without concurrent writes. */
   readonly reads?: number
+  /** The only correct response of a query. */
+  readonly expected?: string
 }
 
 export interface Workload {
@@ -23,7 +26,9 @@ export interface Workload {
   readonly reference?: string
   /** It runs only on Synod, and on the commit of `--against`. */
   readonly isSynodOnly?: true
-  next(): Operation
+  /** It reads the items, and runs only on the systems that store them. */
+  readonly isQuery?: true
+  next(dataset: Dataset): Operation
 }
 
 export const accounts = 10_000
@@ -46,6 +51,29 @@ function move(route: string, pick: () => number, id = ''): Operation {
       [from, -1],
       [to, 1],
     ],
+  }
+}
+
+/** The first ID of a random range of `count` items. */
+function randomRange(count: number, { rows }: Dataset): number {
+  return Math.floor(Math.random() * (rows - count + 1))
+}
+
+function find(limit: number, dataset: Dataset): Operation {
+  const id = randomRange(limit, dataset)
+  return {
+    path: `/find/${lowestPosition(id)}/${limit}`,
+    changes: [],
+    expected: expectedSummary(id, limit, dataset),
+  }
+}
+
+function count(rows: number, dataset: Dataset): Operation {
+  const id = randomRange(rows, dataset)
+  return {
+    path: `/count/${lowestPosition(id)}/${lowestPosition(id + rows)}`,
+    changes: [],
+    expected: String(rows),
   }
 }
 
@@ -82,6 +110,27 @@ export const workloads: Readonly<Record<string, Workload>> = {
     next: () => move('transfer', skewed),
   },
   read: { title: 'linearizable read', callers: 64, target: 1, next: () => read(uniform()) },
+  find10: {
+    title: 'find, 10 rows',
+    callers: 64,
+    target: 1,
+    isQuery: true,
+    next: dataset => find(10, dataset),
+  },
+  find100: {
+    title: 'find, 100 rows',
+    callers: 64,
+    target: 0.8,
+    isQuery: true,
+    next: dataset => find(100, dataset),
+  },
+  count: {
+    title: 'count of 1,100 rows',
+    callers: 64,
+    target: 1,
+    isQuery: true,
+    next: dataset => count(1_100, dataset),
+  },
   saga: {
     title: 'saga of three steps',
     callers: 64,

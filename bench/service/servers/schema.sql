@@ -1,5 +1,7 @@
 CREATE TABLE accounts (id integer PRIMARY KEY, balance integer NOT NULL CHECK (balance >= 0));
 CREATE TABLE payments (id uuid PRIMARY KEY, payer integer NOT NULL, payee integer NOT NULL, step integer NOT NULL, receipt text);
+CREATE TABLE items (id integer PRIMARY KEY, position integer NOT NULL, text text NOT NULL);
+CREATE INDEX ON items (position);
 
 -- Like an actor, an account exists from its first change.
 CREATE FUNCTION add(account integer, amount integer, OUT result integer) LANGUAGE plpgsql AS $$

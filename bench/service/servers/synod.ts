@@ -1,10 +1,11 @@
-/** The service on Synod, with default settings. A member needs only the API of release d7cd9f5c, so that `--against` can run it. */
+/** The service on Synod, with default settings. For `--against`, the queries need only the API of release 6908c58a, and the rest that of d7cd9f5c. */
 import { createServer } from 'node:http'
 import type * as Synod from '../../../cluster/src/app/index.ts'
+import type { Item } from '../items.ts'
 import { charge, serve } from '../routes.ts'
 
-/** `library`: the URL of its entry module. */
-export type SynodSettings = { readonly library: string } & (
+/** `library`: the URL of its entry module. `hasItems`: whether the model includes the indexed type. */
+export type SynodSettings = { readonly library: string; readonly hasItems: boolean } & (
   | Member
   | { readonly urls: string[]; readonly token: string }
 )
@@ -22,7 +23,7 @@ interface Payment {
   to: string
 }
 
-serve<SynodSettings>(async ({ library, ...settings }) => {
+serve<SynodSettings>(async ({ library, hasItems, ...settings }) => {
   const { actor, saga, workflow, join, connect, DefiniteError } = (await import(library)) as typeof Synod
   const Account = actor({
     type: 'accounts',
@@ -34,6 +35,16 @@ serve<SynodSettings>(async ({ library, ...settings }) => {
         return account.balance
       },
       balance: account => account.balance,
+    },
+  })
+  const Items = actor({
+    type: 'items',
+    state: () => ({ id: -1, position: -1, text: '' }),
+    index: { position: item => item.position },
+    on: {
+      set(item, values: Item) {
+        Object.assign(item, values)
+      },
     },
   })
   const Pay = saga({
@@ -62,13 +73,18 @@ serve<SynodSettings>(async ({ library, ...settings }) => {
       await ctx.transaction('credit', tx => tx.get(Account, to).add({ amount: 1 }))
     },
   })
-  const model = { actors: [Account], sagas: PayWorkflow ? [Pay, Calls, PayWorkflow] : [Pay, Calls] }
+  const model = {
+    actors: hasItems ? [Account, Items] : [Account],
+    sagas: PayWorkflow ? [Pay, Calls, PayWorkflow] : [Pay, Calls],
+  }
   const joinAs = async ({ peerPort, ...member }: Member): Promise<Synod.Application> => {
     const app = await join({ ...member, ...model, server: createServer().listen(peerPort, '127.0.0.1') })
     await app.ready
     return app
   }
   const app = 'urls' in settings ? await connect({ ...settings, ...model }) : await joinAs(settings)
+  // Keys have the order of the IDs, like PostgreSQL's primary key.
+  const keyOf = (id: number): string => String(id).padStart(10, '0')
   return {
     add: (account, amount) => app.get(Account, account).add({ amount }),
     read: account => app.get(Account, account).balance(),
@@ -80,6 +96,15 @@ serve<SynodSettings>(async ({ library, ...settings }) => {
     saga: (from, to, id) => app.run(Pay, id, { from, to }),
     calls: id => app.run(Calls, id),
     workflow: PayWorkflow && ((from, to, id) => app.run(PayWorkflow, id, { from, to })),
+    items: {
+      insert: items =>
+        app.transaction(async tx => {
+          await Promise.all(items.map(item => tx.get(Items, keyOf(item.id)).set(item)))
+        }),
+      find: async (gte, limit) =>
+        (await app.find(Items, 'position', { gte }, { limit })).map(({ state }) => state),
+      count: (gte, lt) => app.count(Items, 'position', { gte, lt }),
+    },
     isRejection: error => error instanceof DefiniteError,
   }
 })
