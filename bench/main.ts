@@ -188,6 +188,12 @@ await new Command('bench')
     positive,
   )
   .addOption(
+    new Option(
+      '--zones',
+      'service: add 1 ms to each round trip and each fsync of all systems (needs a C compiler)',
+    ).conflicts('fsyncDelayMs'),
+  )
+  .addOption(
     new Option('--rate <n>', 'service: measure latencies at this many calls per second')
       .argParser(positive)
       .conflicts('workloads'),

@@ -32,6 +32,8 @@ export interface BenchOptions {
   readonly systems?: readonly string[]
   /** Added to each fsync of all systems in the service benchmark. */
   readonly fsyncDelayMs?: number
+  /** Adds the delays between availability zones to all of its links and disks. */
+  readonly zones?: true
   /** Its calls per second, instead of its workloads. */
   readonly rate?: number
   /** A folder for CPU profiles of the service benchmark. */

@@ -10,6 +10,7 @@ import type { Measured } from '../figures/figure.ts'
 import { Latencies } from '../figures/latencies.ts'
 import { run } from '../harness/children.ts'
 import { atExit, scratchFolder } from '../harness/cleanup.ts'
+import type { DelayedNetwork } from '../harness/network.ts'
 import { waitFor } from '../harness/wait.ts'
 
 const root = '/usr/lib/postgresql'
@@ -76,6 +77,7 @@ export interface PostgresCluster {
 
 export async function startPostgres(
   task: Pick<PostgresTask, 'schema' | 'users'> & { readonly seconds?: number },
+  network?: DelayedNetwork,
 ): Promise<PostgresCluster> {
   const found = findPostgres()
   if (found === undefined) throw new Error(missingPostgres)
@@ -112,8 +114,10 @@ export async function startPostgres(
   try {
     await start(data, firstPort)
     await query(task.schema)
+    await network?.forward([[join(folder, `.s.PGSQL.${relayPort}`), join(folder, `.s.PGSQL.${firstPort}`)]])
+    const primaryPort = network === undefined ? firstPort : relayPort
     for (const [at, name] of standbys.entries()) {
-      const source = `host=${folder} user=bench application_name=${name}`
+      const source = `host=${folder} port=${primaryPort} user=bench application_name=${name}`
       await call('pg_basebackup', ['-D', join(folder, name), '-d', source, '-R', '-c', 'fast', '--no-sync'])
       await start(join(folder, name), firstPort + 1 + at)
     }
@@ -125,7 +129,7 @@ export async function startPostgres(
     const pids = running.map(place =>
       Number.parseInt(readFileSync(join(place, 'postmaster.pid'), 'utf8'), 10),
     )
-    const url = `postgresql://bench@${encodeURIComponent(folder)}:${firstPort}/postgres`
+    const url = `postgresql://bench@${encodeURIComponent(folder)}:${primaryPort}/postgres`
     return { name: `PostgreSQL ${version}`, folder, url, pids, call, stop }
   } catch (error) {
     stop()
@@ -135,6 +139,8 @@ export async function startPostgres(
 
 /** The default, which pgbench and psql use. */
 const firstPort = 5_432
+/** Standbys and clients reach the primary here if the network is delayed. */
+const relayPort = firstPort - 1
 const standbys = ['second', 'third']
 const streaming =
   "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND sync_state = 'quorum'"

@@ -6,8 +6,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { removeFolder } from '../../cluster/src/launcher/temp-resources.ts'
 import { checkOut } from '../../test/releases/released.ts'
 import { withSlowdown } from '../../test/runner/slowdown.ts'
-import type { BenchReport } from '../figures/figure.ts'
+import { type BenchReport, count } from '../figures/figure.ts'
 import { atExit } from '../harness/cleanup.ts'
+import type { DelayedNetwork } from '../harness/network.ts'
 import type { BenchOptions } from '../harness/options.ts'
 import { missingPackages } from '../peers/packages.ts'
 import { findPostgres, missingPostgres } from '../peers/postgres.ts'
@@ -26,6 +27,7 @@ import {
   synodSystem,
 } from './systems.ts'
 import { type Workload, workloads } from './workloads.ts'
+import { prepareZones, zoneDelays } from './zones.ts'
 
 export const serviceSeconds = 10
 export const serviceWarmUpSeconds = 10
@@ -57,12 +59,14 @@ export const systemNames = ['synod', ...Object.keys(baselines)]
 interface Side {
   readonly id: string
   readonly load: ServiceLoad
+  readonly network?: DelayedNetwork | undefined
 }
 type Result = Side & { readonly name: string; readonly workload: Workload; readonly totals: Totals }
 type Comparison = Required<Pick<BenchReport, 'figures' | 'values' | 'notes'>>
 
 export function benchService(options: BenchOptions): Promise<BenchReport> {
-  return withSlowdown({ fsyncDelayMs: options.fsyncDelayMs }, async env => {
+  const { fsyncDelayMs } = options.zones ? zoneDelays : options
+  return withSlowdown({ fsyncDelayMs }, async env => {
     const { LD_PRELOAD = '' } = process.env
     // The web processes and the database servers inherit it.
     Object.assign(process.env, env)
@@ -75,35 +79,53 @@ export function benchService(options: BenchOptions): Promise<BenchReport> {
 }
 
 async function compareSystems(options: BenchOptions): Promise<BenchReport> {
-  const { rate, fsyncDelayMs, progress } = options
+  const { rate, progress } = options
   const { starts, notes } = await selectSystems(options)
   const hasItems = rate === undefined && selectWorkloads(options).some(([, { isQuery }]) => isQuery)
+  const zones = options.zones && (await prepareZones())
   const sides: Side[] = []
   let comparisons: Comparison[]
   try {
     for (const [id, start] of starts) {
       progress(`service: starting ${id}`)
-      sides.push({ id, load: new ServiceLoad(await start({ hasItems })) })
+      const network = zones?.createNetwork()
+      sides.push({ id, network, load: new ServiceLoad(await start({ hasItems, network })) })
     }
     for (const { load } of sides) await load.createAccounts()
     comparisons =
       rate === undefined ? await runWorkloads(sides, options) : [await runAtRate(sides, rate, options)]
     comparisons.push({ figures: [], values: residentMemory((sides[0] as Side).load.system), notes: [] })
   } finally {
-    for (const { load } of sides) {
+    for (const { load, network } of sides) {
       await load.close()
       await load.system.stop()
+      const delaysUs = await network?.close()
+      if (delaysUs === undefined) continue
+      const delays = delaysUs.map(us => `${count(us)} µs`).join(', ')
+      notes.push(`${load.system.name}, median added to a round trip during the run, by relay: ${delays}`)
     }
   }
-  const callers = rate === undefined ? '64 HTTP callers' : `${rate} calls/s`
-  const disk = fsyncDelayMs === undefined ? '' : `, ${fsyncDelayMs} ms added to each fsync`
   return {
     bench: 'service',
-    title: `3 web processes, ${callers}, 10,000 accounts${disk}; final balances checked`,
+    title: titleOf(options),
     figures: comparisons.flatMap(one => one.figures),
-    values: comparisons.flatMap(one => one.values),
+    values: [...comparisons.flatMap(one => one.values), ...(zones?.values ?? [])],
     notes: [...comparisons.flatMap(one => one.notes), ...sides.flatMap(failureNotes), ...notes],
   }
+}
+
+function titleOf({ rate, fsyncDelayMs, zones }: BenchOptions): string {
+  const parts = [
+    '3 web processes',
+    rate === undefined ? '64 HTTP callers' : `${rate} calls/s`,
+    '10,000 accounts',
+  ]
+  if (fsyncDelayMs !== undefined) parts.push(`${fsyncDelayMs} ms added to each fsync`)
+  if (zones)
+    parts.push(
+      `between zones (${zoneDelays.roundTripMs} ms added to each round trip, ${zoneDelays.fsyncDelayMs} ms to each fsync)`,
+    )
+  return `${parts.join(', ')}; final balances checked`
 }
 
 function selectWorkloads(options: BenchOptions): [name: string, workload: Workload][] {
@@ -127,7 +149,7 @@ async function runWorkloads(sides: readonly Side[], options: BenchOptions): Prom
       )
     await run(comparisons.length === 0 ? firstWarmUpFactor * warmUp : warmUp)
     const target = fsyncDelayMs === undefined ? workload.target : workload.slowDiskTarget
-    comparisons.push(compare(workload, target, await run(seconds)))
+    comparisons.push(compare(workload, options.zones ? undefined : target, await run(seconds)))
     await profileAndVerify(sidesOf(sides, workload), name, options, load => load.round(workload, seconds))
   }
   if (options.workloads?.includes('idle') !== false) comparisons.push(await measureIdle(sides, options))
@@ -186,7 +208,11 @@ async function runAtRate(sides: readonly Side[], rate: number, options: BenchOpt
   await interleave(fresh(), firstWarmUpFactor * warmUp, round)
   const values = compareAtRate(await interleave(fresh(), seconds, round), fsyncDelayMs !== undefined)
   await profileAndVerify(sides, 'rate', options, load => load.roundAtRate(rate, seconds, new MixedTotals()))
-  return { figures: [], values, notes: [] }
+  return {
+    figures: [],
+    values: options.zones ? values.map(({ goal: _, ...value }) => value) : values,
+    notes: [],
+  }
 }
 
 async function profileAndVerify(
@@ -208,13 +234,17 @@ async function profileAndVerify(
 async function selectSystems({
   systems,
   against,
+  zones,
   progress,
 }: BenchOptions): Promise<{ starts: Map<string, Baseline['start']>; notes: string[] }> {
   const starts = new Map<string, Baseline['start']>([['synod', synodSystem]])
   const notes: string[] = []
   for (const [id, { missing, start }] of Object.entries(baselines)) {
     if (!(systems?.includes(id) ?? against === undefined)) continue
-    const remedy = missing()
+    const remedy =
+      zones && id === 'restate'
+        ? 'Restate was not measured: --zones cannot delay the links between its nodes'
+        : missing()
     if (remedy === undefined) starts.set(id, start)
     else notes.push(remedy)
   }

@@ -8,6 +8,7 @@ import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import { treeCpuSeconds } from '../figures/cpu.ts'
 import { keepScript } from '../harness/children.ts'
 import { scratchFolder } from '../harness/cleanup.ts'
+import type { DelayedNetwork } from '../harness/network.ts'
 import { freePorts } from '../harness/ports.ts'
 import { waitFor } from '../harness/wait.ts'
 import { packageVersion } from '../peers/packages.ts'
@@ -30,10 +31,12 @@ export interface System {
   stop(): Promise<void>
 }
 
-/** What all systems of one run have in common. */
+/** The conditions under which a system runs. */
 export interface Setup {
   /** Whether a query workload will run. */
   readonly hasItems: boolean
+  /** If present, all of the system's connections pass through it. */
+  readonly network?: DelayedNetwork | undefined
 }
 
 interface Servers {
@@ -44,22 +47,33 @@ interface Servers {
 
 const processes = 3
 
-/** `settings` gets the index of a process, and the first of three free ports for the system's own use. */
+/**
+ * `settings` gets the index of a process, the first of three free ports for the system's own use, and the first of the
+ * three ports at which other processes reach those.
+ */
 async function startWeb<Settings>(
+  { network }: Setup,
   script: string,
   servers: Servers,
-  settings: (at: number, firstPort: number) => Settings,
+  settings: (at: number, firstPort: number, firstAdvertisedPort: number) => Settings,
 ): Promise<System> {
-  const port = await freePorts(2 * processes)
+  const portCount = 2 * processes
+  const relayOffset = network === undefined ? 0 : portCount
+  const port = await freePorts(portCount + relayOffset)
+  await network?.forward(Array.from({ length: portCount }, (_, at) => [port + relayOffset + at, port + at]))
   const children = Array.from({ length: processes }, () => keepScript(`./service/servers/${script}.ts`))
   const send = (command: (at: number) => Command<Settings>): Promise<unknown> =>
     Promise.all(children.map((child, at) => child.ask(command(at), 120_000)))
-  await send(at => ({ type: 'start', port: port + at, settings: settings(at, port + processes) }))
+  await send(at => ({
+    type: 'start',
+    port: port + at,
+    settings: settings(at, port + processes, port + processes + relayOffset),
+  }))
   const pids = children.flatMap(child => child.pid ?? [])
   return {
     name: servers.name,
     pids,
-    urls: children.map((_, at) => `http://127.0.0.1:${port + at}`),
+    urls: children.map((_, at) => `http://127.0.0.1:${port + relayOffset + at}`),
     cpuSeconds: () => treeCpuSeconds([...servers.pids, ...pids]),
     async profile(prefix, during) {
       await send(() => ({ type: 'startProfile' }))
@@ -86,10 +100,11 @@ export async function synodSystem(
   const secret = randomUUID()
   let addresses: string[] = []
   const system = await startWeb<SynodSettings>(
+    setup,
     'synod',
     { name, pids: [], stop: () => removeFolder(folder) },
-    (at, port) => {
-      addresses = Array.from({ length: processes }, (_, n) => `127.0.0.1:${port + n}`)
+    (at, port, advertisedPort) => {
+      addresses = Array.from({ length: processes }, (_, n) => `127.0.0.1:${advertisedPort + n}`)
       return {
         library: libraryOf(checkout),
         hasItems: setup.hasItems,
@@ -117,7 +132,7 @@ export async function connectSystem(setup: Setup): Promise<System> {
     })
     return ((await response.json()) as { token?: string }).token
   })
-  return startWeb<SynodSettings>('synod', members, () => ({
+  return startWeb<SynodSettings>(setup, 'synod', members, () => ({
     library: libraryOf(root),
     hasItems: setup.hasItems,
     urls,
@@ -125,38 +140,41 @@ export async function connectSystem(setup: Setup): Promise<System> {
   }))
 }
 
-function startDatabase(): Promise<PostgresCluster> {
-  return startPostgres({
-    schema: readFileSync(new URL('servers/schema.sql', import.meta.url), 'utf8'),
-    users: 90,
-  })
+function startDatabase({ network }: Setup): Promise<PostgresCluster> {
+  return startPostgres(
+    {
+      schema: readFileSync(new URL('servers/schema.sql', import.meta.url), 'utf8'),
+      users: 90,
+    },
+    network,
+  )
 }
 
-export async function postgresSystem(): Promise<System> {
-  const database = await startDatabase()
-  return startWeb<PostgresSettings>('postgres', database, () => ({ url: database.url }))
+export async function postgresSystem(setup: Setup): Promise<System> {
+  const database = await startDatabase(setup)
+  return startWeb<PostgresSettings>(setup, 'postgres', database, () => ({ url: database.url }))
 }
 
-export async function interactivePostgresSystem(): Promise<System> {
-  const database = await startDatabase()
+export async function interactivePostgresSystem(setup: Setup): Promise<System> {
+  const database = await startDatabase(setup)
   const name = `${database.name}, interactive`
-  return startWeb<PostgresSettings>('postgres-interactive', { ...database, name }, () => ({
+  return startWeb<PostgresSettings>(setup, 'postgres-interactive', { ...database, name }, () => ({
     url: database.url,
   }))
 }
 
 export const dbosPackages = ['@dbos-inc/dbos-sdk', '@dbos-inc/knex-datasource'] as const
 
-export async function dbosSystem(): Promise<System> {
-  const database = await startDatabase()
+export async function dbosSystem(setup: Setup): Promise<System> {
+  const database = await startDatabase(setup)
   const name = `DBOS ${packageVersion(dbosPackages[0])}`
-  return startWeb<PostgresSettings>('dbos', { ...database, name }, () => ({ url: database.url }))
+  return startWeb<PostgresSettings>(setup, 'dbos', { ...database, name }, () => ({ url: database.url }))
 }
 
-export async function restateSystem(): Promise<System> {
+export async function restateSystem(setup: Setup): Promise<System> {
   const cluster = await startRestate()
   let handlerPort = 0
-  const system = await startWeb<RestateSettings>('restate', cluster, (at, port) => {
+  const system = await startWeb<RestateSettings>(setup, 'restate', cluster, (at, port) => {
     handlerPort = port
     return { ingress: cluster.ingress(at), handlerPort }
   })
