@@ -21,6 +21,7 @@ async function loadOn(backend: Partial<Backend>): Promise<ServiceLoad> {
     pids: [],
     cpuSeconds: () => 0,
     profile: unused,
+    longestStallMs: unused,
     stop: unused,
   })
   onTestFinished(async () => {
@@ -85,6 +86,7 @@ async function queryRound(name: string, fault: Fault): Promise<{ stored: Item[];
       async insert(items) {
         for (const item of items) stored[item.id] = item
       },
+      update: unused,
       find: async (from, limit) => fault(between(from, Infinity).slice(0, limit)),
       count: async (from, to) => fault(between(from, to)).length,
     },

@@ -16,6 +16,7 @@ import {
   type Operation,
   ping,
   read,
+  updateItem,
   type Workload,
 } from './workloads.ts'
 
@@ -32,6 +33,9 @@ export class Totals {
   readonly outcomes: Record<Outcome, number> = { done: 0, rejected: 0, unknown: 0 }
   serverCpuSeconds = 0
   loadCpuSeconds = 0
+  /** Only rounds under writes measure these two. */
+  readonly writeLatencies = new Latencies()
+  longestStallMs = 0
 
   measured(): Measured {
     const { done, rejected } = this.outcomes
@@ -129,6 +133,29 @@ export class ServiceLoad {
     totals.loadCpuSeconds += (user + system) / 1e6
     totals.serverCpuSeconds += this.system.cpuSeconds() - serverBefore
     totals.rates.push(((totals.outcomes.done - doneBefore) * callers * 1_000) / callerMs)
+  }
+
+  /** A round during which items are updated at a fixed rate, so that a faster system does not get more writes. */
+  async roundUnderWrites(
+    workload: Workload,
+    seconds: number,
+    writesPerSecond: number,
+    totals: Totals,
+  ): Promise<void> {
+    const write = async (delayMs: number): Promise<void> => {
+      await sleep(delayMs)
+      const start = performance.now()
+      if ((await this.#send(updateItem(this.#dataset))) === 'done')
+        totals.writeLatencies.add(performance.now() - start)
+    }
+    const run = async (): Promise<void> => {
+      const writes = Array.from({ length: seconds * writesPerSecond }, (_, at) =>
+        write((at * 1_000) / writesPerSecond),
+      )
+      await Promise.all([this.round(workload, seconds, totals), ...writes])
+    }
+    if (workload.maxStallMs === undefined) return run()
+    totals.longestStallMs = Math.max(totals.longestStallMs, await this.system.longestStallMs(run))
   }
 
   /** Open loop: calls arrive at random times, `rate` a second on average, whether or not earlier ones have ended. */

@@ -3,12 +3,15 @@ import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
 import { saveProfile, startProfile } from '../harness/cpu-profile.ts'
 import { createItems, type Item, summarize } from './items.ts'
+import { startStallMonitor, stopStallMonitor } from './stalls.ts'
 
 export interface ItemStore {
   /** A repeated call has no further effect. */
   insert(items: readonly Item[]): Promise<unknown>
   /** Runs once after the last insert. */
   analyze?(): Promise<unknown>
+  /** Flips the lowest bit of the item's position. */
+  update(id: number): Promise<unknown>
   /** Resolves to the first `limit` items from the position `from`, in index order. */
   find(from: number, limit: number): Promise<readonly Item[]>
   /** Counts the positions from `from` up to, but excluding, `to`. */
@@ -35,7 +38,7 @@ export interface Backend {
 
 export type Command<Settings> =
   | { readonly type: 'start'; readonly port: number; readonly settings: Settings }
-  | { readonly type: 'startProfile' }
+  | { readonly type: 'startProfile' | 'startStallMonitor' | 'stopStallMonitor' }
   | { readonly type: 'saveProfile'; readonly file: string }
 
 export const rejectedStatus = 503
@@ -76,6 +79,8 @@ async function routeItems(items: ItemStore, url: string): Promise<unknown> {
       return items.insert(createItems(first, second, third))
     case 'analyze':
       return items.analyze?.()
+    case 'update':
+      return items.update(first)
     case 'find':
       return summarize(await items.find(first, second))
     case 'count':
@@ -97,14 +102,27 @@ export function routes(backend: Backend): RequestListener {
   }
 }
 
-/** Executes the commands of the parent process, and acknowledges each. */
+/** Executes the commands of the parent process, and responds to each. */
 export function serve<Settings>(open: (settings: Settings) => Promise<Backend>): void {
   process.on('disconnect', () => process.exit(1))
+  const execute = async (command: Command<Settings>): Promise<unknown> => {
+    switch (command.type) {
+      case 'start': {
+        const server = createServer({ keepAliveTimeout: 0 }, routes(await open(command.settings)))
+        return once(server.listen(command.port, '127.0.0.1'), 'listening')
+      }
+      case 'startProfile':
+        return startProfile()
+      case 'saveProfile':
+        return saveProfile(command.file)
+      case 'startStallMonitor':
+        return startStallMonitor()
+      case 'stopStallMonitor':
+        return stopStallMonitor()
+    }
+  }
   process.on('message', async (command: Command<Settings>) => {
-    if (command.type === 'start') {
-      const server = createServer({ keepAliveTimeout: 0 }, routes(await open(command.settings)))
-      await once(server.listen(command.port, '127.0.0.1'), 'listening')
-    } else await (command.type === 'startProfile' ? startProfile() : saveProfile(command.file))
-    process.send?.('done')
+    const result = await execute(command)
+    process.send?.(typeof result === 'number' ? result : 'done')
   })
 }

@@ -14,6 +14,8 @@ import { missingPackages } from '../peers/packages.ts'
 import { findPostgres, missingPostgres } from '../peers/postgres.ts'
 import { restatePackages } from '../peers/restate.ts'
 import { compareAtRate, residentMemory } from './fixed-rate.ts'
+import { smallDataset } from './items.ts'
+import { compareUnderWrites, largeVariant } from './large.ts'
 import { MixedTotals, ServiceLoad, Totals } from './load.ts'
 import {
   connectSystem,
@@ -79,9 +81,11 @@ export function benchService(options: BenchOptions): Promise<BenchReport> {
 }
 
 async function compareSystems(options: BenchOptions): Promise<BenchReport> {
-  const { rate, progress } = options
+  const { rate, large, progress } = options
   const { starts, notes } = await selectSystems(options)
   const hasItems = rate === undefined && selectWorkloads(options).some(([, { isQuery }]) => isQuery)
+  const dataset = large === undefined ? smallDataset : { rows: large, textBytes: largeVariant.textBytes }
+  const heapMb = large === undefined ? undefined : largeVariant.heapMb
   const zones = options.zones && (await prepareZones())
   const sides: Side[] = []
   let comparisons: Comparison[]
@@ -89,7 +93,7 @@ async function compareSystems(options: BenchOptions): Promise<BenchReport> {
     for (const [id, start] of starts) {
       progress(`service: starting ${id}`)
       const network = zones?.createNetwork()
-      sides.push({ id, network, load: new ServiceLoad(await start({ hasItems, network })) })
+      sides.push({ id, network, load: new ServiceLoad(await start({ hasItems, heapMb, network }), dataset) })
     }
     for (const { load } of sides) await load.createAccounts()
     comparisons =
@@ -114,12 +118,20 @@ async function compareSystems(options: BenchOptions): Promise<BenchReport> {
   }
 }
 
-function titleOf({ rate, fsyncDelayMs, zones }: BenchOptions): string {
+function titleOf({ rate, fsyncDelayMs, zones, large }: BenchOptions): string {
   const parts = [
     '3 web processes',
     rate === undefined ? '64 HTTP callers' : `${rate} calls/s`,
     '10,000 accounts',
   ]
+  if (large !== undefined) {
+    const { textBytes, heapMb, writesPerSecond } = largeVariant
+    parts.push(
+      `${large.toLocaleString('en-US')} rows of ${textBytes / 1_000} kB`,
+      `${heapMb} MB heap`,
+      `${writesPerSecond} writes/s during queries`,
+    )
+  }
   if (fsyncDelayMs !== undefined) parts.push(`${fsyncDelayMs} ms added to each fsync`)
   if (zones)
     parts.push(
@@ -128,12 +140,24 @@ function titleOf({ rate, fsyncDelayMs, zones }: BenchOptions): string {
   return `${parts.join(', ')}; final balances checked`
 }
 
-function selectWorkloads(options: BenchOptions): [name: string, workload: Workload][] {
-  return Object.entries(workloads).filter(([name]) => options.workloads?.includes(name) ?? true)
+function selectWorkloads({ workloads: names, large }: BenchOptions): [name: string, workload: Workload][] {
+  return Object.entries(workloads).filter(
+    ([name, { isQuery }]) => names?.includes(name) ?? (large === undefined || isQuery),
+  )
 }
 
 async function runWorkloads(sides: readonly Side[], options: BenchOptions): Promise<Comparison[]> {
-  const { seconds, warmUp = serviceWarmUpSeconds, fsyncDelayMs, progress } = options
+  const { seconds, warmUp = serviceWarmUpSeconds, fsyncDelayMs, zones, large, progress } = options
+  const isUnderWrites = ({ isQuery }: Workload): boolean => large !== undefined && isQuery === true
+  const round = (
+    load: ServiceLoad,
+    workload: Workload,
+    forSeconds: number,
+    totals = new Totals(),
+  ): Promise<void> =>
+    isUnderWrites(workload)
+      ? load.roundUnderWrites(workload, forSeconds, largeVariant.writesPerSecond, totals)
+      : load.round(workload, forSeconds, totals)
   const comparisons: Comparison[] = []
   const selected = selectWorkloads(options)
   const firstQuery = selected.find(([, { isQuery }]) => isQuery)?.[1]
@@ -145,14 +169,18 @@ async function runWorkloads(sides: readonly Side[], options: BenchOptions): Prom
     progress(`service: ${workload.title}`)
     const run = (forSeconds: number): Promise<Result[]> =>
       interleave(emptyResults(sides, workload), forSeconds, (side, roundSeconds) =>
-        side.load.round(side.workload, roundSeconds, side.totals),
+        round(side.load, side.workload, roundSeconds, side.totals),
       )
     await run(comparisons.length === 0 ? firstWarmUpFactor * warmUp : warmUp)
     const target = fsyncDelayMs === undefined ? workload.target : workload.slowDiskTarget
-    comparisons.push(compare(workload, options.zones ? undefined : target, await run(seconds)))
-    await profileAndVerify(sidesOf(sides, workload), name, options, load => load.round(workload, seconds))
+    const results = await run(seconds)
+    comparisons.push(compare(workload, zones || large !== undefined ? undefined : target, results))
+    if (isUnderWrites(workload))
+      comparisons.push({ figures: [], values: compareUnderWrites(workload, results), notes: [] })
+    await profileAndVerify(sidesOf(sides, workload), name, options, load => round(load, workload, seconds))
   }
-  if (options.workloads?.includes('idle') !== false) comparisons.push(await measureIdle(sides, options))
+  if (options.workloads?.includes('idle') ?? large === undefined)
+    comparisons.push(await measureIdle(sides, options))
   return comparisons
 }
 
@@ -235,12 +263,14 @@ async function selectSystems({
   systems,
   against,
   zones,
+  large,
   progress,
 }: BenchOptions): Promise<{ starts: Map<string, Baseline['start']>; notes: string[] }> {
   const starts = new Map<string, Baseline['start']>([['synod', synodSystem]])
   const notes: string[] = []
-  for (const [id, { missing, start }] of Object.entries(baselines)) {
-    if (!(systems?.includes(id) ?? against === undefined)) continue
+  for (const [id, { missing, start, hasQueries }] of Object.entries(baselines)) {
+    const isDefault = against === undefined && (large === undefined || hasQueries === true)
+    if (!(systems?.includes(id) ?? isDefault)) continue
     const remedy =
       zones && id === 'restate'
         ? 'Restate was not measured: --zones cannot delay the links between its nodes'

@@ -28,6 +28,8 @@ export interface Workload {
   readonly isSynodOnly?: true
   /** It reads the items, and runs only on the systems that store them. */
   readonly isQuery?: true
+  /** The longest acceptable stall of an event loop in the large variant, which measures it only if this is set. */
+  readonly maxStallMs?: number
   next(dataset: Dataset): Operation
 }
 
@@ -75,6 +77,11 @@ function count(rows: number, dataset: Dataset): Operation {
     changes: [],
     expected: String(rows),
   }
+}
+
+/** Changes the indexed value of a random item. */
+export function updateItem(dataset: Dataset): Operation {
+  return { path: `/update/${randomRange(1, dataset)}`, changes: [] }
 }
 
 /** Returns a sampler of 0 to `size` − 1, in which rank k has the weight 1 / k^`exponent`. */
@@ -129,6 +136,7 @@ export const workloads: Readonly<Record<string, Workload>> = {
     callers: 64,
     target: 1,
     isQuery: true,
+    maxStallMs: 20,
     next: dataset => count(1_100, dataset),
   },
   saga: {
