@@ -4,6 +4,7 @@
  */
 import type { StateBudget } from '@synod/runtime/protocol'
 import type { Entry, StoreData } from './data.ts'
+import type { Segments } from './segments.ts'
 
 export interface RowCache {
   budget: StateBudget
@@ -14,6 +15,9 @@ export interface RowCache {
   /** Lookups in disk tables that found an entry, and those that read the file. */
   hits: number
   misses: number
+  /** [IX9] By the ID of their index. They share the budget with the rows. */
+  readonly segments: Map<number, Segments>
+  segmentBytes: number
 }
 
 export function emptyCache(): RowCache {
@@ -24,12 +28,14 @@ export function emptyCache(): RowCache {
     bytes: 0,
     hits: 0,
     misses: 0,
+    segments: new Map(),
+    segmentBytes: 0,
   }
 }
 
 /** The new entry stays even if it exceeds the whole budget, because its reader may be about to change it. */
 export function addToCache({ cache }: StoreData, entry: Entry): void {
-  evictDownTo(cache, Math.max(0, cache.budget.cacheBytes - entry.bytes))
+  evictDownTo(cache, cache.budget.cacheBytes - entry.bytes)
   entry.cachedAt = cache.entries.push(entry) - 1
   cache.bytes += entry.bytes
 }
@@ -50,7 +56,8 @@ export function trimCache({ cache }: StoreData): void {
   evictDownTo(cache, cache.budget.cacheBytes)
 }
 
-function evictDownTo(cache: RowCache, maxBytes: number): void {
+function evictDownTo(cache: RowCache, budgetBytes: number): void {
+  const maxBytes = Math.max(0, budgetBytes - cache.segmentBytes)
   while (cache.bytes > maxBytes) {
     if (cache.hand >= cache.entries.length) cache.hand = 0
     // The newest entry takes the position of an evicted one, so the hand passes it.

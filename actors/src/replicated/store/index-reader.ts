@@ -15,6 +15,9 @@ import {
   storedPosition,
 } from './indexes.ts'
 import { localTable } from './local.ts'
+import { scanNames } from './scan.ts'
+import { cachedNames, type NameRange, type Skipped, skipNames } from './segment-reads.ts'
+import { type Segments, segmentsOf } from './segments.ts'
 import { dataOf, StoreReader } from './store.ts'
 
 /** `from` is included and `to` is excluded, in either direction. */
@@ -61,6 +64,11 @@ export class IndexReader {
     return this.#index.backfill === undefined
   }
 
+  /** [IX6] Whether a background pass has yet to evaluate some rows again. */
+  get isRevalidating(): boolean {
+    return this.#index.revalidation !== undefined
+  }
+
   /** An estimate from 0 to 1. */
   get progress(): number {
     const { backfill, definition } = this.#index
@@ -69,11 +77,32 @@ export class IndexReader {
   }
 
   /** The positions in a range. */
-  *scan({ from = '', to, reverse = false }: IndexScan = {}): Generator<string, undefined> {
+  *scan(scan: IndexScan = {}): Generator<string, undefined> {
     const prefix = this.#readable('e')
-    if (to !== undefined && to <= from) return
-    const range = { from: prefix + from, to: to === undefined ? endOfPrefix(prefix) : prefix + to, reverse }
-    for (const [name] of localTable(this.#store).scan(range)) yield name.slice(prefix.length)
+    const range = nameRange(prefix, scan)
+    if (range.to <= range.from) return
+    for (const name of scanNames(this.#store, this.#store.local, range)) yield name.slice(prefix.length)
+  }
+
+  /** [IX8] The same through a cache, for ranges that are read often. The index must not change during the iteration. */
+  *cachedScan(scan: IndexScan): Generator<string, undefined> {
+    const prefix = this.#readable('e')
+    for (const name of cachedNames(this.#store, this.#segments(prefix), nameRange(prefix, scan)))
+      yield name.slice(prefix.length)
+  }
+
+  /**
+   * [IX8] Passes over the first `max` positions of a range, where `max` is at least 1. With infinity, it counts the range.
+   * Undefined if it has done one step of the work, and must be called again.
+   */
+  skip(scan: IndexScan, max: number): Skipped | undefined {
+    const prefix = this.#readable('e')
+    const skipped = skipNames(this.#store, this.#segments(prefix), nameRange(prefix, scan), max)
+    return skipped && { count: skipped.count, last: skipped.last?.slice(prefix.length) }
+  }
+
+  #segments(prefix: string): Segments {
+    return segmentsOf(this.#store.cache, this.#index.id, prefix, endOfPrefix(prefix))
   }
 
   count(counter: string): number {
@@ -105,6 +134,10 @@ export class IndexReader {
     assert(!this.#index.definition.pure, 'a pure index needs no repair')
     return new IndexRepair(this.#store, this.#index)
   }
+}
+
+function nameRange(prefix: string, { from = '', to, reverse = false }: IndexScan): NameRange {
+  return { from: prefix + from, to: to === undefined ? endOfPrefix(prefix) : prefix + to, reverse }
 }
 
 /** Each method reads before it writes, so a failed read leaves the index consistent. */

@@ -10,6 +10,7 @@
 import type { StateMachine } from '../state-machine.ts'
 import { observe, reportChanges, type StoreData } from './data.ts'
 import { localTable } from './local.ts'
+import { dropSegments, onEntryAdded, onEntryRemoved } from './segments.ts'
 import { StoreReader } from './store.ts'
 
 export type Tally = readonly (readonly [counter: string, amount: number])[]
@@ -136,6 +137,7 @@ export function adoptDefinitions(store: StoreData, indexes: Indexes): void {
   const dropped = indexes.all.map(({ id }) => id).filter(id => !all.some(index => index.id === id))
   indexes.all = all
   indexes.dropped = [...indexes.dropped, ...dropped]
+  for (const id of dropped) dropSegments(store.cache, id)
   for (const table of store.tables.keys()) {
     observe(store, table, definitions.some(one => one.table === table) ? onRowChange : undefined)
   }
@@ -253,8 +255,17 @@ function evaluate(definition: IndexDefinition, name: string, row: unknown): Eval
 
 function moveEntry(store: StoreData, index: Index, from: string | undefined, to: string | undefined): void {
   const local = localTable(store)
-  if (from !== undefined) local.delete(prefixOf(index, 'e') + from)
-  if (to !== undefined) local.put(prefixOf(index, 'e') + to, true, true)
+  const segments = store.cache.segments.get(index.id)
+  if (from !== undefined) {
+    const name = prefixOf(index, 'e') + from
+    local.delete(name)
+    if (segments !== undefined) onEntryRemoved(segments, name)
+  }
+  if (to !== undefined) {
+    const name = prefixOf(index, 'e') + to
+    local.put(name, true, true)
+    if (segments !== undefined) onEntryAdded(store.cache, segments, name)
+  }
 }
 
 function addTo(store: StoreData, index: Index, counter: string, amount: number): void {

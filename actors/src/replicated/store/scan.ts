@@ -9,6 +9,8 @@ export interface ScanRange {
   readonly from?: string | undefined
   readonly to?: string | undefined
   readonly reverse?: boolean | undefined
+  /** The size of the first page, if the caller knows how many rows it will take. */
+  readonly expectedRows?: number | undefined
 }
 
 /** Most scans end after a few rows, so pages start small. */
@@ -29,19 +31,24 @@ export class TableCursor {
   #includesFrom = true
   #to: string | undefined
   #page: StatePage | undefined
-  #pageRows: number = pageRows.min
+  #pageRows: number
   #position = 0
   /** The table's `frozenNames` when the page was read. */
   #checkpoint: SortedKeys | undefined
   #value: unknown
   #bytes: Uint8Array | undefined
 
-  constructor(data: StoreData, table: TableData, { from = '', to, reverse = false }: ScanRange) {
+  constructor(
+    data: StoreData,
+    table: TableData,
+    { from = '', to, reverse = false, expectedRows }: ScanRange,
+  ) {
     this.#data = data
     this.#table = table
     this.#from = from
     this.#to = to
     this.#reverse = reverse
+    this.#pageRows = expectedRows ?? pageRows.min
   }
 
   get value(): unknown {

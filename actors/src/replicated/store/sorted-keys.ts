@@ -105,7 +105,7 @@ function blockOf(blocks: readonly string[][], key: string): number {
 }
 
 /** The position of `key`, or the position where it would be inserted. */
-function positionIn(block: readonly string[], key: string): number {
+export function positionIn(block: readonly string[], key: string): number {
   let low = 0
   let high = block.length
   while (low < high) {

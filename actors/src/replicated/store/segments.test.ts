@@ -1,0 +1,123 @@
+import { seededRandom } from '@synod/runtime/simulation'
+import { afterEach, expect, test, vi } from 'vitest'
+import { freeze, nextBatch, thaw } from './file.ts'
+import { backfillStep } from './index-backfill.ts'
+import { type IndexReader, type IndexScan, indexOf } from './index-reader.ts'
+import type { IndexDefinition } from './indexes.ts'
+import { type Skipped, skipLimits } from './segment-reads.ts'
+import { segmentLimits } from './segments.ts'
+import { checkpoint, diskStore, noLimits } from './store.fixture.ts'
+
+const defaults = [{ ...segmentLimits }, { ...skipLimits }]
+afterEach(() => {
+  Object.assign(segmentLimits, defaults[0])
+  Object.assign(skipLimits, defaults[1])
+})
+
+function indexedStore(cacheBytes: number, pure = true) {
+  const position = (name: string, value: string): string => `${value}\0${name}`
+  const definitions: IndexDefinition[] = [{ name: 'value', table: 'v', fingerprint: '', pure, position }]
+  const store = diskStore(cacheBytes, { tables: ['v'], diskTables: ['v'], indexes: () => definitions })
+  const { data, writer } = store
+  const index = indexOf(writer, 'value') as IndexReader
+  const fill = (count: number): void => {
+    for (let n = 0; n < count; n++) writer.put(`v/${n}`, `${1e6 + n}`)
+    writer.commit()
+    checkpoint(data)
+  }
+  const skip = (scan: IndexScan, max = Number.POSITIVE_INFINITY): Skipped => {
+    for (let steps = 0; steps < 10_000; steps++) {
+      const skipped = index.skip(scan, max)
+      if (skipped !== undefined) return skipped
+    }
+    throw new Error('the count makes no progress')
+  }
+  return { ...store, definitions, index, fill, skip }
+}
+
+test.each([
+  [1, 1 << 20, true],
+  [2, 1 << 20, false],
+  [3, 3_000, true],
+  [4, 600, false],
+])('[IX8] cached scans, counts and skips match a model (seed %i, %i bytes)', (seed, minBytes, pure) => {
+  Object.assign(segmentLimits, { span: 4, minBytes })
+  Object.assign(skipLimits, { unitsPerStep: 100 })
+  const random = seededRandom(seed)
+  const { data, file, writer, index, skip } = indexedStore(0, pure)
+  const model = new Map<string, string>()
+  const text = (): string =>
+    Array.from({ length: random.integer(0, 3) }, () => random.pick([...'\0abé\uffff'])).join('')
+  for (let round = 0; round < 400; round++) {
+    const deletes = round % 100 < 70 ? 0.1 : 0.95
+    const changes = Array.from({ length: random.pick([0, 1, 40]) }, () => ({
+      name: `${random.integer(0, 300)}`,
+      value: random.chance(deletes) ? undefined : text(),
+    }))
+    for (const { name, value } of changes) {
+      if (value === undefined) writer.delete(`v/${name}`)
+      else writer.put(`v/${name}`, value)
+    }
+    if (random.chance(0.1)) writer.undo()
+    else {
+      writer.commit()
+      for (const { name, value } of changes) {
+        if (value === undefined) model.delete(name)
+        else model.set(name, value)
+      }
+    }
+    if (random.chance(0.2)) {
+      if (data.frozen === undefined) {
+        freeze(data, {})
+        file.writeSync(nextBatch(data, noLimits) as never)
+      } else thaw(data)
+    }
+    const positions = Array.from(model, ([name, value]) => `${value}\0${name}`).sort()
+    const bound = (): string => (random.chance(0.5) ? text() : random.pick([...positions, '']))
+    const scan = { from: bound(), to: random.chance(0.3) ? undefined : bound(), reverse: random.chance(0.5) }
+    const expected = positions.filter(one => one >= scan.from && (scan.to === undefined || one < scan.to))
+    if (scan.reverse) expected.reverse()
+    const max = random.pick([1, 5, 60, Math.max(1, expected.length), Number.POSITIVE_INFINITY])
+    const action = random.pick(['scan', 'skip', 'one step'])
+    if (action === 'one step') index.skip(scan, max)
+    else if (action === 'scan') expect([...index.cachedScan(scan).take(max)]).toEqual(expected.slice(0, max))
+    else expect(skip(scan, max)).toEqual({ count: Math.min(max, expected.length), last: expected[max - 1] })
+    expect(data.cache.segmentBytes).toBeLessThanOrEqual(2 * minBytes)
+  }
+})
+
+test('[IX8] the first count reads a bounded number of entries per step, and later ones read none', () => {
+  const { data, file, writer, index, fill, skip } = indexedStore(8 << 20)
+  fill(20_000)
+  const page = vi.spyOn(file, 'page')
+  const range = { from: '1000100', to: '1019900' }
+  let steps = 0
+  for (let skipped: Skipped | undefined; skipped === undefined; steps++) {
+    page.mockClear()
+    skipped = index.skip(range, Number.POSITIVE_INFINITY)
+    expect(page.mock.results.flatMap(({ value }) => value.keys).length).toBeLessThan(skipLimits.unitsPerStep)
+  }
+  expect(steps).toBeGreaterThan(6)
+  writer.delete('v/5000')
+  writer.commit()
+  checkpoint(data)
+  const { fileReads } = data
+  expect(index.skip(range, Number.POSITIVE_INFINITY)?.count).toBe(19_799)
+  expect(data.fileReads).toBe(fileReads)
+  expect(skip(range, 10_000).last).toBe('1010100\x0010100')
+  expect(data.fileReads).toBe(fileReads + 1)
+})
+
+test('[IX9] segments and rows share the cache budget, and a dropped index frees its part', () => {
+  const cacheBytes = 1 << 20
+  const { data, writer, definitions, index, fill } = indexedStore(cacheBytes)
+  fill(10_000)
+  expect([...index.cachedScan({})]).toHaveLength(10_000)
+  expect(data.cache.segmentBytes).toBeGreaterThan(cacheBytes / 16)
+  expect(data.cache.segmentBytes).toBeLessThanOrEqual((3 / 16) * cacheBytes)
+  for (let n = 0; n < 10_000; n++) writer.get(`v/${n}`)
+  expect(data.cache.bytes + data.cache.segmentBytes).toBeLessThanOrEqual(cacheBytes)
+  definitions.pop()
+  backfillStep(data)
+  expect([data.cache.segments.size, data.cache.segmentBytes]).toEqual([0, 0])
+})
