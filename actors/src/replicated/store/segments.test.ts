@@ -14,6 +14,13 @@ afterEach(() => {
   Object.assign(skipLimits, defaults[1])
 })
 
+/** Stops early, so that the scan leaves the following segments unread. */
+function first(positions: Iterable<string>, limit: number): string[] {
+  const head: string[] = []
+  for (const position of positions) if (head.push(position) >= limit) break
+  return head
+}
+
 function indexedStore(cacheBytes: number, pure = true) {
   const position = (name: string, value: string): string => `${value}\0${name}`
   const definitions: IndexDefinition[] = [{ name: 'value', table: 'v', fingerprint: '', pure, position }]
@@ -80,7 +87,7 @@ test.each([
     const max = random.pick([1, 5, 60, Math.max(1, expected.length), Number.POSITIVE_INFINITY])
     const action = random.pick(['scan', 'skip', 'one step'])
     if (action === 'one step') index.skip(scan, max)
-    else if (action === 'scan') expect([...index.cachedScan(scan).take(max)]).toEqual(expected.slice(0, max))
+    else if (action === 'scan') expect(first(index.cachedScan(scan), max)).toEqual(expected.slice(0, max))
     else expect(skip(scan, max)).toEqual({ count: Math.min(max, expected.length), last: expected[max - 1] })
     expect(data.cache.segmentBytes).toBeLessThanOrEqual(2 * minBytes)
   }

@@ -171,13 +171,14 @@ export class ChangeFeed implements ChangeListener, ChangeHolder {
     }
   }
 
+  /** Valid until the next event. A reader of many rows passes it to `read`, so that the replica is looked up once. */
+  get store(): ReplicaData['store'] | undefined {
+    return this.#replica()?.store
+  }
+
   /** For query results. It throws a `StorageError`, because a failed read must not look like an absent row. */
-  read(row: string): Change {
-    const replica = this.#replica()
-    return {
-      row,
-      kept: (replica && valueAt(replica.store, { keyspace, key: row }))?.value as Row | undefined,
-    }
+  read(row: string, store: ReplicaData['store'] | undefined = this.store): Change {
+    return { row, kept: (store && valueAt(store, { keyspace, key: row }))?.value as Row | undefined }
   }
 
   /** The same, as the store returns what it reads. */

@@ -3,6 +3,7 @@
 import type { IndexDefinition } from '@synod/actors'
 import type { Actor } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
+import { isDerived } from '../model/actors/row.ts'
 import { onceType } from '../model/idempotency/records.ts'
 import { storedFingerprint } from '../model/index-identity/identity.ts'
 import { afterElements } from '../model/indexes/encoding.ts'
@@ -58,8 +59,15 @@ export function storedName(type: string, index: string): string {
   return `${type}/${index}`
 }
 
+interface DefinedType {
+  readonly actor: Actor
+  readonly own: IndexDefinition[]
+  /** [OQ22] `state` or `migrate` has contributed to a state that one of these indexes has evaluated. */
+  hasDerivedStates: boolean
+}
+
 export class IndexDefinitions {
-  readonly #types = new Map<string, { readonly actor: Actor; readonly own: readonly IndexDefinition[] }>()
+  readonly #types = new Map<string, DefinedType>()
   #all: readonly IndexDefinition[] | undefined
 
   /** The same array until a definition changes. */
@@ -76,13 +84,20 @@ export class IndexDefinitions {
   /** Adds or replaces the indexes of a type. It calls none of the type's functions. */
   define(actor: Actor): void {
     if (this.#types.get(actor.type)?.actor === actor) return
-    const own = Object.keys(actor.definition.index ?? {}).map(name => applicationIndex(actor, name))
-    this.#types.set(actor.type, { actor, own })
+    const defined: DefinedType = { actor, own: [], hasDerivedStates: false }
+    for (const name of Object.keys(actor.definition.index ?? {}))
+      defined.own.push(applicationIndex(defined, name))
+    this.#types.set(actor.type, defined)
     this.#all = undefined
+  }
+
+  hasDerivedStates(type: string): boolean {
+    return this.#types.get(type)?.hasDerivedStates === true
   }
 }
 
-function applicationIndex(actor: Actor, name: string): IndexDefinition {
+function applicationIndex(defined: DefinedType, name: string): IndexDefinition {
+  const { actor } = defined
   const { type } = actor
   const { fingerprint, accepts } = storedFingerprint(actor, name)
   return {
@@ -91,7 +106,9 @@ function applicationIndex(actor: Actor, name: string): IndexDefinition {
       version: fingerprint,
       position(row, kept) {
         const position = positionIn(actor, name, { row, kept })
-        return position === null ? unknownPrefix + keyOf(row) : position
+        if (position === null) return unknownPrefix + keyOf(row)
+        defined.hasDerivedStates ||= isDerived(actor, kept)
+        return position
       },
     }),
     accepts,

@@ -7,9 +7,17 @@ import { rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
 import { inRowOrder } from '../model/compat/row-order.ts'
 import type { Environment } from '../model/environment.ts'
+import { stabilityOf } from '../model/index-identity/stability.ts'
 import { encode, type IndexResult, keyAt } from '../model/indexes/encoding.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
-import { firstKeys, type Keys, keysUnder, mapped, unionOf } from '../model/indexes/key-ranges.ts'
+import {
+  cachedKeysUnder,
+  firstKeys,
+  type Keys,
+  keysUnder,
+  mapped,
+  unionOf,
+} from '../model/indexes/key-ranges.ts'
 import { namePrefix } from '../model/indexes/row-index.ts'
 import type { ChangeFeed } from './change-feed.ts'
 import type { Candidates } from './choices.ts'
@@ -19,11 +27,13 @@ import {
   type Entry,
   firstRows,
   type Interval,
+  intersect,
   maxUnknown,
   rowRangeOf,
   type Seek,
   type SeekPage,
 } from './seek.ts'
+import { pageFrom, Skipper } from './skipper.ts'
 
 /** An index of the application. Where it is undefined, the index of keys is meant. */
 export interface NamedIndex {
@@ -59,7 +69,7 @@ const maxMergedKeys = 10_000
 /** Raw writes can create any number of types. */
 const maxCountedTypes = 2_000
 const pollMs = 20
-/** Between two steps of a validation, however many queries wait for it. */
+/** Between two steps of a validation or a count, however many queries wait for it. */
 const stepPauseMs = 1
 
 /** By `IndexReader.identity`. In a simulation, several applications share a replica. */
@@ -68,23 +78,36 @@ const validations = new WeakMap<object, { readonly validation: IndexValidation; 
 export class Indexes {
   readonly #feed: ChangeFeed
   readonly #environment: Environment
+  readonly #skipper: Skipper
   /** [OQ14] By type: the queries that wait for an index, oldest first. */
   readonly #waiting = new Map<string, Set<Pick<NamedIndex, 'actor'>>>()
 
   constructor(feed: ChangeFeed, environment: Environment) {
     this.#feed = feed
     this.#environment = environment
+    this.#skipper = new Skipper(environment)
   }
 
   /**
    * [OQ11] Calls `read` once the index is usable, synchronously if possible. Rejects with `Unavailable` after `dueAt`.
-   * The other methods may only be called within `read`.
+   * The other methods may only be called within `read`. It is called again while `isPartial` holds for its result, and
+   * such a result is returned only after `dueAt`.
    */
-  whenReady<Result>(wanted: Needs, dueAt: number, read: () => Result): Result | Promise<Result> {
+  whenReady<Result>(
+    wanted: Needs,
+    dueAt: number,
+    read: () => Result,
+    isPartial?: (result: Result) => boolean,
+  ): Result | Promise<Result> {
     const { point } = this.#feed
-    const attempt = (): Delay | { readonly result: Result } => {
+    const attempt = (): Delay | Pick<Delay, 'retryMs'> | { readonly result: Result } => {
       try {
-        return this.#delay(wanted, point) ?? { result: read() }
+        const delay = this.#delay(wanted, point)
+        if (delay !== undefined) return delay
+        const result = read()
+        return isPartial?.(result) && this.#environment.nowMs() < dueAt
+          ? { retryMs: stepPauseMs }
+          : { result }
       } catch (error) {
         // The host has seen it too, and restarts the replica or ends the node.
         if (!(error instanceof StorageError)) throw error
@@ -94,7 +117,7 @@ export class Indexes {
     let outcome = attempt()
     const retry = async (): Promise<Result> => {
       for (; !('result' in outcome); outcome = attempt()) {
-        if (this.#environment.nowMs() >= dueAt) {
+        if ('reason' in outcome && this.#environment.nowMs() >= dueAt) {
           throw new Unavailable(
             `${outcome.reason}; no changes were applied: retry later, or on another process`,
           )
@@ -225,37 +248,49 @@ export class Indexes {
 
   /** A page of the actors of a type, in key order. */
   seekKeys(type: string, seek: Seek): SeekPage {
-    const range = rowRangeOf(type, seek)
-    const entries = range
-      ? mapped(this.#feed.rows(range.prefix, range.after), change => ({
-          ...change,
-          position: keyOf(change.row),
-        }))
-      : mapped(seek.withCounters ? this.#keysWithCounters(type, seek) : this.#keys(type, seek), key =>
-          this.#entry(type, key, key),
-        )
-    return { ...firstRows(entries, seek.limit, seek.maxBytes), unknown: [] }
+    const keys = this.#stored(keyIndex.name)
+    const prefix = `${type}/`
+    // A list with a prefix does not wait for the index of keys.
+    const start = keys.isReady && !seek.withCounters ? this.#skipper.skip(keys, prefix, seek) : undefined
+    return pageFrom(start, seek, rest => {
+      const range = rowRangeOf(type, rest)
+      const entries = range
+        ? mapped(this.#feed.rows(range.prefix, range.after), ({ row, kept }) => ({
+            row,
+            kept,
+            position: keyOf(row),
+          }))
+        : this.#entries(
+            type,
+            rest.withCounters ? this.#keysWithCounters(type, rest) : cachedKeysUnder(keys, prefix, rest),
+            key => key,
+          )
+      return firstRows(entries, rest.limit, rest.maxBytes)
+    })
   }
 
   /** A page of an index. */
-  seek(actor: Actor, name: string, { exact, from, to, reverse, limit, maxBytes }: Seek): SeekPage {
+  seek(actor: Actor, name: string, request: Seek): SeekPage {
     const index = this.#index(actor, name)
-    const end = to === undefined || to > unknownPrefix ? unknownPrefix : to
-    const positions =
-      exact === undefined
-        ? index.scan({ from, to: end, reverse })
-        : mapped(
-            matchesOf(index, exact, {
-              from: keyAt(from),
-              to: end.startsWith(exact) ? keyAt(end) : undefined,
-              reverse,
-            }),
-            key => exact + key,
-          )
-    const entries = mapped(positions, position => this.#entry(actor.type, keyAt(position), position))
+    const seek = intersect(request, '', unknownPrefix)
+    const { exact } = seek
+    const inputs = {
+      actor,
+      index: name,
+      hasDerivedStates: this.#feed.definitions.hasDerivedStates(actor.type),
+    }
+    const hasUnknown = !cachedKeysUnder(index, unknownPrefix, {}).next().done
+    // The actors with unknown values lie among the matches of a single value, but not among its entries.
+    const mergesUnknown = hasUnknown && exact !== undefined
+    const start = mergesUnknown ? undefined : this.#skipper.skipValues(index, inputs, seek)
+    const page = pageFrom(start, seek, rest => {
+      const positions = mergesUnknown ? positionsWithUnknown(index, exact, rest) : index.cachedScan(rest)
+      return firstRows(this.#entries(actor.type, positions, keyAt), rest.limit, rest.maxBytes)
+    })
     return {
-      ...firstRows(entries, limit, maxBytes),
-      unknown: exact === undefined ? this.unknown(actor, name) : [],
+      ...page,
+      unknown: hasUnknown && exact === undefined ? this.unknown(actor, name) : [],
+      isVerified: !mergesUnknown && !index.isRevalidating && stabilityOf(inputs) === 'constant',
     }
   }
 
@@ -277,8 +312,12 @@ export class Indexes {
     return keysUnder(this.#stored(keyIndex.name), `${type}/`, range)
   }
 
-  #entry(type: string, key: string, position: string): Entry {
-    return { ...this.#feed.read(rowKey(type, key)), position }
+  *#entries(type: string, positions: Keys, keyIn: (position: string) => string): Generator<Entry> {
+    const { store } = this.#feed
+    for (const position of positions) {
+      const { row, kept } = this.#feed.read(rowKey(type, keyIn(position)), store)
+      yield { row, kept, position }
+    }
   }
 
   #index({ type }: Actor, name: string): IndexReader {
@@ -294,6 +333,11 @@ export class Indexes {
 
 function building(subject: string, { progress }: IndexReader): Delay {
   return { reason: `${subject} is being built (${Math.floor(100 * progress)}%)`, retryMs: pollMs }
+}
+
+function positionsWithUnknown(index: IndexReader, value: string, { from, to, reverse }: Interval): Keys {
+  const range = { from: keyAt(from), to: to?.startsWith(value) ? keyAt(to) : undefined, reverse }
+  return mapped(matchesOf(index, value, range), key => value + key)
 }
 
 /** The keys with an encoded value, merged with those whose values are unknown. */

@@ -21,7 +21,21 @@ export interface Seek extends Interval {
   readonly maxBytes?: number
   /** [DA8] An ascending list without an upper bound also returns the actors that store only counters. 0.3.0 ignores it. */
   readonly withCounters?: boolean
+  /** The replica may decline it, and 0.5.0 ignores it. The page then starts at the first entry, and has no `skipped`. */
+  readonly skip?: Skip | undefined
 }
+
+/** [OQ23] Asks a replica to pass over the first entries by their counts. */
+export interface Skip {
+  readonly entries: number
+  /** Of the page that follows them. It replaces the limit of the seek. */
+  readonly limit: number
+  /** The `codeDigest` of a caller in another process. */
+  readonly code?: string | undefined
+}
+
+/** The number of entries that a replica has skipped. With `pending`, it is still counting them, and the page is empty. */
+export type SkipResult = number | 'pending'
 
 export interface Entry extends Change {
   readonly position: string
@@ -33,6 +47,16 @@ export interface SeekPage {
   readonly unknown: readonly Change[]
   /** Whether further entries may follow the last one. */
   readonly more: boolean
+  /** Of the rows of `entries`, if they are measured already. */
+  readonly sizes?: readonly number[]
+  /** [OQ22] The index function is known to give each entry its position. */
+  readonly isVerified?: boolean
+  readonly skipped?: SkipResult | undefined
+}
+
+/** For a page, and for the selection or response that is made from it. */
+export function isSkipPending(result: object | undefined): boolean {
+  return result !== undefined && 'skipped' in result && result.skipped === 'pending'
 }
 
 export const maxPageBytes = 32 << 20
@@ -67,15 +91,19 @@ export function firstRows<Of extends Change>(
   rows: Iterable<Of>,
   limit: number,
   maxBytes: number = maxPageBytes,
-): { readonly entries: Of[]; readonly more: boolean } {
+): { readonly entries: Of[]; readonly sizes: number[]; readonly more: boolean } {
   const entries: Of[] = []
+  const sizes: number[] = []
   let bytes = 0
   for (const row of rows) {
+    const size = sizeOf((row.kept ?? null) as unknown as Json)
     entries.push(row)
-    bytes += sizeOf((row.kept ?? null) as unknown as Json)
-    if (entries.length >= limit || bytes > Math.min(maxBytes, maxPageBytes)) return { entries, more: true }
+    sizes.push(size)
+    bytes += size
+    if (entries.length >= limit || bytes > Math.min(maxBytes, maxPageBytes))
+      return { entries, sizes, more: true }
   }
-  return { entries, more: false }
+  return { entries, sizes, more: false }
 }
 
 /** The keys that start with a prefix, which is empty or ends with a slash. `0` is the character after the slash. */

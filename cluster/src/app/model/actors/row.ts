@@ -11,7 +11,7 @@ import { type Captured, capture, copyValue, isDate } from '../values/value.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
 import { keyspace } from './keys.ts'
-import { decodeRow } from './row-encoding.ts'
+import { decodeRow, stateVersionOf } from './row-encoding.ts'
 
 export interface Row extends Scheduled {
   readonly state: Json
@@ -190,6 +190,13 @@ export function isPresent(actor: Actor, row: Row): boolean {
   const state = row.state as object
   if (collectionsOf(actor).some(name => Object.hasOwn(state, name))) return false
   return missingIn(actor, state) === undefined && counterIn(actor, state) === undefined
+}
+
+/** Whether `stateOf` may need `migrate` or the initial state for this readable row. */
+export function isDerived(actor: Actor, row: Row): boolean {
+  const isMigrated =
+    actor.definition.migrate !== undefined && stateVersionOf(row) !== versionOf(actor, row.state)
+  return isMigrated || missingIn(actor, row.state as object) !== undefined
 }
 
 export interface Change {

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import type { Actor } from '../actors/definition.ts'
 import type { AnyFunction } from './captured.ts'
 import { digest } from './constants.ts'
-import { normalForm } from './normal-form.ts'
+import { type NormalForm, normalForm } from './normal-form.ts'
 import { sourceDigest } from './source-digest.ts'
 
 /** It is sent and stored. */
@@ -16,12 +16,19 @@ export interface IndexIdentity {
   readonly source: string
 }
 
+export interface AnalyzedFunction {
+  readonly target: AnyFunction
+  readonly arity: number
+  readonly form: NormalForm
+}
+
 export interface IdentifiedIndex {
   readonly identity: IndexIdentity
   /** Indexes with equal keys are the same. */
   readonly key: string
   /** Why the function has no normal form. */
   readonly obstacle: string | undefined
+  readonly analyzed: AnalyzedFunction
 }
 
 /** It is computed at its first use, because a program may set captured variables after `join`. The index must exist. */
@@ -46,7 +53,8 @@ function identify({ definition }: Actor, name: string): IdentifiedIndex {
   const { index, indexIds = {}, indexVersions, version = 1, initialStateRevision = 1 } = definition
   const target = index?.[name] as AnyFunction
   // [OQ8]
-  const form = normalForm(target, target.length === 1 ? 1 : 2)
+  const analyzed = analyze(target, target.length === 1 ? 1 : 2)
+  const { form } = analyzed
   const identity = {
     versions: `${version} ${initialStateRevision} ${indexVersions?.[name] ?? 1}`,
     declared: Object.hasOwn(indexIds, name) ? indexIds[name] : undefined,
@@ -54,7 +62,11 @@ function identify({ definition }: Actor, name: string): IdentifiedIndex {
     source: sourceDigest(target),
   }
   const key = digest(`${identity.versions} ${identity.declared ?? identity.normalForm ?? identity.source}`)
-  return { identity, key, obstacle: form.obstacle }
+  return { identity, key, obstacle: form.obstacle, analyzed }
+}
+
+function analyze(target: AnyFunction, arity: number): AnalyzedFunction {
+  return { target, arity, form: normalForm(target, arity) }
 }
 
 /** The strongest evidence that both have decides. */
@@ -70,18 +82,23 @@ interface StoredIdentity extends IndexIdentity {
 
 export interface Fingerprint {
   readonly fingerprint: string
+  /** The index function, `state` and, if it is defined, `migrate`, with the captured values of that time. */
+  readonly functions: readonly AnalyzedFunction[]
   accepts(stored: string): boolean
 }
 
 function fingerprintOf(actor: Actor, name: string): Fingerprint {
   const { state, migrate } = actor.definition
-  const inputs = [state, migrate].map(input => ({
-    normalForm: input && normalForm(input, 2).digest,
+  const others = (migrate === undefined ? [state] : [state, migrate]).map(input => analyze(input, 2))
+  const inputs = [state, migrate].map((input, at) => ({
+    normalForm: others[at]?.form.digest,
     text: digest(String(input)),
   }))
-  const own: StoredIdentity = { ...identify(actor, name).identity, inputs }
+  const { identity, analyzed } = identify(actor, name)
+  const own: StoredIdentity = { ...identity, inputs }
   return {
     fingerprint: JSON.stringify(own),
+    functions: [analyzed, ...others],
     accepts(stored) {
       if (!stored.startsWith('{')) return stored === textFingerprint(actor, name)
       const other: StoredIdentity = JSON.parse(stored)

@@ -10,13 +10,22 @@ import { errorMessage } from '@synod/runtime/errors'
 import { type AnyFunction, capturedScopes } from './captured.ts'
 import { describeConstant, digest, isPrimitive, standardGlobals } from './constants.ts'
 import { invoke } from './interpreter.ts'
+import { isRandomSource, usesNondeterministically } from './nondeterminism.ts'
 import { type Analysis, Closure, Path, PathEnd, Symbolic, unsupported } from './path.ts'
 import { assignedCaptures, isNative, parseFunction } from './syntax.ts'
 
+/** What a function reads besides its arguments. */
+interface Dependencies {
+  /** It reads a variable of an enclosing scope, which the program may change later. */
+  readonly hasCaptures: boolean
+  /** It may read a clock or random numbers. */
+  readonly isNondeterministic: boolean
+}
+
 /** The digest, or the reason why there is none. */
 export type NormalForm =
-  | { readonly digest: string; readonly obstacle?: undefined }
-  | { readonly digest?: undefined; readonly obstacle: string }
+  | ({ readonly digest: string; readonly obstacle?: undefined } & Dependencies)
+  | ({ readonly digest?: undefined; readonly obstacle: string } & Partial<Dependencies>)
 
 /** The number of paths can be exponential. */
 const maxSteps = 100_000
@@ -28,13 +37,16 @@ const maxInlineLength = 1_000
 export function normalForm(target: AnyFunction, arity: number): NormalForm {
   const analysis = new FunctionAnalysis()
   try {
-    return { digest: analysis.digestOf(analysis.closureOf(target), 0, arity) }
+    const digest = analysis.digestOf(analysis.closureOf(target), 0, arity)
+    return { digest, hasCaptures: analysis.hasCaptures, isNondeterministic: analysis.isNondeterministic }
   } catch (error) {
     return { obstacle: errorMessage(error) }
   }
 }
 
 class FunctionAnalysis implements Analysis {
+  hasCaptures = false
+  isNondeterministic = false
   readonly #closures = new Map<AnyFunction, Closure>()
   readonly #constants = new Map<unknown, string>()
   #steps = 0
@@ -49,14 +61,20 @@ class FunctionAnalysis implements Analysis {
     if (known !== undefined) return known
     const syntax = parseFunction(target)
     const assigned = assignedCaptures(syntax)
+    const globals = new Set<string>()
     let scopes: ReturnType<typeof capturedScopes> | undefined
     const captured = (name: string): unknown => {
       // With lazy initialization, the form would depend on whether the function has run.
       if (assigned.includes(name)) unsupported('an assignment to a captured variable')
       scopes ??= capturedScopes(target)
       const scope = scopes.find(one => Object.hasOwn(one, name))
+      if (scope === undefined && standardGlobals.has(name)) {
+        if (!globals.has(name)) this.isNondeterministic ||= usesNondeterministically(syntax, name)
+        globals.add(name)
+        return new Symbolic(name)
+      }
+      this.hasCaptures = true
       if (scope !== undefined) return scope[name]
-      if (standardGlobals.has(name)) return new Symbolic(name)
       return name in globalThis ? Reflect.get(globalThis, name) : unsupported(`${name}, which cannot be read`)
     }
     const closure = new Closure(syntax, { variables: new Map(), captured })
@@ -68,6 +86,7 @@ class FunctionAnalysis implements Analysis {
     if (value instanceof Symbolic)
       return value.term ?? unsupported('`this`, `arguments` or a captured counter')
     if (value instanceof Closure) return `function ${this.digestOf(value, level + 1)}`
+    this.isNondeterministic ||= isRandomSource(value)
     const describeOther = (other: unknown): string =>
       typeof other === 'function'
         ? this.describe(this.closureOf(other as AnyFunction), level)

@@ -7,10 +7,19 @@ export function* mapped<From, To>(items: Iterable<From>, map: (item: From) => To
   for (const item of items) yield map(item)
 }
 
+/** The positions that consist of a prefix and a key in this range. */
+export function rangeUnder(prefix: string, { from = '', to, reverse }: IndexScan): IndexScan {
+  return { from: prefix + from, to: to === undefined ? endOfPrefix(prefix) : prefix + to, reverse }
+}
+
 /** The keys that follow a prefix in the positions. */
-export function keysUnder(index: IndexReader, prefix: string, { from = '', to, reverse }: IndexScan): Keys {
-  const range = { from: prefix + from, to: to === undefined ? endOfPrefix(prefix) : prefix + to, reverse }
-  return mapped(index.scan(range), position => position.slice(prefix.length))
+export function keysUnder(index: IndexReader, prefix: string, range: IndexScan): Keys {
+  return mapped(index.scan(rangeUnder(prefix, range)), position => position.slice(prefix.length))
+}
+
+/** The same for the pages of queries, which read the same ranges again and again. */
+export function cachedKeysUnder(index: IndexReader, prefix: string, range: IndexScan): Keys {
+  return mapped(index.cachedScan(rangeUnder(prefix, range)), position => position.slice(prefix.length))
 }
 
 /** Merges ascending ranges, and yields each key once. */

@@ -1,0 +1,53 @@
+/**
+ * [OQ22] Decides whether an index entry still has the value that its function would return now. That depends on the index
+ * function, and on `state` and `migrate` if they have contributed to the state that it was given.
+ */
+import type { Actor } from '../actors/definition.ts'
+import { digest } from './constants.ts'
+import { type AnalyzedFunction, storedFingerprint } from './identity.ts'
+import { normalForm } from './normal-form.ts'
+
+/**
+ * - `constant`: the results depend only on the stored row.
+ * - `captured`: they also depend on captured values, which `hasSameCaptures` can compare.
+ * - `volatile`: they may depend on anything.
+ */
+export type Stability = 'constant' | 'captured' | 'volatile'
+
+export interface IndexInputs {
+  readonly actor: Actor
+  readonly index: string
+  /** Whether `state` or `migrate` has contributed to an indexed state. */
+  readonly hasDerivedStates: boolean
+}
+
+export function stabilityOf(inputs: IndexInputs): Stability {
+  let stability: Stability = 'constant'
+  for (const { form } of functionsOf(inputs)) {
+    if (form.digest === undefined || form.isNondeterministic) return 'volatile'
+    if (form.hasCaptures) stability = 'captured'
+  }
+  return stability
+}
+
+/** Whether the captured values are those of the first analysis. Reading them takes about a millisecond. */
+export function hasSameCaptures(inputs: IndexInputs): boolean {
+  return functionsOf(inputs).every(
+    ({ target, arity, form }) => !form.hasCaptures || normalForm(target, arity).digest === form.digest,
+  )
+}
+
+const digests = new WeakMap<readonly AnalyzedFunction[], string>()
+
+/** Covers the normal forms of all three functions. Unlike the identity of an index, it does not rely on `indexIds`. */
+export function codeDigest(actor: Actor, index: string): string {
+  const { functions } = storedFingerprint(actor, index)
+  const result = digests.get(functions) ?? digest(functions.map(({ form }) => form.digest).join())
+  digests.set(functions, result)
+  return result
+}
+
+function functionsOf({ actor, index, hasDerivedStates }: IndexInputs): readonly AnalyzedFunction[] {
+  const { functions } = storedFingerprint(actor, index)
+  return hasDerivedStates ? functions : functions.slice(0, 1)
+}
