@@ -16,7 +16,7 @@ import { otherIn } from '../../replica/choices.ts'
 import type { LogPosition } from '../../replica/cursor.ts'
 import { type NamedIndex, needsOfList } from '../../replica/indexes.ts'
 import type { Mismatch } from '../../replica/scan-reports.ts'
-import { batchBytes } from '../../replica/seek.ts'
+import { batchBytes, isSkipPending } from '../../replica/seek.ts'
 import { tryRead } from '../../replica/try-read.ts'
 import { catchUpMs } from '../catch-up.ts'
 import type { Group } from '../groups.ts'
@@ -70,8 +70,11 @@ export async function handleQuery(
     // A reload may replace the definition meanwhile.
     const wanted = indexFor(query, ports)
     const isList = query.type === 'page' && query.seek && !query.seek.index
-    return await group.indexes.whenReady(isList ? needsOfList(query.seek) : wanted, dueAt, () =>
-      indexFor(query, ports)?.actor === wanted?.actor ? respond() : undefined,
+    return await group.indexes.whenReady(
+      isList ? needsOfList(query.seek) : wanted,
+      dueAt,
+      () => (indexFor(query, ports)?.actor === wanted?.actor ? respond() : undefined),
+      isSkipPending,
     )
   } catch (error) {
     if (!(error instanceof Unavailable || error instanceof StorageError)) throw error
@@ -243,7 +246,14 @@ function orderedPage(
   const actor = index && actorWith(index, ports)
   if (index && actor === undefined) return { items: [], more: true, mismatch: mismatchOf(index, ports) }
   const found = index ? actor && indexes.seek(actor, index.name, seek) : indexes.seekKeys(of, seek)
-  return found && { items: [...found.entries, ...found.unknown], more: found.more, isOrdered: true }
+  return (
+    found && {
+      items: [...found.entries, ...found.unknown],
+      more: found.more,
+      isOrdered: true,
+      skipped: found.skipped,
+    }
+  )
 }
 
 function page(

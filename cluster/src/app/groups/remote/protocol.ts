@@ -12,7 +12,7 @@ import type { Commit } from '../../replica/change-feed.ts'
 import type { LogPosition } from '../../replica/cursor.ts'
 import type { TypeCount } from '../../replica/indexes.ts'
 import type { Mismatch, ScanNotice } from '../../replica/scan-reports.ts'
-import type { Seek } from '../../replica/seek.ts'
+import type { Seek, SkipResult } from '../../replica/seek.ts'
 import type { RangeName } from '../range.ts'
 import type { RunQuery, RunResponses } from './run-queries.ts'
 
@@ -155,6 +155,8 @@ export interface QueryResponses extends RunResponses {
     readonly isOrdered?: true
     /** Why it has not. 0.3.0 gives no reason. */
     readonly mismatch?: Mismatch
+    /** [OQ23] Present if the member has served the `skip` of the seek. */
+    readonly skipped?: SkipResult | undefined
   }
   readonly choice: /** `found`: the row, and those of its counters. */
     | { readonly status: 'chosen'; readonly row: string; readonly found: readonly Found[] }
