@@ -270,11 +270,14 @@ export class Application {
   }
 
   /**
-   * Counts the stored actors whose keys start with `prefix`, by default all. It reads them in pages of 1,000, so the cost grows
-   * with the result, and concurrent changes may or may not count.
+   * Counts the stored actors whose keys start with `prefix`, by default all. The result is of one snapshot of each
+   * replication group, and includes every change that was acknowledged before the call. It reads no state.
    */
   count(actor: Actor, prefix?: string): Promise<number>
-  /** Counts the actors that match a value or a range of an index. */
+  /**
+   * Counts the actors that match a value or a range of an index. If the index function may depend on more than the state, the
+   * key and constants, it reads the matches in pages of 1,000, and concurrent changes may or may not count.
+   */
   count<Type extends Actor, Name extends IndexOf<Type>>(
     actor: Type,
     index: Name,

@@ -1,5 +1,6 @@
 /** The `db` of a query. It reduces the four reads to two: rows by key, and pages of a range. */
-import { usageError } from '@synod/runtime/protocol'
+import { inspect } from 'node:util'
+import { rangeError, usageError } from '@synod/runtime/protocol'
 import type { Found, OnKey } from '../../client/optimistic-retry.ts'
 import type { Pacing } from '../calls/time-slices.ts'
 import type { Actor } from '../model/actors/definition.ts'
@@ -10,7 +11,7 @@ import { rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import { copyValue } from '../model/values/value.ts'
 import { readEntries } from '../queries/entries.ts'
-import { checkListOptions, type Listing } from '../queries/list.ts'
+import { checkListOptions, isOffset, type Listing } from '../queries/list.ts'
 import { findQuery, listQuery, type Query } from '../queries/query.ts'
 import { addCounters, counterValues } from '../queries/read.ts'
 import type { Listed } from '../queries/readable.ts'
@@ -20,7 +21,7 @@ import type { LiveListOptions, QueryDatabase } from './definition.ts'
 
 export interface Reader {
   rows(keys: readonly OnKey[]): Promise<readonly Found[]>
-  page(query: Query, limit: number): Promise<Listing<object>>
+  page(query: Query, limit: number, offset: number): Promise<Listing<object>>
   /** The pages with unreadable actors that the function has not asked about. */
   readonly incomplete: Set<Listing<object>>
   expiresAtMs: number
@@ -46,10 +47,13 @@ export function databaseOf(reader: Reader, registry: Registry, pacing: Pacing): 
     queryFor: (options: Options) => Query,
     options: Options = {},
   ): Promise<never> {
-    requireKnownOptions(method, options, ['limit', 'after', 'until', 'reverse', 'counters'])
+    requireKnownOptions(method, options, ['limit', 'after', 'offset', 'until', 'reverse', 'counters'])
     checkListOptions(options)
+    const { offset = 0 } = options
+    if (!isOffset(offset))
+      throw rangeError(`the offset of ${method} is ${inspect(offset)}: use an integer of 0 or more`)
     const query = bounded(queryFor, options)
-    const page = await reader.page(query, options.limit ?? longestList + 1)
+    const page = await reader.page(query, options.limit ?? longestList + 1, offset)
     // The function may change its states, and a later pass reads the same page.
     const copy = copyValue(page) as Listed<object>[]
     if (options.counters === true) await addCounters(store, query.actor, copy, undefined, caller)

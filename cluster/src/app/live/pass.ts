@@ -12,12 +12,13 @@ import { actorIn, rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import { type Listing, pageOf } from '../queries/list.ts'
+import { type OffsetPorts, offsetLimits, selectAtOffset } from '../queries/offset.ts'
 import type { Query } from '../queries/query.ts'
 import { selectRemotely } from '../queries/remote-selection.ts'
 import type { Item, Selection } from '../queries/selection.ts'
 import { selectLocally } from '../queries/sources.ts'
 import type { Commit } from '../replica/change-feed.ts'
-import { through } from '../replica/seek.ts'
+import { keysWithPrefix, type Skip, through } from '../replica/seek.ts'
 import type { Ticket } from '../watch/freshness.ts'
 import type { Tail } from '../watch/tail.ts'
 import type { Reader } from './database.ts'
@@ -66,7 +67,7 @@ export class Pass implements Reader {
   readonly #startTickets: ReadonlyMap<Source, Ticket>
   readonly #rows = new Set<string>()
   readonly #ranges: ReadRange[] = []
-  /** By range and limit, so that a repeated read takes no further memory. */
+  /** By range, limit and offset, so that a repeated read takes no further memory. */
   readonly #listings = new Map<string, Promise<Listing<object>>>()
   /** The last change to each row since the start. */
   readonly #changes = new Map<string, Change>()
@@ -146,46 +147,57 @@ export class Pass implements Reader {
     return keys.map(({ key }) => rows.get(key) as Found)
   }
 
-  page(query: Query, limit: number): Promise<Listing<object>> {
+  page(query: Query, limit: number, offset: number): Promise<Listing<object>> {
     this.#requireMemory()
-    const key = JSON.stringify([query.actor.type, query.index, query.prefix, query.interval, limit])
+    const key = JSON.stringify([query.actor.type, query.index, query.prefix, query.interval, limit, offset])
     const known = this.#listings.get(key)
     if (known !== undefined) return known
-    const listing = this.#readPage(query, limit)
+    const listing = this.#readPage(query, limit, offset)
     this.#listings.set(key, listing)
     return listing
   }
 
-  async #readPage(query: Query, limit: number): Promise<Listing<object>> {
-    const { groups } = this.#ports.wiring
+  async #readPage(query: Query, limit: number, offset: number): Promise<Listing<object>> {
+    const { groups, store } = this.#ports.wiring
     const { actor, index, interval, prefix } = query
     const needed = prefix === '' ? groups.all : [groups.of(rowKey(actor.type, prefix))]
     const at = this.#ranges.push({ actor, index, interval }) - 1
-    const selections = await Promise.all(needed.map(group => this.#select(group, query, limit)))
+    const read: OffsetPorts['read'] = async (rest, size, skip) => {
+      const selections = await Promise.all(needed.map(group => this.#select(group, rest, size, skip)))
+      // The skipped rows are unknown, so any change of the type may take one of them out of the range.
+      if (index !== undefined && typeof selections[0]?.skipped === 'number')
+        this.#ranges.push({ actor, index: undefined, interval: keysWithPrefix('') })
+      return selections
+    }
     let end = ''
     const onItem = ({ row, position }: Item): void => {
       if (index !== undefined) this.#rows.add(row)
       end = position
     }
-    const page = pageOf<object>(query, selections, limit, undefined, onItem)
+    // [LQ1] Changes can only be applied to rows that were read, so later passes read the rows before the page.
+    const canSkip = needed.length === 1 && (this.#number === 0 || offset > offsetLimits.pageRows)
+    const merged = await selectAtOffset(
+      { environment: store.environment, read, onSkipped: onItem },
+      { query, limit, offset, canSkip, dueAt: Number.POSITIVE_INFINITY },
+    )
+    const page = pageOf<object>(query, merged, limit, undefined, onItem)
     for (const { key } of page.unreadable) this.#rows.add(rowKey(actor.type, key))
     if (page.next !== undefined) this.#ranges[at] = { actor, index, interval: through(interval, end) }
     return page
   }
 
-  async #select(group: Group, query: Query, limit: number): Promise<Selection> {
+  async #select(group: Group, query: Query, limit: number, skip: Skip | undefined): Promise<Selection> {
     const { type } = query.actor
     const source = this.#ports.sources.get(group) as Source
-    const key = JSON.stringify([group.name, type, query.index, query.interval, limit])
+    const key = JSON.stringify([group.name, type, query.index, query.interval, limit, skip])
     const cached = this.#cache.pages.get(key)?.selection
-    if (cached?.covers(limit)) {
+    if (cached !== undefined && (cached.skipped !== undefined || cached.covers(limit))) {
       this.#use(source, 'page')
       return cached
     }
     let countedBytes = 0
-    const count = ({ bytes, items }: Selection): void => {
-      const addedBytes =
-        pageOverheadBytes + key.length + bytes + rowOverheadBytes * items.length - countedBytes
+    const count = ({ bytes, size }: Selection): void => {
+      const addedBytes = pageOverheadBytes + key.length + bytes + rowOverheadBytes * size - countedBytes
       countedBytes += addedBytes
       this.#count(addedBytes)
     }
@@ -195,7 +207,7 @@ export class Pass implements Reader {
     }
     const read = (tail: Tail, caller: Caller): Selection | Promise<Selection> => {
       // Later passes read spare rows, which replace those that concurrent writes remove from the page.
-      const request = { query, limit: limit + 4 ** this.#number - 1, caller, onBatch }
+      const request = { query, limit: limit + 4 ** this.#number - 1, skip, caller, onBatch }
       if (tail.isLocal()) return selectLocally(group, request)
       return selectRemotely(
         this.#ports.wiring.remote,
@@ -206,7 +218,7 @@ export class Pass implements Reader {
     // Any changed row of the type may have left the range.
     const selection = await this.#load(source, 'page', [type], read, () => this.#changedTypes.has(type))
     count(selection)
-    this.#cache.pages.set(key, { type, group, selection })
+    if (selection.skipped !== 'pending') this.#cache.pages.set(key, { type, group, selection })
     return selection
   }
 
@@ -295,8 +307,11 @@ export class Pass implements Reader {
     // Readers use the version only to tell whether the row exists.
     for (const { row, kept } of changes)
       if (rows.has(row)) rows.set(row, { value: (kept ?? null) as Json, version: Number(kept !== undefined) })
-    for (const { type, group, selection } of pages.values())
-      selection.apply(changes.filter(({ row }) => typeOf(row) === type && groups.of(row) === group))
+    for (const [key, { type, group, selection }] of pages) {
+      const own = changes.filter(({ row }) => typeOf(row) === type && groups.of(row) === group)
+      if (selection.skipped === undefined) selection.apply(own)
+      else if (own.length > 0) pages.delete(key)
+    }
     return new Pass(this.#ports, this.#number + 1, this.#cache)
   }
 }

@@ -1,56 +1,70 @@
-/** Counts the actors that `list` or `find` would return. It reads page by page, so that its memory use is bounded (OQ21). */
+/**
+ * [OQ21] Counts the actors that `list` or `find` would return. Each group skips all of its matches, and reports their
+ * number. If a group cannot, the matches are read page by page, so that the memory use is bounded.
+ */
 import { DefiniteError } from '../../client/errors.ts'
 import type { Caller } from '../model/environment.ts'
-import { beyond, type Interval, maxPageBytes } from '../replica/seek.ts'
+import { beyond, type Skip } from '../replica/seek.ts'
 import type { Query } from './query.ts'
-import { inOrder } from './selection.ts'
+import { type Item, leadingItems, type Merged, merge } from './selection.ts'
 import { type ListPorts, select } from './sources.ts'
 
 export const countLimits = { pageRows: 1_000 } as const
 
-interface CountedPage {
-  readonly count: number
-  /** Undefined after the last page. */
-  readonly rest?: Interval
+const skipAll: Skip = { entries: Number.MAX_SAFE_INTEGER, limit: 1 }
+
+interface Step {
+  readonly query: Query
+  readonly skip: Skip | undefined
 }
 
-/** `call` gives each page its own deadline. */
+interface Counted {
+  readonly count: number
+  /** Undefined if the count is complete. */
+  readonly next?: Step
+}
+
+/** `call` gives each step its own deadline. */
 export async function count(
   query: Query,
   portsFor: (caller: Caller) => ListPorts,
-  call: (read: (caller: Caller) => Promise<CountedPage>) => Promise<CountedPage>,
+  call: (read: (caller: Caller) => Promise<Counted>) => Promise<Counted>,
 ): Promise<number> {
   let total = 0
-  for (let interval: Interval | undefined = query.interval; interval !== undefined; ) {
-    const next: Query = { ...query, interval }
-    const page = await call(caller => countPage(portsFor(caller), next, caller))
-    total += page.count
-    interval = page.rest
+  for (let next: Step | undefined = { query, skip: skipAll }; next !== undefined; ) {
+    const step: Step = next
+    const counted = await call(caller => countStep(portsFor(caller), step, caller))
+    total += counted.count
+    next = counted.next
   }
   return total
 }
 
-async function countPage(ports: ListPorts, query: Query, caller: Caller): Promise<CountedPage> {
+async function countStep(ports: ListPorts, { query, skip }: Step, caller: Caller): Promise<Counted> {
   const limit = countLimits.pageRows
-  const { selections } = await select(ports, { query, limit, bound: undefined, caller })
-  const items = inOrder(
-    selections.flatMap(selection => selection.items),
-    query.interval,
-  )
+  const { selections } = await select(ports, { query, limit, skip, bound: undefined, caller })
+  const merged = merge(selections, query.interval)
+  requireKnownValues(query, merged)
+  const { items } = merged
+  // The replica keeps what it has counted, so the next step continues there.
+  if (selections.some(({ skipped }) => skipped === 'pending')) return { count: 0, next: { query, skip } }
+  if (selections.every(({ isComplete }) => isComplete))
+    return { count: selections.reduce((sum, { skipped = 0 }) => sum + Number(skipped), items.length) }
+  // The pages cover all groups, including those that have reported a number.
+  if (selections.some(({ skipped }) => skipped !== undefined))
+    return { count: 0, next: { query, skip: undefined } }
+  const { count, end } = leadingItems(items, limit)
+  if (end === 'range') return { count }
+  const interval = beyond(query.interval, (items[count - 1] as Item).position)
+  return { count, next: { query: { ...query, interval }, skip: undefined } }
+}
+
+function requireKnownValues({ actor, index }: Query, { items, unknown }: Merged): void {
   // Only the index function can tell whether a row matches, but a `list` needs no more than its key.
-  const unreadable =
-    query.index === undefined ? [] : items.flatMap(({ result }) => ('reason' in result ? [result] : []))
-  const [unknown] = [...selections.flatMap(selection => selection.unknown), ...unreadable]
-  if (unknown !== undefined)
-    throw new DefiniteError(
-      `the count is unknown, because ${query.actor.type} ${unknown.key} cannot be read: ${unknown.reason}`,
-    )
-  let bytes = 0
-  // A selection that omits rows reaches one of these limits on its own.
-  for (const [at, { position, size }] of items.entries()) {
-    bytes += size
-    if (at + 1 === limit || bytes > maxPageBytes)
-      return { count: at + 1, rest: beyond(query.interval, position) }
-  }
-  return { count: items.length }
+  if (index === undefined) return
+  const [first] = [...unknown, ...items.flatMap(({ result }) => ('reason' in result ? [result] : []))]
+  if (first === undefined) return
+  throw new DefiniteError(
+    `the count is unknown, because ${actor.type} ${first.key} cannot be read: ${first.reason}`,
+  )
 }

@@ -2,13 +2,15 @@
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import { ageBoundOf, type ReadOptions } from '../../client/read-options.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import { warnOnce } from '../../config/warnings.ts'
 import type { Actor, DefinedState, Methods, StateOf } from '../model/actors/definition.ts'
 import type { Caller } from '../model/environment.ts'
 import { maxPageBytes } from '../replica/seek.ts'
+import { type OffsetPorts, selectAtOffset } from './offset.ts'
 import { findQuery, listQuery, type Query } from './query.ts'
 import { addCounters, type ReadResult } from './read.ts'
 import type { Listed, Unreadable } from './readable.ts'
-import { type Item, inOrder, longestList, type Selection } from './selection.ts'
+import { type Item, longestList, type Merged } from './selection.ts'
 import { type ListPorts, select } from './sources.ts'
 
 /** Order, pagination and staleness for `list` and `find`. */
@@ -17,6 +19,8 @@ export interface ListOptions extends ReadOptions {
   readonly reverse?: boolean | undefined
   /** `next` of the previous page. Except for a range, it may also be any key. */
   readonly after?: string | undefined
+  /** Omits this many actors at the start, after `reverse` and `after` are applied. Default: 0. */
+  readonly offset?: number | undefined
   /** The page size: 1 to 10,000. */
   readonly limit?: number | undefined
 }
@@ -46,8 +50,8 @@ export interface Listing<State> extends ReadonlyArray<Listed<State>> {
 
 const checkNames = warnOnUnknownOptions<ListOptionsWith<boolean>>(
   'list',
-  { maxAgeMs: true, reverse: true, after: true, limit: true, counters: true },
-  { cursor: 'after', next: 'after', offset: 'after', descending: 'reverse', pageSize: 'limit' },
+  { maxAgeMs: true, reverse: true, after: true, offset: true, limit: true, counters: true },
+  { cursor: 'after', next: 'after', skip: 'offset', descending: 'reverse', pageSize: 'limit' },
 )
 
 /** Throws a `RangeError` if there are too many actors for a list without a `limit`, or if their states are too large. */
@@ -96,27 +100,49 @@ async function readPage<State extends object>(
   checkListOptions(options)
   const { limit = longestList + 1 } = options
   const bound = ageBoundOf(options)
-  const { selections, ageMs } = await select(ports, { query, limit, bound, caller })
-  return pageOf(query, selections, limit, bound && ageMs)
+  let ageMs = 0
+  const read: OffsetPorts['read'] = async (rest, size, skip) => {
+    const selected = await select(ports, { query: rest, limit: size, skip, bound, caller })
+    ageMs = Math.max(ageMs, selected.ageMs)
+    return selected.selections
+  }
+  const canSkip = query.prefix !== '' || ports.groups.all.length === 1
+  const merged = await selectAtOffset(
+    { environment: ports.store.environment, read },
+    { query, limit, offset: tolerantOffset(options), canSkip, dueAt: caller.dueAt },
+  )
+  return pageOf(query, merged, limit, bound && ageMs)
 }
 
-/** Merges the selections of the groups. `onItem` sees each row that the page, or its error, depends on. */
+export function isOffset(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0
+}
+
+/** [OQ25] Earlier releases ignored the option, so a working program may pass any value. */
+function tolerantOffset({ offset = 0 }: ListOptions): number {
+  if (isOffset(offset)) return offset
+  const given = typeof offset === 'number' ? 'negative or not an integer' : 'not a number'
+  warnOnce(
+    'SYNOD_UNKNOWN_OPTION',
+    `list and find ignore an offset that is ${given}; use an integer of 0 or more`,
+  )
+  return 0
+}
+
+/** The first page of the merged rows. `onItem` sees each row that the page, or its error, depends on. */
 export function pageOf<State extends object>(
   query: Query,
-  selections: readonly Selection[],
+  { items, unknown }: Merged,
   limit: number,
   ageMs: number | undefined,
   onItem?: (item: Item) => void,
 ): Listing<State> {
   const { type } = query.actor
   const states: Listed<State>[] = []
-  const unreadable = selections.flatMap(({ unknown }) => unknown)
+  const unreadable = [...unknown]
   let bytes = 0
   // A selection that omits rows reaches one of these limits on its own.
-  for (const item of inOrder(
-    selections.flatMap(({ items }) => items),
-    query.interval,
-  )) {
+  for (const item of items) {
     const { position, result, size } = item
     onItem?.(item)
     if ('state' in result) states.push(result as Listed<State>)

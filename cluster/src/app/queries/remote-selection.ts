@@ -3,15 +3,19 @@
 import { GroupReader, type ReadTarget } from '../groups/pages.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
 import { indexId, indexName } from '../groups/remote/protocol.ts'
+import type { Change } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
+import { codeDigest, hasSameCaptures, stabilityOf } from '../model/index-identity/stability.ts'
 import type { ScanCause } from '../replica/scan-reports.ts'
-import { batchBytes, type Entry, maxPageBytes } from '../replica/seek.ts'
+import { batchBytes, type Entry, maxPageBytes, type Skip } from '../replica/seek.ts'
 import { positionOf, type Query } from './query.ts'
 import { Selection } from './selection.ts'
 
 export interface PageRequest {
   readonly query: Query
   readonly limit: number
+  /** [OQ23] The selection of each group tells whether its replica has served it. */
+  readonly skip?: Skip | undefined
   readonly caller: Caller
   /** Called after each response of a member. It can throw to end the read. */
   readonly onBatch?: (selection: Selection) => void
@@ -23,11 +27,12 @@ export const scanRows = 1_000
 export async function selectRemotely(
   members: RemoteClient,
   target: ReadTarget,
-  { query, limit, caller, onBatch }: PageRequest,
+  page: PageRequest,
 ): Promise<Selection> {
+  const { query, limit, caller, onBatch } = page
   const { actor, prefix, index, value } = query
   const reader = new GroupReader(members, target, { type: actor.type, keys: prefix }, caller)
-  const outcome = await seekAll(reader, query, limit, batchBytes, onBatch)
+  const outcome = await seekAll(reader, { ...page, skip: remoteSkip(page) }, batchBytes)
   if (outcome instanceof Selection) return outcome
   // Members of 0.2.0 can at least filter by a single value.
   const canFilter =
@@ -54,30 +59,56 @@ export async function selectRemotely(
   }
 }
 
+/** [OQ23] The caller never sees the skipped rows, so the member must have its code, and that code must be deterministic. */
+function remoteSkip({ query: { actor, index }, skip }: PageRequest): Skip | undefined {
+  if (skip === undefined || index === undefined) return skip
+  if (stabilityOf({ actor, index, hasDerivedStates: false }) === 'volatile') return undefined
+  return { ...skip, code: codeDigest(actor, index) }
+}
+
 async function seekAll(
   reader: GroupReader,
-  query: Query,
-  limit: number,
+  page: PageRequest,
   maxBytes: number,
-  onBatch: PageRequest['onBatch'],
 ): Promise<Selection | ScanCause> {
+  const { query, limit, skip, onBatch } = page
   const index = query.index === undefined ? undefined : indexId(query.actor, query.index)
-  const selection = new Selection(query, limit)
+  const selection = new Selection(query, limit, 0, skip)
   for (let isFirst = true; isFirst || !selection.isSufficient; isFirst = false) {
-    const { items, more, isOrdered, mismatch } = await reader.seek({ ...selection.nextSeek(maxBytes), index })
+    const response = await reader.seek({ ...selection.nextSeek(maxBytes), index })
+    const { items, more, isOrdered, mismatch, skipped } = response
     if (!isOrdered) return mismatch ?? 'old_release'
-    if (items.some(item => positionOf(query, item) !== (item.position ?? null))) return 'values_differ'
+    // Without `exact`, a row whose value is unknown has no position, so only evaluated positions match.
+    const isVerified = hasPositions({ ...query, interval: { ...query.interval, exact: undefined } }, items)
+    if (!isVerified && !hasPositions(query, items)) return 'values_differ'
+    if (typeof skipped === 'number' && !isUnchanged(query))
+      return seekAll(reader, { ...page, skip: undefined }, maxBytes)
     selection.addPage({
       entries: items.filter((item): item is Entry => item.position !== undefined),
       unknown: items.filter(item => item.position === undefined),
       more,
+      isVerified,
+      skipped,
     })
     onBatch?.(selection)
     if (isFirst && selection.isSufficient) break
+    // Changes do not tell how the skipped entries have moved, so such a page must fit into one response.
+    if (skipped !== undefined)
+      return seekAll(reader, maxBytes < maxPageBytes ? page : { ...page, skip: undefined }, maxPageBytes)
     const changes = await reader.changes()
     // The writers may be faster than this reader. A single response needs no changes.
-    if (changes === undefined) return seekAll(reader, query, limit, maxPageBytes, onBatch)
+    if (changes === undefined) return seekAll(reader, page, maxPageBytes)
     selection.apply(changes)
   }
   return selection
+}
+
+/** [OQ6] */
+function hasPositions(query: Query, items: readonly (Change & { readonly position?: string })[]): boolean {
+  return items.every(item => positionOf(query, item) === (item.position ?? null))
+}
+
+/** Whether the caller's function still has the captured values that its `codeDigest` covers. */
+function isUnchanged({ actor, index }: Query): boolean {
+  return index === undefined || hasSameCaptures({ actor, index, hasDerivedStates: false })
 }
