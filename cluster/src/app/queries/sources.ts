@@ -7,7 +7,7 @@ import { actorIn, rowKey } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
 import { needsOfList } from '../replica/indexes.ts'
-import { rowRangeOf } from '../replica/seek.ts'
+import { isSkipPending, rowRangeOf } from '../replica/seek.ts'
 import type { Store } from '../store/store.ts'
 import { type AgedTarget, readTargets } from './read-targets.ts'
 import { type PageRequest, scanRows, selectRemotely } from './remote-selection.ts'
@@ -42,7 +42,11 @@ export async function select(ports: ListPorts, request: Request): Promise<Select
   const rows = groups.all.reduce((sum, { feed }) => sum + feed.size, 0)
   const isSmall =
     query.prefix === '' && rows > 0 && rows <= scanRows && (limit > longestList || bound !== undefined)
-  const triesStore = index === undefined && (isSmall || rowRangeOf(actor.type, query.interval) !== undefined)
+  // Only an index can skip rows.
+  const triesStore =
+    index === undefined &&
+    request.skip === undefined &&
+    (isSmall || rowRangeOf(actor.type, query.interval) !== undefined)
   const direct = triesStore ? await scanStore(store, request, 1) : undefined
   if (direct !== undefined) return direct
 
@@ -83,14 +87,14 @@ function rowPrefixOf({ query: { actor, prefix } }: Request): string {
 
 export function selectLocally(
   { indexes }: Group,
-  { query, limit, caller }: PageRequest,
+  { query, limit, skip, caller }: PageRequest,
 ): Selection | Promise<Selection> {
   const { actor, index, interval } = query
   return indexes.whenReady(
     index === undefined ? needsOfList(interval) : { actor, index },
     caller.dueAt,
     () => {
-      const selection = new Selection(query, limit)
+      const selection = new Selection(query, limit, 0, skip)
       do {
         const seek = selection.nextSeek()
         selection.addPage(
@@ -99,6 +103,7 @@ export function selectLocally(
       } while (!selection.isSufficient)
       return selection
     },
+    isSkipPending,
   )
 }
 
