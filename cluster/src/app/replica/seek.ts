@@ -116,7 +116,8 @@ export function rowRangeOf(
   type: string,
   { from, to, reverse }: Interval,
 ): { readonly prefix: string; readonly after: string | undefined } | undefined {
-  if (reverse || to === undefined || from >= to) return undefined
+  // The `until` of a live query ends a list behind a key, and not at the end of a prefix.
+  if (reverse || to === undefined || from >= to || !to.endsWith('0')) return undefined
   const prefix = `${to.slice(0, -1)}/`
   // A list starts at its prefix, or at a key followed by U+0000.
   return {
