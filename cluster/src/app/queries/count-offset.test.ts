@@ -1,0 +1,261 @@
+import { seededRandom } from '@synod/runtime/simulation'
+import { afterEach, describe, expect, test, vi } from 'vitest'
+import { keyIn } from '../app.fixture.ts'
+import type { Application } from '../application/application.ts'
+import { RemoteClient } from '../groups/remote/client.ts'
+import { actor } from '../model/actors/definition.ts'
+import { ChangeFeed } from '../replica/change-feed.ts'
+import { countLimits } from './count.ts'
+import { Account, accountWith, deploy, numbered, open } from './deployments.fixture.ts'
+import type { ListOptions } from './list.ts'
+import { offsetLimits } from './offset.ts'
+
+const defaults = [{ ...countLimits }, { ...offsetLimits }]
+afterEach(() => {
+  vi.restoreAllMocks()
+  Object.assign(countLimits, defaults[0])
+  Object.assign(offsetLimits, defaults[1])
+})
+
+const keysOf = (listed: readonly { key: string }[]): string[] => listed.map(({ key }) => key)
+const { round } = RemoteClient.prototype
+
+/** Records the responses to requests for pages. With `isReleased`, members do not see `skip`, as those of 0.5.0. */
+function watchPages(isReleased = false): { items: readonly unknown[]; skipped?: unknown }[] {
+  const responses: ReturnType<typeof watchPages> = []
+  vi.spyOn(RemoteClient.prototype, 'round').mockImplementation(async function (
+    this: RemoteClient,
+    group,
+    query,
+    options,
+  ) {
+    if (query.type !== 'page') return round.call(this, group, query, options)
+    const seek = isReleased && query.seek ? { ...query.seek, skip: undefined } : query.seek
+    const response = await round.call(this, group, { ...query, seek } as never, options)
+    responses.push(response as never)
+    return response
+  })
+  return responses
+}
+
+type Value = number | string
+const Item = actor({
+  type: 'items',
+  state: () => ({ value: null as Value | null }),
+  index: { value: item => item.value ?? undefined },
+  on: { set: (item, value: Value | null) => void Object.assign(item, { value }) },
+})
+const itemWith = (changes: object) =>
+  actor({ ...Item.definition, ...changes } as never) as unknown as typeof Item
+const order = (a: Value, b: Value): number =>
+  typeof a !== typeof b ? order(typeof a, typeof b) : a < b ? -1 : Number(a > b)
+
+async function matchesModel(
+  seed: number,
+  writer: Application,
+  readers: readonly Application[],
+): Promise<void> {
+  Object.assign(countLimits, { pageRows: 17 })
+  Object.assign(offsetLimits, { pageRows: 11 })
+  const random = seededRandom(seed)
+  const heads = ['a', 'a-1', 'a0', 'a\0', 'B', '😀', '\uffff', keyIn(1), keyIn(3)]
+  const key = () =>
+    random.pick(heads) + random.pick(['', '/', '/x', '/x/y', '/x-', '/\0', '/\uffff', '/0', '/é'])
+  const value = () => random.pick<Value>([-1.5, 0, 0, 0, 2, '', '\0', 'a', 'a', '😀'])
+  const model = new Map<string, Value | null>()
+  for (let step = 0; step < 10; step++) {
+    const writes = new Map(Array.from({ length: 20 }, () => [key(), random.chance(0.2) ? null : value()]))
+    await Promise.all(Array.from(writes, ([key, value]) => writer.get(Item, key).set(value)))
+    for (const [key, value] of writes) model.set(key, value)
+    const reverse = random.chance(0.5)
+    const sign = reverse ? -1 : 1
+    const byKey = [...model]
+      .flatMap(([key, value]) => (value === null ? [] : [{ key, value }]))
+      .sort((a, b) => sign * order(a.key, b.key))
+    const byValue = byKey.toSorted((a, b) => sign * order(a.value, b.value))
+    const [prefix, exact, bound] = [random.pick(['', '', 'a/', 'a/x/', '😀/']), value(), value()]
+    const range = random.pick([{}, { gte: bound }])
+    const isInRange = (one: Value) => !('gte' in range) || (typeof one === typeof bound && one >= bound)
+    for (const app of readers) {
+      const queries = [
+        {
+          all: keysOf(byKey.filter(({ key }) => key.startsWith(prefix))),
+          read: (options: ListOptions) => app.list(Item, prefix, options),
+          count: () => app.count(Item, prefix),
+        },
+        {
+          all: keysOf(byKey.filter(({ value }) => value === exact)),
+          read: (options: ListOptions) => app.find(Item, 'value', exact, options),
+          count: () => app.count(Item, 'value', exact),
+        },
+        {
+          all: keysOf(byValue.filter(({ value }) => isInRange(value))),
+          read: (options: ListOptions) => app.find(Item, 'value', range, options),
+          count: () => app.count(Item, 'value', range),
+        },
+      ]
+      for (const { all, read, count } of queries) {
+        expect(await count()).toBe(all.length)
+        let [start, after]: [number, string | undefined] = [0, undefined]
+        do {
+          const offset = random.pick([0, 1, 3, 11, 12, 25, Math.max(0, all.length - start), 2 ** 53 - 1])
+          const limit = random.chance(0.3) ? undefined : random.pick([1, 4])
+          const page = await read({ offset, limit, reverse, after })
+          const expected = all.slice(start + offset).slice(0, limit)
+          expect([keysOf(page), page.next !== undefined]).toEqual([expected, expected.length === limit])
+          start += offset + page.length
+          after = page.next
+        } while (after !== undefined)
+      }
+    }
+  }
+}
+
+test.each([
+  ['one group', 1, undefined, false],
+  ['five groups', 2, 3, false],
+  ['members of 0.5.0', 3, undefined, true],
+])('[OQ21] [OQ23] [OQ24] random counts and offsets match a model with %s', (_, seed, replicas, isReleased) =>
+  deploy({ actors: [Item], replicas }, ({ members: [writer, member], connect }) => {
+    watchPages(isReleased)
+    const client = connect({ actors: [Item] })
+    return matchesModel(seed, writer, isReleased ? [client] : [member, client])
+  }),
+)
+
+test('[OQ23] [OQ24] counts and offsets match a model if the members have another index', () =>
+  deploy({ actors: [itemWith({ index: { value: () => 1 } })] }, ({ connect }) => {
+    const client = connect({ actors: [Item], logger: () => {} })
+    return matchesModel(4, client, [client])
+  }))
+
+test('[OQ23] a member does not count for a caller whose index has only the same ID', () => {
+  const indexIds = { balance: 'shared' }
+  const Own = accountWith({ indexIds, index: { balance: ({ balance }: { balance: number }) => balance + 1 } })
+  return deploy({ actors: [accountWith({ indexIds })] }, async ({ connect }) => {
+    await open(connect(), numbered('a/', 5))
+    expect(await connect({ actors: [Own], logger: () => {} }).count(Own, 'balance', 1)).toBe(0)
+  })
+})
+
+test.each([
+  ['one group', undefined, 1],
+  ['five groups', 3, 5],
+])('[OQ23] a client gets only a number from each of %s', (_, replicas, groups) =>
+  deploy({ replicas }, async ({ members: [member], connect }) => {
+    for (let group = 0; group < 5; group++) await open(member, numbered(`${keyIn(group)}/`, 210))
+    const client = connect()
+    const responses = watchPages()
+    const requestsFor = async (count: Promise<number>, expected: number): Promise<number> => {
+      expect(await count).toBe(expected)
+      expect(responses.flatMap(({ items }) => items)).toEqual([])
+      return responses.splice(0).length
+    }
+    expect(await requestsFor(client.count(Account, 'balance', 1), 1_050)).toBe(groups)
+    expect(await requestsFor(client.count(Account), 1_050)).toBe(groups)
+    expect(await requestsFor(client.count(Account, `${keyIn(2)}/`), 210)).toBe(1)
+  }),
+)
+
+test('[OQ23] a count is right if only some groups report a number', () =>
+  deploy({ replicas: 3 }, async ({ members: [member], connect }) => {
+    Object.assign(countLimits, { pageRows: 7 })
+    for (let group = 0; group < 5; group++) await open(member, numbered(`${keyIn(group)}/`, 20))
+    vi.spyOn(RemoteClient.prototype, 'round').mockImplementation(function (
+      this: RemoteClient,
+      group,
+      query,
+      options,
+    ) {
+      const isReleased = query.type === 'page' && group.name === 'app.2'
+      const sent = isReleased ? { ...query, seek: { ...query.seek, skip: undefined } } : query
+      return round.call(this, group, sent as never, options)
+    })
+    expect(await connect().count(Account, 'balance', 1)).toBe(100)
+  }))
+
+test('[OQ23] a count in many steps is one snapshot, and outlasts its deadline', () =>
+  deploy({ deadlineMs: 1_000 }, async ({ members: [member, writer], connect, environment }) => {
+    Object.assign(countLimits, { pageRows: 100 })
+    const keys = numbered('a/', 600)
+    await open(writer, keys)
+    // Most calls then make no progress, and the others count a single segment.
+    const { storedIndex } = ChangeFeed.prototype
+    let calls = 0
+    vi.spyOn(ChangeFeed.prototype, 'storedIndex').mockImplementation(function (this: ChangeFeed, name) {
+      const index = storedIndex.call(this, name)
+      const skip = index?.skip.bind(index)
+      if (index && skip) index.skip = (scan, max) => skip(scan, max, ++calls % 300 === 0 ? 0.001 : 0)
+      return index
+    })
+    let isCounting = true
+    const moving = (async () => {
+      // Each write moves an entry between the two ends of the range.
+      for (let round = 0; isCounting; round++) {
+        await writer.get(Account, keys[round] as string).set({ balance: 2 })
+        await environment.sleep(20)
+      }
+    })()
+    const startMs = environment.nowMs()
+    const responses = watchPages()
+    const counts = await Promise.all([member, connect()].map(app => app.count(Account, 'balance', {})))
+    isCounting = false
+    await moving
+    expect(counts).toEqual([600, 600])
+    expect(environment.nowMs() - startMs).toBeGreaterThan(1_000)
+    expect(responses.map(({ skipped }) => skipped)).toContain('pending')
+  }))
+
+describe.each([
+  ['one group', undefined],
+  ['five groups', 3],
+])('with %s', (_, replicas) => {
+  test('[OQ21] [OQ24] an unreadable actor counts towards an offset if it has a position', () =>
+    deploy({ replicas }, async ({ members: [member], connect }) => {
+      const Newer = accountWith({ version: 2 })
+      await open(member, ['a', 'c', 'e', 'f'])
+      for (const key of ['b', 'd'])
+        await connect({ actors: [Newer] })
+          .get(Newer, key)
+          .add(1)
+      const options = { offset: 2, limit: 2 }
+      for (const app of [member, connect()]) {
+        const pages = [
+          await app.list(Account, '', options),
+          await app.find(Account, 'balance', 1, options),
+          await app.find(Account, 'balance', {}, options),
+        ]
+        expect(pages.map(page => `${keysOf(page)} without ${keysOf(page.unreadable).sort()}`)).toEqual([
+          'c,e without d',
+          'c,e without d',
+          'e,f without b,d',
+        ])
+        expect(await app.count(Account)).toBe(6)
+        for (const match of [1, { gt: 5 }])
+          await expect(app.count(Account, 'balance', match)).rejects.toThrow('the count is unknown')
+      }
+    }))
+})
+
+test('[OQ24] skipped states do not count towards the size of a page', () =>
+  deploy({}, async ({ members: [member], connect }) => {
+    const keys = numbered('a/', 45)
+    await open(member, keys, 'x'.repeat(900_000))
+    const client = connect()
+    for (const isReleased of [false, true]) {
+      watchPages(isReleased)
+      expect(keysOf(await client.find(Account, 'balance', 1, { offset: 40 }))).toEqual(keys.slice(40))
+    }
+  }))
+
+test('[OQ25] an invalid offset is ignored with a warning', () =>
+  deploy({}, async ({ members: [app] }) => {
+    const warn = vi.spyOn(console, 'warn').mockImplementation(() => {})
+    await open(app, ['a', 'b'])
+    for (const offset of ['1', null, -1, 0.5, Number.NaN, Number.POSITIVE_INFINITY, 1n, {}])
+      expect(keysOf(await app.list(Account, '', { offset } as never))).toEqual(['a', 'b'])
+    expect(warn.mock.calls.map(([text]) => /an offset that is (.*);/.exec(text)?.[1])).toEqual([
+      'not a number',
+      'negative or not an integer',
+    ])
+  }))
