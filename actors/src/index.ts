@@ -63,6 +63,7 @@ export type { SnapshotChunk } from './replica/messages.ts'
 export { replica } from './replica/replica.ts'
 export { fileKeptAtStart } from './replica/start.ts'
 export { type CheckpointMeta, pointerRow, type StatePointer } from './replica/state-pointer.ts'
+export type { ReadPointRequest, ReadPointResponse } from './replicated/follower-read.ts'
 export * from './replicated/group.ts'
 export { replicaAddress as frontDoor } from './replicated/group.ts'
 export type * from './replicated/log.ts'
@@ -134,7 +135,6 @@ export {
   withChangeListener,
   withChangeListener as telling,
 } from './transactions/change-listener.ts'
-export { hasPreparedWrites } from './transactions/follower-side.ts'
 export type { TransactionsStatus } from './transactions/leader/status.ts'
 export { limits as transactionLimits, sizeOf, sizeOfResult } from './transactions/limits.ts'
 export { doubtfulItems, isLost, lostWithin, reconcileShard } from './transactions/lost-rows.ts'

@@ -16,7 +16,7 @@ import { auditAt, auditInSteps, landmarksOf, type SlotAudit } from './replica/au
 import { statusOf } from './replica/queries.ts'
 import { isStalled } from './replica/rebuild.ts'
 import type { ReplicaState } from './replica/state.ts'
-import { replicaType } from './replicated/group.ts'
+import { majority, replicaType } from './replicated/group.ts'
 import { isKnown, mostAheadMs } from './replicated/group-clock.ts'
 import type { GroupAudit, GroupStatus } from './replicated/queries.ts'
 import type { ReadonlyStore } from './replicated/state-machine.ts'
@@ -39,7 +39,11 @@ export interface ReplicaData {
   readonly aheadMs: number | undefined
   /** The upper bound of `aheadMs` over all members' clocks. */
   readonly mostAheadMs: number
+  /** False before the replica has applied a slot, and after it has left its group. */
+  readonly hasState: boolean
   readonly leads: boolean
+  /** Whether it knows a leader that it can reach. For the leader itself, whether it reaches a majority. */
+  readonly hasLeader: boolean
   /** Its state file was corrupt, and the store is empty or far behind until the rebuild ends. */
   readonly isRebuilding?: boolean
 }
@@ -52,9 +56,17 @@ export function replicaData(state: unknown): ReplicaData {
     index: host.index,
     aheadMs: isKnown(clock) ? clock.aheadMs : undefined,
     mostAheadMs: mostAheadMs(clock),
+    hasState: host.applied > 0,
     leads: side !== undefined,
+    hasLeader: hasLeader(state as ReplicaState),
     isRebuilding: rebuild !== undefined,
   }
+}
+
+function hasLeader({ side, leader, away, place }: ReplicaState): boolean {
+  if (side === undefined) return leader !== undefined && leader !== place.node && !away.has(leader)
+  if (away.size === 0) return true
+  return place.others.filter(({ node }) => !away.has(node)).length + 1 >= majority(place.others.length + 1)
 }
 
 /** The first index that is not ready. */

@@ -66,6 +66,7 @@ export const messages: Messages = {
     ...toShardMessages,
     ...fromLogMessages,
     ...replicaMessages,
+    ...fromLog,
     ...fromRelayMessages,
   },
   [session.type]: {

@@ -4,6 +4,7 @@
  */
 import type { ActorId, NodeId, Placement } from '@synod/runtime/protocol'
 import { paxos } from './paxos/replication.ts'
+import type { ReplicaConfig } from './replica/config.ts'
 import type { ReplicaMessage } from './replica/messages.ts'
 import { replica } from './replica/replica.ts'
 import { type GroupConfig, replicaType, successionOfLog } from './replicated/group.ts'
@@ -21,9 +22,17 @@ export const replications: Replications = Object.freeze({ [paxos.name]: paxos, [
  */
 export function groupActors(config: LogConfig, machine: StateMachine, known = replications): Placement[] {
   const { group: name } = config.group
-  const { log, lead, actors } = replicationOf(config.group, known)
+  const replication = replicationOf(config.group, known)
+  const { actors } = replication
   const own = actors.map(type => ({ type, name, config, group: name }))
-  return [...own, { type: replica(machine), name, config: { ...config, beside: { log, lead } }, group: name }]
+  return [
+    ...own,
+    { type: replica(machine), name, config: { ...config, beside: besideOf(replication) }, group: name },
+  ]
+}
+
+function besideOf({ log, lead, endorsesReads }: Replication): ReplicaConfig['beside'] {
+  return { log, lead, ...(endorsesReads && { endorsesReads }) }
 }
 
 /** By protocol: the type of the actor that endorses reads. */
@@ -54,14 +63,15 @@ export function laterActor(
   known = replications,
 ): Placement | undefined {
   const [type, name] = [id.slice(0, id.indexOf('/')), id.slice(id.indexOf('/') + 1)]
-  const { log, lead, actors } = replicationOf(group, known)
+  const replication = replicationOf(group, known)
+  const { actors } = replication
   const begin = first as ToLog | ReplicaMessage | FromLog | undefined
   if (type === replicaType) {
     // The host starts those of the first members itself, after their logs.
     if (group.members.includes(node)) return undefined
     if (begin !== undefined && !beginsReplica.includes(begin.type)) return undefined
     const nobody = { ...group, members: [] }
-    const own = { ...config, group: nobody, beside: { log, lead } }
+    const own = { ...config, group: nobody, beside: besideOf(replication) }
     return { type: replica(machine), name, config: own, group: group.group }
   }
   const actor = actors.find(one => one.type === type)

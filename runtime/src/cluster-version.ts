@@ -83,6 +83,8 @@ export const featureVersions = {
   isolatedRuns: 6,
   /** [HD24] A writer hands over only to a process that shows its secrets. 0.5.0 shows none. */
   provenHandovers: 6,
+  /** [EX43, FR10, FR11, OQ20] Endorsed read indexes and transactions, commit notices to single members, and queries that get their own read point. */
+  readPoints: 6,
 } as const
 
 export type Feature = keyof typeof featureVersions

@@ -9,12 +9,14 @@ import {
   type NodeId,
   type Now,
   type Outbox,
+  supports,
 } from '@synod/runtime/protocol'
+import { rulesFor } from '../replicated/machine-host.ts'
 import { isSlowerThanLeader, successorOfSlowLeader } from '../replicated/slow-leader.ts'
 import { type Ballot, printBallot } from './ballot.ts'
 import { fillWindow } from './commander.ts'
 import { stepDown } from './following.ts'
-import type { ProposerMessage } from './messages.ts'
+import type { AcceptorMessage, ProposerMessage } from './messages.ts'
 import { type Leading, type ProposerState, tellWhoLeads, toAcceptors } from './proposer-state.ts'
 import { startReadRound } from './reads.ts'
 import { sendToSpares } from './thrifty-quorum.ts'
@@ -160,11 +162,19 @@ export function beat(state: ProposerState, phase: Leading, out: Outbox): void {
   out.setTimer('tick', state.place.tuning.heartbeatMs)
 }
 
-/** An extra heartbeat that does not postpone the next tick. */
-export function announceChosen(state: ProposerState, phase: Leading, out: Outbox): void {
-  const { ballot, chosen } = phase
-  sendToSpares(phase, out)
-  toAcceptors(state, { type: 'heartbeat', ballot, round: ++phase.confirmRound, chosen }, out)
+/** [FR11] Below cluster version 6, the notice is a heartbeat, which costs a response. It does not postpone the next tick. */
+export function announceChosen(
+  { place }: ProposerState,
+  phase: Leading,
+  nodes: readonly NodeId[],
+  out: Outbox,
+): void {
+  const { ballot, chosen, confirmRound: round, spares } = phase
+  if (spares.some(({ node }) => nodes.includes(node))) sendToSpares(phase, out)
+  const notice: AcceptorMessage = supports(rulesFor(out), 'readPoints')
+    ? { type: 'chosen', ballot, chosen }
+    : { type: 'heartbeat', ballot, round, chosen }
+  for (const { node, acceptor } of place.others) if (nodes.includes(node)) out.send(acceptor, notice)
 }
 
 function resend(state: ProposerState, phase: Leading, out: Outbox): void {

@@ -36,7 +36,7 @@ export type AcceptorMessage =
   | { readonly type: 'heartbeat'; readonly ballot: Ballot; readonly round: number; readonly chosen: number }
   /** Leader → acceptors: do you still hold my ballot? For linearizable reads. Answered by `confirmed`. */
   | { readonly type: 'confirm'; readonly ballot: Ballot; readonly round: number }
-  /** Leader → its own acceptor (local): the chosen index has moved. */
+  /** Leader → its own acceptor, and from cluster version 6 also → a member that waits: the chosen index has moved. */
   | { readonly type: 'chosen'; readonly ballot: Ballot; readonly chosen: number }
   /** Candidate → acceptors: would you promise? Sent to its own acceptor first, without `vouched`. */
   | { readonly type: 'preVote'; readonly campaign: number; readonly vouched?: number }

@@ -18,7 +18,7 @@ const toAcceptor: Record<AcceptorMessage['type'], MessageKind> = {
   heartbeat: { ...heartbeat, slot: 'chosen' },
   confirm: { ...heartbeat, about: 'read' },
   endorse: { ...local, about: 'read' },
-  chosen: { ...local, slot: 'chosen', term: 'ballot' },
+  chosen: { ...log, slot: 'chosen', term: 'ballot' },
   preVote: election,
   fetch: { ...log, slot: 'from' },
   fetched: { ...log, slot: 'from' },

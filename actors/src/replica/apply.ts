@@ -13,6 +13,7 @@ import { serveFollowerReads } from './follower-reads.ts'
 import { settleTime } from './group-time.ts'
 import { answerReads, startSideWhenCurrent, tellApplied, withSide } from './leader-side.ts'
 import type { Of } from './messages.ts'
+import { notifySubscribers } from './read-index-leader.ts'
 import { pullNext } from './read-replica.ts'
 import { appendToFeed, servePulls } from './read-replica-feed.ts'
 import { reconfigureWhenDue } from './reconfiguration.ts'
@@ -88,6 +89,7 @@ export function applyPending(state: ReplicaState, machine: StateMachine, out: Ou
     }
     checkpointWhenDue(state, machine, out)
   }
+  if (count > 0) notifySubscribers(state, out)
   answerReads(state, machine, out)
   serveFollowerReads(state, machine, out)
   servePulls(state, out)

@@ -64,7 +64,7 @@ export function resumeMs({ snapshotIdleMs }: ReplicaTuning): number {
 export interface ReplicaConfig {
   readonly group: GroupConfig
   /** The actor types of the log beside it. */
-  readonly beside: Pick<Replication, 'log' | 'lead'>
+  readonly beside: Pick<Replication, 'log' | 'lead' | 'endorsesReads'>
   readonly tuning?: Partial<ReplicaTuning>
 }
 

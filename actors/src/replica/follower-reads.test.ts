@@ -22,8 +22,15 @@ const responses = (effects: Effects) => sent(effects, /^keys|notLeader/)
 const requests = (effects: Effects) => sent(effects, /readIndexAsked/)
 const apply = (...commands: object[]) =>
   decided(replica, replica.state.host.applied + 1, [batch(...commands)])
-const read = (maxAgeMs: number, query: object = get) =>
+const arrive = (maxAgeMs: number, query: object = get) =>
   tell(replica, { type: 'replica.read', query: { tag: 1, epoch: 1, ...query }, maxAgeMs }, session)
+/** Delivers the message that the replica sends to itself. */
+function endTurn(effects: Effects): Effects {
+  if (sent(effects, /requestReadIndex/).length === 0) return effects
+  const later = tell(replica, { type: 'replica.requestReadIndex' }, replica.self)
+  return { ...later, sent: [...effects.sent, ...later.sent] }
+}
+const read = (maxAgeMs: number, query: object = get) => endTurn(arrive(maxAgeMs, query))
 function grant(asked: Effects, ahead = 0) {
   const { applied, index } = replica.state.host
   const { id } = requests(asked)[0] ?? {}
@@ -58,13 +65,57 @@ test('[FR1] a read waits until its index is applied, and the age runs from the r
   expect(responses(read(299))).toEqual([])
 })
 
-test('[FR1, FR3] reads of age 0 share the next request, even within one clock reading', () => {
+test('[FR1, FR3] the reads of a turn share a request, and neither use nor await an earlier one', () => {
   const first = read(0)
-  expect([read(0), read(0)].flatMap(requests)).toEqual([])
-  const second = grant(first)
-  expect(responses(second)).toHaveLength(1)
+  const turn = arrive(0)
+  expect(arrive(0).sent).toEqual([])
+  const second = endTurn(turn)
+  expect([first, second].map(effects => requests(effects).length)).toEqual([1, 1])
+  expect(responses(grant(first))).toHaveLength(1)
   expect(responses(grant(first))).toEqual([])
   expect(responses(grant(second))).toHaveLength(2)
+})
+
+test('[FR3] open requests are bounded, and the response to a later one serves the earlier reads', () => {
+  const turns = Array.from({ length: followerReadLimits.requests + 2 }, () => read(0))
+  expect(turns.flatMap(requests)).toHaveLength(followerReadLimits.requests)
+  const granted = grant(turns[followerReadLimits.requests - 1] as Effects)
+  expect(responses(granted)).toHaveLength(followerReadLimits.requests)
+  expect(responses(grant(granted))).toHaveLength(2)
+})
+
+test('[FR10] a request carries the endorsement that the log gave for it, unless the log is silent', () => {
+  Object.assign(replica.state.place.beside, { endorsesReads: true })
+  const endorsement = { voter: at('n1', 'acceptor'), promise: [1, 'n2'] }
+  const endorse = (effects: Effects) =>
+    tell(replica, { type: 'endorsed', tag: sent(effects, /^endorse$/)[0]?.tag, endorsement })
+  const first = read(0)
+  expect(requests(first)).toEqual([])
+  const endorsed = endorse(first)
+  expect(requests(endorsed)).toMatchObject([{ endorsement }])
+  grant(endorsed)
+
+  read(0)
+  // The promise may have risen since this response.
+  expect(requests(endorse(first))).toEqual([])
+  const repeated = replica.timer('readIndex')
+  const unendorsed = read(0)
+  expect([repeated, unendorsed].flatMap(requests).map(one => one.endorsement)).toEqual(
+    Array(4).fill(undefined),
+  )
+  expect(requests(endorse(unendorsed))).toEqual([])
+  expect(requests(read(0))).toEqual([])
+})
+
+test('[FR11] a leader announces each slot only to subscribers, for three seconds', () => {
+  const announced = () => sent(apply(), /propose/).flatMap(({ announce }) => announce ?? [])
+  tell(replica, { type: 'log.lead', term: '2', slot: 1 }, proposer)
+  tell(replica, { type: 'replica.readIndexAsked', id: 7 }, at('n3', 'learner'))
+  expect(announced()).toEqual([])
+  tell(replica, { type: 'replica.readIndexAsked', id: 8, subscribes: true }, leader)
+  expect(announced()).toEqual(['n2'])
+  replica.advance(3_001)
+  expect(announced()).toEqual([])
 })
 
 test('[FR2] the suspension of a machine counts toward the age', () => {
@@ -94,7 +145,7 @@ test('[FR4] only a confirmed leader issues an index, and it announces the commit
   expect(tell(replica, { ...proposal, type: 'log.confirmed', chosen: 2 }, proposer).sent).toEqual([])
   expect(sent(apply(), /./)).toMatchObject([
     { type: 'replica.readIndex', id: 7, slot: 2 },
-    { announce: true },
+    { announce: ['n2'] },
   ])
 })
 

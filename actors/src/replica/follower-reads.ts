@@ -3,17 +3,24 @@
  * staleness. After Ongaro, "Consensus: Bridging Theory and Practice" (2014), §6.4; here an index is also reused for as
  * long as the reader accepts its age. Only the log contract is used, so it works with every log and on read replicas.
  */
-import type { Address, NodeId, Now, Outbox } from '@synod/runtime/protocol'
-import type { FollowerRead } from '../replicated/follower-read.ts'
-import { replicaAddress } from '../replicated/group.ts'
-import { groupTime } from '../replicated/group-clock.ts'
-import type { ToLead } from '../replicated/log.ts'
+import {
+  type Address,
+  type NodeId,
+  type Now,
+  type Outbox,
+  type Request,
+  supports,
+} from '@synod/runtime/protocol'
+import type { Endorse, Endorsed, Endorsement } from '../replicated/endorsement.ts'
+import type { FollowerRead, ReadPointRequest, ReadPointResponse } from '../replicated/follower-read.ts'
+import { majority, replicaAddress } from '../replicated/group.ts'
+import { rulesFor } from '../replicated/machine-host.ts'
 import type { NotLeader } from '../replicated/not-leader.ts'
 import { sendRouted } from '../replicated/relay-routes.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { StoreReader } from '../replicated/store/store.ts'
 import type { Of } from './messages.ts'
-import { type ReplicaState, type Side, sourcesOf, toLead } from './state.ts'
+import { type ReplicaState, sourcesOf } from './state.ts'
 
 interface IndexRequest {
   /** Random, so that a response to an earlier run of this replica matches nothing. */
@@ -29,9 +36,17 @@ interface ReadIndex extends IndexRequest {
   readonly position: number
 }
 
+interface OpenRequest extends IndexRequest {
+  readonly subscribes: boolean
+  /** The request is sent when the log has responded. */
+  awaitsEndorsement: boolean
+  endorsement: Endorsement | undefined
+}
+
 interface WaitingRead {
-  readonly from: Address
-  readonly message: FollowerRead
+  /** A session sends a `FollowerRead`, and a host makes a `ReadPointRequest`. */
+  readonly from: Address | Request
+  readonly message: FollowerRead | ReadPointRequest
   readonly arrivedAt: Now
   /** The last index request before the read arrived. */
   readonly sequence: number
@@ -43,20 +58,23 @@ interface WaitingRead {
 /** Volatile. */
 export interface FollowerReads {
   sequence: number
-  request: IndexRequest | undefined
+  /** Oldest first. */
+  readonly requests: OpenRequest[]
+  /** Whether `replica.requestReadIndex` is on its way. */
+  isRequestDue: boolean
+  /** Whether a subscription has asked for a read point since the last request. */
+  hasSubscriber: boolean
+  /** The log has not responded to `endorse`, for example because it waits for a stalled disk. */
+  isLogSilent: boolean
   /** The newest applied index, if any, and then those that are not applied yet. */
   readonly indexes: (ReadIndex & { readonly receivedMs: number })[]
   waiting: WaitingRead[]
-  /** On the leader: the index requests that wait for a quorum, by token. */
-  readonly confirming: Map<number, { readonly from: Address; readonly message: Of<'replica.readIndexAsked'> }>
-  /** Counts down from below `cutToken`. */
-  nextToken: number
 }
 
 export const followerReadLimits = {
   waiting: 10_000,
   indexes: 16,
-  confirming: 256,
+  requests: 16,
   /** The session has asked the leader long before. */
   waitMs: 2_000,
   /** A replica that needs longer to apply an index lets no further reads wait for it. */
@@ -68,7 +86,15 @@ export const followerReadLimits = {
 } as const
 
 export function newFollowerReads(): FollowerReads {
-  return { sequence: 0, request: undefined, indexes: [], waiting: [], confirming: new Map(), nextToken: -2 }
+  return {
+    sequence: 0,
+    requests: [],
+    isRequestDue: false,
+    hasSubscriber: false,
+    isLogSilent: false,
+    indexes: [],
+    waiting: [],
+  }
 }
 
 /** [FR2] The monotonic clock stops while a machine is suspended. A wall clock jump can only overstate the age. */
@@ -88,8 +114,8 @@ function satisfies(index: IndexRequest, read: WaitingRead): boolean {
 export function onFollowerRead(
   state: ReplicaState,
   machine: StateMachine,
-  from: Address,
-  message: FollowerRead,
+  from: WaitingRead['from'],
+  message: WaitingRead['message'],
   out: Outbox,
 ): void {
   const { followerReads: reads, clock, host } = state
@@ -102,11 +128,12 @@ export function onFollowerRead(
     index: undefined,
     blocker: undefined,
   }
-  if (host.applied === 0) {
+  if (host.applied === 0 || !supports(rulesFor(out), 'followerReads')) {
     decline(state, read, out)
     return
   }
   dropSuperseded(state)
+  reads.hasSubscriber ||= message.type === 'replica.readPoint' && message.subscribes === true
   read.index = indexes.find(index => satisfies(index, read))
   if (!tryServe(state, machine, read, out)) {
     if (waiting.length >= followerReadLimits.waiting || isLagging(state)) decline(state, read, out)
@@ -114,7 +141,14 @@ export function onFollowerRead(
   }
   const newest = indexes.at(-1)
   const refreshMs = Math.min(message.maxAgeMs / 2, followerReadLimits.refreshMs)
-  if (newest === undefined || ageOf(newest, read) > refreshMs) requestIndex(state, out)
+  if (newest !== undefined && ageOf(newest, read) <= refreshMs) return
+  const open = reads.requests.at(-1)
+  if (open !== undefined && (read.index !== undefined || satisfies(open, read))) return
+  if (!reads.isRequestDue)
+    out.send(state.detours.self, {
+      type: 'replica.requestReadIndex',
+    } satisfies Of<'replica.requestReadIndex'>)
+  reads.isRequestDue = true
 }
 
 function dropSuperseded({ followerReads: { indexes }, host }: ReplicaState): void {
@@ -126,22 +160,35 @@ function isLagging({ followerReads, host, clock }: ReplicaState): boolean {
   return pending !== undefined && clock.now.monotonicMs - pending.receivedMs > followerReadLimits.lagMs
 }
 
-/** [FR6] The session then asks the leader. */
+/** [FR6] The session then asks the leader, and a host asks another member. */
 function decline({ place, leader }: ReplicaState, { from, message }: WaitingRead, out: Outbox): void {
-  const { tag } = message.query
-  out.send(from, { type: 'notLeader', group: place.group, leader: leader ?? null, tag } satisfies NotLeader)
+  if (message.type === 'replica.readPoint') out.reply(from as Request, null satisfies ReadPointResponse)
+  else {
+    const { tag } = message.query
+    out.send(from as Address, {
+      type: 'notLeader',
+      group: place.group,
+      leader: leader ?? null,
+      tag,
+    } satisfies NotLeader)
+  }
 }
 
 /** Returns false if the read must wait. */
 function tryServe(state: ReplicaState, { follower }: StateMachine, read: WaitingRead, out: Outbox): boolean {
-  const { index, message } = read
+  const { from, index, message } = read
   if (index === undefined || index.slot > state.host.applied) return false
   const store = new StoreReader(state.host.store)
   read.blocker = follower?.blocker(store, message.query, index.position, read.blocker)
   if (read.blocker !== undefined) return false
+  const ageMs = ageOf(index, read)
+  if (message.type === 'replica.readPoint') {
+    out.reply(from as Request, { ageMs } satisfies ReadPointResponse)
+    return true
+  }
   const response = follower?.read(store, state.place.group, message.query)
   if (response === undefined) decline(state, read, out)
-  else out.send(read.from, { ...response, ageMs: ageOf(index, read) })
+  else out.send(from as Address, { ...response, ageMs })
   return true
 }
 
@@ -152,18 +199,54 @@ export function serveFollowerReads(state: ReplicaState, machine: StateMachine, o
     reads.waiting = reads.waiting.filter(read => !tryServe(state, machine, read, out))
 }
 
-/** [FR3] */
-function requestIndex(state: ReplicaState, out: Outbox): void {
-  const { followerReads: reads, clock, leader } = state
-  if (reads.request !== undefined) return
-  reads.request = { id: Math.floor(out.random() * 2 ** 48), sequence: ++reads.sequence, sentAt: clock.now }
-  sendRequest(state, reads.request, leader, out)
+/** [FR3] At the limit of open requests, the next response calls it again. */
+export function requestIndex(state: ReplicaState, out: Outbox): void {
+  const { followerReads: reads, clock, place } = state
+  reads.isRequestDue = false
+  if (reads.requests.length >= followerReadLimits.requests) return
+  const mayEndorse = canEndorse(state, out)
+  const request: OpenRequest = {
+    id: Math.floor(out.random() * 2 ** 48),
+    sequence: ++reads.sequence,
+    sentAt: clock.now,
+    subscribes: reads.hasSubscriber,
+    awaitsEndorsement: mayEndorse && !reads.isLogSilent,
+    endorsement: undefined,
+  }
+  reads.hasSubscriber = false
+  // Further requests must not postpone the repetition of an earlier one.
+  if (reads.requests.push(request) === 1) out.setTimer('readIndex', place.tuning.retryMs)
+  if (mayEndorse) out.send(place.log, { type: 'endorse', tag: request.id } satisfies Endorse)
+  if (!request.awaitsEndorsement) sendRequest(state, request, state.leader, out)
+}
+
+/** [FR10] Whether this member and the leader are a majority. */
+function canEndorse({ place, leader }: ReplicaState, out: Outbox): boolean {
+  return (
+    place.beside.endorsesReads === true &&
+    place.isMember &&
+    leader !== undefined &&
+    leader !== place.node &&
+    majority(place.others.length + 1) === 2 &&
+    supports(rulesFor(out), 'readPoints')
+  )
+}
+
+/** The tag shows that the log has read its promise after the request was created, and so after its reads began. */
+export function onEndorsed(state: ReplicaState, { tag, endorsement }: Endorsed, out: Outbox): void {
+  const reads = state.followerReads
+  reads.isLogSilent = false
+  const request = reads.requests.find(({ id }) => id === tag)
+  if (request?.awaitsEndorsement !== true) return
+  request.awaitsEndorsement = false
+  request.endorsement = endorsement
+  sendRequest(state, request, state.leader, out)
 }
 
 /** Without `leader`, all voters are asked, and only the leader responds. */
 function sendRequest(
   state: ReplicaState,
-  { id }: IndexRequest,
+  { id, endorsement, subscribes }: OpenRequest,
   leader: NodeId | undefined,
   out: Outbox,
 ): void {
@@ -172,10 +255,11 @@ function sendRequest(
     type: 'replica.readIndexAsked',
     id,
     ...(place.isMember && followerReads.waiting.length > 0 && { applied: host.applied }),
+    ...(endorsement && { endorsement }),
+    ...(subscribes && place.isMember && supports(rulesFor(out), 'readPoints') && { subscribes }),
   }
   for (const node of leader === undefined ? new Set([place.node, ...sourcesOf(state)]) : [leader])
     sendRouted(detours, out, replicaAddress(node, place.group), message)
-  out.setTimer('readIndex', place.tuning.retryMs)
 }
 
 export function onReadIndex(
@@ -185,17 +269,22 @@ export function onReadIndex(
   out: Outbox,
 ): void {
   const reads = state.followerReads
-  if (reads.request?.id !== id) return
-  const index = { ...reads.request, slot, position, receivedMs: state.clock.now.monotonicMs }
-  reads.request = undefined
+  // This index also satisfies the reads of the earlier requests.
+  const request = reads.requests.splice(0, reads.requests.findIndex(open => open.id === id) + 1).at(-1)
+  if (request === undefined) return
+  const { sequence, sentAt } = request
+  const index = { id, sequence, sentAt, slot, position, receivedMs: state.clock.now.monotonicMs }
   dropSuperseded(state)
   if (reads.indexes.length === followerReadLimits.indexes) reads.indexes.pop()
   reads.indexes.push(index)
   dropExpired(state)
   for (const read of reads.waiting) if (satisfies(index, read)) read.index ??= index
   serveFollowerReads(state, machine, out)
-  if (reads.waiting.some(read => read.index === undefined)) requestIndex(state, out)
-  else out.setTimer('readIndex', followerReadLimits.idleRefreshMs)
+  const open = reads.requests.at(-1)
+  out.setTimer('readIndex', open ? state.place.tuning.retryMs : followerReadLimits.idleRefreshMs)
+  if (reads.isRequestDue) return
+  if (reads.waiting.some(read => read.index === undefined && !(open && satisfies(open, read))))
+    requestIndex(state, out)
 }
 
 function dropExpired({ followerReads: reads, clock }: ReplicaState): void {
@@ -206,49 +295,17 @@ function dropExpired({ followerReads: reads, clock }: ReplicaState): void {
 /** [FR3] A repeated request keeps its time, because the response may be to the first copy. */
 export function onReadIndexTimer(state: ReplicaState, out: Outbox): void {
   const reads = state.followerReads
+  const newest = reads.requests.at(-1)
   dropExpired(state)
   if (state.host.applied === 0) {
     // The replica has left its group, or is receiving a snapshot.
     for (const read of reads.waiting.splice(0)) decline(state, read, out)
-    reads.request = undefined
-  } else if (reads.request === undefined) requestIndex(state, out)
-  else sendRequest(state, reads.request, undefined, out)
-}
-
-/** [FR4] */
-export function onReadIndexAsked(
-  state: ReplicaState,
-  from: Address,
-  message: Of<'replica.readIndexAsked'>,
-  out: Outbox,
-): void {
-  const { side, followerReads: reads } = state
-  if (side === undefined) return
-  const token = reads.nextToken--
-  reads.confirming.set(token, { from, message })
-  reads.confirming.delete(token + followerReadLimits.confirming)
-  toLead(state, { ...emptyProposal(state, side), tokens: [token] }, out)
-}
-
-/** A quorum has confirmed this leader since the request arrived, and everything chosen before is applied. */
-export function onReadIndexConfirmed(state: ReplicaState, side: Side, token: number, out: Outbox): void {
-  const { followerReads, host, detours } = state
-  const asked = followerReads.confirming.get(token)
-  if (asked === undefined) return
-  followerReads.confirming.delete(token)
-  const { id, applied = host.applied } = asked.message
-  const index: Of<'replica.readIndex'> = {
-    type: 'replica.readIndex',
-    id,
-    slot: host.applied,
-    position: host.index,
+    reads.requests.length = 0
+  } else if (newest === undefined) requestIndex(state, out)
+  else {
+    reads.isLogSilent ||= newest.awaitsEndorsement
+    newest.awaitsEndorsement = false
+    sendRequest(state, newest, undefined, out)
+    out.setTimer('readIndex', state.place.tuning.retryMs)
   }
-  sendRouted(detours, out, asked.from, index)
-  // Otherwise the reader would wait for the next write or heartbeat.
-  if (applied < host.applied && asked.from !== detours.self)
-    toLead(state, { ...emptyProposal(state, side), announce: true }, out)
-}
-
-function emptyProposal({ clock }: ReplicaState, { term, id }: Side): Extract<ToLead, { type: 'propose' }> {
-  return { type: 'propose', term, side: id, commands: [], tokens: [], timeMs: groupTime(clock) }
 }

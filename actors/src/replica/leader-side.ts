@@ -10,8 +10,8 @@ import { HostedLeaderOutbox, leaderTimer } from '../replicated/leader-outbox.ts'
 import type { Applied, LeaderSide, Seat, StateMachine } from '../replicated/state-machine.ts'
 import { StoreReader } from '../replicated/store/store.ts'
 import { confirmCuts, cutToken, rejectCuts, takeCut } from './consistent-cut.ts'
-import { onReadIndexConfirmed } from './follower-reads.ts'
 import type { Of } from './messages.ts'
+import { onReadIndexConfirmed } from './read-index-leader.ts'
 import { type ReplicaState, type Side, toLead } from './state.ts'
 
 export type Leader = LeaderSide<unknown, unknown, unknown, unknown>

@@ -4,6 +4,7 @@
  */
 
 import { type NodeId, newestClusterVersion, type Outbox, supports } from '@synod/runtime/protocol'
+import type { Endorsement } from '../replicated/endorsement.ts'
 import type { FollowerRead } from '../replicated/follower-read.ts'
 import type { GroupConfig } from '../replicated/group.ts'
 import type { GroupBegins, GroupEnds } from '../replicated/group-lifecycle.ts'
@@ -77,7 +78,17 @@ export type ReplicaMessage =
     }
   | FollowerRead
   /** Any replica → the leader. `applied`: the last slot of a voter whose readers wait. */
-  | { readonly type: 'replica.readIndexAsked'; readonly id: number; readonly applied?: number }
+  | {
+      readonly type: 'replica.readIndexAsked'
+      readonly id: number
+      readonly applied?: number
+      /** [FR10] */
+      readonly endorsement?: Endorsement
+      /** [FR11] The sender needs to learn of the next commits promptly. */
+      readonly subscribes?: true
+    }
+  /** Replica → itself, behind the other reads of this turn, so that they share a request. */
+  | { readonly type: 'replica.requestReadIndex' }
   /** The leader's last slot and command position, after a quorum has confirmed its leadership. */
   | {
       readonly type: 'replica.readIndex'
@@ -149,6 +160,8 @@ export const replicaMessages: Messages[string] = {
   'replica.begins': { reach: 'between nodes', about: 'shard map' },
   'replica.ends': { reach: 'local', about: 'shard map' },
   'replica.read': { reach: 'local', about: 'read' },
+  'replica.readPoint': { reach: 'local', about: 'read' },
+  'replica.requestReadIndex': { reach: 'local', about: 'read' },
   'replica.readIndexAsked': { reach: 'between nodes', about: 'read' },
   'replica.readIndex': { reach: 'between nodes', about: 'read' },
   'replica.rebuilt': { reach: 'between nodes', about: 'election' },

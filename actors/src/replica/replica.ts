@@ -11,6 +11,8 @@ import {
   unreachable,
   withStateFiles,
 } from '@synod/runtime/protocol'
+import type { Endorsed } from '../replicated/endorsement.ts'
+import type { ReadPointRequest } from '../replicated/follower-read.ts'
 import { replicaType } from '../replicated/group.ts'
 import { leaderTimer } from '../replicated/leader-outbox.ts'
 import type { GroupQuery } from '../replicated/queries.ts'
@@ -26,13 +28,14 @@ import { holdSweeps, onMirrorTimer, tickMirror } from './compat/index.ts'
 import type { ReplicaConfig } from './config.ts'
 import { onDiskLow, onDiskTick } from './disk-standby.ts'
 import { isCompletion } from './file-writer.ts'
-import { onFollowerRead, onReadIndex, onReadIndexAsked, onReadIndexTimer } from './follower-reads.ts'
+import { onEndorsed, onFollowerRead, onReadIndex, onReadIndexTimer, requestIndex } from './follower-reads.ts'
 import { askAgain, onPeer, onTime, onTimeAsked } from './group-time.ts'
 import { backfill } from './index-builds.ts'
 import { onConfirmed, onFollow, onLead, onMachineEvent, onRefused } from './leader-side.ts'
 import { loadProgress, onProgress, reportRetention, tickRetention } from './log-retention.ts'
 import type { OwnMessage } from './messages.ts'
 import { describeReplica, figuresOf, onLogRead, onQuery } from './queries.ts'
+import { onReadIndexAsked } from './read-index-leader.ts'
 import { onPosition, onTrack, pullNext, renewSubscriptions } from './read-replica.ts'
 import { expireSubscribers, feedRequestId, onFeedRead, onPull, onSubscribe } from './read-replica-feed.ts'
 import { onRebuildTimer, reclaimLead } from './rebuild.ts'
@@ -65,7 +68,7 @@ import { isServeTimer, onServeTimer, onSnapshotAsked, serveDeferredReads } from 
 import { startReplica } from './start.ts'
 import { askForReplay, type ReplicaState, toLead } from './state.ts'
 
-type Received = OwnMessage | GroupQuery
+type Received = OwnMessage | GroupQuery | Endorsed | ReadPointRequest
 
 /** The actor type for replicas of this state machine. */
 export function replica(machine: StateMachine): ActorType<ReplicaState, Received, ReplicaConfig> {
@@ -112,9 +115,12 @@ function onEvent(state: ReplicaState, machine: StateMachine, event: Event<Receiv
   switch (event.kind) {
     case 'message':
       if (isOwn(event.message)) return receiveOwn(state, machine, event, out)
+      if (event.message?.type === 'endorsed') return onEndorsed(state, event.message, out)
       return onMachineEvent(state, machine, event, out)
     case 'request':
       if (isQuery(event.message)) return onQuery(state, machine, event.message, event.request, out)
+      if (event.message?.type === 'replica.readPoint')
+        return onFollowerRead(state, machine, event.request, event.message, out)
       return onMachineEvent(state, machine, event, out)
     case 'timer':
       return onTimer(state, machine, event, out)
@@ -224,6 +230,9 @@ function receiveOwn(
       return
     case 'replica.read':
       onFollowerRead(state, machine, event.from, message, out)
+      return
+    case 'replica.requestReadIndex':
+      requestIndex(state, out)
       return
     case 'replica.readIndexAsked':
       onReadIndexAsked(state, event.from, message, out)

@@ -7,3 +7,18 @@ export interface FollowerRead {
   readonly query: { readonly tag: number }
   readonly maxAgeMs: number
 }
+
+/**
+ * [FR12] A request of a host to the replica on its own node, whose state it reads directly. The response arrives when the replica
+ * could serve `query`. It is null if this replica cannot.
+ */
+export interface ReadPointRequest {
+  readonly type: 'replica.readPoint'
+  /** A read of the state machine's `FollowerSide`. It only selects the pending writes to wait for. */
+  readonly query: object
+  readonly maxAgeMs: number
+  /** [FR11] A subscription waits for the next commits on this node. */
+  readonly subscribes?: boolean | undefined
+}
+
+export type ReadPointResponse = { readonly ageMs: number } | null

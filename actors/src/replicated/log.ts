@@ -65,8 +65,8 @@ export type ToLead =
       /** Further tokens. Only a log with `endorsesReads` gets any. */
       readonly endorsed?: readonly (readonly [token: number, Endorsement])[]
       readonly timeMs: number
-      /** A follower read waits: tell the other members now what is chosen. */
-      readonly announce?: true
+      /** A read or a subscription waits on these members: tell them now what is chosen. A log may also tell the others. */
+      readonly announce?: readonly NodeId[]
     }
   /** I have just started: tell me who leads. */
   | { readonly type: 'replicaStarted' }

@@ -47,7 +47,9 @@ function submit(context: SessionContext, call: SessionCall, work: SubmitWork): S
     { type: 'submit', id, shares, epoch, firstIncomplete, patienceMs, send, after },
     work,
   )
-  return work.isReadOnly ? { ...message, isReadOnly: true } : message
+  return work.isReadOnly
+    ? { ...message, isReadOnly: true, ...(call.endorsement && { endorsement: call.endorsement }) }
+    : message
 }
 
 function marginOf({ state }: SessionContext, group: string, left: number): number {

@@ -64,9 +64,7 @@ export function openCall(
   }
   context.state.calls.set(call.number, call)
   const isLocal =
-    maxAgeMs === undefined
-      ? work.kind !== 'submit' && requestEndorsement(context, call)
-      : sendLocally(context, call, maxAgeMs)
+    maxAgeMs === undefined ? requestEndorsement(context, call) : sendLocally(context, call, maxAgeMs)
   if (!isLocal) sendTo(context, call, firstTarget(context.state, group))
   return call
 }

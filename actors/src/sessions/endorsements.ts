@@ -16,7 +16,8 @@ const probeIntervalMs = 1_000
 export function requestEndorsement({ state, nowMs, out }: SessionContext, call: SessionCall): boolean {
   if (!needsReadPoint(state, call) || firstTarget(state, call.group) === state.node) return false
   const log = localLog(state, call.group)
-  if (log === undefined || !supports(rulesFor(out), 'endorsedReads')) return false
+  const feature = call.work.kind === 'submit' ? 'readPoints' : 'endorsedReads'
+  if (log === undefined || !supports(rulesFor(out), feature)) return false
   const probedAt = state.silentLogs.get(call.group)
   if (probedAt !== undefined && nowMs - probedAt < probeIntervalMs) return false
   out.send(log, { type: 'endorse', tag: state.firstTag + call.number } satisfies Endorse)
@@ -35,6 +36,8 @@ export function stopAwaitingEndorsements({ state, nowMs }: SessionContext): void
 }
 
 function needsReadPoint({ asks }: SessionState, { work }: SessionCall): boolean {
+  // Across groups, the read points must follow the evaluation of all shares (TX52).
+  if (work.kind === 'submit') return work.isReadOnly && work.shares.length === 1
   if (work.kind !== 'read') return work.kind === 'scan'
   const ask = asks.get(work.ask)
   return ask?.kind === 'read' && !ask.fast && ask.claim === undefined

@@ -48,6 +48,8 @@ export interface Submit {
   readonly retainMs?: number
   /** [TX50] No operation writes, and the caller needs no record. */
   readonly isReadOnly?: true
+  /** [EX43] Only for a read-only transaction in one group. */
+  readonly endorsement?: Endorsement
   /** Set by the leader that made the operations of a plan: the version of the row. */
   readonly row?: number
   /** How much longer the caller will wait. */

@@ -70,7 +70,7 @@ function sendRequest(turn: Turn, transaction: ReadOnlyTransaction, { group, oper
   }
   const leaseMs = Math.min(leaseLimitsMs.min + turn.state.nowMs - beganAt, leaseLimitsMs.max)
   const request: ReadShare = { type: 'readShare', tx, reader, age, epoch: submit.epoch, operations, leaseMs }
-  if (submit.shares.length === 1) readAlone(turn, request)
+  if (submit.shares.length === 1) readAlone(turn, request, submit.endorsement)
   else if (group === turn.seat.group) onReadShare(turn, undefined, request)
   else toLeader(turn, group, request)
 }

@@ -5,6 +5,7 @@
 import type { Address } from '@synod/runtime/protocol'
 import { locksOf } from '../../../concurrency/lock-modes.ts'
 import { conflicting } from '../../../concurrency/lock-table.ts'
+import type { Endorsement } from '../../../replicated/endorsement.ts'
 import type { Command } from '../../commands.ts'
 import { evaluate } from '../../evaluate.ts'
 import { limits } from '../../limits.ts'
@@ -22,8 +23,8 @@ import type { Reader } from './state.ts'
 const lost = { status: 'lost' } as const
 
 /** [TX51] The only share of a transaction gets its read point first, and then needs to hold no locks. */
-export function readAlone(turn: Turn, request: ReadShare): void {
-  requestReadPoint(turn, addReader(turn, undefined, request, false))
+export function readAlone(turn: Turn, request: ReadShare, endorsement?: Endorsement): void {
+  requestReadPoint(turn, addReader(turn, undefined, request, false), endorsement)
 }
 
 /** [TX52] The locks stay in memory, so a read across groups writes nothing to the log. */
@@ -105,10 +106,10 @@ export function onReleaseShare(turn: Turn, from: Address | undefined, message: R
   else if (reader.token === undefined) requestReadPoint(turn, reader)
 }
 
-function requestReadPoint({ state, out }: Turn, reader: Reader): void {
+function requestReadPoint({ state, out }: Turn, reader: Reader, endorsement?: Endorsement): void {
   reader.token = state.nextToken++
   state.readOnly.confirming.set(reader.token, reader)
-  out.confirm(reader.token)
+  out.confirm(reader.token, endorsement)
 }
 
 export function onReaderConfirmed(turn: Turn, token: number): void {
