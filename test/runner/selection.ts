@@ -51,6 +51,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/replica/record-index.test.ts',
   'cluster/src/app/watch/random.test.ts',
   'cluster/src/app/watch/recovery.test.ts',
+  'cluster/src/app/queries/linearizable.test.ts',
   'cluster/src/app/queries/page-snapshot.test.ts',
   'cluster/src/app/queues/large-search.test.ts',
   'cluster/src/app/queues/mixed-code.test.ts',

@@ -83,17 +83,15 @@ async function storeMissingWrites(prefix: BackupPrefix, { data, backup }: NodeCo
   // Since the record was made, retention may have deleted the point, or the prefix may have been refilled from an older copy.
   const isStillThere =
     inBucket !== undefined &&
-    (await rangesIn(url)).some(
-      ({ timelineId, fromMs, toMs }) => timelineId === id && fromMs <= inBucket.atMs && inBucket.atMs <= toMs,
-    )
+    (await rangesIn(url)).some(({ timelineId, toMs }) => timelineId === id && toMs >= inBucket.atMs)
   const folder = salvaged(data)
   try {
-    // The log of a corrupt folder may continue after its last readable slot.
-    const isCovered =
-      folder.damage === undefined &&
-      Object.entries(folder.lastSlots).every(([group, slot]) => slot <= (inBucket?.slots[group] ?? 0))
-    // Quorum keyspaces have no position that could be compared.
-    if (isStillThere && isCovered && registers === undefined) return true
+    // Quorum keyspaces and damaged files have no position that could be compared.
+    const hasPosition = folder.damage === undefined && registers === undefined
+    const isCovered = Object.entries(folder.lastSlots).every(
+      ([group, slot]) => slot <= (inBucket?.slots[group] ?? 0),
+    )
+    if (isStillThere && hasPosition && isCovered) return true
     // On a persistent disk, writes that were never reported as displaced may be the ones that the operator wants to keep.
     if (!(prefix.isExclusive || wasDisplaced || isCovered)) return false
     // A start that keeps failing replaces this object, instead of adding one each time.

@@ -34,7 +34,7 @@ import type { ResultsOf, RunInput, RunOptions, Saga, Steps } from '../model/saga
 import type { Transaction } from '../model/transaction.ts'
 import type { WorkflowTypes } from '../model/workflows/definition.ts'
 import { count } from '../queries/count.ts'
-import { type EntriesOptions, type EntryPage, readEntries } from '../queries/entries.ts'
+import { type EntriesOptions, type EntryPage, fetchEntries } from '../queries/entries.ts'
 import {
   type FoundState,
   find,
@@ -245,7 +245,7 @@ export class Application {
   ): Promise<Listing<ListedState<State, Counters>>> {
     const { calls, registry } = this.#wiring
     const read = (caller: Caller) =>
-      list(this.#wiring.listPorts(caller), registry.prefer(actor), prefix, options, caller)
+      list(this.#wiring.listPorts, registry.prefer(actor), prefix, options, caller)
     return withCallSite(() => calls.run(`${actor.type} list`, prefix, read)) as Promise<never>
   }
 
@@ -263,7 +263,7 @@ export class Application {
   ): Promise<Listing<FoundState<Type, Counters>>> {
     const { calls, registry } = this.#wiring
     const read = (caller: Caller) =>
-      find(this.#wiring.listPorts(caller), registry.require(actor), index, value, options, caller)
+      find(this.#wiring.listPorts, registry.require(actor), index, value, options, caller)
     return withCallSite(() =>
       calls.run(`${actor.type} find`, typeof value === 'object' ? index : `${index} ${value}`, read),
     ) as Promise<never>
@@ -291,7 +291,7 @@ export class Application {
           match.length === 0
             ? listQuery(registry.prefer(actor), scope, {})
             : findQuery(registry.require(actor), scope, match[0], {}),
-          caller => this.#wiring.listPorts(caller),
+          () => this.#wiring.listPorts,
           read => calls.run(`${actor.type} count`, scope, read),
         ),
       ),
@@ -308,9 +308,9 @@ export class Application {
     field: Name,
     options: EntriesOptions = {},
   ): Promise<EntryPage<EntryOf<Type, Name>>> {
-    const { calls, registry, store } = this.#wiring
+    const { calls, registry, listPorts } = this.#wiring
     const read = (caller: Caller) =>
-      readEntries(store, { actor: registry.prefer(actor), key, field }, options, caller)
+      fetchEntries(listPorts, { actor: registry.prefer(actor), key, field }, options, caller)
     return withCallSite(() => calls.run(`${actor.type} entries`, key, read)) as Promise<
       EntryPage<EntryOf<Type, Name>>
     >

@@ -19,10 +19,12 @@ import { checkInitialStates } from '../calls/initial-state.ts'
 import { LargeStateQueues } from '../calls/large-states.ts'
 import { asBody } from '../calls/nested-calls.ts'
 import type { ErasurePorts } from '../erasure/erase.ts'
-import { catchUp, catchUpGroup, mark, type Points } from '../groups/catch-up.ts'
-import { type Group, Groups } from '../groups/groups.ts'
-import { markAsClient } from '../groups/log-position.ts'
+import { Barriers } from '../groups/barriers.ts'
+import { type Group, type GroupPorts, Groups } from '../groups/groups.ts'
+import { ReadPoints } from '../groups/read-points.ts'
 import { RemoteClient } from '../groups/remote/client.ts'
+import { time } from '../groups/remote/handlers.ts'
+import type { QueryResponses } from '../groups/remote/protocol.ts'
 import { type ResponderPorts, respond } from '../groups/remote/responder.ts'
 import type { AnyQuery } from '../groups/remote/server.ts'
 import { Retention } from '../idempotency/retention.ts'
@@ -87,6 +89,7 @@ export interface ApplicationPorts extends WorkerOptions {
   readonly worker?: boolean | undefined
   /** Only in a client. The signal is aborted while the members reject its token. */
   readonly access?: (() => AbortSignal) | undefined
+  readonly clockReading?: GroupPorts['clockReading']
   /** In a client: whether its member has announced a handover. */
   readonly expectsHandover?: (() => boolean) | undefined
   /** Timers fire and sagas resume only after this. Their code may use variables that are set once `join` has resolved. */
@@ -120,8 +123,6 @@ export interface ApplicationPorts extends WorkerOptions {
 const defaultDeadlineMs = 10_000
 /** Longer than the store waits for a response after the deadline. */
 const bodyGraceMs = 600
-/** How long a list waits for the local replica to catch up, before it queries other members. */
-const catchUpTimeoutMs = 1_000
 /** Of one attempt to check the initial states. It is short, because it can delay the exit of a process that has left. */
 const checkTimeoutMs = 2_000
 
@@ -145,6 +146,9 @@ export class Wiring {
   readonly erasure: Omit<ErasurePorts, 'call'>
   readonly #ports: ApplicationPorts
   readonly remote: RemoteClient
+  readonly readPoints: ReadPoints
+  readonly points: ReadPoints['all']
+  readonly listPorts: ListPorts
   readonly #leases: LeasedJobs
   readonly #responder: ResponderPorts
   readonly #transactions: TransactionPorts
@@ -190,7 +194,9 @@ export class Wiring {
     const send = async (dropped: DropReport): Promise<object | undefined> =>
       groups.remoteClient?.round(groups.all[0], { type: 'work', types: [], limit: 0, dropped })
     this.drops = new DropRecorder({ log, environment, send: access && send })
+    const barriers = new Barriers(node, environment)
     this.#responder = {
+      barriers,
       onWorkerWanted: (group, type) => background.onWorkerWanted(group, type),
       drops: this.drops,
       environment,
@@ -202,10 +208,31 @@ export class Wiring {
     this.remote = new RemoteClient(sessionNodes, this.#responder)
     const remoteClient = ports.isPartial ? this.remote : undefined
     const isActorType = (type: string): boolean => this.registry.actors.has(type)
-    this.groups = new Groups(replicas, { environment, remoteClient, waits, isActorType })
+    this.groups = new Groups(replicas, {
+      environment,
+      remoteClient,
+      waits,
+      isActorType,
+      clockReading: ports.clockReading,
+    })
     const groupOf = replicas.length > 1 ? (row: string): Group => groups.of(row) : undefined
-    this.store = new Store(sessionNodes, environment, capacityError, groupOf, versionGate(environment, level))
+    const lacksLeader = (row: string): boolean => {
+      const { isHere, replica } = groups.of(row)
+      return isHere && !replica.hasLeader
+    }
+    this.store = new Store(
+      sessionNodes,
+      environment,
+      capacityError,
+      groupOf,
+      versionGate(environment, level),
+      lacksLeader,
+    )
     const { groups, store, registry, drops } = this
+    const readPoints = new ReadPoints({ store, groups, members: this.remote, level })
+    this.readPoints = readPoints
+    this.points = readPoints.all
+    this.listPorts = { store, groups, members: this.remote, barriers, readPoints }
 
     this.actorCalls = new ActorCalls(store, groups, level, drops)
     this.calls = new CallRunner({
@@ -224,13 +251,7 @@ export class Wiring {
       begin: waitedMs => this.#begin(waitedMs),
     })
 
-    const following = {
-      groups,
-      members: this.remote,
-      environment,
-      mark: (group: Group, caller: Caller) =>
-        (access === undefined ? mark : markAsClient)(store, groups, group, caller),
-    }
+    const following = { groups, members: this.remote, environment, readPoints }
     this.freshness = new Freshness({ ...following, log, level })
     const { freshness, cluster } = this
     this.subscriptions = new Subscriptions({
@@ -259,9 +280,8 @@ export class Wiring {
       groups,
       remote: this.remote,
       journals: type => journals.actor(type),
-      points: caller => this.points(caller),
-      pointOf: (group, caller) =>
-        (ports.access === undefined ? catchUpGroup : markAsClient)(store, groups, group, caller),
+      points: readPoints.all,
+      pointOf: readPoints.of,
       isWorker,
       supportsLeases: () => retention.supportsExtendedJournals(),
       read: row => this.#readRow(row),
@@ -297,8 +317,7 @@ export class Wiring {
       log,
       spanAttributes,
       traced: (name, key, run, span) => (callLog === undefined ? run() : callLog.run(name, key, run, span)),
-      transaction: (name, key, body, span) =>
-        calls.record(name, key, this.transact(body, { hasFastReads: true }), span),
+      transaction: (name, key, body, span) => calls.record(name, key, this.transact(body), span),
     })
     this.#leases = new LeasedJobs({
       engine: this.engine,
@@ -331,7 +350,7 @@ export class Wiring {
       sequencer: new Sequencer(store, level),
       bodies: new Bodies(environment, deadlineMs, bodyGraceMs),
       largeStates: new LargeStateQueues(environment, 'transactions'),
-      catchUp: caller => catchUp(store, groups, caller),
+      catchUp: readPoints.all,
       sagas: this.sagaRequests,
     }
     this.erasure = {
@@ -415,17 +434,6 @@ export class Wiring {
     }
   }
 
-  /** The log positions that include all acknowledged changes. A read-only client can find them too. */
-  readonly points = async (caller: Caller): Promise<Points> => {
-    const { store, groups } = this
-    if (this.#ports.access === undefined) return catchUp(store, groups, caller)
-    return new Map(
-      await Promise.all(
-        groups.all.map(async group => [group, await markAsClient(store, groups, group, caller)] as const),
-      ),
-    )
-  }
-
   #journalStore(): JournalStore {
     const { remoteClient } = this.groups
     return new JournalStore({
@@ -478,20 +486,16 @@ export class Wiring {
 
   transact<Result>(
     body: (tx: Drafts) => Promise<Result>,
-    options?: Pick<TransactionPorts, 'hasFastReads' | 'skipsQueue'>,
+    options?: Pick<TransactionPorts, 'skipsQueue'>,
   ): (caller: Caller) => Promise<Result> {
     const parts = options === undefined ? this.#transactions : { ...this.#transactions, ...options }
     return caller => transact(parts, tx => asBody(this.cluster, tx.pace, () => body(tx)), caller)
   }
 
-  listPorts(caller: Caller): ListPorts {
-    const dueAt = Math.min(caller.dueAt, this.store.environment.nowMs() + catchUpTimeoutMs)
-    return {
-      store: this.store,
-      groups: this.groups,
-      members: this.remote,
-      catchUp: prefix => catchUp(this.store, this.groups, { ...caller, dueAt }, prefix),
-    }
+  /** The clock of a group, for the handshake of a client. Undefined if this process does not know it. */
+  clockOf(name: string): QueryResponses['time'] | undefined {
+    const group = this.groups.all.find(one => one.name === name)
+    return group && time(group, this.#responder)
   }
 
   /** Ends the subscriptions and rejects later calls. Resolves when the open ones have ended. */

@@ -7,6 +7,7 @@ import type { CallSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
 import type { LeaderReport } from '../../node/socket/leaders.ts'
 import type { ClientRequest, MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
+import type { ClockReading } from '../groups/remote/protocol.ts'
 import type { Environment } from '../model/environment.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { StallDetector } from './stall-detector.ts'
@@ -78,6 +79,7 @@ export class MemberPool {
   readonly #endpoints: readonly Endpoint[]
   readonly #ready = Promise.withResolvers<void>()
   readonly #leaders = new LeaderReports<Member>()
+  readonly #clocks = new Map<string, ClockReading>()
   #first: MemberInfo | undefined
   #latest: { readonly info: MemberInfo; readonly atMs: number } | undefined
   #logged: 'connected' | 'disconnected' | 'denied' = 'connected'
@@ -128,6 +130,11 @@ export class MemberPool {
   /** Why the URLs cannot be used. */
   get problems(): string {
     return this.#endpoints.map(({ url, problem }) => problem?.detail ?? `${url}: no response`).join('; ')
+  }
+
+  /** [AP73] The clock of a group, according to the latest handshake that had it. */
+  clockReading(group: string): ClockReading | undefined {
+    return this.#clocks.get(group)
   }
 
   /** The members of a group, according to any connected member: one of them may have an outdated map. */
@@ -216,13 +223,24 @@ export class MemberPool {
       if (endpoint.link?.isClosed !== false)
         endpoint.link = dial(endpoint.url, () => this.#onReport(endpoint))
       const { link } = endpoint
-      this.#onHandshake(endpoint, link, await link.request({ type: 'app.hello' }, handshakeTimeoutMs))
+      const askedAt = environment.nowMs()
+      const response = await link.request({ type: 'app.hello' }, handshakeTimeoutMs)
+      this.#onHandshake(endpoint, link, response)
       const isUsable = endpoint.member !== undefined
+      if (isUsable && response.type === 'member') this.#recordClocks(response, askedAt)
       await new Promise<void>(resolve => {
         endpoint.wake = resolve
         void environment.sleep(isUsable ? refreshMs : retryMs * (0.5 + environment.random())).then(resolve)
       })
       retryMs = isUsable ? firstRetryMs : Math.min(2 * retryMs, refreshMs)
+    }
+  }
+
+  #recordClocks({ groups, isIsolated }: MemberInfo, askedAt: number): void {
+    const receivedAt = this.#ports.environment.nowMs()
+    for (const { name, clock } of isIsolated ? [] : groups) {
+      const isNewer = askedAt >= (this.#clocks.get(name)?.askedAt ?? askedAt)
+      if (clock !== undefined && isNewer) this.#clocks.set(name, { ...clock, askedAt, receivedAt })
     }
   }
 

@@ -31,6 +31,7 @@ type ClientPorts = Pick<
   | 'clusterId'
   | 'access'
   | 'expectsHandover'
+  | 'clockReading'
 >
 
 /** [CN1] The ports of an application that has no replica of any group. */
@@ -51,6 +52,7 @@ export function clientPorts(pool: MemberPool, info: MemberInfo, environment: Env
     level: () => Math.max(info.level, pool.level),
     clusterId: () => (pool.latest ?? info).clusterId,
     access: () => pool.access,
+    clockReading: group => pool.clockReading(group),
     expectsHandover: () => pool.latest?.expectsHandover === true,
   }
 }
@@ -110,7 +112,8 @@ class RemoteNode implements SessionEndpoint {
     const pending = member.link.request({ type: 'app.forward', to, message }, timeoutMs, undefined, maxWaitMs)
     // Calls wait for the time. Other queries may be long polls.
     const response = await (kind === 'time' ? member.stalls.race(pending, group) : pending)
-    if (kind === 'choice' || kind === 'page' || kind === 'snapshot') throwRejection(response)
+    if (kind === 'choice' || kind === 'page' || kind === 'entries' || kind === 'snapshot')
+      throwRejection(response)
     return response
   }
 

@@ -102,8 +102,7 @@ test('[AP71] lists and indexes have all groups in order, page by page, also whil
     await apps[4].get(Note, 'k1500').add()
     expect(keysOf(await apps[0].find(Note, 'count', 2))).toEqual(['k1500'])
     expect(keysOf(await apps[0].find(Note, 'count', 1, { limit: 3 }))).toEqual(keys.slice(0, 3))
-    // The last one is asked of no leader.
-    expect(scans.mock.calls.at(-1)?.[3]).toBe(1)
+    expect(scans).not.toHaveBeenCalled()
   }))
 
 test('[AP71] a list has a confirmed transaction that one of its groups has yet to finish', () =>

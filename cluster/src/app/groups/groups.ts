@@ -1,5 +1,6 @@
 /** The replication groups of the actors. With the option `replicas`, a process queries those that it lacks (remote/). */
 import { placement } from '@synod/actors'
+import { keyspace } from '../model/actors/keys.ts'
 import { firstDue, type Row } from '../model/actors/row.ts'
 import type { Caller, ClusterTime, Environment } from '../model/environment.ts'
 import type { ChangeFeed } from '../replica/change-feed.ts'
@@ -12,6 +13,7 @@ import type { Replica } from '../replica/replicas.ts'
 import { ScanCounters } from '../replica/scan-reports.ts'
 import { ReadyWork } from './ready-work.ts'
 import type { RemoteClient } from './remote/client.ts'
+import type { ClockReading } from './remote/protocol.ts'
 import { WorkOffers } from './work-offers.ts'
 
 export interface GroupPorts {
@@ -22,10 +24,15 @@ export interface GroupPorts {
   isActorType(type: string): boolean
   /** Why the node of this process is not ready yet. */
   readonly waits: (() => string | undefined) | undefined
+  /** In a client: the clock of a group, according to the latest handshake. */
+  readonly clockReading?: ((group: string) => ClockReading | undefined) | undefined
 }
 
-/** How long a reading of a remote group's clock is used. */
-const maxReadingAgeMs = 1_000
+/** A log position of each group. */
+export type Points = ReadonlyMap<Group, number>
+
+/** How long a reading of a remote group's clock is used. A client gets one with its handshake of every second. */
+const maxReadingAgeMs = 2_000
 
 export class Group {
   readonly name: string
@@ -66,8 +73,7 @@ export class Group {
   get isHere(): boolean {
     const { replica } = this
     return (
-      this.#ports.remoteClient === undefined ||
-      (this.feed.point > 0 && replica.members.includes(replica.node))
+      this.#ports.remoteClient === undefined || (this.feed.hasState && replica.members.includes(replica.node))
     )
   }
 
@@ -94,6 +100,8 @@ export class Group {
   timeFor(row: Row | undefined, caller: Caller): Promise<void> | undefined {
     if (this.has(0)) return undefined
     const nowMs = this.#ports.environment.nowMs()
+    if (!this.#hasReadingSince(nowMs - maxReadingAgeMs / 2))
+      this.#observe(this.#ports.clockReading?.(this.name))
     const now = this.now()
     const since = firstDue(row, now) <= now.latestMs ? nowMs : nowMs - maxReadingAgeMs
     return this.#hasReadingSince(since) ? undefined : this.#refreshClock(since, caller)
@@ -116,10 +124,22 @@ export class Group {
   async #queryTime(): Promise<void> {
     const { environment, remoteClient } = this.#ports
     const response = await remoteClient?.round(this, { type: 'time' })
-    if (response === undefined) return
+    this.#observe(response && { ...response, receivedAt: environment.nowMs() })
+  }
+
+  #observe(reading: ClockReading | undefined): void {
+    if (reading === undefined || (this.#lastReading?.askedAt ?? Number.NEGATIVE_INFINITY) > reading.askedAt)
+      return
     // 0.2.0 sends no wall clock.
-    const { askedAt, keyCount = 0, earliestMs, latestMs, wallMs = Number.NEGATIVE_INFINITY } = response
-    this.clock.set({ earliestMs, latestMs: latestMs + environment.nowMs() - askedAt, wallMs })
+    const {
+      askedAt,
+      receivedAt,
+      keyCount = 0,
+      earliestMs,
+      latestMs,
+      wallMs = Number.NEGATIVE_INFINITY,
+    } = reading
+    this.clock.set({ earliestMs, latestMs: latestMs + receivedAt - askedAt, wallMs }, receivedAt)
     this.#lastReading = { askedAt, keyCount }
   }
 }
@@ -140,6 +160,12 @@ export class Groups {
     const at = placement(row)
     return all.find(({ replica }) => replica.shards.some(({ from, to }) => at >= from && at < to)) as Group
   }
+}
+
+/** A key of the group that never has a value. No actor has such a type. */
+export function nowhereIn({ replica }: Group, { all }: Groups): { keyspace: string; key: string } {
+  const place = all.length === 1 ? '' : `${replica.shards[0]?.from.toString(16).padStart(8, '0')}~`
+  return { keyspace, key: `${place}/~` }
 }
 
 /** The same in all processes, in whichever order their options name the members. */

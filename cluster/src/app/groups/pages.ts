@@ -2,14 +2,13 @@
  * [OQ19] Reads the rows of a group from its members in several requests. Each batch is followed by the changes that its
  * member has applied since the previous one. Applied in this order, they give the state at one point of the log.
  */
-import type { NodeId } from '@synod/runtime/protocol'
+import { assert, type NodeId } from '@synod/runtime/protocol'
 import type { Change } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
-import type { Points } from './catch-up.ts'
-import type { Group } from './groups.ts'
+import type { Group, Points } from './groups.ts'
 import type { RangeName } from './range.ts'
 import type { Received, RemoteClient } from './remote/client.ts'
-import type { QueryOf } from './remote/protocol.ts'
+import type { Barrier, QueryOf } from './remote/protocol.ts'
 
 /** Its response has only the position of the replica. */
 export const positionRequest = { type: 'snapshot', range: { type: '~', keys: '~' }, point: 0 } as const
@@ -35,13 +34,23 @@ export function changesSince(
   return members.round(group, request, { prefer: member, isGood: ({ status }) => status === 'ok' })
 }
 
-export interface ReadTarget {
+export interface PointTarget {
   readonly group: Group
   /** The earliest point at which the group may be read. */
   readonly point: number
   /** One that is known to have reached it. */
   readonly member?: NodeId | undefined
 }
+
+/** A group whose read point comes with the first response. */
+export interface BarrierTarget {
+  readonly group: Group
+  readonly barrier: Barrier
+  /** Of the replica. The reader sets it. */
+  ageMs: number
+}
+
+export type ReadTarget = PointTarget | BarrierTarget
 
 export type ScanRequest = Omit<QueryOf<'page'>, 'type' | 'point'>
 
@@ -50,16 +59,18 @@ export class GroupReader {
   readonly #group: Group
   readonly #range: RangeName
   readonly #caller: Caller
-  #point: number
+  #point = 0
   #member: NodeId | undefined
+  /** Until a member has passed its barrier. */
+  #pending: BarrierTarget | undefined
 
-  constructor(members: RemoteClient, { group, point, member }: ReadTarget, range: RangeName, caller: Caller) {
+  constructor(members: RemoteClient, target: ReadTarget, range: RangeName, caller: Caller) {
     this.#members = members
-    this.#group = group
+    this.#group = target.group
     this.#range = range
     this.#caller = caller
-    this.#point = point
-    this.#member = member
+    if ('barrier' in target) this.#pending = target
+    else [this.#point, this.#member] = [target.point, target.member]
   }
 
   seek(seek: NonNullable<QueryOf<'page'>['seek']>): Promise<Received<QueryOf<'page'>>> {
@@ -112,9 +123,17 @@ export class GroupReader {
     isGood: (response: Received<Request>) => boolean = () => true,
   ): Promise<Received<Request>> {
     const options = { dueAt: this.#caller.dueAt, prefer: this.#member, isGood }
-    const response = await this.#members.until(this.#group, this.#caller, () =>
-      this.#members.round(this.#group, request, options),
-    )
+    const pending = this.#pending
+    const sent = pending === undefined ? request : { ...request, barrier: pending.barrier }
+    const round = (): Promise<Received<Request> | undefined> =>
+      this.#members.round(this.#group, sent, options)
+    const response = await this.#members.until(this.#group, this.#caller, round, pending?.barrier)
+    if (pending !== undefined) {
+      assert(response.readPoint !== undefined, 'OQ20: every member of cluster version 6 observes a barrier')
+      this.#point = response.readPoint.point
+      pending.ageMs = response.readPoint.ageMs
+      this.#pending = undefined
+    }
     this.#member = response.member
     return response
   }

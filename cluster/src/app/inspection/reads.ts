@@ -12,8 +12,7 @@ import {
 import { checkType } from '../model/actors/definition.ts'
 import { actorIn, checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
-import type { TargetPorts } from '../queries/read-targets.ts'
-import { seekRows, targetsOf } from '../queries/stored-rows.ts'
+import { seekRows, type TargetPorts, targetsOf } from '../queries/stored-rows.ts'
 import type { TypeCount } from '../replica/indexes.ts'
 import { isApplicationType, summarize } from './summary.ts'
 

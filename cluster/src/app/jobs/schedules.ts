@@ -1,7 +1,6 @@
 /** Starts runs on a cron schedule (JB8, JB9). A schedule is a row with an ordinary cron timer. */
 import { inspect } from 'node:util'
 import { rangeError, usageError, withoutUndefined } from '@synod/runtime/protocol'
-import type { Groups } from '../groups/groups.ts'
 import { checkType } from '../model/actors/definition.ts'
 import { checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
@@ -23,7 +22,7 @@ import { isTerminal } from '../model/sagas/journal.ts'
 import { latestError } from '../model/sagas/phase.ts'
 import { scheduleOf } from '../model/schedules/cron.ts'
 import type { Transaction } from '../model/transaction.ts'
-import { seekRows } from '../queries/stored-rows.ts'
+import { seekRows, type TargetPorts } from '../queries/stored-rows.ts'
 import type { ControlPorts, RunCall } from '../sagas/control.ts'
 import { checkedStart } from '../sagas/start-request.ts'
 import type { Store } from '../store/store.ts'
@@ -103,8 +102,8 @@ export interface ExtendedScheduleControl extends ScheduleControl {
 
 export const scheduleMethods = ['set', 'remove', 'list', 'status'] as const
 
-export interface SchedulePorts extends Pick<ControlPorts, 'journals' | 'sagaRequests' | 'remote'> {
-  readonly groups: Groups
+export interface SchedulePorts extends Pick<ControlPorts, 'journals' | 'sagaRequests'> {
+  readonly listPorts: TargetPorts
   readonly store: Store
   readonly registry: Registry
   transact<Result>(body: (tx: Transaction) => Promise<Result>): (caller: Caller) => Promise<Result>
@@ -172,7 +171,7 @@ function runKeyOf(name: string, dateMs: number): string {
 }
 
 async function listSchedules(
-  { store, groups, remote }: SchedulePorts,
+  { listPorts }: SchedulePorts,
   options: ScheduleListOptions,
   caller: Caller,
 ): Promise<ScheduleList> {
@@ -182,11 +181,7 @@ async function listSchedules(
     throw rangeError(`limit is ${inspect(limit)}: use an integer from 1 to ${maxPageSize}`)
   if (after !== undefined && typeof after !== 'string')
     throw usageError('after is not a cursor: use `next` of a page')
-  const { entries, more } = await seekRows(
-    { store, groups, members: remote },
-    { type: scheduleType, after, limit },
-    caller,
-  )
+  const { entries, more } = await seekRows(listPorts, { type: scheduleType, after, limit }, caller)
   return {
     schedules: entries.flatMap(({ key, value }) => statusOf(key, value) ?? []),
     next: more ? entries.at(-1)?.key : undefined,

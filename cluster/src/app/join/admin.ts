@@ -45,8 +45,8 @@ import { sendSignal, sendSignalOnce } from '../sagas/signals.ts'
 import { applicationMetrics } from './metrics.ts'
 
 export function attachAdmin(calls: Served['calls'], app: Application): void {
-  const { groups, store, remote, points } = app.wiring
-  const ports = { groups, store, remote, points, members: remote }
+  const { groups, remote, points, listPorts } = app.wiring
+  const ports = { ...listPorts, remote, points }
   // The polls of a dashboard must not displace the application's own calls from the traces.
   const unrecorded = sagaControl(app.wiring, (_name, _key, call) => app.wiring.calls.unrecorded(call))
   const replicas = (query: SagaQuery, select = matching): ReplicaSagas[] =>
@@ -143,8 +143,7 @@ function withTags<Body>(body: Body): Body {
 }
 
 function actorService(app: Application): ActorService {
-  const { store, groups, remote, registry } = app.wiring
-  const ports = { store, groups, members: remote }
+  const { listPorts: ports, registry } = app.wiring
   return {
     keyspace,
     types: () => read(app, caller => countTypes(ports, caller)),
@@ -160,9 +159,12 @@ function actorService(app: Application): ActorService {
         checkType(type)
         checkKey(type, key)
         const start = after !== undefined && /^\d+$/.test(after) ? Number(after) : after
-        return readStoredEntries(store, { type, key, field }, { ...options, after: start }, caller).then(
-          withTags,
-        )
+        return readStoredEntries(
+          ports.store,
+          { type, key, field },
+          { ...options, after: start },
+          caller,
+        ).then(withTags)
       }),
     async call(call, idempotencyKey) {
       const actor = registry.actors.get(call.type)

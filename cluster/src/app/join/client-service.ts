@@ -5,7 +5,7 @@ import { fencedRejection } from '../../node/gateway/fenced.ts'
 import { parse } from '../../node/gateway/parse.ts'
 import { hasPermission } from '../../node/gateway/permissions.ts'
 import { type Principal, scopeOf } from '../../node/gateway/principal.ts'
-import type { MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
+import type { GroupInfo, MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
 import { type ResponseChunk, serverAddress } from '../groups/remote/server.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import type { Environment, SessionNode } from '../model/environment.ts'
@@ -22,6 +22,7 @@ export interface ClientServicePorts {
   predecessorId?(): string | undefined
   level(): number
   reachablePeers(): readonly NodeId[]
+  clockOf?(group: string): GroupInfo['clock']
 }
 
 /** [CN8] Half of the requests that a node may have open. Most are long polls, so admission control does not count them. */
@@ -134,12 +135,10 @@ export class ClientService {
 
 export function memberInfo(ports: Omit<ClientServicePorts, 'ask'>, canWrite: boolean): MemberInfo {
   const { node, replicas, idempotency, clusterId, level } = ports
-  const groups = replicas.map(({ group, shards, members, leads }) => ({
-    name: group,
-    shards,
-    members,
-    isLeader: leads,
-  }))
+  const groups = replicas.map(({ group, shards, members, leads }): GroupInfo => {
+    const clock = ports.clockOf?.(group)
+    return { name: group, shards, members, isLeader: leads, ...(clock && { clock }) }
+  })
   const all = new Set(groups.flatMap(({ members }) => members))
   const isIsolated = 2 * [node, ...ports.reachablePeers()].filter(one => all.has(one)).length <= all.size
   const predecessorId = ports.predecessorId?.()

@@ -253,6 +253,7 @@ export class Member {
       ask,
       fence,
       predecessorId: hosted.predecessorId,
+      clockOf: group => app.wiring.clockOf(group),
       idempotency: idempotencyLimits(idempotency),
       reachablePeers: () => running.links().flatMap(({ peer, reachable }) => (reachable ? [peer] : [])),
     })

@@ -1,25 +1,29 @@
-/** [CO3] Reads a page of a collection: first the head, then the entries by key. */
+/** [CO3] Reads a page of a collection: first the head, then the entries by key. A replica supplies both in one response. */
 import { inspect } from 'node:util'
 import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
 import { DefiniteError, Unavailable } from '../../client/errors.ts'
-import type { Found } from '../../client/optimistic-retry.ts'
+import type { Found, OnKey } from '../../client/optimistic-retry.ts'
+import type { BarrierTarget } from '../groups/pages.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
 import { migratedState, type Row } from '../model/actors/row.ts'
 import { collectionsOf, inlineEntries } from '../model/collections/fields.ts'
 import {
   collectionLimits,
+  type EntryRange,
   type EntryRow,
   entryKey,
   entryPrefix,
   type Head,
   headIn,
+  indexesIn,
   rowStart,
 } from '../model/collections/format.ts'
 import type { Caller } from '../model/environment.ts'
 import { decodeRecord } from '../model/values/tags.ts'
 import { copyValue } from '../model/values/value.ts'
 import type { Store } from '../store/store.ts'
+import type { ListPorts } from './sources.ts'
 
 /** The options of `entries`. */
 export interface EntriesOptions {
@@ -41,10 +45,7 @@ export interface EntryPage<Entry> {
   readonly next: string | undefined
 }
 
-interface Query {
-  readonly limit: number
-  readonly step: 1 | -1
-  readonly after: number | undefined
+interface Query extends EntryRange {
   /** Of the cursor. */
   readonly generation: string | undefined
 }
@@ -56,9 +57,49 @@ const defaultLimit = 100
 /** In the cursors of an array that has not been converted yet. They stay valid after the conversion. */
 const inlineGeneration = 'array'
 
+interface Collection {
+  readonly actor: Actor
+  readonly key: string
+  readonly field: string
+}
+
+/** Like `readEntries`, after a single request to a replica. Members of 0.5.0 cannot serve it, so their leader gets two. */
+export async function fetchEntries(
+  { store, members, readPoints }: ListPorts,
+  collection: Collection,
+  options: EntriesOptions,
+  caller: Caller,
+): Promise<EntryPage<Json>> {
+  if (!readPoints.hasInlineBarriers) return readEntries(store, collection, options, caller)
+  const { actor, key, field } = collection
+  let fetched: Promise<ReadonlyMap<string, Found>> | undefined
+  const fetch = async (): Promise<ReadonlyMap<string, Found>> => {
+    const { limit, step, after } = parseOptions(options)
+    const [{ group, barrier }] = readPoints.barriers({ prefix: rowKey(actor.type, key) }) as [BarrierTarget]
+    const request = {
+      type: 'entries',
+      of: actor.type,
+      key,
+      field,
+      limit,
+      step,
+      after,
+      point: 0,
+      barrier,
+    } as const
+    return new Map((await members.ask(group, request, caller)).items.map(row => [row.key, row]))
+  }
+  const read = async (keys: readonly OnKey[]): Promise<readonly Found[]> => {
+    fetched ??= fetch()
+    const rows = await fetched
+    return keys.flatMap(row => rows.get(row.key) ?? [])
+  }
+  return readEntries({ read, readRows: read }, collection, options, caller)
+}
+
 export async function readEntries(
   store: Pick<Store, 'read' | 'readRows'>,
-  { actor, key, field }: { readonly actor: Actor; readonly key: string; readonly field: string },
+  { actor, key, field }: Collection,
   options: EntriesOptions,
   caller: Caller,
 ): Promise<EntryPage<Json>> {
@@ -122,17 +163,16 @@ function parseOptions({ limit = defaultLimit, reverse = false, after, ...others 
   return { limit, step, after: Number(cursor[2]), generation: cursor[1] }
 }
 
-function indexesOf(head: Head, { limit, step, after, generation }: Query): readonly number[] {
-  const { length, packed = 0 } = head
+function indexesOf(head: Head, query: Query): readonly number[] {
+  const { packed = 0 } = head
+  const { generation } = query
   const isCurrent = generation === inlineGeneration ? packed > 0 : generation === head.generation
   if (generation !== undefined && !isCurrent) {
     throw rangeError(
       'the cursor belongs to another collection, or to one that was cleared: read again without `after`',
     )
   }
-  const first = step === 1 ? (after ?? -1) + 1 : Math.min(after ?? length, length) - 1
-  const remaining = step === 1 ? length - first : first + 1
-  return Array.from({ length: Math.min(limit, remaining) }, (_, offset) => first + step * offset)
+  return indexesIn(head, query)
 }
 
 /** The values of as many leading `indexes` as fit in one response. */
@@ -156,7 +196,7 @@ export async function readValues(
     if (rows.length === 1 || !(error instanceof DefiniteError) || error instanceof Unavailable) throw error
     return readValues(store, prefix, head, indexes.slice(0, Math.ceil(indexes.length / 4)), caller)
   }
-  return rows.flatMap(([start, wanted], at) => {
+  return rows.slice(0, found.length).flatMap(([start, wanted], at) => {
     const row = decodeRecord<Partial<EntryRow> | null>(found[at]?.value)
     return wanted.map(index => (row?.entries?.length === 0 ? lostEntry : row?.entries?.[index - start]))
   })

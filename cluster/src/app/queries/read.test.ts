@@ -29,7 +29,12 @@ test('[AP95] an isolated process reads, lists and finds until the bound is excee
     expect(read.state).toEqual(state)
     for (const list of lists) expect(list).toEqual([{ key: 'ann', state }])
     for (const { ageMs } of [read, ...lists]) expect(ageMs).toBeGreaterThanOrEqual(2_000)
-    await expect(isolated.find(Courier, 'free', 'north', { maxAgeMs: 1_000 })).rejects.toThrow(Unavailable)
+    // A simulated process can also send requests through the other nodes, so these must be cut off too.
+    sim.partition(...sim.nodes.map(node => [node]))
+    await environment.sleep(2_000)
+    const late = isolated.find(Courier, 'free', 'north', { maxAgeMs: 1_000 })
+    await expect(late).rejects.toThrow(Unavailable)
+    await expect(late).rejects.toThrow('confirmed in time that its data is at most 1000 ms old')
     await expect(one.read(Courier, 'ann', { maxAgeMs: -1 })).rejects.toThrow(/maxAgeMs is -1/)
   }))
 

@@ -3,13 +3,15 @@ import { mergePages } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
 import { type ActorQuery, pageLimits } from '../../node/routes/actor-messages.ts'
-import { GroupReader, type ReadTarget } from '../groups/pages.ts'
+import { GroupReader, type PointTarget } from '../groups/pages.ts'
 import { checkType } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
 import { batchBytes } from '../replica/seek.ts'
-import { readTargets, type TargetPorts } from './read-targets.ts'
+import type { ListPorts } from './sources.ts'
+
+export type TargetPorts = Pick<ListPorts, 'store' | 'groups' | 'members' | 'readPoints'>
 
 /** One page of a type in key order. Each value is a stored row, or null if the actor has only counters. */
 export async function seekRows(
@@ -48,8 +50,9 @@ export async function targetsOf(
   ports: TargetPorts,
   prefix: string,
   caller: Caller,
-): Promise<readonly ReadTarget[]> {
-  const targets = await readTargets(ports, prefix, undefined, caller)
-  if (targets === undefined) throw new Unavailable('no replica is known to be up to date')
+): Promise<readonly PointTarget[]> {
+  const targets = await ports.readPoints.targets({ prefix }, caller)
+  if (!targets.every(({ isCertain }) => isCertain))
+    throw new Unavailable('no replica is known to be up to date')
   return targets
 }

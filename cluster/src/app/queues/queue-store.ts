@@ -1,8 +1,7 @@
 /** Reads and updates the queues of an application, across its groups. */
 
 import type { Found } from '../../client/optimistic-retry.ts'
-import type { Points } from '../groups/catch-up.ts'
-import type { Group } from '../groups/groups.ts'
+import type { Group, Points } from '../groups/groups.ts'
 import type { Actor, Ref } from '../model/actors/definition.ts'
 import { actorIn, keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'

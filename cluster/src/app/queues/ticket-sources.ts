@@ -1,7 +1,6 @@
 /** Reads the tickets of a queue from those groups that are available (QU19). */
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
-import { catchUp, catchUpGroup, type Points } from '../groups/catch-up.ts'
-import type { Group, Groups } from '../groups/groups.ts'
+import type { Group, Groups, Points } from '../groups/groups.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
@@ -15,7 +14,7 @@ export interface TicketSourcePorts {
   readonly store: Store
   readonly groups: Groups
   readonly remote: RemoteClient
-  /** The log positions that include all acknowledged changes. A read-only client can find them too. */
+  /** The log positions that include all acknowledged changes. */
   points(caller: Caller): Promise<Points>
   /** The same for one group, but without its prepared transactions. */
   pointOf(group: Group, caller: Caller): Promise<number>
@@ -63,17 +62,17 @@ export class TicketSources {
     version: number,
     caller: Caller,
   ): Promise<Pick<AdmissionPorts, 'sources' | 'missing' | 'catchUp'>> {
-    const { store, groups } = this.#ports
+    const { store, groups, pointOf } = this.#ports
     const points = new Map<Group, number>()
     const catchUpAll = async (): Promise<void> => {
-      for (const [group, point] of await catchUp(store, groups, caller)) points.set(group, point)
+      for (const [group, point] of await this.#ports.points(caller)) points.set(group, point)
     }
     const reach = async (group: Group): Promise<void> => {
       const key = state.usage?.[sourceId(group)]?.lastRow
       const point = await this.ifAvailable(group, async () => {
         // The last admission may still be prepared there. A read of one of its rows waits for it.
         if (key !== undefined) await store.readRows([{ keyspace, key }], caller)
-        return catchUpGroup(store, groups, group, caller)
+        return pointOf(group, caller)
       })
       if (point !== undefined) points.set(group, point)
     }

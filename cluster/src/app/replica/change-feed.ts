@@ -1,7 +1,6 @@
 /** The changes of the actors of a group, as the replica in this process applies them: for subscriptions, and for timers. */
 import {
   type ChangeListener,
-  hasPreparedWrites,
   type IndexDefinition,
   type IndexReader,
   indexOf,
@@ -144,6 +143,11 @@ export class ChangeFeed implements ChangeListener, ChangeHolder {
     return replica === undefined ? this.#hadReplica : replica.isRebuilding === true
   }
 
+  /** False before the replica has applied a slot, and after it has left its group. */
+  get hasState(): boolean {
+    return this.#replica()?.hasState === true
+  }
+
   /** How far the replica is. */
   get point(): number {
     return this.#replica()?.index ?? 0
@@ -186,12 +190,6 @@ export class ChangeFeed implements ChangeListener, ChangeHolder {
     const replica = this.#replica()
     const none = { value: null, version: 0 }
     return (replica && valueAt(replica.store, { keyspace, key: row })) ?? none
-  }
-
-  /** Whether a transaction that was prepared up to this position has yet to write its rows. */
-  hasPreparedWrites(point: number): boolean {
-    const replica = this.#replica()
-    return replica !== undefined && hasPreparedWrites(replica.store, point)
   }
 
   /** The rows with a prefix, read lazily in row order. */

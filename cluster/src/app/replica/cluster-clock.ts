@@ -58,9 +58,9 @@ export class ClusterClock {
     return plus(this.#ahead, nowMs)
   }
 
-  /** By the answer of a member, for a process that has no replica. */
-  set(time: ClusterTime): void {
-    this.#ahead = plus(time, -this.#environment.nowMs())
+  /** For a process that has no replica: a member's response, and when it arrived, by the local clock. */
+  set(time: ClusterTime, receivedAt: number): void {
+    this.#ahead = plus(time, -receivedAt)
   }
 
   readonly #isKnown = (): boolean => this.now().earliestMs !== Number.NEGATIVE_INFINITY

@@ -51,6 +51,11 @@ export class Replica {
     return this.#data()?.leads === true
   }
 
+  /** Whether the group is available, as far as this replica can tell from the heartbeats of the other members. */
+  get hasLeader(): boolean {
+    return this.#data()?.hasLeader === true
+  }
+
   /** By the clock of the group. Undefined until the other members have told it. */
   get time(): ClusterTime | undefined {
     return clusterTime(this.#data(), this.#ports.monotonicMs(), this.#ports.wallMs)

@@ -14,6 +14,7 @@ const explanations = {
     'the members compute different index values. Make the function depend only on the state and key, and change `indexIds` or `indexVersions` when its results change',
   old_release:
     'the members run an earlier release of Synod, which cannot use an index for this caller. Upgrade the members',
+  // Only 0.5.0 and earlier releases scan for this reason.
   replica_lagging:
     'the replica in this process has not caught up in time. Check the load and the connections of this member',
 } as const

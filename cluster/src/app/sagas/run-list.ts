@@ -1,7 +1,7 @@
 /** [SG44] Lists the runs of all groups. */
 import { inspect } from 'node:util'
 import { rangeError, usageError } from '@synod/runtime/protocol'
-import type { Points } from '../groups/catch-up.ts'
+import type { Points } from '../groups/groups.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
 import { maxRunItems, type RunSummary } from '../groups/remote/run-queries.ts'
 import { checkType } from '../model/actors/definition.ts'

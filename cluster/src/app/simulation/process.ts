@@ -162,6 +162,7 @@ export class Process {
         level,
         clusterId: () => 'simulation',
         reachablePeers,
+        clockOf: group => this.#application?.wiring.clockOf(group),
       },
       true,
     )

@@ -55,12 +55,6 @@ export class SessionClient {
     return this.#node.isRemote === true
   }
 
-  /** Returns a function that says whether all requests since this call have gone to the first node. */
-  trackOwnNode(): () => boolean {
-    const failovers = this.#failovers
-    return () => failovers === this.#failovers && failovers % this.#nodes.length === 0
-  }
-
   /**
    * [CN2, CN3] `stallsAt`: an earlier deadline, which does not apply once a commit is in doubt (TB11). Throws
    * `AccessDenied`.

@@ -40,6 +40,8 @@ const responsiveMs = 200
 const maxSharedMs = 2_000
 
 type ReadMode = Pick<Extract<SessionRequest, { type: 'read' }>, 'claim' | 'fast'>
+/** Whether the local replica of a row's group reaches no leader. False without such a replica: the first read then shows it. */
+type LeaderCheck = (row: string) => boolean
 type Page = Extract<ScanAnswer, { status: 'ok' }>
 
 export class Store {
@@ -63,6 +65,7 @@ export class Store {
   readonly guessRows: Read
   readonly paces = new ClaimPolicy(() => this.environment.nowMs())
   readonly #groupOf: GroupOf
+  readonly #lacksLeader: LeaderCheck
   /** By group: when a quorum last served this process. */
   readonly #respondedMs = new Map<unknown, number>()
   #tickMs: number | undefined
@@ -74,7 +77,9 @@ export class Store {
     capacityError: CapacityCheck = () => undefined,
     groupOf?: GroupOf,
     versionGate: VersionGate = () => undefined,
+    lacksLeader: LeaderCheck = () => false,
   ) {
+    this.#lacksLeader = lacksLeader
     this.#versionGate = versionGate
     this.hasOneGroup = groupOf === undefined
     this.defer = environment.defer ?? process.nextTick
@@ -125,10 +130,12 @@ export class Store {
     return this.#tickMs
   }
 
-  /** [TB3] Whether the group of this row has recently served a read or a commit. */
+  /** [TB3] False if the group of this row is known to be unavailable, so that a commit would probably have an unknown outcome. */
   isResponsive(row: string): boolean {
     const respondedMs = this.#respondedMs.get(this.#groupOf(row))
-    return respondedMs !== undefined && this.tickMs() - respondedMs < responsiveMs
+    return (
+      (respondedMs !== undefined && this.tickMs() - respondedMs < responsiveMs) || !this.#lacksLeader(row)
+    )
   }
 
   #onResponse([first]: readonly OnKey[]): void {
@@ -226,22 +233,9 @@ export class Store {
     return { values: response.values, ageMs: response.ageMs ?? 0 }
   }
 
-  /** Waits until this process's replicas satisfy the bound, and returns their age. Undefined if they cannot. */
-  async localAge(bound: AgeBound, caller: Caller): Promise<number | undefined> {
-    const isOwnNode = this.#client.trackOwnNode()
-    const { ageMs, local } = await this.scan('', '\uffff', caller, 1, bound)
-    return local && isOwnNode() ? ageMs : undefined
-  }
-
   /** A page of the rows with this prefix, after another row. */
-  async scan(
-    prefix: string,
-    after: string | undefined,
-    caller: Caller,
-    limit = maxPageRows,
-    bound?: AgeBound,
-  ): Promise<Page> {
-    const range = { keyspace, prefix, limit, ...(after !== undefined && { after }), ...bound }
+  async scan(prefix: string, after: string | undefined, caller: Caller, limit = maxPageRows): Promise<Page> {
+    const range = { keyspace, prefix, limit, ...(after !== undefined && { after }) }
     const response = await this.#client.send(deadlineMs => ({ type: 'scan', ...range, deadlineMs }), caller)
     if (response.type === 'scanned' && response.status === 'ok') return response
     throw readError(response)

@@ -21,8 +21,7 @@ import {
   counterClaims,
   trackPredicate,
 } from '../calls/validated-reads.ts'
-import type { Points } from '../groups/catch-up.ts'
-import type { Group } from '../groups/groups.ts'
+import type { Group, Points } from '../groups/groups.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { Draft } from '../model/actors/draft.ts'
 import { actorIn } from '../model/actors/keys.ts'
@@ -43,8 +42,6 @@ export interface TransactionPorts extends Pick<DraftPorts, 'groups' | 'registry'
   readonly drops?: DropRecorder
   readonly bodies: Bodies
   readonly largeStates: LargeStateQueues
-  /** [SG39] Whether a speculative attempt reads from the leader without a quorum round. */
-  readonly hasFastReads?: boolean
   /** [SG37] Whether it may overtake this process's other transactions on its rows. */
   readonly skipsQueue?: boolean
   catchUp(caller: Caller): Promise<Points>
@@ -244,12 +241,11 @@ class Execution<Result> {
     this.#hasGuessed = false
     const startedMs = store.tickMs()
     let readMs = 0
-    const hasFastReads = this.#parts.hasFastReads === true && guess !== undefined
     const read: DraftPorts['read'] = async (rows, guessable) => {
       if (this.#isLate) throw bodies.late()
       const sentMs = store.tickMs()
       const { key } = rows[0] as OnKey
-      const isFast = hasFastReads && guessable !== undefined && this.#mayGuess(guessable, key)
+      const isFast = guess !== undefined && guessable !== undefined && this.#mayGuess(guessable, key)
       this.#hasGuessed ||= isFast
       const readRows = isFast ? store.guessRows : store.readRows
       const found = await this.#inTurn(ahead.size > 0, () => readRows(rows, caller))

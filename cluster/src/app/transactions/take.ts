@@ -2,8 +2,7 @@
 
 import { Unavailable } from '../../client/errors.ts'
 import type { Found, PrefetchedRows } from '../../client/optimistic-retry.ts'
-import type { Points } from '../groups/catch-up.ts'
-import type { Group, Groups } from '../groups/groups.ts'
+import type { Group, Groups, Points } from '../groups/groups.ts'
 import { pagesIn } from '../groups/pages.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
 import { indexName, type QueryOf, type QueryResponses } from '../groups/remote/protocol.ts'

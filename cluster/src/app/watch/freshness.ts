@@ -3,21 +3,16 @@ import { errorMessage, type NodeId, supports } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
 import { detached } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
-import { nowhereIn } from '../groups/catch-up.ts'
-import type { Group, Groups } from '../groups/groups.ts'
-import { positionRequest } from '../groups/pages.ts'
-import type { Received, RemoteClient } from '../groups/remote/client.ts'
-import type { QueryOf } from '../groups/remote/protocol.ts'
-import type { Caller, Environment } from '../model/environment.ts'
+import { type Group, type Groups, nowhereIn } from '../groups/groups.ts'
+import type { ReadPoints } from '../groups/read-points.ts'
+import type { Environment } from '../model/environment.ts'
 
 export interface FreshnessPorts {
   readonly groups: Groups
-  readonly members: RemoteClient
+  readonly readPoints: ReadPoints
   readonly environment: Environment
   readonly log: Log
   level(): number
-  /** Commits an empty command if this process may write, and returns the position of the group. */
-  mark(group: Group, caller: Caller): Promise<number>
 }
 
 /** A logical time in this process. Unlike a clock, it orders any two events. */
@@ -28,7 +23,8 @@ export interface ReadPoint {
   readonly ticket: Ticket
   readonly requestedMs: number
   readonly point: number
-  readonly member: NodeId
+  /** Unknown if the members run 0.3.0. */
+  readonly member: NodeId | undefined
 }
 
 const tickMs = 1_000
@@ -204,7 +200,7 @@ export class Probe {
     if (response === undefined) return false
     this.#hasReachedQuorum = true
     if (ticket > this.currentAt) {
-      this.latest = { ticket, requestedMs, point: response.place.point, member: response.member }
+      this.latest = { ticket, requestedMs, point: response.changedAt, member: response.member }
       this.#lastError = undefined
       this.#first.resolve()
       for (const listener of this.listeners) listener()
@@ -212,22 +208,20 @@ export class Probe {
     return true
   }
 
-  async #ask(): Promise<Received<QueryOf<'snapshot'>> | undefined> {
-    const { groups, members, environment, level, mark } = this.#ports
+  #ask(): ReturnType<ReadPoints['attempt']> {
+    const { groups, readPoints, environment } = this.#ports
     const group = this.#group
-    const barrier = { prefix: nowhereIn(group, groups).key, maxAgeMs: 0, awaitsPrepared: true }
-    const isGood = ({ ageMs, point }: Received<QueryOf<'snapshot'>>): boolean =>
-      ageMs !== undefined && point > 0
-    const response = await members.round(
+    const barrier = {
+      prefix: nowhereIn(group, groups).key,
+      maxAgeMs: 0,
+      awaitsPrepared: true,
+      subscribes: true,
+    }
+    return readPoints.attempt(
       group,
-      { ...positionRequest, barrier },
-      { prefer: this.member, isGood },
+      barrier,
+      { dueAt: environment.nowMs() + tickMs },
+      { prefer: this.member },
     )
-    if (response !== undefined && isGood(response)) return response
-    // A group without any command serves no barrier, and neither does a member of 0.3.0.
-    const hasBarriers = supports(level(), 'liveQueries')
-    if (hasBarriers && this.latest !== undefined) return undefined
-    const point = await mark(group, { dueAt: environment.nowMs() + tickMs })
-    return hasBarriers ? undefined : members.round(group, { ...positionRequest, point })
   }
 }

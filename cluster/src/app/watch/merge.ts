@@ -17,7 +17,7 @@ import { Tail, type TailPorts } from './tail.ts'
 export interface MergePorts extends TailPorts {
   readonly groups: Groups
   /** A position that includes every acknowledged change. Throws `Unavailable`. */
-  mark(group: Group): Promise<number>
+  pointOf(group: Group): Promise<number>
 }
 
 type Changes = QueryResponses['changes']
@@ -114,7 +114,7 @@ export class Merge {
     const first = await ask(0)
     if (first !== undefined && first.status !== 'behind') return first
     // No member will reach a position in the history of other data.
-    if ((await this.#ports.mark(group)) < place.point) return undefined
+    if ((await this.#ports.pointOf(group)) < place.point) return undefined
     return this.#until(async turn => {
       const next = await ask(turn)
       return next?.status === 'behind' ? undefined : next

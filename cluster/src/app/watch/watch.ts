@@ -11,8 +11,8 @@ import { Subscription, type SubscriptionPorts } from './subscription.ts'
 import type { Update, WatchOptionsWith } from './update.ts'
 
 export interface WatchPorts
-  extends Omit<SubscriptionPorts, 'mark' | 'retained' | 'onRead'>,
-    Pick<FreshnessPorts, 'mark'> {
+  extends Omit<SubscriptionPorts, 'pointOf' | 'retained' | 'onRead'>,
+    Pick<FreshnessPorts, 'readPoints'> {
   readonly calls: CallRunner
   /** The same object for all applications of a simulation. */
   readonly cluster: object
@@ -67,11 +67,12 @@ export class Subscriptions {
     isInternal = false,
   ): Updates<State> {
     checkOptions(options)
-    const { calls, mark, access } = this.#ports
+    const { calls, readPoints, access } = this.#ports
     const ports: SubscriptionPorts = {
       ...this.#ports,
       retained: this.#retained,
-      mark: (group: Group) => calls.run(`${actor.type} watch`, keys, caller => mark(group, caller)),
+      pointOf: (group: Group) =>
+        calls.run(`${actor.type} watch`, keys, caller => readPoints.of(group, caller)),
       onRead: read => this.#onRead(read),
     }
     const subscribe = (signal: AbortSignal | undefined): Updates<State> =>

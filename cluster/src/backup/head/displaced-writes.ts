@@ -63,8 +63,7 @@ export class DisplacedWrites {
     options.log('error', report, {})
     try {
       if (this.#prefix.data()?.isLeader === true) {
-        // The earlier copy may have been deleted, and a disposable disk does not outlive the exit.
-        const earlier = this.#prefix.isExclusive ? undefined : claim.record.displacedTo
+        const earlier = claim.record.displacedTo
         const location = earlier ?? (await this.#upload())
         if (claim.state === 'stale') this.#prefix.record({ displacedTo: location })
         this.#onStored()

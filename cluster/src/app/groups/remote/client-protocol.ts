@@ -8,6 +8,7 @@ import type { Change } from '../../model/actors/row.ts'
 import type { IdempotencyLimits } from '../../model/idempotency/records.ts'
 import type { QueueLease } from '../../model/queues/leases.ts'
 import type { DropReport } from '../../model/schedules/timer-pass.ts'
+import type { QueryResponses } from './protocol.ts'
 import type { ResponseChunk, ServerRequest } from './server.ts'
 
 export type ClientRequest =
@@ -48,6 +49,8 @@ export interface GroupInfo {
   readonly members: readonly NodeId[]
   /** Of the member that responds. */
   readonly isLeader: boolean
+  /** [AP73] Absent if the member has no replica of the group, or runs 0.5.0. */
+  readonly clock?: QueryResponses['time']
 }
 
 /** [CN6] A long poll for due rows of these actor and saga types. Only the leader of the group responds. */

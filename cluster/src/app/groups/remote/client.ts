@@ -8,17 +8,24 @@ import type { SessionEndpoint } from '../../store/session-client.ts'
 import type { Group } from '../groups.ts'
 import type { WorkResponse } from './client-protocol.ts'
 import { handleQuery } from './handlers.ts'
-import { maxQueryWaitMs, type NotReady, type QueryResponses } from './protocol.ts'
+import {
+  type Barrier,
+  maxQueryWaitMs,
+  type NotReady,
+  type PassedBarrier,
+  type QueryResponses,
+} from './protocol.ts'
 import type { ResponderPorts } from './responder.ts'
 import { type AnyQuery, maxChunkMs, type ResponseChunk, type ServerRequest, serverAddress } from './server.ts'
 
 /** A response, its sender, and when the query was sent, by the local clock. */
 export type Received<Query extends AnyQuery> = (QueryResponses & {
   readonly work: WorkResponse
-})[Query['type']] & {
-  readonly askedAt: number
-  readonly member: NodeId
-}
+})[Query['type']] &
+  PassedBarrier & {
+    readonly askedAt: number
+    readonly member: NodeId
+  }
 
 export interface RoundOptions<Query extends AnyQuery> {
   /** If it returns false, the next member is queried. */
@@ -58,11 +65,18 @@ export class RemoteClient {
 
   /** Throws `Unavailable` if no member responds in time, and `AccessDenied` if none accepts the token. */
   ask<Query extends AnyQuery>(group: Group, query: Query, caller: Caller): Promise<Received<Query>> {
-    return this.until(group, caller, () => this.round(group, query, { dueAt: caller.dueAt }))
+    const round = (): Promise<Received<Query> | undefined> =>
+      this.round(group, query, { dueAt: caller.dueAt })
+    return this.until(group, caller, round, 'barrier' in query ? query.barrier : undefined)
   }
 
-  /** Repeats `round` until it has a result. */
-  async until<Result>(group: Group, { dueAt }: Caller, round: () => Promise<Result | undefined>) {
+  /** Repeats `round` until it has a result. `barrier` is that of its query, for the error message. */
+  async until<Result>(
+    group: Group,
+    { dueAt }: Caller,
+    round: () => Promise<Result | undefined>,
+    barrier?: Barrier,
+  ): Promise<Result> {
     const { environment } = this.#ports
     for (;;) {
       const result = await round()
@@ -72,7 +86,7 @@ export class RemoteClient {
         const { problems } = this.#sessionNodes[0] as SessionEndpoint
         const cause = problems === undefined ? '' : ` (${problems})`
         throw new Unavailable(
-          `no member of ${group.name} (${members}) responded in time${cause}; no changes were applied`,
+          `no member of ${group.name} (${members}) ${failureOf(barrier)}${cause}; no changes were applied`,
         )
       }
       await environment.sleep(pauseMs)
@@ -97,7 +111,7 @@ export class RemoteClient {
       const askedAt = environment.nowMs()
       if (askedAt > dueAt) break
       const response = await (member === group.replica.node && sent.type !== 'work'
-        ? handleQuery(group, sent, this.#ports)
+        ? handleQuery(group, sent, this.#ports, dueAt)
         : this.#queryRemote(member, group, sent, dueAt))
       if (response === undefined) continue
       if ('notReady' in response) {
@@ -162,4 +176,10 @@ export class RemoteClient {
     })
     return (reply.outcome === 'answered' && (reply.result as ResponseChunk | null)) || undefined
   }
+}
+
+function failureOf(barrier: Barrier | undefined): string {
+  if (barrier === undefined) return 'responded in time'
+  const state = barrier.maxAgeMs > 0 ? `at most ${barrier.maxAgeMs} ms old` : 'current'
+  return `confirmed in time that its data is ${state}, which needs a leader and a majority`
 }

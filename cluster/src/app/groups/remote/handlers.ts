@@ -1,12 +1,20 @@
 /** Executes the queries of this and other processes on the local replica of a group. */
 
-import { type ScanAnswer, sizeOf } from '@synod/actors'
+import { sizeOf, transactionLimits } from '@synod/actors'
 import { type Json, StorageError } from '@synod/runtime/protocol'
 import { Unavailable } from '../../../client/errors.ts'
 import type { Actor } from '../../model/actors/definition.ts'
-import { actorIn, keyspace } from '../../model/actors/keys.ts'
-import type { Change } from '../../model/actors/row.ts'
+import { actorIn, rowKey } from '../../model/actors/keys.ts'
+import type { Change, Row } from '../../model/actors/row.ts'
 import { countersOf, rowsOf } from '../../model/actors/stored-actor.ts'
+import {
+  collectionLimits,
+  entryKey,
+  entryPrefix,
+  headIn,
+  indexesIn,
+  rowStart,
+} from '../../model/collections/format.ts'
 import type { Environment, SessionNode } from '../../model/environment.ts'
 import { identityOf, isSameIndex } from '../../model/index-identity/identity.ts'
 import type { IndexResult } from '../../model/indexes/encoding.ts'
@@ -17,13 +25,11 @@ import type { LogPosition } from '../../replica/cursor.ts'
 import { type NamedIndex, needsOfList } from '../../replica/indexes.ts'
 import type { Mismatch } from '../../replica/scan-reports.ts'
 import { batchBytes, isSkipPending } from '../../replica/seek.ts'
-import { tryRead } from '../../replica/try-read.ts'
-import { catchUpMs } from '../catch-up.ts'
+import type { Barriers } from '../barriers.ts'
 import type { Group } from '../groups.ts'
 import { maxSnapshotBytes, type Range, rangeOf, snapshotRows } from '../range.ts'
 import {
   type AnyResponse,
-  type Barrier,
   type GroupQuery,
   type IndexId,
   indexId,
@@ -37,6 +43,7 @@ export interface HandlerPorts {
   readonly environment: Environment
   /** The node of this process. */
   readonly node: SessionNode
+  readonly barriers: Barriers
   /** Of idempotency keys. */
   readonly retentionMs: number
   /** By type. */
@@ -45,17 +52,34 @@ export interface HandlerPorts {
 
 /** How long a member waits for its index before the caller tries the next member. */
 const indexWaitMs = 50
+const positionPollMs = 10
 
 /** Undefined if another member must respond, as for an unknown query of a later release. */
 export async function handleQuery(
   group: Group,
   query: GroupQuery,
   ports: HandlerPorts,
+  dueAt?: number,
 ): Promise<AnyResponse | undefined> {
   const { feed } = group
   if (query.type === 'changes') return changes(group, query, ports.environment)
   if (query.type === 'time') return time(group, ports)
-  if (query.type === 'snapshot' && query.barrier) return afterBarrier(group, query.barrier, ports)
+  if (!query.barrier) return readAtPoint(group, query, ports)
+  const ageMs = await ports.barriers.pass(group, query.barrier, dueAt)
+  if (ageMs === undefined) return undefined
+  feed.notice()
+  const { point } = feed
+  if (query.type === 'snapshot') return { items: [], place: positionOf(feed), point, ageMs }
+  const response = await readAtPoint(group, { ...query, point: Math.max(point, query.point) }, ports)
+  return response && { ...response, readPoint: { point, ageMs } }
+}
+
+async function readAtPoint(
+  group: Group,
+  query: Exclude<GroupQuery, QueryOf<'changes' | 'time'>>,
+  ports: HandlerPorts,
+): Promise<AnyResponse | undefined> {
+  const { feed } = group
   await awaitPosition(group, query.point, maxQueryWaitMs, ports.environment)
   if (!group.isHere || feed.isRebuilding || feed.point < query.point) return undefined
   const respond = (): AnyResponse | undefined => read(group, query, ports)
@@ -66,6 +90,7 @@ export async function handleQuery(
       if (index === undefined) throw new Unavailable('the index of runs is being built: retry later')
       return readRuns(group, index, query)
     }
+    if (query.type === 'entries') return entries(group, query)
     if (query.type === 'snapshot' && (query.range.keys !== '' || query.maxBytes === 0)) return respond()
     // A reload may replace the definition meanwhile.
     const wanted = indexFor(query, ports)
@@ -80,37 +105,6 @@ export async function handleQuery(
     if (!(error instanceof Unavailable || error instanceof StorageError)) throw error
     return query.acceptsNotReady && { notReady: error.message }
   }
-}
-
-async function afterBarrier(
-  group: Group,
-  { prefix, maxAgeMs, awaitsPrepared }: Barrier,
-  { node, environment }: HandlerPorts,
-): Promise<QueryResponses['snapshot'] | undefined> {
-  const { feed } = group
-  const { contents } = feed
-  const dueAt = environment.nowMs() + maxQueryWaitMs
-  if (typeof prefix !== 'string' || !(maxAgeMs >= 0)) return undefined
-  const request = {
-    type: 'scan',
-    keyspace,
-    prefix,
-    after: `${prefix}\uffff`,
-    limit: 1,
-    maxAgeMs: Number(maxAgeMs),
-    deadlineMs: maxQueryWaitMs,
-  }
-  const reply = await node.ask(node.session, request, maxQueryWaitMs)
-  const scanned = reply.outcome === 'answered' ? (reply.result as ScanAnswer) : undefined
-  if (scanned?.status !== 'ok' || !scanned.local) return undefined
-  const { point } = feed
-  while (awaitsPrepared === true && tryRead(() => feed.hasPreparedWrites(point)) !== false) {
-    if (environment.nowMs() >= dueAt) return undefined
-    await environment.sleep(catchUpMs)
-  }
-  if (!group.isHere || feed.contents !== contents) return undefined
-  feed.notice()
-  return { items: [], place: positionOf(feed), point: feed.point, ageMs: scanned.ageMs ?? 0 }
 }
 
 function indexFor(query: GroupQuery, ports: HandlerPorts): NamedIndex | undefined {
@@ -150,12 +144,31 @@ function snapshot(group: Group, { range, maxBytes }: QueryOf<'snapshot'>): Query
   return items === undefined ? { ...position, items: [], exceededBytes: limit } : { ...position, items }
 }
 
-function time(group: Group, { retentionMs }: HandlerPorts): QueryResponses['time'] | undefined {
+function entries({ feed }: Group, query: QueryOf<'entries'>): QueryResponses['entries'] {
+  const { of, key, field, step, after } = query
+  const own = { key: rowKey(of, key), ...feed.found(rowKey(of, key)) }
+  const items = [own]
+  const head = headIn((own.value as unknown as Row | null)?.collections, field)
+  if (head === undefined) return { items }
+  const indexes = indexesIn(head, { step, after, limit: Math.min(query.limit, collectionLimits.pageEntries) })
+  let bytes = 0
+  for (const start of new Set(indexes.map(index => rowStart(head, index)))) {
+    const row = entryKey(entryPrefix(of, key, field), head, start)
+    const found = feed.found(row)
+    bytes += sizeOf(found.value)
+    if (bytes > transactionLimits.resultBytes && items.length > 1) break
+    items.push({ key: row, ...found })
+  }
+  return { items }
+}
+
+export function time(group: Group, { retentionMs }: HandlerPorts): QueryResponses['time'] | undefined {
   const now = group.isHere ? group.replica.time : undefined
   return now && { ...now, rememberMs: retentionMs, keyCount: group.records.keyCount }
 }
 
-async function awaitPosition(
+/** For a position that another member has reported. The local replica lags then, and has no event for it. */
+export async function awaitPosition(
   group: Group,
   point: number,
   waitMs: number,
@@ -163,7 +176,7 @@ async function awaitPosition(
 ): Promise<void> {
   const dueAt = environment.nowMs() + waitMs
   while (group.isHere && group.feed.point < point && environment.nowMs() < dueAt)
-    await environment.sleep(catchUpMs)
+    await environment.sleep(positionPollMs)
 }
 
 function positionOf({ place: { point, history } }: ChangeFeed): LogPosition {

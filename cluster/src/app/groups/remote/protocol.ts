@@ -4,6 +4,7 @@ import type { Found } from '../../../client/optimistic-retry.ts'
 import type { Actor } from '../../model/actors/definition.ts'
 import type { Change } from '../../model/actors/row.ts'
 import { countersOf } from '../../model/actors/stored-actor.ts'
+import type { EntryRange } from '../../model/collections/format.ts'
 import type { ClusterTime } from '../../model/environment.ts'
 import { type IndexIdentity, identityOf } from '../../model/index-identity/identity.ts'
 import type { IndexResult } from '../../model/indexes/encoding.ts'
@@ -63,7 +64,17 @@ export function indexName(actor: Actor, name: string, value: IndexResult): Index
 export type GroupQuery = QueryBody & {
   /** The sender understands `NotReady`. 0.2.0 does not, and gets no response instead. */
   readonly acceptsNotReady?: true
+  /** [OQ20] The member passes it before it reads. 0.3.0 ignores it, and 0.5.0 observes it only with `snapshot`. */
+  readonly barrier?: Barrier
 }
+
+/** Part of the response to a query with a barrier, except for `snapshot`. */
+export interface PassedBarrier {
+  readonly readPoint?: { readonly point: number; readonly ageMs: number }
+}
+
+/** The times are by the local clock. */
+export type ClockReading = QueryResponses['time'] & { readonly askedAt: number; readonly receivedAt: number }
 
 /** [OQ11] The response of a member whose index cannot be read yet. */
 export interface NotReady {
@@ -76,6 +87,8 @@ export interface Barrier {
   readonly maxAgeMs: number
   /** Waits for the prepared transactions of the whole group, which may be acknowledged already. 0.4.0 ignores it. */
   readonly awaitsPrepared?: boolean
+  /** The sender waits for the next changes on this member, so the leader announces them at once. 0.5.0 ignores it. */
+  readonly subscribes?: boolean
 }
 
 type QueryBody =
@@ -90,9 +103,15 @@ type QueryBody =
       readonly point: number
       /** 0 requests no rows. 0.2.0 neither sends nor observes it. */
       readonly maxBytes?: number
-      /** [OQ20] The member first makes this follower read, and responds only if its replica serves it. 0.3.0 ignores it. */
-      readonly barrier?: Barrier
     }
+  /** [CO3] The row of an actor, and those of a page of its collection. It needs cluster version 6. */
+  | ({
+      readonly type: 'entries'
+      readonly of: string
+      readonly key: string
+      readonly field: string
+      readonly point: number
+    } & EntryRange)
   /** A long poll for their later changes. */
   | {
       readonly type: 'changes'
@@ -139,6 +158,8 @@ export interface QueryResponses extends RunResponses {
     readonly place: LogPosition
     readonly point: number
   }
+  /** The rows of the page may end early, at the size limit of a read. */
+  readonly entries: { readonly items: readonly (Found & { readonly key: string })[] }
   readonly changes:
     | {
         readonly status: 'ok'
@@ -166,7 +187,7 @@ export interface QueryResponses extends RunResponses {
 }
 
 export type QueryOf<Type extends GroupQuery['type']> = Extract<GroupQuery, { readonly type: Type }>
-export type AnyResponse = QueryResponses[GroupQuery['type']] | NotReady
+export type AnyResponse = (QueryResponses[GroupQuery['type']] & PassedBarrier) | NotReady
 
 /** How long a member waits for a log position, or for a change. */
 export const maxQueryWaitMs = 1_000

@@ -37,7 +37,7 @@ async function responseTo(
   const { feed, replica, offers } = group
   if (query.type === 'work' && query.wanted !== undefined) ports.onWorkerWanted?.(group, query.wanted)
   // Without `replicas`, `isHere` is true even before the replica has its rows.
-  if (feed.point === 0 || !replica.members.includes(replica.node)) return undefined
+  if (!feed.hasState || !replica.members.includes(replica.node)) return undefined
   if (query.type !== 'work') return await handleQuery(group, query, ports)
   if (replica.leads && 'dropped' in query) {
     ports.drops?.receive(query.dropped)

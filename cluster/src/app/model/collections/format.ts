@@ -59,6 +59,19 @@ export function rowStart({ packed = 0 }: Head, index: number): number {
   return index < packed ? index - (index % packedEntries) : index
 }
 
+export interface EntryRange {
+  readonly limit: number
+  readonly step: 1 | -1
+  readonly after: number | undefined
+}
+
+/** The indexes of a page, in its order. */
+export function indexesIn({ length }: Head, { limit, step, after }: EntryRange): readonly number[] {
+  const first = step === 1 ? (after ?? -1) + 1 : Math.min(after ?? length, length) - 1
+  const remaining = step === 1 ? length - first : first + 1
+  return Array.from({ length: Math.min(limit, remaining) }, (_, offset) => first + step * offset)
+}
+
 export function entryKey(prefix: string, head: Head, index: number): string {
   return `${prefix}${head.generation}.${String(rowStart(head, index)).padStart(indexDigits, '0')}`
 }
