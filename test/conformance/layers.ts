@@ -46,6 +46,7 @@ const library: Readonly<Record<string, string>> = {
   transactions: 'transactions over actors',
   queries: '`read`, `list`, `find` and `entries`',
   watch: 'subscriptions',
+  snapshots: 'functions whose reads form one snapshot',
   idempotency: 'retention of idempotency keys and results',
   timers: 'the timer scheduler and the outbox',
   collections: 'garbage collection of entries',

@@ -38,10 +38,9 @@ export {
   type LiveCaller,
   type LiveDefinition,
   type LiveFunction,
-  type LiveListOptions,
   mutation,
   PublicError,
-  type QueryDatabase,
+  type QueryDefinition,
   query,
 } from './live/definition.ts'
 export type { LiveLimits, LiveRequest, ServeOptions } from './live/options.ts'
@@ -144,5 +143,6 @@ export type {
 } from './sagas/control.ts'
 export type { RunList, RunListOptions, TimeRange } from './sagas/run-list.ts'
 export { type SimulateOptions, simulate } from './simulation/simulate.ts'
+export type { Database, LiveListOptions, QueryDatabase } from './snapshots/reads.ts'
 export type { Update, WatchOptions, WatchOptionsWith } from './watch/update.ts'
 export type { Emitted, StreamOptions } from './workflows/histories.ts'

@@ -22,7 +22,14 @@ test('[AP200] both entry points have the same names, and share everything that h
   const released = exportsOf('index.ts')
   expect([...exportsOf('strict.ts').keys()].filter(name => !released.has(name))).toEqual([null])
   const replaced = Object.entries(strict).filter(([name, value]) => value !== Reflect.get(synod, name))
-  expect(replaced.map(([name]) => name).sort()).toEqual(['actor', 'job', 'saga', 'simulate', 'workflow'])
+  expect(replaced.map(([name]) => name).sort()).toEqual([
+    'actor',
+    'job',
+    'query',
+    'saga',
+    'simulate',
+    'workflow',
+  ])
 })
 
 test('[AP201] every extended interface is exported under its plain name', () => {

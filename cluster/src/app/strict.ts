@@ -3,6 +3,7 @@ import type { ExtendedApplication } from './application/application.ts'
 import type { ExtendedConnected } from './connect/connect.ts'
 import * as synod from './index.ts'
 import type { ExtendedJoined } from './join/member.ts'
+import type { StrictQuery } from './live/definition.ts'
 import { definingFile } from './model/actors/defining-file.ts'
 import type { ExtendedJobContext } from './model/jobs/definition.ts'
 import type { ExtendedStepContext } from './model/sagas/definition.ts'
@@ -22,6 +23,7 @@ export type {
   ExtendedWorkflowStepContext as WorkflowStepContext,
 } from './model/workflows/definition.ts'
 export type { ExtendedSagaControl as SagaControl } from './sagas/control.ts'
+export type { ExtendedQueryDatabase as QueryDatabase } from './snapshots/reads.ts'
 
 /** The argument of `job`. */
 export type JobDefinition<Args = never, Result = unknown, Input = unknown> = synod.JobDefinition<
@@ -65,6 +67,10 @@ export const saga: typeof synod.saga = definition =>
 export const workflow: typeof synod.workflow = definition =>
   synod.workflow(withDefaults(definition, { unwindOnCancel: true, exclusiveAttempts: true }))
 
+/** Defines a live query, as in `synod`. Default: `alwaysConsistent: true`. */
+export const query: StrictQuery = definition =>
+  synod.query(withDefaults(definition, { alwaysConsistent: true }) as never)
+
 /** Runs a deterministic simulation test, as in `synod`. Default: `failOnBackgroundErrors: true`. */
 export const simulate = ((...[options, ...programs]: Parameters<typeof synod.simulate>) =>
   synod.simulate(
@@ -79,7 +85,11 @@ export const join = synod.join as (options: synod.JoinOptions) => Promise<Extend
 export const connect = synod.connect as (options: synod.ConnectionOptions) => Promise<ExtendedConnected>
 
 type Defaults = Partial<
-  synod.JobDefinition & synod.WorkflowDefinition & synod.SimulateOptions & synod.Actor['definition']
+  synod.JobDefinition &
+    synod.WorkflowDefinition &
+    synod.SimulateOptions &
+    synod.Actor['definition'] &
+    Pick<synod.QueryDefinition<undefined, never, never>, 'alwaysConsistent'>
 >
 
 /** [AP200] Sets each option that is undefined, in a copy. The function of `synod` does all validation. */

@@ -43,9 +43,12 @@ import {
   type ListOptionsWith,
   list,
 } from '../queries/list.ts'
-import { findQuery, type IndexRange, listQuery } from '../queries/query.ts'
-import { type ReadResult, readState } from '../queries/read.ts'
+import type { OffsetPorts } from '../queries/offset.ts'
+import { countQuery, type IndexRange } from '../queries/query.ts'
+import { exists, type ReadResult, readState } from '../queries/read.ts'
+import { select } from '../queries/sources.ts'
 import { type ExtendedSagaControl, type RunCall, type SagaControl, sagaControl } from '../sagas/control.ts'
+import type { Database } from '../snapshots/reads.ts'
 import type { Update, WatchOptionsWith } from '../watch/update.ts'
 import type { Emitted, StreamOptions } from '../workflows/histories.ts'
 import { type ApplicationPorts, Wiring } from './wiring.ts'
@@ -284,18 +287,36 @@ export class Application {
     value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
   ): Promise<number>
   count(actor: Actor, scope = '', ...match: unknown[]): Promise<number> {
-    const { calls, registry, pacer } = this.#wiring
-    return withCallSite(() =>
-      pacer.pace(() =>
-        count(
-          match.length === 0
-            ? listQuery(registry.prefer(actor), scope, {})
-            : findQuery(registry.require(actor), scope, match[0], {}),
-          () => this.#wiring.listPorts,
-          read => calls.run(`${actor.type} count`, scope, read),
-        ),
-      ),
-    )
+    const { calls, registry, pacer, listPorts } = this.#wiring
+    // Each step has its own deadline.
+    const read: OffsetPorts['read'] = (query, limit, skip) =>
+      calls.run(`${actor.type} count`, scope, async caller => {
+        const { selections } = await select(listPorts, { query, limit, skip, bound: undefined, caller })
+        return selections
+      })
+    return withCallSite(() => pacer.pace(() => count(countQuery(registry, actor, scope, match), read)))
+  }
+
+  /**
+   * Whether the actor is stored. Without `alwaysStore`, an actor in its initial state is not. The read is linearizable, and does
+   * not fire due timers.
+   */
+  exists(actor: Actor, key: string): Promise<boolean> {
+    const { calls, registry, store } = this.#wiring
+    const read = (caller: Caller): Promise<boolean> => exists(store, registry.prefer(actor), key, caller)
+    return withCallSite(() => calls.run(`${actor.type} exists`, key, read))
+  }
+
+  /**
+   * Runs `body` on one snapshot, which includes every change that was acknowledged before the call. It may run several times, so
+   * it must have no side effects.
+   *
+   * @example
+   * const page = await app.query(async db => ({ total: await db.count(Lot), lots: await db.list(Lot, '', { limit: 20 }) }))
+   */
+  query<Result>(body: (db: Database) => Result | PromiseLike<Result>): Promise<Result> {
+    const { calls, queries } = this.#wiring
+    return withCallSite(() => calls.run('query', '', caller => queries.run(body, caller)))
   }
 
   /**
@@ -365,7 +386,7 @@ export interface App
 }
 
 /** `Application` of `synod/strict`. Later releases may add members, so do not implement it. */
-export interface ExtendedApplication extends App {
+export interface ExtendedApplication extends App, Pick<Application, 'query' | 'exists'> {
   /** Inspects, cancels and retries the sagas of all processes. */
   readonly sagas: ExtendedSagaControl
   /** Pauses, resumes and drains queues, and changes their limits. */

@@ -66,6 +66,8 @@ export function deferredApp(open: () => Promise<ExtendedApplication>): ExtendedA
     list: deferredMethod(open, 'list'),
     find: deferredMethod(open, 'find'),
     count: deferredMethod(open, 'count'),
+    exists: deferredMethod(open, 'exists'),
+    query: deferredMethod(open, 'query'),
     erase: deferredMethod(open, 'erase'),
     async *stream(workflow, key, options) {
       yield* (await open()).stream(workflow, key, options)

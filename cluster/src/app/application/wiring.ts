@@ -55,6 +55,7 @@ import { LeasedJobs } from '../sagas/leased-jobs.ts'
 import { SagaRequests } from '../sagas/requests.ts'
 import { StepTransactions } from '../sagas/step-transactions.ts'
 import type { WorkerOptions } from '../sagas/worker-options.ts'
+import { SingleQueries } from '../snapshots/single-queries.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { Store } from '../store/store.ts'
 import { versionGate, versionWait } from '../store/version-gate.ts'
@@ -154,6 +155,7 @@ export class Wiring {
   readonly #transactions: TransactionPorts
   readonly freshness: Freshness
   readonly subscriptions: Subscriptions
+  readonly queries: SingleQueries
   readonly log: Log
   readonly spanAttributes: Attributes | undefined
   readonly #deadlineMs: number
@@ -262,6 +264,8 @@ export class Wiring {
       access,
       calls: this.calls,
     })
+
+    this.queries = new SingleQueries({ reads: this, registry, cluster, slicer: this.pacer.functions })
 
     this.retention = new Retention({
       groups,

@@ -163,7 +163,7 @@ export class Groups {
 }
 
 /** A key of the group that never has a value. No actor has such a type. */
-export function nowhereIn({ replica }: Group, { all }: Groups): { keyspace: string; key: string } {
+export function nowhereIn({ replica }: Group, { all }: Groups) {
   const place = all.length === 1 ? '' : `${replica.shards[0]?.from.toString(16).padStart(8, '0')}~`
   return { keyspace, key: `${place}/~` }
 }

@@ -165,3 +165,17 @@ test('[OQ20] with replicas, neither queries nor a paused queue write to the log'
     await sleep(5_000)
     expect(commands() - before).toBe(0)
   }, 3))
+
+test('[SN5] app.query takes one round trip on a member, however many reads it has', () =>
+  onCluster(async ({ apps, measure }) => {
+    const query = (app: Application) =>
+      app.query(async db => [
+        await db.count(Account),
+        await db.find(Account, 'n', 0),
+        await db.read(Account, 'known'),
+      ])
+    for (const app of apps.slice(0, 2)) {
+      expect(await measure(() => query(app))).toEqual({ roundTrips: 1, commands: 0 })
+      expect(await measure(() => query(app).then(() => query(app)))).toEqual({ roundTrips: 2, commands: 0 })
+    }
+  }))

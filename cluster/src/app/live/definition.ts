@@ -2,14 +2,10 @@
 import { usageError } from '@synod/runtime/protocol'
 import { isReservedName } from '../../browser/client.ts'
 import { DefiniteError } from '../../client/errors.ts'
-import type { App } from '../application/application.ts'
-import type { Actor, IndexOf, Methods, ValueOf } from '../model/actors/definition.ts'
 import type { Schema, SchemaType } from '../model/actors/schema.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import type { Transaction } from '../model/transaction.ts'
-import type { FoundState, ListedState, Listing, ListOptionsWith } from '../queries/list.ts'
-import type { IndexRange } from '../queries/query.ts'
-import type { ReadResult } from '../queries/read.ts'
+import type { ExtendedQueryDatabase, QueryDatabase } from '../snapshots/reads.ts'
 
 /** The result of `authenticate`. Add your own fields, such as a role, and annotate the parameter of `run` with that type. */
 export interface LiveCaller {
@@ -17,39 +13,6 @@ export interface LiveCaller {
   readonly user: string
   /** When the client must authenticate again, as a date or in Unix milliseconds. Default: never. */
   readonly expiresAt?: Date | number | undefined
-}
-
-/** The options of `list` and `find` in a query. */
-export interface LiveListOptions<Counters extends boolean>
-  extends Omit<ListOptionsWith<Counters>, 'maxAgeMs'> {
-  /** Ends the page at this cursor. Pass the `after` of the following page, so that no row falls between the two. */
-  readonly until?: string | undefined
-}
-
-/** The reads of a query. They work as on the application, but share one snapshot of each replication group. */
-export interface QueryDatabase extends Pick<App, 'entries'> {
-  /** The start of this run, in Unix milliseconds. Use it instead of `Date.now()`, so that a repeated call reads the same ranges. */
-  readonly now: number
-  /** Reads the state of one actor, with its counters. */
-  read<On extends Methods, State extends object>(
-    actor: Actor<On, State>,
-    key: string,
-  ): Promise<Pick<ReadResult<State>, 'state'>>
-  /** Lists the stored actors whose keys start with `prefix`. */
-  list<On extends Methods, State extends object, Counters extends boolean = false>(
-    actor: Actor<On, State>,
-    prefix: string,
-    options?: LiveListOptions<Counters>,
-  ): Promise<Listing<ListedState<State, Counters>>>
-  /** Lists the actors that match a value or a range of an index. */
-  find<Type extends Actor, Name extends IndexOf<Type>, Counters extends boolean = false>(
-    actor: Type,
-    index: Name,
-    value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
-    options?: LiveListOptions<Counters>,
-  ): Promise<Listing<FoundState<Type, Counters>>>
-  /** Runs the query again at this time, even without a change. The earliest call counts, and a past time is ignored. */
-  expiresAt(time: Date | number): void
 }
 
 type ArgsBy<Args, Side extends 'input' | 'output'> = Args extends Schema ? SchemaType<Args, Side> : undefined
@@ -62,6 +25,25 @@ export interface LiveDefinition<Access, Args, Caller, Result> {
   readonly run: (access: Access, caller: Caller, args: ArgsBy<Args, 'output'>) => Result
 }
 
+/** The argument of `query`. */
+export interface QueryDefinition<Args, Caller, Result, Access = QueryDatabase>
+  extends LiveDefinition<Access, Args, Caller, Result> {
+  /**
+   * With `replicas`, rows in several groups may change so often that no consistent result is found. If true, the previous
+   * result then stays, and is marked stale. Default: false, which sends a result from one snapshot of each group.
+   */
+  readonly alwaysConsistent?: boolean | undefined
+}
+
+/** `query` of `synod/strict`, whose function gets the extended reads. */
+export type StrictQuery = <
+  Result,
+  ArgsSchema extends Schema | undefined = undefined,
+  Caller extends LiveCaller = LiveCaller,
+>(
+  definition: QueryDefinition<ArgsSchema, Caller, Result, ExtendedQueryDatabase>,
+) => LiveFunction<'query', ArgsBy<ArgsSchema, 'input'>, Awaited<Result>, Caller>
+
 /** The result of `query` or `mutation`. */
 export interface LiveFunction<Kind extends 'query' | 'mutation', Args, Result, Caller> {
   /** Whether it reads or writes. */
@@ -70,6 +52,8 @@ export interface LiveFunction<Kind extends 'query' | 'mutation', Args, Result, C
   readonly args: Schema | undefined
   /** The function, which only `serve` calls. */
   readonly run: (access: never, caller: Caller, args: never) => unknown
+  /** The option of a query. */
+  readonly alwaysConsistent?: boolean
   /** Only for type inference. */
   readonly '~types'?: { readonly args: Args; readonly result: Result }
 }
@@ -105,9 +89,12 @@ export function query<
   ArgsSchema extends Schema | undefined = undefined,
   Caller extends LiveCaller = LiveCaller,
 >(
-  definition: LiveDefinition<QueryDatabase, ArgsSchema, Caller, Result>,
+  definition: QueryDefinition<ArgsSchema, Caller, Result>,
 ): LiveFunction<'query', ArgsBy<ArgsSchema, 'input'>, Awaited<Result>, Caller> {
-  return { kind: 'query', args: checkedSchema('query', definition), run: definition.run }
+  const args = checkedSchema('query', definition, ['alwaysConsistent'])
+  const { run, alwaysConsistent = false } = definition
+  if (typeof alwaysConsistent !== 'boolean') throw usageError('alwaysConsistent must be true or false')
+  return { kind: 'query', args, run, ...(alwaysConsistent && { alwaysConsistent }) }
 }
 
 /**
@@ -132,8 +119,9 @@ export function mutation<
 function checkedSchema(
   kind: string,
   definition: { readonly args?: Schema | undefined; readonly run: unknown },
+  options: readonly string[] = [],
 ): Schema | undefined {
-  requireKnownOptions(kind, definition, ['args', 'run'])
+  requireKnownOptions(kind, definition, ['args', 'run', ...options])
   if (typeof definition?.run !== 'function')
     throw usageError(`${kind} needs a function: use ${kind}({ args, run })`)
   const { args } = definition

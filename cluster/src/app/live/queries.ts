@@ -2,19 +2,20 @@
 
 import { errorMessage } from '@synod/runtime/protocol'
 import { encode } from '../../browser/protocol.ts'
+import { Unavailable } from '../../client/errors.ts'
 import type { Wiring } from '../application/wiring.ts'
 import type { Commit } from '../replica/change-feed.ts'
+import { bytesOf, Dependencies, type ReadSet } from '../snapshots/dependencies.ts'
+import type { PassPorts } from '../snapshots/pass.ts'
+import { Source } from '../snapshots/source.ts'
 import type { Ticket } from '../watch/freshness.ts'
 import type { SharedBody } from './channel.ts'
 import type { LiveCaller } from './definition.ts'
-import { bytesOf, Dependencies, type ReadSet } from './dependencies.ts'
 import type { EndpointLog } from './endpoint-log.ts'
-import { type Api, type Call, subjectOf } from './outcomes.ts'
-import type { PassPorts } from './pass.ts'
+import { type Api, type Call, RequestError, subjectOf } from './outcomes.ts'
 import { type MeasuredCall, ReadBudget } from './read-budget.ts'
 import { type Returned, Run } from './run.ts'
 import { Scheduler, suspectLane, type Work } from './scheduler.ts'
-import { Source } from './source.ts'
 import { telemetryOf } from './telemetry.ts'
 import type { Validations } from './validations.ts'
 
@@ -123,9 +124,17 @@ export class LiveQueries {
       return source
     })
     this.#ports = {
-      wiring,
+      reads: wiring,
       maxReadBytes: this.#budget.maxBytes,
-      canHold: pass => this.#budget.canHold(pass, this.#runs.values()),
+      sizeError: () =>
+        new RequestError(
+          'LIMIT_EXCEEDED',
+          `the query reads more than ${this.#budget.maxBytes} bytes, a quarter of maxBytes`,
+        ),
+      memoryError: pass =>
+        this.#budget.canHold(pass, this.#runs.values())
+          ? undefined
+          : new Unavailable('concurrent queries hold more than a quarter of maxBytes'),
       sources: new Map(this.sources.map(source => [source.group, source])),
     }
     this.#scheduler = new Scheduler(wiring.store.environment, this.#budget.maxBytes, {
@@ -245,7 +254,7 @@ export class LiveQueries {
 
   #start(query: LiveQuery, onWait: () => void): Work {
     const [owner] = query.subscribers as Iterable<Subscriber> as [Subscriber]
-    const run: Run = new Run(this.#ports, {
+    const run: Run = new Run(this.#wiring, this.#ports, {
       lane: owner.lane,
       validations: this.#listener.validations,
       onWait,

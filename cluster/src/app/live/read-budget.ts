@@ -1,6 +1,7 @@
 /** Estimates the memory that the run of a query will read, and limits what concurrent runs hold (SPEC.md, LQ16). */
+
+import type { Pass } from '../snapshots/pass.ts'
 import type { Api, Call } from './outcomes.ts'
-import type { Pass } from './pass.ts'
 import { maxRunning } from './scheduler.ts'
 
 export interface MeasuredCall extends Call {

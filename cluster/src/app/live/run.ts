@@ -1,13 +1,14 @@
 /** Calls a query function until its reads form a snapshot (SPEC.md, LQ1), and reports when it reads its caller (LQ4). */
 import { Unavailable } from '../../client/errors.ts'
+import type { Wiring } from '../application/wiring.ts'
 import { asBody } from '../calls/nested-calls.ts'
 import { Pace } from '../calls/time-slices.ts'
 import { NewerState } from '../model/actors/row.ts'
+import { databaseOf } from '../snapshots/database.ts'
+import { Pass, type PassPorts } from '../snapshots/pass.ts'
 import type { Ticket } from '../watch/freshness.ts'
-import { databaseOf } from './database.ts'
 import type { LiveCaller } from './definition.ts'
 import { type Api, type Call, invoke } from './outcomes.ts'
-import { Pass, type PassPorts } from './pass.ts'
 import type { Lane } from './scheduler.ts'
 import type { Validations } from './validations.ts'
 
@@ -29,13 +30,13 @@ export class Run {
   pass: Pass
   hasTimedOut = false
   readonly #owner: RunOwner
-  readonly #ports: PassPorts
+  readonly #wiring: Wiring
   readonly #aborted = Promise.withResolvers<Returned>()
   #ticks = 0
 
-  constructor(ports: PassPorts, owner: RunOwner) {
+  constructor(wiring: Wiring, ports: PassPorts, owner: RunOwner) {
     this.#owner = owner
-    this.#ports = ports
+    this.#wiring = wiring
     this.pass = new Pass(ports)
   }
 
@@ -57,7 +58,7 @@ export class Run {
     caller: LiveCaller,
     publish: (returned: Returned, snapshotAt: 'now' | Ticket) => void,
   ): Promise<void> {
-    const { cluster, registry, pacer } = this.#ports.wiring
+    const { cluster, registry, pacer } = this.#wiring
     const { lane, validations, onWait } = this.#owner
     for (let count = 0; count < maxPasses; count++) {
       const { pass } = this
@@ -82,12 +83,13 @@ export class Run {
       if (pass.failure !== undefined) throw pass.failure
       // During a deployment, the page keeps its result until it reaches a process with the new code.
       if (typeof returned !== 'string' && returned.error instanceof NewerState) throw returned.error
-      const snapshotAt = pass.snapshotAt()
+      const acceptsSkew = count === maxPasses - 1 && api.functions.get(call.name)?.alwaysConsistent !== true
+      const snapshotAt = pass.snapshotAt(acceptsSkew)
       if (snapshotAt !== undefined) return publish(returned, snapshotAt)
       this.pass = pass.next()
     }
     throw new Unavailable(
-      `it has read other changing rows in each of ${maxPasses} attempts: if a range depends on the time, use db.now`,
+      `it has read other changing rows in each of ${maxPasses} attempts: if a range depends on the time, use db.now. If the rows lie in several replication groups, give their keys one prefix`,
     )
   }
 

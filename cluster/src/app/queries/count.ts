@@ -3,11 +3,10 @@
  * number. If a group cannot, the matches are read page by page, so that the memory use is bounded.
  */
 import { DefiniteError } from '../../client/errors.ts'
-import type { Caller } from '../model/environment.ts'
 import { beyond, type Skip } from '../replica/seek.ts'
+import type { OffsetPorts } from './offset.ts'
 import type { Query } from './query.ts'
 import { type Item, leadingItems, type Merged, merge } from './selection.ts'
-import { type ListPorts, select } from './sources.ts'
 
 export const countLimits = { pageRows: 1_000 } as const
 
@@ -24,25 +23,19 @@ interface Counted {
   readonly next?: Step
 }
 
-/** `call` gives each step its own deadline. */
-export async function count(
-  query: Query,
-  portsFor: (caller: Caller) => ListPorts,
-  call: (read: (caller: Caller) => Promise<Counted>) => Promise<Counted>,
-): Promise<number> {
+export async function count(query: Query, read: OffsetPorts['read']): Promise<number> {
   let total = 0
   for (let next: Step | undefined = { query, skip: skipAll }; next !== undefined; ) {
-    const step: Step = next
-    const counted = await call(caller => countStep(portsFor(caller), step, caller))
+    const counted = await countStep(read, next)
     total += counted.count
     next = counted.next
   }
   return total
 }
 
-async function countStep(ports: ListPorts, { query, skip }: Step, caller: Caller): Promise<Counted> {
+async function countStep(read: OffsetPorts['read'], { query, skip }: Step): Promise<Counted> {
   const limit = countLimits.pageRows
-  const { selections } = await select(ports, { query, limit, skip, bound: undefined, caller })
+  const selections = await read(query, limit, skip)
   const merged = merge(selections, query.interval)
   requireKnownValues(query, merged)
   const { items } = merged

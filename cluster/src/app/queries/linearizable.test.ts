@@ -32,6 +32,7 @@ const queries: Record<string, (app: Application, key: string, floor: number) => 
   count: async (app, _, floor) => ((await app.count(Meter, 'n', { lt: floor })) === 0 ? floor : -1),
   entries: async (app, key) =>
     (await app.entries(Meter, key, 'log', { reverse: true, limit: 1 })).entries[0]?.value ?? 0,
+  query: (app, key) => app.query(async db => (await db.read(Meter, key)).state.n),
   transaction: (app, key) => app.transaction(tx => tx.get(Meter, key).value()),
 }
 

@@ -1,7 +1,9 @@
 /** Validates the arguments of `list` and `find`, and translates them into an interval of positions. */
+
 import { usageError } from '@synod/runtime/protocol'
 import type { Actor, IndexElement } from '../model/actors/definition.ts'
 import { actorIn, checkKey } from '../model/actors/keys.ts'
+import type { Registry } from '../model/actors/registry.ts'
 import type { Change } from '../model/actors/row.ts'
 import {
   afterElements,
@@ -148,4 +150,16 @@ export function positionOf({ actor, index, interval }: Query, change: Change): s
   const key = actorIn(change.row)?.key ?? ''
   const position = index === undefined ? key : positionIn(actor, index, change)
   return position === null && interval.exact !== undefined ? interval.exact + key : position
+}
+
+/** The query of `count`, whose arguments are a prefix, or an index and a match. */
+export function countQuery(
+  registry: Registry,
+  actor: Actor,
+  scope: string,
+  match: readonly unknown[],
+): Query {
+  return match.length === 0
+    ? listQuery(registry.prefer(actor), scope, {})
+    : findQuery(registry.require(actor), scope, match[0], {})
 }

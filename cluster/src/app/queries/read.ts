@@ -45,6 +45,17 @@ export async function readState<On extends Methods, State extends object>(
   } as ReadResult<State>
 }
 
+/** [SN6] */
+export async function exists(
+  store: Pick<Store, 'readRows'>,
+  actor: Actor,
+  key: string,
+  caller: Caller,
+): Promise<boolean> {
+  checkKey(actor.type, key)
+  return (await store.readRows(rowsOf(actor, key), caller)).some(({ version }) => version > 0)
+}
+
 /** Completes listed states in place, and raises the page's age to that of the counters. */
 export async function addCounters(
   store: Pick<Store, 'readRowsWithin'>,

@@ -34,6 +34,10 @@ export class AnyProcess implements ExtendedApplication, LiveHost {
   readonly #awaited = new Map<Process['application'], number>()
   readonly entries: App['entries'] = (...args) =>
     this.#program.calling(this.#one().application.entries(...args))
+  readonly exists: ExtendedApplication['exists'] = (...args) =>
+    this.#program.calling(this.#one().application.exists(...args))
+  readonly query: ExtendedApplication['query'] = body =>
+    this.#program.calling(this.#one().application.query(body))
   readonly sagas: ExtendedApplication['sagas'] = this.#control('sagas', controlMethods)
   readonly queues: ExtendedApplication['queues'] = this.#control('queues', queueMethods)
   readonly schedules: ExtendedApplication['schedules'] = this.#control('schedules', scheduleMethods)

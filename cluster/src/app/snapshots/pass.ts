@@ -1,16 +1,16 @@
 /**
- * The reads of one call of a query function (SPEC.md, LQ1). Replicas keep no old versions, so each read sees the rows of its
+ * The reads of one call of a query function (SPEC.md, SN1 to SN4). Replicas keep no old versions, so each read sees the rows of its
  * own moment. The pass records the changes since its start, which tell afterwards whether the reads form a snapshot.
  */
 import { sizeOf } from '@synod/actors'
 import { type Json, StorageError } from '@synod/runtime/protocol'
 import { AccessDenied, Unavailable } from '../../client/errors.ts'
 import type { Found, OnKey } from '../../client/optimistic-retry.ts'
-import type { Wiring } from '../application/wiring.ts'
 import type { Group } from '../groups/groups.ts'
 import { actorIn, rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
+import { count, countLimits } from '../queries/count.ts'
 import { type Listing, pageOf } from '../queries/list.ts'
 import { type OffsetPorts, offsetLimits, selectAtOffset } from '../queries/offset.ts'
 import type { Query } from '../queries/query.ts'
@@ -23,16 +23,17 @@ import type { Ticket } from '../watch/freshness.ts'
 import type { Tail } from '../watch/tail.ts'
 import type { Reader } from './database.ts'
 import { isAffected, type ReadRange, type ReadSet } from './dependencies.ts'
-import { RequestError } from './outcomes.ts'
-import type { Source } from './source.ts'
+import type { Source, SourcePorts } from './source.ts'
 
 export interface PassPorts {
-  readonly wiring: Wiring
+  readonly reads: SourcePorts
   readonly sources: ReadonlyMap<Group, Source>
   /** For the rows that a pass holds, and separately for the changes that it records. */
   readonly maxReadBytes: number
-  /** `heldBytes` of the pass has increased. Returns false if the other runs leave no memory for that. */
-  canHold(pass: Pass): boolean
+  /** For a function that reads more than that. */
+  sizeError(): Error
+  /** `heldBytes` of the pass has increased. Returns an error if the other runs leave no memory for that. */
+  memoryError(pass: Pass): Unavailable | undefined
 }
 
 /** Rows as of the start of a pass, and those that it loads. */
@@ -42,6 +43,10 @@ interface Cache {
   bytes: number
   readonly rows: Map<string, Found>
   readonly pages: Map<string, { readonly type: string; readonly group: Group; readonly selection: Selection }>
+  /** [SN3] When each source last supplied something that is in the cache. */
+  readonly suppliedAt: Map<Source, Ticket>
+  /** [SN4] The counts whose matches fit into one page. */
+  readonly smallCounts: Set<string>
 }
 
 type ReadKind = 'rows' | 'page'
@@ -84,12 +89,19 @@ export class Pass implements Reader {
   constructor(
     ports: PassPorts,
     number = 0,
-    cache: Cache = { startedAtMs: Date.now(), bytes: 0, rows: new Map(), pages: new Map() },
+    cache: Cache = {
+      startedAtMs: Date.now(),
+      bytes: 0,
+      rows: new Map(),
+      pages: new Map(),
+      suppliedAt: new Map(),
+      smallCounts: new Set(),
+    },
   ) {
     this.#ports = ports
     this.#number = number
     this.#cache = cache
-    this.#startedAt = ports.wiring.freshness.now()
+    this.#startedAt = ports.reads.freshness.now()
     this.#startTickets = new Map(Array.from(ports.sources.values(), source => [source, source.currentAt]))
   }
 
@@ -118,7 +130,7 @@ export class Pass implements Reader {
   }
 
   async rows(keys: readonly OnKey[]): Promise<readonly Found[]> {
-    const { groups, store } = this.#ports.wiring
+    const { groups, store } = this.#ports.reads
     const { rows } = this.#cache
     this.#requireMemory()
     for (const { key } of keys) this.#rows.add(key)
@@ -135,7 +147,7 @@ export class Pass implements Reader {
         () => missing.some(({ key }) => this.#changes.has(key)),
       )
       const keyBytes = missing.reduce((sum, { key }) => sum + Math.max(key.length, rowOverheadBytes), 0)
-      this.#count(found.reduce((sum, { value }) => sum + sizeOf(value), keyBytes))
+      this.#addBytes(found.reduce((sum, { value }) => sum + sizeOf(value), keyBytes))
       for (const [at, { key }] of missing.entries()) rows.set(key, found[at] as Found)
     }
     await Promise.all(
@@ -158,9 +170,9 @@ export class Pass implements Reader {
   }
 
   async #readPage(query: Query, limit: number, offset: number): Promise<Listing<object>> {
-    const { groups, store } = this.#ports.wiring
-    const { actor, index, interval, prefix } = query
-    const needed = prefix === '' ? groups.all : [groups.of(rowKey(actor.type, prefix))]
+    const { store } = this.#ports.reads
+    const { actor, index, interval } = query
+    const needed = this.#groupsOf(query)
     const at = this.#ranges.push({ actor, index, interval }) - 1
     const read: OffsetPorts['read'] = async (rest, size, skip) => {
       const selections = await Promise.all(needed.map(group => this.#select(group, rest, size, skip)))
@@ -174,7 +186,7 @@ export class Pass implements Reader {
       if (index !== undefined) this.#rows.add(row)
       end = position
     }
-    // [LQ1] Changes can only be applied to rows that were read, so later passes read the rows before the page.
+    // [SN1] Changes can only be applied to rows that were read, so later passes read the rows before the page.
     const canSkip = needed.length === 1 && (this.#number === 0 || offset > offsetLimits.pageRows)
     const merged = await selectAtOffset(
       { environment: store.environment, read, onSkipped: onItem },
@@ -184,6 +196,31 @@ export class Pass implements Reader {
     for (const { key } of page.unreadable) this.#rows.add(rowKey(actor.type, key))
     if (page.next !== undefined) this.#ranges[at] = { actor, index, interval: through(interval, end) }
     return page
+  }
+
+  async count(query: Query): Promise<number> {
+    const { actor, index, interval } = query
+    const { smallCounts } = this.#cache
+    const needed = this.#groupsOf(query)
+    const key = JSON.stringify([actor.type, index, interval])
+    this.#addBytes(pageOverheadBytes)
+    // The matches of an index are not read, so any change of the type may take one of them out of the range.
+    this.#ranges.push({
+      actor,
+      index: undefined,
+      interval: index === undefined ? interval : keysWithPrefix(''),
+    })
+    const readsRows = smallCounts.has(key) && !needed.every(({ isHere }) => isHere)
+    const total = await count(query, (rest, limit, skip) =>
+      Promise.all(needed.map(group => this.#select(group, rest, limit, readsRows ? undefined : skip))),
+    )
+    if (total < countLimits.pageRows) smallCounts.add(key)
+    return total
+  }
+
+  #groupsOf({ actor, prefix }: Query): readonly Group[] {
+    const { groups } = this.#ports.reads
+    return prefix === '' ? groups.all : [groups.of(rowKey(actor.type, prefix))]
   }
 
   async #select(group: Group, query: Query, limit: number, skip: Skip | undefined): Promise<Selection> {
@@ -196,28 +233,28 @@ export class Pass implements Reader {
       return cached
     }
     let countedBytes = 0
-    const count = ({ bytes, size }: Selection): void => {
+    const account = ({ bytes, size }: Selection): void => {
       const addedBytes = pageOverheadBytes + key.length + bytes + rowOverheadBytes * size - countedBytes
       countedBytes += addedBytes
-      this.#count(addedBytes)
+      this.#addBytes(addedBytes)
     }
     const onBatch = (selection: Selection): void => {
       if (this.#isOver) throw new Unavailable('the run has ended')
-      count(selection)
+      account(selection)
     }
     const read = (tail: Tail, caller: Caller): Selection | Promise<Selection> => {
       // Later passes read spare rows, which replace those that concurrent writes remove from the page.
       const request = { query, limit: limit + 4 ** this.#number - 1, skip, caller, onBatch }
       if (tail.isLocal()) return selectLocally(group, request)
       return selectRemotely(
-        this.#ports.wiring.remote,
+        this.#ports.reads.remote,
         { group, point: tail.point, member: source.probe.member },
         request,
       )
     }
     // Any changed row of the type may have left the range.
     const selection = await this.#load(source, 'page', [type], read, () => this.#changedTypes.has(type))
-    count(selection)
+    account(selection)
     if (selection.skipped !== 'pending') this.#cache.pages.set(key, { type, group, selection })
     return selection
   }
@@ -240,15 +277,18 @@ export class Pass implements Reader {
       await source.probe.starting
       if (this.#isOver) return await never()
       this.#use(source, kind)
-      const dueAt = this.#ports.wiring.store.environment.nowMs() + readTimeoutMs
+      const dueAt = this.#ports.reads.store.environment.nowMs() + readTimeoutMs
       const pending = read(source.follow(types), { dueAt })
       if (hasChanged() || types.some(type => source.followedSince(type) > this.#startedAt))
         this.#moved.add(source)
+      this.#onSupplied(source)
       if (!(pending instanceof Promise)) return pending
       this.#unverified.set(hasChanged, source)
       this.loads.add(pending)
       const result = await pending.finally(() => this.loads.delete(pending))
-      return this.#isOver ? await never() : result
+      if (this.#isOver) return await never()
+      this.#onSupplied(source)
+      return result
     } catch (error) {
       if (this.#isOver) return never()
       if (error instanceof Unavailable || error instanceof AccessDenied || error instanceof StorageError)
@@ -257,24 +297,22 @@ export class Pass implements Reader {
     }
   }
 
-  #count(bytes: number): void {
+  #onSupplied(source: Source): void {
+    this.#cache.suppliedAt.set(source, this.#ports.reads.freshness.now())
+  }
+
+  #addBytes(bytes: number): void {
     this.readBytes += bytes
     this.#cache.bytes += bytes
     this.#requireMemory()
-    if (bytes <= 0 || this.#ports.canHold(this)) return
-    this.failure ??= new Unavailable('concurrent queries hold more than a quarter of maxBytes')
-    throw this.failure
+    if (bytes > 0) this.failure ??= this.#ports.memoryError(this)
+    if (this.failure !== undefined) throw this.failure
   }
 
   /** A function may catch these errors and continue to read, which must not take further memory. */
   #requireMemory(): void {
-    const { maxReadBytes } = this.#ports
     if (this.failure !== undefined) throw this.failure
-    if (this.readBytes > maxReadBytes)
-      throw new RequestError(
-        'LIMIT_EXCEEDED',
-        `the query reads more than ${maxReadBytes} bytes, a quarter of maxBytes`,
-      )
+    if (this.readBytes > this.#ports.maxReadBytes) throw this.#ports.sizeError()
   }
 
   /** Reads that the function has not awaited never complete. */
@@ -282,37 +320,68 @@ export class Pass implements Reader {
     this.#isOver = true
   }
 
-  /** Resolves when the pass has recorded every change that its reads can have seen. */
-  async verify(): Promise<void> {
-    await Promise.all(Array.from(new Set(this.#unverified.values()), source => source.sync()))
+  /**
+   * Resolves when the pass has recorded every change that its reads can have seen, and every change that was acknowledged
+   * before `since`. Across groups, that includes the causes of what it has read (SN2).
+   */
+  async verify(since: Ticket = 0): Promise<void> {
+    const behind = [...this.sources].filter(({ currentAt }) => this.sources.size > 1 || currentAt < since)
+    await Promise.all(Array.from(new Set([...this.#unverified.values(), ...behind]), source => source.sync()))
     for (const [hasChanged, source] of this.#unverified) if (hasChanged()) this.#moved.add(source)
   }
 
   /**
    * After `verify`: `now` if the reads are a snapshot of the present, a ticket if they are an earlier one, and otherwise
-   * undefined.
+   * undefined. With `acceptsSkew`, a snapshot of each group is enough.
    */
-  snapshotAt(): 'now' | Ticket | undefined {
+  snapshotAt(acceptsSkew = false): 'now' | Ticket | undefined {
     if (this.#changes.size === 0 || !isAffected(this.reads, this.#changes.values())) return 'now'
-    return [...this.#moved].every(source => this.#singlePages.has(source))
-      ? Math.min(...Array.from(this.sources, source => this.#startTickets.get(source) ?? 0))
-      : undefined
+    if (![...this.#moved].every(source => this.#singlePages.has(source))) return undefined
+    if (this.sources.size > 1 && !acceptsSkew && !this.#isConsistentAcrossGroups()) return undefined
+    return Math.min(...Array.from(this.sources, source => this.#startTickets.get(source) ?? 0))
+  }
+
+  /** [SN3] */
+  #isConsistentAcrossGroups(): boolean {
+    const { reads } = this
+    const [changed, ...alsoChanged] = [...this.#changesBySource()].flatMap(([source, changes]) =>
+      isAffected(reads, changes) ? [source] : [],
+    )
+    if (alsoChanged.length > 0) return false
+    const readPointAt = this.#startTickets.get(changed as Source) ?? 0
+    return [...this.sources].every(
+      source => source === changed || (this.#cache.suppliedAt.get(source) ?? 0) < readPointAt,
+    )
+  }
+
+  #changesBySource(): Map<Source, Change[]> {
+    const { reads, sources } = this.#ports
+    return Map.groupBy(this.#changes.values(), ({ row }) => sources.get(reads.groups.of(row)) as Source)
   }
 
   /** After `verify`: a pass that starts now, with the rows of this one brought up to date. */
   next(): Pass {
-    const { groups } = this.#ports.wiring
-    const { rows, pages } = this.#cache
-    const changes = [...this.#changes.values()]
-    // Readers use the version only to tell whether the row exists.
-    for (const { row, kept } of changes)
-      if (rows.has(row)) rows.set(row, { value: (kept ?? null) as Json, version: Number(kept !== undefined) })
-    for (const [key, { type, group, selection }] of pages) {
-      const own = changes.filter(({ row }) => typeOf(row) === type && groups.of(row) === group)
-      if (selection.skipped === undefined) selection.apply(own)
-      else if (own.length > 0) pages.delete(key)
-    }
+    for (const [source, changes] of this.#changesBySource())
+      if (this.#updateCache(source.group, changes)) this.#onSupplied(source)
     return new Pass(this.#ports, this.#number + 1, this.#cache)
+  }
+
+  /** Returns whether the changes concern anything in the cache. */
+  #updateCache(group: Group, changes: readonly Change[]): boolean {
+    const { rows, pages } = this.#cache
+    const cached = changes.filter(({ row }) => rows.has(row))
+    // Readers use the version only to tell whether the row exists.
+    for (const { row, kept } of cached)
+      rows.set(row, { value: (kept ?? null) as Json, version: Number(kept !== undefined) })
+    let isConcerned = cached.length > 0
+    for (const [key, page] of pages) {
+      const own = page.group === group ? changes.filter(({ row }) => typeOf(row) === page.type) : []
+      if (own.length === 0) continue
+      isConcerned = true
+      if (page.selection.skipped === undefined) page.selection.apply(own)
+      else pages.delete(key)
+    }
+    return isConcerned
   }
 }
 

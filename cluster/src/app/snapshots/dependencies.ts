@@ -1,4 +1,4 @@
-/** Finds the queries that a change concerns, without visiting the other queries (SPEC.md, LQ2). */
+/** Finds the queries that a change concerns, without visiting the other queries (../live/SPEC.md, LQ2). */
 import { actorIn } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
 import { positionIn } from '../model/indexes/index-values.ts'

@@ -1,4 +1,4 @@
-/** The `db` of a query. It reduces the four reads to two: rows by key, and pages of a range. */
+/** The `db` of a query. It reduces its reads to three: rows by key, pages of a range, and counts. */
 import { inspect } from 'node:util'
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import type { Found, OnKey } from '../../client/optimistic-retry.ts'
@@ -12,16 +12,17 @@ import { requireKnownOptions } from '../model/queues/definition.ts'
 import { copyValue } from '../model/values/value.ts'
 import { readEntries } from '../queries/entries.ts'
 import { checkListOptions, isOffset, type Listing } from '../queries/list.ts'
-import { findQuery, listQuery, type Query } from '../queries/query.ts'
-import { addCounters, counterValues } from '../queries/read.ts'
+import { countQuery, findQuery, listQuery, type Query } from '../queries/query.ts'
+import { addCounters, counterValues, exists } from '../queries/read.ts'
 import type { Listed } from '../queries/readable.ts'
 import { longestList } from '../queries/selection.ts'
 import { intersect } from '../replica/seek.ts'
-import type { LiveListOptions, QueryDatabase } from './definition.ts'
+import type { ExtendedQueryDatabase, LiveListOptions } from './reads.ts'
 
 export interface Reader {
   rows(keys: readonly OnKey[]): Promise<readonly Found[]>
   page(query: Query, limit: number, offset: number): Promise<Listing<object>>
+  count(query: Query): Promise<number>
   /** The pages with unreadable actors that the function has not asked about. */
   readonly incomplete: Set<Listing<object>>
   expiresAtMs: number
@@ -34,7 +35,7 @@ type Options = LiveListOptions<boolean>
 /** The reader has its own timeout. */
 const caller = { dueAt: Number.POSITIVE_INFINITY }
 
-export function databaseOf(reader: Reader, registry: Registry, pacing: Pacing): QueryDatabase {
+export function databaseOf(reader: Reader, registry: Registry, pacing: Pacing): ExtendedQueryDatabase {
   const rows = (keys: readonly OnKey[]): Promise<readonly Found[]> => reader.rows(keys)
   const store = {
     read: rows,
@@ -74,6 +75,10 @@ export function databaseOf(reader: Reader, registry: Registry, pacing: Pacing): 
     } as never
   }
 
+  async function count(actor: Actor, scope: string, match: readonly unknown[]): Promise<number> {
+    return reader.count(countQuery(registry, actor, scope, match))
+  }
+
   async function paced(result: Promise<unknown>): Promise<unknown> {
     try {
       return await result
@@ -94,6 +99,9 @@ export function databaseOf(reader: Reader, registry: Registry, pacing: Pacing): 
       ),
     entries: (actor, key, field, options = {}) =>
       handled(paced(readEntries(store, { actor: registry.prefer(actor), key, field }, options, caller))),
+    count: (actor: Actor, scope: string = '', ...match: unknown[]) =>
+      handled(paced(count(actor, scope, match))),
+    exists: (actor, key) => handled(paced(exists(store, registry.prefer(actor), key, caller))),
     expiresAt(time) {
       if (Number.isNaN(Number(time)))
         throw usageError('expiresAt needs a date, or a time in Unix milliseconds')

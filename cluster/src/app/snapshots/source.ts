@@ -1,16 +1,26 @@
-/** One stream of changes for all live queries of an endpoint in one group. It has the row types that they have read. */
+/** One stream of changes for the queries of an endpoint, or of an application, in one group. It has the row types that they have read. */
 
 import { Unavailable } from '../../client/errors.ts'
 import { detached } from '../../client/tracing.ts'
-import type { Wiring } from '../application/wiring.ts'
-import type { Group } from '../groups/groups.ts'
-import type { Probe, Ticket } from '../watch/freshness.ts'
+import type { FenceGuard } from '../calls/fence-guard.ts'
+import type { Group, Groups } from '../groups/groups.ts'
+import type { RemoteClient } from '../groups/remote/client.ts'
+import type { Store } from '../store/store.ts'
+import type { Freshness, Probe, Ticket } from '../watch/freshness.ts'
 import { Tail, type TailListener } from '../watch/tail.ts'
+
+export interface SourcePorts {
+  readonly groups: Groups
+  readonly store: Store
+  readonly remote: RemoteClient
+  readonly freshness: Freshness
+  readonly fence: FenceGuard
+}
 
 export class Source {
   readonly group: Group
   readonly probe: Probe
-  readonly #wiring: Wiring
+  readonly #ports: SourcePorts
   readonly #listener: Required<TailListener>
   /** With the time since which each is followed. */
   readonly #types = new Map<string, Ticket>()
@@ -19,10 +29,10 @@ export class Source {
   /** Where the previous tail has stopped. A later one must not start before it. */
   #lastPoint = 0
 
-  constructor(wiring: Wiring, group: Group, listener: Required<TailListener>) {
+  constructor(ports: SourcePorts, group: Group, listener: Required<TailListener>) {
     this.group = group
-    this.probe = wiring.freshness.probe(group)
-    this.#wiring = wiring
+    this.probe = ports.freshness.probe(group)
+    this.#ports = ports
     this.#listener = listener
   }
 
@@ -38,9 +48,9 @@ export class Source {
   follow(types: readonly string[]): Tail {
     const { latest, isStale } = this.probe
     if (latest === undefined || isStale) throw this.#unavailable()
-    const { freshness, fence } = this.#wiring
+    const { freshness, fence } = this.#ports
     fence.requireOpen()
-    freshness.requireVersion('a live query')
+    freshness.requireVersion('app.query or a live query')
     const tail = this.#tail ?? this.#newTail(latest.point)
     const { size } = this.#types
     for (const type of types) if (!this.#types.has(type)) this.#types.set(type, freshness.now())
@@ -54,7 +64,7 @@ export class Source {
   /** Resolves when the listener has every change that a completed read can have seen. Throws `Unavailable`. */
   sync(): Promise<void> {
     const waiter = Promise.withResolvers<void>()
-    this.#waiting.set(this.#wiring.freshness.now(), waiter)
+    this.#waiting.set(this.#ports.freshness.now(), waiter)
     this.probe.request()
     return waiter.promise
   }
@@ -77,10 +87,10 @@ export class Source {
 
   #newTail(confirmedPoint: number): Tail {
     const { group } = this
-    const { remote: members, freshness, store } = this.#wiring
+    const { remote: members, freshness, store } = this.#ports
     const point = Math.max(confirmedPoint, this.#lastPoint, group.isHere ? group.feed.point : 0)
-    const ports = { members, freshness, environment: store.environment }
-    this.#tail = new Tail(ports, group, { point, history: undefined }, point, {
+    const tailPorts = { members, freshness, environment: store.environment }
+    this.#tail = new Tail(tailPorts, group, { point, history: undefined }, point, {
       changed: this.#listener.changed,
       lost: () => {
         this.#listener.lost()
@@ -98,7 +108,7 @@ export class Source {
   #settle(): void {
     for (const [ticket, { resolve, reject }] of this.#waiting) {
       if (ticket <= this.currentAt) resolve()
-      else if (this.#tail === undefined || this.#wiring.freshness.isStale(ticket)) reject(this.#unavailable())
+      else if (this.#tail === undefined || this.#ports.freshness.isStale(ticket)) reject(this.#unavailable())
       else return
       this.#waiting.delete(ticket)
     }

@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest'
+import { z } from 'zod'
+import { keyIn } from '../app.fixture.ts'
+import { PublicError, query } from '../index.ts'
+import * as strict from '../strict.ts'
+import { Lot, observe, playLive, sleep } from './live.fixture.ts'
+
+const [role, document] = [(id: string) => keyIn(0, id), (id: string) => keyIn(2, id)]
+
+test('[SN2] a revoked reader never receives what was written after the revocation', () => {
+  const read = query({
+    args: z.string(),
+    async run(db, _, id) {
+      if ((await db.read(Lot, role(id))).state.category === 'revoked') throw new PublicError('no access')
+      return (await db.read(Lot, document(id))).state.category
+    },
+  })
+  return playLive(
+    { read },
+    async ({ apps, connect }) => {
+      const clients = apps.map((_, at) => connect(at)[0])
+      for (const id of 'abcdef') {
+        await apps[0].get(Lot, document(id)).set({ category: 'public' })
+        const pages = clients.map(client => observe(client.read, id))
+        await sleep(300)
+        await apps[0].get(Lot, role(id)).set({ category: 'revoked' })
+        await apps[2].get(Lot, document(id)).set({ category: 'secret' })
+        await sleep(500)
+        for (const { states, last, stop } of pages) {
+          expect(new Set(states.flatMap(({ data }) => data ?? []))).toEqual(new Set(['public']))
+          expect(last()?.error?.message).toBe('no access')
+          stop()
+        }
+      }
+    },
+    { replicas: 3 },
+  )
+})
+
+test('[LQ1] while two groups keep changing, only a query without alwaysConsistent keeps updating', () => {
+  const keys = [role('a'), document('a')]
+  const definition = {
+    async run(db: strict.Database) {
+      const lots = await Promise.all(keys.map(key => db.read(Lot, key)))
+      // Both groups change during this pause, so no pass is consistent.
+      await sleep(30)
+      return lots.map(({ state }) => state.price)
+    },
+  }
+  return playLive(
+    { released: query(definition as never), consistent: strict.query(definition) },
+    async ({ apps, connect }) => {
+      const [client] = connect(2)
+      const [released, consistent] = [observe(client.released), observe(client.consistent)]
+      await sleep(500)
+      const prices = [0, 0]
+      for (const untilMs = Date.now() + 1_500; Date.now() < untilMs; await sleep(5))
+        for (const [at, key] of keys.entries()) prices[at] = await apps[2].get(Lot, key).raise('ann')
+      expect(released.data()).not.toEqual([0, 0])
+      expect(consistent.data()).toEqual([0, 0])
+      await sleep(6_000)
+      expect([released.data(), consistent.data()]).toEqual([prices, prices])
+    },
+    { replicas: 3 },
+  )
+})

@@ -1,0 +1,166 @@
+/** [SN5] Runs the functions of `app.query`. They share one stream of changes from each group, which ends when none has run for a second. */
+import { rangeError, usageError } from '@synod/runtime/protocol'
+import { Unavailable } from '../../client/errors.ts'
+import { asBody } from '../calls/nested-calls.ts'
+import { Pace, type TimeSlicer } from '../calls/time-slices.ts'
+import { maxSnapshotBytes } from '../groups/range.ts'
+import type { Registry } from '../model/actors/registry.ts'
+import type { Caller } from '../model/environment.ts'
+import type { Ticket } from '../watch/freshness.ts'
+import { databaseOf } from './database.ts'
+import { Pass, type PassPorts } from './pass.ts'
+import type { Database } from './reads.ts'
+import { Source, type SourcePorts } from './source.ts'
+
+export interface SingleQueryPorts {
+  readonly reads: SourcePorts
+  readonly registry: Registry
+  readonly slicer: TimeSlicer
+  readonly cluster: object
+}
+
+type Body<Result> = (db: Database) => Result | PromiseLike<Result>
+type Outcome<Result> = { readonly value: Result } | { readonly error: unknown }
+
+interface Run {
+  pass: Pass
+  /** Resolves at the deadline. */
+  readonly expired: Promise<undefined>
+}
+
+/** Each further pass reads more spare rows, so the query then starts again without its cache. */
+const maxPasses = 6
+const backoffMs = { first: 10, max: 500 } as const
+/** The rows of all concurrent queries, as a multiple of the limit of one. */
+const totalBytesFactor = 2
+
+export class SingleQueries {
+  readonly #ports: SingleQueryPorts
+  readonly #passPorts: PassPorts
+  readonly #runs = new Set<Run>()
+  /** Set while the sources are in use. */
+  #stopMonitor: (() => void) | undefined
+  #hasRunSinceTick = false
+
+  constructor(ports: SingleQueryPorts) {
+    const { reads } = ports
+    const maxReadBytes = maxSnapshotBytes()
+    const sources = reads.groups.all.map(
+      group =>
+        new Source(reads, group, {
+          changed: commit => {
+            for (const { pass } of this.#runs) pass.record(commit)
+          },
+          lost: () => {
+            for (const { pass } of this.#runs)
+              pass.failure ??= new Unavailable(`the changes of ${group.name} are no longer retained`)
+          },
+          confirmed: () => undefined,
+        }),
+    )
+    this.#ports = ports
+    this.#passPorts = {
+      reads,
+      maxReadBytes,
+      sources: new Map(sources.map(source => [source.group, source])),
+      sizeError: () =>
+        rangeError(
+          `the query reads more than ${maxReadBytes >> 20} MiB: use smaller pages, or raise the heap limit`,
+        ),
+      memoryError: pass => this.#memoryError(pass),
+    }
+  }
+
+  /** Throws the error of the function, or `Unavailable` at the deadline. */
+  async run<Result>(body: Body<Result>, { dueAt }: Caller): Promise<Result> {
+    if (typeof body !== 'function') throw usageError('query needs a function: use app.query(db => …)')
+    const { freshness, store } = this.#ports.reads
+    const { environment } = store
+    const since = freshness.now()
+    const { promise: expired, resolve } = Promise.withResolvers<undefined>()
+    const cancel = environment.schedule(dueAt - environment.nowMs(), () => resolve(undefined))
+    this.#activate()
+    const run: Run = { pass: new Pass(this.#passPorts), expired }
+    this.#runs.add(run)
+    try {
+      for (let pauseMs: number = backoffMs.first; ; pauseMs = Math.min(2 * pauseMs, backoffMs.max)) {
+        const outcome = await this.#attempt(run, body, since)
+        if (!(outcome instanceof Error))
+          return 'value' in outcome ? outcome.value : Promise.reject(outcome.error)
+        if (!(outcome instanceof Unavailable)) throw outcome
+        if (environment.nowMs() + pauseMs >= dueAt)
+          throw new Unavailable(`the query has no result by its deadline: ${outcome.message}`)
+        await environment.sleep(pauseMs)
+        run.pass = new Pass(this.#passPorts)
+      }
+    } finally {
+      this.#runs.delete(run)
+      cancel()
+    }
+  }
+
+  /** Resolves to an error if the reads have not formed a snapshot. */
+  async #attempt<Result>(run: Run, body: Body<Result>, since: Ticket): Promise<Outcome<Result> | Error> {
+    const { cluster, registry, slicer } = this.#ports
+    for (let count = 0; count < maxPasses; count++) {
+      const { pass, expired } = run
+      const pace = new Pace(slicer)
+      const called = asBody(cluster, pace, async () => body(databaseOf(pass, registry, pace)), true).then(
+        value => ({ value }),
+        (error: unknown) => ({ error }),
+      )
+      const outcome = await Promise.race([called, expired])
+      pass.close()
+      pace.close(0)
+      if (pass.failure !== undefined) return pass.failure
+      if (outcome === undefined)
+        return new Unavailable('its function has not returned, or its reads have had no response')
+      const verified = pass.verify(since).then(
+        () => pass.failure ?? true,
+        (error: Error) => error,
+      )
+      const verdict = await Promise.race([verified, expired])
+      if (verdict !== true) return verdict ?? new Unavailable('no quorum has confirmed its reads')
+      const snapshotAt = pass.snapshotAt()
+      if (snapshotAt === 'now' || (snapshotAt ?? 0) > since) return outcome
+      run.pass = pass.next()
+    }
+    return new Unavailable(
+      'the rows that it reads keep changing. If they lie in several replication groups, give their keys one prefix',
+    )
+  }
+
+  /** The largest query always continues, so that one of them finishes. */
+  #memoryError({ heldBytes }: Pass): Unavailable | undefined {
+    const { maxReadBytes } = this.#passPorts
+    // Small queries are bounded by admission control, like other calls.
+    if (heldBytes < maxReadBytes / 256) return undefined
+    const sizes = Array.from(this.#runs, ({ pass }) => pass.heldBytes)
+    const isOverLimit = sizes.reduce((sum, size) => sum + size, 0) > totalBytesFactor * maxReadBytes
+    return isOverLimit && sizes.some(size => size > heldBytes)
+      ? new Unavailable('concurrent queries hold too much memory')
+      : undefined
+  }
+
+  #activate(): void {
+    const { freshness, groups } = this.#ports.reads
+    this.#hasRunSinceTick = true
+    if (this.#stopMonitor !== undefined) return
+    for (const { probe, catchUp } of this.#passPorts.sources.values()) probe.listeners.add(catchUp)
+    this.#stopMonitor = freshness.monitor(groups.all, () => this.#onTick())
+  }
+
+  #onTick(): void {
+    const isIdle = this.#runs.size === 0 && !this.#hasRunSinceTick
+    this.#hasRunSinceTick = false
+    for (const source of this.#passPorts.sources.values()) {
+      if (isIdle) {
+        source.probe.listeners.delete(source.catchUp)
+        source.reset()
+      } else source.onTick()
+    }
+    if (!isIdle) return
+    this.#stopMonitor?.()
+    this.#stopMonitor = undefined
+  }
+}
