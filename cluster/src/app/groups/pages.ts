@@ -129,9 +129,10 @@ export class GroupReader {
       this.#members.round(this.#group, sent, options)
     const response = await this.#members.until(this.#group, this.#caller, round, pending?.barrier)
     if (pending !== undefined) {
-      assert(response.readPoint !== undefined, 'OQ20: every member of cluster version 6 observes a barrier')
-      this.#point = response.readPoint.point
-      pending.ageMs = response.readPoint.ageMs
+      const { readPoint } = response as Received<QueryOf<'page'>>
+      assert(readPoint !== undefined, 'OQ20: every member of cluster version 6 observes a barrier')
+      this.#point = readPoint.point
+      pending.ageMs = readPoint.ageMs
       this.#pending = undefined
     }
     this.#member = response.member

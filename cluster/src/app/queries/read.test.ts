@@ -29,12 +29,11 @@ test('[AP95] an isolated process reads, lists and finds until the bound is excee
     expect(read.state).toEqual(state)
     for (const list of lists) expect(list).toEqual([{ key: 'ann', state }])
     for (const { ageMs } of [read, ...lists]) expect(ageMs).toBeGreaterThanOrEqual(2_000)
-    // A simulated process can also send requests through the other nodes, so these must be cut off too.
-    sim.partition(sim.nodes.slice(0, 1), sim.nodes.slice(1))
-    await environment.sleep(2_000)
+    const startMs = sim.now
     const late = isolated.find(Courier, 'free', 'north', { maxAgeMs: 1_000 })
     await expect(late).rejects.toThrow(Unavailable)
     await expect(late).rejects.toThrow('confirmed in time that its data is at most 1000 ms old')
+    expect(sim.now - startMs).toBeLessThan(10_200)
     await expect(one.read(Courier, 'ann', { maxAgeMs: -1 })).rejects.toThrow(/maxAgeMs is -1/)
   }))
 

@@ -1,5 +1,5 @@
 /** [AP71] Sends a query to the members of a group, one at a time, starting with the local replica. */
-import type { NodeId } from '@synod/runtime/protocol'
+import { type NodeId, nodeOf } from '@synod/runtime/protocol'
 import { AccessDenied, Unavailable } from '../../../client/errors.ts'
 import type { Caller, SessionNode } from '../../model/environment.ts'
 import { ScanLog } from '../../replica/scan-reports.ts'
@@ -8,24 +8,17 @@ import type { SessionEndpoint } from '../../store/session-client.ts'
 import type { Group } from '../groups.ts'
 import type { WorkResponse } from './client-protocol.ts'
 import { handleQuery } from './handlers.ts'
-import {
-  type Barrier,
-  maxQueryWaitMs,
-  type NotReady,
-  type PassedBarrier,
-  type QueryResponses,
-} from './protocol.ts'
+import { type Barrier, maxQueryWaitMs, type NotReady, type QueryResponses } from './protocol.ts'
 import type { ResponderPorts } from './responder.ts'
 import { type AnyQuery, maxChunkMs, type ResponseChunk, type ServerRequest, serverAddress } from './server.ts'
 
 /** A response, its sender, and when the query was sent, by the local clock. */
 export type Received<Query extends AnyQuery> = (QueryResponses & {
   readonly work: WorkResponse
-})[Query['type']] &
-  PassedBarrier & {
-    readonly askedAt: number
-    readonly member: NodeId
-  }
+})[Query['type']] & {
+  readonly askedAt: number
+  readonly member: NodeId
+}
 
 export interface RoundOptions<Query extends AnyQuery> {
   /** If it returns false, the next member is queried. */
@@ -124,11 +117,27 @@ export class RemoteClient {
       return last
     }
     // Concurrent rounds that fail through the same node must not rotate back to it.
-    if (this.#failovers === failovers) this.#failovers += 1
+    if (!(await this.#keepsNode(query)) && this.#failovers === failovers) this.#failovers += 1
     if (notReady === undefined) return last
     if (environment.nowMs() + lastRoundMs >= dueAt) throw new Unavailable(notReady)
     // The alternative to waiting for that index is a scan, which is slower than building it.
     return undefined
+  }
+
+  /**
+   * Only a simulation has several nodes to send through. A query, like a commit, changes to another one only if its own has died.
+   * Otherwise it would reach the other side of a partition, and make an unavailable group seem available.
+   */
+  async #keepsNode(query: AnyQuery): Promise<boolean> {
+    const nodes = this.#sessionNodes
+    if (nodes.length === 1 || !('barrier' in query) || query.barrier?.subscribes) return false
+    const { ask, session } = nodes[this.#failovers % nodes.length] as SessionNode
+    const reply = await ask(
+      serverAddress(nodeOf(session)),
+      { type: 'app.more', id: -1, from: 0 },
+      lastRoundMs,
+    )
+    return reply.outcome === 'answered'
   }
 
   #order(group: Group, turn: number): readonly NodeId[] {
@@ -147,7 +156,11 @@ export class RemoteClient {
     query: AnyQuery,
     dueAt: number,
   ): Promise<object | undefined> {
-    const timeoutMs = travelMs + (query.type === 'time' ? 0 : maxQueryWaitMs)
+    const fullTimeoutMs = travelMs + (query.type === 'time' ? 0 : maxQueryWaitMs)
+    // A barrier waits throughout an outage, which must not delay the error beyond the deadline.
+    const leftMs =
+      'barrier' in query ? Math.max(lastRoundMs, dueAt - this.#ports.environment.nowMs()) : fullTimeoutMs
+    const timeoutMs = Math.min(fullTimeoutMs, leftMs)
     // Calls wait for the time, and do not pass their deadline.
     const waitUntil = query.type === 'time' ? Number.NEGATIVE_INFINITY : dueAt
     const send = () =>

@@ -64,7 +64,7 @@ export async function handleQuery(
   const { feed } = group
   if (query.type === 'changes') return changes(group, query, ports.environment)
   if (query.type === 'time') return time(group, ports)
-  if (!query.barrier) return readAtPoint(group, query, ports)
+  if (!('barrier' in query && query.barrier)) return readAtPoint(group, query, ports)
   const ageMs = await ports.barriers.pass(group, query.barrier, dueAt)
   if (ageMs === undefined) return undefined
   feed.notice()

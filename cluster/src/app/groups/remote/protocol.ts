@@ -64,13 +64,12 @@ export function indexName(actor: Actor, name: string, value: IndexResult): Index
 export type GroupQuery = QueryBody & {
   /** The sender understands `NotReady`. 0.2.0 does not, and gets no response instead. */
   readonly acceptsNotReady?: true
-  /** [OQ20] The member passes it before it reads. 0.3.0 ignores it, and 0.5.0 observes it only with `snapshot`. */
-  readonly barrier?: Barrier
 }
 
-/** Part of the response to a query with a barrier, except for `snapshot`. */
-export interface PassedBarrier {
-  readonly readPoint?: { readonly point: number; readonly ageMs: number }
+/** The read point of a `page` or `entries` that had a barrier. */
+interface PassedBarrier {
+  readonly point: number
+  readonly ageMs: number
 }
 
 /** The times are by the local clock. */
@@ -103,6 +102,8 @@ type QueryBody =
       readonly point: number
       /** 0 requests no rows. 0.2.0 neither sends nor observes it. */
       readonly maxBytes?: number
+      /** [OQ20] The member only passes it, and reports its position. 0.3.0 ignores it. */
+      readonly barrier?: Barrier
     }
   /** [CO3] The row of an actor, and those of a page of its collection. It needs cluster version 6. */
   | ({
@@ -110,6 +111,7 @@ type QueryBody =
       readonly of: string
       readonly key: string
       readonly field: string
+      readonly barrier: Barrier
       readonly point: number
     } & EntryRange)
   /** A long poll for their later changes. */
@@ -130,6 +132,8 @@ type QueryBody =
       readonly seek?: Seek & { readonly index: IndexId | undefined }
       /** [OQ18] Why the caller scans the type. */
       readonly scan?: ScanNotice | undefined
+      /** [OQ20] The member passes it before it reads. It needs cluster version 6. */
+      readonly barrier?: Barrier
       readonly point: number
     }
   /** Any row of an index but the `known` ones. `look` reserves nothing; `bold` also accepts a reserved row. */
@@ -159,7 +163,10 @@ export interface QueryResponses extends RunResponses {
     readonly point: number
   }
   /** The rows of the page may end early, at the size limit of a read. */
-  readonly entries: { readonly items: readonly (Found & { readonly key: string })[] }
+  readonly entries: {
+    readonly items: readonly (Found & { readonly key: string })[]
+    readonly readPoint?: PassedBarrier
+  }
   readonly changes:
     | {
         readonly status: 'ok'
@@ -178,6 +185,7 @@ export interface QueryResponses extends RunResponses {
     readonly mismatch?: Mismatch
     /** [OQ23] Present if the member has served the `skip` of the seek. */
     readonly skipped?: SkipResult | undefined
+    readonly readPoint?: PassedBarrier
   }
   readonly choice: /** `found`: the row, and those of its counters. */
     | { readonly status: 'chosen'; readonly row: string; readonly found: readonly Found[] }
@@ -187,7 +195,7 @@ export interface QueryResponses extends RunResponses {
 }
 
 export type QueryOf<Type extends GroupQuery['type']> = Extract<GroupQuery, { readonly type: Type }>
-export type AnyResponse = (QueryResponses[GroupQuery['type']] & PassedBarrier) | NotReady
+export type AnyResponse = QueryResponses[GroupQuery['type']] | NotReady
 
 /** How long a member waits for a log position, or for a change. */
 export const maxQueryWaitMs = 1_000
