@@ -24,7 +24,6 @@ const timeouts: Readonly<Record<string, readonly string[]>> = {
   'cluster/src/app/groups/ready-work.ts': ['presenceMs', 'resendMs.first', 'resendMs.max'],
   'cluster/src/app/erasure/marker.ts': ['leaseMs.first', 'leaseMs.max'],
   // Requests
-  'cluster/src/app/application/wiring.ts': ['catchUpTimeoutMs'],
   'cluster/src/app/store/store.ts': ['maxSharedMs', 'releaseTimeoutMs'],
   'cluster/src/app/connect/member-pool.ts': ['handshakeTimeoutMs'],
   'cluster/src/app/connect/remote-node.ts': ['firstAttemptMs'],

@@ -28,7 +28,7 @@ const arrive = (maxAgeMs: number, query: object = get) =>
 function endTurn(effects: Effects): Effects {
   if (sent(effects, /requestReadIndex/).length === 0) return effects
   const later = tell(replica, { type: 'replica.requestReadIndex' }, replica.self)
-  return { ...later, sent: [...effects.sent, ...later.sent] }
+  return { ...effects, sent: [...effects.sent, ...later.sent] }
 }
 const read = (maxAgeMs: number, query: object = get) => endTurn(arrive(maxAgeMs, query))
 function grant(asked: Effects, ahead = 0) {
@@ -105,6 +105,17 @@ test('[FR10] a request carries the endorsement that the log gave for it, unless 
   )
   expect(requests(endorse(unendorsed))).toEqual([])
   expect(requests(read(0))).toEqual([])
+})
+
+test('[FR12] a host gets a read point without data, and null from a replica that lags', () => {
+  const replies = ({ replies }: Effects) => replies.map(({ result }) => result)
+  const ask = () => endTurn(replica.request({ type: 'replica.readPoint', query: scan, maxAgeMs: 0 } as never))
+  const commit = prepare('s:1', { op: 'put', value: 10 })
+  expect(replies(grant(ask()))).toEqual([])
+  expect(replies(commit())).toEqual([{ ageMs: 0 }])
+  grant(ask(), 5)
+  replica.advance(600)
+  expect(replies(ask())).toEqual([null])
 })
 
 test('[FR11] a leader announces each slot only to subscribers, for three seconds', () => {

@@ -3,6 +3,7 @@ import { nodeId } from '@synod/runtime/protocol'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { environment as system } from '../application/releasable-timers.ts'
 import type { ClientRequest, MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
+import { serverAddress } from '../groups/remote/server.ts'
 import { WorkOffers, workLimits } from '../groups/work-offers.ts'
 import { ClientService, maxPendingQueries } from '../join/client-service.ts'
 import { idempotencyLimits } from '../model/idempotency/records.ts'
@@ -160,6 +161,20 @@ test.each([
   await vi.advanceTimersByTimeAsync(2_000)
   expect(await end).toEqual([])
 })
+
+test.each(['page', 'entries'])(
+  '[CN13] a request for %s leaves a frozen member within a second',
+  async type => {
+    const { pool } = await withFaultyMember(() => undefined)
+    const [node] = clientPorts(pool, info, environment).sessionNodes
+    const done = vi.fn()
+    void node
+      ?.ask(serverAddress(info.node), { type: 'app.question', group: 'app.0', question: { type } }, 60_000)
+      .then(done)
+    await vi.advanceTimersByTimeAsync(1_000)
+    expect(done).toHaveBeenCalledWith({ outcome: 'timeout' })
+  },
+)
 
 test('[CN13] a request stays with a slow member that responds to handshakes', async () => {
   const { store, received } = await withFaultyMember(({ type }) =>

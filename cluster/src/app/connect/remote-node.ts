@@ -110,8 +110,9 @@ class RemoteNode implements SessionEndpoint {
     const member = this.#pool.forNode(to, group)
     if (member === undefined) return undefined
     const pending = member.link.request({ type: 'app.forward', to, message }, timeoutMs, undefined, maxWaitMs)
-    // Calls wait for the time. Other queries may be long polls.
-    const response = await (kind === 'time' ? member.stalls.race(pending, group) : pending)
+    // Calls wait for these. Other queries may be long polls.
+    const isAwaited = kind === 'time' || kind === 'page' || kind === 'entries'
+    const response = await (isAwaited ? member.stalls.race(pending, group) : pending)
     if (kind === 'choice' || kind === 'page' || kind === 'entries' || kind === 'snapshot')
       throwRejection(response)
     return response

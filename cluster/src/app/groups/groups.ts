@@ -31,8 +31,10 @@ export interface GroupPorts {
 /** A log position of each group. */
 export type Points = ReadonlyMap<Group, number>
 
-/** How long a reading of a remote group's clock is used. A client gets one with its handshake of every second. */
-const maxReadingAgeMs = 2_000
+/** How long a reading of a remote group's clock is used. */
+const maxReadingAgeMs = 1_000
+/** Handshakes are a second and a round trip apart. */
+const maxHandshakeAgeMs = 2_000
 
 export class Group {
   readonly name: string
@@ -100,10 +102,11 @@ export class Group {
   timeFor(row: Row | undefined, caller: Caller): Promise<void> | undefined {
     if (this.has(0)) return undefined
     const nowMs = this.#ports.environment.nowMs()
-    if (!this.#hasReadingSince(nowMs - maxReadingAgeMs / 2))
-      this.#observe(this.#ports.clockReading?.(this.name))
+    const { clockReading } = this.#ports
+    if (!this.#hasReadingSince(nowMs - maxReadingAgeMs)) this.#observe(clockReading?.(this.name))
     const now = this.now()
-    const since = firstDue(row, now) <= now.latestMs ? nowMs : nowMs - maxReadingAgeMs
+    const maxAgeMs = clockReading?.(this.name) === undefined ? maxReadingAgeMs : maxHandshakeAgeMs
+    const since = firstDue(row, now) <= now.latestMs ? nowMs : nowMs - maxAgeMs
     return this.#hasReadingSince(since) ? undefined : this.#refreshClock(since, caller)
   }
 

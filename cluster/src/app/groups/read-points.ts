@@ -52,8 +52,7 @@ export class ReadPoints {
   barriers({ prefix, bound }: Scope): BarrierTarget[] {
     const { groups } = this.#ports
     const needed = prefix === '' ? groups.all : [groups.of(prefix)]
-    // [AP71] A read of several groups accepts no age, because it would miss acknowledged transactions in some of them.
-    const maxAgeMs = needed.length > 1 ? 0 : (bound?.maxAgeMs ?? 0)
+    const maxAgeMs = bound?.maxAgeMs ?? 0
     const awaitsPrepared = groups.all.length > 1 && prefix === ''
     return needed.map(group => {
       // Only a transaction over several groups is ever prepared. Otherwise all reads can share one barrier.

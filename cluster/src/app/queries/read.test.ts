@@ -57,3 +57,23 @@ test('[AP95] simulate offers follower reads', async () => {
     expect((await app.read(Page, 'a', { maxAgeMs: 0 })).state.views).toBe(6)
   })
 })
+
+test('[AP95] a list across groups keeps its bound during an outage', () =>
+  playGroups(
+    () => [Courier],
+    async ({ sim, apps: [app] }) => {
+      await app.get(Courier, 'ann').start({ zone: 'north' })
+      expect(await app.list(Courier, '', { maxAgeMs: 60_000 })).toHaveLength(1)
+      sim.faults.add({
+        id: 'lost',
+        messageType: 'replica.readIndex',
+        action: 'drop',
+        probability: 1,
+        delayMs: 0,
+        jitterMs: 0,
+        seed: 1,
+      })
+      const list = await app.list(Courier, '', { maxAgeMs: 60_000 })
+      expect([list.length, list.ageMs]).toEqual([1, expect.toSatisfy(ageMs => ageMs > 0)])
+    },
+  ))

@@ -79,7 +79,7 @@ test('[SG39] a client does not read its journal between calls', () =>
   withService(async service => {
     await deployed(service, { quote: charge, charge })
     expect(await requestsOf(service, service.connect(), 'a')).toEqual([
-      'read',
+      'fast read',
       'transact',
       'transact',
       'transact',

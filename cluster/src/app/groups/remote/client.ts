@@ -106,7 +106,12 @@ export class RemoteClient {
       const response = await (member === group.replica.node && sent.type !== 'work'
         ? handleQuery(group, sent, this.#ports, dueAt)
         : this.#queryRemote(member, group, sent, dueAt))
-      if (response === undefined) continue
+      if (response === undefined) {
+        // The deadline may end this round, and the next one must not wait for the same member again.
+        if (this.#lastResponder.get(group) === member)
+          this.#lastResponder.set(group, order[(order.indexOf(member) + 1) % order.length] as NodeId)
+        continue
+      }
       if ('notReady' in response) {
         notReady = `${member}: ${(response as NotReady).notReady}`
         continue
