@@ -29,3 +29,13 @@ function deterministicOperand(node: AnyNode): AnyNode | undefined {
 export function isRandomSource(value: unknown): boolean {
   return typeof value === 'function' && /random|generate/i.test(libraryName(value) ?? '')
 }
+
+const localMethods =
+  /^([gs]et(FullYear|Year|Month|Date|Day|Hours|Minutes|Seconds|TimezoneOffset)|to(Locale\w*|DateString|TimeString)|localeCompare)$/
+
+/** Whether its results may differ between processes with different time zones or locales. `Date` parses and builds local times. */
+export function mayUseLocalSettings(syntax: FunctionSyntax): boolean {
+  return [...walk(syntax)].some(
+    node => node.type === 'Identifier' && (node.name === 'Date' || localMethods.test(node.name)),
+  )
+}

@@ -10,7 +10,7 @@ import { errorMessage } from '@synod/runtime/errors'
 import { type AnyFunction, capturedScopes } from './captured.ts'
 import { describeConstant, digest, isPrimitive, standardGlobals } from './constants.ts'
 import { invoke } from './interpreter.ts'
-import { isRandomSource, usesNondeterministically } from './nondeterminism.ts'
+import { isRandomSource, mayUseLocalSettings, usesNondeterministically } from './nondeterminism.ts'
 import { type Analysis, Closure, Path, PathEnd, Symbolic, unsupported } from './path.ts'
 import { assignedCaptures, isNative, parseFunction } from './syntax.ts'
 
@@ -20,6 +20,8 @@ interface Dependencies {
   readonly hasCaptures: boolean
   /** It may read a clock or random numbers. */
   readonly isNondeterministic: boolean
+  /** It may depend on the time zone or locale of its process. */
+  readonly usesLocalSettings: boolean
 }
 
 /** The digest, or the reason why there is none. */
@@ -38,7 +40,8 @@ export function normalForm(target: AnyFunction, arity: number): NormalForm {
   const analysis = new FunctionAnalysis()
   try {
     const digest = analysis.digestOf(analysis.closureOf(target), 0, arity)
-    return { digest, hasCaptures: analysis.hasCaptures, isNondeterministic: analysis.isNondeterministic }
+    const { hasCaptures, isNondeterministic, usesLocalSettings } = analysis
+    return { digest, hasCaptures, isNondeterministic, usesLocalSettings }
   } catch (error) {
     return { obstacle: errorMessage(error) }
   }
@@ -47,6 +50,7 @@ export function normalForm(target: AnyFunction, arity: number): NormalForm {
 class FunctionAnalysis implements Analysis {
   hasCaptures = false
   isNondeterministic = false
+  usesLocalSettings = false
   readonly #closures = new Map<AnyFunction, Closure>()
   readonly #constants = new Map<unknown, string>()
   #steps = 0
@@ -61,6 +65,7 @@ class FunctionAnalysis implements Analysis {
     if (known !== undefined) return known
     const syntax = parseFunction(target)
     const assigned = assignedCaptures(syntax)
+    this.usesLocalSettings ||= mayUseLocalSettings(syntax)
     const globals = new Set<string>()
     let scopes: ReturnType<typeof capturedScopes> | undefined
     const captured = (name: string): unknown => {

@@ -39,10 +39,19 @@ export function hasSameCaptures(inputs: IndexInputs): boolean {
 
 const digests = new WeakMap<readonly AnalyzedFunction[], string>()
 
-/** Covers the normal forms of all three functions. Unlike the identity of an index, it does not rely on `indexIds`. */
+/**
+ * Covers the normal forms of all three functions, and the time zone and locale if they may matter. Unlike the identity of an
+ * index, it does not rely on `indexIds`.
+ */
 export function codeDigest(actor: Actor, index: string): string {
   const { functions } = storedFingerprint(actor, index)
-  const result = digests.get(functions) ?? digest(functions.map(({ form }) => form.digest).join())
+  const known = digests.get(functions)
+  if (known !== undefined) return known
+  const forms = functions.map(({ form }) => form)
+  const { timeZone, locale } = forms.some(form => form.usesLocalSettings)
+    ? Intl.DateTimeFormat().resolvedOptions()
+    : {}
+  const result = digest([...forms.map(form => form.digest), timeZone, locale].join())
   digests.set(functions, result)
   return result
 }
