@@ -72,6 +72,8 @@ export class Pass implements Reader {
   readonly #startTickets: ReadonlyMap<Source, Ticket>
   readonly #rows = new Set<string>()
   readonly #ranges: ReadRange[] = []
+  /** For each count of unread entries in one group: the rows whose change may remove one of them. */
+  readonly #counted: ReadRange[] = []
   /** By range, limit and offset, so that a repeated read takes no further memory. */
   readonly #listings = new Map<string, Promise<Listing<object>>>()
   /** The last change to each row since the start. */
@@ -115,7 +117,7 @@ export class Pass implements Reader {
   }
 
   get reads(): ReadSet {
-    return { rows: [...this.#rows], ranges: [...this.#ranges] }
+    return { rows: [...this.#rows], ranges: [...this.#ranges, ...this.#counted] }
   }
 
   record({ changes, size }: Commit): void {
@@ -198,22 +200,33 @@ export class Pass implements Reader {
     return page
   }
 
+  /** [SN4] */
   async count(query: Query): Promise<number> {
     const { actor, index, interval } = query
     const { smallCounts } = this.#cache
     const needed = this.#groupsOf(query)
     const key = JSON.stringify([actor.type, index, interval])
+    const readsRows = smallCounts.has(key) && (needed.length > 1 || !needed[0]?.isHere)
     this.#addBytes(pageOverheadBytes)
-    // The matches of an index are not read, so any change of the type may take one of them out of the range.
-    this.#ranges.push({
-      actor,
-      index: undefined,
-      interval: index === undefined ? interval : keysWithPrefix(''),
-    })
-    const readsRows = smallCounts.has(key) && !needed.every(({ isHere }) => isHere)
-    const total = await count(query, (rest, limit, skip) =>
-      Promise.all(needed.map(group => this.#select(group, rest, limit, readsRows ? undefined : skip))),
-    )
+    const select = async (
+      group: Group,
+      rest: Query,
+      limit: number,
+      skip: Skip | undefined,
+    ): Promise<Selection> => {
+      const selection = await this.#select(group, rest, limit, readsRows ? undefined : skip)
+      for (const { row } of index === undefined ? [] : selection.items) this.#rows.add(row)
+      for (const unknown of selection.unknown) this.#rows.add(rowKey(actor.type, unknown.key))
+      if (selection.skipped === undefined) this.#ranges.push({ actor, index, interval: rest.interval })
+      else if (selection.skipped !== 'pending')
+        this.#counted.push({
+          actor,
+          index: undefined,
+          interval: index === undefined ? interval : keysWithPrefix(''),
+        })
+      return selection
+    }
+    const total = await count(query, (...step) => Promise.all(needed.map(group => select(group, ...step))))
     if (total < countLimits.pageRows) smallCounts.add(key)
     return total
   }
@@ -336,9 +349,18 @@ export class Pass implements Reader {
    */
   snapshotAt(acceptsSkew = false): 'now' | Ticket | undefined {
     if (this.#changes.size === 0 || !isAffected(this.reads, this.#changes.values())) return 'now'
-    if (![...this.#moved].every(source => this.#singlePages.has(source))) return undefined
+    const isPerGroup = [...this.#moved].every(source => this.#singlePages.has(source)) || this.#isAsOfCount()
+    if (!isPerGroup) return undefined
     if (this.sources.size > 1 && !acceptsSkew && !this.#isConsistentAcrossGroups()) return undefined
     return Math.min(...Array.from(this.sources, source => this.#startTickets.get(source) ?? 0))
+  }
+
+  /** [SN4] If nothing else has changed, all reads are a snapshot of the moment of their only count. */
+  #isAsOfCount(): boolean {
+    const others = { rows: [...this.#rows], ranges: this.#ranges }
+    return (
+      this.sources.size === 1 && this.#counted.length === 1 && !isAffected(others, this.#changes.values())
+    )
   }
 
   /** [SN3] */

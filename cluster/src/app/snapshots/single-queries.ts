@@ -24,6 +24,8 @@ type Outcome<Result> = { readonly value: Result } | { readonly error: unknown }
 
 interface Run {
   pass: Pass
+  /** Whether changes have invalidated one of its passes. */
+  isContended: boolean
   /** Resolves at the deadline. */
   readonly expired: Promise<undefined>
 }
@@ -33,6 +35,8 @@ const maxPasses = 6
 const backoffMs = { first: 10, max: 500 } as const
 /** The rows of all concurrent queries, as a multiple of the limit of one. */
 const totalBytesFactor = 2
+const contention =
+  'the rows that it reads or counts keep changing. Read fewer of them, keep a counter for a large total, or give their keys one prefix'
 
 export class SingleQueries {
   readonly #ports: SingleQueryPorts
@@ -80,7 +84,7 @@ export class SingleQueries {
     const { promise: expired, resolve } = Promise.withResolvers<undefined>()
     const cancel = environment.schedule(dueAt - environment.nowMs(), () => resolve(undefined))
     this.#activate()
-    const run: Run = { pass: new Pass(this.#passPorts), expired }
+    const run: Run = { pass: new Pass(this.#passPorts), isContended: false, expired }
     this.#runs.add(run)
     try {
       for (let pauseMs: number = backoffMs.first; ; pauseMs = Math.min(2 * pauseMs, backoffMs.max)) {
@@ -89,7 +93,9 @@ export class SingleQueries {
           return 'value' in outcome ? outcome.value : Promise.reject(outcome.error)
         if (!(outcome instanceof Unavailable)) throw outcome
         if (environment.nowMs() + pauseMs >= dueAt)
-          throw new Unavailable(`the query has no result by its deadline: ${outcome.message}`)
+          throw new Unavailable(
+            `the query has no result by its deadline: ${run.isContended ? contention : outcome.message}`,
+          )
         await environment.sleep(pauseMs)
         run.pass = new Pass(this.#passPorts)
       }
@@ -123,11 +129,10 @@ export class SingleQueries {
       if (verdict !== true) return verdict ?? new Unavailable('no quorum has confirmed its reads')
       const snapshotAt = pass.snapshotAt()
       if (snapshotAt === 'now' || (snapshotAt ?? 0) > since) return outcome
+      run.isContended ||= snapshotAt === undefined && count > 0
       run.pass = pass.next()
     }
-    return new Unavailable(
-      'the rows that it reads keep changing. If they lie in several replication groups, give their keys one prefix',
-    )
+    return new Unavailable(contention)
   }
 
   /** The largest query always continues, so that one of them finishes. */

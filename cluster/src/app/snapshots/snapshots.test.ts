@@ -1,9 +1,10 @@
+import { Simulation } from '@synod/runtime/simulation'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Unavailable } from '../../client/errors.ts'
 import { keyIn, play, playGroups } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
 import { actor, counter, type Database } from '../index.ts'
-import { immortal } from '../simulation/process.ts'
+import { immortal, nodesFor, Process } from '../simulation/process.ts'
 import { Source } from './source.ts'
 
 const Cell = actor({
@@ -105,6 +106,34 @@ test('[SN1, SN4] a count and a page agree under steady writes, on a member and o
       await writing
     },
   ))
+
+test.each([
+  ['a small count in all groups', true, 20],
+  ['a large count through a client', false, 1_100],
+])('[SN4] writes to other rows do not starve %s', (_, isPartitioned, matches) => {
+  const sim = new Simulation({ seed: 1, nodes: nodesFor(isPartitioned ? 3 : undefined) })
+  return sim.play(async environment => {
+    const options = { actors: [Cell], replicas: isPartitioned ? 3 : undefined, deadlineMs: 500 }
+    const processes = sim.nodes.map(
+      node => new Process({ sim, node, environment, asleepMs: () => 0 }, options),
+    )
+    const { application: app } = processes[0] as Process
+    const client = processes[0]?.connect(processes, immortal, () => false) as Application
+    await environment.sleep(2_000)
+    await Promise.all(Array.from({ length: matches }, (_, at) => app.get(Cell, `k${at}`).add(1)))
+    let isDone = false
+    const writers = [0, 1, 2, 3, 4].map(async group => {
+      while (!isDone) await app.get(Cell, keyIn(group)).add(-1)
+    })
+    for (const reader of [app, client]) {
+      const page = (db: Database) =>
+        Promise.all([db.count(Cell, 'n', 1), db.find(Cell, 'n', 1, { limit: 5 })])
+      expect(await reader.query(page)).toMatchObject([matches, { length: 5 }])
+    }
+    isDone = true
+    await Promise.all(writers)
+  })
+})
 
 /** Each round first changes the cause, and then the effect in another group. A third group is busy throughout. */
 function readAcrossGroups(): Promise<void> {
