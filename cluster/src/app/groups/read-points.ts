@@ -52,7 +52,9 @@ export class ReadPoints {
   barriers({ prefix, bound }: Scope): BarrierTarget[] {
     const { groups } = this.#ports
     const needed = prefix === '' ? groups.all : [groups.of(prefix)]
-    const maxAgeMs = bound?.maxAgeMs ?? 0
+    // Members of 0.4.0 ignore `awaitsPrepared`, so only a new read index is certain to follow the wait in `targets`.
+    const acceptsAge = needed.length === 1 || supports(this.#ports.level(), 'liveQueries')
+    const maxAgeMs = (acceptsAge && bound?.maxAgeMs) || 0
     const awaitsPrepared = groups.all.length > 1 && prefix === ''
     return needed.map(group => {
       // Only a transaction over several groups is ever prepared. Otherwise all reads can share one barrier.

@@ -4,6 +4,7 @@ import { z } from 'zod'
 import { GroupReader } from '../groups/pages.ts'
 import { actor, PublicError, query, serve, simulate } from '../index.ts'
 import { checked } from '../model/actors/schema.ts'
+import { query as strictQuery } from '../strict.ts'
 import { auction, Lot, observe, playLive, sleep } from './live.fixture.ts'
 
 const Paging = z
@@ -321,5 +322,25 @@ test('[LQ13] a read that the function has not awaited neither fails nor delays t
     for (let microtasks = 0; microtasks < 12; microtasks++)
       await client.early.read(microtasks).then(() => sleep(50))
     expect(errors).toEqual([])
+  })
+})
+
+test('[SN4] a count and a page agree if a row leaves their range between the two reads', () => {
+  const range = { prefix: ['art'] } as const
+  const summary = strictQuery({
+    async run(db) {
+      const total = await db.count(Lot, 'byPrice', range)
+      await sleep(200)
+      return [total, (await db.find(Lot, 'byPrice', range)).length]
+    },
+  })
+  return playLive({ summary }, async ({ apps: [app], connect }) => {
+    const { states } = observe(connect()[0].summary)
+    await sleep(2_000)
+    await app.get(Lot, 'a').set({ category: 'art' })
+    await sleep(100)
+    await app.get(Lot, 'a').set({ category: 'sold' })
+    await sleep(2_000)
+    expect(new Set(states.flatMap(({ data }) => data?.join() ?? []))).toEqual(new Set(['0,0']))
   })
 })

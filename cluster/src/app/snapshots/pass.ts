@@ -76,8 +76,9 @@ export class Pass implements Reader {
   readonly #counted: ReadRange[] = []
   /** By range, limit and offset, so that a repeated read takes no further memory. */
   readonly #listings = new Map<string, Promise<Listing<object>>>()
-  /** The last change to each row since the start. */
-  readonly #changes = new Map<string, Change>()
+  /** Every change since the start, in order. A row that has entered a range and left it again shows only in the earlier one. */
+  readonly #changes: Change[] = []
+  readonly #changedRows = new Set<string>()
   readonly #changedTypes = new Set<string>()
   #changedBytes = 0
   /** Loads that may be ahead of their source. Each can tell, once that has caught up, whether it differs from the start. */
@@ -86,6 +87,8 @@ export class Pass implements Reader {
   readonly #moved = new Set<Source>()
   /** The sources of which it has read only one page, which is a snapshot in itself. */
   readonly #singlePages = new Set<Source>()
+  /** Whether it has loaded a page of rows, as opposed to taking it from the cache. */
+  #hasLoadedPage = false
   #isOver = false
 
   constructor(
@@ -126,7 +129,8 @@ export class Pass implements Reader {
       this.failure ??= new Unavailable('too much data has changed during the run')
     if (this.failure !== undefined) return
     for (const change of changes) {
-      this.#changes.set(change.row, change)
+      this.#changes.push(change)
+      this.#changedRows.add(change.row)
       this.#changedTypes.add(typeOf(change.row))
     }
   }
@@ -146,7 +150,7 @@ export class Pass implements Reader {
         missing.map(({ key }) => typeOf(key)),
         (tail, caller) =>
           tail.isLocal() ? missing.map(({ key }) => group.feed.found(key)) : store.read(missing, caller),
-        () => missing.some(({ key }) => this.#changes.has(key)),
+        () => missing.some(({ key }) => this.#changedRows.has(key)),
       )
       const keyBytes = missing.reduce((sum, { key }) => sum + Math.max(key.length, rowOverheadBytes), 0)
       this.#addBytes(found.reduce((sum, { value }) => sum + sizeOf(value), keyBytes))
@@ -268,6 +272,7 @@ export class Pass implements Reader {
     // Any changed row of the type may have left the range.
     const selection = await this.#load(source, 'page', [type], read, () => this.#changedTypes.has(type))
     account(selection)
+    this.#hasLoadedPage ||= selection.skipped === undefined
     if (selection.skipped !== 'pending') this.#cache.pages.set(key, { type, group, selection })
     return selection
   }
@@ -348,7 +353,7 @@ export class Pass implements Reader {
    * undefined. With `acceptsSkew`, a snapshot of each group is enough.
    */
   snapshotAt(acceptsSkew = false): 'now' | Ticket | undefined {
-    if (this.#changes.size === 0 || !isAffected(this.reads, this.#changes.values())) return 'now'
+    if (this.#changes.length === 0 || !isAffected(this.reads, this.#changes)) return 'now'
     const isPerGroup = [...this.#moved].every(source => this.#singlePages.has(source)) || this.#isAsOfCount()
     if (!isPerGroup) return undefined
     if (this.sources.size > 1 && !acceptsSkew && !this.#isConsistentAcrossGroups()) return undefined
@@ -357,10 +362,10 @@ export class Pass implements Reader {
 
   /** [SN4] If nothing else has changed, all reads are a snapshot of the moment of their only count. */
   #isAsOfCount(): boolean {
+    // A row may have left the range of a page before it was loaded, and no change shows that.
+    if (this.#hasLoadedPage) return false
     const others = { rows: [...this.#rows], ranges: this.#ranges }
-    return (
-      this.sources.size === 1 && this.#counted.length === 1 && !isAffected(others, this.#changes.values())
-    )
+    return this.sources.size === 1 && this.#counted.length === 1 && !isAffected(others, this.#changes)
   }
 
   /** [SN3] */
@@ -378,7 +383,7 @@ export class Pass implements Reader {
 
   #changesBySource(): Map<Source, Change[]> {
     const { reads, sources } = this.#ports
-    return Map.groupBy(this.#changes.values(), ({ row }) => sources.get(reads.groups.of(row)) as Source)
+    return Map.groupBy(this.#changes, ({ row }) => sources.get(reads.groups.of(row)) as Source)
   }
 
   /** After `verify`: a pass that starts now, with the rows of this one brought up to date. */

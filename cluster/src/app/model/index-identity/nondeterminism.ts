@@ -35,7 +35,9 @@ const localMethods =
 
 /** Whether its results may differ between processes with different time zones or locales. `Date` parses and builds local times. */
 export function mayUseLocalSettings(syntax: FunctionSyntax): boolean {
-  return [...walk(syntax)].some(
-    node => node.type === 'Identifier' && (node.name === 'Date' || localMethods.test(node.name)),
+  return [...walk(syntax)].some(node =>
+    node.type === 'MemberExpression'
+      ? node.property.type === 'Identifier' && localMethods.test(node.property.name)
+      : node.type === 'Identifier' && node.name === 'Date',
   )
 }

@@ -6,15 +6,19 @@ function digestsIn(timeZone: string) {
   vi.stubEnv('TZ', timeZone)
   const Order = actor({
     type: 'orders',
-    state: () => ({ atMs: 0 }),
-    index: { time: order => order.atMs, day: order => new Date(order.atMs).getDate() },
+    state: () => ({ atMs: 0, name: '' }),
+    index: {
+      time: order => order.atMs,
+      day: order => new Date(order.atMs).getDate(),
+      half: order => order.name.localeCompare('m'),
+    },
     on: {},
   })
-  return [codeDigest(Order, 'time'), codeDigest(Order, 'day')]
+  return ['time', 'day', 'half'].map(index => codeDigest(Order, index))
 }
 
 test('[OQ23] a member in another time zone has other code only if the function may depend on it', () => {
   onTestFinished(() => void vi.unstubAllEnvs())
   const [utc, tokyo] = [digestsIn('UTC'), digestsIn('Asia/Tokyo')]
-  expect(utc.map((digest, at) => digest === tokyo[at])).toEqual([true, false])
+  expect(utc.map((digest, at) => digest === tokyo[at])).toEqual([true, false, false])
 })
