@@ -107,12 +107,15 @@ test('[FR10] a request carries the endorsement that the log gave for it, unless 
   expect(requests(read(0))).toEqual([])
 })
 
-test('[FR12] a host gets a read point without data, and null from a replica that lags', () => {
+test('[FR12] a host gets a read point without data, and null after a long wait or if the replica lags', () => {
   const replies = ({ replies }: Effects) => replies.map(({ result }) => result)
   const ask = () => endTurn(replica.request({ type: 'replica.readPoint', query: scan, maxAgeMs: 0 } as never))
   const commit = prepare('s:1', { op: 'put', value: 10 })
   expect(replies(grant(ask()))).toEqual([])
   expect(replies(commit())).toEqual([{ ageMs: 0 }])
+  ask()
+  replica.advance(followerReadLimits.waitMs)
+  expect(replies(replica.timer('readIndex'))).toEqual([null])
   grant(ask(), 5)
   replica.advance(600)
   expect(replies(ask())).toEqual([null])

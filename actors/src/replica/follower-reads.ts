@@ -75,7 +75,6 @@ export const followerReadLimits = {
   waiting: 10_000,
   indexes: 16,
   requests: 16,
-  /** The session has asked the leader long before. */
   waitMs: 2_000,
   /** A replica that needs longer to apply an index lets no further reads wait for it. */
   lagMs: 500,
@@ -277,7 +276,7 @@ export function onReadIndex(
   dropSuperseded(state)
   if (reads.indexes.length === followerReadLimits.indexes) reads.indexes.pop()
   reads.indexes.push(index)
-  dropExpired(state)
+  dropExpired(state, out)
   for (const read of reads.waiting) if (satisfies(index, read)) read.index ??= index
   serveFollowerReads(state, machine, out)
   const open = reads.requests.at(-1)
@@ -287,16 +286,20 @@ export function onReadIndex(
     requestIndex(state, out)
 }
 
-function dropExpired({ followerReads: reads, clock }: ReplicaState): void {
+/** A session has asked the leader long before, but a host still waits for the response. */
+function dropExpired(state: ReplicaState, out: Outbox): void {
+  const { followerReads: reads, clock } = state
   const oldestMs = clock.now.monotonicMs - followerReadLimits.waitMs
-  reads.waiting = reads.waiting.filter(({ arrivedAt }) => arrivedAt.monotonicMs > oldestMs)
+  const count = reads.waiting.findIndex(({ arrivedAt }) => arrivedAt.monotonicMs > oldestMs)
+  for (const read of reads.waiting.splice(0, count < 0 ? reads.waiting.length : count))
+    if (read.message.type === 'replica.readPoint') decline(state, read, out)
 }
 
 /** [FR3] A repeated request keeps its time, because the response may be to the first copy. */
 export function onReadIndexTimer(state: ReplicaState, out: Outbox): void {
   const reads = state.followerReads
   const newest = reads.requests.at(-1)
-  dropExpired(state)
+  dropExpired(state, out)
   if (state.host.applied === 0) {
     // The replica has left its group, or is receiving a snapshot.
     for (const read of reads.waiting.splice(0)) decline(state, read, out)
