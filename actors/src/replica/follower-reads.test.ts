@@ -84,6 +84,11 @@ test('[FR3] open requests are bounded, and the response to a later one serves th
   expect(responses(grant(granted))).toHaveLength(2)
 })
 
+test('[FR3] the first request is made even if the message for it is lost', () => {
+  arrive(0)
+  expect(responses(grant(replica.timer('readIndex')))).toHaveLength(1)
+})
+
 test('[FR10] a request carries the endorsement that the log gave for it, unless the log is silent', () => {
   Object.assign(replica.state.place.beside, { endorsesReads: true })
   const endorsement = { voter: at('n1', 'acceptor'), promise: [1, 'n2'] }

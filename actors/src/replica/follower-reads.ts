@@ -143,10 +143,10 @@ export function onFollowerRead(
   if (newest !== undefined && ageOf(newest, read) <= refreshMs) return
   const open = reads.requests.at(-1)
   if (open !== undefined && (read.index !== undefined || satisfies(open, read))) return
-  if (!reads.isRequestDue)
-    out.send(state.detours.self, {
-      type: 'replica.requestReadIndex',
-    } satisfies Of<'replica.requestReadIndex'>)
+  if (reads.isRequestDue) return
+  out.send(state.detours.self, { type: 'replica.requestReadIndex' } satisfies Of<'replica.requestReadIndex'>)
+  // A full mailbox drops that message, and the timer then makes the request.
+  if (open === undefined) out.setTimer('readIndex', state.place.tuning.retryMs)
   reads.isRequestDue = true
 }
 
