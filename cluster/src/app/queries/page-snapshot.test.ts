@@ -84,33 +84,36 @@ test.each([
   ['current', 3],
   ['0.3.0', undefined],
 ])('[OQ20] a read-only client uses the index of %s members (replicas: %s)', (release, replicas) =>
-  deploy({ replicas }, async ({ sim, members: [writer], connect }) => {
-    const logger = vi.fn()
-    const client: Application = connect({ logger })
-    vi.spyOn(RemoteClient.prototype, 'round').mockImplementation(function (
-      this: RemoteClient,
-      group,
-      question,
-      options,
-    ) {
-      return round.call(
-        this,
+  deploy(
+    { replicas, level: () => (release === 'current' ? 6 : 3) },
+    async ({ sim, members: [writer], connect }) => {
+      const logger = vi.fn()
+      const client: Application = connect({ logger })
+      vi.spyOn(RemoteClient.prototype, 'round').mockImplementation(function (
+        this: RemoteClient,
         group,
-        release === 'current' ? question : ({ ...question, barrier: undefined } as never),
+        question,
         options,
-      )
-    })
-    const scansFor = async (key: string): Promise<number> => {
-      await writer.get(Account, key).add(key.length)
-      const commit = vi.spyOn(Store.prototype, 'commit').mockRejectedValue(new AccessDenied('read-only'))
-      const scans = vi.spyOn(Store.prototype, 'scan')
-      expect(await client.find(Account, 'balance', key.length)).toMatchObject([{ key }])
-      commit.mockRestore()
-      return scans.mock.settledResults.filter(({ value }) => value.entries.length > 0).length
-    }
-    expect(await scansFor('a')).toBe(0)
-    sim.pause('n3', 600_000)
-    expect(await scansFor('bb')).toBe(release === 'current' ? 0 : 1)
-    expect(logger).toHaveBeenCalledTimes(release === 'current' ? 0 : 1)
-  }),
+      ) {
+        return round.call(
+          this,
+          group,
+          release === 'current' ? question : ({ ...question, barrier: undefined } as never),
+          options,
+        )
+      })
+      const scansFor = async (key: string): Promise<number> => {
+        await writer.get(Account, key).add(key.length)
+        const commit = vi.spyOn(Store.prototype, 'commit').mockRejectedValue(new AccessDenied('read-only'))
+        const scans = vi.spyOn(Store.prototype, 'scan')
+        expect(await client.find(Account, 'balance', key.length)).toMatchObject([{ key }])
+        commit.mockRestore()
+        return scans.mock.settledResults.filter(({ value }) => value.entries.length > 0).length
+      }
+      expect(await scansFor('a')).toBe(0)
+      sim.pause('n3', 600_000)
+      expect(await scansFor('bb')).toBe(release === 'current' ? 0 : 1)
+      expect(logger).toHaveBeenCalledTimes(release === 'current' ? 0 : 1)
+    },
+  ),
 )

@@ -4,9 +4,9 @@ import type { Operation } from '@synod/actors'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { App } from '../application/application.ts'
+import { Barriers } from '../groups/barriers.ts'
 import { Draft } from '../model/actors/draft.ts'
 import { Courier } from '../queries/courier.fixture.ts'
-import { ChangeFeed } from '../replica/change-feed.ts'
 import { Indexes } from '../replica/indexes.ts'
 import { simulate } from '../simulation/simulate.ts'
 
@@ -63,7 +63,7 @@ describe('couriers who are taken under faults', () => {
   test.each<[string, () => void]>([
     [
       'a process does not wait for its replica',
-      () => vi.spyOn(ChangeFeed.prototype, 'point', 'get').mockReturnValue(Number.MAX_SAFE_INTEGER),
+      () => vi.spyOn(Barriers.prototype, 'pass').mockResolvedValue(0),
     ],
     [
       'an index lacks an actor',
