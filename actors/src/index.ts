@@ -135,6 +135,7 @@ export {
   withChangeListener,
   withChangeListener as telling,
 } from './transactions/change-listener.ts'
+export { hasPreparedWrites } from './transactions/follower-side.ts'
 export type { TransactionsStatus } from './transactions/leader/status.ts'
 export { limits as transactionLimits, sizeOf, sizeOfResult } from './transactions/limits.ts'
 export { doubtfulItems, isLost, lostWithin, reconcileShard } from './transactions/lost-rows.ts'

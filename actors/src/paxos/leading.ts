@@ -166,15 +166,16 @@ export function beat(state: ProposerState, phase: Leading, out: Outbox): void {
 export function announceChosen(
   { place }: ProposerState,
   phase: Leading,
-  nodes: readonly NodeId[],
+  nodes: readonly NodeId[] | undefined,
   out: Outbox,
 ): void {
   const { ballot, chosen, confirmRound: round, spares } = phase
-  if (spares.some(({ node }) => nodes.includes(node))) sendToSpares(phase, out)
+  const members = place.others.filter(({ node }) => nodes?.includes(node) ?? true)
+  if (spares.some(spare => members.includes(spare))) sendToSpares(phase, out)
   const notice: AcceptorMessage = supports(rulesFor(out), 'readPoints')
     ? { type: 'chosen', ballot, chosen }
     : { type: 'heartbeat', ballot, round, chosen }
-  for (const { node, acceptor } of place.others) if (nodes.includes(node)) out.send(acceptor, notice)
+  for (const { acceptor } of members) out.send(acceptor, notice)
 }
 
 function resend(state: ProposerState, phase: Leading, out: Outbox): void {

@@ -105,7 +105,7 @@ function receiveMessage(
       onPropose(state, message, out)
       if (state.phase.name !== 'leading') return
       endIdleness(state, state.phase, now, out)
-      if (message.announce) announceChosen(state, state.phase, message.announce, out)
+      if (message.announce) announceChosen(state, state.phase, message.announceTo, out)
       return
     case 'flush':
       onFlush(state, message, now, out)

@@ -127,7 +127,7 @@ test('[FR12] a host gets a read point without data, and null after a long wait o
 })
 
 test('[FR11] a leader announces each slot only to subscribers, for three seconds', () => {
-  const announced = () => sent(apply(), /propose/).flatMap(({ announce }) => announce ?? [])
+  const announced = () => sent(apply(), /propose/).flatMap(({ announceTo }) => announceTo ?? [])
   tell(replica, { type: 'log.lead', term: '2', slot: 1 }, proposer)
   tell(replica, { type: 'replica.readIndexAsked', id: 7 }, at('n3', 'learner'))
   expect(announced()).toEqual([])
@@ -164,7 +164,7 @@ test('[FR4] only a confirmed leader issues an index, and it announces the commit
   expect(tell(replica, { ...proposal, type: 'log.confirmed', chosen: 2 }, proposer).sent).toEqual([])
   expect(sent(apply(), /./)).toMatchObject([
     { type: 'replica.readIndex', id: 7, slot: 2 },
-    { announce: ['n2'] },
+    { announce: true, announceTo: ['n2'] },
   ])
 })
 

@@ -20,6 +20,7 @@ import { sendRouted } from '../replicated/relay-routes.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { StoreReader } from '../replicated/store/store.ts'
 import type { Of } from './messages.ts'
+import { type IndexIssuer, newIndexIssuer } from './read-index-leader.ts'
 import { type ReplicaState, sourcesOf } from './state.ts'
 
 interface IndexRequest {
@@ -44,9 +45,10 @@ interface OpenRequest extends IndexRequest {
 }
 
 interface WaitingRead {
-  /** A session sends a `FollowerRead`, and a host makes a `ReadPointRequest`. */
-  readonly from: Address | Request
-  readonly message: FollowerRead | ReadPointRequest
+  readonly from: Address
+  readonly message: FollowerRead
+  /** [FR12] Set if the host has asked. It gets only the age, as a reply. */
+  readonly request: Request | undefined
   readonly arrivedAt: Now
   /** The last index request before the read arrived. */
   readonly sequence: number
@@ -56,10 +58,12 @@ interface WaitingRead {
 }
 
 /** Volatile. */
-export interface FollowerReads {
+export interface FollowerReads extends IndexIssuer {
   sequence: number
-  /** Oldest first. */
-  readonly requests: OpenRequest[]
+  /** The newest open request. */
+  request: OpenRequest | undefined
+  /** The other open ones, oldest first. */
+  earlierRequests: OpenRequest[]
   /** Whether `replica.requestReadIndex` is on its way. */
   isRequestDue: boolean
   /** Whether a subscription has asked for a read point since the last request. */
@@ -87,7 +91,9 @@ export const followerReadLimits = {
 export function newFollowerReads(): FollowerReads {
   return {
     sequence: 0,
-    requests: [],
+    ...newIndexIssuer(),
+    request: undefined,
+    earlierRequests: [],
     isRequestDue: false,
     hasSubscriber: false,
     isLogSilent: false,
@@ -113,15 +119,17 @@ function satisfies(index: IndexRequest, read: WaitingRead): boolean {
 export function onFollowerRead(
   state: ReplicaState,
   machine: StateMachine,
-  from: WaitingRead['from'],
-  message: WaitingRead['message'],
+  from: Address,
+  message: FollowerRead,
   out: Outbox,
+  request?: Request,
 ): void {
   const { followerReads: reads, clock, host } = state
   const { sequence, indexes, waiting } = reads
   const read: WaitingRead = {
     from,
     message,
+    request,
     arrivedAt: clock.now,
     sequence,
     index: undefined,
@@ -132,7 +140,6 @@ export function onFollowerRead(
     return
   }
   dropSuperseded(state)
-  reads.hasSubscriber ||= message.type === 'replica.readPoint' && message.subscribes === true
   read.index = indexes.find(index => satisfies(index, read))
   if (!tryServe(state, machine, read, out)) {
     if (waiting.length >= followerReadLimits.waiting || isLagging(state)) decline(state, read, out)
@@ -141,13 +148,25 @@ export function onFollowerRead(
   const newest = indexes.at(-1)
   const refreshMs = Math.min(message.maxAgeMs / 2, followerReadLimits.refreshMs)
   if (newest !== undefined && ageOf(newest, read) <= refreshMs) return
-  const open = reads.requests.at(-1)
+  const open = reads.request
   if (open !== undefined && (read.index !== undefined || satisfies(open, read))) return
   if (reads.isRequestDue) return
   out.send(state.detours.self, { type: 'replica.requestReadIndex' } satisfies Of<'replica.requestReadIndex'>)
   // A full mailbox drops that message, and the timer then makes the request.
   if (open === undefined) out.setTimer('readIndex', state.place.tuning.retryMs)
   reads.isRequestDue = true
+}
+
+export function onReadPoint(
+  state: ReplicaState,
+  machine: StateMachine,
+  request: Request,
+  { query, maxAgeMs, subscribes = false }: ReadPointRequest,
+  out: Outbox,
+): void {
+  const read: FollowerRead = { type: 'replica.read', query: { ...query, tag: 0 }, maxAgeMs }
+  state.followerReads.hasSubscriber ||= subscribes
+  onFollowerRead(state, machine, state.detours.self, read, out, request)
 }
 
 function dropSuperseded({ followerReads: { indexes }, host }: ReplicaState): void {
@@ -160,34 +179,32 @@ function isLagging({ followerReads, host, clock }: ReplicaState): boolean {
 }
 
 /** [FR6] The session then asks the leader, and a host asks another member. */
-function decline({ place, leader }: ReplicaState, { from, message }: WaitingRead, out: Outbox): void {
-  if (message.type === 'replica.readPoint') out.reply(from as Request, null satisfies ReadPointResponse)
-  else {
-    const { tag } = message.query
-    out.send(from as Address, {
-      type: 'notLeader',
-      group: place.group,
-      leader: leader ?? null,
-      tag,
-    } satisfies NotLeader)
-  }
+function decline(
+  { place, leader }: ReplicaState,
+  { from, message, request }: WaitingRead,
+  out: Outbox,
+): void {
+  const { tag } = message.query
+  if (request !== undefined) out.reply(request, null satisfies ReadPointResponse)
+  else
+    out.send(from, { type: 'notLeader', group: place.group, leader: leader ?? null, tag } satisfies NotLeader)
 }
 
 /** Returns false if the read must wait. */
 function tryServe(state: ReplicaState, { follower }: StateMachine, read: WaitingRead, out: Outbox): boolean {
-  const { from, index, message } = read
+  const { from, index, message, request } = read
   if (index === undefined || index.slot > state.host.applied) return false
   const store = new StoreReader(state.host.store)
   read.blocker = follower?.blocker(store, message.query, index.position, read.blocker)
   if (read.blocker !== undefined) return false
   const ageMs = ageOf(index, read)
-  if (message.type === 'replica.readPoint') {
-    out.reply(from as Request, { ageMs } satisfies ReadPointResponse)
+  if (request !== undefined) {
+    out.reply(request, { ageMs } satisfies ReadPointResponse)
     return true
   }
   const response = follower?.read(store, state.place.group, message.query)
   if (response === undefined) decline(state, read, out)
-  else out.send(from as Address, { ...response, ageMs })
+  else out.send(from, { ...response, ageMs })
   return true
 }
 
@@ -202,7 +219,7 @@ export function serveFollowerReads(state: ReplicaState, machine: StateMachine, o
 export function requestIndex(state: ReplicaState, out: Outbox): void {
   const { followerReads: reads, clock, place } = state
   reads.isRequestDue = false
-  if (reads.requests.length >= followerReadLimits.requests) return
+  if (reads.earlierRequests.length + 1 >= followerReadLimits.requests) return
   const mayEndorse = canEndorse(state, out)
   const request: OpenRequest = {
     id: Math.floor(out.random() * 2 ** 48),
@@ -214,9 +231,15 @@ export function requestIndex(state: ReplicaState, out: Outbox): void {
   }
   reads.hasSubscriber = false
   // Further requests must not postpone the repetition of an earlier one.
-  if (reads.requests.push(request) === 1) out.setTimer('readIndex', place.tuning.retryMs)
+  if (reads.request === undefined) out.setTimer('readIndex', place.tuning.retryMs)
+  else reads.earlierRequests.push(reads.request)
+  reads.request = request
   if (mayEndorse) out.send(place.log, { type: 'endorse', tag: request.id } satisfies Endorse)
   if (!request.awaitsEndorsement) sendRequest(state, request, state.leader, out)
+}
+
+function openRequest({ request, earlierRequests }: FollowerReads, id: number): OpenRequest | undefined {
+  return request?.id === id ? request : earlierRequests.find(earlier => earlier.id === id)
 }
 
 /** [FR10] Whether this member and the leader are a majority. */
@@ -235,7 +258,7 @@ function canEndorse({ place, leader }: ReplicaState, out: Outbox): boolean {
 export function onEndorsed(state: ReplicaState, { tag, endorsement }: Endorsed, out: Outbox): void {
   const reads = state.followerReads
   reads.isLogSilent = false
-  const request = reads.requests.find(({ id }) => id === tag)
+  const request = openRequest(reads, tag)
   if (request?.awaitsEndorsement !== true) return
   request.awaitsEndorsement = false
   request.endorsement = endorsement
@@ -268,9 +291,11 @@ export function onReadIndex(
   out: Outbox,
 ): void {
   const reads = state.followerReads
-  // This index also satisfies the reads of the earlier requests.
-  const request = reads.requests.splice(0, reads.requests.findIndex(open => open.id === id) + 1).at(-1)
+  const request = openRequest(reads, id)
   if (request === undefined) return
+  // This index also satisfies the reads of the earlier requests.
+  reads.earlierRequests = reads.earlierRequests.filter(({ sequence }) => sequence > request.sequence)
+  if (request === reads.request) reads.request = undefined
   const { sequence, sentAt } = request
   const index = { id, sequence, sentAt, slot, position, receivedMs: state.clock.now.monotonicMs }
   dropSuperseded(state)
@@ -279,7 +304,7 @@ export function onReadIndex(
   dropExpired(state, out)
   for (const read of reads.waiting) if (satisfies(index, read)) read.index ??= index
   serveFollowerReads(state, machine, out)
-  const open = reads.requests.at(-1)
+  const open = reads.request
   out.setTimer('readIndex', open ? state.place.tuning.retryMs : followerReadLimits.idleRefreshMs)
   if (reads.isRequestDue) return
   if (reads.waiting.some(read => read.index === undefined && !(open && satisfies(open, read))))
@@ -292,18 +317,19 @@ function dropExpired(state: ReplicaState, out: Outbox): void {
   const oldestMs = clock.now.monotonicMs - followerReadLimits.waitMs
   const count = reads.waiting.findIndex(({ arrivedAt }) => arrivedAt.monotonicMs > oldestMs)
   for (const read of reads.waiting.splice(0, count < 0 ? reads.waiting.length : count))
-    if (read.message.type === 'replica.readPoint') decline(state, read, out)
+    if (read.request !== undefined) decline(state, read, out)
 }
 
 /** [FR3] A repeated request keeps its time, because the response may be to the first copy. */
 export function onReadIndexTimer(state: ReplicaState, out: Outbox): void {
   const reads = state.followerReads
-  const newest = reads.requests.at(-1)
+  const newest = reads.request
   dropExpired(state, out)
   if (state.host.applied === 0) {
     // The replica has left its group, or is receiving a snapshot.
     for (const read of reads.waiting.splice(0)) decline(state, read, out)
-    reads.requests.length = 0
+    reads.request = undefined
+    reads.earlierRequests = []
   } else if (newest === undefined) requestIndex(state, out)
   else {
     reads.isLogSilent ||= newest.awaitsEndorsement

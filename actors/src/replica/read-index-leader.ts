@@ -31,7 +31,7 @@ export function onReadIndexAsked(
   message: Of<'replica.readIndexAsked'>,
   out: Outbox,
 ): void {
-  const { side, indexIssuer: issuer, place, clock, detours } = state
+  const { side, followerReads: issuer, place, clock, detours } = state
   if (side === undefined) return
   const token = issuer.nextToken--
   issuer.confirming.set(token, { from, message })
@@ -48,10 +48,10 @@ export function onReadIndexAsked(
 
 /** A quorum has confirmed this leader since the reads of the request began, and everything chosen before is applied. */
 export function onReadIndexConfirmed(state: ReplicaState, side: Side, token: number, out: Outbox): void {
-  const { indexIssuer, host, detours } = state
-  const asked = indexIssuer.confirming.get(token)
+  const { followerReads: issuer, host, detours } = state
+  const asked = issuer.confirming.get(token)
   if (asked === undefined) return
-  indexIssuer.confirming.delete(token)
+  issuer.confirming.delete(token)
   const { id, applied = host.applied } = asked.message
   const index: Of<'replica.readIndex'> = {
     type: 'replica.readIndex',
@@ -62,17 +62,17 @@ export function onReadIndexConfirmed(state: ReplicaState, side: Side, token: num
   sendRouted(detours, out, asked.from, index)
   // Otherwise the reader would wait for the next write or heartbeat.
   if (applied < host.applied && asked.from !== detours.self)
-    toLead(state, { ...emptyProposal(state, side), announce: [nodeOf(asked.from)] }, out)
+    toLead(state, { ...emptyProposal(state, side), announce: true, announceTo: [nodeOf(asked.from)] }, out)
 }
 
 /** [FR11] Called after slots were applied. */
 export function notifySubscribers(state: ReplicaState, out: Outbox): void {
   const { side, clock } = state
-  const { subscribers } = state.indexIssuer
+  const { subscribers } = state.followerReads
   if (subscribers.size === 0) return
   for (const [node, untilMs] of subscribers) if (untilMs < clock.now.monotonicMs) subscribers.delete(node)
   if (side !== undefined && subscribers.size > 0)
-    toLead(state, { ...emptyProposal(state, side), announce: [...subscribers.keys()] }, out)
+    toLead(state, { ...emptyProposal(state, side), announce: true, announceTo: [...subscribers.keys()] }, out)
 }
 
 function emptyProposal({ clock }: ReplicaState, { term, id }: Side): Extract<ToLead, { type: 'propose' }> {

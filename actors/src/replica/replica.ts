@@ -28,7 +28,14 @@ import { holdSweeps, onMirrorTimer, tickMirror } from './compat/index.ts'
 import type { ReplicaConfig } from './config.ts'
 import { onDiskLow, onDiskTick } from './disk-standby.ts'
 import { isCompletion } from './file-writer.ts'
-import { onEndorsed, onFollowerRead, onReadIndex, onReadIndexTimer, requestIndex } from './follower-reads.ts'
+import {
+  onEndorsed,
+  onFollowerRead,
+  onReadIndex,
+  onReadIndexTimer,
+  onReadPoint,
+  requestIndex,
+} from './follower-reads.ts'
 import { askAgain, onPeer, onTime, onTimeAsked } from './group-time.ts'
 import { backfill } from './index-builds.ts'
 import { onConfirmed, onFollow, onLead, onMachineEvent, onRefused } from './leader-side.ts'
@@ -120,7 +127,7 @@ function onEvent(state: ReplicaState, machine: StateMachine, event: Event<Receiv
     case 'request':
       if (isQuery(event.message)) return onQuery(state, machine, event.message, event.request, out)
       if (event.message?.type === 'replica.readPoint')
-        return onFollowerRead(state, machine, event.request, event.message, out)
+        return onReadPoint(state, machine, event.request, event.message, out)
       return onMachineEvent(state, machine, event, out)
     case 'timer':
       return onTimer(state, machine, event, out)

@@ -25,7 +25,6 @@ import {
 } from './compat/index.ts'
 import { placeIn, placeOf, type ReplicaConfig, type ReplicaMembership } from './config.ts'
 import { newFollowerReads } from './follower-reads.ts'
-import { newIndexIssuer } from './read-index-leader.ts'
 import { beginRebuild, type Rebuild } from './rebuild.ts'
 import { type Left, latestConfig, leftRow } from './reconfiguration.ts'
 import { resumeTransfer } from './snapshots/fetching.ts'
@@ -81,7 +80,6 @@ export function startReplica(
     lead: undefined,
     side: undefined,
     followerReads: newFollowerReads(),
-    indexIssuer: newIndexIssuer(),
     away: new Set(),
     pending: undefined,
     incoming: undefined,

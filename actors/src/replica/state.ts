@@ -22,7 +22,6 @@ import type { FileWriter } from './file-writer.ts'
 import type { FollowerReads } from './follower-reads.ts'
 import type { PeerProgress } from './log-retention.ts'
 import type { ReplicaMessage } from './messages.ts'
-import type { IndexIssuer } from './read-index-leader.ts'
 import type { ReadReplicaFeed } from './read-replica-feed.ts'
 import type { Rebuild } from './rebuild.ts'
 import type { Reconfiguration } from './reconfiguration.ts'
@@ -61,7 +60,6 @@ export interface ReplicaState {
   lead: { readonly term: Term; readonly slot: number } | undefined
   side: Side | undefined
   readonly followerReads: FollowerReads
-  readonly indexIssuer: IndexIssuer
   /** The nodes that seem to be away, for the next leader side. */
   readonly away: Set<NodeId>
   /** The highest file name in use since the start. */

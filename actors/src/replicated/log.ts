@@ -65,8 +65,10 @@ export type ToLead =
       /** Further tokens. Only a log with `endorsesReads` gets any. */
       readonly endorsed?: readonly (readonly [token: number, Endorsement])[]
       readonly timeMs: number
-      /** A read or a subscription waits on these members: tell them now what is chosen. A log may also tell the others. */
-      readonly announce?: readonly NodeId[]
+      /** A read or a subscription waits: tell the other members now what is chosen. */
+      readonly announce?: true
+      /** The members on which it waits. A log may also tell the others. */
+      readonly announceTo?: readonly NodeId[]
     }
   /** I have just started: tell me who leads. */
   | { readonly type: 'replicaStarted' }
