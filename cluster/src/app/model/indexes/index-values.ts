@@ -46,6 +46,13 @@ export function positionIn(actor: Actor, name: string, change: Change): string |
   }
 }
 
+/** The entries of an actor in an index. Null if they are unknown, as for `positionIn`. */
+export function positionsIn(actor: Actor, name: string, change: Change): readonly string[] | null {
+  const position = positionIn(actor, name, change)
+  if (position === null) return null
+  return position === undefined ? [] : [position]
+}
+
 export function keyOf(row: string): string {
   return actorIn(row)?.key ?? ''
 }
