@@ -63,6 +63,12 @@ export {
   type TimerContext,
   type ValueOf,
 } from './model/actors/definition.ts'
+export {
+  RecordExists,
+  type RecordFields,
+  type RecordMethods,
+  RecordNotFound,
+} from './model/actors/records.ts'
 export { DefinitionConflict } from './model/actors/registry.ts'
 export { NewerState } from './model/actors/row.ts'
 export { Invalid, type Schema } from './model/actors/schema.ts'
@@ -70,6 +76,7 @@ export { type Collection, collection } from './model/collections/collection.ts'
 export { ErasureBlocked, ErasureIncomplete, KeyErased } from './model/erasure/errors.ts'
 export { CapacityExceeded, type IdempotencyOptions, ResultExpired } from './model/idempotency/records.ts'
 export type { IndexKey, IndexResult } from './model/indexes/encoding.ts'
+export { unique } from './model/indexes/markers.ts'
 export {
   type Job,
   type JobContext,

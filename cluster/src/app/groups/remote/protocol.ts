@@ -8,6 +8,7 @@ import type { EntryRange } from '../../model/collections/format.ts'
 import type { ClusterTime } from '../../model/environment.ts'
 import { type IndexIdentity, identityOf } from '../../model/index-identity/identity.ts'
 import type { IndexResult } from '../../model/indexes/encoding.ts'
+import { declaredIndex, takesKey } from '../../model/indexes/markers.ts'
 import { tag } from '../../model/values/tags.ts'
 import type { Commit } from '../../replica/change-feed.ts'
 import type { LogPosition } from '../../replica/cursor.ts'
@@ -41,9 +42,11 @@ export interface IndexName extends IndexId {
 }
 
 export function indexId(actor: Actor, name: string): IndexId {
-  const { version = 1, index, indexVersions, initialStateRevision = 1 } = actor.definition
+  const { version = 1, indexVersions, initialStateRevision = 1 } = actor.definition
+  const index = declaredIndex(actor, name)
   // 0.2.0 passes no key, so the same function is a different index there.
-  const keyed = index?.[name]?.length === 1 ? '' : ' keyed'
+  const keyed = takesKey(index) ? ' keyed' : ''
+  const each = index.isMultiEntry ? ' each' : ''
   const own = indexVersions?.[name] ?? 1
   const versioned = own === 1 ? '' : ` ${own}`
   const revised = initialStateRevision === 1 ? '' : ` revision ${initialStateRevision}`
@@ -52,7 +55,7 @@ export function indexId(actor: Actor, name: string): IndexId {
     name,
     identity: identityOf(actor, name).identity,
     counters: countersOf(actor).join(),
-    code: hash32(`${version} ${countersOf(actor)} ${index?.[name]}${keyed}${versioned}${revised}`),
+    code: hash32(`${version} ${countersOf(actor)} ${index.target}${keyed}${versioned}${revised}${each}`),
   }
 }
 

@@ -2,6 +2,14 @@
 import { Counter } from './counter.ts'
 import { isField } from './field-values.ts'
 
+/** A registered symbol, because another copy of the library may have defined the method. */
+const observer = Symbol.for('synod.onAssign')
+
+/** Counts as an assignment to the state of a running method, which may have no field to assign. */
+export function reportAssignment(state: object): void {
+  Reflect.get(state, observer)?.()
+}
+
 /**
  * Runs `body`, and calls `onAssign` whenever it assigns to an existing field of `state`, at any depth. It uses temporary
  * accessors, because `structuredClone` rejects a `Proxy`.
@@ -25,9 +33,11 @@ export function observeAssignments<Result>(state: object, onAssign: () => void, 
     }
   }
   observe(state)
+  Object.defineProperty(state, observer, { value: onAssign, configurable: true })
   try {
     return body()
   } finally {
+    Reflect.deleteProperty(state, observer)
     for (const restore of restores) restore()
   }
 }

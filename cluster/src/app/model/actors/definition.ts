@@ -11,6 +11,7 @@ import type { TimerDue } from '../schedules/agenda.ts'
 import type { MustReturnStorableData } from '../values/storable.ts'
 import type { Counter } from './counter.ts'
 import { definingFile } from './defining-file.ts'
+import { type RecordMethods, recordMethods } from './records.ts'
 import type { Schema } from './schema.ts'
 import type { CallWithInput, CheckedMethods, MethodsFor, WithSchemas } from './schema-types.ts'
 
@@ -105,7 +106,10 @@ export interface Definition<
   readonly enumerableCounters?: boolean
   /** Raise it to accept a change of the initial state that is reported at startup; default 1. */
   readonly initialStateRevision?: number
-  /** The methods by name. Each receives the state, one argument and a `Context`. */
+  /**
+   * The methods by name. Each receives the state, one argument and a `Context`. If it is omitted, the actor is a record, with the
+   * methods `get`, `create`, `update` and `delete`.
+   */
   readonly on: On
   /**
    * The timer handlers by name. A handler that throws is logged and retried. Until it succeeds, calls to its actor
@@ -147,6 +151,20 @@ export interface Definition<
   readonly migrate?: (state: never, version: number) => Migrated<State>
 }
 
+/** A `Definition` in which `on` is optional. */
+interface ActorOptions<
+  State extends object,
+  On extends Readonly<Record<string, Method<State, Timers>>>,
+  Timers extends string,
+  Index extends IndexFunctions<State>,
+> extends Omit<Definition<State, On, Timers, Index>, 'on'>,
+    Partial<Pick<Definition<State, On, Timers, Index>, 'on'>> {}
+
+/** `Given`: the names of the options in a definition. */
+type DefinedMethods<Given, On, State, Schemas> = 'on' extends Given
+  ? On & WithSchemas<On, Schemas>
+  : RecordMethods<State> & WithSchemas<RecordMethods<State>, Schemas>
+
 declare const methods: unique symbol
 /** An actor type, as returned by `actor`. */
 export interface Actor<
@@ -156,7 +174,7 @@ export interface Actor<
 > {
   /** The name of the actor type. */
   readonly type: string
-  /** The definition that was passed to `actor`. */
+  /** The definition that was passed to `actor`. That of a record has its methods and `alwaysStore` filled in. */
   readonly definition: Definition<object, Readonly<Record<string, Method<object>>>>
   /** A record of the library itself, which may grow while the cluster is full (SG18). @internal */
   readonly isInternal?: true
@@ -287,6 +305,9 @@ export const typeForm = /^[A-Za-z][\w.-]{0,62}$/
  *     },
  *   },
  * })
+ *
+ * // Without `on`, it has the methods get, create, update and delete.
+ * const User = actor({ type: 'users', state: () => ({ name: '' }) })
  */
 export function actor<
   State extends object,
@@ -294,17 +315,20 @@ export function actor<
   Timers extends string = never,
   Index extends IndexFunctions<State> = Readonly<Record<never, never>>,
   Schemas = unknown,
+  // The names of the given options tell whether there is an `on`. An overload would make every compiler error less precise.
+  Given extends keyof AnyDefinition = 'on',
 >(
-  definition: Definition<State, On, Timers, Index> & {
-    readonly state: MustReturnStorableData<NoInfer<State>>
-    readonly on: Synchronous<On> &
+  options: ActorOptions<State, On, Timers, Index> & {
+    readonly state: NoInfer<MustReturnStorableData<State>>
+    readonly on?: Synchronous<On> &
       NoInfer<MethodsFor<State, Schemas, Context<Timers>> & CheckedMethods<On, Schemas>>
     readonly schema?: { readonly args?: Schemas }
-  },
-): Actor<On & WithSchemas<On, Schemas>, State, Index> {
+  } & { readonly [Name in Given]?: unknown },
+): Actor<DefinedMethods<Given, On, State, Schemas>, State, Index> {
+  checkType(options.type)
+  const definition = withMethods(options as unknown as AnyDefinition)
   const { type, state, on, timers = {}, index = {} } = definition
-  checkType(type)
-  warnOnUnknownNames(definition as unknown as AnyDefinition)
+  warnOnUnknownNames(definition)
   for (const [name, part] of Object.entries({ state, ...on, ...timers, ...index })) {
     if (typeof part !== 'function') throw usageError(`actor type ${type}: ${name} is not a function`)
   }
@@ -317,7 +341,19 @@ export function actor<
   }
   checkIndexVersions(type, Object.keys(index), definition.indexVersions)
   checkIndexIds(type, Object.keys(index), definition.indexIds)
-  return { type, definition: definition as unknown as Actor['definition'], file: definingFile(actor) }
+  return { type, definition, file: definingFile(actor) }
+}
+
+/** [AP210] Completes the definition of a record, in a copy. */
+function withMethods(definition: AnyDefinition): AnyDefinition {
+  if (definition.on !== undefined) return definition
+  if (definition.alwaysStore === false) {
+    const problem = `actor type ${definition.type} ignores alwaysStore: false`
+    warnOnce('SYNOD_UNKNOWN_OPTION', `${problem}, because an actor without \`on\` is always stored`)
+  }
+  // A definition can be an instance of a class, whose methods are inherited.
+  const copy = Object.assign(Object.create(Object.getPrototypeOf(definition)), definition)
+  return Object.assign(copy, { alwaysStore: true, on: recordMethods(copy) })
 }
 
 /** [AP110] */

@@ -1,6 +1,7 @@
 /** [AP90] The current definition of each actor and saga type. A hot reload evaluates definitions again. */
 import { usageError } from '@synod/runtime/protocol'
 import { SynodError } from '../../../client/errors.ts'
+import { declarationOf } from '../indexes/markers.ts'
 import type { Saga } from '../sagas/definition.ts'
 import { tag } from '../values/tags.ts'
 import { isMinified, withoutVariableNames } from './bundled-source.ts'
@@ -108,9 +109,11 @@ function shapeOf(defined: Defined): Shape {
 
 function sourceOf(defined: Defined): string {
   const code = isActor(defined) ? { ...defined.definition, schema: undefined } : defined.steps
-  return JSON.stringify([shapeOf(defined).fields, code], (_, part) =>
-    typeof part === 'function' ? withoutVariableNames(String(part)) : part,
-  )
+  return JSON.stringify([shapeOf(defined).fields, code], (_, part) => {
+    if (typeof part !== 'function') return part
+    const { target, ...markers } = declarationOf(part)
+    return [withoutVariableNames(String(target)), markers]
+  })
 }
 
 /** Whether both are of one kind, and have an operation in common, and a field unless the version differs. */

@@ -1,6 +1,7 @@
 /** [OQ9, OQ15 to OQ17] Decides whether two definitions, of different processes or deployments, have the same index. */
 import { createHash } from 'node:crypto'
 import type { Actor } from '../actors/definition.ts'
+import { declaredIndex, takesKey } from '../indexes/markers.ts'
 import type { AnyFunction } from './captured.ts'
 import { digest } from './constants.ts'
 import { type NormalForm, normalForm } from './normal-form.ts'
@@ -8,7 +9,7 @@ import { sourceDigest } from './source-digest.ts'
 
 /** It is sent and stored. */
 export interface IndexIdentity {
-  /** `version`, `initialStateRevision` and the entry of `indexVersions`. */
+  /** `version`, `initialStateRevision` and the entry of `indexVersions`, followed by `each` for a multi-entry index. */
   readonly versions: string
   /** The entry of `indexIds`. */
   readonly declared: string | undefined
@@ -49,14 +50,15 @@ function cached<Result>(compute: PerIndex<Result>): PerIndex<Result> {
   }
 }
 
-function identify({ definition }: Actor, name: string): IdentifiedIndex {
-  const { index, indexIds = {}, indexVersions, version = 1, initialStateRevision = 1 } = definition
-  const target = index?.[name] as AnyFunction
-  // [OQ8]
-  const analyzed = analyze(target, target.length === 1 ? 1 : 2)
+function identify(actor: Actor, name: string): IdentifiedIndex {
+  const { indexIds = {}, indexVersions, version = 1, initialStateRevision = 1 } = actor.definition
+  const index = declaredIndex(actor, name)
+  const target = index.target as AnyFunction
+  const analyzed = analyze(target, takesKey(index) ? 2 : 1)
   const { form } = analyzed
   const identity = {
-    versions: `${version} ${initialStateRevision} ${indexVersions?.[name] ?? 1}`,
+    // Earlier releases compare this field too, so they never serve a multi-entry index from one of theirs.
+    versions: `${version} ${initialStateRevision} ${indexVersions?.[name] ?? 1}${index.isMultiEntry ? ' each' : ''}`,
     declared: Object.hasOwn(indexIds, name) ? indexIds[name] : undefined,
     normalForm: form.digest,
     source: sourceDigest(target),
@@ -113,9 +115,10 @@ function fingerprintOf(actor: Actor, name: string): Fingerprint {
 }
 
 /** As 0.3.0 stores it. */
-function textFingerprint({ definition }: Actor, name: string): string {
-  const { index, indexVersions, version = 1, migrate, state, initialStateRevision = 1 } = definition
-  const parts = [index?.[name], indexVersions?.[name] ?? 1, version, migrate, state, initialStateRevision]
+function textFingerprint(actor: Actor, name: string): string {
+  const { indexVersions, version = 1, migrate, state, initialStateRevision = 1 } = actor.definition
+  const { target } = declaredIndex(actor, name)
+  const parts = [target, indexVersions?.[name] ?? 1, version, migrate, state, initialStateRevision]
   return createHash('sha256')
     .update(JSON.stringify(parts.map(String)))
     .digest('base64url')

@@ -4,6 +4,7 @@ import type { Actor } from '../actors/definition.ts'
 import { actorIn } from '../actors/keys.ts'
 import { type Change, stateOf } from '../actors/row.ts'
 import { encode, exceededLimit, type IndexResult, invalidValue } from './encoding.ts'
+import { declaredIndex, takesKey } from './markers.ts'
 
 /**
  * The value by which an index finds an actor. Undefined if it does not, as in the first state. Throws an error that names
@@ -16,10 +17,8 @@ export function valueIn(actor: Actor, name: string, { row, kept }: Change): Inde
     usageError(`the index ${name} of ${actor.type} fails for ${actorIn(row)?.key}: ${reason}`, { cause })
   let value: unknown
   try {
-    const { index } = actor.definition
-    // [OQ8]
-    const key = index?.[name]?.length === 1 ? undefined : keyOf(row)
-    value = index?.[name]?.(state as never, key as string)
+    const index = declaredIndex(actor, name)
+    value = index.target(state as never, (takesKey(index) ? keyOf(row) : undefined) as string)
   } catch (error) {
     throw fail(errorMessage(error), error)
   }
