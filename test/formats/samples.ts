@@ -157,6 +157,7 @@ function keys(): Record<string, unknown> {
     'sample index key': encodeElements(['a', 1, true]),
     'sample index key with escapes': Buffer.from(encodeElements(['\0😀', -1.5, false])),
     'sample index names': [storedName('carts', 'byUser'), ...placementIndexes(shard).map(({ name }) => name)],
+    'sample name of a multi-entry index': storedName('carts', 'byItem', true),
     'sample key of an import checkpoint': checkpointKey('id', { keyspace: 'kv', index: 1 }),
     'sample key of an erasure marker': erasureKey('acme/'),
     'sample key of a collection entry': entryKey(entryPrefix('carts', 'acme/7', 'items'), head, 7),

@@ -1,5 +1,5 @@
 /** Everything that a browser can read or change. The page imports only the types of this file. */
-import { mutation, query } from 'synod/strict'
+import { mutation, query, range } from 'synod/strict'
 import { z } from 'zod'
 import { Lot } from './actors.ts'
 
@@ -10,7 +10,7 @@ export const api = {
   lots: query({
     args: z.object({ category: Category, isOpen: z.boolean(), limit: z.int().min(1).max(1_000) }),
     run: (db, _caller, { category, isOpen, limit }) =>
-      db.find(Lot, 'byEnd', { prefix: [category, isOpen] }, { limit, reverse: !isOpen }),
+      db.find(Lot, 'byEnd', range({ prefix: [category, isOpen] }), { limit, reverse: !isOpen }),
   }),
   bid: mutation({
     args: z.object({ id: z.uuid(), amount: z.int().min(1).max(1_000_000) }),

@@ -1,6 +1,6 @@
 /** Checks that every cent is accounted for while members, workers, links and the payment provider fail. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Application, ErasureBlocked, IndefiniteError, simulate, Unavailable } from 'synod/strict'
+import { type Application, ErasureBlocked, IndefiniteError, range, simulate, Unavailable } from 'synod/strict'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { Account, actors, dayMs, Invoice, monthlyCents, Order, payInvoice, Rejected, runs } from './actors.ts'
 import { deleteAccount, openAccount, placeOrder, receivePayment } from './billing.ts'
@@ -95,7 +95,7 @@ describe.each([{}, { replicas: 3, clients: 2 }])('%j', { timeout: 1_200_000 }, c
       async app => {
         const april = `acme/${Date.parse('2026-04-01')}`
         const overdue = async () =>
-          (await app.find(Invoice, 'unpaid', { lt: Date.now() })).map(({ key }) => key)
+          (await app.find(Invoice, 'unpaid', range({ lt: Date.now() }))).map(({ key }) => key)
         const payApril = () => app.transaction(tx => payInvoice(tx, april))
         await expect(retry(payApril)).rejects.toThrow('the balance is too low')
         expect(await overdue()).toEqual([april])

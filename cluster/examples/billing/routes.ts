@@ -1,6 +1,6 @@
 /** The HTTP API. It has no authentication; see README.md. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { type Application, SynodError } from 'synod/strict'
+import { type Application, range, SynodError } from 'synod/strict'
 import { z } from 'zod'
 import { Account, Invoice, Order, payInvoice, Rejected } from './actors.ts'
 import { deleteAccount, openAccount, placeOrder, receivePayment } from './billing.ts'
@@ -32,13 +32,15 @@ async function route(app: Application, request: IncomingMessage): Promise<unknow
     case 'PUT /accounts/*/orders/*':
       return placeOrder(app, `${account}/${id}`, Amount.parse(await readJson(request)).cents)
     case 'GET /accounts/*/orders':
-      return paged(await app.find(Order, 'byAccount', { prefix: [account] }, { ...page, reverse: true }))
+      return paged(
+        await app.find(Order, 'byAccount', range({ prefix: [account] }), { ...page, reverse: true }),
+      )
     case 'GET /accounts/*/invoices':
       return paged(await app.list(Invoice, `${account}/`, { ...page, reverse: true }))
     case 'PUT /accounts/*/invoices/*/payment':
       return app.transaction(tx => payInvoice(tx, `${account}/${id}`))
     case 'GET /overdue':
-      return paged(await app.find(Invoice, 'unpaid', { lt: Date.now() }, page))
+      return paged(await app.find(Invoice, 'unpaid', range({ lt: Date.now() }), page))
     case 'POST /webhook': {
       const { order, ...payment } = Webhook.parse(await readJson(request))
       return receivePayment(app, order, payment)

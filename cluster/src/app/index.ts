@@ -76,7 +76,8 @@ export { type Collection, collection } from './model/collections/collection.ts'
 export { ErasureBlocked, ErasureIncomplete, KeyErased } from './model/erasure/errors.ts'
 export { CapacityExceeded, type IdempotencyOptions, ResultExpired } from './model/idempotency/records.ts'
 export type { IndexKey, IndexResult } from './model/indexes/encoding.ts'
-export { unique } from './model/indexes/markers.ts'
+export { each, unique } from './model/indexes/markers.ts'
+export { type IndexRange, range } from './model/indexes/range.ts'
 export {
   type Job,
   type JobContext,
@@ -134,7 +135,6 @@ export {
 } from './model/workflows/definition.ts'
 export type { EntriesOptions, EntryPage } from './queries/entries.ts'
 export type { FoundState, ListedState, Listing, ListOptions, ListOptionsWith } from './queries/list.ts'
-export type { IndexRange } from './queries/query.ts'
 export type { ReadResult } from './queries/read.ts'
 export type { Listed, Unreadable } from './queries/readable.ts'
 export type { QueueStatus } from './queues/queue-store.ts'

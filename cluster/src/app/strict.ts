@@ -44,13 +44,11 @@ export type WorkflowDefinition<
 /** The options of `ctx.step`. */
 export type WorkflowStepOptions<Result> = synod.WorkflowStepOptions<Result, ExtendedStepContext>
 
-/** Defines an actor type, as in `synod`. Default: `alwaysStore: true`. */
+/** Defines an actor type, as in `synod`. Defaults: `alwaysStore: true` and `explicitRanges: true`. */
 export const actor: typeof synod.actor = (definition: object) => ({
-  ...(synod.actor(withDefaults(definition, { alwaysStore: true }) as never) as synod.Actor<
-    never,
-    never,
-    never
-  >),
+  ...(synod.actor(
+    withDefaults(definition, { alwaysStore: true, explicitRanges: true }) as never,
+  ) as synod.Actor<never, never, never>),
   // Otherwise all definitions would seem to come from this file, and a name clash would pass for a hot reload.
   file: definingFile(actor),
 })

@@ -11,6 +11,7 @@ import {
   type Pass,
   prefixOf,
   reindex,
+  type StoredPosition,
   saveCatalog,
   updatePure,
 } from './indexes.ts'
@@ -128,7 +129,7 @@ function indexRows(store: StoreData, index: Index, slice: Slice['rows']): boolea
   )
   let differs = false
   for (const [name, row] of rows) {
-    if (reindex(store, index, name, row, stored.get(prefix + name) as string | undefined)) differs = true
+    if (reindex(store, index, name, row, stored.get(prefix + name) as StoredPosition)) differs = true
   }
   return differs
 }

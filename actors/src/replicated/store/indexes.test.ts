@@ -21,6 +21,19 @@ const byRemainder = (divisor: number, pure: boolean): Definition => ({
   ...(pure && { tally: (_, { n }) => (n % 5 === 0 ? undefined : [[`${n % divisor}`, n]]) }),
 })
 
+/** An index that is not pure, in which a row has up to three entries. */
+const byDivisors = (divisor: number): Definition => ({
+  name: 'multi-entry',
+  table: 'v',
+  fingerprint: `${divisor}`,
+  pure: false,
+  covers: name => !name.endsWith('7'),
+  entries: (name, { n }) => ({
+    positions: [1, 2, 3].filter(at => n % (divisor + at) === 0).map(at => `${at} ${name}`),
+    tally: [],
+  }),
+})
+
 class Replica {
   definitions: Definition[] = []
   machine = { tables: ['v'], diskTables: ['v'], indexes: () => this.definitions }
@@ -73,12 +86,12 @@ class Replica {
     return indexOf(new StoreReader(this.store), name) as IndexReader
   }
   expectExact() {
-    for (const { name, covers, position, tally } of this.definitions) {
+    for (const { name, covers, position, tally, entries } of this.definitions) {
       const index = this.index(name)
       if (!index.isReady) continue
       const table = new StoreReader(this.store).table('v')
       const rows = [...table.scan()].filter(([row]) => covers?.(row)) as [string, { n: number }][]
-      const positions = rows.flatMap(row => position?.(...row) ?? []).sort()
+      const positions = rows.flatMap(row => entries?.(...row)?.positions ?? position?.(...row) ?? []).sort()
       const sums: Record<string, number> = {}
       for (const [key, n] of rows.flatMap(row => tally?.(...row) ?? [])) sums[key] = (sums[key] ?? 0) + n
       expect([...index.scan()].join()).toBe(positions.join())
@@ -90,7 +103,7 @@ class Replica {
   }
 }
 
-test('[IX1] [IX2] [IX3] indexes equal a scan across crashes, snapshots and definition changes', () => {
+test('[IX1] [IX2] [IX3] [IX4] indexes equal a scan across crashes, snapshots and definition changes', () => {
   const divisor = fc.constantFrom(0, 2, 3, 3)
   const step = fc.record({
     action: fc.constantFrom(
@@ -113,11 +126,14 @@ test('[IX1] [IX2] [IX3] indexes equal a scan across crashes, snapshots and defin
     fc.array(step, { minLength: 25 }),
     (rows, steps) => {
       const replica = new Replica(rows)
-      replica.definitions = [byRemainder(3, true), byRemainder(3, false)]
+      replica.definitions = [byRemainder(3, true), byRemainder(3, false), byDivisors(3)]
       for (const { action, changes, isUndone, divisors } of steps) {
         replica.write(changes, isUndone)
         if (action !== 'define') replica[action]()
-        else replica.definitions = divisors.flatMap((by, at) => (by === 0 ? [] : byRemainder(by, at === 0)))
+        else
+          replica.definitions = divisors.flatMap((by, at) =>
+            by === 0 ? [] : at === 0 ? byRemainder(by, true) : [byRemainder(by, false), byDivisors(by)],
+          )
         if (action === 'finish' || action === 'crash') replica.expectExact()
       }
       replica.finish()

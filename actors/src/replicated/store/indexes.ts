@@ -5,7 +5,7 @@
  *   catalog             the indexes, their backfill cursors, and the IDs of dropped indexes
  *   <id>:e<position>    an entry
  *   <id>:n<counter>     a counter that is not 0
- *   <id>:r<name>        the position of a row, unless the index is pure
+ *   <id>:r<name>        the position of a row, unless the index is pure; an array if it defines `entries`
  */
 import type { StateMachine } from '../state-machine.ts'
 import { observe, reportChanges, type StoreData } from './data.ts'
@@ -38,7 +38,10 @@ export interface IndexDefinition<Row = unknown> {
   position?(name: string, row: Row): string | undefined
   /** The integers that the row adds to counters. */
   tally?(name: string, row: Row): Tally | undefined
-  /** In place of `position` and `tally`, for a pure index in which a row can have several positions. */
+  /**
+   * In place of `position` and `tally`, for an index in which a row can have several distinct positions. Unless the index is
+   * pure, either all of its fingerprints define this or none does.
+   */
   entries?(
     name: string,
     row: Row,
@@ -185,8 +188,11 @@ function update(store: StoreData, index: Index, name: string, before: unknown, a
   } else if (backfill === undefined || name < backfill.from) updatePure(store, index, name, before, after)
 }
 
-export function storedPosition(store: StoreData, index: Index, name: string): string | undefined {
-  return localTable(store).get(prefixOf(index, 'r') + name) as string | undefined
+/** Undefined if the row has no entry. */
+export type StoredPosition = string | readonly string[] | undefined
+
+export function storedPosition(store: StoreData, index: Index, name: string): StoredPosition {
+  return localTable(store).get(prefixOf(index, 'r') + name) as StoredPosition
 }
 
 /** For an index that is not pure. Returns whether the row's position differs from the stored one. */
@@ -195,11 +201,13 @@ export function reindex(
   index: Index,
   name: string,
   row: unknown,
-  stored: string | undefined,
+  stored: StoredPosition,
 ): boolean {
-  const { position } = evaluate(index.definition, name, row)
+  const { position: single, positions } = evaluate(index.definition, name, row)
+  const position = positions?.length ? positions : single
   if (position === stored) return false
-  moveEntry(store, index, stored, position)
+  if (typeof position !== 'object' && typeof stored !== 'object') moveEntry(store, index, stored, position)
+  else if (!moveEntries(store, index, stored as readonly string[] | undefined, positions)) return false
   const key = prefixOf(index, 'r') + name
   if (position === undefined) localTable(store).delete(key)
   else localTable(store).put(key, position, stored === undefined)
@@ -216,12 +224,7 @@ export function updatePure(
   const old = evaluate(index.definition, name, before)
   const next = evaluate(index.definition, name, after)
   if (old.position !== next.position) moveEntry(store, index, old.position, next.position)
-  if (old.positions !== next.positions) {
-    const added = new Set(next.positions)
-    for (const position of old.positions ?? none)
-      if (!added.delete(position)) moveEntry(store, index, position, undefined)
-    for (const position of added) moveEntry(store, index, undefined, position)
-  }
+  if (old.positions !== next.positions) moveEntries(store, index, old.positions, next.positions)
   for (let at = 0; at < old.tally.length || at < next.tally.length; at++) {
     const removed = old.tally[at]
     const added = next.tally[at]
@@ -251,6 +254,20 @@ function evaluate(definition: IndexDefinition, name: string, row: unknown): Eval
   } catch {
     return failed
   }
+}
+
+/** Returns whether the two sets differ. */
+function moveEntries(
+  store: StoreData,
+  index: Index,
+  from: readonly string[] = none,
+  to: readonly string[] = none,
+): boolean {
+  const added = new Set(to)
+  const removed = from.filter(position => !added.delete(position))
+  for (const position of removed) moveEntry(store, index, position, undefined)
+  for (const position of added) moveEntry(store, index, undefined, position)
+  return removed.length + added.size > 0
 }
 
 function moveEntry(store: StoreData, index: Index, from: string | undefined, to: string | undefined): void {

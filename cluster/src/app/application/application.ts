@@ -254,7 +254,7 @@ export class Application {
 
   /**
    * Lists the actors that match a value or a range of a secondary index, ordered by value and then by key:
-   * `find(Courier, 'free', 'north')`, `find(Invoice, 'due', { lt: now })`. It has the options and limits of `list`. Once
+   * `find(Courier, 'free', 'north')`, `find(Invoice, 'due', range({ lt: now }))`. It has the options and limits of `list`. Once
    * the index is built, the cost depends on the size of the result. Until then it waits, and throws `Unavailable` at
    * its deadline.
    */

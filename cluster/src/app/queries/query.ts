@@ -9,38 +9,18 @@ import {
   afterElements,
   encode,
   encodeElements,
-  type IndexKey,
   type IndexResult,
   invalidValue,
   isCompound,
   keyAt,
 } from '../model/indexes/encoding.ts'
-import { checkIndex, checkIndexName, positionIn } from '../model/indexes/index-values.ts'
+import { checkIndex, checkIndexName, positionIn, positionsIn } from '../model/indexes/index-values.ts'
+import { declaredIndex } from '../model/indexes/markers.ts'
+import { type IndexRange, isExplicitRange, isObject } from '../model/indexes/range.ts'
 import { beyond, type Interval, intersect, keysWithPrefix } from '../replica/seek.ts'
 
-type Leading<Value> = Value extends readonly [...infer Rest, unknown]
-  ? Readonly<Value> | Leading<Rest>
-  : Value extends readonly unknown[]
-    ? Readonly<Value>
-    : never
-type Bound<Value> = Value extends readonly (infer Element)[] ? Element | Leading<Value> : Value
-
-/**
- * The index values that satisfy all given conditions; `{}` matches the whole index. A bound applies to the element after
- * `prefix`, and matches only values of its own type. An array as a bound is compared with the leading elements.
- */
-export interface IndexRange<Value = IndexKey> {
-  /** The leading elements of a compound value. */
-  readonly prefix?: Leading<Value>
-  /** Greater than. */
-  readonly gt?: Bound<Value> | undefined
-  /** Greater than or equal to. */
-  readonly gte?: Bound<Value> | undefined
-  /** Less than. */
-  readonly lt?: Bound<Value> | undefined
-  /** Less than or equal to. */
-  readonly lte?: Bound<Value> | undefined
-}
+// Callers name the type of a match together with the functions that take one.
+export type { IndexRange }
 
 export interface Query {
   readonly actor: Actor
@@ -72,7 +52,7 @@ export function listQuery(actor: Actor, prefix: string, { after, reverse = false
 }
 
 export function findQuery(actor: Actor, index: string, match: unknown, paging: Paging): Query {
-  if (Object.prototype.toString.call(match) === '[object Object]') {
+  if (isObject(match)) {
     return rangeQuery(actor, index, match as IndexRange<IndexResult>, paging)
   }
   const { after, reverse = false } = paging
@@ -93,6 +73,7 @@ function rangeQuery(
 ): Query {
   checkIndexName(actor, index)
   const subject = `${actor.type}, index ${index}`
+  if (actor.definition.explicitRanges === true) requireExplicitRange(subject, range)
   checkRange(subject, range)
   const header = `${actor.type}/${index}\0`
   const cursorAt = (position: string): string => Buffer.from(header + position).toString('base64url')
@@ -106,6 +87,18 @@ function rangeQuery(
 }
 
 const bounds = ['gt', 'gte', 'lt', 'lte'] as const
+
+/** [OQ32] */
+function requireExplicitRange(subject: string, range: IndexRange<IndexResult>): void {
+  if (!isExplicitRange(range)) {
+    throw usageError(
+      `${subject}: the value is an object: pass a string, a finite number, a Date, a bigint, true or false, or use range({ … }) for a range`,
+    )
+  }
+  const missing = bounds.find(name => name in range && range[name] === undefined)
+  if (missing !== undefined)
+    throw usageError(`${subject}: ${missing} is undefined: omit it for a range without that bound`)
+}
 
 function checkRange(subject: string, range: IndexRange<IndexResult>): void {
   for (const [name, value] of Object.entries(range)) {
@@ -145,11 +138,23 @@ function sameType(prefix: string, bound: IndexElement): [from: string, to: strin
   return [prefix + String.fromCharCode(tag), prefix + String.fromCharCode(tag + 1)]
 }
 
-/** The position of a row by the code of this process. Undefined if the index omits it, and null if it is unknown. */
+/** Not for a multi-entry index. The position of a row by the code of this process. Undefined if the index omits it, and null if it is unknown. */
 export function positionOf({ actor, index, interval }: Query, change: Change): string | null | undefined {
   const key = actorIn(change.row)?.key ?? ''
   const position = index === undefined ? key : positionIn(actor, index, change)
   return position === null && interval.exact !== undefined ? interval.exact + key : position
+}
+
+/** Whether a row can have several positions in the query's index. */
+export function isMultiEntry({ actor, index }: Query): boolean {
+  return index !== undefined && declaredIndex(actor, index).isMultiEntry
+}
+
+/** Like `positionOf`, for any query. The positions are distinct, and may lie outside the interval. */
+export function positionsOf({ actor, index, interval }: Query, change: Change): readonly string[] | null {
+  const key = actorIn(change.row)?.key ?? ''
+  const positions = index === undefined ? [key] : positionsIn(actor, index, change)
+  return positions === null && interval.exact !== undefined ? [interval.exact + key] : positions
 }
 
 /** The query of `count`, whose arguments are a prefix, or an index and a match. */

@@ -8,7 +8,7 @@ import type { Caller } from '../model/environment.ts'
 import { codeDigest, hasSameCaptures, stabilityOf } from '../model/index-identity/stability.ts'
 import type { ScanCause } from '../replica/scan-reports.ts'
 import { batchBytes, type Entry, maxPageBytes, type Skip } from '../replica/seek.ts'
-import { positionOf, type Query } from './query.ts'
+import { isMultiEntry, positionOf, positionsOf, type Query } from './query.ts'
 import { Selection } from './selection.ts'
 
 export interface PageRequest {
@@ -105,7 +105,12 @@ async function seekAll(
 
 /** [OQ6] */
 function hasPositions(query: Query, items: readonly (Change & { readonly position?: string })[]): boolean {
-  return items.every(item => positionOf(query, item) === (item.position ?? null))
+  if (!isMultiEntry(query)) return items.every(item => positionOf(query, item) === (item.position ?? null))
+  // A response is of one snapshot, so each row is evaluated once for all of its entries.
+  return [...Map.groupBy(items, ({ row }) => row).values()].every(entries => {
+    const positions = new Set<string | undefined>(positionsOf(query, entries[0] as Change) ?? [undefined])
+    return entries.every(({ position }) => positions.has(position))
+  })
 }
 
 /** Whether the caller's function still has the captured values that its `codeDigest` covers. */

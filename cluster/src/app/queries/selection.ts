@@ -2,8 +2,7 @@
 import { sizeOf } from '@synod/actors'
 import { assert, type Json } from '@synod/runtime/protocol'
 import type { Change } from '../model/actors/row.ts'
-import { encode } from '../model/indexes/encoding.ts'
-import { keyOf, valueIn } from '../model/indexes/index-values.ts'
+import { requirePositions } from '../model/indexes/index-values.ts'
 import {
   batchBytes,
   beyond,
@@ -18,11 +17,12 @@ import {
   type SkipResult,
   through,
 } from '../replica/seek.ts'
-import { positionOf, type Query } from './query.ts'
+import { isMultiEntry, positionsOf, type Query } from './query.ts'
 import { type Listed, listed, type Unreadable, unreadable } from './readable.ts'
 
 export const longestList = 10_000
 
+/** [OQ33] One entry of the result. With a multi-entry index, several items can have the same row. */
 export interface Item {
   readonly row: string
   readonly position: string
@@ -75,12 +75,14 @@ export class Selection {
   /** Undefined unless the replica has served `skip`. The selection then has only the rows behind the skipped entries. */
   skipped: SkipResult | undefined
   readonly #query: Query
+  readonly #isMultiEntry: boolean
   #limit: number
   /** Until the first page has arrived. */
   #skip: Skip | undefined
   readonly #reserveRows: number
   /** The pages of a seek are in order and distinct, so they need no map by row until changes are applied. */
-  #items: Item[] | Map<string, Item> = []
+  #items: Item[] | Map<string, Item[]> = []
+  #size = 0
   readonly #unknown = new Map<string, Unreadable>()
   /** The last position that it covers. Undefined if it covers the whole interval. */
   #end: string | undefined
@@ -92,18 +94,21 @@ export class Selection {
   constructor(query: Query, limit: number, attempt = 0, skip?: Skip) {
     this.#reserveRows = Math.min(reserve.rows * reserve.growth ** attempt, reserve.maxRows)
     this.#query = query
+    this.#isMultiEntry = isMultiEntry(query)
     this.#limit = limit
     this.#skip = skip
   }
 
   /** In order. */
   get items(): readonly Item[] {
-    return Array.isArray(this.#items) ? this.#items : inOrder([...this.#items.values()], this.#query.interval)
+    return Array.isArray(this.#items)
+      ? this.#items
+      : inOrder([...this.#items.values()].flat(), this.#query.interval)
   }
 
   /** The number of items. */
   get size(): number {
-    return Array.isArray(this.#items) ? this.#items.length : this.#items.size
+    return this.#size
   }
 
   /** Whether it reaches the end of the interval. */
@@ -149,35 +154,61 @@ export class Selection {
     this.#skip = undefined
     this.#end = more ? entries.at(-1)?.position : undefined
     this.#entries += entries.length
-    for (const change of unknown) this.#add(change, null)
+    for (const change of unknown) this.#addUnknown(change)
     // A row whose value was unknown may have an entry by now.
     const mayRepeat = !Array.isArray(this.#items) || this.#unknown.size > 0
+    // A page is of one snapshot, so each row is evaluated once for all of its entries.
+    const evaluated = this.#isMultiEntry ? new Map<string, readonly string[]>() : undefined
     for (let at = 0; at < entries.length; at++) {
       const entry = entries[at] as Entry
-      if (mayRepeat) this.#remove(entry.row)
-      this.#add(entry, entry.position, isVerified, sizes?.[at])
+      // The other entries of a row stay. If it has changed since an earlier page, that change is applied next.
+      if (mayRepeat) this.#remove(entry.row, this.#isMultiEntry ? entry.position : undefined)
+      const result = this.#read(entry, entry.position, isVerified, evaluated)
+      if (result !== undefined) this.#add(entry, entry.position, result, sizes?.[at])
     }
   }
 
-  /** Rows from a scan, or changes. */
+  /** Rows from a scan, or changes. Each replaces all entries of its row. */
   apply(changes: readonly Change[]): void {
     assert(this.skipped === undefined, 'changes cannot be applied to entries that were skipped')
-    const { interval } = this.#query
-    const covered = this.#end === undefined ? interval : through(interval, this.#end)
+    const isVerified = this.#query.interval.exact === undefined
+    let covered = this.#covered
     for (const change of changes) {
       this.#remove(change.row)
-      const position = change.kept === undefined ? undefined : positionOf(this.#query, change)
-      if (position === null || (position !== undefined && contains(covered, position)))
-        this.#add(change, position, position !== null && interval.exact === undefined)
+      const positions = change.kept === undefined ? [] : positionsOf(this.#query, change)
+      if (positions === null) this.#addUnknown(change)
+      for (const position of positions ?? []) {
+        if (!contains(covered, position)) continue
+        const result = this.#read(change, position, isVerified)
+        if (result !== undefined) this.#add(change, position, result)
+        // Every entry has its own copy of the state, so the size of the changes does not bound that of the items.
+        if (this.#isMultiEntry && this.#exceeds(2 * this.#reserveRows + this.#limit, maxPageBytes)) {
+          this.#trim()
+          covered = this.#covered
+        }
+      }
     }
+    this.#trim()
+  }
+
+  get #covered(): Interval {
+    const { interval } = this.#query
+    return this.#end === undefined ? interval : through(interval, this.#end)
+  }
+
+  /** Drops the items beyond the page and its reserve. */
+  #trim(): void {
     if (!this.#exceeds(this.#reserveRows, reserve.bytes)) return
     const items = [...this.items]
-    while (this.#exceeds(this.#reserveRows, reserve.bytes)) this.#remove((items.pop() as Item).row)
+    while (this.#exceeds(this.#reserveRows, reserve.bytes)) {
+      const { row, position } = items.pop() as Item
+      this.#remove(row, position)
+    }
     this.#end = items.at(-1)?.position
   }
 
   #exceeds(rows: number, bytes: number): boolean {
-    const unreadables = this.size - this.#states
+    const unreadables = this.#size - this.#states
     return (
       this.#states >= this.#limit + rows ||
       this.#bytes > maxPageBytes + bytes ||
@@ -185,49 +216,79 @@ export class Selection {
     )
   }
 
-  #add(change: Change, position: string | null, isVerified = false, knownSize?: number): void {
+  #add(change: Change, position: string, result: Item['result'], knownSize?: number): void {
     const { row, kept } = change
-    const result = this.#read(change, isVerified)
-    if (result === undefined) return
-    if (position === null && 'reason' in result) {
-      if (this.#unknown.size < maxUnknown) this.#unknown.set(row, result)
-      return
-    }
-    const items = position === null ? this.#byRow() : this.#items
-    if (!Array.isArray(items) && items.has(row)) return
     const size = 'state' in result ? (knownSize ?? sizeOf(kept as unknown as Json)) : 0
-    // A function that failed when the row was indexed may succeed now.
-    const item = { row, position: position ?? positionOf(this.#query, change) ?? '', result, size }
-    if (Array.isArray(items)) items.push(item)
-    else items.set(row, item)
+    const item = { row, position, result, size }
+    if (Array.isArray(this.#items)) this.#items.push(item)
+    else if (this.#items.has(row)) this.#items.get(row)?.push(item)
+    else this.#items.set(row, [item])
+    this.#size += 1
     this.#states += Number('state' in result)
     this.#bytes += size
   }
 
-  #byRow(): Map<string, Item> {
-    if (Array.isArray(this.#items)) this.#items = new Map(this.#items.map(item => [item.row, item]))
+  /** [OQ7] Only the query of an index has such rows. */
+  #addUnknown(change: Change): void {
+    const { actor, index } = this.#query
+    try {
+      // A function that failed when the row was indexed may succeed now.
+      const positions = requirePositions(actor, index as string, change)
+      const known = new Set(
+        this.#byRow()
+          .get(change.row)
+          ?.map(({ position }) => position),
+      )
+      if (known.size > 0 && !this.#isMultiEntry) return
+      for (const position of positions)
+        if (contains(this.#covered, position) && !known.has(position))
+          this.#add(change, position, listed(actor, change))
+    } catch (error) {
+      if (this.#unknown.size < maxUnknown) this.#unknown.set(change.row, unreadable(change, error))
+    }
+  }
+
+  #byRow(): Map<string, Item[]> {
+    if (Array.isArray(this.#items)) this.#items = Map.groupBy(this.#items, ({ row }) => row)
     return this.#items
   }
 
-  #remove(row: string): void {
+  /** Removes the entry of a row at `position`, or else all of its entries. */
+  #remove(row: string, position?: string): void {
     this.#unknown.delete(row)
-    const items = this.#byRow()
-    const item = items.get(row)
-    if (item === undefined) return
-    items.delete(row)
-    this.#states -= Number('state' in item.result)
-    this.#bytes -= item.size
+    const byRow = this.#byRow()
+    const items = byRow.get(row)
+    if (items === undefined) return
+    const rest: Item[] = []
+    for (const item of items) {
+      if (position !== undefined && item.position !== position) rest.push(item)
+      else {
+        this.#size -= 1
+        this.#states -= Number('state' in item.result)
+        this.#bytes -= item.size
+      }
+    }
+    if (rest.length === 0) byRow.delete(row)
+    else byRow.set(row, rest)
   }
 
-  #read(change: Change, isVerified: boolean): Item['result'] | undefined {
+  /** Undefined if the row no longer matches. `evaluated` has the positions of the rows that this page has already shown. */
+  #read(
+    change: Change,
+    position: string,
+    isVerified: boolean,
+    evaluated?: Map<string, readonly string[]>,
+  ): Item['result'] | undefined {
     const { actor, index, interval } = this.#query
     try {
       if (index === undefined || isVerified) return listed(actor, change)
-      const value = valueIn(actor, index, change)
+      const positions = evaluated?.get(change.row) ?? requirePositions(actor, index, change)
+      evaluated?.set(change.row, positions)
       // A function that reads a clock or a variable may no longer give the indexed value.
-      return value !== undefined && contains(interval, encode(value) + keyOf(change.row))
-        ? listed(actor, change)
-        : undefined
+      const isMatch = this.#isMultiEntry
+        ? positions.includes(position)
+        : positions.some(current => contains(interval, current))
+      return isMatch ? listed(actor, change) : undefined
     } catch (error) {
       return unreadable(change, error)
     }

@@ -7,8 +7,9 @@ import { isDerived } from '../model/actors/row.ts'
 import { onceType } from '../model/idempotency/records.ts'
 import { storedFingerprint } from '../model/index-identity/identity.ts'
 import { afterElements } from '../model/indexes/encoding.ts'
-import { keyOf, positionIn } from '../model/indexes/index-values.ts'
-import { namePrefix, rowIndex } from '../model/indexes/row-index.ts'
+import { keyOf, positionIn, positionsIn } from '../model/indexes/index-values.ts'
+import { declaredIndex } from '../model/indexes/markers.ts'
+import { namePrefix, type RowIndex, rowIndex } from '../model/indexes/row-index.ts'
 import { systemIndexes } from './system-indexes.ts'
 
 /** Its positions are `<type>/<key>`, and it has a counter for each type. */
@@ -55,8 +56,16 @@ function counterIn(row: string): ReturnType<typeof actorIn> {
 /** [OQ7] Precedes the key of an actor whose value cannot be computed. It sorts after all values. */
 export const unknownPrefix = afterElements
 
-export function storedName(type: string, index: string): string {
-  return `${type}/${index}`
+/**
+ * [OQ35] A multi-entry index has a name that no other index can have. After a rollback, 0.5.0 would otherwise rebuild it in place,
+ * and leave entries behind, because it expects one stored position for each row.
+ */
+export function storedName(type: string, index: string, isMultiEntry = false): string {
+  return isMultiEntry ? `${type}[]/${index}` : `${type}/${index}`
+}
+
+export function storedNameOf(actor: Actor, index: string): string {
+  return storedName(actor.type, index, declaredIndex(actor, index).isMultiEntry)
 }
 
 interface DefinedType {
@@ -100,16 +109,23 @@ function applicationIndex(defined: DefinedType, name: string): IndexDefinition {
   const { actor } = defined
   const { type } = actor
   const { fingerprint, accepts } = storedFingerprint(actor, name)
+  const position: RowIndex['position'] = (row, kept) => {
+    const position = positionIn(actor, name, { row, kept })
+    if (position === null) return unknownPrefix + keyOf(row)
+    defined.hasDerivedStates ||= isDerived(actor, kept)
+    return position
+  }
+  const entries: RowIndex['entries'] = (row, kept) => {
+    const positions = positionsIn(actor, name, { row, kept })
+    if (positions === null) return { positions: [unknownPrefix + keyOf(row)], tally: [] }
+    defined.hasDerivedStates ||= isDerived(actor, kept)
+    return { positions, tally: [] }
+  }
   return {
     ...rowIndex({
-      name: storedName(type, name),
+      name: storedNameOf(actor, name),
       version: fingerprint,
-      position(row, kept) {
-        const position = positionIn(actor, name, { row, kept })
-        if (position === null) return unknownPrefix + keyOf(row)
-        defined.hasDerivedStates ||= isDerived(actor, kept)
-        return position
-      },
+      ...(declaredIndex(actor, name).isMultiEntry ? { entries } : { position }),
     }),
     accepts,
     pure: false,

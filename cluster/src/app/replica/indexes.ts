@@ -21,7 +21,7 @@ import {
 import { namePrefix } from '../model/indexes/row-index.ts'
 import type { ChangeFeed } from './change-feed.ts'
 import type { Candidates } from './choices.ts'
-import { counterIndex, keyIndex, storedName, unknownPrefix } from './index-definitions.ts'
+import { counterIndex, keyIndex, storedNameOf, unknownPrefix } from './index-definitions.ts'
 import { IndexValidation } from './index-validation.ts'
 import {
   type Entry,
@@ -180,8 +180,8 @@ export class Indexes {
   }
 
   /** Unlike the methods below, it may be called at any time. */
-  isBuilding({ type }: Actor, name: string): boolean {
-    return this.#feed.storedIndex(storedName(type, name))?.isReady === false
+  isBuilding(actor: Actor, name: string): boolean {
+    return this.#feed.storedIndex(storedNameOf(actor, name))?.isReady === false
   }
 
   /** The actors with this value. */
@@ -320,8 +320,8 @@ export class Indexes {
     }
   }
 
-  #index({ type }: Actor, name: string): IndexReader {
-    return this.#stored(storedName(type, name))
+  #index(actor: Actor, name: string): IndexReader {
+    return this.#stored(storedNameOf(actor, name))
   }
 
   #stored(name: string): IndexReader {

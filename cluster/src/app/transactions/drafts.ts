@@ -19,8 +19,8 @@ import type { Row, StoredActor } from '../model/actors/row.ts'
 import { foundIn, rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import type { Caller } from '../model/environment.ts'
 import { foldTombstoneChecks } from '../model/erasure/tombstones.ts'
-import { encode, type IndexResult, sameValue } from '../model/indexes/encoding.ts'
-import { checkIndex, positionIn } from '../model/indexes/index-values.ts'
+import { encode, type IndexResult } from '../model/indexes/encoding.ts'
+import { checkIndex, positionsIn } from '../model/indexes/index-values.ts'
 import type { StartInput, StartOptions } from '../model/jobs/definition.ts'
 import type {
   RescheduleOptions,
@@ -215,12 +215,10 @@ export class Drafts implements Transaction {
       const row = place.slice(keyspace.length + 1)
       const name = actorIn(row)
       if (name?.type !== actor.type || this.#drafts.has(row)) continue
-      if (
-        !positionIn(actor, index, { row, kept: storedActorOf(actor, [found]).row })?.startsWith(encode(value))
-      )
-        continue
+      const positions = positionsIn(actor, index, { row, kept: storedActorOf(actor, [found]).row })
+      if (!positions?.includes(encode(value) + name.key)) continue
       const draft = this.#ports.backlogs.requireCurrent(await this.#draftOf(actor, name.key))
-      if (this.#taken.has(row) || !sameValue(draft.valueIn(index), value)) continue
+      if (this.#taken.has(row) || !draft.hasValue(index, value)) continue
       this.#taken.add(row)
       return row
     }
@@ -236,7 +234,7 @@ export class Drafts implements Transaction {
     const isNewer = (claimed?.[0]?.version ?? 0) > (known[0]?.version ?? 0)
     const found = isNewer && claimed !== undefined ? claimed : known
     const draft = backlogs.requireCurrent(this.#createDraft(actor, key, storedActorOf(actor, found)))
-    if (!sameValue(draft.valueIn(index), value)) return false
+    if (!draft.hasValue(index, value)) return false
     this.#check(rows, found)
     if (rows.length > 1) this.#withCounters.push(draft)
     this.#drafts.set(row, Promise.resolve(draft))
@@ -248,7 +246,7 @@ export class Drafts implements Transaction {
   async #ownWith(actor: Actor, index: string, value: IndexResult): Promise<string | undefined> {
     for (const [row, opened] of this.#drafts) {
       const draft = this.#ports.backlogs.requireCurrent(await opened)
-      if (this.#taken.has(row) || draft.actor !== actor || !sameValue(draft.valueIn(index), value)) continue
+      if (this.#taken.has(row) || draft.actor !== actor || !draft.hasValue(index, value)) continue
       this.#taken.add(row)
       return row
     }

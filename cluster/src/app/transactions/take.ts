@@ -11,8 +11,8 @@ import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
 import { rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import type { Caller, Environment } from '../model/environment.ts'
-import { encode, type IndexResult, sameValue } from '../model/indexes/encoding.ts'
-import { positionIn, valueIn } from '../model/indexes/index-values.ts'
+import { encode, type IndexResult } from '../model/indexes/encoding.ts'
+import { checkEntries, hasValue, keyOf, positionsIn } from '../model/indexes/index-values.ts'
 import { otherIn } from '../replica/choices.ts'
 
 export interface TakingPorts {
@@ -101,7 +101,7 @@ export class Taking {
       const unknown = this.#isNear(group, search)
         ? await this.#read(group, search, () => group.indexes.unknown(actor, index))
         : [search.unknown.get(group)]
-      for (const change of unknown) if (change !== undefined) valueIn(actor, index, change)
+      for (const change of unknown) if (change !== undefined) checkEntries(actor, index, change)
     }
     return undefined
   }
@@ -146,10 +146,10 @@ export class Taking {
     if (search.ends !== this.#ends) return undefined
     const { actor, index, value, ahead, tried } = search
     const isKnown = (row: string): boolean => tried.has(row) || isOver(search, row)
-    const hasValue = (row: string): boolean =>
+    const isMatch = (row: string): boolean =>
       actorIn(row)?.type === actor.type &&
-      positionIn(actor, index, feed.read(row))?.startsWith(encode(value)) === true
-    const claimed = Array.from(ahead.keys(), place => place.slice(keyspace.length + 1)).filter(hasValue)
+      positionsIn(actor, index, feed.read(row))?.includes(encode(value) + keyOf(row)) === true
+    const claimed = Array.from(ahead.keys(), place => place.slice(keyspace.length + 1)).filter(isMatch)
     const rows = indexes.candidates(actor, index, value)
     for (let tries = 0; tries < maxTriesPerTurn; tries++) {
       const row =
@@ -248,7 +248,7 @@ function opens({ open, tried, failures }: Search, row: string, found: readonly F
 
 function fits({ actor, index, value, failures }: Search, change: Change): boolean {
   try {
-    return sameValue(valueIn(actor, index, change), value)
+    return hasValue(actor, index, change, value)
   } catch (error) {
     if (failures.size === 0) failures.set(change.row, error)
     return false

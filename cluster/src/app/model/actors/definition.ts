@@ -72,7 +72,7 @@ export type Methods = Readonly<Record<string, Method<never>>>
 export type IndexElement = IndexValue | Date | bigint
 /** An `IndexElement` that JSON can express. */
 export type IndexValue = string | number | boolean
-/** Index functions by name. Each returns the indexed value of a state and key, or undefined to omit the actor. */
+/** Index functions by name. Each returns the indexed value of a state and key, or undefined to omit the actor. See also `each`. */
 export type IndexFunctions<State extends object = never> = Readonly<
   Record<string, (state: WithoutCounters<State>, key: string) => IndexResult | undefined>
 >
@@ -123,6 +123,11 @@ export interface Definition<
    * its own indexes, and rebuilds one when its function changes, or a constant or helper that the function uses.
    */
   readonly index?: Index & IndexFunctions<State>
+  /**
+   * Makes `find` and `count` accept a range only from `range`, and reject a bound that is undefined. Otherwise any object is a
+   * range, even one from a request. Default: false; true in `synod/strict`.
+   */
+  readonly explicitRanges?: boolean
   /**
    * By index: an identity of 1 to 100 characters, for a function that Synod does not recognize after bundling. Functions
    * with the same ID are assumed to be equal, so change the ID whenever the results change.
@@ -273,6 +278,7 @@ const checkDefinition = warnOnUnknownOptions<AnyDefinition>(
     on: true,
     timers: true,
     index: true,
+    explicitRanges: true,
     indexIds: true,
     indexVersions: true,
     version: true,
@@ -334,6 +340,8 @@ export function actor<
   }
   const { alwaysStore = false, enumerableCounters = true, initialStateRevision = 1 } = definition
   if (typeof alwaysStore !== 'boolean') throw usageError(`actor type ${type}: alwaysStore must be a boolean`)
+  if (typeof (definition.explicitRanges ?? false) !== 'boolean')
+    throw usageError(`actor type ${type}: explicitRanges must be a boolean`)
   if (typeof enumerableCounters !== 'boolean')
     throw usageError(`actor type ${type}: enumerableCounters must be a boolean`)
   if (!Number.isSafeInteger(initialStateRevision) || initialStateRevision < 1) {

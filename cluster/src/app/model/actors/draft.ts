@@ -13,7 +13,7 @@ import { type AppendTotals, MethodChanges } from '../collections/method-changes.
 import { CollectionWrites } from '../collections/writes.ts'
 import type { ClusterTime } from '../environment.ts'
 import type { IndexResult } from '../indexes/encoding.ts'
-import { valueIn } from '../indexes/index-values.ts'
+import { checkEntries, hasValue } from '../indexes/index-values.ts'
 import { Agenda, scheduledIn } from '../schedules/agenda.ts'
 import type { ScheduleStep } from '../schedules/cron.ts'
 import type { SharedPass } from '../schedules/timer-pass.ts'
@@ -301,7 +301,7 @@ export class Draft {
     const row = needsRow ? withHeads(rowOf(actor, state, scheduled), heads) : undefined
     // No query would find an actor for which an index function throws. One that is already so can still be read (AP55).
     if (index !== undefined && this.#differ(row, this.#row))
-      for (const name of Object.keys(index)) valueIn(actor, name, { row: this.rowKey, kept: row })
+      for (const name of Object.keys(index)) checkEntries(actor, name, { row: this.rowKey, kept: row })
     this.#mustStore ||= isWritten || (alwaysStore && needsRow && this.#differ(row, this.#row))
     this.#row = row ?? this.#placeholder(scheduled.outbox)
     this.#counters?.add(counters)
@@ -354,10 +354,10 @@ export class Draft {
     return this.#isRowChanged && sizeOfRow(this.#row) < sizeOfRow(this.#stored.row)
   }
 
-  /** The value by which an index finds the actor after the commit. */
-  valueIn(index: string): IndexResult | undefined {
+  /** Whether an index finds the actor by this value after the commit. */
+  hasValue(index: string, value: IndexResult): boolean {
     if (this.timers.failure !== undefined) throw this.timers.failure.error
-    return valueIn(this.actor, index, { row: this.rowKey, kept: this.#row })
+    return hasValue(this.actor, index, { row: this.rowKey, kept: this.#row }, value)
   }
 
   /** The write of the actor's row comes last, so that its new version is the last result of the commit. */

@@ -77,10 +77,6 @@ export function keyAt(position: string): string {
   return position.slice(position.indexOf('\0') + 1)
 }
 
-export function sameValue(found: IndexResult | undefined, wanted: IndexResult): boolean {
-  return found === wanted || (found !== undefined && encode(found) === encode(wanted))
-}
-
 /** Describes a value that has no encoding. Undefined if it has one. */
 export function invalidValue(value: unknown): string | undefined {
   if (!Array.isArray(value)) return invalidElement(value)

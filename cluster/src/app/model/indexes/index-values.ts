@@ -4,52 +4,115 @@ import type { Actor } from '../actors/definition.ts'
 import { actorIn } from '../actors/keys.ts'
 import { type Change, stateOf } from '../actors/row.ts'
 import { encode, exceededLimit, type IndexResult, invalidValue } from './encoding.ts'
-import { declaredIndex, takesKey } from './markers.ts'
+import { type DeclaredIndex, declaredIndex, takesKey } from './markers.ts'
+
+/** [OQ34] Of one actor in a multi-entry index. The bytes are those of the encoded values, each with the actor's key. */
+export const entryLimits = { entries: 1_000, bytes: 256 << 10 } as const
 
 /**
- * The value by which an index finds an actor. Undefined if it does not, as in the first state. Throws an error that names
- * the index and the actor if nobody can tell.
+ * The distinct positions of an actor in an index. There are none if it is not stored. Throws an error that names the index and
+ * the actor if they cannot be computed.
  */
-export function valueIn(actor: Actor, name: string, { row, kept }: Change): IndexResult | undefined {
-  if (kept === undefined) return undefined
-  const state = stateOf(actor, row, kept)
-  const fail = (reason: string, cause?: unknown) =>
-    usageError(`the index ${name} of ${actor.type} fails for ${actorIn(row)?.key}: ${reason}`, { cause })
-  let value: unknown
-  try {
-    const index = declaredIndex(actor, name)
-    value = index.target(state as never, (takesKey(index) ? keyOf(row) : undefined) as string)
-  } catch (error) {
-    throw fail(errorMessage(error), error)
+export function requirePositions(actor: Actor, name: string, change: Change): readonly string[] {
+  const index = declaredIndex(actor, name)
+  const result = evaluate(actor, name, index, change)
+  if (result === undefined) return []
+  const key = keyOf(change.row)
+  if (!index.isMultiEntry) return [encode(result as IndexResult) + key]
+  const positions = new Set<string>()
+  let bytes = 0
+  for (const value of result as readonly IndexResult[]) {
+    const position = encode(value) + key
+    if (positions.has(position)) continue
+    positions.add(position)
+    bytes += Buffer.byteLength(position)
+    if (positions.size > entryLimits.entries)
+      throw failure(
+        actor,
+        name,
+        change,
+        `it returns more than the limit of ${entryLimits.entries} distinct values`,
+      )
+    if (bytes > entryLimits.bytes)
+      throw failure(actor, name, change, `its entries exceed the limit of ${entryLimits.bytes >> 10} KiB`)
   }
-  if (value === undefined) return undefined
-  // The promise is reported as an invalid value. Its rejection must not end every process that applies the row.
-  if (value instanceof Promise) value.catch(() => undefined)
-  const invalid = invalidValue(value)
-  if (invalid !== undefined) {
-    const allowed = Array.isArray(value) ? 'true or false' : 'true, false or undefined'
-    throw fail(`it returns ${invalid} instead of a string, a finite number, a Date, a bigint, ${allowed}`)
-  }
-  const exceeded = exceededLimit(value as IndexResult)
-  if (exceeded !== undefined) throw fail(`it returns ${exceeded}`)
-  return value as IndexResult
+  return [...positions]
 }
 
-/** Undefined if the index omits the actor. Null if `valueIn` throws; queries call that again to report the reason. */
-export function positionIn(actor: Actor, name: string, change: Change): string | null | undefined {
+/** Like `requirePositions`, but null if that throws. Queries call it again to report the reason. */
+export function positionsIn(actor: Actor, name: string, change: Change): readonly string[] | null {
   try {
-    const value = valueIn(actor, name, change)
-    return value === undefined ? undefined : encode(value) + keyOf(change.row)
+    return requirePositions(actor, name, change)
   } catch {
     return null
   }
 }
 
-/** The entries of an actor in an index. Null if they are unknown, as for `positionIn`. */
-export function positionsIn(actor: Actor, name: string, change: Change): readonly string[] | null {
-  const position = positionIn(actor, name, change)
-  if (position === null) return null
-  return position === undefined ? [] : [position]
+/**
+ * Like `positionsIn`, without an array. Undefined if the index omits the actor. Always null for a multi-entry index, because no
+ * single position describes the actor.
+ */
+export function positionIn(actor: Actor, name: string, change: Change): string | null | undefined {
+  const index = declaredIndex(actor, name)
+  if (index.isMultiEntry) return null
+  try {
+    const value = evaluate(actor, name, index, change)
+    return value === undefined ? undefined : encode(value as IndexResult) + keyOf(change.row)
+  } catch {
+    return null
+  }
+}
+
+/** Whether an index finds the actor by this value. It throws like `requirePositions`. */
+export function hasValue(actor: Actor, name: string, change: Change, value: IndexResult): boolean {
+  return requirePositions(actor, name, change).includes(encode(value) + keyOf(change.row))
+}
+
+/** Throws like `requirePositions`. Every write calls it, so it encodes only the values whose total size is limited. */
+export function checkEntries(actor: Actor, name: string, change: Change): void {
+  const index = declaredIndex(actor, name)
+  if (index.isMultiEntry) requirePositions(actor, name, change)
+  else evaluate(actor, name, index, change)
+}
+
+/** The result of the function: undefined, a valid value or, for a multi-entry index, an array of valid values. */
+function evaluate(actor: Actor, name: string, index: DeclaredIndex, change: Change): unknown {
+  const { row, kept } = change
+  if (kept === undefined) return undefined
+  const state = stateOf(actor, row, kept)
+  let result: unknown
+  try {
+    result = index.target(state as never, (takesKey(index) ? keyOf(row) : undefined) as string)
+  } catch (error) {
+    throw failure(actor, name, change, errorMessage(error), error)
+  }
+  if (result === undefined) return undefined
+  // The promise is reported as an invalid value. Its rejection must not end every process that applies the row.
+  if (result instanceof Promise) result.catch(() => undefined)
+  const problem = index.isMultiEntry ? problemOfValues(result) : problemOfValue(result, true)
+  if (problem !== undefined) throw failure(actor, name, change, `it returns ${problem}`)
+  return result
+}
+
+function problemOfValue(value: unknown, isOptional: boolean): string | undefined {
+  const invalid = invalidValue(value)
+  if (invalid === undefined) return exceededLimit(value as IndexResult)
+  const allowed = isOptional && !Array.isArray(value) ? 'true, false or undefined' : 'true or false'
+  return `${invalid} instead of a string, a finite number, a Date, a bigint, ${allowed}`
+}
+
+function problemOfValues(values: unknown): string | undefined {
+  if (!Array.isArray(values))
+    return `${values === null ? null : `a value of type ${typeof values}`}, but each needs an array`
+  for (const [at, value] of values.entries()) {
+    const problem = problemOfValue(value, false)
+    if (problem !== undefined) return `${problem} (value ${at} of its array)`
+  }
+  return undefined
+}
+
+function failure({ type }: Actor, name: string, { row }: Change, reason: string, cause?: unknown): TypeError {
+  return usageError(`the index ${name} of ${type} fails for ${actorIn(row)?.key}: ${reason}`, { cause })
 }
 
 export function keyOf(row: string): string {
