@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { actor, each, query, range } from '../strict.ts'
-import { observe, playLive, sleep } from './live.fixture.ts'
+import { Lot, observe, playLive, sleep } from './live.fixture.ts'
 
 const Post = actor({
   type: 'posts',
@@ -32,6 +32,6 @@ test.each([
       expect(await after(app.get(Post, 'p').update({ tags: ['a', 'z'] }))).toBe('qp,2')
       expect(await after(app.get(Post, 'q').delete())).toBe('p,1')
     },
-    { replicas, actors: [Post] },
+    { replicas, actors: [Lot, Post] },
   )
 })

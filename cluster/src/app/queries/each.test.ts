@@ -4,7 +4,7 @@ import { keyIn } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
 import { RemoteClient } from '../groups/remote/client.ts'
 import { indexId } from '../groups/remote/protocol.ts'
-import { type Actor, actor } from '../model/actors/definition.ts'
+import { actor } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
 import { identityOf, isSameIndex } from '../model/index-identity/identity.ts'
@@ -131,9 +131,8 @@ test('[OQ33] [OQ35] a client scans if the members lack the index, or have the fu
 })
 
 test('[OQ35] each(f) and f are different indexes, even with the same ID', () => {
-  const [plain, multi] = [tagsOf, each(tagsOf)].map(tag =>
-    postWith({ index: { tag }, indexIds: { tag: 'v1' } }),
-  ) as [Actor, Actor]
+  const plain = postWith({ index: { tag: tagsOf }, indexIds: { tag: 'v1' } })
+  const multi = postWith({ index: { tag: each(tagsOf) }, indexIds: { tag: 'v1' } })
   expect(isSameIndex(identityOf(plain, 'tag').identity, identityOf(multi, 'tag').identity)).toBe(false)
   expect(indexId(plain, 'tag').code).not.toBe(indexId(multi, 'tag').code)
   expect(storedNameOf(plain, 'tag')).not.toBe(storedNameOf(multi, 'tag'))

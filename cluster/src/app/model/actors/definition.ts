@@ -165,7 +165,7 @@ interface ActorOptions<
 > extends Omit<Definition<State, On, Timers, Index>, 'on'>,
     Partial<Pick<Definition<State, On, Timers, Index>, 'on'>> {}
 
-/** `Given`: the names of the options in a definition. */
+/** `Given` has the names of the options in a definition. An overload for records would make every compiler error less precise. */
 type DefinedMethods<Given, On, State, Schemas> = 'on' extends Given
   ? On & WithSchemas<On, Schemas>
   : RecordMethods<State> & WithSchemas<RecordMethods<State>, Schemas>
@@ -321,18 +321,22 @@ export function actor<
   Timers extends string = never,
   Index extends IndexFunctions<State> = Readonly<Record<never, never>>,
   Schemas = unknown,
-  // The names of the given options tell whether there is an `on`. An overload would make every compiler error less precise.
   Given extends keyof AnyDefinition = 'on',
 >(
-  options: ActorOptions<State, On, Timers, Index> & {
+  definition: ActorOptions<State, On, Timers, Index> & {
     readonly state: NoInfer<MustReturnStorableData<State>>
     readonly on?: Synchronous<On> &
       NoInfer<MethodsFor<State, Schemas, Context<Timers>> & CheckedMethods<On, Schemas>>
     readonly schema?: { readonly args?: Schemas }
   } & { readonly [Name in Given]?: unknown },
 ): Actor<DefinedMethods<Given, On, State, Schemas>, State, Index> {
-  checkType(options.type)
-  const definition = withMethods(options as unknown as AnyDefinition)
+  checkType(definition.type)
+  const completed = withMethods(definition as unknown as AnyDefinition)
+  validateDefinition(completed)
+  return { type: completed.type, definition: completed, file: definingFile(actor) }
+}
+
+function validateDefinition(definition: AnyDefinition): void {
   const { type, state, on, timers = {}, index = {} } = definition
   warnOnUnknownNames(definition)
   for (const [name, part] of Object.entries({ state, ...on, ...timers, ...index })) {
@@ -349,7 +353,6 @@ export function actor<
   }
   checkIndexVersions(type, Object.keys(index), definition.indexVersions)
   checkIndexIds(type, Object.keys(index), definition.indexIds)
-  return { type, definition, file: definingFile(actor) }
 }
 
 /** [AP210] Completes the definition of a record, in a copy. */
