@@ -19,7 +19,8 @@ export {
   type ReplicationOptions,
   replicated,
 } from './compat/objects/replicated.ts'
-export type { Predicate } from './concurrency/predicates.ts'
+export type { Predicate } from './concurrency/compat/predicates.ts'
+export type { IndexLabels, RangeRead } from './concurrency/ranges.ts'
 export {
   type Leadership,
   pendingIndex,

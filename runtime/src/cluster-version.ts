@@ -85,6 +85,8 @@ export const featureVersions = {
   provenHandovers: 6,
   /** [EX43, FR10, FR11, OQ20] Endorsed read indexes and transactions, commit notices to single members, and queries that get their own read point. */
   readPoints: 6,
+  /** [TX55] The fields `ranges`, `indexLabels` and `hold` of operations, and the window of labels. */
+  rangeReads: 6,
 } as const
 
 export type Feature = keyof typeof featureVersions

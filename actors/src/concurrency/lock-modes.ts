@@ -2,7 +2,14 @@
  * The locks that a transaction's operations take. This is strict two-phase locking with one additional mode: adds to
  * one key do not exclude each other (escrow decides whether their amounts fit), but they exclude all other operations.
  */
-import { isPredicateRange, type Labels, mayMatch, type Predicate, predicateRange } from './predicates.ts'
+import {
+  isPredicateRange,
+  type Labels,
+  mayMatch,
+  type Predicate,
+  predicateRange,
+} from './compat/predicates.ts'
+import { type IndexLabels, isExcludedBy, isRangeLock, type RangeRead, rangeLock } from './ranges.ts'
 
 /** The parts of an operation that its locks depend on. */
 export type Locking = Scan | OnKey
@@ -11,11 +18,17 @@ interface Scan {
   readonly keyspace: string
   readonly prefix: string
 }
-interface OnKey {
+interface OnKey extends WriteLabels {
   readonly op: 'get' | 'check' | 'add' | 'append' | 'put' | 'delete' | 'plan'
   readonly keyspace: string
   readonly key: string
   readonly predicate?: Predicate
+  readonly ranges?: readonly RangeRead[]
+}
+
+/** What a write states about the indexes of its row. */
+export interface WriteLabels {
+  readonly indexLabels?: IndexLabels
   readonly labels?: Labels
 }
 
@@ -25,8 +38,8 @@ export type LockMode = 'shared' | 'add' | 'exclusive'
 export interface LockRequest {
   readonly items: ReadonlyMap<string, LockMode>
   readonly prefixes: readonly string[]
-  /** [CC9] By item: those of its last write. */
-  readonly labels?: ReadonlyMap<string, Labels>
+  /** [CC9, CC10] By item. */
+  readonly labels?: ReadonlyMap<string, WriteLabels>
 }
 
 export function compatible(a: LockMode, b: LockMode): boolean {
@@ -37,10 +50,30 @@ export function itemOf(on: { readonly keyspace: string; readonly key: string }):
   return `${on.keyspace}/${on.key}`
 }
 
+const noLocks: readonly string[] = []
+
+/** The locks that a read takes on parts of indexes. */
+export function indexLocksOf({ keyspace, ranges, predicate }: OnKey): readonly string[] {
+  if (ranges !== undefined) return ranges.map(range => rangeLock(keyspace, range))
+  return predicate === undefined ? noLocks : [predicateRange(keyspace, predicate)]
+}
+
+export function isIndexLock(prefix: string): boolean {
+  return isRangeLock(prefix) || isPredicateRange(prefix)
+}
+
+/** `before`: the mode of the item's earlier operations. The index labels of a second write would omit the first one's entries. */
+export function labelsOf(write: OnKey, before: LockMode | undefined): WriteLabels | undefined {
+  const { labels, indexLabels } = write
+  if (indexLabels !== undefined)
+    return before === undefined || before === 'shared' ? { indexLabels } : undefined
+  return labels && { labels }
+}
+
 export function locksOf(operations: Iterable<Locking>): LockRequest {
   const items = new Map<string, LockMode>()
   const prefixes: string[] = []
-  let labels: Map<string, Labels> | undefined
+  let labels: Map<string, WriteLabels> | undefined
   for (const operation of operations) {
     if (operation.op === 'scan') {
       prefixes.push(`${operation.keyspace}/${operation.prefix}`)
@@ -50,10 +83,13 @@ export function locksOf(operations: Iterable<Locking>): LockRequest {
     const mode = modeOf(operation)
     const before = items.get(item)
     items.set(item, before === undefined ? mode : joined(before, mode))
-    if (operation.predicate !== undefined)
-      prefixes.push(predicateRange(operation.keyspace, operation.predicate))
-    if (operation.labels !== undefined) labels = (labels ?? new Map()).set(item, operation.labels)
-    else if (mode !== 'shared') labels?.delete(item)
+    if (operation.op === 'get' || operation.op === 'check') {
+      prefixes.push(...indexLocksOf(operation))
+      continue
+    }
+    const own = labelsOf(operation, before)
+    if (own === undefined) labels?.delete(item)
+    else labels = (labels ?? new Map()).set(item, own)
   }
   return labels === undefined ? { items, prefixes } : { items, prefixes, labels }
 }
@@ -72,10 +108,12 @@ export function joined(a: LockMode, b: LockMode): LockMode {
   return a === b ? a : 'exclusive'
 }
 
-/** [CC6, CC9] A range is locked against every operation that could change the result of its scan. */
-export function coveredBy(item: string, mode: LockMode, prefix: string, labels?: Labels): boolean {
+/** [CC6, CC9, CC10] A range is locked against every operation that could change the result of its scan. */
+export function coveredBy(item: string, mode: LockMode, prefix: string, write?: WriteLabels): boolean {
   if (mode === 'shared') return false
-  return isPredicateRange(prefix) ? mayMatch(prefix, item, labels) : item.startsWith(prefix)
+  if (isRangeLock(prefix)) return isExcludedBy(prefix, item, write?.indexLabels)
+  if (isPredicateRange(prefix)) return mayMatch(prefix, item, write?.labels, write?.indexLabels)
+  return item.startsWith(prefix)
 }
 
 /** Whether two requests cannot be held together. */

@@ -3,8 +3,7 @@
  * here. Compatible modes are equal, so an item has one mode and a set of holders.
  */
 import { assert, ChurnMap } from '@synod/runtime/protocol'
-import { compatible, coveredBy, type LockMode, type LockRequest } from './lock-modes.ts'
-import type { Labels } from './predicates.ts'
+import { compatible, coveredBy, type LockMode, type LockRequest, type WriteLabels } from './lock-modes.ts'
 
 export interface LockTable {
   readonly items: Map<string, { readonly mode: LockMode; readonly holders: Set<string> }>
@@ -51,8 +50,12 @@ export function isFree(table: LockTable, request: LockRequest): boolean {
   return true
 }
 
-/** Only puts have labels, so a labelled item has one holder. */
-function heldLabels(table: LockTable, item: string, [holder = '']: ReadonlySet<string>): Labels | undefined {
+/** Only puts and deletes have labels, so a labelled item has one holder. */
+function heldLabels(
+  table: LockTable,
+  item: string,
+  [holder = '']: ReadonlySet<string>,
+): WriteLabels | undefined {
   return table.held.get(holder)?.labels?.get(item)
 }
 

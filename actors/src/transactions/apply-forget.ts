@@ -7,6 +7,7 @@ import type { AssignShards, Forget, ForgetResult } from './commands.ts'
 import { dropRecord, expireResult, mayExpireResult } from './dedup/capacity.ts'
 import { defaultRetentionMs, isExpired, mayExpire } from './dedup/exactly-once.ts'
 import { recordExpiredId } from './dedup/expired-ids.ts'
+import { clearWindow } from './label-window.ts'
 import { assignmentOf, rowKey, table, txId, type UnfinishedRow } from './rows.ts'
 
 /**
@@ -64,10 +65,12 @@ function closeSession(store: Store, session: string, context: ApplyContext): num
 }
 
 /** [TX11] */
-export function applyAssign(store: Store, command: AssignShards): null {
+export function applyAssign(store: Store, command: AssignShards, { index }: ApplyContext): null {
   const { assignment } = command
   if (assignment.epoch <= (assignmentOf(store)?.epoch ?? 0)) return null
   store.put(rowKey.assignment, assignment)
+  // [TX58] Shard moves and restores change rows without writing them, and both end with an assignment.
+  clearWindow(store, index)
   if (assignment.moving === undefined) store.delete(rowKey.arrival)
   return null
 }

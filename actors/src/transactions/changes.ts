@@ -5,11 +5,12 @@
 import { assert, type Json } from '@synod/runtime/protocol'
 import { plus } from '../big-integer.ts'
 import type { ApplyContext, Store } from '../replicated/state-machine.ts'
+import { invalidate, track, trackedIndexes } from './compat/tracked-predicates.ts'
 import { recordErasure } from './dedup/redaction.ts'
+import { clearWindow, indexedKeyspace, type LabelledWrite, recordWrites } from './label-window.ts'
 import { sizeOf } from './limits.ts'
 import type { Operation } from './operations.ts'
 import { table } from './rows.ts'
-import { invalidate, track, trackedIndexes } from './tracked-predicates.ts'
 import { type PlannedOperation, rowOf } from './work.ts'
 
 /**
@@ -40,6 +41,8 @@ export function applyWrites(
   const values = table.values(store)
   const isTracking = trackedIndexes(store) !== undefined
   const grown = steps.length > 1 ? new Set<Json>() : undefined
+  let labelled: LabelledWrite[] | undefined
+  let hasErased = false
   for (const { operation, lock } of steps) {
     if (operation.op === 'get' && operation.predicate !== undefined)
       track(store, operation.keyspace, operation.predicate, locked)
@@ -57,10 +60,19 @@ export function applyWrites(
     else values.put(item, lock.row)
     if (isTracking && value !== undefined) invalidate(store, item, lock.labels)
     context.changed?.(tx, item, was, told(value))
-    if (operation.op === 'delete' && operation.erases !== undefined)
+    if (operation.keyspace === indexedKeyspace && (before !== undefined || value !== undefined)) {
+      labelled ??= []
+      labelled.push({ item, labels: 'indexLabels' in operation ? operation.indexLabels : undefined })
+    }
+    if (operation.op === 'delete' && operation.erases !== undefined) {
       recordErasure(store, operation.erases, context)
+      hasErased = true
+    }
     if (operation.external === true) count(store, operation, before?.value, value, measures)
   }
+  // [TX58] Labels contain the keys and the indexed values of the erased tenant.
+  if (hasErased) clearWindow(store, context.index)
+  else if (labelled !== undefined) recordWrites(store, labelled, context.index)
 }
 
 /** A value as recordings show it. */

@@ -5,14 +5,16 @@
 import type { Json } from '@synod/runtime/protocol'
 import { judge, nothingPending, type Reservation, unbounded } from '../concurrency/escrow.ts'
 import { itemOf } from '../concurrency/lock-modes.ts'
+import { mayChange, type RangeRead, scopeOf } from '../concurrency/ranges.ts'
 import type { ReadonlyStore, ReadonlyTable } from '../replicated/state-machine.ts'
 import type { NumberedResult, RefusedOperation } from './commands.ts'
+import { isTrackedSince } from './compat/tracked-predicates.ts'
 import { failedCondition } from './conditions.ts'
+import { rangeConflict } from './label-window.ts'
 import { limits, resultsTooLarge, sizeOf } from './limits.ts'
 import type { Operation, OperationResult } from './operations.ts'
 import { type Stored, table } from './rows.ts'
 import { scanValues } from './scan-values.ts'
-import { isTrackedSince } from './tracked-predicates.ts'
 import {
   type Add,
   type ItemLock,
@@ -70,7 +72,7 @@ export function evaluate(
   const results = new Array<NumberedResult>(work.steps.length)
   let done = 0
   for (const step of work.steps) {
-    const result = resultOf(view, step)
+    const result = failedRanges(view, work, step) ?? resultOf(view, step)
     if ('reason' in result) {
       const { reason, detail } = result
       return { verdict: 'refused', operation: step.index, reason, detail }
@@ -109,6 +111,28 @@ function resultOf(view: View, step: PlannedOperation): OperationResult | Refusin
     case 'add':
       return mode === 'add' ? escrowed(view, step.lock, operation) : added(view, step.lock, operation)
   }
+}
+
+/** [TX55, TX59] A read-only share has no position of its own, and so the version 0. */
+function failedRanges(view: View, { steps }: TransactionPlan, step: PlannedOperation): Refusing | undefined {
+  const { operation, lock } = step
+  if (operation.op !== 'check' || operation.ranges === undefined || lock === undefined) return undefined
+  const { keyspace, ranges } = operation
+  if (view.version > 0 && ranges.some(({ position }) => position >= view.version))
+    return checkFailed(lock.item, 'a range was read in another history of this group')
+  const earlier = steps.slice(0, steps.indexOf(step))
+  const changed = ranges.find(range => earlier.some(write => changesRange(write, keyspace, range)))
+  const failed =
+    changed === undefined
+      ? rangeConflict(view.store, keyspace, ranges)
+      : `an earlier operation changes a range of ${changed.type}`
+  return failed === undefined ? undefined : checkFailed(lock.item, failed)
+}
+
+function changesRange({ operation, lock }: PlannedOperation, keyspace: string, range: RangeRead): boolean {
+  if (lock === undefined || operation.op === 'get' || operation.op === 'check') return false
+  const labels = 'indexLabels' in operation ? operation.indexLabels : undefined
+  return scopeOf(lock.item) === `${keyspace}/${range.type}` && mayChange(labels, range.index, range)
 }
 
 function failedCheck(

@@ -11,6 +11,11 @@ export const limits = {
   keyLength: 1_024,
   /** The indexes for which a put can have a label. */
   labels: 64,
+  /** [TX55] The characters of a label or a bound, and the ranges that one operation can check. */
+  labelLength: 160,
+  ranges: 1_000,
+  /** The characters of the index labels of one write, with 8 more for each label. */
+  labelsLength: 8_192,
   scanEntries: 1_000,
   /** The bytes that a transaction may read, all values together. They are sent with votes, logged and recorded. */
   resultBytes: 4 << 20,

@@ -3,6 +3,7 @@ import type { LostRange } from '@synod/runtime/protocol'
 import type { Store } from '../replicated/state-machine.ts'
 import type { Assignment } from '../sharding/shard-map.ts'
 import type { Command } from './commands.ts'
+import { repairWindow } from './label-window.ts'
 import { lockRows } from './prepared-locks.ts'
 import { afterPrefix, rowKey, table } from './rows.ts'
 import { workOf } from './work.ts'
@@ -36,6 +37,7 @@ export function reconcileShard(
   for (const locks of [table.locks(store), table.ranges(store), table.escrow(store)])
     for (const [name] of [...locks.scan()]) locks.delete(name)
   store.delete(rowKey.ranges)
+  repairWindow(store)
   for (const [tx, { operations }] of table.prepared(store).scan()) lockRows(store, tx, workOf(operations))
   let answerBytes = 0
   for (const [, { bytes = 0 }] of table.records(store).scan()) answerBytes += bytes

@@ -14,6 +14,7 @@ import type { Measures } from './changes.ts'
 import type { Command, Result } from './commands.ts'
 import { applyRedact } from './dedup/redaction.ts'
 import { followerSide } from './follower-side.ts'
+import { indexedKeyspace, openWindow } from './label-window.ts'
 import { leaderSide } from './leader/leader-side.ts'
 import type { LeaderOptions, LeaderState } from './leader/state.ts'
 import type { TransactionMessage } from './messages.ts'
@@ -66,7 +67,15 @@ function indexes(store: ReadonlyStore): readonly IndexDefinition[] {
   return lists[size]
 }
 
+/** A leader proposes an empty `forget` if a read-only transaction needs the window first. */
+function concernsActors(store: ReadonlyStore, command: Command): boolean {
+  if ('operations' in command) return command.operations[0]?.operation.keyspace === indexedKeyspace
+  if (command.type !== 'forget') return false
+  return assignmentOf(store)?.shards.some(({ keyspace }) => keyspace === indexedKeyspace) === true
+}
+
 function apply(store: Store, command: Command, context: ApplyContext, measures: Measures): Result {
+  if (concernsActors(store, command)) openWindow(store, context)
   switch (command.type) {
     case 'prepare':
       return applyPrepare(store, command, context)
@@ -84,7 +93,7 @@ function apply(store: Store, command: Command, context: ApplyContext, measures: 
     case 'redact':
       return applyRedact(store, command, context)
     case 'assign':
-      return applyAssign(store, command)
+      return applyAssign(store, command, context)
     case 'release':
       return applyRelease(store, command, context)
     case 'adopt':

@@ -1,11 +1,23 @@
 /** The operations of a transaction, and its possible outcomes, as used by clients, services and `POST /tx`. */
 import type { Json } from '@synod/runtime/protocol'
+import type { Labels, Predicate } from '../concurrency/compat/predicates.ts'
 import { itemOf } from '../concurrency/lock-modes.ts'
-import type { Labels, Predicate } from '../concurrency/predicates.ts'
+import type { IndexLabels, RangeRead } from '../concurrency/ranges.ts'
 
 interface OnKey {
   readonly keyspace: string
   readonly key: string
+  /** [TX60] Counts only in the first operation of a group. @internal */
+  readonly hold?: Hold
+}
+
+/** Keeps the locks of a read-only transaction for the next attempt of its client, or passes them to that attempt. @internal */
+export interface Hold {
+  readonly holder: string
+  /** How long the locks are kept. With 0, the earlier locks of the holder are released. */
+  readonly ms: number
+  /** The time since the first attempt. */
+  readonly triedMs: number
 }
 /**
  * `external`: the change comes from the outside world or goes there (a delivery to the warehouse, a refund). The shard
@@ -17,6 +29,8 @@ interface Change extends OnKey {
 /** `version`: the change is refused if the key has another version than this one. 0: the key must not exist. */
 interface Replacement extends Change {
   readonly version?: number
+  /** [TX55] The index entries that the write adds and removes. @internal */
+  readonly indexLabels?: IndexLabels
 }
 interface Read extends OnKey {
   /** [TX43] Applies the operation to a predicate instead of the key, which only selects the group. @internal */
@@ -56,7 +70,12 @@ export type Operation =
     } & Change)
   /** Appends to a list. A missing key counts as an empty list. */
   | ({ readonly op: 'append'; readonly value: Json } & Change)
-  | ({ readonly op: 'check' } & Read & Condition)
+  | ({
+      readonly op: 'check'
+      /** [TX55] Ranges of indexes that must not have changed in the group of the key. @internal */
+      readonly ranges?: readonly RangeRead[]
+    } & Read &
+      Condition)
   /**
    * [TX34] Operations that follow from the row of this key. The leader that has the row computes them. Only services send
    * plans, each as the only operation of its transaction.

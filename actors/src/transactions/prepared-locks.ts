@@ -1,8 +1,7 @@
 /** The locks and reservations of prepared transactions. They are rows, so they survive a change of leader. */
 import { assert } from '@synod/runtime/protocol'
 import { nothingPending, reserve, settle } from '../concurrency/escrow.ts'
-import { compatible, coveredBy } from '../concurrency/lock-modes.ts'
-import { isPredicateRange } from '../concurrency/predicates.ts'
+import { compatible, coveredBy, isIndexLock } from '../concurrency/lock-modes.ts'
 import type { ReadonlyStore, Store } from '../replicated/state-machine.ts'
 import type { TxKey } from './messages.ts'
 import { afterPrefix, rowKey, table } from './rows.ts'
@@ -12,7 +11,9 @@ import { type ItemLock, type TransactionPlan, workOf } from './work.ts'
 export function isLocked(store: ReadonlyStore, { locks, prefixes }: TransactionPlan): boolean {
   if (table.prepared(store).size === 0) return false
   for (const lock of locks) if (isHeldAgainst(store, lock) || inLockedRange(store, lock)) return true
-  return prefixes.some(prefix => rangeIsChanging(store, prefix))
+  const indexLocks = prefixes.filter(isIndexLock)
+  if (indexLocks.length > 0 && hasPreparedMatch(store, indexLocks)) return true
+  return prefixes.some(prefix => !isIndexLock(prefix) && rangeIsChanging(store, prefix))
 }
 
 function isHeldAgainst(store: ReadonlyStore, { item, mode }: ItemLock): boolean {
@@ -30,17 +31,16 @@ function inLockedRange(store: ReadonlyStore, { item, mode, labels }: ItemLock): 
 }
 
 function rangeIsChanging(store: ReadonlyStore, prefix: string): boolean {
-  if (isPredicateRange(prefix)) return hasPreparedMatch(store, prefix)
   const end = afterPrefix(prefix)
   for (const [, lock] of table.locks(store).scan(prefix, end)) if ('exclusive' in lock) return true
   for (const _ of table.escrow(store).scan(prefix, end)) return true
   return false
 }
 
-function hasPreparedMatch(store: ReadonlyStore, range: string): boolean {
+function hasPreparedMatch(store: ReadonlyStore, indexLocks: readonly string[]): boolean {
   for (const [, { operations }] of table.prepared(store).scan()) {
-    if (workOf(operations).locks.some(({ item, mode, labels }) => coveredBy(item, mode, range, labels)))
-      return true
+    for (const { item, mode, labels } of workOf(operations).locks)
+      if (indexLocks.some(name => coveredBy(item, mode, name, labels))) return true
   }
   return false
 }

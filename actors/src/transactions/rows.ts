@@ -132,6 +132,8 @@ export const rowKey = {
   sweep: 'sweep',
   /** [TX43] The tracked indexes. The rows `predicates.<bucket>` hold their tracked values. */
   predicates: 'predicates',
+  /** [TX55] The window of index labels. The rows that start with `labels.` and `labels:` hold its contents. */
+  labels: 'labels',
   /** [PG1] The erasures whose stored responses are not yet redacted. */
   erasures: 'erasures',
   /** [PG2] The position of the last command that completed a redaction. */

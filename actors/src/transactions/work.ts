@@ -3,8 +3,15 @@
  * the sums of adds. Computed once per command.
  */
 import { type Reservation, unbounded } from '../concurrency/escrow.ts'
-import { itemOf, joined, type LockMode, modeOf } from '../concurrency/lock-modes.ts'
-import { type Labels, predicateRange } from '../concurrency/predicates.ts'
+import {
+  indexLocksOf,
+  itemOf,
+  joined,
+  type LockMode,
+  labelsOf,
+  modeOf,
+  type WriteLabels,
+} from '../concurrency/lock-modes.ts'
 import type { ReadonlyTable } from '../replicated/state-machine.ts'
 import type { Numbered } from './messages.ts'
 import type { Operation } from './operations.ts'
@@ -16,8 +23,8 @@ export interface ItemLock {
   readonly mode: LockMode
   /** The sum of all adds to the item. It is reserved if the mode is add. */
   readonly sum: Reservation | undefined
-  /** [CC9] Those of the last write. */
-  readonly labels: Labels | undefined
+  /** [CC9, CC10] What its writes state about the indexes of the row. */
+  readonly labels: WriteLabels | undefined
   /** Kept while the command is applied, because finding a row takes long. Null: not looked up yet. */
   row: Stored | undefined | null
 }
@@ -37,29 +44,22 @@ export interface TransactionPlan {
   readonly steps: readonly PlannedOperation[]
   /** One lock for each item. */
   readonly locks: readonly ItemLock[]
-  /** The prefixes of items that scans lock, and the ranges of predicates. */
+  /** The prefixes of items that scans lock, and the locks on parts of indexes. */
   readonly prefixes: readonly string[]
 }
 
 export type Add = Extract<Operation, { op: 'add' }>
-type Growing = ItemLock & { mode: LockMode; sum: Reservation | undefined; labels: Labels | undefined }
+type Growing = ItemLock & { mode: LockMode; sum: Reservation | undefined; labels: WriteLabels | undefined }
 
 export function workOf(operations: readonly Numbered[]): TransactionPlan {
   const [only] = operations
   if (only !== undefined && operations.length === 1 && only.operation.op !== 'scan') {
     const { index, operation } = only
     const lock = lockOf(itemOf(operation), operation)
-    const range = rangeOf(operation)
-    return {
-      steps: [{ index, operation, lock }],
-      locks: [lock],
-      prefixes: range === undefined ? none : [range],
-    }
+    return { steps: [{ index, operation, lock }], locks: [lock], prefixes: indexLocksOf(operation) }
   }
   return workOfMany(operations)
 }
-
-const none: readonly string[] = []
 
 function workOfMany(operations: readonly Numbered[]): TransactionPlan {
   const locks = new Map<string, Growing>()
@@ -69,17 +69,16 @@ function workOfMany(operations: readonly Numbered[]): TransactionPlan {
       prefixes.add(`${operation.keyspace}/${operation.prefix}`)
       return { index, operation, lock: undefined }
     }
-    const range = rangeOf(operation)
-    if (range !== undefined) prefixes.add(range)
+    for (const name of indexLocksOf(operation)) prefixes.add(name)
     const item = itemOf(operation)
     let lock = locks.get(item)
     if (lock === undefined) {
       lock = lockOf(item, operation)
       locks.set(item, lock)
     } else {
+      if (modeOf(operation) !== 'shared') lock.labels = labelsOf(operation, lock.mode)
       lock.mode = joined(lock.mode, modeOf(operation))
       if (operation.op === 'add') lock.sum = summed(lock.sum, operation)
-      if (modeOf(operation) !== 'shared') lock.labels = labelsOf(operation)
     }
     return { index, operation, lock }
   })
@@ -88,17 +87,7 @@ function workOfMany(operations: readonly Numbered[]): TransactionPlan {
 
 function lockOf(item: string, operation: OnItem): Growing {
   const sum = operation.op === 'add' ? summed(undefined, operation) : undefined
-  return { item, mode: modeOf(operation), sum, labels: labelsOf(operation), row: null }
-}
-
-function labelsOf(operation: OnItem): Labels | undefined {
-  return operation.op === 'put' ? operation.labels : undefined
-}
-
-/** The range that the operation's predicate locks, if it has one. */
-export function rangeOf(operation: Operation): string | undefined {
-  if (operation.op !== 'get' && operation.op !== 'check') return undefined
-  return operation.predicate && predicateRange(operation.keyspace, operation.predicate)
+  return { item, mode: modeOf(operation), sum, labels: labelsOf(operation, undefined), row: null }
 }
 
 /** [CC5] Combines all adds of a transaction to one key into a single sum within all their bounds. */

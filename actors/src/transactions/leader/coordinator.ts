@@ -20,8 +20,10 @@ import { refusalInOrder } from './adds-in-order.ts'
 import { callerKey, rejectAll, respondToAll, unusableIdOutcome } from './callers.ts'
 import { queueAbort } from './decisions.ts'
 import { conflictWithClaim } from './locking/claims.ts'
+import { ageOf } from './locking/holds.ts'
 import { type Entrant, enter, leave, waitAgain } from './locking/lock-queue.ts'
-import { nextPriority, observePriority } from './priority-clock.ts'
+import { observePriority } from './priority-clock.ts'
+import { releaseHold } from './read-only/participant.ts'
 import { heardFrom, toLeader } from './routes.ts'
 import { type AfterClosing, armTick, type Running, type Turn, tuning } from './state.ts'
 
@@ -39,7 +41,7 @@ export function begin(
   const running: Running = {
     tx,
     submit,
-    age: record?.age ?? { timeMs: nextPriority(turn), tx },
+    age: record?.age ?? ageOf(turn, tx, submit.shares[0]?.operations ?? []),
     beganAt: state.nowMs,
     askers: [{ to: from, send: submit.send, tag: undefined, who: callerKey(from, undefined) }],
     attempt: (record?.closed ?? 0) + 1,
@@ -49,6 +51,7 @@ export function begin(
   }
   state.running.set(tx, running)
   armTick(turn)
+  releaseHold(turn, ownOperations(running))
   tryToGo(turn, running)
 }
 

@@ -42,6 +42,7 @@ export function ownsAll(
     const shard = shardAt(assignment, group, keyspace, at)?.shard
     if (shard === undefined) return false
     if (operation.op === 'scan' && isMoving(assignment, keyspace, operation.prefix)) return false
+    if ('ranges' in operation && isMoving(assignment, keyspace, '')) return false
     if (op === 'get' || op === 'scan' || op === 'check') return true
     changes.set(shard, (changes.get(shard) ?? 0) + 1)
     sampleWrite(heat, keyspace, at, nowMs)

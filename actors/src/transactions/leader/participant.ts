@@ -10,6 +10,7 @@ import { conflictWithClaim } from './locking/claims.ts'
 import { type Entrant, enter, hold, leave, waitAgain } from './locking/lock-queue.ts'
 import { ownsAll } from './ownership.ts'
 import { nextPriority, observePriority } from './priority-clock.ts'
+import { releaseHold } from './read-only/participant.ts'
 import { readersMayGo } from './reads.ts'
 import { heardFrom, toLeader } from './routes.ts'
 import { armTick, type PreparedShare, type ShareState, type Turn, tuning, type VoteAsker } from './state.ts'
@@ -112,6 +113,7 @@ function admit(turn: Turn, asker: VoteAsker, prepare: PrepareShare): void {
   if (older !== undefined) abortOlder(turn, older)
   leave(turn, prepare.tx)
   state.shares.set(prepare.tx, share)
+  releaseHold(turn, prepare.operations)
   if (enter(turn, shareEntrant(share))) goShare(turn, share)
 }
 

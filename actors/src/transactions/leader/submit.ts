@@ -9,7 +9,6 @@ import { firstUnfit, limits } from '../limits.ts'
 import type { Share, Submit, TxKey } from '../messages.ts'
 import type { Outcome } from '../operations.ts'
 import { assignmentOf, type RecordRow, txKey } from '../rows.ts'
-import { rangeOf } from '../work.ts'
 import { scanAfterAdd, withAddsInOrder } from './adds-in-order.ts'
 import { attach, callerOf, echo, respond, sendOutcome, unusableIdOutcome } from './callers.ts'
 import { begin } from './coordinator.ts'
@@ -90,6 +89,12 @@ function start(
     respond(turn, from, { type: 'overloaded', group, tx, ...echo(message) })
     return
   }
+  // The sender may have learned of the upgrade before this leader, so it should retry.
+  if (!supports(rulesFor(turn.out), 'rangeReads') && message.shares.some(hasRanges)) {
+    const detail = `ranges need cluster version ${featureVersions.rangeReads}`
+    respond(turn, from, { type: 'overloaded', group, tx, detail, ...echo(message) })
+    return
+  }
   if (message.isReadOnly) {
     beginReadOnly(turn, callerOf(from, message), tx, message)
     return
@@ -114,8 +119,12 @@ function start(
   begin(turn, from, tx, withAddsInOrder(message), record)
 }
 
+function hasRanges({ operations }: Share): boolean {
+  return operations.some(({ operation }) => 'ranges' in operation)
+}
+
 function hasPredicate({ operations }: Share): boolean {
-  return operations.some(({ operation }) => rangeOf(operation) !== undefined)
+  return operations.some(({ operation }) => 'predicate' in operation)
 }
 
 /** [TX19] The reason why the request can never run. It depends on the request alone. */

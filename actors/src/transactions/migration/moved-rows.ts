@@ -120,7 +120,8 @@ export function isInUse(store: ReadonlyStore, shard: MovingShard): boolean {
   const uses = (operation: Operation) =>
     operation.op === 'scan'
       ? mayHold(shard, operation.keyspace, operation.prefix)
-      : operation.keyspace === shard.keyspace && isWithin(shard, placement(operation.key))
+      : operation.keyspace === shard.keyspace &&
+        ('ranges' in operation || isWithin(shard, placement(operation.key)))
   for (const [, { operations }] of table.prepared(store).scan()) {
     if (operations.some(({ operation }) => uses(operation))) return true
   }

@@ -94,26 +94,40 @@ export const rowKeySchema = text.max(transactionLimits.keyLength)
 /** The 64 levels of a state or an entry, and those of the row around it. */
 export const rowLevels = 72
 const hash = z.int().min(0)
-const predicate = z
-  .strictObject({ type: text.max(256).regex(/^[^/]+$/), index: hash, value: hash })
+const typeName = text.max(256).regex(/^[^/]+$/)
+const predicate = z.strictObject({ type: typeName, index: hash, value: hash }).optional()
+/** A truncated bound has a low surrogate and a terminator at most, beyond the limit. */
+const label = text.max(transactionLimits.labelLength + 2)
+const indexLabels = z
+  .array(z.union([hash, label]))
+  .max(transactionLimits.labelsLength / 8)
+  .optional()
+const ranges = z
+  .array(z.strictObject({ type: typeName, index: hash, from: label, to: label.optional(), position: hash }))
+  .max(transactionLimits.ranges)
+  .optional()
+const hold = z
+  .strictObject({ holder: text.max(256), ms: z.number().min(0), triedMs: z.number().min(0) })
   .optional()
 const rowFields: Partial<Record<Operation['op'], z.ZodRawShape>> = {
   get: { predicate },
-  check: { predicate },
+  check: { predicate, ranges },
   put: {
     value: valueWithin(rowLevels),
     unlessExists: rowKeySchema.optional(),
+    indexLabels,
     labels: z
       .array(hash)
       .max(2 * transactionLimits.labels)
       .optional(),
   },
-  delete: { erases: hash.optional() },
+  delete: { erases: hash.optional(), indexLabels },
   add: { yields: z.literal(true).optional() },
 }
 const rowOperationKinds = operationKinds.map(kind =>
   (kind as z.ZodObject).safeExtend({
     key: rowKeySchema.min(1),
+    hold,
     ...rowFields[kind.shape.op.value],
   }),
 )

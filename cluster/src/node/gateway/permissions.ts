@@ -61,8 +61,8 @@ function startsWithAnchor(request: Extract<SessionRequest, { type: 'transact' }>
 }
 
 export function permissionFor(operation: Operation): Permission {
-  // [TX45] Tracking a predicate can evict those of other callers.
-  return [isRead(operation) ? 'read' : 'write', operation.keyspace]
+  // Tracking a predicate can evict those of other callers (TX45), and a hold delays their writes (TX60).
+  return [isRead(operation) && operation.hold === undefined ? 'read' : 'write', operation.keyspace]
 }
 
 /** What a shop request accesses outside the keyspace of its service. */

@@ -48,7 +48,8 @@ function isPlainOperation(operation: unknown, allowsLabels: boolean): boolean {
     case 'delete':
       return countOf(operation) === 3 + versions
     case 'put': {
-      const labels = allowsLabels && areLabels(operation.labels) ? 1 : 0
+      const labels =
+        allowsLabels && (areIndexLabels(operation.indexLabels) || areLabels(operation.labels)) ? 1 : 0
       return (
         countOf(operation) === 4 + versions + labels &&
         operation.value !== null &&
@@ -76,6 +77,14 @@ function isCount(value: unknown): value is number {
 
 function areLabels(value: unknown): boolean {
   return Array.isArray(value) && value.length <= 2 * transactionLimits.labels && value.every(isCount)
+}
+
+function areIndexLabels(value: unknown): boolean {
+  const isLabel = (label: unknown): boolean =>
+    typeof label === 'string'
+      ? label.length <= transactionLimits.labelLength && label.isWellFormed()
+      : isCount(label)
+  return Array.isArray(value) && value.length <= transactionLimits.labelsLength / 8 && value.every(isLabel)
 }
 
 function isName(value: unknown): boolean {

@@ -9,8 +9,8 @@ import type { ReadShare, ReleaseShare, Share, ShareRead, Submit, TxKey } from '.
 import type { Outcome } from '../../operations.ts'
 import { assignmentOf } from '../../rows.ts'
 import { attach, rejectAll, respondToAll } from '../callers.ts'
+import { ageOf, holdMs } from '../locking/holds.ts'
 import { epochTold } from '../ownership.ts'
-import { nextPriority } from '../priority-clock.ts'
 import { isSilentSince, toLeader, transitTimeoutMs, turnTo } from '../routes.ts'
 import { armTick, type Caller, type Turn, tuning } from '../state.ts'
 import { onReadShare, onReleaseShare, ownsShare, readAlone } from './participant.ts'
@@ -26,7 +26,7 @@ export function beginReadOnly(turn: Turn, caller: Caller, tx: TxKey, submit: Sub
   const transaction: ReadOnlyTransaction = {
     tx,
     submit,
-    age: { timeMs: nextPriority(turn), tx },
+    age: ageOf(turn, tx, submit.shares[0]?.operations ?? []),
     beganAt: nowMs,
     deadlineAt: nowMs + submit.patienceMs,
     askers: [],
@@ -68,11 +68,17 @@ function sendRequest(turn: Turn, transaction: ReadOnlyTransaction, { group, oper
     sendRelease(turn, group, { type: 'releaseShare', tx, reader, stamp })
     return
   }
-  const leaseMs = Math.min(leaseLimitsMs.min + turn.state.nowMs - beganAt, leaseLimitsMs.max)
+  const leaseMs =
+    holdMs(operations) || Math.min(leaseLimitsMs.min + turn.state.nowMs - beganAt, leaseLimitsMs.max)
   const request: ReadShare = { type: 'readShare', tx, reader, age, epoch: submit.epoch, operations, leaseMs }
-  if (submit.shares.length === 1) readAlone(turn, request, submit.endorsement)
+  if (submit.shares.length === 1 && !isHold(submit)) readAlone(turn, request, submit.endorsement)
   else if (group === turn.seat.group) onReadShare(turn, undefined, request)
   else toLeader(turn, group, request)
+}
+
+/** [TX60] It has no results, so it needs no read point. Its locks stay until they are released or expire. */
+function isHold({ shares }: Submit): boolean {
+  return holdMs(shares[0]?.operations ?? []) > 0
 }
 
 function sendRelease(turn: Turn, group: string, message: ReleaseShare): void {
@@ -96,7 +102,7 @@ export function onShareRead(turn: Turn, { tx, reader, group, result }: ShareRead
   if (result.status !== (phase === 'reading' ? 'evaluated' : 'validated') || !awaited.delete(group)) return
   if (result.status === 'evaluated') evaluations.set(group, result)
   if (awaited.size > 0) return
-  if (phase === 'reading' && submit.shares.length > 1) {
+  if (phase === 'reading' && submit.shares.length > 1 && !isHold(submit)) {
     beginPhase(turn, transaction, 'validating')
     return
   }

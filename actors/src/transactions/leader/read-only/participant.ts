@@ -8,12 +8,14 @@ import { conflicting } from '../../../concurrency/lock-table.ts'
 import type { Endorsement } from '../../../replicated/endorsement.ts'
 import type { Command } from '../../commands.ts'
 import { evaluate } from '../../evaluate.ts'
+import { hasWindow } from '../../label-window.ts'
 import { limits } from '../../limits.ts'
 import type { Numbered, ReadAttempt, ReadShare, ReleaseShare, ShareRead } from '../../messages.ts'
 import { isLocked } from '../../prepared-locks.ts'
 import { assignmentOf } from '../../rows.ts'
 import { workOf } from '../../work.ts'
 import { endClaimsOn } from '../locking/claims.ts'
+import { holdIn, holdMs } from '../locking/holds.ts'
 import { enter, leave } from '../locking/lock-queue.ts'
 import { ownsAll } from '../ownership.ts'
 import { observePriority } from '../priority-clock.ts'
@@ -21,6 +23,7 @@ import { armTick, type Running, type Turn } from '../state.ts'
 import type { Reader } from './state.ts'
 
 const lost = { status: 'lost' } as const
+const noWork = workOf([])
 
 /** [TX51] The only share of a transaction gets its read point first, and then needs to hold no locks. */
 export function readAlone(turn: Turn, request: ReadShare, endorsement?: Endorsement): void {
@@ -84,7 +87,16 @@ function evaluateShare(turn: Turn, reader: Reader): void {
     abortReader(turn, reader)
     return
   }
-  const found = evaluate(seat.store, work, { version: 0, decides: false, room: limits.resultBytes })
+  // After an upgrade, no command may have opened the window yet. This check fails, and the next one finds it.
+  if (request.operations.some(({ operation }) => 'ranges' in operation) && !hasWindow(seat.store))
+    turn.out.propose({ type: 'forget', finished: [], records: [], tombstones: [], sessions: [] })
+  const isHold = holdMs(request.operations) > 0
+  const found = evaluate(seat.store, isHold ? noWork : work, {
+    version: 0,
+    decides: false,
+    room: limits.resultBytes,
+  })
+  releaseHold(turn, request.operations)
   reader.evaluation = {
     status: 'evaluated',
     stamp: `${state.nonce}.${state.nextToken++}`,
@@ -93,9 +105,19 @@ function evaluateShare(turn: Turn, reader: Reader): void {
       refused: { reason: found.reason, operation: found.operation, detail: found.detail },
     }),
   }
-  if (found.verdict === 'possible') endClaimsOn(turn, request.tx, request.operations)
+  if (found.verdict === 'possible' && !isHold) endClaimsOn(turn, request.tx, request.operations)
   if (!entrant.holds) dropReader(turn, reader)
   respond(turn, coordinator, request, reader.evaluation)
+}
+
+/** [TX61] The caller takes its own locks in the same event, before the queue is served. */
+export function releaseHold(turn: Turn, operations: readonly Numbered[]): void {
+  const hold = holdIn(operations)
+  if (hold === undefined || hold.ms > 0) return
+  for (const reader of turn.state.readOnly.readers.values()) {
+    const held = holdIn(reader.request.operations)
+    if (held?.holder === hold.holder && held.ms > 0) dropReader(turn, reader)
+  }
 }
 
 export function onReleaseShare(turn: Turn, from: Address | undefined, message: ReleaseShare): void {

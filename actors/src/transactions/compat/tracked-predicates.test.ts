@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { exclude, locksOf } from '../concurrency/lock-modes.ts'
-import { client, leaderBench, submit } from './leader-bench.fixture.ts'
-import { add, del, type OneShard, oneShard } from './one-shard.fixture.ts'
-import type { Operation } from './operations.ts'
+import { exclude, locksOf } from '../../concurrency/lock-modes.ts'
+import { client, leaderBench, submit } from '../leader-bench.fixture.ts'
+import { add, del, type OneShard, oneShard } from '../one-shard.fixture.ts'
+import type { Operation } from '../operations.ts'
 import { trackingLimits } from './tracked-predicates.ts'
 
 const put = (key: string, labels?: number[]): Operation => ({

@@ -1,10 +1,14 @@
 /**
  * [TX43–TX45] Detects phantoms. A `get` starts tracking a predicate, a write that may satisfy it ends the tracking, and a
- * `check` holds if tracking was uninterrupted. Evicting an entry is therefore always safe.
+ * `check` holds if tracking was uninterrupted. Evicting an entry is therefore always safe. Code of 0.6.0 uses it only
+ * below cluster version 6, and validates ranges afterwards (../label-window.ts).
  */
-import { type Labels, labelIn, type Predicate, scopeOf } from '../concurrency/predicates.ts'
-import type { ReadonlyStore, Store } from '../replicated/state-machine.ts'
-import { assignmentOf, rowKey } from './rows.ts'
+import { labelIn, type Predicate } from '../../concurrency/compat/predicates.ts'
+import type { WriteLabels } from '../../concurrency/lock-modes.ts'
+import { entriesIn, scopeOf } from '../../concurrency/ranges.ts'
+import type { ReadonlyStore, Store } from '../../replicated/state-machine.ts'
+import { hash32 } from '../../sharding/shard-map.ts'
+import { assignmentOf, rowKey } from '../rows.ts'
 
 /** Values are spread over buckets, so that a change copies only a small row. */
 export const trackingLimits = { indexes: 128, buckets: 256, valuesPerBucket: 32 } as const
@@ -47,17 +51,26 @@ export function isTrackedSince(
 }
 
 /** Stops tracking the predicates that the new value of `item` may satisfy. */
-export function invalidate(store: Store, item: string, labels: Labels | undefined): void {
+export function invalidate(store: Store, item: string, write: WriteLabels | undefined): void {
   const scope = scopeOf(item)
   for (const tracked of trackedIndexes(store) ?? []) {
     if (tracked.scope !== scope) continue
-    const value = labelIn(labels, tracked.index)
-    if (value === undefined) remove(store, rowKey.predicates, tracked)
-    else {
+    const values = valuesOf(write, tracked.index)
+    if (values === undefined) remove(store, rowKey.predicates, tracked)
+    for (const value of values ?? []) {
       const entry = findValue(store, tracked.index, value)
       if (entry !== undefined) remove(store, bucketKey(value), entry)
     }
   }
+}
+
+/** The hashes of the values that a write may give its row. Undefined if it may give any. */
+function valuesOf(write: WriteLabels | undefined, index: number): readonly number[] | undefined {
+  const label = labelIn(write?.labels, index)
+  if (label !== undefined) return [label]
+  // An entry is a value, U+0000 and a key. A truncated one may lack the end of its value.
+  const values = entriesIn(write?.indexLabels, index)?.map(entry => entry.slice(0, entry.indexOf('\0') + 1))
+  return values?.includes('') ? undefined : values?.map(value => hash32(value) || 1)
 }
 
 /** A shard move brings rows without writing them, so an entry is valid only in its epoch. */

@@ -1,7 +1,8 @@
 /**
- * [CC9] Predicate locks (Eswaran, Gray, Lorie, Traiger, 1976) on one value of a secondary index. Replicas cannot run an
- * application's index functions, so each writer labels its row with their results.
+ * [CC9] Predicate locks (Eswaran, Gray, Lorie, Traiger, 1976) on one value of a secondary index. They serve the validated
+ * takes of 0.4.0 and 0.5.0, and of clusters below version 6. Later code locks ranges (../ranges.ts).
  */
+import { entriesIn, type IndexLabels, scopeOf } from '../ranges.ts'
 
 /** The rows of one type that have one value in an index. */
 export interface Predicate {
@@ -23,12 +24,6 @@ export function labelIn(labels: Labels | undefined, index: number): number | und
   return undefined
 }
 
-/** `app/acme/couriers/ann` → `app/couriers` */
-export function scopeOf(item: string): string {
-  const [keyspace, , type = ''] = item.split('/', 3)
-  return `${keyspace}/${type}`
-}
-
 /** The name under which a predicate is locked like the prefix of a scan. No keyspace starts with `?`. */
 export function predicateRange(keyspace: string, { type, index, value }: Predicate): string {
   return `?${keyspace}/${type}/${index}/${value}`
@@ -39,8 +34,11 @@ export function isPredicateRange(range: string): boolean {
 }
 
 /** Whether a write with these labels may make the item satisfy the predicate. */
-export function mayMatch(range: string, item: string, labels: Labels | undefined): boolean {
+export function mayMatch(range: string, item: string, labels?: Labels, indexLabels?: IndexLabels): boolean {
   const [keyspace, type, index, value] = range.slice(1).split('/')
+  if (scopeOf(item) !== `${keyspace}/${type}`) return false
+  const entries = entriesIn(indexLabels, Number(index))
+  if (entries !== undefined) return entries.length > 0
   const label = labelIn(labels, Number(index))
-  return (label === undefined || label === Number(value)) && scopeOf(item) === `${keyspace}/${type}`
+  return label === undefined || label === Number(value)
 }

@@ -1,0 +1,206 @@
+/**
+ * [TX55–TX58] The recent changes to the indexes of an application, against which range reads are validated. This is the
+ * conflict check of FoundationDB (Zhou and others, SIGMOD 2021), except that the window is replicated. Forgetting a change
+ * raises a low-water mark, so it can only add conflicts.
+ */
+import { supports } from '@synod/runtime/protocol'
+import { entriesIn, hasEntryIn, type IndexLabels, type RangeRead, scopeOf } from '../concurrency/ranges.ts'
+import type { ApplyContext, ReadonlyStore, Store } from '../replicated/state-machine.ts'
+import { afterPrefix, rowKey } from './rows.ts'
+
+/** The keyspace of actors. Writes to any other do not pay for the window. */
+export const indexedKeyspace = 'app'
+
+export const windowLimits = {
+  bytes: 2 << 20,
+  /** Estimates of the heap that a write and a label take, apart from their text. */
+  writeBytes: 48,
+  labelBytes: 16,
+  /** Raw writes can invent any number of types. */
+  scopes: 4_096,
+} as const
+
+/** The row `labels`. */
+interface LabelWindow {
+  /** Nothing is known about the writes up to this position. */
+  readonly lowWaterMark: number
+  /** The batches have the numbers from `first` to `next - 1`. */
+  readonly first: number
+  readonly next: number
+  readonly bytes: number
+  readonly scopes: number
+}
+
+/** The row `labels.<number>`: the writes of one transaction that change index entries. */
+interface LabelBatch {
+  readonly position: number
+  readonly bytes: number
+  readonly writes: readonly (readonly [scope: string, labels: IndexLabels])[]
+}
+
+/** The row `labels:<scope>`, for the rows of one type. */
+interface ScopeHistory {
+  /** The position of the last write. */
+  readonly writtenAt: number
+  /** The position of its last batch that has left the window. */
+  readonly lowWaterMark: number
+  /** The indexes that the last write has evaluated. Every write after `since[n]` has evaluated `indexes[n]`. */
+  readonly indexes: readonly number[]
+  readonly since: readonly number[]
+}
+
+export interface LabelledWrite {
+  readonly item: string
+  readonly labels: IndexLabels | undefined
+}
+
+const unwritten: ScopeHistory = { writtenAt: 0, lowWaterMark: 0, indexes: [], since: [] }
+const noLabels: IndexLabels = []
+
+function windowOf(store: ReadonlyStore): LabelWindow | undefined {
+  return store.get(rowKey.labels) as LabelWindow | undefined
+}
+
+function batchKey(number: number): string {
+  return `${rowKey.labels}.${number}`
+}
+
+function scopeKey(scope: string): string {
+  return `${rowKey.labels}:${scope}`
+}
+
+export function hasWindow(store: ReadonlyStore): boolean {
+  return store.has(rowKey.labels)
+}
+
+/** Once it exists, commands of every cluster version maintain it, because a new leader may still propose an earlier one. */
+export function openWindow(store: Store, { index, rules }: ApplyContext): void {
+  if (supports(rules, 'rangeReads') && !hasWindow(store)) putEmptyWindow(store, index - 1)
+}
+
+/** [TX58] Every range that was read before `position` has a conflict afterwards. */
+export function clearWindow(store: Store, position: number): void {
+  if (hasWindow(store)) replaceWindow(store, position)
+}
+
+/** For a shard that has lost rows. An empty window lets the transactions in its log commit again, as most of them did. */
+export function repairWindow(store: Store): void {
+  const window = windowOf(store)
+  const expected = window === undefined ? 0 : 1 + window.next - window.first + window.scopes
+  if (windowKeys(store).length !== expected) replaceWindow(store, 0)
+}
+
+function replaceWindow(store: Store, lowWaterMark: number): void {
+  for (const key of windowKeys(store)) store.delete(key)
+  putEmptyWindow(store, lowWaterMark)
+}
+
+function windowKeys(store: ReadonlyStore): string[] {
+  return Array.from(store.scan(rowKey.labels, afterPrefix(rowKey.labels)), ([key]) => key)
+}
+
+function putEmptyWindow(store: Store, lowWaterMark: number): void {
+  store.put(rowKey.labels, { lowWaterMark, first: 0, next: 0, bytes: 0, scopes: 0 } satisfies LabelWindow)
+}
+
+/** `position`: of the command that applies the writes, which for a prepared share is later than their version. */
+export function recordWrites(store: Store, writes: readonly LabelledWrite[], position: number): void {
+  const before = windowOf(store)
+  if (before === undefined) return
+  const changes: [string, IndexLabels][] = []
+  let { scopes } = before
+  let bytes = 0
+  for (const { item, labels = noLabels } of writes) {
+    const scope = scopeOf(item)
+    const key = scopeKey(scope)
+    const history = store.get(key) as ScopeHistory | undefined
+    const updated = afterWrite(history ?? unwritten, labels, position)
+    if (history === undefined) scopes += 1
+    if (updated !== history) store.put(key, updated)
+    if (!labels.some(label => typeof label === 'string')) continue
+    changes.push([scope, labels])
+    bytes += windowLimits.writeBytes + scope.length
+    for (const label of labels)
+      bytes += windowLimits.labelBytes + (typeof label === 'string' ? label.length : 0)
+  }
+  if (scopes > windowLimits.scopes) clearWindow(store, position)
+  else if (changes.length > 0) append(store, { ...before, scopes }, { position, bytes, writes: changes })
+  else if (scopes > before.scopes) store.put(rowKey.labels, { ...before, scopes })
+}
+
+/** [TX56] */
+function afterWrite(history: ScopeHistory, labels: IndexLabels, position: number): ScopeHistory {
+  const { writtenAt, lowWaterMark, indexes, since } = history
+  const evaluated = labels.filter(label => typeof label === 'number')
+  if (evaluated.length === indexes.length && evaluated.every((index, at) => index === indexes[at]))
+    return writtenAt === position ? history : { writtenAt: position, lowWaterMark, indexes, since }
+  return {
+    writtenAt: position,
+    lowWaterMark,
+    indexes: evaluated,
+    since: evaluated.map(index => evaluatedSince(history, index)),
+  }
+}
+
+function evaluatedSince({ indexes, since, writtenAt }: ScopeHistory, index: number): number {
+  return since[indexes.indexOf(index)] ?? writtenAt
+}
+
+/** [TX57] */
+function append(store: Store, window: LabelWindow, batch: LabelBatch): void {
+  let { first } = window
+  let bytes = window.bytes + batch.bytes
+  store.put(batchKey(window.next), batch)
+  while (bytes > windowLimits.bytes) {
+    const oldest = store.get(batchKey(first)) as LabelBatch
+    store.delete(batchKey(first++))
+    bytes -= oldest.bytes
+    for (const [scope] of oldest.writes) {
+      const history = store.get(scopeKey(scope)) as ScopeHistory
+      if (history.lowWaterMark < oldest.position)
+        store.put(scopeKey(scope), { ...history, lowWaterMark: oldest.position })
+    }
+  }
+  store.put(rowKey.labels, { ...window, first, next: window.next + 1, bytes })
+}
+
+/** Why a range may have changed since it was read. It names no entry, because refusals are stored. */
+export function rangeConflict(
+  store: ReadonlyStore,
+  keyspace: string,
+  ranges: readonly RangeRead[],
+): string | undefined {
+  const window = keyspace === indexedKeyspace ? windowOf(store) : undefined
+  const written: RangeRead[] = []
+  for (const range of ranges) {
+    const { type, index, position } = range
+    const history = (store.get(scopeKey(`${keyspace}/${type}`)) as ScopeHistory | undefined) ?? unwritten
+    if (window === undefined || position < Math.max(window.lowWaterMark, history.lowWaterMark))
+      return `a range of ${type} was read before the oldest change that is still known`
+    if (position < evaluatedSince(history, index)) return `${type} were written by code that lacks the index`
+    if (position < history.writtenAt) written.push(range)
+  }
+  const changed = window && firstChanged(store, window, written)
+  return changed && `a range of ${changed.type} has changed`
+}
+
+/** Visits each batch once, however many ranges there are. */
+function firstChanged(
+  store: ReadonlyStore,
+  { first, next }: LabelWindow,
+  ranges: readonly RangeRead[],
+): RangeRead | undefined {
+  const earliest = Math.min(...ranges.map(({ position }) => position))
+  const byScope = Map.groupBy(ranges, ({ type }) => `${indexedKeyspace}/${type}`)
+  for (let number = next - 1; number >= first; number--) {
+    const { position, writes } = store.get(batchKey(number)) as LabelBatch
+    if (position <= earliest) break
+    for (const [scope, labels] of writes) {
+      const changed = byScope
+        .get(scope)
+        ?.find(range => range.position < position && hasEntryIn(entriesIn(labels, range.index) ?? [], range))
+      if (changed !== undefined) return changed
+    }
+  }
+  return undefined
+}
