@@ -78,6 +78,7 @@ export { CapacityExceeded, type IdempotencyOptions, ResultExpired } from './mode
 export type { IndexKey, IndexResult } from './model/indexes/encoding.ts'
 export { each, unique } from './model/indexes/markers.ts'
 export { type IndexRange, range } from './model/indexes/range.ts'
+export { UniqueViolation } from './model/indexes/uniqueness.ts'
 export {
   type Job,
   type JobContext,

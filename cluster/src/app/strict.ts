@@ -3,7 +3,7 @@ import type { ExtendedApplication } from './application/application.ts'
 import type { ExtendedConnected } from './connect/connect.ts'
 import * as synod from './index.ts'
 import type { ExtendedJoined } from './join/member.ts'
-import type { StrictQuery } from './live/definition.ts'
+import type { StrictMutation, StrictQuery } from './live/definition.ts'
 import { definingFile } from './model/actors/defining-file.ts'
 import type { ExtendedJobContext } from './model/jobs/definition.ts'
 import type { ExtendedStepContext } from './model/sagas/definition.ts'
@@ -24,6 +24,7 @@ export type {
 } from './model/workflows/definition.ts'
 export type { ExtendedSagaControl as SagaControl } from './sagas/control.ts'
 export type { ExtendedQueryDatabase as QueryDatabase } from './snapshots/reads.ts'
+export type { ExtendedTransaction as Transaction } from './transactions/extended-transaction.ts'
 
 /** The argument of `job`. */
 export type JobDefinition<Args = never, Result = unknown, Input = unknown> = synod.JobDefinition<
@@ -68,6 +69,9 @@ export const workflow: typeof synod.workflow = definition =>
 /** Defines a live query, as in `synod`. Default: `alwaysConsistent: true`. */
 export const query: StrictQuery = definition =>
   synod.query(withDefaults(definition, { alwaysConsistent: true }) as never)
+
+/** Defines a mutation for `serve`. It is the function of `synod`, and the type of its transaction has queries. */
+export const mutation = synod.mutation as StrictMutation
 
 /** Runs a deterministic simulation test, as in `synod`. Default: `failOnBackgroundErrors: true`. */
 export const simulate = ((...[options, ...programs]: Parameters<typeof synod.simulate>) =>

@@ -1,7 +1,8 @@
 /**
  * Retries an optimistic transaction, which reads, computes, and commits with a check of every version. After a
  * conflict, the next attempt first claims the contended keys (SPEC.md, CL11), so it queues instead of conflicting
- * again. A read-only transaction needs no claim: its next attempt reads a snapshot.
+ * again. A read-only transaction needs no claim: its next attempt reads a snapshot. Inserts claim nothing, so a
+ * transaction that has read ranges also holds locks on its reads during the next attempt (TX60).
  */
 import type { Operation, OperationResult } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
@@ -29,6 +30,14 @@ export interface Found {
 /** The rows that were read before the transaction's code runs, by `qualifiedKey`. */
 export type PrefetchedRows = ReadonlyMap<string, Found>
 
+/** Locks on the reads of an earlier attempt. */
+export interface HeldReads {
+  /** Returns the same operations, whose commit then takes the place of the locks. */
+  passTo(operations: readonly Operation[]): readonly Operation[]
+  /** Releases the locks that no commit has taken. */
+  release(): void
+}
+
 export interface Committer {
   /** `hasClaims`: other transactions wait for this attempt. */
   commit(operations: readonly Operation[], hasClaims: boolean): Promise<readonly OperationResult[]>
@@ -36,6 +45,8 @@ export interface Committer {
   readonly paces?: Pick<ClaimPolicy, 'mustClaim' | 'hadTurn'> | undefined
   /** Reads the keys once no other transaction has claimed them. Throws `Unavailable` at the deadline. */
   claim(keys: readonly OnKey[]): Promise<readonly Found[]>
+  /** Locks what these operations have read, for an attempt that takes about as long. Undefined without the permission. */
+  hold?(operations: readonly Operation[], attemptMs: number): Promise<HeldReads | undefined>
   /** Further keys to claim after this operation has failed. */
   readonly contendedWith?: (failed: Operation) => readonly OnKey[]
   /** [CL20] Whether the keys may lie in several groups. */
@@ -49,6 +60,8 @@ export interface Committer {
 }
 
 const noRows: PrefetchedRows = new Map()
+/** The claimed rows may have changed before the hold. The map is not empty, because others wait for the attempt. */
+const underHold: PrefetchedRows = new Map([['', { value: null, version: 0 }]])
 /** [CL11] A longer attempt may have waited for a failover, which says nothing about the next one. */
 const maxReserveMs = 250
 
@@ -70,20 +83,31 @@ export async function untilCommitted<Result>(
   let [conflicts, last]: [number, Operation | undefined] = [0, undefined]
   /** How long the last attempt took. */
   let tookMs = 0
+  /** Of the last attempt, if it has read ranges. */
+  let toHold: readonly Operation[] | undefined
+  let held: HeldReads | undefined
   try {
     for (;;) {
       const keys = [...claimed.values()]
-      const prefetched = keys.length > 0 ? await byKey(keys, committer.claim(keys)) : snapshot
+      held?.release()
+      const rows = keys.length > 0 ? await byKey(keys, committer.claim(keys)) : snapshot
+      held = toHold && (await committer.hold?.(toHold, tookMs))
+      const prefetched = held === undefined ? rows : underHold
       const leftMs = committer.leftMs()
       // An attempt that the deadline interrupts would hide the cause, and leave its outcome unknown.
-      if (last !== undefined && leftMs <= tookMs) throw tooManyConflicts(conflicts, last)
+      if (last !== undefined && leftMs <= Math.min(tookMs, maxReserveMs))
+        throw tooManyConflicts(conflicts, last)
       const { result, operations } = await attempt(prefetched)
       if (operations.every(operation => isSeenIn(snapshot, operation))) return result
-      if (claimed.size === 0 && committer.paces?.mustClaim(operations) === true) {
+      if (claimed.size === 0 && held === undefined && committer.paces?.mustClaim(operations) === true) {
         claim(contendedIn(operations))
         continue
       }
-      const failed = await conflictOf(operations, committer.commit(operations, claimed.size > 0))
+      const commit = committer.commit(
+        held?.passTo(operations) ?? operations,
+        claimed.size > 0 || held !== undefined,
+      )
+      const failed = await conflictOf(operations, commit)
       if (failed === undefined) {
         if (claimed.size === 0) return result
         committer.paces?.hadTurn(operations)
@@ -94,11 +118,12 @@ export async function untilCommitted<Result>(
       conflicts += 1
       committer.onConflict?.()
       last = operations[failed]
-      tookMs = Math.min(leftMs - committer.leftMs(), maxReserveMs)
+      tookMs = leftMs - committer.leftMs()
+      toHold = operations.some(hasRanges) ? operations : undefined
       if (operations.every(isCheck)) {
         giveUp()
         claimed.clear()
-        snapshot = await readSnapshot(operations, committer)
+        snapshot = toHold === undefined ? await readSnapshot(operations, committer) : noRows
         continue
       }
       const next = [
@@ -110,6 +135,7 @@ export async function untilCommitted<Result>(
       claim(next)
     }
   } finally {
+    held?.release()
     giveUp()
   }
 }
@@ -132,7 +158,7 @@ async function byKey(keys: readonly OnKey[], found: Promise<readonly Found[]>): 
 }
 
 /** The failure of a read-only transaction is always definite. */
-async function readOnly<Result>(commit: Promise<Result>): Promise<Result> {
+export async function readOnly<Result>(commit: Promise<Result>): Promise<Result> {
   try {
     return await commit
   } catch (error) {
@@ -179,18 +205,39 @@ function isCheck({ op }: Operation): boolean {
   return op === 'check'
 }
 
+export function hasRanges(operation: Operation): boolean {
+  return 'ranges' in operation
+}
+
+/** The conditions of the operations, without their changes. */
+export function checksOf(operations: readonly Operation[]): Operation[] {
+  return operations.flatMap((operation): Operation[] => {
+    const { keyspace, key } = operation
+    const version = versionIn(operation)
+    if (isCheck(operation)) return [operation]
+    return version === undefined ? [] : [{ op: 'check', keyspace, key, version }]
+  })
+}
+
 function versionIn(operation: Operation): number | undefined {
   return 'version' in operation ? operation.version : undefined
 }
 
 /** Whether the operation only checks what the snapshot has. */
 function isSeenIn(snapshot: PrefetchedRows, operation: Operation): boolean {
-  return isCheck(operation) && snapshot.get(qualifiedKey(operation))?.version === versionIn(operation)
+  return (
+    isCheck(operation) &&
+    !hasRanges(operation) &&
+    snapshot.get(qualifiedKey(operation))?.version === versionIn(operation)
+  )
 }
 
-function tooManyConflicts(conflicts: number, { keyspace, key }: OnKey): Unavailable {
+function tooManyConflicts(conflicts: number, last: Operation): Unavailable {
+  const types = new Set((last.op === 'check' ? (last.ranges ?? []) : []).map(({ type }) => type))
+  const subject =
+    types.size > 0 ? `last on a query of ${[...types].join(' or ')}` : `last key: ${qualifiedKey(last)}`
   return new Unavailable(
-    `transaction aborted after ${conflicts} conflicts (last key: ${keyspace}/${key}); no changes were applied`,
+    `transaction aborted after ${conflicts} conflicts (${subject}); no changes were applied`,
   )
 }
 

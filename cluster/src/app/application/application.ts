@@ -49,6 +49,7 @@ import { exists, type ReadResult, readState } from '../queries/read.ts'
 import { select } from '../queries/sources.ts'
 import { type ExtendedSagaControl, type RunCall, type SagaControl, sagaControl } from '../sagas/control.ts'
 import type { Database } from '../snapshots/reads.ts'
+import type { ExtendedTransaction } from '../transactions/extended-transaction.ts'
 import type { Update, WatchOptionsWith } from '../watch/update.ts'
 import type { Emitted, StreamOptions } from '../workflows/histories.ts'
 import { type ApplicationPorts, Wiring } from './wiring.ts'
@@ -95,11 +96,8 @@ export class Application {
     )
   }
 
-  /**
-   * Runs `body` as a serializable transaction: all of its changes commit, or none do. After a conflict the body runs
-   * again, so it must have no side effects. If it throws, no changes are applied.
-   */
-  transaction<Result>(body: (tx: Transaction) => Promise<Result>): Promise<Result> {
+  /** Runs `body` as a serializable transaction, which can also query. After a conflict it runs again, so it must have no side effects. */
+  transaction<Result>(body: (tx: ExtendedTransaction) => Promise<Result>): Promise<Result> {
     return withCallSite(() =>
       this.#wiring.calls.run('transaction', '', this.#wiring.transact(body), { kind: 'transaction' }),
     )
@@ -172,16 +170,13 @@ export class Application {
     )
   }
 
-  /**
-   * Runs a transaction with an idempotency key. Repeating the key returns the first result, on any process, until the
-   * key expires (by default after 24 hours). If the body throws, no changes are applied, and the key remains unused.
-   * The key of a running job or step is recorded with its run instead, and lasts as long as that run can repeat it.
-   *
-   * Throws `ResultExpired` if the key is known but its large result has expired, and `CapacityExceeded` if no more
-   * keys can be stored.
-   */
-  once<Result>(key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result> {
-    return withCallSite(() => this.#wiring.pacer.pace(() => this.#wiring.stepTransactions.once(key, body)))
+  /** Runs a transaction with an idempotency key. Repeating the key returns the first result, until the key expires. */
+  once<Result>(key: string, body: (tx: ExtendedTransaction) => Promise<Result>): Promise<Result> {
+    return withCallSite(() =>
+      this.#wiring.pacer.pace(() =>
+        this.#wiring.stepTransactions.once(key, tx => body(tx as ExtendedTransaction)),
+      ),
+    )
   }
 
   /**
@@ -362,9 +357,7 @@ export interface App
   extends Pick<
     Application,
     | 'get'
-    | 'transaction'
     | 'run'
-    | 'once'
     | 'read'
     | 'entries'
     | 'list'
@@ -377,6 +370,20 @@ export interface App
     | 'startMany'
     | 'handle'
   > {
+  /**
+   * Runs `body` as a serializable transaction: all of its changes commit, or none do. After a conflict the body runs
+   * again, so it must have no side effects. If it throws, no changes are applied.
+   */
+  transaction<Result>(body: (tx: Transaction) => Promise<Result>): Promise<Result>
+  /**
+   * Runs a transaction with an idempotency key. Repeating the key returns the first result, on any process, until the
+   * key expires (by default after 24 hours). If the body throws, no changes are applied, and the key remains unused.
+   * The key of a running job or step is recorded with its run instead, and lasts as long as that run can repeat it.
+   *
+   * Throws `ResultExpired` if the key is known but its large result has expired, and `CapacityExceeded` if no more
+   * keys can be stored.
+   */
+  once<Result>(key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result>
   /** Inspects, cancels and retries the sagas of all processes. */
   readonly sagas: SagaControl
   /** Pauses, resumes and drains queues, and changes their limits. */
@@ -386,7 +393,9 @@ export interface App
 }
 
 /** `Application` of `synod/strict`. Later releases may add members, so do not implement it. */
-export interface ExtendedApplication extends App, Pick<Application, 'query' | 'exists'> {
+export interface ExtendedApplication
+  extends Omit<App, 'transaction' | 'once'>,
+    Pick<Application, 'transaction' | 'once' | 'query' | 'exists'> {
   /** Inspects, cancels and retries the sagas of all processes. */
   readonly sagas: ExtendedSagaControl
   /** Pauses, resumes and drains queues, and changes their limits. */

@@ -62,6 +62,7 @@ import { versionGate, versionWait } from '../store/version-gate.ts'
 import type { Drafts } from '../transactions/drafts.ts'
 import { type TransactionPorts, transact } from '../transactions/execution.ts'
 import { Sequencer } from '../transactions/sequencer.ts'
+import { uniqueLookup } from '../transactions/unique-lookup.ts'
 import { Freshness } from '../watch/freshness.ts'
 import { Subscriptions } from '../watch/watch.ts'
 import { Histories } from '../workflows/histories.ts'
@@ -236,7 +237,7 @@ export class Wiring {
     this.points = readPoints.all
     this.listPorts = { store, groups, members: this.remote, barriers, readPoints }
 
-    this.actorCalls = new ActorCalls(store, groups, level, drops)
+    this.actorCalls = new ActorCalls(store, groups, level, drops, uniqueLookup(this.listPorts))
     this.calls = new CallRunner({
       pacer: this.pacer,
       fence: this.fence,
@@ -348,6 +349,7 @@ export class Wiring {
     const shared = { store, groups, registry, actorCalls }
     this.#transactions = {
       ...shared,
+      lists: this.listPorts,
       drops,
       level,
       slicer: this.pacer.functions,

@@ -9,11 +9,12 @@
  * offending call fails.
  */
 
-import { heapSizeOf } from '@synod/actors'
+import { heapSizeOf, type Operation } from '@synod/actors'
 import { ChurnMap } from '@synod/runtime/protocol'
 import { type AsyncContext, currentContext, inEmptyContext } from '../../client/async-context.ts'
 import {
   type Attempt,
+  checksOf,
   type Found,
   type PrefetchedRows,
   qualifiedKey,
@@ -28,16 +29,17 @@ import { keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Row, StoredActor } from '../model/actors/row.ts'
 import { countersOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import { type Caller, callerOf, dueSecond, shareTransactionId } from '../model/environment.ts'
+import { type UniqueEntry, type UniqueViolation, uniqueEntriesAddedBy } from '../model/indexes/uniqueness.ts'
 import { OutboxFull } from '../model/schedules/agenda.ts'
 import { splitOrReject } from '../store/commit-batcher.ts'
 import type { Store } from '../store/store.ts'
 import { KnownBacklogs } from './backlog-wait.ts'
+import { commitOperations, counterClaims } from './commit-operations.ts'
 import type { DropRecorder } from './dropped-runs.ts'
 import { LargeStateQueues, StateReservation } from './large-states.ts'
 import { OutboxWait } from './outbox-wait.ts'
 import { type CacheEntry, RowCache } from './row-cache.ts'
 import { BacklogGate } from './timer-backlog.ts'
-import { commitOperations, counterClaims } from './validated-reads.ts'
 
 interface Call {
   readonly method: Method | undefined
@@ -70,6 +72,8 @@ interface Batch {
   /** Only an actor with timers can have a backlog, and only a large state needs a reservation. */
   readonly gate: BacklogGate | undefined
   reservation: StateReservation | undefined
+  /** Whether an attempt has looked up unique values. A retry then needs a read point. */
+  hasLookedUp: boolean
   /** Represents all calls in requests. */
   readonly caller: Caller
 }
@@ -87,7 +91,16 @@ interface Executed {
   readonly draft: Draft
   /** They settle the calls after the commit. */
   readonly settlers: readonly (() => void)[]
+  /** The operations only validate it, and the calls are not settled. */
+  readonly violation?: UniqueViolation
 }
+
+/** [UQ1] Looks up the values that calls add to unique indexes. The commit must include the checks. */
+export type UniqueLookup = (
+  entries: readonly UniqueEntry[],
+  caller: Caller,
+  mayBeStale: boolean,
+) => Promise<{ readonly checks: readonly Operation[]; readonly violation: UniqueViolation | undefined }>
 
 const maxBatchCalls = 100
 const noRows: PrefetchedRows = new Map()
@@ -98,6 +111,7 @@ export class ActorCalls {
   readonly #store: Store
   readonly #groups: Groups
   readonly #drops: DropRecorder
+  readonly #lookUp: UniqueLookup
   readonly #clusterVersion: () => number
   readonly #largeStates: LargeStateQueues
   /** Separate, because a call may wait for a transaction that reads, and only stale reads work without a quorum. */
@@ -107,7 +121,14 @@ export class ActorCalls {
   /** [AP78] The methods, like `seats.hold`, whose last call to a remote group changed its actor. */
   readonly #remoteWriters = new Set<string>()
 
-  constructor(store: Store, groups: Groups, clusterVersion: () => number, drops: DropRecorder) {
+  constructor(
+    store: Store,
+    groups: Groups,
+    clusterVersion: () => number,
+    drops: DropRecorder,
+    lookUp: UniqueLookup,
+  ) {
+    this.#lookUp = lookUp
     this.#drops = drops
     this.#clusterVersion = clusterVersion
     this.#store = store
@@ -192,7 +213,17 @@ export class ActorCalls {
       const gate =
         actor.definition.timers && new BacklogGate(this.backlogs, this.#store.environment, caller, calls)
       const commit = async (): Promise<void> => {
-        const batch: Batch = { queue, entry, actor, key, calls, gate, caller, reservation: undefined }
+        const batch: Batch = {
+          queue,
+          entry,
+          actor,
+          key,
+          calls,
+          gate,
+          caller,
+          reservation: undefined,
+          hasLookedUp: false,
+        }
         try {
           await this.#store.callQueue.run(caller, () => this.#start(batch))
         } finally {
@@ -269,7 +300,8 @@ export class ActorCalls {
       return results
     }
     const ports = { ...committer, commit, paces: undefined, contendedWith: counterClaims }
-    const { draft, settlers } = await untilCommitted(attempt, ports, mustClaim ? [at] : [])
+    const { draft, settlers, violation } = await untilCommitted(attempt, ports, mustClaim ? [at] : [])
+    if (violation !== undefined) throw violation
     if (remote !== undefined) this.#remoteWriters[draft.isChanged ? 'add' : 'delete'](remote)
     this.cache.store(entry, draft, version)
     entry.hasMissedRuns = draft.timers.hasMissedRuns
@@ -287,7 +319,8 @@ export class ActorCalls {
     if (reloaded !== undefined) return reloaded
     const time = entry.group.timeFor(stored.row, caller)
     if (time !== undefined) await time
-    const { draft, results: settlers } = this.#execute(batch, stored)
+    const added: UniqueEntry[] = []
+    const { draft, results: settlers } = this.#execute(batch, stored, added)
     const isChecked = draft.isChanged && !draft.isDoubtful
     // No commit would detect that these results are stale.
     if (!isValidated && !isChecked) {
@@ -296,9 +329,13 @@ export class ActorCalls {
         return this.#attempt(batch, prefetched, { stored: current, isValidated: true })
     }
     if (draft.isChanged) this.#store.requireCapacity([draft])
-    const operations = draft.isChanged
-      ? commitOperations(draft, this.#clusterVersion(), prefetched.size > 0)
-      : []
+    const unique = added.length > 0 ? await this.#lookUp(added, caller, !batch.hasLookedUp) : undefined
+    batch.hasLookedUp ||= unique !== undefined
+    const own =
+      draft.isChanged || unique ? commitOperations(draft, this.#clusterVersion(), prefetched.size > 0) : []
+    const operations = unique === undefined ? own : [...unique.checks, ...own]
+    if (unique?.violation !== undefined)
+      return { result: { draft, settlers, violation: unique.violation }, operations: checksOf(operations) }
     // Many small actors can grow at once, and a timer has no arguments that would predict it.
     const repeated =
       calls[0]?.method === undefined ? this.#retryIfLarger(batch, prefetched, operations) : undefined
@@ -306,7 +343,11 @@ export class ActorCalls {
   }
 
   /** Fires the due timers, and then runs the methods, unless a backlog of timers holds them. */
-  #execute(batch: Batch, stored: StoredActor): { draft: Draft; results: (() => void)[] } {
+  #execute(
+    batch: Batch,
+    stored: StoredActor,
+    added: UniqueEntry[],
+  ): { draft: Draft; results: (() => void)[] } {
     const {
       entry: { group },
       actor,
@@ -316,19 +357,26 @@ export class ActorCalls {
     } = batch
     if (gate === undefined) {
       const draft = new Draft(actor, key, stored, group.now, group.unique)
-      return { draft, results: this.#runMethods(batch, draft) }
+      return { draft, results: this.#runMethods(batch, draft, added) }
     }
     const timerSpan = calls.find(({ method }) => method === undefined)?.caller.spans?.[0]
     return gate.attempt(
       rowKey(actor.type, key),
       stored.row,
       shared => new Draft(actor, key, stored, group.now, group.unique, timerSpan, shared),
-      draft => this.#runMethods(batch, draft),
+      draft => this.#runMethods(batch, draft, added),
     )
   }
 
-  /** Returns the functions that settle or defer the calls after the commit. */
-  #runMethods({ queue: { deferred }, entry, calls }: Batch, draft: Draft): (() => void)[] {
+  /**
+   * Returns the functions that settle or defer the calls after the commit. `added` receives the unique values after each
+   * call, because a call must fail even if a later one removes its duplicate.
+   */
+  #runMethods(
+    { queue: { deferred }, entry, calls }: Batch,
+    draft: Draft,
+    added: UniqueEntry[],
+  ): (() => void)[] {
     let isBlocked = deferred.length > 0
     return calls.map(call => {
       if (isBlocked && call.method !== undefined) return () => deferred.push(call)
@@ -341,6 +389,8 @@ export class ActorCalls {
           isBlocked = entry.outboxWait.shouldWait(draft.row?.outbox ?? [], call.startMs, call.caller.dueAt)
         }
         return isBlocked ? () => deferred.push(call) : () => call.reject(error)
+      } finally {
+        added.push(...uniqueEntriesAddedBy(draft))
       }
     })
   }

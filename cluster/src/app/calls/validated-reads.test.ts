@@ -9,7 +9,7 @@ import type { Transaction } from '../model/transaction.ts'
 import { Courier } from '../queries/courier.fixture.ts'
 import { Process } from '../simulation/process.ts'
 import { Store } from '../store/store.ts'
-import { predicateOf } from './validated-reads.ts'
+import { predicateOf } from './compat/predicates.ts'
 
 const Stock = actor({
   type: 'stock',

@@ -48,6 +48,8 @@ export interface BarrierTarget {
   readonly barrier: Barrier
   /** Of the replica. The reader sets it. */
   ageMs: number
+  /** The position of the replica when it passed the barrier. The reader sets it too. */
+  passedAt?: number
 }
 
 export type ReadTarget = PointTarget | BarrierTarget
@@ -133,6 +135,7 @@ export class GroupReader {
       assert(readPoint !== undefined, 'OQ20: every member of cluster version 6 observes a barrier')
       this.#point = readPoint.point
       pending.ageMs = readPoint.ageMs
+      pending.passedAt = readPoint.point
       this.#pending = undefined
     }
     this.#member = response.member

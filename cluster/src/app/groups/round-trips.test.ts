@@ -2,7 +2,7 @@
 import { Simulation } from '@synod/runtime/simulation'
 import { expect, test } from 'vitest'
 import type { Application } from '../application/application.ts'
-import { actor, collection, job, queue, saga } from '../index.ts'
+import { actor, collection, job, queue, saga, unique } from '../index.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { nodesFor, Process } from '../simulation/process.ts'
 
@@ -16,6 +16,11 @@ const Account = actor({
   state: () => ({ n: 0, log: collection<number>() }),
   index: { n: ({ n }) => n },
   on: { add: account => ++account.n, get: ({ n }) => n, record: ({ log }) => void log.append(1) },
+})
+const User = actor({
+  type: 'users',
+  state: () => ({ name: '' }),
+  index: { name: unique(({ name }) => name) },
 })
 let serial = 0
 const add = (tx: Pick<Transaction, 'get'>) => tx.get(Account, `a${serial++}`).add()
@@ -46,7 +51,7 @@ function onCluster<Result>(
   const network = { minDelayMs: roundTripMs / 2, maxDelayMs: roundTripMs / 2 }
   const sim = new Simulation({ seed: 1, nodes: nodesFor(replicas), network })
   return sim.play(async environment => {
-    const options = { actors: [Account], sagas: [Pay, Mail], replicas }
+    const options = { actors: [Account, User], sagas: [Pay, Mail], replicas }
     const processes = sim.nodes.map(
       node => new Process({ sim, node, environment, asleepMs: () => 0 }, options),
     )
@@ -116,6 +121,29 @@ test.each<[string, number[], 'reads' | 'writes', Operation]>([
     }
     expect(results.map(result => result.roundTrips)).toEqual(roundTrips)
     if (kind === 'reads') expect(results.map(({ commands }) => commands)).toEqual([0, 0, 0])
+  }),
+)
+
+test.each<[string, Operation]>([
+  [
+    'a transaction with three queries',
+    app =>
+      app.transaction(async tx => {
+        await tx.find(Account, 'n', 0)
+        await tx.list(Account, '', { limit: 10 })
+        await tx.count(Account, 'n', 1)
+        await add(tx)
+      }),
+  ],
+  ['a unique insert', app => app.get(User, `u${serial++}`).create({ name: `n${serial}` })],
+])('[TQ5] on a member, %s takes the round trips and the command of a write', (_, operation) =>
+  onCluster(async ({ apps, measure }) => {
+    for (const app of apps.slice(0, 2)) {
+      await operation(app)
+      const write = await measure(() => add(app))
+      expect(write.commands).toBe(1)
+      expect(await measure(() => operation(app))).toEqual(write)
+    }
   }),
 )
 

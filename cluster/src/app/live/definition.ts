@@ -6,6 +6,7 @@ import type { Schema, SchemaType } from '../model/actors/schema.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { ExtendedQueryDatabase, QueryDatabase } from '../snapshots/reads.ts'
+import type { ExtendedTransaction } from '../transactions/extended-transaction.ts'
 
 /** The result of `authenticate`. Add your own fields, such as a role, and annotate the parameter of `run` with that type. */
 export interface LiveCaller {
@@ -43,6 +44,15 @@ export type StrictQuery = <
 >(
   definition: QueryDefinition<ArgsSchema, Caller, Result, ExtendedQueryDatabase>,
 ) => LiveFunction<'query', ArgsBy<ArgsSchema, 'input'>, Awaited<Result>, Caller>
+
+/** `mutation` of `synod/strict`, whose transaction can query. */
+export type StrictMutation = <
+  Result,
+  ArgsSchema extends Schema | undefined = undefined,
+  Caller extends LiveCaller = LiveCaller,
+>(
+  definition: LiveDefinition<ExtendedTransaction, ArgsSchema, Caller, Result>,
+) => LiveFunction<'mutation', ArgsBy<ArgsSchema, 'input'>, Awaited<Result>, Caller>
 
 /** The result of `query` or `mutation`. */
 export interface LiveFunction<Kind extends 'query' | 'mutation', Args, Result, Caller> {

@@ -10,12 +10,12 @@ import type { LiveHost } from '../live/serve.ts'
 import type { Actor, IndexOf, Methods, Ref, ValueOf } from '../model/actors/definition.ts'
 import { refTo } from '../model/actors/ref.ts'
 import type { ResultsOf, RunInput, Saga, Steps } from '../model/sagas/definition.ts'
-import type { Transaction } from '../model/transaction.ts'
 import type { FoundState, ListedState, Listing, ListOptionsWith } from '../queries/list.ts'
 import type { IndexRange } from '../queries/query.ts'
 import type { ReadResult } from '../queries/read.ts'
 import type { Replica } from '../replica/replicas.ts'
 import { controlMethods } from '../sagas/control.ts'
+import type { ExtendedTransaction } from '../transactions/extended-transaction.ts'
 import type { Update, WatchOptionsWith } from '../watch/update.ts'
 import type { Process } from './process.ts'
 import type { Program } from './program.ts'
@@ -80,11 +80,11 @@ export class AnyProcess implements ExtendedApplication, LiveHost {
     })
   }
 
-  transaction<Result>(body: (tx: Transaction) => Promise<Result>): Promise<Result> {
+  transaction<Result>(body: (tx: ExtendedTransaction) => Promise<Result>): Promise<Result> {
     return this.#program.calling(this.#one().application.transaction(body))
   }
 
-  once<Result>(key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result> {
+  once<Result>(key: string, body: (tx: ExtendedTransaction) => Promise<Result>): Promise<Result> {
     return this.#program.calling(this.#one().application.once(key, body))
   }
 

@@ -26,6 +26,7 @@ import type {
 import { CallQueue } from './call-queue.ts'
 import { CommitBatcher, type GroupOf, Stalled } from './commit-batcher.ts'
 import { batchedReads, type Read } from './read-batcher.ts'
+import { holdReads } from './read-holds.ts'
 import { SessionClient } from './session-client.ts'
 import type { VersionGate } from './version-gate.ts'
 
@@ -38,6 +39,8 @@ const maxRunningCalls = 1_000
 const responsiveMs = 200
 /** [TB11] Longer than a failover. */
 const maxSharedMs = 2_000
+
+const rangeCheck: readonly Operation[] = [{ op: 'check', keyspace, key: '', version: 0, ranges: [] }]
 
 type ReadMode = Pick<Extract<SessionRequest, { type: 'read' }>, 'claim' | 'fast'>
 /** Whether the local replica of a row's group reaches no leader. False without such a replica: the first read then shows it. */
@@ -120,6 +123,11 @@ export class Store {
     if (reason !== undefined) throw storageFull(reason)
   }
 
+  /** Returns a promise if the cluster version may not support ranges, which throws `Refused` unless it does soon. */
+  requireRangeReads(caller: Caller): Promise<void> | undefined {
+    return this.#versionGate(rangeCheck, caller)
+  }
+
   /** A clock that advances only between ticks, so that it measures waiting and not the CPU time of other calls. */
   tickMs(): number {
     if (this.#tickMs !== undefined) return this.#tickMs
@@ -168,10 +176,22 @@ export class Store {
     }
     return {
       commit: (operations, hasClaims) =>
-        hasClaims ? this.commitAlone(operations, caller, true) : this.commit(operations, caller),
+        hasClaims ? this.commitAlone(operations, caller, true) : this.commitAnywhere(operations, caller),
       paces: this.paces,
       spansGroups: keys => this.spansGroups(keys),
       claim: keys => this.#claimQueue.run(caller, () => this.read(keys, caller, () => mode(keys))),
+      hold: (operations, attemptMs) =>
+        holdReads(
+          {
+            claim,
+            groupOf: this.#groupOf,
+            send: (checks, dueAt) =>
+              this.commitAlone(checks, dueAt === undefined ? caller : { dueAt }, false),
+            nowMs: () => environment.nowMs(),
+          },
+          operations,
+          attemptMs,
+        ),
       giveUp: keys => {
         // If this request is lost, the claims expire.
         this.read(keys, { dueAt: environment.nowMs() + releaseTimeoutMs }, () => ({

@@ -46,6 +46,8 @@ export function versionGate(environment: Environment, version: () => number): Ve
     )
   }
   const gate: VersionGate = (operations, caller) => {
+    if (!supports(version(), 'rangeReads') && operations.some(one => 'ranges' in one))
+      return requireFeature(caller, 'rangeReads', 'queries in transactions and unique indexes')
     if (!supports(version(), 'validatedReads') && operations.some(one => 'predicate' in one))
       return requireFeature(caller, 'validatedReads', 'validated takes')
     if (

@@ -6,9 +6,9 @@ import { Refused } from '../../client/errors.ts'
 import type { Found, OnKey, PrefetchedRows } from '../../client/optimistic-retry.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import { predicateOf } from '../calls/compat/predicates.ts'
 import type { Pace } from '../calls/time-slices.ts'
 import type { TransactionBacklogs } from '../calls/timer-backlog.ts'
-import { predicateOf } from '../calls/validated-reads.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { Actor, IndexOf, Methods, Ref, Taken, ValueOf } from '../model/actors/definition.ts'
 import { Draft } from '../model/actors/draft.ts'
@@ -18,9 +18,10 @@ import type { Registry } from '../model/actors/registry.ts'
 import type { Row, StoredActor } from '../model/actors/row.ts'
 import { foundIn, rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import type { Caller } from '../model/environment.ts'
-import { foldTombstoneChecks } from '../model/erasure/tombstones.ts'
+import { foldTombstoneChecks, needsLeaderRead } from '../model/erasure/tombstones.ts'
 import { encode, type IndexResult } from '../model/indexes/encoding.ts'
 import { checkIndex, positionsIn } from '../model/indexes/index-values.ts'
+import { uniqueEntriesAddedBy } from '../model/indexes/uniqueness.ts'
 import type { StartInput, StartOptions } from '../model/jobs/definition.ts'
 import type {
   RescheduleOptions,
@@ -32,6 +33,10 @@ import type {
 } from '../model/sagas/definition.ts'
 import type { SignalOutcome } from '../model/sagas/waits.ts'
 import type { TakeOptions, Transaction } from '../model/transaction.ts'
+import { findQuery } from '../queries/query.ts'
+import type { Database } from '../snapshots/reads.ts'
+import type { ExtendedTransaction } from './extended-transaction.ts'
+import { type QueryPorts, TransactionQueries } from './queries.ts'
 import type { Taking, Wanted } from './take.ts'
 
 const checkTakeOptions = warnOnUnknownOptions<TakeOptions>(
@@ -47,8 +52,8 @@ const maxDrafts = 10 * defaultSessionLimits.operations
 /** Branches of a body that has ended get an error for this many calls. Only a loop that catches it makes more (CY2). */
 const maxLateCalls = 10_000
 
-/** `guessable`: the actor, if a stale row would do, as for `guess`. */
-type ReadRows = (rows: readonly OnKey[], guessable?: Actor) => Promise<readonly Found[]>
+/** `mayBeStale`: as for `guess`. */
+type ReadRows = (rows: readonly OnKey[], mayBeStale?: boolean) => Promise<readonly Found[]>
 
 export interface SagaTarget {
   readonly tx: Transaction
@@ -77,11 +82,12 @@ export interface DraftPorts {
   /** [TB13] `Group.timeFor`, counted as a read. */
   readonly timeFor: (group: Group, row: Row | undefined) => Promise<void> | undefined
   /** [TB2] The row of an actor without a request. It may be stale, so the commit must validate it. */
-  readonly guess: ((actor: Actor, row: string) => Found | undefined) | undefined
+  readonly guess: ((row: string) => Found | undefined) | undefined
   /** [CQ6] Returns a promise if the transaction must wait for memory, without holding the row. */
   readonly reserve: (row: string, found: Found | undefined) => Promise<void> | undefined
   readonly ahead: PrefetchedRows
   readonly groups: Groups
+  readonly lists: QueryPorts['lists']
   readonly taking: Taking
   readonly registry: Registry
   readonly sagas: SagaCommands
@@ -94,15 +100,18 @@ export interface DraftPorts {
 }
 
 /** The actors that the body of a transaction has used. */
-export class Drafts implements Transaction {
+export class Drafts implements ExtendedTransaction {
   readonly #ports: DraftPorts
   readonly #drafts = new Map<string, Promise<Draft>>()
   readonly #taken = new Set<string>()
   readonly #checks: { readonly own: Operation[]; readonly counters: Operation[] } = { own: [], counters: [] }
   readonly #withCounters: Draft[] = []
-  /** [VD3] One for each group and each value for which a validated `take` found nothing. */
+  /** [VD3] Below cluster version 6: one for each group and each value for which a validated `take` found nothing. */
   readonly predicateChecks: Operation[] = []
   readonly afterCommit: (() => void)[] = []
+  /** The drafts that are open, which `#queries` needs when it is created. */
+  readonly #opened: Draft[] = []
+  #queries: TransactionQueries | undefined
   #hasEnded = false
   #usesTake = false
 
@@ -123,7 +132,9 @@ export class Drafts implements Transaction {
         const { backlogs, caller, pace } = this.#ports
         try {
           this.#requireOpen()
-          return backlogs.run(await this.#draftOf(actor, key), method, caller.spans?.[0])
+          const draft = await this.#draftOf(actor, key)
+          this.#queries?.onRun(draft)
+          return backlogs.run(draft, method, caller.spans?.[0])
         } finally {
           // The pause follows the method, so methods still run in the order of their calls.
           const pause = pace.pause()
@@ -132,6 +143,55 @@ export class Drafts implements Transaction {
       },
       given,
     )
+  }
+
+  get read(): Database['read'] {
+    return this.#database.read
+  }
+
+  get list(): Database['list'] {
+    return this.#database.list
+  }
+
+  get find(): Database['find'] {
+    return this.#database.find
+  }
+
+  get count(): Database['count'] {
+    return this.#database.count
+  }
+
+  get entries(): Database['entries'] {
+    return this.#database.entries
+  }
+
+  get exists(): Database['exists'] {
+    return this.#database.exists
+  }
+
+  get #database(): Database {
+    return this.#requireQueries().database
+  }
+
+  /** Most transactions make no query, and do not pay for them. */
+  #requireQueries(): TransactionQueries {
+    const { lists, caller, registry, pace, guess, ahead, read } = this.#ports
+    this.#queries ??= new TransactionQueries(
+      {
+        lists,
+        caller,
+        registry,
+        pace,
+        mayBeStale: guess !== undefined,
+        read: async row => {
+          const rows = [{ keyspace, key: row }]
+          return guess?.(row) ?? ((foundIn(ahead, rows) ?? (await read(rows, true)))[0] as Found)
+        },
+        requireOpen: () => this.#requireOpen(),
+      },
+      this.#opened,
+    )
+    return this.#queries
   }
 
   take<Type extends Actor, Name extends IndexOf<Type>>(
@@ -192,7 +252,26 @@ export class Drafts implements Transaction {
     })
   }
 
+  /** [VD3] The query decides whether there is a match. The search only chooses one that other transactions have not chosen. */
   async #searchValidated(actor: Actor, index: string, value: IndexResult): Promise<string | undefined> {
+    if (!supports(this.#ports.level(), 'rangeReads')) return this.#searchTracked(actor, index, value)
+    const query = findQuery(actor, index, value, {})
+    const passed = new Set<string>()
+    for (;;) {
+      const match = await this.#requireQueries().firstExcept(query, new Set([...this.#taken, ...passed]))
+      if (match === undefined) return undefined
+      const chosen = passed.size === 0 ? await this.#search(actor, index, value) : undefined
+      if (chosen !== undefined) return chosen
+      const draft = this.#ports.backlogs.requireCurrent(await this.#draftOf(actor, actorIn(match)?.key ?? ''))
+      passed.add(match)
+      if (this.#taken.has(match) || !draft.hasValue(index, value)) continue
+      this.#taken.add(match)
+      return match
+    }
+  }
+
+  /** The same below cluster version 6. */
+  async #searchTracked(actor: Actor, index: string, value: IndexResult): Promise<string | undefined> {
     let checks: Promise<readonly Operation[]> | undefined
     const track = (): Promise<readonly Operation[]> =>
       (checks ??= this.#ports.track(predicateOf(actor, index, value)))
@@ -237,7 +316,7 @@ export class Drafts implements Transaction {
     if (!draft.hasValue(index, value)) return false
     this.#check(rows, found)
     if (rows.length > 1) this.#withCounters.push(draft)
-    this.#drafts.set(row, Promise.resolve(draft))
+    this.#drafts.set(row, Promise.resolve(this.#onOpened(draft)))
     this.#taken.add(row)
     return true
   }
@@ -288,7 +367,24 @@ export class Drafts implements Transaction {
   /** [TB4] Counters and indexes do not reflect the uncommitted writes of a batch. */
   get isShareable(): boolean {
     const { own, counters } = this.#checks
-    return !this.#usesTake && counters.length === 0 && own.length <= maxGuessedRows
+    return (
+      !this.#usesTake && this.#queries === undefined && counters.length === 0 && own.length <= maxGuessedRows
+    )
+  }
+
+  /** Whether the commit can share a request, although it cannot be part of a batch. */
+  get hasOnlyQueries(): boolean {
+    return this.#queries !== undefined && !this.#usesTake && this.#checks.counters.length === 0
+  }
+
+  /** The operations of the drafts, preceded by the checks of the queries. */
+  withQueryChecks(operations: readonly Operation[]): readonly Operation[] {
+    return this.#queries?.withChecks(operations) ?? operations
+  }
+
+  /** The error of a query that has timed out. */
+  get failure(): Error | undefined {
+    return this.#queries?.failure
   }
 
   close(): void {
@@ -296,9 +392,13 @@ export class Drafts implements Transaction {
     this.#ports.pace.close(maxLateCalls)
   }
 
-  end(): Promise<readonly Draft[]> {
+  /** [UQ1] Unique indexes are checked only now, so that two actors can swap their values. */
+  async end(): Promise<readonly Draft[]> {
     this.close()
-    return Promise.all(this.#drafts.values())
+    const drafts = await Promise.all(this.#drafts.values())
+    const added = drafts.flatMap(uniqueEntriesAddedBy)
+    if (added.length > 0) await this.#requireQueries().requireUnique(added)
+    return drafts
   }
 
   /** Validates the rows that were read. Above the operation limit, the last unvalidated counters are omitted. */
@@ -336,13 +436,12 @@ export class Drafts implements Transaction {
   async #open(actor: Actor, key: string, isReserved = false): Promise<Draft> {
     const rows = rowsOf(actor, key)
     const { ahead, guess, read, reserve } = this.#ports
-    const canGuess = rows.length === 1 && this.#checks.own.length < maxGuessedRows
-    const guessed = canGuess ? guess?.(actor, (rows[0] as OnKey).key) : undefined
-    const found =
-      guessed === undefined
-        ? (foundIn(ahead, rows) ?? (await read(rows, canGuess ? actor : undefined)))
-        : [guessed]
-    const reserved = isReserved ? undefined : reserve((rows[0] as OnKey).key, found[0])
+    const { key: row } = rows[0] as OnKey
+    const canGuess = rows.length === 1 && this.#checks.own.length < maxGuessedRows && !needsLeaderRead(actor)
+    const queried = rows.length === 1 ? this.#queries?.known(row) : undefined
+    const guessed = queried ?? (canGuess ? guess?.(row) : undefined)
+    const found = guessed === undefined ? (foundIn(ahead, rows) ?? (await read(rows, canGuess))) : [guessed]
+    const reserved = isReserved ? undefined : reserve(row, found[0])
     if (reserved !== undefined) return reserved.then(() => this.#open(actor, key, true))
     this.#check(rows, found)
     const stored = storedActorOf(actor, found)
@@ -351,6 +450,12 @@ export class Drafts implements Transaction {
     await this.#ports.timeFor(group, stored.row)
     const draft = this.#createDraft(actor, key, stored)
     if (rows.length > 1) this.#withCounters.push(draft)
+    return this.#onOpened(draft)
+  }
+
+  #onOpened(draft: Draft): Draft {
+    this.#opened.push(draft)
+    this.#queries?.onRun(draft)
     return draft
   }
 

@@ -11,22 +11,17 @@ import {
   untilCommitted,
 } from '../../client/optimistic-retry.ts'
 import type { ActorCalls } from '../calls/actor-calls.ts'
+import { commitOperations, counterClaims } from '../calls/commit-operations.ts'
+import { checksAtSnapshot, trackPredicate } from '../calls/compat/predicates.ts'
 import type { DropRecorder } from '../calls/dropped-runs.ts'
 import { type LargeStateQueues, StateReservation } from '../calls/large-states.ts'
 import { Pace, type TimeSlicer } from '../calls/time-slices.ts'
 import { TransactionBacklogs } from '../calls/timer-backlog.ts'
-import {
-  checksAtSnapshot,
-  commitOperations,
-  counterClaims,
-  trackPredicate,
-} from '../calls/validated-reads.ts'
 import type { Group, Points } from '../groups/groups.ts'
-import type { Actor } from '../model/actors/definition.ts'
 import type { Draft } from '../model/actors/draft.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
-import { foldTombstoneChecks, needsLeaderRead } from '../model/erasure/tombstones.ts'
+import { foldTombstoneChecks } from '../model/erasure/tombstones.ts'
 import type { Store } from '../store/store.ts'
 import { type BatchMember, maxBodyWaitMs } from './contended-batch.ts'
 import { type DraftPorts, Drafts } from './drafts.ts'
@@ -34,7 +29,8 @@ import type { Sequencer } from './sequencer.ts'
 import { Taking } from './take.ts'
 import type { RowOperation, WriteBatch } from './write-batch.ts'
 
-export interface TransactionPorts extends Pick<DraftPorts, 'groups' | 'registry' | 'level' | 'sagas'> {
+export interface TransactionPorts
+  extends Pick<DraftPorts, 'groups' | 'lists' | 'registry' | 'level' | 'sagas'> {
   readonly store: Store
   readonly sequencer: Sequencer
   readonly slicer: TimeSlicer
@@ -54,6 +50,8 @@ interface Run<Result> extends Attempt<CallResult<Result>> {
   readonly afterCommit: readonly (() => void)[]
   /** The operations, if they can be part of a batch. */
   readonly shareable: readonly RowOperation[] | undefined
+  /** Whether they can share a request with other commits instead (TX59). */
+  readonly hasOnlyQueries: boolean
   /** [VD5] Checks that also validate the attempt if its operations have a conflict. */
   readonly fallback: readonly Operation[] | undefined
   /** The time for which the body waited for anything but its reads. */
@@ -162,7 +160,10 @@ class Execution<Result> {
       hasClaims: boolean,
     ): Promise<readonly OperationResult[]> => {
       // A client's token may be read-only, so its checks must not be sent with writes.
-      const canShare = operations === first?.shareable && operations.every(({ key }) => groups.of(key).isHere)
+      const canShare =
+        (operations === first?.shareable || (operations === first?.operations && first.hasOnlyQueries)) &&
+        ((first.changed.length > 0 && first.hasOnlyQueries) ||
+          operations.every(({ key }) => groups.of(key).isHere))
       const results = await this.#inTurn(hasClaims, () =>
         canShare ? store.commitAnywhere(operations, caller) : this.#commitOwn(operations, hasClaims),
       )
@@ -207,9 +208,9 @@ class Execution<Result> {
   /** [TB2] Resolves to undefined if the attempt fails in a way that no commit can validate. */
   async #speculate(batch?: WriteBatch): Promise<Run<Result> | undefined> {
     try {
-      return await this.#attempt(nothing, (actor, row) => {
+      return await this.#attempt(nothing, row => {
         if (this.#isLate) throw this.#parts.bodies.late()
-        const found = batch?.get(row) ?? this.#local(actor, row) ?? this.#fetched.get(row)
+        const found = batch?.get(row) ?? this.#local(row) ?? this.#fetched.get(row)
         this.#hasGuessed ||= found !== undefined
         return found
       })
@@ -224,16 +225,13 @@ class Execution<Result> {
   }
 
   /** [TB3] */
-  #local(actor: Actor, row: string): Found | undefined {
-    return this.#mayGuess(actor, row) ? this.#parts.actorCalls.cache.local(row) : undefined
-  }
-
-  #mayGuess(actor: Actor, row: string): boolean {
-    return !needsLeaderRead(actor) && this.#parts.store.isResponsive(row)
+  #local(row: string): Found | undefined {
+    const { store, actorCalls } = this.#parts
+    return store.isResponsive(row) ? actorCalls.cache.local(row) : undefined
   }
 
   async #attempt(ahead: PrefetchedRows, guess?: DraftPorts['guess']): Promise<Run<Result>> {
-    const { store, bodies, groups, sagas, registry, level } = this.#parts
+    const { store, bodies, groups, lists, sagas, registry, level } = this.#parts
     const [caller, taking] = [this.#caller, this.#taking]
     const claimed = this.#claimed
     this.#claimed = undefined
@@ -241,11 +239,11 @@ class Execution<Result> {
     this.#hasGuessed = false
     const startedMs = store.tickMs()
     let readMs = 0
-    const read: DraftPorts['read'] = async (rows, guessable) => {
+    const read: DraftPorts['read'] = async (rows, mayBeStale = false) => {
       if (this.#isLate) throw bodies.late()
       const sentMs = store.tickMs()
       const { key } = rows[0] as OnKey
-      const isFast = guess !== undefined && guessable !== undefined && this.#mayGuess(guessable, key)
+      const isFast = guess !== undefined && mayBeStale && store.isResponsive(key)
       this.#hasGuessed ||= isFast
       const readRows = isFast ? store.guessRows : store.readRows
       const found = await this.#inTurn(ahead.size > 0, () => readRows(rows, caller))
@@ -286,6 +284,7 @@ class Execution<Result> {
       guess,
       ahead,
       groups,
+      lists,
       taking,
       sagas,
       registry,
@@ -301,14 +300,16 @@ class Execution<Result> {
     }
     const result = await bodies.run(run, caller.dueAt).finally(() => drafts.close())
     backlogs.endAttempt()
+    if (drafts.failure !== undefined) throw drafts.failure
     const changed = used.filter(draft => draft.isChanged)
     store.requireCapacity(changed)
     const operationsOf = (draft: Draft): readonly Operation[] =>
       commitOperations(draft, level(), claimed?.has(draft.rowKey) === true)
-    const operations =
+    const operations = drafts.withQueryChecks(
       changed.length > 0
         ? foldTombstoneChecks(used.flatMap(operationsOf).concat(drafts.predicateChecks))
-        : drafts.checks(used.length)
+        : drafts.checks(used.length),
+    )
     // Of several actors, the first stands for all.
     if (caller.open !== undefined)
       caller.open.path = actorIn(used[0]?.rowKey ?? operations[0]?.key ?? '')?.key ?? ''
@@ -321,6 +322,7 @@ class Execution<Result> {
       changed,
       afterCommit: drafts.afterCommit,
       shareable: isShareable ? operations : undefined,
+      hasOnlyQueries: drafts.hasOnlyQueries,
       fallback: this.#last && checksAtSnapshot(operations, this.#last.operations, ahead),
       waitedMs,
       busyMs: pace.busyMs,

@@ -129,6 +129,11 @@ export class Draft {
     return this.#row
   }
 
+  /** The row that the commit replaces. */
+  get storedRow(): Row | undefined {
+    return this.#stored.row
+  }
+
   /** Most calls find a stored state, and never need this. */
   get #initialState(): Json {
     this.#initial ??= storableState(this.actor, firstState(this.actor).state)

@@ -1,0 +1,71 @@
+/** [TQ3] The labels by which a write states which index entries it changes, and the bounds with which they are compared. */
+import { hash32, type IndexLabels, transactionLimits } from '@synod/actors'
+import type { Actor } from '../actors/definition.ts'
+import type { Draft } from '../actors/draft.ts'
+import { identityOf } from '../index-identity/identity.ts'
+import { positionsIn } from './index-values.ts'
+
+/** The keys of a type count as one more index, for `list`. */
+export const keyIndex = 0
+
+const labelOverhead = 8
+const idsByActor = new WeakMap<Actor, ReadonlyMap<string, number>>()
+
+/** By name. Code with another definition of an index has another ID, so its labels are never mistaken for these. */
+export function indexIds(actor: Actor): ReadonlyMap<string, number> {
+  const known = idsByActor.get(actor)
+  if (known !== undefined) return known
+  const names = Object.keys(actor.definition.index ?? {})
+  const ids = new Map(
+    names.map(name => [name, hash32(`${actor.type} ${name} ${identityOf(actor, name).key}`) || 1]),
+  )
+  idsByActor.set(actor, ids)
+  return ids
+}
+
+/** For the write of a draft's row. An index is omitted if its entries are unknown or too many, which only adds conflicts. */
+export function labelsOf({ actor, key, rowKey, row, storedRow }: Draft): IndexLabels {
+  const staysStored = row !== undefined && storedRow !== undefined
+  const labels: (number | string)[] = staysStored ? [keyIndex] : [keyIndex, truncated(key)]
+  let length = lengthOf(labels)
+  for (const [name, id] of indexIds(actor)) {
+    const before = positionsIn(actor, name, { row: rowKey, kept: storedRow })
+    const after = positionsIn(actor, name, { row: rowKey, kept: row })
+    if (before === null || after === null) continue
+    const own = [id, ...missingIn(after, before).map(truncated), ...missingIn(before, after).map(truncated)]
+    if (length + lengthOf(own) > transactionLimits.labelsLength) continue
+    length += lengthOf(own)
+    labels.push(...own)
+  }
+  return labels
+}
+
+/** Those of `entries` that `others` lacks. */
+export function missingIn(others: readonly string[], entries: readonly string[]): string[] {
+  if (others.length <= 1) return entries.filter(entry => entry !== others[0])
+  const known = new Set(others)
+  return entries.filter(entry => !known.has(entry))
+}
+
+function lengthOf(labels: IndexLabels): number {
+  return labels.reduce<number>(
+    (sum, label) => sum + labelOverhead + (typeof label === 'string' ? label.length : 0),
+    0,
+  )
+}
+
+/** It preserves the order, except that different entries can become equal. A surrogate pair is not left incomplete. */
+function truncated(entry: string): string {
+  if (entry.length <= transactionLimits.labelLength) return entry
+  const start = entry.slice(0, transactionLimits.labelLength)
+  return start.isWellFormed() ? start : `${start}\udc00`
+}
+
+/** Bounds that contain the label of every entry between `from` and `to`. */
+export function labelBounds(
+  from: string,
+  to: string | undefined,
+): { readonly from: string; readonly to?: string } {
+  if (to === undefined) return { from: truncated(from) }
+  return { from: truncated(from), to: to.length > transactionLimits.labelLength ? `${truncated(to)}\0` : to }
+}

@@ -1,0 +1,58 @@
+/** [TX60, TX61] Keeps writers away from what a transaction has read, until its next attempt commits. */
+import type { Operation } from '@synod/actors'
+import { AccessDenied } from '../../client/errors.ts'
+import { checksOf, type HeldReads, readOnly } from '../../client/optimistic-retry.ts'
+import type { GroupOf } from './commit-batcher.ts'
+
+export interface HoldPorts {
+  readonly groupOf: GroupOf
+  claim(): { readonly holder: string; readonly triedMs: number }
+  /** Without `dueAt`, the deadline is that of the transaction. */
+  send(checks: readonly Operation[], dueAt?: number): Promise<unknown>
+  nowMs(): number
+}
+
+/** Beyond twice the duration of the last attempt. The next one asks for a read point before each query. */
+const marginMs = 500
+const releaseTimeoutMs = 1_000
+
+export async function holdReads(
+  { groupOf, claim, send, nowMs }: HoldPorts,
+  attempted: readonly Operation[],
+  attemptMs: number,
+): Promise<HeldReads | undefined> {
+  const checks = checksOf(attempted)
+  /** A key of each group whose locks are still held. */
+  const held = new Map(checks.map(check => [groupOf(check.key), check]))
+  const withHold = (operations: readonly Operation[], ms: number): Operation[] => {
+    const marked = new Set<unknown>()
+    return operations.map(operation => {
+      const group = groupOf(operation.key)
+      if (marked.has(group)) return operation
+      marked.add(group)
+      return { ...operation, hold: { ...claim(), ms } }
+    })
+  }
+  try {
+    await readOnly(send(withHold(checks, 2 * attemptMs + marginMs)))
+  } catch (error) {
+    // A read-only token may not delay writers, so its transactions retry without locks.
+    if (error instanceof AccessDenied) return undefined
+    throw error
+  }
+  return {
+    passTo(operations) {
+      for (const { key } of operations) held.delete(groupOf(key))
+      return withHold(operations, 0)
+    },
+    release() {
+      for (const { keyspace, key } of held.values()) {
+        // The result of the check is irrelevant. If the request is lost, the locks expire.
+        send(withHold([{ op: 'check', keyspace, key, version: 0 }], 0), nowMs() + releaseTimeoutMs).catch(
+          () => undefined,
+        )
+      }
+      held.clear()
+    },
+  }
+}

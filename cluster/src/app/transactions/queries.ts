@@ -1,0 +1,71 @@
+/** The queries of one attempt, and the checks that they add to its commit. */
+import type { Operation } from '@synod/actors'
+import type { Found } from '../../client/optimistic-retry.ts'
+import type { Pace } from '../calls/time-slices.ts'
+import type { Draft } from '../model/actors/draft.ts'
+import type { Registry } from '../model/actors/registry.ts'
+import type { UniqueEntry } from '../model/indexes/uniqueness.ts'
+import type { Query } from '../queries/query.ts'
+import { databaseOf } from '../snapshots/database.ts'
+import type { Database } from '../snapshots/reads.ts'
+import { OwnWrites } from './own-writes.ts'
+import { RangeReader, type RangeReaderPorts } from './range-reader.ts'
+import { TransactionReader, type TransactionReaderPorts } from './reader.ts'
+import { firstViolation } from './unique-lookup.ts'
+
+export interface QueryPorts extends RangeReaderPorts, Pick<TransactionReaderPorts, 'read' | 'requireOpen'> {
+  readonly registry: Registry
+  readonly pace: Pace
+}
+
+export class TransactionQueries {
+  readonly database: Database
+  readonly #ports: QueryPorts
+  readonly #own = new OwnWrites()
+  readonly #ranges: RangeReader
+  readonly #reader: TransactionReader
+
+  constructor(ports: QueryPorts, opened: readonly Draft[]) {
+    const { read, requireOpen, registry, pace } = ports
+    this.#ports = ports
+    this.#ranges = new RangeReader(ports)
+    this.#reader = new TransactionReader({ read, requireOpen, ranges: this.#ranges, own: this.#own })
+    this.database = databaseOf(this.#reader, registry, pace)
+    for (const draft of opened) this.onRun(draft)
+  }
+
+  get failure(): Error | undefined {
+    return this.#reader.failure
+  }
+
+  onRun(draft: Draft): void {
+    this.#own.onRun(draft)
+  }
+
+  known(row: string): Found | undefined {
+    return this.#reader.known(row)
+  }
+
+  /** The row of the first other match. The range is validated only if there is none, so that takers do not conflict. */
+  async firstExcept(query: Query, rows: ReadonlySet<string>): Promise<string | undefined> {
+    const ranges = new RangeReader(this.#ports)
+    const { items } = await ranges.page(query, rows.size + 1, 0, this.#own.within(query), true)
+    const match = items.find(({ row }) => !rows.has(row))?.row
+    if (match === undefined) this.#ranges.adopt(ranges)
+    return match
+  }
+
+  async requireUnique(entries: readonly UniqueEntry[]): Promise<void> {
+    const violation = await firstViolation(this.#ranges, this.#own, entries)
+    if (violation !== undefined) throw violation
+  }
+
+  /** [TX59] The checks come first, because they would conflict with the earlier writes of the same commit. */
+  withChecks(operations: readonly Operation[]): readonly Operation[] {
+    const checked = new Set(
+      operations.flatMap(one => ('version' in one ? [`${one.version} ${one.key}`] : [])),
+    )
+    const rows = this.#reader.rowChecks.filter(({ version, key }) => !checked.has(`${version} ${key}`))
+    return [...this.#ranges.checks, ...rows, ...operations]
+  }
+}

@@ -1,0 +1,178 @@
+/**
+ * [TQ1, TQ4] Reads ranges of indexes for one attempt, and remembers at which position of each group it has read them. The
+ * reads need not form a snapshot, because the commit fails if an entry in a range has changed since that position.
+ */
+import { hash32, type Operation, type RangeRead, transactionLimits } from '@synod/actors'
+import { assert, rangeError } from '@synod/runtime/protocol'
+import { DefiniteError } from '../../client/errors.ts'
+import { type Group, nowhereIn } from '../groups/groups.ts'
+import type { BarrierTarget } from '../groups/pages.ts'
+import { keyspace, rowKey } from '../model/actors/keys.ts'
+import type { Caller } from '../model/environment.ts'
+import { indexIds, keyIndex, labelBounds } from '../model/indexes/labels.ts'
+import { count } from '../queries/count.ts'
+import { type Listing, pageOf } from '../queries/list.ts'
+import { type OffsetPorts, selectAtOffset } from '../queries/offset.ts'
+import type { Query } from '../queries/query.ts'
+import { type PageRequest, selectRemotely } from '../queries/remote-selection.ts'
+import type { Item, Selection } from '../queries/selection.ts'
+import { type ListPorts, selectLocally } from '../queries/sources.ts'
+import { type Interval, maxPageBytes, through } from '../replica/seek.ts'
+import type { OwnChange } from './own-writes.ts'
+
+export interface RangeReaderPorts {
+  readonly lists: ListPorts
+  readonly caller: Caller
+  /** [TB2] Whether the local replica is read as it is, without a read point. */
+  readonly mayBeStale: boolean
+}
+
+export interface Page {
+  readonly listing: Listing<object>
+  /** One for each result. */
+  readonly items: readonly Item[]
+}
+
+interface Read {
+  readonly query: Query
+  /** The part of the query's interval on which its result depends. */
+  interval: Interval
+  readonly positions: Map<Group, number>
+}
+
+export class RangeReader {
+  readonly #ports: RangeReaderPorts
+  readonly #reads: Read[] = []
+
+  constructor(ports: RangeReaderPorts) {
+    this.#ports = ports
+  }
+
+  /** Throws if the page would omit an actor that cannot be read, unless the caller handles those. */
+  async page(
+    query: Query,
+    limit: number,
+    offset: number,
+    own: readonly OwnChange[],
+    acceptsUnreadable = false,
+  ): Promise<Page> {
+    const { store, groups } = this.#ports.lists
+    const read = await this.#begin(query)
+    const needed = this.#groupsOf(query)
+    const select: OffsetPorts['read'] = (rest, size, skip) =>
+      Promise.all(
+        needed.map(async group => {
+          const changes = own.filter(({ row }) => groups.of(row) === group)
+          // Further rows replace those that the transaction has removed from the range.
+          const spare = changes.reduce((sum, { removed }) => sum + removed, 0)
+          const selection = await this.#select(read, group, { query: rest, limit: size + spare, skip })
+          if (changes.length === 0) return selection
+          selection.apply(changes)
+          if (!selection.covers(size))
+            throw rangeError(`the list exceeds ${maxPageBytes >> 20} MB: use a smaller limit`)
+          return selection
+        }),
+      )
+    const merged = await selectAtOffset(
+      { environment: store.environment, read: select },
+      {
+        query,
+        limit,
+        offset,
+        canSkip: needed.length === 1 && own.length === 0,
+        dueAt: this.#ports.caller.dueAt,
+      },
+    )
+    const items: Item[] = []
+    const listing = pageOf<object>(query, merged, limit, undefined, item => items.push(item))
+    if (listing.next !== undefined) read.interval = through(query.interval, (items.at(-1) as Item).position)
+    const [unreadable] = listing.unreadable
+    if (unreadable !== undefined && !acceptsUnreadable) throw incomplete(query, unreadable)
+    return { listing, items }
+  }
+
+  async count(query: Query, own: readonly OwnChange[]): Promise<number> {
+    const read = await this.#begin(query)
+    const stored = await count(query, (rest, limit, skip) =>
+      Promise.all(
+        this.#groupsOf(query).map(group => this.#select(read, group, { query: rest, limit, skip })),
+      ),
+    )
+    return own.reduce((sum, { added, removed }) => sum + added - removed, stored)
+  }
+
+  /** Takes over the reads of another reader, whose results the attempt has used after all. */
+  adopt(other: RangeReader): void {
+    this.#requireCapacity(other.#reads.length)
+    this.#reads.push(...other.#reads)
+  }
+
+  /** One for each group that was read. Its key never exists: it selects the group, and retries on a range claim it. */
+  get checks(): Operation[] {
+    const { groups } = this.#ports.lists
+    if (this.#reads.length === 0) return []
+    return groups.all.flatMap((group): Operation[] => {
+      const ranges = this.#reads.flatMap(read => rangeIn(group, read))
+      const [first] = ranges
+      if (first === undefined) return []
+      const key = `${nowhereIn(group, groups).key}/${hash32(`${first.type} ${first.index} ${first.from}`)}`
+      return [{ op: 'check', keyspace, key, version: 0, ranges }]
+    })
+  }
+
+  async #begin(query: Query): Promise<Read> {
+    const { lists, caller } = this.#ports
+    const upgraded = lists.store.requireRangeReads(caller)
+    if (upgraded !== undefined) await upgraded
+    this.#requireCapacity(1)
+    const read: Read = { query, interval: query.interval, positions: new Map() }
+    this.#reads.push(read)
+    return read
+  }
+
+  #requireCapacity(added: number): void {
+    if (this.#reads.length + added <= transactionLimits.ranges) return
+    throw rangeError(
+      `a transaction can make ${transactionLimits.ranges} queries, including one for each new value in a unique index: use several transactions`,
+    )
+  }
+
+  #groupsOf({ actor, prefix }: Query): readonly Group[] {
+    const { groups } = this.#ports.lists
+    return prefix === '' ? groups.all : [groups.of(rowKey(actor.type, prefix))]
+  }
+
+  async #select(read: Read, group: Group, page: Omit<PageRequest, 'caller'>): Promise<Selection> {
+    const { lists, caller, mayBeStale } = this.#ports
+    const { actor, index, prefix } = page.query
+    const request = { ...page, caller }
+    const onRead = (position: number): void =>
+      void read.positions.set(group, Math.min(position, read.positions.get(group) ?? position))
+    const isBuilding =
+      lists.groups.remoteClient !== undefined && index !== undefined && group.indexes.isBuilding(actor, index)
+    const isLocal = group.isHere && group.feed.hasState && !group.feed.isRebuilding && !isBuilding
+    if (mayBeStale && isLocal && lists.store.isResponsive(nowhereIn(group, lists.groups).key)) {
+      onRead(group.feed.point)
+      return selectLocally(group, request)
+    }
+    const targets = lists.readPoints.barriers({ prefix: prefix === '' ? '' : rowKey(actor.type, prefix) })
+    const target = targets.find(one => one.group === group) as BarrierTarget
+    const selection = await selectRemotely(lists.members, target, request)
+    assert(target.passedAt !== undefined, 'a selection has passed its barrier')
+    onRead(target.passedAt)
+    return selection
+  }
+}
+
+function rangeIn(group: Group, { query: { actor, index }, interval, positions }: Read): RangeRead[] {
+  const position = positions.get(group)
+  if (position === undefined) return []
+  const id = index === undefined ? keyIndex : (indexIds(actor).get(index) as number)
+  return [{ type: actor.type, index: id, ...labelBounds(interval.from, interval.to), position }]
+}
+
+function incomplete({ actor }: Query, { key, reason }: Listing<object>['unreadable'][number]): DefiniteError {
+  return new DefiniteError(
+    `a query in a transaction cannot omit ${actor.type} ${key}, which this process cannot read: ${reason}`,
+  )
+}
