@@ -8,6 +8,8 @@ import { searched } from '../../cluster/src/cli/commands/sim.ts'
 import { commitModel, conflictModel } from '../simulation/search/commit-model.ts'
 import { models } from '../simulation/search/models.ts'
 import { paxosModel, slowCommitModel } from '../simulation/search/paxos-model.ts'
+import { queryBugs } from '../simulation/search/query-members.ts'
+import { type QueryModelName, queryModel, queryScenarios } from '../simulation/search/query-model.ts'
 import { readModel } from '../simulation/search/read-model.ts'
 import { sagaBugs } from '../simulation/search/saga-bugs.ts'
 import { type SagaModelName, sagaModel, sagaScenarios } from '../simulation/search/saga-model.ts'
@@ -98,6 +100,38 @@ describe('planted bugs are found, by a shortest path', () => {
   })
 })
 
+describe('queries', () => {
+  test.each(Object.entries(queryScenarios))(
+    '[FR1, FR4, FR10, FR11, FR12] %s',
+    { timeout },
+    (name, { depth }) => {
+      const report = search(queryModel(name as QueryModelName), { depth, states })
+      expect(report).toMatchObject({ broken: undefined, missed: [], depth })
+    },
+  )
+
+  /** Bug, model, the rule that it breaks, and the fewest steps to that. */
+  const found = [
+    ['requestReused', 'queries', 'FR12', 6],
+    ['indexReused', 'queries', 'FR12', 6],
+    ['indexNotAwaited', 'queries', 'FR12', 3],
+    ['leaderNotConfirmed', 'queries-failover', 'FR12', 2],
+    ['leaderNotConfirmed', 'queries-upgrade', 'FR12', 7],
+    ['promiseNotCompared', 'queries', 'FR12', 7],
+    ['requestIdReused', 'queries-disk', 'FR12', 7],
+    ['versionIgnored', 'queries-upgrade', 'FR10', 1],
+  ] as const
+
+  test.each(found)('the planted bug %s is found in %s', { timeout }, (bug, name, rule, steps) => {
+    const { broken } = search(queryModel(name, bug), { depth: steps, states })
+    expect([broken?.rule.split(' ')[0], broken?.way.length]).toEqual([rule, steps])
+  })
+
+  test('every planted bug is searched for', () => {
+    expect([...new Set(found.map(([bug]) => bug))]).toEqual(queryBugs)
+  })
+})
+
 describe('sagas', () => {
   const limits = { depth: 100, states: 500_000 }
 
@@ -172,7 +206,7 @@ describe('the command', () => {
   })
 
   test.each([
-    [[], 'there are paxos, slow-commit, reads, commit, conflict'],
+    [[], 'there are paxos, slow-commit, reads, queries, queries-failover'],
     [['--model', 'paxos', '--depth', 'x'], 'must be an integer'],
     [['--model', 'paxos', '--planted', 'nope'], 'has no planted bug nope'],
     [['--model', 'paxos', '--rule', 'XX1'], 'PX2 a promise never goes back'],

@@ -4,6 +4,8 @@ import type { SearchModel } from '@synod/runtime/simulation'
 import { commitBugs } from './commit-groups.ts'
 import { commitModel, conflictModel } from './commit-model.ts'
 import { paxosModel, slowCommitModel } from './paxos-model.ts'
+import { queryBugs } from './query-members.ts'
+import { type QueryModelName, queryModel, queryScenarios } from './query-model.ts'
 import { readBugs, readModel } from './read-model.ts'
 import { sagaBugs } from './saga-bugs.ts'
 import { type SagaModelName, sagaModel, sagaScenarios } from './saga-model.ts'
@@ -39,6 +41,9 @@ export const models: readonly ModelEntry[] = [
   entry('paxos', 6, paxosBugs, paxosModel),
   entry('slow-commit', 6, ['acceptedBypassesGate', 'promiseBypassesGate'], slowCommitModel),
   entry('reads', 7, readBugs, readModel),
+  ...Object.entries(queryScenarios).map(([name, { depth }]) =>
+    entry(name, depth, queryBugs, bug => queryModel(name as QueryModelName, bug)),
+  ),
   entry('commit', 8, commitBugs, commitModel),
   entry('conflict', 8, commitBugs, conflictModel),
   // These are finite, and end before this depth.
