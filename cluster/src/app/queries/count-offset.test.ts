@@ -5,6 +5,7 @@ import type { Application } from '../application/application.ts'
 import { RemoteClient } from '../groups/remote/client.ts'
 import { actor } from '../model/actors/definition.ts'
 import { ChangeFeed } from '../replica/change-feed.ts'
+import type { Database } from '../snapshots/reads.ts'
 import { countLimits } from './count.ts'
 import { Account, accountWith, deploy, numbered, open } from './deployments.fixture.ts'
 import type { ListOptions } from './list.ts'
@@ -246,6 +247,43 @@ test('[OQ24] skipped states do not count towards the size of a page', () =>
       watchPages(isReleased)
       expect(keysOf(await client.find(Account, 'balance', 1, { offset: 40 }))).toEqual(keys.slice(40))
     }
+  }))
+
+test.each([{}, { replicas: 3 }])(
+  '[OQ40] until ends a page of the application as in a query, with %j',
+  layout =>
+    deploy(layout, async ({ members: [app], connect }) => {
+      const client = connect()
+      await open(app, ['a', 'b', 'b/1', 'c', 'd'])
+      const pages = [
+        (db: Database, options: ListOptions) => db.list(Account, '', options),
+        (db: Database, options: ListOptions) => db.find(Account, 'balance', 1, options),
+        (db: Database, options: ListOptions) => db.find(Account, 'balance', { gte: 0 }, options),
+      ]
+      for (const page of pages)
+        for (const reverse of [false, true]) {
+          const all = keysOf(await page(app, { reverse }))
+          const after = (await page(app, { reverse, limit: 1 })).next
+          for (const limit of [2, 3]) {
+            const options = { reverse, after, until: (await page(app, { reverse, limit })).next }
+            const results = [page(app, options), page(client, options), app.query(db => page(db, options))]
+            for (const result of await Promise.all(results))
+              expect(keysOf(result)).toEqual(all.slice(1, limit))
+          }
+        }
+    }),
+)
+
+test('[OQ40] the application ignores an invalid until with a warning, and a query rejects it', () =>
+  deploy({}, async ({ members: [app] }) => {
+    const warn = vi.spyOn(console, 'warn').mockImplementation(() => {})
+    await open(app, ['a', 'b'])
+    for (const until of [1, null, '', new Date(0), {}])
+      expect(keysOf(await app.list(Account, '', { until } as never))).toEqual(['a', 'b'])
+    expect(keysOf(await app.find(Account, 'balance', {}, { until: 'a' }))).toEqual(['a', 'b'])
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('ignore an until that is not a cursor')]])
+    await expect(app.list(Account, 'a', { until: 'b' })).rejects.toThrow('must end with a slash')
+    await expect(app.query(db => db.find(Account, 'balance', {}, { until: 'a' }))).rejects.toThrow(TypeError)
   }))
 
 test('[OQ25] an invalid offset is ignored with a warning', () =>

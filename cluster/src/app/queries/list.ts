@@ -5,7 +5,7 @@ import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import { warnOnce } from '../../config/warnings.ts'
 import type { Actor, DefinedState, Methods, StateOf } from '../model/actors/definition.ts'
 import type { Caller } from '../model/environment.ts'
-import { maxPageBytes } from '../replica/seek.ts'
+import { intersect, maxPageBytes } from '../replica/seek.ts'
 import { type OffsetPorts, selectAtOffset } from './offset.ts'
 import { findQuery, listQuery, type Query } from './query.ts'
 import { addCounters, type ReadResult } from './read.ts'
@@ -19,6 +19,8 @@ export interface ListOptions extends ReadOptions {
   readonly reverse?: boolean | undefined
   /** `next` of the previous page. Except for a range, it may also be any key. */
   readonly after?: string | undefined
+  /** Ends the page at this cursor. Pass the `after` of the following page, so that no row falls between the two. */
+  readonly until?: string | undefined
   /** Omits this many actors at the start, after `reverse` and `after` are applied. Default: 0. */
   readonly offset?: number | undefined
   /** The page size: 1 to 10,000. */
@@ -50,7 +52,7 @@ export interface Listing<State> extends ReadonlyArray<Listed<State>> {
 
 const checkNames = warnOnUnknownOptions<ListOptionsWith<boolean>>(
   'list',
-  { maxAgeMs: true, reverse: true, after: true, offset: true, limit: true, counters: true },
+  { maxAgeMs: true, reverse: true, after: true, until: true, offset: true, limit: true, counters: true },
   { cursor: 'after', next: 'after', skip: 'offset', descending: 'reverse', pageSize: 'limit' },
 )
 
@@ -63,7 +65,12 @@ export async function list<On extends Methods, State extends object>(
   caller: Caller,
 ): Promise<Listing<State>> {
   checkNames(options)
-  return run(ports, listQuery(actor, prefix, options), options, caller)
+  return run(
+    ports,
+    tolerantlyBounded(paging => listQuery(actor, prefix, paging), options),
+    options,
+    caller,
+  )
 }
 
 /** The same for the actors that match a value or a range of an index. */
@@ -76,7 +83,12 @@ export async function find<Type extends Actor>(
   caller: Caller,
 ): Promise<Listing<StateOf<Type>>> {
   checkNames(options, 'find')
-  return run(ports, findQuery(actor, name, match, options), options, caller)
+  return run(
+    ports,
+    tolerantlyBounded(paging => findQuery(actor, name, match, paging), options),
+    options,
+    caller,
+  )
 }
 
 async function run<State extends object>(
@@ -112,6 +124,29 @@ async function readPage<State extends object>(
     { query, limit, offset: tolerantOffset(options), canSkip, dueAt: caller.dueAt },
   )
   return pageOf(query, merged, limit, bound && ageMs)
+}
+
+/** [OQ40] With `until`, the page ends where the following one starts. */
+export function bounded(queryFor: (options: ListOptions) => Query, options: ListOptions): Query {
+  const query = queryFor(options)
+  if (options.until === undefined) return query
+  const { from, to = '', reverse } = queryFor({ ...options, after: options.until }).interval
+  return { ...query, interval: reverse ? intersect(query.interval, to) : intersect(query.interval, '', from) }
+}
+
+/** [OQ40] Earlier releases ignored `until`, so a working program may pass any value. */
+function tolerantlyBounded(queryFor: (options: ListOptions) => Query, options: ListOptions): Query {
+  try {
+    return bounded(queryFor, options)
+  } catch {
+    // If another argument is invalid, this throws the same error again.
+    const query = queryFor(options)
+    warnOnce(
+      'SYNOD_UNKNOWN_OPTION',
+      'list and find ignore an until that is not a cursor; pass the `after` of the following page',
+    )
+    return query
+  }
 }
 
 export function isOffset(value: unknown): value is number {

@@ -11,12 +11,11 @@ import { rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import { copyValue } from '../model/values/value.ts'
 import { readEntries } from '../queries/entries.ts'
-import { checkListOptions, isOffset, type Listing } from '../queries/list.ts'
+import { bounded, checkListOptions, isOffset, type Listing } from '../queries/list.ts'
 import { countQuery, findQuery, listQuery, type Query } from '../queries/query.ts'
 import { addCounters, counterValues, exists } from '../queries/read.ts'
 import type { Listed } from '../queries/readable.ts'
 import { longestList } from '../queries/selection.ts'
-import { intersect } from '../replica/seek.ts'
 import type { ExtendedQueryDatabase, LiveListOptions } from './reads.ts'
 
 export interface Reader {
@@ -114,12 +113,4 @@ export function databaseOf(reader: Reader, registry: Registry, pacing: Pacing): 
 function handled(read: Promise<unknown>): Promise<never> {
   read.catch(() => undefined)
   return read as Promise<never>
-}
-
-/** With `until`, the page ends where the following one starts. */
-function bounded(queryFor: (options: Options) => Query, options: Options): Query {
-  const query = queryFor(options)
-  if (options.until === undefined) return query
-  const { from, to = '', reverse } = queryFor({ ...options, after: options.until }).interval
-  return { ...query, interval: reverse ? intersect(query.interval, to) : intersect(query.interval, '', from) }
 }

@@ -7,10 +7,7 @@ import type { ReadResult } from '../queries/read.ts'
 
 /** The options of `list` and `find` in a query. */
 export interface LiveListOptions<Counters extends boolean>
-  extends Omit<ListOptionsWith<Counters>, 'maxAgeMs'> {
-  /** Ends the page at this cursor. Pass the `after` of the following page, so that no row falls between the two. */
-  readonly until?: string | undefined
-}
+  extends Omit<ListOptionsWith<Counters>, 'maxAgeMs'> {}
 
 /** The reads of a query. They work as on the application, but share one snapshot. */
 export interface QueryDatabase {
@@ -61,6 +58,6 @@ export interface ExtendedQueryDatabase extends QueryDatabase {
 
 /**
  * The argument of `app.query`. A function that takes this type also accepts the `db` of a live query, and the application of
- * `synod/strict`, which lacks only the option `until`. Later releases may add members, so do not implement it.
+ * `synod/strict`. Later releases may add members, so do not implement it.
  */
 export interface Database extends Omit<ExtendedQueryDatabase, 'now' | 'expiresAt'> {}
