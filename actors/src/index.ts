@@ -38,6 +38,7 @@ export {
   sessionMap,
   trackedVoters,
   withLeadershipListener,
+  withPositionListener,
 } from './inspection.ts'
 export { messages, messageTypes } from './message-types.ts'
 export { acceptor } from './paxos/acceptor.ts'

@@ -126,6 +126,33 @@ export function withLeadershipListener(placement: Placement, listener: () => voi
   return { ...placement, type: observed }
 }
 
+/**
+ * Calls `listener` after each event that has changed the `index` of a replica, however many commands it has applied.
+ * `index` is undefined if all contents were replaced, by a start or a snapshot.
+ */
+export function withPositionListener(
+  placement: Placement,
+  listener: (group: string, index: number | undefined) => void,
+): Placement {
+  const type = placement.type as ActorType<ReplicaState, unknown, unknown>
+  if (type.type !== replicaType) return placement
+  const observed: typeof type = {
+    ...type,
+    start(start, rows, out) {
+      listener(placement.name, undefined)
+      return type.start(start, rows, out)
+    },
+    receive(state, event, out) {
+      const { host } = state
+      const { index } = host
+      type.receive(state, event, out)
+      if (host !== state.host) listener(placement.name, undefined)
+      else if (index !== host.index) listener(placement.name, host.index)
+    },
+  }
+  return { ...placement, type: observed }
+}
+
 export interface ReplicaNow extends GroupStatus {
   /** Slot → digest of the log up to it, for some of the last slots. */
   readonly digests: Readonly<Record<number, number>>

@@ -8,6 +8,7 @@ import {
   machinesWithListener,
   nodeActors,
   type ShardMap,
+  withPositionListener,
 } from '@synod/actors'
 import {
   type DiskStorage,
@@ -50,6 +51,8 @@ import { type WatchOptions, watch } from './status/observer.ts'
 export type ActorParts = Pick<NodeOptions, 'openStorage' | 'begin' | 'port' | 'tlsAgent'> & {
   /** Who gets the changes of all values that this node's replica of a group applies. */
   readonly changes?: ((group: string) => ChangeListener | undefined) | undefined
+  /** Called when the position of a replica changes. */
+  readonly onPosition?: Parameters<typeof withPositionListener>[1] | undefined
   /** Further actors of the node. */
   readonly beside?: readonly Placement[] | undefined
   /** [LV2] Confirms an upgrade in advance. */
@@ -97,7 +100,7 @@ export async function startActors(
   config: NodeConfig,
   records: Records,
   { server, log, onFatal }: ActorPorts,
-  { changes, beside = [], hopeless, finalizeUpgrade, hasLauncher, ...parts }: ActorParts,
+  { changes, onPosition, beside = [], hopeless, finalizeUpgrade, hasLauncher, ...parts }: ActorParts,
 ): Promise<StartedActors> {
   const { data, events, metrics, recording } = records
   const { folder, isNew, map } = data
@@ -193,6 +196,8 @@ export async function startActors(
   const hosted = { node, map, present: present.now, registers, machine, tuning }
   const actors: Placement[] = nodeActors(hosted)
   const leaders = new LocalLeaders(node)
+  const observe = (placement: Placement): Placement =>
+    leaders.observe(onPosition ? withPositionListener(placement, onPosition) : placement)
   let hasFailed = false
   const activate = laterActors(hosted)
   const running = await startNode({
@@ -219,10 +224,10 @@ export async function startActors(
     },
     onExchange: request => discovery.respond(request),
     server,
-    actors: [...actors.map(leaders.observe), ...beside, gossip, recording.placement],
+    actors: [...actors.map(observe), ...beside, gossip, recording.placement],
     activate: (id, first) => {
       const placement = activate(id, first)
-      return placement && leaders.observe(placement)
+      return placement && observe(placement)
     },
     observer: watch({ node, events, metrics, log, hopeless, onFailure: leaders.onChange }),
     recorder: recording.recordings.recorder,

@@ -30,7 +30,7 @@ import { refuseOtherLayout } from '../groups/layout.ts'
 import { remoteServer } from '../groups/remote/server.ts'
 import type { SessionNode } from '../model/environment.ts'
 import { idempotencyLimits } from '../model/idempotency/records.ts'
-import { defineIndexes, listenerFor, type Replica, replicasOf } from '../replica/replicas.ts'
+import { defineIndexes, listenerFor, type Replica, replicasOf, wakeWaiters } from '../replica/replicas.ts'
 import { WallClock } from '../timers/wall-clock.ts'
 import { attachAdmin } from './admin.ts'
 import { type BackupOptions, backupOptionsOf, locationOf } from './backup-options.ts'
@@ -177,6 +177,7 @@ export class Member {
     const logging = { log: this.#log, output: this.#output }
     const hosted = await startHost(this.#config, this.#nodeServer, logging, error => reportFatal(error), {
       changes: group => listenerFor(this.#replicas, group),
+      onPosition: (group, index) => wakeWaiters(this.#replicas, group, index),
       beside: [remoteServer((...request) => this.#app?.wiring.serve(...request))],
       begin: options.begin,
       finalizeUpgrade: options.finalizeUpgrade,

@@ -13,6 +13,7 @@ import { keyspace } from '../model/actors/keys.ts'
 import type { ClusterTime } from '../model/environment.ts'
 import { ChangeFeed } from './change-feed.ts'
 import { clusterTime } from './cluster-clock.ts'
+import { PositionWaiters } from './position-waiters.ts'
 import { RetainedChanges } from './retained-changes.ts'
 
 export interface ReplicaPorts {
@@ -33,6 +34,7 @@ export class Replica {
   /** They stay in their group. */
   readonly shards: readonly Shard[]
   readonly feed: ChangeFeed
+  readonly waiters = new PositionWaiters()
   readonly #ports: ReplicaPorts
 
   constructor(group: string, shards: readonly Shard[], ports: ReplicaPorts, history?: RetainedChanges) {
@@ -81,4 +83,10 @@ export function defineIndexes(replicas: readonly Replica[], actors: readonly Act
 
 export function listenerFor(replicas: readonly Replica[], group: string): ChangeListener | undefined {
   return replicas.find(replica => replica.group === group)?.feed
+}
+
+/** For `withPositionListener`. Returns whether a wait has ended. */
+export function wakeWaiters(replicas: readonly Replica[], group: string, index: number | undefined): boolean {
+  for (const replica of replicas) if (replica.group === group) return replica.waiters.wake(index)
+  return false
 }

@@ -7,6 +7,7 @@ import {
   nodeActors,
   replicaAddress,
   type ShardMap,
+  withPositionListener,
 } from '@synod/actors'
 import { newestClusterVersion } from '@synod/runtime/host'
 import { address, type NodeId, nodeOf } from '@synod/runtime/protocol'
@@ -24,7 +25,7 @@ import type { Actor } from '../model/actors/definition.ts'
 import type { SessionNode } from '../model/environment.ts'
 import { idempotencyLimits } from '../model/idempotency/records.ts'
 import type { Saga } from '../model/sagas/definition.ts'
-import { defineIndexes, listenerFor, type Replica, replicasOf } from '../replica/replicas.ts'
+import { defineIndexes, listenerFor, type Replica, replicasOf, wakeWaiters } from '../replica/replicas.ts'
 import * as timerIndex from '../replica/timer-index.ts'
 import type { BackgroundErrors } from './background-errors.ts'
 import { SimulatedLink } from './client-link.ts'
@@ -242,7 +243,11 @@ export class Process {
       this.application.wiring.serve(...query)
       environment.stir()
     })
-    const actors = nodeActors({ node: this.node, map, machine })
+    const actors = nodeActors({ node: this.node, map, machine }).map(actor =>
+      withPositionListener(actor, (group, index) => {
+        if (wakeWaiters(this.replicas, group, index)) environment.stir()
+      }),
+    )
     for (const actor of [...actors, server]) this.#sim.place(this.node, actor)
   }
 }

@@ -52,7 +52,6 @@ export interface HandlerPorts {
 
 /** How long a member waits for its index before the caller tries the next member. */
 const indexWaitMs = 50
-const positionPollMs = 10
 
 /** Undefined if another member must respond, as for an unknown query of a later release. */
 export async function handleQuery(
@@ -167,7 +166,7 @@ export function time(group: Group, { retentionMs }: HandlerPorts): QueryResponse
   return now && { ...now, rememberMs: retentionMs, keyCount: group.records.keyCount }
 }
 
-/** For a position that another member has reported. The local replica lags then, and has no event for it. */
+/** [OQ41] For a position that another member has reported. The wait also ends if the replica leaves its group. */
 export async function awaitPosition(
   group: Group,
   point: number,
@@ -176,7 +175,11 @@ export async function awaitPosition(
 ): Promise<void> {
   const dueAt = environment.nowMs() + waitMs
   while (group.isHere && group.feed.point < point && environment.nowMs() < dueAt)
-    await environment.sleep(positionPollMs)
+    await group.replica.waiters.wait(
+      point,
+      Math.min(dueAt - environment.nowMs(), maxQueryWaitMs),
+      environment,
+    )
 }
 
 function positionOf({ place: { point, history } }: ChangeFeed): LogPosition {
