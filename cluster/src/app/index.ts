@@ -90,6 +90,21 @@ export {
   type WithArgs,
 } from './model/jobs/definition.ts'
 export { type Queue, type QueueDefinition, type QueueLimits, queue } from './model/queues/definition.ts'
+export type {
+  Database,
+  EntriesOptions,
+  EntryPage,
+  FoundState,
+  Listed,
+  ListedState,
+  Listing,
+  ListOptions,
+  ListOptionsWith,
+  LiveListOptions,
+  QueryDatabase,
+  ReadResult,
+  Unreadable,
+} from './model/reads.ts'
 export {
   type ArgsOf,
   type Backoff,
@@ -134,10 +149,6 @@ export {
   type WorkflowStepOptions,
   workflow,
 } from './model/workflows/definition.ts'
-export type { EntriesOptions, EntryPage } from './queries/entries.ts'
-export type { FoundState, ListedState, Listing, ListOptions, ListOptionsWith } from './queries/list.ts'
-export type { ReadResult } from './queries/read.ts'
-export type { Listed, Unreadable } from './queries/readable.ts'
 export type { QueueStatus } from './queues/queue-store.ts'
 export type { QueueWaitReason } from './queues/wait-reasons.ts'
 export type {
@@ -151,6 +162,5 @@ export type {
 } from './sagas/control.ts'
 export type { RunList, RunListOptions, TimeRange } from './sagas/run-list.ts'
 export { type SimulateOptions, simulate } from './simulation/simulate.ts'
-export type { Database, LiveListOptions, QueryDatabase } from './snapshots/reads.ts'
 export type { Update, WatchOptions, WatchOptionsWith } from './watch/update.ts'
 export type { Emitted, StreamOptions } from './workflows/histories.ts'

@@ -7,6 +7,7 @@ import type { StrictMutation, StrictQuery } from './live/definition.ts'
 import { definingFile } from './model/actors/defining-file.ts'
 import type { ExtendedJobContext } from './model/jobs/definition.ts'
 import type { ExtendedStepContext } from './model/sagas/definition.ts'
+import type { ExtendedTransaction } from './model/transaction.ts'
 import type { Simulate } from './simulation/simulate.ts'
 
 export type { ExtendedApplication as Application } from './application/application.ts'
@@ -16,15 +17,15 @@ export type { ExtendedQueueControl as QueueControl } from './jobs/queue-control.
 export type { ExtendedScheduleControl as ScheduleControl } from './jobs/schedules.ts'
 export type { ExtendedJoined as Joined } from './join/member.ts'
 export type { ExtendedJobContext as JobContext } from './model/jobs/definition.ts'
+export type { ExtendedQueryDatabase as QueryDatabase } from './model/reads.ts'
 export type { ExtendedStepContext as StepContext } from './model/sagas/definition.ts'
+export type { ExtendedTransaction as Transaction } from './model/transaction.ts'
 export type {
   ExtendedUndoContext as UndoContext,
   ExtendedWorkflowContext as WorkflowContext,
   ExtendedWorkflowStepContext as WorkflowStepContext,
 } from './model/workflows/definition.ts'
 export type { ExtendedSagaControl as SagaControl } from './sagas/control.ts'
-export type { ExtendedQueryDatabase as QueryDatabase } from './snapshots/reads.ts'
-export type { ExtendedTransaction as Transaction } from './transactions/extended-transaction.ts'
 
 /** The argument of `job`. */
 export type JobDefinition<Args = never, Result = unknown, Input = unknown> = synod.JobDefinition<
@@ -40,7 +41,7 @@ export type WorkflowDefinition<
   Result = unknown,
   Schemas = Record<string, synod.Schema>,
   Input = unknown,
-> = synod.WorkflowDefinition<Args, Result, Schemas, Input, ExtendedStepContext>
+> = synod.WorkflowDefinition<Args, Result, Schemas, Input, ExtendedStepContext, ExtendedTransaction>
 
 /** The options of `ctx.step`. */
 export type WorkflowStepOptions<Result> = synod.WorkflowStepOptions<Result, ExtendedStepContext>

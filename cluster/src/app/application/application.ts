@@ -21,6 +21,7 @@ import type {
 import { checkKey } from '../model/actors/keys.ts'
 import { refTo } from '../model/actors/ref.ts'
 import type { Caller } from '../model/environment.ts'
+import type { IndexRange } from '../model/indexes/range.ts'
 import {
   type RunResult,
   type StartInput,
@@ -30,26 +31,27 @@ import {
   type WithArgs,
 } from '../model/jobs/definition.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
+import type {
+  Database,
+  EntriesOptions,
+  EntryPage,
+  FoundState,
+  ListedState,
+  Listing,
+  ListOptionsWith,
+  ReadResult,
+} from '../model/reads.ts'
 import type { ResultsOf, RunInput, RunOptions, Saga, Steps } from '../model/sagas/definition.ts'
-import type { Transaction } from '../model/transaction.ts'
+import type { ExtendedTransaction, Transaction } from '../model/transaction.ts'
 import type { WorkflowTypes } from '../model/workflows/definition.ts'
 import { count } from '../queries/count.ts'
-import { type EntriesOptions, type EntryPage, fetchEntries } from '../queries/entries.ts'
-import {
-  type FoundState,
-  find,
-  type ListedState,
-  type Listing,
-  type ListOptionsWith,
-  list,
-} from '../queries/list.ts'
+import { fetchEntries } from '../queries/entries.ts'
+import { find, list } from '../queries/list.ts'
 import type { OffsetPorts } from '../queries/offset.ts'
-import { countQuery, type IndexRange } from '../queries/query.ts'
-import { exists, type ReadResult, readState } from '../queries/read.ts'
+import { countQuery } from '../queries/query.ts'
+import { exists, readState } from '../queries/read.ts'
 import { select } from '../queries/sources.ts'
 import { type ExtendedSagaControl, type RunCall, type SagaControl, sagaControl } from '../sagas/control.ts'
-import type { Database } from '../snapshots/reads.ts'
-import type { ExtendedTransaction } from '../transactions/extended-transaction.ts'
 import type { Update, WatchOptionsWith } from '../watch/update.ts'
 import type { Emitted, StreamOptions } from '../workflows/histories.ts'
 import { type ApplicationPorts, Wiring } from './wiring.ts'
@@ -172,11 +174,7 @@ export class Application {
 
   /** Runs a transaction with an idempotency key. Repeating the key returns the first result, until the key expires. */
   once<Result>(key: string, body: (tx: ExtendedTransaction) => Promise<Result>): Promise<Result> {
-    return withCallSite(() =>
-      this.#wiring.pacer.pace(() =>
-        this.#wiring.stepTransactions.once(key, tx => body(tx as ExtendedTransaction)),
-      ),
-    )
+    return withCallSite(() => this.#wiring.pacer.pace(() => this.#wiring.stepTransactions.once(key, body)))
   }
 
   /**

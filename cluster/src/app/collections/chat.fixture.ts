@@ -1,7 +1,7 @@
 import type { App } from '../application/application.ts'
 import { actor } from '../model/actors/definition.ts'
 import { collection } from '../model/collections/collection.ts'
-import type { EntriesOptions } from '../queries/entries.ts'
+import type { EntriesOptions } from '../model/reads.ts'
 
 export const Chat = actor({
   type: 'chats',

@@ -4,9 +4,8 @@ import { isReservedName } from '../../browser/client.ts'
 import { DefiniteError } from '../../client/errors.ts'
 import type { Schema, SchemaType } from '../model/actors/schema.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
-import type { Transaction } from '../model/transaction.ts'
-import type { ExtendedQueryDatabase, QueryDatabase } from '../snapshots/reads.ts'
-import type { ExtendedTransaction } from '../transactions/extended-transaction.ts'
+import type { ExtendedQueryDatabase, QueryDatabase } from '../model/reads.ts'
+import type { ExtendedTransaction, Transaction } from '../model/transaction.ts'
 
 /** The result of `authenticate`. Add your own fields, such as a role, and annotate the parameter of `run` with that type. */
 export interface LiveCaller {

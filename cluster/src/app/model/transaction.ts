@@ -2,6 +2,7 @@
 
 import type { Actor, IndexOf, Methods, Ref, Taken, ValueOf } from './actors/definition.ts'
 import type { StartInput } from './jobs/definition.ts'
+import type { Database } from './reads.ts'
 import type { RescheduleOptions, RunInput, Saga, SignalInput, SignalName, Steps } from './sagas/definition.ts'
 import type { SignalOutcome } from './sagas/waits.ts'
 
@@ -57,3 +58,14 @@ export interface Transaction {
   /** Moves a date of a saga if this transaction commits. Throws `SagaCommandRejected` if the saga is past that date. */
   reschedule<Of extends Steps>(saga: Saga<Of>, key: string, options: RescheduleOptions): Promise<void>
 }
+
+/**
+ * `Transaction` of `synod/strict`. It has the reads of `app.query`, which see the transaction's own writes. If another
+ * transaction changes their results before the commit, the body runs again. Queries need cluster version 6, and can return
+ * 900 actors in total. Later releases may add members, so do not implement it.
+ *
+ * @example
+ * if ((await tx.count(Booking, 'room', range({ prefix: [room], gte: from, lt: to }))) > 0) throw new Error('the room is taken')
+ * await tx.get(Booking, id).create({ room, from })
+ */
+export interface ExtendedTransaction extends Transaction, Database {}

@@ -4,11 +4,10 @@ import { keyIn } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
 import { RemoteClient } from '../groups/remote/client.ts'
 import { actor } from '../model/actors/definition.ts'
+import type { Database, ListOptions } from '../model/reads.ts'
 import { ChangeFeed } from '../replica/change-feed.ts'
-import type { Database } from '../snapshots/reads.ts'
 import { countLimits } from './count.ts'
 import { Account, accountWith, deploy, numbered, open } from './deployments.fixture.ts'
-import type { ListOptions } from './list.ts'
 import { offsetLimits } from './offset.ts'
 
 const defaults = [{ ...countLimits }, { ...offsetLimits }]

@@ -1,4 +1,5 @@
 /** [CO3] Reads a page of a collection: first the head, then the entries by key. A replica supplies both in one response. */
+
 import { inspect } from 'node:util'
 import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
 import { DefiniteError, Unavailable } from '../../client/errors.ts'
@@ -20,30 +21,11 @@ import {
   rowStart,
 } from '../model/collections/format.ts'
 import type { Caller } from '../model/environment.ts'
+import type { EntriesOptions, EntryPage } from '../model/reads.ts'
 import { decodeRecord } from '../model/values/tags.ts'
 import { copyValue } from '../model/values/value.ts'
 import type { Store } from '../store/store.ts'
 import type { ListPorts } from './sources.ts'
-
-/** The options of `entries`. */
-export interface EntriesOptions {
-  /** The maximum number of entries, from 1 to 1,000. A page has fewer if they are large. Default: 100. */
-  readonly limit?: number | undefined
-  /** Reads from the newest entry to the oldest. Default: false. */
-  readonly reverse?: boolean | undefined
-  /** Continues after a page, given its `next`, or after an entry, given its `index`. */
-  readonly after?: string | number | undefined
-}
-
-/** The result of `entries`. */
-export interface EntryPage<Entry> {
-  /** Consecutive entries, except for any that a salvaged backup has lost. The oldest entry of a collection has the index 0. */
-  readonly entries: readonly { readonly index: number; readonly value: Entry }[]
-  /** The length of the whole collection. */
-  readonly length: number
-  /** The cursor to pass as `after`. Undefined on the last page. */
-  readonly next: string | undefined
-}
 
 interface Query extends EntryRange {
   /** Of the cursor. */

@@ -1,54 +1,18 @@
 /** Lists actors page by page. Without `maxAgeMs`, a list includes every acknowledged change. */
+
 import { rangeError, usageError } from '@synod/runtime/protocol'
-import { ageBoundOf, type ReadOptions } from '../../client/read-options.ts'
+import { ageBoundOf } from '../../client/read-options.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import { warnOnce } from '../../config/warnings.ts'
-import type { Actor, DefinedState, Methods, StateOf } from '../model/actors/definition.ts'
+import type { Actor, Methods, StateOf } from '../model/actors/definition.ts'
 import type { Caller } from '../model/environment.ts'
+import type { Listed, Listing, ListOptions, ListOptionsWith, Unreadable } from '../model/reads.ts'
 import { intersect, maxPageBytes } from '../replica/seek.ts'
 import { type OffsetPorts, selectAtOffset } from './offset.ts'
 import { findQuery, listQuery, type Query } from './query.ts'
-import { addCounters, type ReadResult } from './read.ts'
-import type { Listed, Unreadable } from './readable.ts'
+import { addCounters } from './read.ts'
 import { type Item, longestList, type Merged } from './selection.ts'
 import { type ListPorts, select } from './sources.ts'
-
-/** Order, pagination and staleness for `list` and `find`. */
-export interface ListOptions extends ReadOptions {
-  /** Returns the actors in descending order. */
-  readonly reverse?: boolean | undefined
-  /** `next` of the previous page. Except for a range, it may also be any key. */
-  readonly after?: string | undefined
-  /** Ends the page at this cursor. Pass the `after` of the following page, so that no row falls between the two. */
-  readonly until?: string | undefined
-  /** Omits this many actors at the start, after `reverse` and `after` are applied. Default: 0. */
-  readonly offset?: number | undefined
-  /** The page size: 1 to 10,000. */
-  readonly limit?: number | undefined
-}
-
-/** `ListOptions` with the option that changes the type of the states. */
-export interface ListOptionsWith<Counters extends boolean> extends ListOptions {
-  /** Adds the counters to each state, as numbers. They are read after the states, so they may be newer. Default: false. */
-  readonly counters?: Counters | undefined
-}
-
-/** The state in a result of `find`, which depends on the option `counters`. */
-export type FoundState<Type extends Actor, Counters> = [Counters] extends [true]
-  ? ReadResult<DefinedState<Type>>['state']
-  : StateOf<Type>
-/** The state in a result of `list`, which depends on the option `counters`. */
-export type ListedState<State, Counters> = [Counters] extends [true] ? ReadResult<State>['state'] : State
-
-/** The result of `list` and `find`: an array of `Listed` entries. */
-export interface Listing<State> extends ReadonlyArray<Listed<State>> {
-  /** The stored actors that were omitted because this process cannot read their states. */
-  readonly unreadable: readonly Unreadable[]
-  /** Present if the page is full. Pass it as `after` to read the next page, which may be empty. */
-  readonly next?: string
-  /** With `maxAgeMs`: the list includes every change acknowledged more than this many milliseconds before the call. */
-  readonly ageMs?: number
-}
 
 const checkNames = warnOnUnknownOptions<ListOptionsWith<boolean>>(
   'list',

@@ -5,11 +5,11 @@ import type { Application } from '../application/application.ts'
 import { RemoteClient } from '../groups/remote/client.ts'
 import { type Actor, actor, type IndexValue } from '../model/actors/definition.ts'
 import { encode, type IndexKey, keyAt } from '../model/indexes/encoding.ts'
+import type { IndexRange } from '../model/indexes/range.ts'
+import type { Listing, ListOptions } from '../model/reads.ts'
 import { ChangeFeed } from '../replica/change-feed.ts'
 import { simulate } from '../simulation/simulate.ts'
 import { Store } from '../store/store.ts'
-import type { Listing, ListOptions } from './list.ts'
-import type { IndexRange } from './query.ts'
 
 const Item = actor({
   type: 'items',

@@ -1,11 +1,11 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { RemoteClient } from '../groups/remote/client.ts'
+import type { Listing } from '../model/reads.ts'
 import { ChangeFeed } from '../replica/change-feed.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { Store } from '../store/store.ts'
 import { Account, accountWith, deploy, numbered, open, transfer } from './deployments.fixture.ts'
-import type { Listing } from './list.ts'
 
 afterEach(() => void vi.restoreAllMocks())
 

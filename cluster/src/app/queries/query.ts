@@ -19,9 +19,6 @@ import { declaredIndex } from '../model/indexes/markers.ts'
 import { type IndexRange, isExplicitRange, isObject } from '../model/indexes/range.ts'
 import { beyond, type Interval, intersect, keysWithPrefix } from '../replica/seek.ts'
 
-// Callers name the type of a match together with the functions that take one.
-export type { IndexRange }
-
 export interface Query {
   readonly actor: Actor
   /** Of the keys. */

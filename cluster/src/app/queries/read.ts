@@ -1,25 +1,16 @@
 /** Reads the stored state of one actor, without running a method or a timer. */
+
 import type { AgeBound } from '../../client/read-options.ts'
 import { ageBoundOf, type ReadOptions } from '../../client/read-options.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { ActorCalls } from '../calls/actor-calls.ts'
-import type { Counter } from '../model/actors/counter.ts'
 import type { Actor, Methods } from '../model/actors/definition.ts'
 import { checkKey, rowKey } from '../model/actors/keys.ts'
 import { firstState, foreignValue, type StoredActor, stateOf } from '../model/actors/row.ts'
 import { countersOf, rowsOf, storedCounters } from '../model/actors/stored-actor.ts'
-import type { Collection } from '../model/collections/collection.ts'
 import type { Caller } from '../model/environment.ts'
+import type { Listed, ReadResult } from '../model/reads.ts'
 import type { Store } from '../store/store.ts'
-import type { Listed } from './readable.ts'
-
-/** The result of `read`. */
-export interface ReadResult<State> {
-  /** A copy of the state, in which each counter and collection is a number. An actor that is not stored has its initial state. */
-  readonly state: { [Name in keyof State]: State[Name] extends Counter | Collection ? number : State[Name] }
-  /** The state includes every change that was acknowledged more than this many milliseconds before the call. */
-  readonly ageMs: number
-}
 
 const countersPerRead = 500
 const checkOptions = warnOnUnknownOptions<ReadOptions>('read', { maxAgeMs: true })

@@ -4,22 +4,7 @@ import { errorMessage } from '@synod/runtime/errors'
 import type { Actor, WithoutCounters } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import { type Change, stateOf } from '../model/actors/row.ts'
-
-/** An actor in a list or an update. */
-export interface Listed<State> {
-  /** The key of the actor. */
-  readonly key: string
-  /** Its state, without counters. */
-  readonly state: WithoutCounters<State>
-}
-
-/** An actor whose state this process cannot read, for example because newer code has written it. */
-export interface Unreadable {
-  /** The key of the actor. */
-  readonly key: string
-  /** A message with the cause and the remedy. */
-  readonly reason: string
-}
+import type { Listed, Unreadable } from '../model/reads.ts'
 
 /** Throws if the state cannot be read. */
 export function listed<State>(actor: Actor, { row, kept }: Change): Listed<State> {

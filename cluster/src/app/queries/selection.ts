@@ -3,6 +3,7 @@ import { sizeOf } from '@synod/actors'
 import { assert, type Json } from '@synod/runtime/protocol'
 import type { Change } from '../model/actors/row.ts'
 import { requirePositions } from '../model/indexes/index-values.ts'
+import type { Listed, Unreadable } from '../model/reads.ts'
 import {
   batchBytes,
   beyond,
@@ -18,7 +19,7 @@ import {
   through,
 } from '../replica/seek.ts'
 import { isMultiEntry, positionsOf, type Query } from './query.ts'
-import { type Listed, listed, type Unreadable, unreadable } from './readable.ts'
+import { listed, unreadable } from './readable.ts'
 
 export const longestList = 10_000
 

@@ -21,7 +21,7 @@ import {
   transactionRecordLimits,
   uniqueKeyOf,
 } from '../model/sagas/step-transactions.ts'
-import type { Transaction } from '../model/transaction.ts'
+import type { ExtendedTransaction } from '../model/transaction.ts'
 import { copyValue } from '../model/values/value.ts'
 import type { OperationOptions } from '../model/workflows/definition.ts'
 import { checkedId, labelFor } from '../model/workflows/operation-ids.ts'
@@ -30,7 +30,7 @@ import type { VersionWait } from '../store/version-gate.ts'
 import type { JournalClient } from './journal-client.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
 
-type Body<Result> = (tx: Transaction) => Result | Promise<Result>
+type Body<Result> = (tx: ExtendedTransaction) => Result | Promise<Result>
 
 export interface StepTransactionPorts {
   readonly journals: JournalStore
@@ -40,7 +40,7 @@ export interface StepTransactionPorts {
   readonly awaitVersion: VersionWait
   readonly pacer: Pick<CallPacer, 'pace'>
   /** Runs a transaction as a call of the application. */
-  run<Result>(name: string, key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result>
+  run<Result>(name: string, key: string, body: (tx: ExtendedTransaction) => Promise<Result>): Promise<Result>
 }
 
 /** An attempt of a call, for as long as its function runs. */
@@ -192,7 +192,7 @@ export class StepTransactions {
   }
 
   /** Implements `app.once`. A key of the calling attempt is recorded with its run, and any other key on its own. */
-  once<Result>(key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result> {
+  once<Result>(key: string, body: (tx: ExtendedTransaction) => Promise<Result>): Promise<Result> {
     const { cluster, attempt } = currentAttempt.getStore() ?? {}
     if (cluster === this.#ports.cluster && attempt?.hasKey(key))
       return attempt.track(this.#onceInRun(attempt, key, body))
@@ -204,14 +204,14 @@ export class StepTransactions {
     })
   }
 
-  #onceAlone<Result>(key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result> {
+  #onceAlone<Result>(key: string, body: (tx: ExtendedTransaction) => Promise<Result>): Promise<Result> {
     return this.#ports.run('once', key, tx => runOnce(tx, this.#ports.records, key, body))
   }
 
   async #onceInRun<Result>(
     attempt: RunningAttempt,
     key: string,
-    body: (tx: Transaction) => Promise<Result>,
+    body: (tx: ExtendedTransaction) => Promise<Result>,
   ): Promise<Result> {
     const { journals, records, awaitVersion, run } = this.#ports
     const { client, step } = attempt
@@ -229,7 +229,7 @@ export class StepTransactions {
       )
         return this.#onceAlone(key, body)
       // An attempt before the upgrade may have used an ordinary record.
-      const adopt = async (tx: Transaction): Promise<unknown> => {
+      const adopt = async (tx: ExtendedTransaction): Promise<unknown> => {
         const ordinary = await tx.get(records, key).read()
         if (ordinary?.isExpired) throw resultExpired(key)
         return ordinary === undefined ? body(tx) : ordinary.result
@@ -258,13 +258,13 @@ export class StepTransactions {
     toRecord: (
       value: unknown,
       journal: StoredJournal,
-      tx: Transaction,
+      tx: ExtendedTransaction,
     ) => RecordedTransaction | Promise<RecordedTransaction>,
   ): Promise<RecordedTransaction> {
     const { journals, run } = this.#ports
     const { client, step, epoch } = attempt
     const { type, key } = attempt.run
-    const commit = async (tx: Transaction): Promise<StoredJournal> => {
+    const commit = async (tx: ExtendedTransaction): Promise<StoredJournal> => {
       // The journal is read last, because each renewal of the lease would conflict with a slow body.
       const [outcome] = await Promise.allSettled([(async () => body(tx))()])
       const actor = tx.get(journals.actor(type), key)

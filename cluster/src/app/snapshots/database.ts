@@ -9,14 +9,13 @@ import type { Registry } from '../model/actors/registry.ts'
 import { stateOf } from '../model/actors/row.ts'
 import { rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
+import type { ExtendedQueryDatabase, Listed, Listing, LiveListOptions } from '../model/reads.ts'
 import { copyValue } from '../model/values/value.ts'
 import { readEntries } from '../queries/entries.ts'
-import { bounded, checkListOptions, isOffset, type Listing } from '../queries/list.ts'
+import { bounded, checkListOptions, isOffset } from '../queries/list.ts'
 import { countQuery, findQuery, listQuery, type Query } from '../queries/query.ts'
 import { addCounters, counterValues, exists } from '../queries/read.ts'
-import type { Listed } from '../queries/readable.ts'
 import { longestList } from '../queries/selection.ts'
-import type { ExtendedQueryDatabase, LiveListOptions } from './reads.ts'
 
 export interface Reader {
   rows(keys: readonly OnKey[]): Promise<readonly Found[]>

@@ -6,10 +6,10 @@ import { Pace, type TimeSlicer } from '../calls/time-slices.ts'
 import { maxSnapshotBytes } from '../groups/range.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import type { Caller } from '../model/environment.ts'
+import type { Database } from '../model/reads.ts'
 import type { Ticket } from '../watch/freshness.ts'
 import { databaseOf } from './database.ts'
 import { Pass, type PassPorts } from './pass.ts'
-import type { Database } from './reads.ts'
 import { Source, type SourcePorts } from './source.ts'
 
 export interface SingleQueryPorts {

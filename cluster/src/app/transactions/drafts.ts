@@ -23,6 +23,7 @@ import { encode, type IndexResult } from '../model/indexes/encoding.ts'
 import { checkIndex, positionsIn } from '../model/indexes/index-values.ts'
 import { uniqueEntriesAddedBy } from '../model/indexes/uniqueness.ts'
 import type { StartInput, StartOptions } from '../model/jobs/definition.ts'
+import type { Database } from '../model/reads.ts'
 import type {
   RescheduleOptions,
   RunInput,
@@ -32,10 +33,8 @@ import type {
   Steps,
 } from '../model/sagas/definition.ts'
 import type { SignalOutcome } from '../model/sagas/waits.ts'
-import type { TakeOptions, Transaction } from '../model/transaction.ts'
+import type { ExtendedTransaction, TakeOptions, Transaction } from '../model/transaction.ts'
 import { findQuery } from '../queries/query.ts'
-import type { Database } from '../snapshots/reads.ts'
-import type { ExtendedTransaction } from './extended-transaction.ts'
 import { type QueryPorts, TransactionQueries } from './queries.ts'
 import type { Taking, Wanted } from './take.ts'
 

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { actor, collection, counter, UniqueViolation, unique } from '../index.ts'
 import { labelBounds } from '../model/indexes/labels.ts'
+import type { ExtendedTransaction as Tx } from '../model/transaction.ts'
 import { type Deployment, deploy, numbered } from '../queries/deployments.fixture.ts'
-import type { ExtendedTransaction as Tx } from './extended-transaction.ts'
 import { maxQueriedRows } from './reader.ts'
 
 const Booking = actor({

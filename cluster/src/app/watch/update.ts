@@ -1,8 +1,9 @@
 /** The options and the updates of `watch`. */
 import type { Actor } from '../model/actors/definition.ts'
 import type { Change, StoredActor } from '../model/actors/row.ts'
+import type { Listed, Unreadable } from '../model/reads.ts'
 import { counterValues } from '../queries/read.ts'
-import { type Listed, listed, type Unreadable, unreadable } from '../queries/readable.ts'
+import { listed, unreadable } from '../queries/readable.ts'
 
 /** The options of `watch`. */
 export interface WatchOptions {

@@ -6,7 +6,7 @@ import { emptyLegacyJournal, isLegacyJournal } from '../compat/legacy-journal.ts
 import { requireNotErased } from '../erasure/tombstones.ts'
 import { timerNames } from '../sagas/journal-format.ts'
 import { requireStorable } from '../sagas/results.ts'
-import type { Transaction } from '../transaction.ts'
+import type { ExtendedTransaction } from '../transaction.ts'
 import { onceType, type RecordSettings, replaceState, resultExpired } from './records.ts'
 
 export { onceType }
@@ -68,10 +68,10 @@ export function onceActor(settings: RecordSettings): OnceActor {
 
 /** `retentionMs` replaces the retention of the application. */
 export async function runOnce<Result>(
-  tx: Transaction,
+  tx: ExtendedTransaction,
   records: OnceActor,
   key: string,
-  body: (tx: Transaction) => Promise<Result>,
+  body: (tx: ExtendedTransaction) => Promise<Result>,
   retentionMs?: number,
 ): Promise<Result> {
   checkKey(onceType, key, 'an idempotency key')

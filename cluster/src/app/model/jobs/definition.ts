@@ -19,7 +19,7 @@ import {
   saga,
 } from '../sagas/definition.ts'
 import { Impossible, messageOf } from '../sagas/errors.ts'
-import type { Transaction } from '../transaction.ts'
+import type { ExtendedTransaction } from '../transaction.ts'
 import type { MustReturnStorableData } from '../values/storable.ts'
 import type { OperationOptions, Workflow, WorkflowStep } from '../workflows/definition.ts'
 import { type ArgsSchema, checkArgsSchema, parseArgs, type StartArgs } from './arguments.ts'
@@ -42,7 +42,7 @@ export interface ExtendedJobContext extends JobContext, ExtendedStepContext {
    */
   transaction<Result>(
     name: string,
-    body: ((tx: Transaction) => Result) & MustReturnStorableData<NoInfer<Awaited<Result>>>,
+    body: ((tx: ExtendedTransaction) => Result) & MustReturnStorableData<NoInfer<Awaited<Result>>>,
     options?: OperationOptions,
   ): Promise<Awaited<Result>>
 }

@@ -6,7 +6,7 @@ import { warnOnce } from '../../../config/warnings.ts'
 import { checkType } from '../actors/definition.ts'
 import type { Schema } from '../actors/schema.ts'
 import { isQueue, type Queue, requireKnownOptions } from '../queues/definition.ts'
-import type { Transaction } from '../transaction.ts'
+import type { ExtendedTransaction } from '../transaction.ts'
 import type { WorkflowCode, WorkflowStep, WorkflowTypes } from '../workflows/definition.ts'
 import {
   type RunRetention,
@@ -23,7 +23,7 @@ import type { SagaStatus } from './status.ts'
  * A transaction that commits exactly once. `args` has the arguments of the saga, and the results of earlier steps by
  * step name. `key` is the key of the saga.
  */
-type Change = (tx: Transaction, args: never, key: string) => unknown
+type Change = (tx: ExtendedTransaction, args: never, key: string) => unknown
 /**
  * Calls an external service, at least once. `key` is the same for every attempt, like `orders/order-7/charge`: pass it to
  * the service as the idempotency key.

@@ -18,7 +18,7 @@ import type {
   Steps,
 } from '../sagas/definition.ts'
 import { checkedRetention, isExclusive } from '../sagas/definition.ts'
-import type { Transaction } from '../transaction.ts'
+import type { ExtendedTransaction, Transaction } from '../transaction.ts'
 import type { MustReturnStorableData } from '../values/storable.ts'
 import { bodyName } from './state.ts'
 
@@ -79,7 +79,7 @@ type Named<Signals, Name> = Name extends keyof Signals
   : never
 
 /** The first parameter of a workflow. The function may await only these operations. Their results consist of JSON, dates and bigints. */
-export interface WorkflowContext<Signals = Record<string, unknown>, Extension = unknown> {
+export interface WorkflowContext<Signals = Record<string, unknown>, Extension = unknown, Tx = Transaction> {
   /** The key that was passed to `run`. */
   readonly key: string
   /** The `version` of the definition that started this run. */
@@ -94,11 +94,11 @@ export interface WorkflowContext<Signals = Record<string, unknown>, Extension = 
   /** Runs a transaction that commits exactly once. If `body` throws, it has no effect, and this throws `StepFailed`. */
   transaction<Result>(
     name: string,
-    body: ((tx: Transaction) => Result) & MustReturnStorableData<NoInfer<Awaited<Result>>>,
+    body: ((tx: Tx) => Result) & MustReturnStorableData<NoInfer<Awaited<Result>>>,
     options?: {
       readonly id?: OperationOptions['id']
       readonly cancellable?: EffectOptions['cancellable']
-      readonly undo?: ((tx: Transaction, result: Awaited<Result>) => unknown) | undefined
+      readonly undo?: ((tx: Tx, result: Awaited<Result>) => unknown) | undefined
     },
   ): Promise<Awaited<Result>>
   /** Waits for a step or transaction, such as the loser of a race, and runs its `undo` if it took effect. The run continues. */
@@ -152,7 +152,7 @@ export interface ExtendedWorkflowStepContext extends WorkflowStepContext, Extend
 
 /** The first parameter of a workflow. Later releases may add members. */
 export interface ExtendedWorkflowContext<Signals = Record<string, unknown>>
-  extends WorkflowContext<Signals, ExtendedStepContext> {}
+  extends WorkflowContext<Signals, ExtendedStepContext, ExtendedTransaction> {}
 
 type SignalValues<Schemas, Side extends 'input' | 'output'> = {
   [Name in keyof Schemas]: SchemaType<Schemas[Name], Side>
@@ -165,6 +165,7 @@ export interface WorkflowDefinition<
   Schemas = Record<string, Schema>,
   Input = unknown,
   Extension = unknown,
+  Tx = Transaction,
 > extends Omit<SagaDefinition, 'steps'> {
   /** A synchronous, deterministic Standard Schema. A start with other arguments throws `Invalid`, and `run` receives the schema's output. */
   readonly args?: ArgsSchema<Input, Args> | undefined
@@ -179,7 +180,7 @@ export interface WorkflowDefinition<
   /** Lets `cancel`, deadlines and the failure of another branch throw `Cancelled` in the function, so that its `finally` blocks run. Default: false; true in `synod/strict`. */
   readonly unwindOnCancel?: boolean | undefined
   /** It is replayed, so it must be deterministic, and do all I/O in steps. */
-  run(ctx: WorkflowContext<SignalValues<Schemas, 'output'>, Extension>, args: Args): Promise<Result>
+  run(ctx: WorkflowContext<SignalValues<Schemas, 'output'>, Extension, Tx>, args: Args): Promise<Result>
 }
 
 export interface WorkflowStep<Args, Result, Signals> {
@@ -221,7 +222,7 @@ export function workflow<
   Schemas extends Record<string, Schema> = Record<string, Schema>,
   Input = unknown,
 >(
-  definition: WorkflowDefinition<Args, Result, Schemas, Input, ExtendedStepContext>,
+  definition: WorkflowDefinition<Args, Result, Schemas, Input, ExtendedStepContext, ExtendedTransaction>,
 ): Workflow<StartArgs<Args, Input>, Result, SignalValues<Schemas, 'input'>> {
   const {
     type,
