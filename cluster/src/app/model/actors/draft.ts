@@ -13,7 +13,8 @@ import { type AppendTotals, MethodChanges } from '../collections/method-changes.
 import { CollectionWrites } from '../collections/writes.ts'
 import type { ClusterTime } from '../environment.ts'
 import type { IndexResult } from '../indexes/encoding.ts'
-import { checkEntries, hasValue } from '../indexes/index-values.ts'
+import { type EntryChange, EntryChanges } from '../indexes/entry-changes.ts'
+import { hasValue } from '../indexes/index-values.ts'
 import { Agenda, scheduledIn } from '../schedules/agenda.ts'
 import type { ScheduleStep } from '../schedules/cron.ts'
 import type { SharedPass } from '../schedules/timer-pass.ts'
@@ -86,7 +87,8 @@ export class Draft {
   readonly #stored: StoredActor
   /** The stored row after `migrate`. It is written only with the next change. */
   readonly #migrated: Row | undefined
-  /** These two are undefined if the actor has none. */
+  /** These three are undefined if the actor has none. */
+  readonly #indexes: EntryChanges | undefined
   readonly #counters: DraftCounters | undefined
   readonly #collections: CollectionWrites | undefined
   /** After the last method or timer that did not throw. */
@@ -117,6 +119,8 @@ export class Draft {
     if (countersOf(actor).length > 0) this.#counters = new DraftCounters(actor, key, stored.counters)
     if (collectionsOf(actor).length > 0 || stored.row?.collections !== undefined)
       this.#collections = new CollectionWrites(actor, key, unique)
+    if (actor.definition.index !== undefined)
+      this.#indexes = new EntryChanges(actor, this.rowKey, this.#stored.row)
     this.#migrated = this.#migrate(this.#stored.row)
     this.#row = this.#migrated
     this.timers = new DraftTimers(this, shared)
@@ -132,6 +136,11 @@ export class Draft {
   /** The row that the commit replaces. */
   get storedRow(): Row | undefined {
     return this.#stored.row
+  }
+
+  /** What the commit changes in each index. */
+  get entryChanges(): readonly EntryChange[] {
+    return this.#indexes?.to(this.#row) ?? []
   }
 
   /** Most calls find a stored state, and never need this. */
@@ -285,7 +294,7 @@ export class Draft {
     options: RunOptions,
   ): void {
     const { actor } = this
-    const { alwaysStore = false, index } = actor.definition
+    const { alwaysStore = false } = actor.definition
     collections?.requireFields(changed)
     const heads = collections && this.#collections?.apply(collections, this.#row?.collections)
     this.#captured = captureState(actor, rowFields(actor, changed, counters))
@@ -305,8 +314,7 @@ export class Draft {
     if (needsRow) this.#validate(state, isAssigned, options)
     const row = needsRow ? withHeads(rowOf(actor, state, scheduled), heads) : undefined
     // No query would find an actor for which an index function throws. One that is already so can still be read (AP55).
-    if (index !== undefined && this.#differ(row, this.#row))
-      for (const name of Object.keys(index)) checkEntries(actor, name, { row: this.rowKey, kept: row })
+    if (this.#indexes !== undefined && this.#differ(row, this.#row)) this.#indexes.check(row)
     this.#mustStore ||= isWritten || (alwaysStore && needsRow && this.#differ(row, this.#row))
     this.#row = row ?? this.#placeholder(scheduled.outbox)
     this.#counters?.add(counters)

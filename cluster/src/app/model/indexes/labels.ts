@@ -3,7 +3,6 @@ import { hash32, type IndexLabels, transactionLimits } from '@synod/actors'
 import type { Actor } from '../actors/definition.ts'
 import type { Draft } from '../actors/draft.ts'
 import { identityOf } from '../index-identity/identity.ts'
-import { positionsIn } from './index-values.ts'
 
 /** The keys of a type count as one more index, for `list`. */
 export const keyIndex = 0
@@ -24,27 +23,18 @@ export function indexIds(actor: Actor): ReadonlyMap<string, number> {
 }
 
 /** For the write of a draft's row. An index is omitted if its entries are unknown or too many, which only adds conflicts. */
-export function labelsOf({ actor, key, rowKey, row, storedRow }: Draft): IndexLabels {
+export function labelsOf({ actor, key, row, storedRow, entryChanges }: Draft): IndexLabels {
   const staysStored = row !== undefined && storedRow !== undefined
   const labels: (number | string)[] = staysStored ? [keyIndex] : [keyIndex, truncated(key)]
   let length = lengthOf(labels)
-  for (const [name, id] of indexIds(actor)) {
-    const before = positionsIn(actor, name, { row: rowKey, kept: storedRow })
-    const after = positionsIn(actor, name, { row: rowKey, kept: row })
-    if (before === null || after === null) continue
-    const own = [id, ...missingIn(after, before).map(truncated), ...missingIn(before, after).map(truncated)]
+  for (const { index, added, removed, isKnown } of entryChanges) {
+    if (!isKnown) continue
+    const own = [indexIds(actor).get(index) as number, ...added.map(truncated), ...removed.map(truncated)]
     if (length + lengthOf(own) > transactionLimits.labelsLength) continue
     length += lengthOf(own)
     labels.push(...own)
   }
   return labels
-}
-
-/** Those of `entries` that `others` lacks. */
-export function missingIn(others: readonly string[], entries: readonly string[]): string[] {
-  if (others.length <= 1) return entries.filter(entry => entry !== others[0])
-  const known = new Set(others)
-  return entries.filter(entry => !known.has(entry))
 }
 
 function lengthOf(labels: IndexLabels): number {

@@ -2,8 +2,6 @@
 import { DefiniteError } from '../../../client/errors.ts'
 import type { Actor } from '../actors/definition.ts'
 import type { Draft } from '../actors/draft.ts'
-import { positionsIn } from './index-values.ts'
-import { missingIn } from './labels.ts'
 import { uniqueIndexesOf } from './markers.ts'
 
 /** Another actor has the same value in a unique index. No changes were applied. */
@@ -36,17 +34,13 @@ export interface UniqueEntry {
 const none: readonly UniqueEntry[] = []
 
 /** An unchanged value needs no lookup, so an actor that already has a duplicate can still be changed. */
-export function uniqueEntriesAddedBy({ actor, key, rowKey, row, storedRow }: Draft): readonly UniqueEntry[] {
+export function uniqueEntriesAddedBy(draft: Draft): readonly UniqueEntry[] {
+  const { actor, key } = draft
   const names = uniqueIndexesOf(actor)
-  if (names.length === 0 || row === storedRow) return none
-  return names.flatMap(index => {
-    const before = positionsIn(actor, index, { row: rowKey, kept: storedRow }) ?? []
-    const after = positionsIn(actor, index, { row: rowKey, kept: row }) ?? []
-    return missingIn(before, after).map(position => ({
-      actor,
-      key,
-      index,
-      value: position.slice(0, -key.length),
-    }))
-  })
+  if (names.length === 0 || draft.row === draft.storedRow) return none
+  return draft.entryChanges
+    .filter(({ index }) => names.includes(index))
+    .flatMap(({ index, added }) =>
+      added.map(position => ({ actor, key, index, value: position.slice(0, -key.length) })),
+    )
 }
