@@ -167,8 +167,8 @@ function asReleased(type: Actor<object>): Actor<object> {
     ...type,
     receive(state, event, out) {
       if (event.kind !== 'message') return type.receive(state, event, out)
-      const message = { ...event.message, endorsement: undefined, announceTo: undefined } as Message
-      type.receive(state, { ...event, message }, out)
+      const message: unknown = { ...event.message, endorsement: undefined, announceTo: undefined }
+      type.receive(state, { ...event, message: message as Message }, out)
     },
   }
 }
