@@ -137,6 +137,13 @@ export {
   withChangeListener,
   withChangeListener as telling,
 } from './transactions/change-listener.ts'
+export {
+  constraintId,
+  constraintKeys,
+  entriesOfRecord,
+  type GuardedConstraint,
+  isConstraintKey,
+} from './transactions/constraints.ts'
 export { hasPreparedWrites } from './transactions/follower-side.ts'
 export type { TransactionsStatus } from './transactions/leader/status.ts'
 export { limits as transactionLimits, sizeOf, sizeOfResult } from './transactions/limits.ts'

@@ -4,10 +4,11 @@
  */
 import type { ApplyContext, Store } from '../replicated/state-machine.ts'
 import type { AssignShards, Forget, ForgetResult } from './commands.ts'
+import { reloadGuards } from './constraints.ts'
 import { dropRecord, expireResult, mayExpireResult } from './dedup/capacity.ts'
 import { defaultRetentionMs, isExpired, mayExpire } from './dedup/exactly-once.ts'
 import { recordExpiredId } from './dedup/expired-ids.ts'
-import { clearWindow } from './label-window.ts'
+import { clearWindow, indexedKeyspace } from './label-window.ts'
 import { assignmentOf, rowKey, table, txId, type UnfinishedRow } from './rows.ts'
 
 /**
@@ -71,6 +72,7 @@ export function applyAssign(store: Store, command: AssignShards, { index }: Appl
   store.put(rowKey.assignment, assignment)
   // [TX58] Shard moves and restores change rows without writing them, and both end with an assignment.
   clearWindow(store, index)
+  if (assignment.shards.some(({ keyspace }) => keyspace === indexedKeyspace)) reloadGuards(store)
   if (assignment.moving === undefined) store.delete(rowKey.arrival)
   return null
 }

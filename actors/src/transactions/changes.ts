@@ -6,6 +6,7 @@ import { assert, type Json } from '@synod/runtime/protocol'
 import { plus } from '../big-integer.ts'
 import type { ApplyContext, Store } from '../replicated/state-machine.ts'
 import { invalidate, track, trackedIndexes } from './compat/tracked-predicates.ts'
+import { isConstraintKey, setGuards } from './constraints.ts'
 import { recordErasure } from './dedup/redaction.ts'
 import { clearWindow, indexedKeyspace, type LabelledWrite, recordWrites } from './label-window.ts'
 import { sizeOf } from './limits.ts'
@@ -61,6 +62,7 @@ export function applyWrites(
     if (isTracking && value !== undefined) invalidate(store, item, lock.labels)
     context.changed?.(tx, item, was, told(value))
     if (operation.keyspace === indexedKeyspace && (before !== undefined || value !== undefined)) {
+      if (isConstraintKey(operation.key)) setGuards(store, value)
       labelled ??= []
       labelled.push({ item, labels: 'indexLabels' in operation ? operation.indexLabels : undefined })
     }

@@ -10,6 +10,7 @@ import type { ReadonlyStore, ReadonlyTable } from '../replicated/state-machine.t
 import type { NumberedResult, RefusedOperation } from './commands.ts'
 import { isTrackedSince } from './compat/tracked-predicates.ts'
 import { failedCondition } from './conditions.ts'
+import { missingConstraint } from './constraints.ts'
 import { rangeConflict } from './label-window.ts'
 import { limits, resultsTooLarge, sizeOf } from './limits.ts'
 import type { Operation, OperationResult } from './operations.ts'
@@ -86,6 +87,8 @@ function resultOf(view: View, step: PlannedOperation): OperationResult | Refusin
   if (step.lock === undefined) return scanned(view, step.operation)
   const { operation } = step
   const { item, mode } = step.lock
+  const missing = missingConstraint(view.store, operation, item)
+  if (missing !== undefined) return { reason: 'invalid', detail: missing }
   switch (operation.op) {
     case 'put':
     case 'delete': {

@@ -3,6 +3,7 @@ import type { LostRange } from '@synod/runtime/protocol'
 import type { Store } from '../replicated/state-machine.ts'
 import type { Assignment } from '../sharding/shard-map.ts'
 import type { Command } from './commands.ts'
+import { reloadGuards } from './constraints.ts'
 import { repairWindow } from './label-window.ts'
 import { lockRows } from './prepared-locks.ts'
 import { afterPrefix, rowKey, table } from './rows.ts'
@@ -38,6 +39,7 @@ export function reconcileShard(
     for (const [name] of [...locks.scan()]) locks.delete(name)
   store.delete(rowKey.ranges)
   repairWindow(store)
+  reloadGuards(store)
   for (const [tx, { operations }] of table.prepared(store).scan()) lockRows(store, tx, workOf(operations))
   let answerBytes = 0
   for (const [, { bytes = 0 }] of table.records(store).scan()) answerBytes += bytes

@@ -134,6 +134,8 @@ export const rowKey = {
   predicates: 'predicates',
   /** [TX55] The window of index labels. The rows that start with `labels.` and `labels:` hold its contents. */
   labels: 'labels',
+  /** [TX71] The unique constraints that writers must state. */
+  constraints: 'constraints',
   /** [PG1] The erasures whose stored responses are not yet redacted. */
   erasures: 'erasures',
   /** [PG2] The position of the last command that completed a redaction. */
