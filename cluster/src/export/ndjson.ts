@@ -1,5 +1,6 @@
 /** The output of an export: a header, the rows, and an end marker (docs/reference/data-formats.md). */
 
+import { isConstraintKey } from '@synod/actors'
 import { actorIn, keyspace as actorKeyspace, rowKey } from '../app/model/actors/keys.ts'
 import { isRow } from '../app/model/actors/row.ts'
 import { isMarkerKey, parseEntryKey } from '../app/model/collections/format.ts'
@@ -70,7 +71,11 @@ export async function* exportLines(
     const actor = isApplication && keyspace === actorKeyspace ? actorNameOf(key) : undefined
     if (
       actor !== undefined &&
-      (isMarkerKey(key) || isErasureKey(key) || isLibraryRecord(actor, value) || isWorkflowEntry(actor))
+      (isMarkerKey(key) ||
+        isConstraintKey(key) ||
+        isErasureKey(key) ||
+        isLibraryRecord(actor, value) ||
+        isWorkflowEntry(actor))
     )
       continue
     rows++

@@ -1,5 +1,5 @@
 /** Checks the staged records against the cluster, and writes them lane by lane (SPEC.md, IM3, IM4 and IM9). */
-import { locate, type Operation, shopKeyspaces, transactionLimits } from '@synod/actors'
+import { isConstraintKey, locate, type Operation, shopKeyspaces, transactionLimits } from '@synod/actors'
 import { nanoid } from 'nanoid'
 import { generationLength } from '../app/model/collections/format.ts'
 import type { OnKey } from '../client/optimistic-retry.ts'
@@ -20,12 +20,15 @@ import { actorRowOf, describeRecord, excerpt, type ImportRecord, tenantOf } from
 import { maxProblems } from './stage.ts'
 import type { Staging } from './staging.ts'
 import { isQuorumKeyspace, type RetryOptions, type Target, withRetries } from './target.ts'
+import type { UniqueValues } from './unique-values.ts'
 
 export type ConflictPolicy = 'fail' | 'skip' | 'replace'
 
 export interface LoadOptions extends RetryOptions {
   readonly id: string
   readonly onConflict: ConflictPolicy
+  /** Only if all records are actors of one type with unique indexes. */
+  readonly unique?: UniqueValues | undefined
 }
 
 interface LaneState extends Lane {
@@ -40,6 +43,7 @@ interface LaneState extends Lane {
   share: number
 }
 
+type Step = Pick<Batch, 'operations' | 'checkpoint'>
 type Decision = Outcome | { readonly problem: string }
 
 /** Enough to keep the nodes busy, and few enough to leave capacity for other clients. */
@@ -91,7 +95,7 @@ export class Loader {
 
   /** Writes nothing. Returns the counts that `write` would reach, or throws `Failure`. */
   async check(): Promise<Counts> {
-    const { reporter } = this.#options
+    const { reporter, unique } = this.#options
     const counts = this.counts
     const fewKeys = new Map<string, ReadonlySet<string> | undefined>()
     for (const keyspace of this.#staging.keyspaces) {
@@ -102,11 +106,16 @@ export class Loader {
         )
     }
     // The library's metadata starts with a slash, and no actor's key does.
-    const isMetadata = (key: string): boolean => this.#target.isApplication && key.startsWith('/')
-    if ([...fewKeys.values()].every(keys => keys !== undefined && [...keys].every(isMetadata)))
+    const isMetadata = (key: string): boolean =>
+      this.#target.isApplication && (key.startsWith('/') || isConstraintKey(key))
+    if (
+      unique === undefined &&
+      [...fewKeys.values()].every(keys => keys !== undefined && [...keys].every(isMetadata))
+    )
       return { ...counts, created: counts.created + this.#staging.size - totalOf(counts) }
     const problems: { line: number; problem: string }[] = []
     let problemCount = 0
+    let duplicateCount = 0
     const positions = new Map<Lane, string>()
     await this.#eachLane(async lane => {
       const records = this.#page(lane, positions.get(lane) ?? lane.checkpoint.after)
@@ -115,7 +124,14 @@ export class Loader {
       )
       const existing = await readExisting(this.#target, lane.keyspace, keys)
       lane.mustRead ||= existing.size > 0
-      for (const [{ line, key }, decision] of await this.#decideAll(records, existing)) {
+      const decisions = await this.#decideAll(records, existing)
+      const written = decisions.flatMap(([record, outcome]) =>
+        outcome === 'created' || outcome === 'replaced' ? [record] : [],
+      )
+      const duplicates = (await unique?.problemsOf(written, existing)) ?? []
+      problems.push(...duplicates)
+      duplicateCount += duplicates.length
+      for (const [{ line, key }, decision] of decisions) {
         positions.set(lane, key)
         if (typeof decision === 'string') counts[decision] += 1
         else {
@@ -130,6 +146,8 @@ export class Loader {
     for (const { line, problem } of problems) reporter.problem(line, problem)
     if (problemCount > 0)
       throw new Failure(`the input conflicts with the cluster's data in ${counted(problemCount, 'record')}`)
+    if (duplicateCount > 0)
+      throw new Failure(`the input violates a unique constraint in ${counted(duplicateCount, 'record')}`)
     return counts
   }
 
@@ -229,7 +247,7 @@ export class Loader {
   async #plan(
     { keyspace, checkpoint, mustRead, share }: LaneState,
     records: readonly ImportRecord[],
-  ): Promise<Batch> {
+  ): Promise<Step> {
     const staging = this.#staging
     const existing =
       mustRead || checkpoint.partial !== undefined
@@ -255,10 +273,11 @@ export class Loader {
       if (typeof decision !== 'string') throw new Failure(`line ${record.line}: ${decision.problem}`)
       if (!batch.add(record, decision)) break
     }
-    return batch
+    const operations = await this.#options.unique?.validated(batch.operations, records, existing)
+    return { operations: operations ?? batch.operations, checkpoint: batch.checkpoint }
   }
 
-  async #commit(lane: LaneState, { operations, checkpoint }: Batch): Promise<void> {
+  async #commit(lane: LaneState, { operations, checkpoint }: Step): Promise<void> {
     // [IM11]
     const writes = shopKeyspaces.includes(lane.keyspace)
       ? operations.map(one => ({ ...one, external: true }))

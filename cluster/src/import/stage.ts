@@ -2,6 +2,7 @@
 import { createHash, type Hash } from 'node:crypto'
 import { shopKeyspaces } from '@synod/actors'
 import type { Actor } from '../app/model/actors/definition.ts'
+import { uniqueIndexesOf } from '../app/model/indexes/markers.ts'
 import { prepend } from '../process/async.ts'
 import { counted } from '../text/format.ts'
 import { ExportRows, type ExportSelection, isExportLine } from './export-rows.ts'
@@ -172,7 +173,8 @@ async function stageExport(
       dates: options.dates,
       bigints: options.bigints,
       ...tableFlags(options),
-      module,
+      // An export needs a definition only to check its constraints.
+      module: module && uniqueIndexesOf(module).length > 0 ? undefined : module,
       'skip-invalid': skipInvalid,
       'on-duplicate': onDuplicate,
     },

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Json } from '@synod/runtime/protocol'
 import Database, { type Statement } from 'better-sqlite3'
+import type { UniqueEntry } from '../app/model/indexes/uniqueness.ts'
 import { DiskReservation } from '../backup/disk-space.ts'
 import { temporaryFolder } from '../backup/scratch.ts'
 import { type Lane, laneIndexOf, lanesPerKeyspace } from './checkpoint.ts'
@@ -17,6 +18,7 @@ const setup = `
   BEGIN;
   CREATE TABLE input (chunk INTEGER PRIMARY KEY, body TEXT);
   CREATE TABLE records (lane INT, key TEXT, hasEntries INT, body TEXT, UNIQUE (lane, key));
+  CREATE TABLE claims (name TEXT, value BLOB, key TEXT, line INT, PRIMARY KEY (name, value)) WITHOUT ROWID;
   CREATE TABLE entries (owner TEXT, field TEXT, generation TEXT, start INT, body TEXT, UNIQUE (owner, field, generation, start));`
 
 const selectRecords = 'SELECT body FROM records'
@@ -30,6 +32,8 @@ const queries = {
   first: `${selectRecords} ORDER BY rowid LIMIT ?`,
   addEntry: 'INSERT OR IGNORE INTO entries VALUES (?, ?, ?, ?, ?)',
   entry: 'SELECT body FROM entries WHERE owner = ? AND field = ? AND generation = ? AND start = ?',
+  claim: 'INSERT OR IGNORE INTO claims VALUES (?, ?, ?, ?)',
+  otherClaim: 'SELECT line FROM claims WHERE name = ? AND value = ? AND key != ?',
   addText: 'INSERT INTO input VALUES (?, ?)',
   text: 'SELECT body FROM input WHERE chunk = ?',
   deleteText: 'DELETE FROM input WHERE chunk = ?',
@@ -98,6 +102,16 @@ export class Staging {
   entry(owner: string, { field, generation, index }: EntryPlace): Json | undefined {
     const found = this.#statements.entry.get(owner, field, generation, index) as string | undefined
     return found && JSON.parse(found)
+  }
+
+  /** [IM17] Returns the line of another record, if that has claimed the value first. */
+  claimValue({ index, value, key }: UniqueEntry, line: number): number | undefined {
+    // UTF-8 would make all unpaired surrogates equal.
+    const bytes = Buffer.from(value, 'utf16le')
+    if (this.#statements.claim.run(index, bytes, key, line).changes === 0)
+      return this.#statements.otherClaim.get(index, bytes, key) as number | undefined
+    this.#unreservedBytes += overheadBytes + index.length + bytes.length + key.length
+    return undefined
   }
 
   /** Keeps a chunk of the input for another pass. */

@@ -1,4 +1,5 @@
 /** Opens a started node to clients and operators: HTTP, `/admin` and the socket of the client library. */
+import type { GuardedConstraint } from '@synod/actors'
 import { anchorsOf, hasShop } from '@synod/actors'
 import { type NodeId, nodeId } from '@synod/runtime/protocol'
 import type { BackupSource } from '../backup/source.ts'
@@ -62,6 +63,7 @@ interface ApplicationAdmin {
   readonly rawWriteGuard: RawWriteGuard
   readonly commitGrowth: CommitGrowth
   readonly stuck: AdminOptions['stuck']
+  pendingConstraints(): readonly GuardedConstraint[]
   metrics(): readonly Metric[]
 }
 
@@ -292,6 +294,7 @@ export function serve(
     events,
     residentBytes,
     fullness: () => capacity.status(),
+    pendingConstraints: () => application?.pendingConstraints(),
     stuck: limit => application?.stuck(limit) ?? { sagas: [], count: 0 },
     sagas: () => application?.sagas,
     log,

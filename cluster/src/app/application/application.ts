@@ -52,6 +52,7 @@ import { countQuery } from '../queries/query.ts'
 import { exists, readState } from '../queries/read.ts'
 import { select } from '../queries/sources.ts'
 import { type ExtendedSagaControl, type RunCall, type SagaControl, sagaControl } from '../sagas/control.ts'
+import { type ConstraintControl, constraintControl } from '../transactions/constraint-control.ts'
 import type { Update, WatchOptionsWith } from '../watch/update.ts'
 import type { Emitted, StreamOptions } from '../workflows/histories.ts'
 import { type ApplicationPorts, Wiring } from './wiring.ts'
@@ -63,6 +64,8 @@ export class Application {
   readonly queues: ExtendedQueueControl
   /** Starts runs on cron schedules. */
   readonly schedules: ExtendedScheduleControl
+  /** Lists, enforces and drops unique constraints. */
+  readonly constraints: ConstraintControl
   readonly #wiring: Wiring
 
   /** @internal */
@@ -73,6 +76,10 @@ export class Application {
     this.sagas = pacer.paceMethods(sagaControl(this.#wiring, run))
     this.queues = pacer.paceMethods(queueControl(this.#wiring, run))
     this.schedules = pacer.paceMethods(scheduleControl(this.#wiring, run))
+    const { constraints: record, registry, listPorts: lists } = this.#wiring
+    this.constraints = pacer.paceMethods(
+      constraintControl({ record, registry, lists, call: step => run('constraints', '', step) }),
+    )
   }
 
   /** For the host of the application. @internal */
@@ -393,7 +400,7 @@ export interface App
 /** `Application` of `synod/strict`. Later releases may add members, so do not implement it. */
 export interface ExtendedApplication
   extends Omit<App, 'transaction' | 'once'>,
-    Pick<Application, 'transaction' | 'once' | 'query' | 'exists'> {
+    Pick<Application, 'transaction' | 'once' | 'query' | 'exists' | 'constraints'> {
   /** Inspects, cancels and retries the sagas of all processes. */
   readonly sagas: ExtendedSagaControl
   /** Pauses, resumes and drains queues, and changes their limits. */

@@ -7,6 +7,7 @@ import { scheduleMethods } from '../jobs/schedules.ts'
 import type { Methods, Ref } from '../model/actors/definition.ts'
 import { refTo } from '../model/actors/ref.ts'
 import { controlMethods } from '../sagas/control.ts'
+import { constraintMethods } from '../transactions/constraint-control.ts'
 import type { ExtendedApplication } from './application.ts'
 
 export function isBuilding(): boolean {
@@ -38,7 +39,7 @@ export function deferredMethod<Target, Name extends keyof Target>(
 
 /** An application that calls `open` only when it is used. */
 export function deferredApp(open: () => Promise<ExtendedApplication>): ExtendedApplication {
-  const control = <Part extends 'sagas' | 'queues' | 'schedules'>(
+  const control = <Part extends 'sagas' | 'queues' | 'schedules' | 'constraints'>(
     part: Part,
     names: readonly (keyof ExtendedApplication[Part])[],
   ): ExtendedApplication[Part] =>
@@ -81,5 +82,6 @@ export function deferredApp(open: () => Promise<ExtendedApplication>): ExtendedA
     sagas,
     queues: control('queues', queueMethods),
     schedules: control('schedules', scheduleMethods),
+    constraints: control('constraints', constraintMethods),
   }
 }

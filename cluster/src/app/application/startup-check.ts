@@ -16,6 +16,7 @@ export async function runStartupCheck(
   warn: Warn,
   hasEnded: () => boolean,
   environment: Pick<Environment, 'sleep' | 'random'>,
+  purpose = 'check the initial states',
 ): Promise<void> {
   for (let retryMs = firstRetryMs; !hasEnded(); retryMs = Math.min(2 * retryMs, maxRetryMs)) {
     try {
@@ -23,7 +24,7 @@ export async function runStartupCheck(
     } catch (error) {
       if (hasEnded()) return
       if (!(error instanceof Unavailable || error instanceof IndefiniteError)) {
-        return warn('SYNOD_INITIAL_STATE_UNCHECKED', `cannot check the initial states: ${messageOf(error)}`)
+        return warn('SYNOD_INITIAL_STATE_UNCHECKED', `cannot ${purpose}: ${messageOf(error)}`)
       }
       await environment.sleep(retryMs * (1 - environment.random() / 2))
     }

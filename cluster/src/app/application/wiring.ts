@@ -59,6 +59,7 @@ import { SingleQueries } from '../snapshots/single-queries.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { Store } from '../store/store.ts'
 import { versionGate, versionWait } from '../store/version-gate.ts'
+import { ConstraintRecord } from '../transactions/constraint-record.ts'
 import type { Drafts } from '../transactions/drafts.ts'
 import { type TransactionPorts, transact } from '../transactions/execution.ts'
 import { Sequencer } from '../transactions/sequencer.ts'
@@ -136,6 +137,7 @@ export class Wiring {
   readonly pacer: CallPacer
   readonly fence: FenceGuard
   readonly actorCalls: ActorCalls
+  readonly constraints: ConstraintRecord
   readonly drops: DropRecorder
   readonly retention: Retention
   readonly once: OnceActor
@@ -237,7 +239,12 @@ export class Wiring {
     this.points = readPoints.all
     this.listPorts = { store, groups, members: this.remote, barriers, readPoints }
 
-    this.actorCalls = new ActorCalls(store, groups, level, drops, uniqueLookup(this.listPorts))
+    const constraints = new ConstraintRecord(this.listPorts, level)
+    this.constraints = constraints
+    this.actorCalls = new ActorCalls(store, groups, level, drops, {
+      lookUp: uniqueLookup(this.listPorts),
+      beforeWrite: (draft, caller) => constraints.beforeWrite(draft, caller),
+    })
     this.calls = new CallRunner({
       pacer: this.pacer,
       fence: this.fence,
@@ -350,6 +357,7 @@ export class Wiring {
     this.#transactions = {
       ...shared,
       lists: this.listPorts,
+      constraints,
       drops,
       level,
       slicer: this.pacer.functions,
@@ -409,6 +417,11 @@ export class Wiring {
   async checkInitialStates(report: (message: string) => void): Promise<void> {
     const caller = { dueAt: this.store.environment.nowMs() + checkTimeoutMs }
     await checkInitialStates(this.store, [...this.registry.actors.values()], caller, report)
+  }
+
+  /** [UQ3] Records the constraints of types that this process has not written yet. */
+  declareConstraints(): Promise<void> {
+    return this.constraints.declareAll([...this.registry.actors.values()], checkTimeoutMs)
   }
 
   /** `upgradedFrom` is the earlier cluster version that a member's data folder records. */

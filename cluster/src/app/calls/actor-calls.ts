@@ -29,7 +29,13 @@ import { keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Row, StoredActor } from '../model/actors/row.ts'
 import { countersOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import { type Caller, callerOf, dueSecond, shareTransactionId } from '../model/environment.ts'
-import { type UniqueEntry, type UniqueViolation, uniqueEntriesAddedBy } from '../model/indexes/uniqueness.ts'
+import {
+  TimerUniqueness,
+  type UniqueEntry,
+  type UniqueViolation,
+  uniqueEntriesAddedBy,
+  violationOf,
+} from '../model/indexes/uniqueness.ts'
 import { OutboxFull } from '../model/schedules/agenda.ts'
 import { splitOrReject } from '../store/commit-batcher.ts'
 import type { Store } from '../store/store.ts'
@@ -100,7 +106,13 @@ export type UniqueLookup = (
   entries: readonly UniqueEntry[],
   caller: Caller,
   mayBeStale: boolean,
-) => Promise<{ readonly checks: readonly Operation[]; readonly violation: UniqueViolation | undefined }>
+) => Promise<{ readonly checks: readonly Operation[]; readonly duplicates: readonly UniqueEntry[] }>
+
+export interface UniquePorts {
+  readonly lookUp: UniqueLookup
+  /** [UQ3] Returns a promise if the constraints of the draft's type must be recorded before its commit. */
+  beforeWrite(draft: Draft, caller: Caller): Promise<void> | undefined
+}
 
 const maxBatchCalls = 100
 const noRows: PrefetchedRows = new Map()
@@ -111,7 +123,7 @@ export class ActorCalls {
   readonly #store: Store
   readonly #groups: Groups
   readonly #drops: DropRecorder
-  readonly #lookUp: UniqueLookup
+  readonly #unique: UniquePorts
   readonly #clusterVersion: () => number
   readonly #largeStates: LargeStateQueues
   /** Separate, because a call may wait for a transaction that reads, and only stale reads work without a quorum. */
@@ -126,9 +138,9 @@ export class ActorCalls {
     groups: Groups,
     clusterVersion: () => number,
     drops: DropRecorder,
-    lookUp: UniqueLookup,
+    unique: UniquePorts,
   ) {
-    this.#lookUp = lookUp
+    this.#unique = unique
     this.#drops = drops
     this.#clusterVersion = clusterVersion
     this.#store = store
@@ -319,8 +331,18 @@ export class ActorCalls {
     if (reloaded !== undefined) return reloaded
     const time = entry.group.timeFor(stored.row, caller)
     if (time !== undefined) await time
-    const added: UniqueEntry[] = []
-    const { draft, results: settlers } = this.#execute(batch, stored, added)
+    const mayBeStale = !batch.hasLookedUp
+    const checks: Operation[] = []
+    const lookUp = async (entries: readonly UniqueEntry[]): Promise<readonly UniqueEntry[]> => {
+      const found = await this.#unique.lookUp(entries, caller, mayBeStale)
+      batch.hasLookedUp = true
+      checks.push(...found.checks)
+      return found.duplicates
+    }
+    const timers = TimerUniqueness.of(actor)
+    let executed = this.#execute(batch, stored, timers)
+    while (timers && (await timers.hasNewDuplicates(lookUp))) executed = this.#execute(batch, stored, timers)
+    const { draft, results: settlers, added } = executed
     const isChecked = draft.isChanged && !draft.isDoubtful
     // No commit would detect that these results are stale.
     if (!isValidated && !isChecked) {
@@ -329,13 +351,16 @@ export class ActorCalls {
         return this.#attempt(batch, prefetched, { stored: current, isValidated: true })
     }
     if (draft.isChanged) this.#store.requireCapacity([draft])
-    const unique = added.length > 0 ? await this.#lookUp(added, caller, !batch.hasLookedUp) : undefined
-    batch.hasLookedUp ||= unique !== undefined
+    const declared = this.#unique.beforeWrite(draft, caller)
+    if (declared !== undefined) await declared
+    const violation = added.length > 0 ? violationOf(await lookUp(added)) : undefined
     const own =
-      draft.isChanged || unique ? commitOperations(draft, this.#clusterVersion(), prefetched.size > 0) : []
-    const operations = unique === undefined ? own : [...unique.checks, ...own]
-    if (unique?.violation !== undefined)
-      return { result: { draft, settlers, violation: unique.violation }, operations: checksOf(operations) }
+      draft.isChanged || checks.length > 0
+        ? commitOperations(draft, this.#clusterVersion(), prefetched.size > 0)
+        : []
+    const operations = checks.length === 0 ? own : [...checks, ...own]
+    if (violation !== undefined)
+      return { result: { draft, settlers, violation }, operations: checksOf(operations) }
     // Many small actors can grow at once, and a timer has no arguments that would predict it.
     const repeated =
       calls[0]?.method === undefined ? this.#retryIfLarger(batch, prefetched, operations) : undefined
@@ -346,8 +371,9 @@ export class ActorCalls {
   #execute(
     batch: Batch,
     stored: StoredActor,
-    added: UniqueEntry[],
-  ): { draft: Draft; results: (() => void)[] } {
+    timers: TimerUniqueness | undefined,
+  ): { draft: Draft; results: (() => void)[]; added: readonly UniqueEntry[] } {
+    const added: UniqueEntry[] = []
     const {
       entry: { group },
       actor,
@@ -357,15 +383,17 @@ export class ActorCalls {
     } = batch
     if (gate === undefined) {
       const draft = new Draft(actor, key, stored, group.now, group.unique)
-      return { draft, results: this.#runMethods(batch, draft, added) }
+      return { draft, results: this.#runMethods(batch, draft, added), added }
     }
     const timerSpan = calls.find(({ method }) => method === undefined)?.caller.spans?.[0]
-    return gate.attempt(
+    const { draft, results } = gate.attempt(
       rowKey(actor.type, key),
       stored.row,
-      shared => new Draft(actor, key, stored, group.now, group.unique, timerSpan, shared),
+      shared => new Draft(actor, key, stored, group.now, group.unique, timerSpan, shared, timers),
       draft => this.#runMethods(batch, draft, added),
     )
+    // The timers commit even if a backlog holds the methods.
+    return { draft, results, added: results.length > 0 ? added : uniqueEntriesAddedBy(draft) }
   }
 
   /**

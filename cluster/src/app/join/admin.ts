@@ -1,4 +1,5 @@
 /** Connects an application to the admin routes and the metrics of its node. */
+import { constraintKeys } from '@synod/actors'
 import { DefiniteError, IndefiniteError, Refused } from '../../client/errors.ts'
 import { suggestion } from '../../config/suggestions.ts'
 import type { StuckSaga } from '../../node/admin/admin.ts'
@@ -30,6 +31,7 @@ import { checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
 import { Invalid } from '../model/actors/schema.ts'
 import type { Caller } from '../model/environment.ts'
 import { KeyErased } from '../model/erasure/errors.ts'
+import { constraintsIn } from '../model/indexes/constraints.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
@@ -64,6 +66,11 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
           .map(stuckSaga),
         count: sum(found.map(({ stuck }) => stuck)),
       }
+    },
+    pendingConstraints() {
+      const copy = constraintKeys.find(key => groups.of(key).isHere)
+      const record = copy && groups.of(copy).feed.kept(copy)?.row
+      return constraintsIn(record).filter(({ state }) => state === 'pending')
     },
     metrics: () => tryRead(() => applicationMetrics(app.wiring)) ?? [],
     actors: actorService(app),

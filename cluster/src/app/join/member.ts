@@ -311,6 +311,16 @@ export class Member {
     const checked = app.ready.then(() =>
       runStartupCheck(check, warn, () => this.#ending !== undefined, this.#timers.environment),
     )
+    // It follows that check, which takes any row for the data of an earlier release.
+    void checked.then(() =>
+      runStartupCheck(
+        () => app.wiring.declareConstraints(),
+        warn,
+        () => this.#ending !== undefined,
+        this.#timers.environment,
+        'record the unique constraints',
+      ),
+    )
     // Members cannot wait for each other here: their servers may not listen yet. A server that does needs `app` now.
     if (this.#hasPeers || this.#server?.listening === true) return
     const timeout = Promise.withResolvers<void>()

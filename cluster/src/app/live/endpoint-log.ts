@@ -3,6 +3,7 @@ import { errorMessage } from '@synod/runtime/protocol'
 import { decode, encode, type Failure } from '../../browser/protocol.ts'
 import type { Wiring } from '../application/wiring.ts'
 import { isStorageFull } from '../budget/storage-pause.ts'
+import { UniqueViolation } from '../model/indexes/uniqueness.ts'
 import { PublicError } from './definition.ts'
 import { RequestError } from './outcomes.ts'
 
@@ -40,6 +41,11 @@ export class EndpointLog {
       const message = `${subject} failed, because the server's storage is full`
       this.warn(message, errorMessage(error))
       return { code: 'LIMIT_EXCEEDED', message }
+    }
+    // [UQ7] Its own message has the key of an actor, which the browser may not know.
+    if (error instanceof UniqueViolation) {
+      const { code, type, index } = error
+      return { code: 'REJECTED', message: `this ${index} is already in use`, data: { code, type, index } }
     }
     if (error instanceof PublicError) {
       try {

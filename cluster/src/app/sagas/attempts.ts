@@ -6,6 +6,7 @@ import type { CallPacer } from '../calls/call-pacer.ts'
 import { NewerState } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
 import { CapacityExceeded } from '../model/idempotency/records.ts'
+import { UniqueViolation } from '../model/indexes/uniqueness.ts'
 import type { ExtendedJobContext } from '../model/jobs/definition.ts'
 import {
   backoffMs,
@@ -304,8 +305,15 @@ export function isInterruption(error: unknown): boolean {
   )
 }
 
+/** [UQ7] Whether the error of a call fails its step. A violation does not show that a call has left nothing to compensate. */
+export function rejectsStep(error: unknown, { undo }: Pick<StepRecord, 'undo'>): boolean {
+  return error instanceof Impossible || (error instanceof UniqueViolation && undo === undefined)
+}
+
 export function failureKind(error: unknown): Failed['kind'] {
-  return [Impossible, ResultUnavailable, MisplacedContext].some(kind => error instanceof kind)
+  return [Impossible, ResultUnavailable, MisplacedContext, UniqueViolation].some(
+    kind => error instanceof kind,
+  )
     ? 'permanent'
     : 'error'
 }

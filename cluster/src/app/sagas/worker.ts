@@ -7,7 +7,7 @@ import { type CallSpan, inSpan } from '../../client/tracing.ts'
 import { oldLimitBytes } from '../../node/capacity/heap-limit.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
 import type { Saga } from '../model/sagas/definition.ts'
-import { Fenced, Impossible, messageOf, ResultUnavailable, stackOf } from '../model/sagas/errors.ts'
+import { Fenced, messageOf, ResultUnavailable, stackOf } from '../model/sagas/errors.ts'
 import { evaluate } from '../model/sagas/evaluation.ts'
 import type { Claim, Failed, Fence, SagaEvent, Succeeded, TaskOutcome } from '../model/sagas/events.ts'
 import {
@@ -30,7 +30,14 @@ import type { Transaction } from '../model/transaction.ts'
 import { fromBuffer, toBuffer } from '../model/values/tags.ts'
 import { lacksArgs } from '../model/workflows/moved-args.ts'
 import { bodyName } from '../model/workflows/state.ts'
-import { type Attempt, type AttemptPorts, Attempts, failureKind, isInterruption } from './attempts.ts'
+import {
+  type Attempt,
+  type AttemptPorts,
+  Attempts,
+  failureKind,
+  isInterruption,
+  rejectsStep,
+} from './attempts.ts'
 import { type ConcurrencyLimiter, type Pool, poolOf, queueLimits } from './concurrency.ts'
 import { Invocation } from './invocation.ts'
 import type { JournalClient } from './journal-client.ts'
@@ -402,8 +409,9 @@ export class Worker {
       this.#attempts.warn(`step ${name} succeeded, but its result was not stored: ${succeeded.resultError}`)
       return succeeded
     }
-    if (task.type === 'execute' && error instanceof Impossible) return rejection(error)
-    return this.#attempts.failureOf(call, this.#attemptOf(task))
+    const attempt = this.#attemptOf(task)
+    if (task.type === 'execute' && rejectsStep(error, attempt.step)) return rejection(error)
+    return this.#attempts.failureOf(call, attempt)
   }
 
   #failed(task: Task, kind: Failed['kind'], error: unknown): Failed {

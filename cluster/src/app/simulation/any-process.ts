@@ -15,6 +15,7 @@ import type { ResultsOf, RunInput, Saga, Steps } from '../model/sagas/definition
 import type { ExtendedTransaction } from '../model/transaction.ts'
 import type { Replica } from '../replica/replicas.ts'
 import { controlMethods } from '../sagas/control.ts'
+import { constraintMethods } from '../transactions/constraint-control.ts'
 import type { Update, WatchOptionsWith } from '../watch/update.ts'
 import type { Process } from './process.ts'
 import type { Program } from './program.ts'
@@ -40,6 +41,7 @@ export class AnyProcess implements ExtendedApplication, LiveHost {
   readonly sagas: ExtendedApplication['sagas'] = this.#control('sagas', controlMethods)
   readonly queues: ExtendedApplication['queues'] = this.#control('queues', queueMethods)
   readonly schedules: ExtendedApplication['schedules'] = this.#control('schedules', scheduleMethods)
+  readonly constraints: ExtendedApplication['constraints'] = this.#control('constraints', constraintMethods)
   readonly start: App['start'] = async (type, ...input) =>
     this.handle(type, (await this.#program.calling(this.#one().application.start(type, ...input))).key)
   readonly startMany: App['startMany'] = async (type, runs) =>
@@ -169,7 +171,7 @@ export class AnyProcess implements ExtendedApplication, LiveHost {
     )
   }
 
-  #control<Part extends 'sagas' | 'queues' | 'schedules'>(
+  #control<Part extends 'sagas' | 'queues' | 'schedules' | 'constraints'>(
     part: Part,
     names: readonly (keyof ExtendedApplication[Part])[],
   ): ExtendedApplication[Part] {

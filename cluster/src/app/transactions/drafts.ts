@@ -21,7 +21,7 @@ import type { Caller } from '../model/environment.ts'
 import { foldTombstoneChecks, needsLeaderRead } from '../model/erasure/tombstones.ts'
 import { encode, type IndexResult } from '../model/indexes/encoding.ts'
 import { checkIndex, positionsIn } from '../model/indexes/index-values.ts'
-import { uniqueEntriesAddedBy } from '../model/indexes/uniqueness.ts'
+import { TimerUniqueness, uniqueEntriesAddedBy } from '../model/indexes/uniqueness.ts'
 import type { StartInput, StartOptions } from '../model/jobs/definition.ts'
 import type { Database } from '../model/reads.ts'
 import type {
@@ -447,7 +447,10 @@ export class Drafts implements ExtendedTransaction {
     const group = this.#ports.groups.of(rowKey(actor.type, key))
     // [AP17] Always yields, so that the body is awaiting the method, and appears in the stack of its error.
     await this.#ports.timeFor(group, stored.row)
-    const draft = this.#createDraft(actor, key, stored)
+    const timers = TimerUniqueness.of(actor)
+    let draft = this.#createDraft(actor, key, stored, timers)
+    while (timers && (await timers.hasNewDuplicates(added => this.#requireQueries().duplicatesAmong(added))))
+      draft = this.#createDraft(actor, key, stored, timers)
     if (rows.length > 1) this.#withCounters.push(draft)
     return this.#onOpened(draft)
   }
@@ -458,13 +461,13 @@ export class Drafts implements ExtendedTransaction {
     return draft
   }
 
-  #createDraft(actor: Actor, key: string, stored: StoredActor): Draft {
+  #createDraft(actor: Actor, key: string, stored: StoredActor, timers?: TimerUniqueness): Draft {
     const row = rowKey(actor.type, key)
     const { now, unique } = this.#ports.groups.of(row)
     return this.#ports.backlogs.open(
       row,
       stored.row,
-      shared => new Draft(actor, key, stored, now, unique, undefined, shared),
+      shared => new Draft(actor, key, stored, now, unique, undefined, shared, timers),
     )
   }
 

@@ -23,6 +23,7 @@ import { actorIn } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
 import { foldTombstoneChecks } from '../model/erasure/tombstones.ts'
 import type { Store } from '../store/store.ts'
+import type { ConstraintRecord } from './constraint-record.ts'
 import { type BatchMember, maxBodyWaitMs } from './contended-batch.ts'
 import { type DraftPorts, Drafts } from './drafts.ts'
 import type { Sequencer } from './sequencer.ts'
@@ -33,6 +34,7 @@ export interface TransactionPorts
   extends Pick<DraftPorts, 'groups' | 'lists' | 'registry' | 'level' | 'sagas'> {
   readonly store: Store
   readonly sequencer: Sequencer
+  readonly constraints: ConstraintRecord
   readonly slicer: TimeSlicer
   readonly actorCalls: ActorCalls
   readonly drops?: DropRecorder
@@ -303,6 +305,10 @@ class Execution<Result> {
     if (drafts.failure !== undefined) throw drafts.failure
     const changed = used.filter(draft => draft.isChanged)
     store.requireCapacity(changed)
+    for (const draft of changed) {
+      const declared = this.#parts.constraints.beforeWrite(draft, caller)
+      if (declared !== undefined) await declared
+    }
     const operationsOf = (draft: Draft): readonly Operation[] =>
       commitOperations(draft, level(), claimed?.has(draft.rowKey) === true)
     const operations = drafts.withQueryChecks(

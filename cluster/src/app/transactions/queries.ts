@@ -4,14 +4,14 @@ import type { Found } from '../../client/optimistic-retry.ts'
 import type { Pace } from '../calls/time-slices.ts'
 import type { Draft } from '../model/actors/draft.ts'
 import type { Registry } from '../model/actors/registry.ts'
-import type { UniqueEntry } from '../model/indexes/uniqueness.ts'
+import { type UniqueEntry, violationOf } from '../model/indexes/uniqueness.ts'
 import type { Database } from '../model/reads.ts'
 import type { Query } from '../queries/query.ts'
 import { databaseOf } from '../snapshots/database.ts'
 import { OwnWrites } from './own-writes.ts'
 import { RangeReader, type RangeReaderPorts } from './range-reader.ts'
 import { TransactionReader, type TransactionReaderPorts } from './reader.ts'
-import { firstViolation } from './unique-lookup.ts'
+import { duplicatesAmong } from './unique-lookup.ts'
 
 export interface QueryPorts extends RangeReaderPorts, Pick<TransactionReaderPorts, 'read' | 'requireOpen'> {
   readonly registry: Registry
@@ -55,8 +55,12 @@ export class TransactionQueries {
     return match
   }
 
+  duplicatesAmong(entries: readonly UniqueEntry[]): Promise<UniqueEntry[]> {
+    return duplicatesAmong(this.#ranges, this.#own, entries)
+  }
+
   async requireUnique(entries: readonly UniqueEntry[]): Promise<void> {
-    const violation = await firstViolation(this.#ranges, this.#own, entries)
+    const violation = violationOf(await this.duplicatesAmong(entries))
     if (violation !== undefined) throw violation
   }
 

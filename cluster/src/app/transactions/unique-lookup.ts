@@ -1,7 +1,8 @@
 /** [UQ1] A write that adds a value to a unique index makes a validated query for that value. */
 import type { UniqueLookup } from '../calls/actor-calls.ts'
+import type { Actor } from '../model/actors/definition.ts'
 import { keyAt } from '../model/indexes/encoding.ts'
-import { type UniqueEntry, UniqueViolation } from '../model/indexes/uniqueness.ts'
+import type { UniqueEntry } from '../model/indexes/uniqueness.ts'
 import type { Query } from '../queries/query.ts'
 import type { ListPorts } from '../queries/sources.ts'
 import { OwnWrites } from './own-writes.ts'
@@ -11,23 +12,29 @@ import { RangeReader } from './range-reader.ts'
 export function uniqueLookup(lists: ListPorts): UniqueLookup {
   return async (entries, caller, mayBeStale) => {
     const ranges = new RangeReader({ lists, caller, mayBeStale })
-    const distinct = new Map(entries.map(entry => [`${entry.index} ${entry.value}`, entry]))
-    const violation = await firstViolation(ranges, new OwnWrites(), [...distinct.values()])
-    return { checks: ranges.checks, violation }
+    const distinct = new Map(entries.map(entry => [`${entry.index} ${entry.value}${entry.key}`, entry]))
+    const duplicates = await duplicatesAmong(ranges, new OwnWrites(), [...distinct.values()])
+    return { checks: ranges.checks, duplicates }
   }
 }
 
-export async function firstViolation(
+/** `value` is encoded. */
+export function valueQuery(actor: Actor, index: string, value: string): Query {
+  const interval = { from: value, to: `${value.slice(0, -1)}\x01`, reverse: false, exact: value }
+  return { actor, prefix: '', index, interval, cursorAt: keyAt }
+}
+
+/** The entries whose value another actor has. */
+export async function duplicatesAmong(
   ranges: RangeReader,
   own: OwnWrites,
   entries: readonly UniqueEntry[],
-): Promise<UniqueViolation | undefined> {
+): Promise<UniqueEntry[]> {
   const isDuplicate = async ({ actor, key, index, value }: UniqueEntry): Promise<boolean> => {
-    const interval = { from: value, to: `${value.slice(0, -1)}\x01`, reverse: false, exact: value }
-    const query: Query = { actor, prefix: '', index, interval, cursorAt: keyAt }
+    const query = valueQuery(actor, index, value)
     const { listing } = await ranges.page(query, 2, 0, own.within(query))
     return listing.some(other => other.key !== key)
   }
-  const duplicate = entries[(await Promise.all(entries.map(isDuplicate))).indexOf(true)]
-  return duplicate && new UniqueViolation(duplicate.actor.type, duplicate.index, duplicate.key)
+  const results = await Promise.all(entries.map(isDuplicate))
+  return entries.filter((_, at) => results[at])
 }

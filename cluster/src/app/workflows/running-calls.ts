@@ -4,11 +4,12 @@ import { heapSizeOf } from '@synod/actors'
 import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
 import type { CallPacer } from '../calls/call-pacer.ts'
-import { Impossible, MisplacedContext, messageOf, storedError } from '../model/sagas/errors.ts'
+import { MisplacedContext, messageOf, storedError } from '../model/sagas/errors.ts'
 import { jsonForm, requireSupported } from '../model/sagas/results.ts'
 import { toBuffer } from '../model/values/tags.ts'
 import { type Operation, workflowLimits } from '../model/workflows/state.ts'
 import { isCancelling } from '../model/workflows/transitions.ts'
+import { rejectsStep } from '../sagas/attempts.ts'
 import type { Invocation } from '../sagas/invocation.ts'
 import type { LeaseScope, Planner } from '../sagas/planner.ts'
 import type { Report, Result } from './batch.ts'
@@ -141,7 +142,7 @@ export class RunningCalls {
       stopReason,
     )
     isOver = true
-    const result = this.#resultOf(name, call)
+    const result = this.#resultOf(step, call)
     if (result !== undefined)
       this.reports.push({
         type: 'returned',
@@ -183,10 +184,10 @@ export class RunningCalls {
   }
 
   /** Undefined if the attempt has no definite outcome. */
-  #resultOf(name: string, { end, error }: Invocation): Result | undefined {
-    if (error instanceof Impossible) return { state: 'rejected', thrown: storedError(error) }
+  #resultOf(step: Operation, { end, error }: Invocation): Result | undefined {
+    if (rejectsStep(error, step)) return { state: 'rejected', thrown: storedError(error) }
     if (end === undefined || !('value' in end)) return undefined
-    const what = `the result of step ${name}`
+    const what = `the result of step ${step.name}`
     const supportsTags = this.#scope.attempts.ports.supportsTags()
     try {
       const result = requirePayload(end.value, what, workflowLimits.stepResultBytes)

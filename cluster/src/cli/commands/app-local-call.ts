@@ -2,15 +2,14 @@
 import { errorMessage } from '@synod/runtime/errors'
 import { reportCall } from '../../admin-client/actors.ts'
 import type { FoundCluster } from '../../admin-client/find-cluster.ts'
-import { clientNodes } from '../../admin-client/node-routes.ts'
 import { outcomeUnknownExitCode } from '../../admin-client/sagas.ts'
-import { connect } from '../../app/connect/connect.ts'
 import { callMethod } from '../../app/inspection/call.ts'
 import { HttpProblem } from '../../node/gateway/problem.ts'
 import type { CallPhase, CallResult, MethodCall } from '../../node/routes/actor-messages.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { printError } from '../output.ts'
 import { type ActorModule, loadActorModule } from './actor-module.ts'
+import { connectCommand } from './app-client.ts'
 
 /** Throws as `callActor` does. */
 export async function callWithModule(
@@ -38,18 +37,12 @@ export async function callWithModule(
 }
 
 async function run(
-  { nodes, token }: FoundCluster,
+  found: FoundCluster,
   { actor, sagas }: ActorModule,
   call: MethodCall,
   idempotencyKey: string,
 ): Promise<CallResult> {
-  const app = await connect({
-    urls: [...new Set((await clientNodes(nodes, token)).map(({ url }) => url))],
-    token,
-    actors: [actor],
-    sagas,
-    worker: false,
-  })
+  const app = await connectCommand(found, { actors: [actor], sagas })
   try {
     return await callMethod(app, actor, call, idempotencyKey)
   } finally {

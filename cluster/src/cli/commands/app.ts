@@ -53,6 +53,7 @@ export const app: CommandDefinition = {
     'app get wallets acme/ann --collection ledger --reverse --url 3001/_synod',
     `app call wallets acme/ann deposit '{"amount":5}' --url 3001/_synod`,
     'app call wallets acme/ann close --module actors.js --idempotency-key ticket-42 --url 3001/_synod',
+    'app enforce users email --module actors.js --url 3001/_synod',
   ],
   define(command) {
     const add = (usage: string, summary: string): Command => {
@@ -84,6 +85,16 @@ export const app: CommandDefinition = {
       )
       .option('--tagged', 'read {"$date":"…"} and {"$bigint":"…"} as a Date and a bigint')
       .action(call)
+    const constraints = () => import('./app-constraints.ts')
+    add('constraints', 'list the unique constraints, and their states').action(async options =>
+      (await constraints()).listConstraints(options),
+    )
+    add('enforce <type> [index]', 'check the unique indexes of a type, and reject writers that lack them')
+      .requiredOption('--module <file>', 'a module that exports the actor type')
+      .action(async (type, index, options) => (await constraints()).enforceConstraints(type, index, options))
+    add('drop-constraint <type> <index>', 'accept writers that lack a unique constraint').action(
+      async (type, index, options) => (await constraints()).dropConstraint(type, index, options),
+    )
   },
 }
 

@@ -3,6 +3,8 @@ import { createReadStream, readFileSync, statSync } from 'node:fs'
 import { InvalidArgumentError, Option } from 'commander'
 import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
 import { clientNodes } from '../../admin-client/node-routes.ts'
+import { uniqueIndexesOf } from '../../app/model/indexes/markers.ts'
+import { SynodError } from '../../client/errors.ts'
 import { type Counts, totalOf } from '../../import/checkpoint.ts'
 import { type ConflictPolicy, Loader } from '../../import/loader.ts'
 import { actorRowOf, describeRecord, type ImportRecord, type Reporter } from '../../import/record.ts'
@@ -10,6 +12,7 @@ import { SocketTarget } from '../../import/socket-target.ts'
 import { inputFormats, type Staged, type StageOptions, stage } from '../../import/stage.ts'
 import { Staging } from '../../import/staging.ts'
 import type { ColumnType } from '../../import/table/values.ts'
+import type { UniqueValues } from '../../import/unique-values.ts'
 import { codeOf, exitCode, Failure, systemProblem } from '../../process/failure.ts'
 import { decodeText } from '../../process/text-input.ts'
 import { counted } from '../../text/format.ts'
@@ -17,6 +20,7 @@ import { past, within } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
 import { endProgress, print, printable, printError, printJson, progress } from '../output.ts'
 import { loadActorModule } from './actor-module.ts'
+import type { CommandClient } from './app-client.ts'
 
 interface Options
   extends WhereOptions,
@@ -68,7 +72,10 @@ export const importData: CommandDefinition = {
           'the actor type for plain rows, or the type to take from an export',
         ).conflicts('keyspace'),
       )
-      .option('--module <file>', 'a module that exports the actor type, to validate plain rows')
+      .option(
+        '--module <file>',
+        'a module that exports the actor type, to validate plain rows and check unique indexes',
+      )
       .option('--key <field>', 'the field or column that holds the key (default: key, or else id)')
       .option('--value <field>', 'store only this field, instead of an object of all fields except the key')
       .option('--dates <fields>', 'actors: the comma-separated fields to store as Date', nameList)
@@ -179,6 +186,7 @@ async function act(file: string, options: Options): Promise<void> {
   const retry = { timeoutMs: 1_000 * options.timeout, reporter }
   let target: SocketTarget | undefined
   let staging: Staging | undefined
+  let client: CommandClient | undefined
   let effect = (): string => 'nothing was written'
   try {
     if (file !== '-' && statSync(file).isDirectory()) throw new Failure(`${file} is a folder`, exitCode.usage)
@@ -190,7 +198,14 @@ async function act(file: string, options: Options): Promise<void> {
     staging = new Staging()
     const input = file === '-' ? process.stdin : createReadStream(file)
     const { id, ...staged } = await stage(input, settings, { staging, cluster: target, reporter })
-    const loader = new Loader(staging, target, { ...retry, id, onConflict: options.onConflict })
+    let unique: UniqueValues | undefined
+    if (settings.actor !== undefined && uniqueIndexesOf(settings.actor).length > 0) {
+      const { connectCommand } = await import('./app-client.ts')
+      const { UniqueValues } = await import('../../import/unique-values.ts')
+      client = await connectCommand(found, { actors: [settings.actor] })
+      unique = new UniqueValues(settings.actor, client.wiring, staging)
+    }
+    const loader = new Loader(staging, target, { ...retry, id, onConflict: options.onConflict, unique })
     const records = counted(staging.size, 'record')
     if (!options.restart) await loader.resume()
     const resumed = totalOf(loader.counts)
@@ -217,6 +232,7 @@ async function act(file: string, options: Options): Promise<void> {
     endProgress()
     target?.close()
     staging?.close()
+    await client?.close()
   }
 }
 
@@ -252,6 +268,7 @@ function readTenants(file: string): Set<string> {
 
 function explained(error: unknown, effect: string): unknown {
   if (error instanceof Failure) return new Failure(`${error.message}\n${effect}`, error.exitCode)
+  if (error instanceof SynodError) return new Failure(`${error.message}\n${effect}`)
   const isStagingError = /^SQLITE_(FULL|IOERR|CANTOPEN)/.test(codeOf(error))
   const problem = isStagingError
     ? `the temporary file failed (${(error as Error).message}): set TMPDIR to a folder with free space`

@@ -1,4 +1,5 @@
 /** `cluster status`: the verdict on the cluster, and the state of its nodes. */
+import type { GuardedConstraint } from '@synod/actors'
 import type { LinkStatus } from '@synod/runtime/host'
 import { answered, askAll, type NodeAnswer } from '../../admin-client/ask-nodes.ts'
 import { closeCauseOf } from '../../admin-client/compat/responses.ts'
@@ -54,6 +55,8 @@ interface Seen {
   readonly fullness: Readonly<Record<string, CapacityStatus>>
   /** The sagas of an application that are parked, or have made no progress for a minute. */
   readonly sagas: readonly string[]
+  /** The unique constraints that are pending. Absent if there are none. */
+  readonly constraints?: readonly string[]
   /** The last good backup that the cluster made by itself. Null if it makes none. */
   readonly backup: string | null
   /** Present until an upgrade is finalized. */
@@ -82,6 +85,7 @@ type ToldByNodes =
   | 'readReplicas'
   | 'fullness'
   | 'sagas'
+  | 'constraints'
   | 'backup'
   | 'disagreements'
   | 'clocks'
@@ -111,6 +115,7 @@ export const status = queryCommand<QueryCommandOptions & { readonly check?: true
     const fullness = Object.fromEntries(
       answered(statuses).flatMap(({ id, answer }) => (answer.fullness ? [[id, answer.fullness]] : [])),
     )
+    const constraints = pendingConstraints(statuses, sameCluster(options))
     return {
       verdict,
       health: healthOf({ ...overview, verdict }, answered(statuses).length),
@@ -126,6 +131,7 @@ export const status = queryCommand<QueryCommandOptions & { readonly check?: true
         answered(statuses).map(({ answer }) => answer),
         sameCluster(options),
       ),
+      ...(constraints.length > 0 && { constraints }),
       backup: lastBackup(overview),
       ...(overview.wayBack && { canRollBack: true }),
       unlisted: overview.unlisted,
@@ -187,6 +193,7 @@ export const status = queryCommand<QueryCommandOptions & { readonly check?: true
         ? [`upgrade  not finalized; see: ${clusterLine('upgrade', ...sameCluster(options))}`]
         : []),
       ...seen.sagas.map(text => `run      ${text}`),
+      ...(seen.constraints ?? []).map(text => `unique   ${text}`),
       ...(seen.unlisted && seen.unlisted.remedy !== verdict.requests
         ? [`config   ${seen.unlisted.remedy}`]
         : []),
@@ -236,6 +243,21 @@ interface StatusAnswer {
   readonly stuck?: readonly StuckSaga[]
   /** Missing in the responses of 0.2.0, which has no saga administration. */
   readonly stuckCount?: number
+  readonly pendingConstraints?: readonly GuardedConstraint[]
+}
+
+function pendingConstraints(
+  statuses: readonly NodeAnswer<StatusAnswer>[],
+  where: readonly string[],
+): string[] {
+  const lines = answered(statuses)
+    .flatMap(({ answer }) => answer.pendingConstraints ?? [])
+    .map(({ type, index, rejectsOtherWriters }) => {
+      const command = clusterLine('app', 'enforce', type, index, '--module', 'FILE', ...where)
+      const others = rejectsOtherWriters ? 'are rejected' : 'can create duplicates'
+      return printable(`${type} ${index} is pending, and writers without it ${others}; run: ${command}`)
+    })
+  return [...new Set(lines)]
 }
 
 /** The health rules run at intervals, and the headline must not contradict the sagas listed below it. */

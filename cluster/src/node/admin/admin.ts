@@ -3,6 +3,7 @@
  * of a node that was started with them. Access is checked earlier (http/auth/access.ts).
  */
 
+import type { GuardedConstraint } from '@synod/actors'
 import {
   type GroupLog,
   type GroupStatus,
@@ -101,6 +102,8 @@ export interface AdminOptions
   readonly logLines: () => Promise<readonly LogLine[]>
   readonly fullness: () => CapacityStatus
   readonly residentBytes: () => number
+  /** By the local replica. Undefined without an application. */
+  readonly pendingConstraints?: () => readonly GuardedConstraint[] | undefined
   /** The most urgent first. */
   readonly stuck: (limit: number) => { readonly sagas: readonly StuckSaga[]; readonly count: number }
   readonly level: Pick<
@@ -190,7 +193,17 @@ function json(c: Context, value: unknown): Response {
   return c.body(toJson(value), 200, { 'Content-Type': 'application/json' })
 }
 
-function statusOf({ now, node, cluster, members, fullness, stuck, secret, residentBytes }: AdminOptions) {
+function statusOf({
+  now,
+  node,
+  cluster,
+  members,
+  fullness,
+  stuck,
+  secret,
+  residentBytes,
+  pendingConstraints,
+}: AdminOptions) {
   const stuckSagas = stuck(maxStuckSagas)
   return {
     cluster,
@@ -206,6 +219,7 @@ function statusOf({ now, node, cluster, members, fullness, stuck, secret, reside
     tls: now().tls,
     stuck: stuckSagas.sagas,
     stuckCount: stuckSagas.count,
+    pendingConstraints: pendingConstraints?.(),
     kernel: node.kernel?.stats() ?? null,
     turn: node.turn(),
     faults: node.faults === undefined ? null : node.faults.rules().length,

@@ -13,8 +13,9 @@ import { type AppendTotals, MethodChanges } from '../collections/method-changes.
 import { CollectionWrites } from '../collections/writes.ts'
 import type { ClusterTime } from '../environment.ts'
 import type { IndexResult } from '../indexes/encoding.ts'
-import { type EntryChange, EntryChanges } from '../indexes/entry-changes.ts'
+import { type EntryChange, EntryChanges, rowWrite } from '../indexes/entry-changes.ts'
 import { hasValue } from '../indexes/index-values.ts'
+import type { TimerUniqueness } from '../indexes/uniqueness.ts'
 import { Agenda, scheduledIn } from '../schedules/agenda.ts'
 import type { ScheduleStep } from '../schedules/cron.ts'
 import type { SharedPass } from '../schedules/timer-pass.ts'
@@ -91,6 +92,7 @@ export class Draft {
   readonly #indexes: EntryChanges | undefined
   readonly #counters: DraftCounters | undefined
   readonly #collections: CollectionWrites | undefined
+  readonly #timerUniqueness: TimerUniqueness | undefined
   /** After the last method or timer that did not throw. */
   #row: Row | undefined
   /** With `alwaysStore`, an assignment stores the row and all counters, whatever their values (AP81). */
@@ -110,7 +112,9 @@ export class Draft {
     unique = (): string => crypto.randomUUID(),
     timerSpan?: CallSpan,
     shared?: SharedPass,
+    timerUniqueness?: TimerUniqueness,
   ) {
+    this.#timerUniqueness = timerUniqueness
     this.actor = actor
     this.key = key
     this.rowKey = rowKey(actor.type, key)
@@ -315,6 +319,7 @@ export class Draft {
     const row = needsRow ? withHeads(rowOf(actor, state, scheduled), heads) : undefined
     // No query would find an actor for which an index function throws. One that is already so can still be read (AP55).
     if (this.#indexes !== undefined && this.#differ(row, this.#row)) this.#indexes.check(row)
+    if (options.isTimer) this.#timerUniqueness?.check(rowWrite(actor, this.key, this.storedRow, row))
     this.#mustStore ||= isWritten || (alwaysStore && needsRow && this.#differ(row, this.#row))
     this.#row = row ?? this.#placeholder(scheduled.outbox)
     this.#counters?.add(counters)

@@ -1,5 +1,6 @@
 /** The index entries of a draft's row, before and after its methods. A write evaluates each index function once for each. */
 import type { Actor } from '../actors/definition.ts'
+import { rowKey } from '../actors/keys.ts'
 import type { Row } from '../actors/row.ts'
 import { positionsIn, requirePositions } from './index-values.ts'
 
@@ -13,6 +14,20 @@ export interface EntryChange {
   readonly removed: readonly string[]
   /** False if the index function fails for either row. */
   readonly isKnown: boolean
+}
+
+/** The change of an actor's row. A draft is one. */
+export interface RowWrite {
+  readonly actor: Actor
+  readonly key: string
+  readonly row: Row | undefined
+  readonly storedRow: Row | undefined
+  readonly entryChanges: readonly EntryChange[]
+}
+
+export function rowWrite(actor: Actor, key: string, storedRow: Row | undefined, row: Row | undefined): RowWrite {
+  const entryChanges = new EntryChanges(actor, rowKey(actor.type, key), storedRow).to(row)
+  return { actor, key, row, storedRow, entryChanges }
 }
 
 export class EntryChanges {

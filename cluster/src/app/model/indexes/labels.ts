@@ -1,8 +1,9 @@
 /** [TQ3] The labels by which a write states which index entries it changes, and the bounds with which they are compared. */
-import { hash32, type IndexLabels, transactionLimits } from '@synod/actors'
+import { constraintId, hash32, type IndexLabels, transactionLimits } from '@synod/actors'
 import type { Actor } from '../actors/definition.ts'
-import type { Draft } from '../actors/draft.ts'
 import { identityOf } from '../index-identity/identity.ts'
+import type { RowWrite } from './entry-changes.ts'
+import { uniqueIndexesOf } from './markers.ts'
 
 /** The keys of a type count as one more index, for `list`. */
 export const keyIndex = 0
@@ -23,9 +24,11 @@ export function indexIds(actor: Actor): ReadonlyMap<string, number> {
 }
 
 /** For the write of a draft's row. An index is omitted if its entries are unknown or too many, which only adds conflicts. */
-export function labelsOf({ actor, key, row, storedRow, entryChanges }: Draft): IndexLabels {
+export function labelsOf({ actor, key, row, storedRow, entryChanges }: RowWrite): IndexLabels {
   const staysStored = row !== undefined && storedRow !== undefined
   const labels: (number | string)[] = staysStored ? [keyIndex] : [keyIndex, truncated(key)]
+  // [TX70] The group rejects a write without these, so they are never omitted.
+  for (const name of uniqueIndexesOf(actor)) labels.push(constraintId(actor.type, name))
   let length = lengthOf(labels)
   for (const { index, added, removed, isKnown } of entryChanges) {
     if (!isKnown) continue

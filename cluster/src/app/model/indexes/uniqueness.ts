@@ -1,7 +1,7 @@
 /** [UQ1] The entries that a write adds to unique indexes, and the error for a duplicate. */
 import { DefiniteError } from '../../../client/errors.ts'
 import type { Actor } from '../actors/definition.ts'
-import type { Draft } from '../actors/draft.ts'
+import { type RowWrite, rowWrite } from './entry-changes.ts'
 import { uniqueIndexesOf } from './markers.ts'
 
 /** Another actor has the same value in a unique index. No changes were applied. */
@@ -34,13 +34,60 @@ export interface UniqueEntry {
 const none: readonly UniqueEntry[] = []
 
 /** An unchanged value needs no lookup, so an actor that already has a duplicate can still be changed. */
-export function uniqueEntriesAddedBy(draft: Draft): readonly UniqueEntry[] {
-  const { actor, key } = draft
+export function uniqueEntriesAddedBy(write: RowWrite): readonly UniqueEntry[] {
+  const { actor, key, row, storedRow } = write
   const names = uniqueIndexesOf(actor)
-  if (names.length === 0 || draft.row === draft.storedRow) return none
-  return draft.entryChanges
+  if (names.length === 0 || row === storedRow || row?.isPlaceholder) return none
+  // A placeholder is what remains of a deleted actor, so its values have not been checked.
+  const { entryChanges } = storedRow?.isPlaceholder ? rowWrite(actor, key, undefined, row) : write
+  return entryChanges
     .filter(({ index }) => names.includes(index))
     .flatMap(({ index, added }) =>
       added.map(position => ({ actor, key, index, value: position.slice(0, -key.length) })),
     )
+}
+
+/**
+ * [UQ6] Makes the handler of a timer throw if it adds a duplicate. Handlers are synchronous, so the caller fires the timers,
+ * looks up what they have added, and fires them again on a new draft if it has found duplicates.
+ */
+export class TimerUniqueness {
+  /** Whether each entry is known to be a duplicate. */
+  readonly #seen = new Map<string, boolean>()
+  readonly #unchecked: UniqueEntry[] = []
+
+  /** Undefined for a type that needs none. */
+  static of(actor: Actor): TimerUniqueness | undefined {
+    const isNeeded = actor.definition.timers !== undefined && uniqueIndexesOf(actor).length > 0
+    return isNeeded ? new TimerUniqueness() : undefined
+  }
+
+  /** For the row that a handler would leave. */
+  check(write: RowWrite): void {
+    for (const entry of uniqueEntriesAddedBy(write)) {
+      const isDuplicate = this.#seen.get(nameOf(entry))
+      if (isDuplicate) throw new UniqueViolation(entry.actor.type, entry.index, entry.key)
+      if (isDuplicate !== undefined) continue
+      this.#seen.set(nameOf(entry), false)
+      this.#unchecked.push(entry)
+    }
+  }
+
+  /** Resolves to whether the timers must fire again. */
+  async hasNewDuplicates(
+    duplicatesAmong: (entries: readonly UniqueEntry[]) => Promise<readonly UniqueEntry[]>,
+  ): Promise<boolean> {
+    const duplicates = this.#unchecked.length === 0 ? none : await duplicatesAmong(this.#unchecked.splice(0))
+    for (const entry of duplicates) this.#seen.set(nameOf(entry), true)
+    return duplicates.length > 0
+  }
+}
+
+function nameOf({ index, value }: UniqueEntry): string {
+  return `${index} ${value}`
+}
+
+export function violationOf(duplicates: readonly UniqueEntry[]): UniqueViolation | undefined {
+  const [first] = duplicates
+  return first && new UniqueViolation(first.actor.type, first.index, first.key)
 }

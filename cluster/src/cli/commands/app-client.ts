@@ -1,0 +1,16 @@
+/** Connects a command to an application as a client. It loads the whole library, so commands import it on demand. */
+import type { FoundCluster } from '../../admin-client/find-cluster.ts'
+import { clientNodes } from '../../admin-client/node-routes.ts'
+import type { Application } from '../../app/application/application.ts'
+import { type Connected, type ConnectionOptions, connect } from '../../app/connect/connect.ts'
+
+export type CommandClient = Application & Pick<Connected, 'close'>
+
+/** The client runs no background work. The caller closes it. */
+export async function connectCommand(
+  { nodes, token }: FoundCluster,
+  code: Pick<ConnectionOptions, 'actors' | 'sagas' | 'deadlineMs'>,
+): Promise<CommandClient> {
+  const urls = [...new Set((await clientNodes(nodes, token)).map(({ url }) => url))]
+  return (await connect({ urls, token, ...code, worker: false })) as unknown as CommandClient
+}
