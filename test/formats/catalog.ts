@@ -40,6 +40,7 @@ import type { EntryRow, Marker } from '../../cluster/src/app/model/collections/f
 import type { LegacyJournal } from '../../cluster/src/app/model/compat/legacy-journal.ts'
 import type { ErasureRow } from '../../cluster/src/app/model/erasure/marker-format.ts'
 import type { OnceRecord } from '../../cluster/src/app/model/idempotency/once.ts'
+import type { StoredConstraint } from '../../cluster/src/app/model/indexes/constraints.ts'
 import type { DedupeState, ScheduleState } from '../../cluster/src/app/model/jobs/rows.ts'
 import type { QueueState } from '../../cluster/src/app/model/queues/queue-actor.ts'
 import type { StoredJournal } from '../../cluster/src/app/model/sagas/journal-format.ts'
@@ -144,6 +145,7 @@ export interface DeclaredTypes {
   'library erasure marker': ErasureRow
   'library idempotency record': OnceRecord
   'library call record': CallRecord
+  'library constraint': StoredConstraint
   'library initial state': InitialStateRecord
   'library legacy counters': LegacyCountersRecord
   'library saga journal': StoredJournal

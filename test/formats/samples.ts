@@ -16,6 +16,7 @@ import { shopKeyspaces } from '../../actors/src/shop/keyspaces.ts'
 import { measures } from '../../actors/src/shop/measures.ts'
 import { plans } from '../../actors/src/shop/plans.ts'
 import { orders, payment, stock } from '../../actors/src/shop/shop.ts'
+import { constraintId, constraintKeys } from '../../actors/src/transactions/constraints.ts'
 import { hash53 } from '../../actors/src/transactions/dedup/expired-ids.ts'
 import { placementIndexes } from '../../actors/src/transactions/migration/placement-index.ts'
 import { tables, txKey } from '../../actors/src/transactions/rows.ts'
@@ -159,6 +160,8 @@ function keys(): Record<string, unknown> {
     'sample index names': [storedName('carts', 'byUser'), ...placementIndexes(shard).map(({ name }) => name)],
     'sample name of a multi-entry index': storedName('carts', 'byItem', true),
     'sample key of an import checkpoint': checkpointKey('id', { keyspace: 'kv', index: 1 }),
+    'sample key of the constraints': constraintKeys[1],
+    'sample label of a constraint': constraintId('users', 'email'),
     'sample key of an erasure marker': erasureKey('acme/'),
     'sample key of a collection entry': entryKey(entryPrefix('carts', 'acme/7', 'items'), head, 7),
     'sample key of a collection marker': markerKey('acme/7', head),

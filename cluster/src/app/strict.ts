@@ -16,7 +16,6 @@ export * from './index.ts'
 export type { ExtendedQueueControl as QueueControl } from './jobs/queue-control.ts'
 export type { ExtendedScheduleControl as ScheduleControl } from './jobs/schedules.ts'
 export type { ExtendedJoined as Joined } from './join/member.ts'
-export type { Constraint } from './model/indexes/constraints.ts'
 export type { ExtendedJobContext as JobContext } from './model/jobs/definition.ts'
 export type { ExtendedQueryDatabase as QueryDatabase } from './model/reads.ts'
 export type { ExtendedStepContext as StepContext } from './model/sagas/definition.ts'
@@ -27,7 +26,6 @@ export type {
   ExtendedWorkflowStepContext as WorkflowStepContext,
 } from './model/workflows/definition.ts'
 export type { ExtendedSagaControl as SagaControl } from './sagas/control.ts'
-export type { ConstraintControl, Enforcement } from './transactions/constraint-control.ts'
 
 /** The argument of `job`. */
 export type JobDefinition<Args = never, Result = unknown, Input = unknown> = synod.JobDefinition<

@@ -4,8 +4,9 @@ import type { Wiring } from '../app/application/wiring.ts'
 import type { Actor } from '../app/model/actors/definition.ts'
 import type { Row } from '../app/model/actors/row.ts'
 import type { Caller } from '../app/model/environment.ts'
+import { type RowWrite, rowWrite } from '../app/model/indexes/entry-changes.ts'
 import { labelsOf } from '../app/model/indexes/labels.ts'
-import { type RowWrite, type UniqueEntry, uniqueEntriesAddedBy } from '../app/model/indexes/uniqueness.ts'
+import { type UniqueEntry, uniqueEntriesAddedBy } from '../app/model/indexes/uniqueness.ts'
 import { uniqueLookup } from '../app/transactions/unique-lookup.ts'
 import { DefiniteError, Unavailable } from '../client/errors.ts'
 import { Failure } from '../process/failure.ts'
@@ -54,7 +55,7 @@ export class UniqueValues {
       if (record === undefined || (operation.op !== 'put' && operation.op !== 'delete')) return operation
       written.push(record)
       const row = operation.op === 'put' ? (operation.value as unknown as Row) : undefined
-      return { ...operation, indexLabels: labelsOf({ ...this.#writeOf(record, existing), row }) }
+      return { ...operation, indexLabels: labelsOf(this.#writeOf(record, existing, row)) }
     })
     const { checks, problems } = await this.#check(written, existing)
     const [first] = problems
@@ -72,7 +73,10 @@ export class UniqueValues {
       problems.set(record, { line: record.line, problem })
     }
     const entries = records.flatMap(record =>
-      uniqueEntriesAddedBy(this.#writeOf(record, existing)).map(entry => ({ ...entry, record })),
+      uniqueEntriesAddedBy(this.#writeOf(record, existing, actorRowOf(record))).map(entry => ({
+        ...entry,
+        record,
+      })),
     )
     for (const entry of entries) {
       const firstLine = this.#staging.claimValue(entry, entry.record.line)
@@ -90,14 +94,8 @@ export class UniqueValues {
     return { checks, problems: [...problems.values()] }
   }
 
-  #writeOf(record: ImportRecord, existing: ExistingRows): RowWrite {
-    return {
-      actor: this.#actor,
-      key: actorNameOf(record).key,
-      rowKey: record.key,
-      row: actorRowOf(record),
-      storedRow: storedRowOf(record, existing),
-    }
+  #writeOf(record: ImportRecord, existing: ExistingRows, row: Row | undefined): RowWrite {
+    return rowWrite(this.#actor, actorNameOf(record).key, storedRowOf(record, existing), row)
   }
 
   async #call<Result>(step: (caller: Caller) => Promise<Result>): Promise<Result> {

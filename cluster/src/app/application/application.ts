@@ -400,7 +400,9 @@ export interface App
 /** `Application` of `synod/strict`. Later releases may add members, so do not implement it. */
 export interface ExtendedApplication
   extends Omit<App, 'transaction' | 'once'>,
-    Pick<Application, 'transaction' | 'once' | 'query' | 'exists' | 'constraints'> {
+    Pick<Application, 'transaction' | 'once' | 'query' | 'exists'> {
+  /** Lists, enforces and drops unique constraints. */
+  readonly constraints: ConstraintControl
   /** Inspects, cancels and retries the sagas of all processes. */
   readonly sagas: ExtendedSagaControl
   /** Pauses, resumes and drains queues, and changes their limits. */

@@ -25,7 +25,12 @@ export interface RowWrite {
   readonly entryChanges: readonly EntryChange[]
 }
 
-export function rowWrite(actor: Actor, key: string, storedRow: Row | undefined, row: Row | undefined): RowWrite {
+export function rowWrite(
+  actor: Actor,
+  key: string,
+  storedRow: Row | undefined,
+  row: Row | undefined,
+): RowWrite {
   const entryChanges = new EntryChanges(actor, rowKey(actor.type, key), storedRow).to(row)
   return { actor, key, row, storedRow, entryChanges }
 }
