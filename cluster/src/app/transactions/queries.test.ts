@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { actor, collection, counter, UniqueViolation, unique } from '../index.ts'
-import { labelBounds } from '../model/indexes/labels.ts'
+import { labelBounds, mergedLabels } from '../model/indexes/labels.ts'
 import type { ExtendedTransaction as Tx } from '../model/transaction.ts'
 import { type Deployment, deploy, numbered } from '../queries/deployments.fixture.ts'
 import { maxQueriedRows } from './reader.ts'
@@ -104,6 +104,17 @@ describe.each<[string, number | undefined, boolean]>([
         return found.key
       })
       expect(first).toBe('acme/ann')
+    }))
+
+  test('[TQ3] [TB4] a batch keeps the labels of a write that a later one replaces', () =>
+    run(async (app, other, { environment }) => {
+      await book(other, 'hot', 'b', 0)
+      await environment.sleep(500)
+      // The first one commits alone, and the others queue behind it.
+      const changes = [{ note: 'first' }, { note: 'second' }, { room: 'a' }, { note: 'last' }]
+      const move = () =>
+        Promise.all(changes.map(change => other.transaction(tx => tx.get(Booking, 'hot').update(change))))
+      expect(await attemptsOf(app, tx => tx.count(Booking, 'room', inRoom('a')), move)).toEqual([0, 1])
     }))
 
   test('[TQ4] writes outside the ranges cause no conflict', () =>
@@ -295,3 +306,17 @@ test('[TQ3] a long value conflicts with its range, although its label is truncat
       ({ from, to }) => from.isWellFormed() && from <= key && from < to,
     )
   }))
+
+test('[TQ3] merged labels omit an entry that is restored, and an index that one write has not evaluated', () => {
+  const long = 'l'.repeat(160)
+  expect(mergedLabels([0, 7, 'a', 'b', long, 8], [0, 'key', 7, 'b', 'c', long, 9])).toEqual([
+    0,
+    'key',
+    7,
+    'a',
+    'c',
+    long,
+  ])
+  const many = (prefix: string) => [0, 7, ...numbered(prefix, 400)]
+  expect(mergedLabels(many('a'), many('b'))).toEqual([0])
+})

@@ -1,6 +1,7 @@
 /** [TB4] Merges the operations of consecutive transactions into one commit: each row's first condition and last write. */
 import { defaultSessionLimits, type Operation, sizeOf } from '@synod/actors'
 import type { Found } from '../../client/optimistic-retry.ts'
+import { mergedLabels } from '../model/indexes/labels.ts'
 
 export type RowOperation = Extract<Operation, { op: 'check' | 'put' | 'delete' }>
 
@@ -54,7 +55,10 @@ export class WriteBatch {
     const { key } = source
     const earlier = this.#entries.get(key)
     if (earlier !== undefined && source.op === 'check') return
-    const merged = earlier === undefined ? source : withCondition(source, earlier.merged.version)
+    const merged =
+      earlier === undefined
+        ? source
+        : withCondition(withLabels(source, earlier.merged), earlier.merged.version)
     this.#entries.set(key, { merged, source, bytes })
     this.#bytes += bytes - (earlier?.bytes ?? 0)
     if (source.op === 'put') this.#rows.set(key, { value: source.value, version: this.#nextVersion() })
@@ -69,6 +73,12 @@ export class WriteBatch {
   get sources(): readonly RowOperation[] {
     return Array.from(this.#entries.values(), ({ source }) => source)
   }
+}
+
+/** [TQ3] The labels of a write describe its change to the uncommitted row, but the group needs the change to the stored one. */
+function withLabels(write: RowOperation, earlier: RowOperation): RowOperation {
+  if (write.op === 'check' || earlier.op === 'check' || write.indexLabels === undefined) return write
+  return { ...write, indexLabels: mergedLabels(earlier.indexLabels ?? [], write.indexLabels) }
 }
 
 function withCondition({ version: _, ...write }: RowOperation, version: number | undefined): RowOperation {

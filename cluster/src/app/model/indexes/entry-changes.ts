@@ -79,7 +79,7 @@ export class EntryChanges {
 }
 
 /** Those of `entries` that `others` lacks. */
-function missingIn(others: readonly string[], entries: readonly string[]): string[] {
+export function missingIn(others: readonly string[], entries: readonly string[]): string[] {
   if (others.length <= 1) return entries.filter(entry => entry !== others[0])
   const known = new Set(others)
   return entries.filter(entry => !known.has(entry))

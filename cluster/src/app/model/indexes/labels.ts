@@ -1,8 +1,8 @@
 /** [TQ3] The labels by which a write states which index entries it changes, and the bounds with which they are compared. */
-import { constraintId, hash32, type IndexLabels, transactionLimits } from '@synod/actors'
+import { constraintId, entriesIn, hash32, type IndexLabels, transactionLimits } from '@synod/actors'
 import type { Actor } from '../actors/definition.ts'
 import { identityOf } from '../index-identity/identity.ts'
-import type { RowWrite } from './entry-changes.ts'
+import { missingIn, type RowWrite } from './entry-changes.ts'
 import { uniqueIndexesOf } from './markers.ts'
 
 /** The keys of a type count as one more index, for `list`. */
@@ -36,6 +36,22 @@ export function labelsOf({ actor, key, row, storedRow, entryChanges }: RowWrite)
     if (length + lengthOf(own) > transactionLimits.labelsLength) continue
     length += lengthOf(own)
     labels.push(...own)
+  }
+  return labels
+}
+
+/**
+ * For one write that replaces two consecutive writes of a row. An entry that both have changed is as it was before, unless its
+ * label may be truncated, and so may stand for two entries.
+ */
+export function mergedLabels(first: IndexLabels, second: IndexLabels): IndexLabels {
+  const labels: (number | string)[] = []
+  for (const id of second.filter(label => typeof label === 'number')) {
+    const [earlier, later] = [entriesIn(first, id), entriesIn(second, id)]
+    if (earlier === undefined || later === undefined) continue
+    const long = later.filter(entry => entry.length >= transactionLimits.labelLength)
+    const own = [id, ...new Set([...missingIn(later, earlier), ...missingIn(earlier, later), ...long])]
+    if (lengthOf(labels) + lengthOf(own) <= transactionLimits.labelsLength) labels.push(...own)
   }
   return labels
 }
