@@ -7,8 +7,9 @@ import { type Actor, actor } from '../model/actors/definition.ts'
 import { collection } from '../model/collections/collection.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { Courier } from '../queries/courier.fixture.ts'
-import { Process } from '../simulation/process.ts'
+import { nodesFor, Process, type ProcessOptions } from '../simulation/process.ts'
 import { Store } from '../store/store.ts'
+import type { Transaction as WithQueries } from '../strict.ts'
 import { predicateOf } from './compat/predicates.ts'
 
 const Stock = actor({
@@ -67,11 +68,28 @@ function interrupted<Result>(
   )
 }
 
+/** The members report cluster version 5, so a validated take uses tracked predicates. `later`: the code of all but the first. */
+function playAtVersion5(
+  program: Program,
+  { replicas, later = actors }: { replicas?: number; later?: ProcessOptions['actors'] } = {},
+): Promise<void> {
+  const sim = new Simulation({ seed: 1, nodes: nodesFor(replicas) })
+  return sim.play(environment => {
+    const apps = sim.nodes.map((node, at) => {
+      const options = { actors: at === 0 ? actors : later, replicas, level: () => 5 }
+      return new Process({ sim, node, environment, asleepMs: () => 0 }, options).application
+    })
+    return program({ environment, apps: apps as unknown as Cluster['apps'] })
+  })
+}
+
 afterEach(() => void vi.restoreAllMocks())
 
 describe.each<[string, (program: Program) => Promise<void>]>([
   ['one group', program => play(actors, program)],
   ['five groups', program => playGroups(() => actors, program)],
+  ['one group at cluster version 5', program => playAtVersion5(program)],
+  ['five groups at cluster version 5', program => playAtVersion5(program, { replicas: 3 })],
 ])('with %s', (_, run) => {
   test('[VD1] concurrent calls read distinct values, and a read before an error is validated', () =>
     run(async ({ apps }) => {
@@ -166,7 +184,7 @@ describe.each<[string, (program: Program) => Promise<void>]>([
 })
 
 test('[VD5] a retry takes a match of its snapshot that has since left the index', () =>
-  play(actors, async ({ apps: [a, b], environment }) => {
+  playAtVersion5(async ({ apps: [a, b], environment }) => {
     const ann = b.get(Courier, 'ann')
     await ann.start({ zone: 'north' })
     const gates = [() => b.get(Stock, 'a').add(), () => ann.assign({ order: 'o' })].map(write => {
@@ -192,18 +210,28 @@ test('[VD5] a retry takes a match of its snapshot that has since left the index'
 
 test.each([{}, { free: (): string => 'elsewhere' }])(
   '[VD4] a match is detected if its writer has the indexes %o',
-  index => {
+  async index => {
     const Other = actor({ ...Courier.definition, index } as never) as Actor as typeof Courier
-    return play(
-      [Courier],
-      async ({ apps: [a, b] }) => {
-        const taken = await interrupted(a, takeFree, () => b.get(Other, 'ann').start({ zone: 'north' }))
-        expect(taken?.key).toBe('ann')
-      },
-      [Other],
-    )
+    const program: Program = async ({ apps: [a, b] }) => {
+      const taken = await interrupted(a, takeFree, () => b.get(Other, 'ann').start({ zone: 'north' }))
+      expect(taken?.key).toBe('ann')
+    }
+    await play([Courier], program, [Other])
+    await playAtVersion5(program, { later: [Other] })
   },
 )
+
+test('[VD3] [TQ6] at cluster version 5, an empty take checks a predicate, and a query is refused', () =>
+  playAtVersion5(async ({ apps: [app] }) => {
+    const commit = vi.spyOn(Store.prototype, 'commitAlone')
+    expect(await app.transaction(takeFree)).toBeUndefined()
+    expect(commit.mock.lastCall?.[0]).toMatchObject([
+      { op: 'check', predicate: predicateOf(Courier, 'free', 'north') },
+    ])
+    await expect(app.transaction(tx => (tx as WithQueries).find(Courier, 'free', 'north'))).rejects.toThrow(
+      /queries in transactions .* need cluster version 6.*synod upgrade --confirm/,
+    )
+  }))
 
 test('[VD6] below cluster version 4, only a validated take is rejected', () => {
   const sim = new Simulation({ seed: 1, nodes: ['n1'] })
