@@ -4,6 +4,7 @@ import { collections } from './collections.ts'
 import { context } from './context.ts'
 import { counters } from './counters.ts'
 import { erasure } from './erasure.ts'
+import { predicates } from './predicates.ts'
 import { queries } from './queries.ts'
 import { sagas } from './sagas.ts'
 import { store } from './store.ts'
@@ -19,6 +20,7 @@ export const features: Readonly<Record<string, Feature>> = {
   context,
   counters,
   erasure,
+  predicates,
   queries,
   sagas,
   store,
