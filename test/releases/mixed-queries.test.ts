@@ -6,7 +6,9 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import * as current from '../../cluster/src/app/index.ts'
+import type { Transaction } from '../../cluster/src/app/strict.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { driverOf, hire } from './drivers.fixture.ts'
 import { checkOut } from './released.ts'
 
 test('[OQ6] members of d7cd9f5c and of this release serve the queries of each other', async () => {
@@ -49,4 +51,42 @@ test('[OQ6] members of d7cd9f5c and of this release serve the queries of each ot
     const second = await app.find(Item, 'n', { lt: 40 }, { ...options, after: first.next })
     expect(keysOf([...first, ...second])).toEqual(keys.slice(0, 40).reverse())
   }
+})
+
+test('[TQ6] [VD3] beside members of 6908c58a, a query in a transaction is refused, and a validated take works', async () => {
+  const source = await checkOut('6908c58a')
+  onTestFinished(() => rmSync(source, { recursive: true }))
+  const released: typeof current = createRequire(import.meta.url)(join(source, 'cluster/src/app/index.ts'))
+  const base = await freeBasePort()
+  const members = Object.fromEntries([0, 1, 2].map(at => [`n${at + 1}`, `127.0.0.1:${base + at}`]))
+  const running = new Set<() => Promise<void>>()
+  onTestFinished(async () => void (await Promise.all([...running].map(stop => stop()))))
+  const start = async (library: typeof current, at: number) => {
+    const server = createServer()
+    await once(server.listen(base + at, '127.0.0.1'), 'listening')
+    const name = `n${at + 1}`
+    const Driver = driverOf(library)
+    const options = { name, members, server, data: join(source, name), secret: 'a secret of the test' }
+    const app = await library.join({ ...options, actors: [Driver], deadlineMs: 60_000 })
+    const stop = async (): Promise<void> => {
+      running.delete(stop)
+      await app.leave()
+      server.close().closeAllConnections()
+    }
+    running.add(stop)
+    return { app, Driver, stop }
+  }
+  const [first, old] = await Promise.all([start(released, 0), start(released, 1), start(released, 2)])
+  await expect.poll(() => hire(old, 'south', 'ann')).toBe('ann')
+  await first.stop()
+  const upgraded = await start(current, 0)
+  await expect.poll(() => hire(upgraded, 'south', 'bob')).toBe('ann')
+
+  await expect(
+    upgraded.app.transaction(tx => (tx as Transaction).find(upgraded.Driver, 'zone', 'south')),
+  ).rejects.toThrow(/queries in transactions .* need cluster version 6.*synod upgrade --confirm/)
+  const hired = await Promise.all(
+    [old, upgraded, old, upgraded].map((one, at) => hire(one, 'north', `d${at}`)),
+  )
+  expect(new Set(hired).size).toBe(1)
 })

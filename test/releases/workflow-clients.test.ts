@@ -9,6 +9,7 @@ import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import { runProgram } from '../processes/cluster.fixture.ts'
 import { expectClusterVersion } from './club.fixture.ts'
 import { outputOf } from './commands.ts'
+import { type Dispatcher, driverOf, hire } from './drivers.fixture.ts'
 import { Offices, officeToday, secret } from './offices.ts'
 import { checkOut } from './released.ts'
 
@@ -114,4 +115,32 @@ test('[VL2, VL3] a client of 6d6827d0 gets NewerState for dates, and its objects
     () => app.run(Stamp, 's').then(() => old.app.run(old.Stamp, 's')),
   ])
     await expect(read()).rejects.toMatchObject({ name: 'NewerState' })
+})
+
+test('[TX44] [TX56] a client of 6908c58a and a current one detect the matches that the other writes', async () => {
+  const { released, url } = await startFinalized('6908c58a')
+  const open = async (library: typeof current): Promise<Dispatcher> => {
+    const Driver = driverOf(library)
+    const options = { urls: [url], token: adminToken(secret), worker: false, deadlineMs: 120_000 }
+    const app = await library.connect({ ...options, actors: [Driver] })
+    onTestFinished(() => app.close())
+    return { app, Driver }
+  }
+  const [old, upgraded] = [await open(released), await open(current)]
+  for (const [zone, taker, writer] of [
+    ['north', old, upgraded],
+    ['south', upgraded, old],
+  ] as const) {
+    const searched = Promise.withResolvers<void>()
+    const written = searched.promise.then(() => writer.app.get(writer.Driver, `first-${zone}`).move(zone))
+    const interfere = (): Promise<unknown> => {
+      searched.resolve()
+      return written
+    }
+    expect(await hire(taker, zone, `second-${zone}`, interfere)).toBe(`first-${zone}`)
+  }
+  const hired = await Promise.all(
+    [old, upgraded, old, upgraded].map((one, at) => hire(one, 'west', `d${at}`)),
+  )
+  expect(new Set(hired).size).toBe(1)
 })
