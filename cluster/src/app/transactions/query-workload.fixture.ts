@@ -66,6 +66,7 @@ export async function runQueries(seed: number, scenario: Scenario): Promise<read
     const first = callers[0] as Caller
 
     await workload.submit(first, [{ op: 'count', source: { prefix: '' } }])
+    if (callers.some(({ code }) => code === 'old')) await admitOldCode(callers)
     const faults = async (): Promise<void> => {
       const leader = (): NodeId | undefined => processes.find(({ leads }) => leads)?.node
       await environment.sleep(random.between(100, 600))
@@ -103,6 +104,15 @@ export async function runQueries(seed: number, scenario: Scenario): Promise<read
   })
   requireSerialOrder(seed, history)
   return history
+}
+
+/** The constraint of a new type is enforced at once, and would reject code without it. A process declares it only once. */
+async function admitOldCode(callers: readonly Caller[]): Promise<void> {
+  for (const { app, code } of callers)
+    await app.wiring.constraints.declare(codes[code], {
+      dueAt: app.wiring.store.environment.nowMs() + deadlineMs,
+    })
+  await callers[0]?.app.constraints.drop(codes.current, 'serial')
 }
 
 class Workload {
