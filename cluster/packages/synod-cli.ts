@@ -17,6 +17,7 @@ const examples = [
   'cluster/examples/agent',
   'cluster/examples/auction',
   'cluster/examples/billing',
+  'cluster/examples/conduit',
   'cluster/examples/delivery',
   'cluster/examples/lab-commit.ts',
 ]

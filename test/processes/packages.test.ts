@@ -205,6 +205,7 @@ test.each([
   ['agent', /Tests +3 passed/],
   ['auction', /Tests +3 passed/],
   ['billing', /Tests +8 passed/],
+  ['conduit', /Tests +11 passed/],
   ['delivery', /Tests +2 passed/],
 ])('the %s template passes its own test and type check', async (example, summary) => {
   const project = join(place, example)

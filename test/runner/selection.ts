@@ -30,6 +30,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/examples/auction/auction.test.ts',
   'cluster/examples/billing/billing.test.ts',
   'cluster/examples/booking/booking.test.ts',
+  'cluster/examples/conduit/data.test.ts',
   'cluster/examples/delivery/delivery.test.ts',
   'cluster/src/app/join/backup.test.ts',
   'cluster/src/app/collections/collections-simulated.test.ts',

@@ -50,6 +50,17 @@ const files: Readonly<Record<string, readonly string[]>> = {
     'server.ts',
     'worker.ts',
   ],
+  conduit: [
+    'README.md',
+    'auth.ts',
+    'data.test.ts',
+    'data.ts',
+    'errors.ts',
+    'routes.test.ts',
+    'routes.ts',
+    'schemas.ts',
+    'server.ts',
+  ],
   delivery: [
     'README.md',
     'actors.ts',
@@ -75,8 +86,8 @@ export const newApp: CommandDefinition = {
       .addOption(
         new Option(
           '--example <name>',
-          'use a larger template: an agent with a mock model, a live auction in React, multi-tenant billing, or food delivery',
-        ).choices(['agent', 'auction', 'billing', 'delivery']),
+          'use a larger template: an agent with a mock model, a live auction in React, multi-tenant billing, a blogging API, or food delivery',
+        ).choices(['agent', 'auction', 'billing', 'conduit', 'delivery']),
       )
       .action((folder: string, { example = 'new-app' }: { readonly example?: string }) => {
         write(resolve(folder), example)
@@ -116,9 +127,10 @@ function extendManifest(file: string, example: string): void {
   manifest.scripts['test:all'] = 'vitest run'
   manifest.devDependencies.vitest = '5.1.1'
   if (example !== 'delivery') manifest.dependencies.zod = '4.6.7'
+  if (example === 'auction' || example === 'conduit')
+    Object.assign(manifest.dependencies, { '@hono/node-server': '2.1.8', hono: '4.13.19' })
   if (example === 'auction') {
     manifest.scripts.build = 'vite build'
-    Object.assign(manifest.dependencies, { '@hono/node-server': '2.1.8', hono: '4.13.19' })
     Object.assign(manifest.devDependencies, {
       '@types/react': '19.3.4',
       '@types/react-dom': '19.3.0',

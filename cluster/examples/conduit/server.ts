@@ -1,0 +1,34 @@
+/** One port serves the API and the other members. */
+import { randomBytes } from 'node:crypto'
+import { createServer } from 'node:http'
+import { getRequestListener } from '@hono/node-server'
+import { join, optionsFromEnvironment } from 'synod/strict'
+import { model } from './data.ts'
+import { routes } from './routes.ts'
+
+const secret = process.env.TOKEN_SECRET || randomBytes(32).toString('hex')
+if (!process.env.TOKEN_SECRET)
+  console.warn('TOKEN_SECRET is not set, so only this process accepts its tokens')
+
+const server = createServer()
+const app = await join({
+  ...model,
+  data: process.env.DATA ?? 'data/conduit',
+  server,
+  // Traces would otherwise contain password hashes.
+  recordValues: false,
+  ...optionsFromEnvironment(),
+})
+server.on('request', getRequestListener(routes(app, secret).fetch))
+
+async function shutDown(): Promise<void> {
+  server.close()
+  await app.leave()
+  process.exit()
+}
+process.on('SIGTERM', shutDown).on('SIGINT', shutDown)
+
+const port = Number(process.env.PORT ?? 3000)
+server.listen(port, process.env.HOST ?? '127.0.0.1', () =>
+  console.log(`http://127.0.0.1:${port}/api/articles`),
+)
