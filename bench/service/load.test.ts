@@ -112,6 +112,20 @@ test.each<[string, string, Fault]>([
   await expect(queryRound(name, fault)).rejects.toThrow(/got .+, expected/)
 })
 
+/** Requests the same hour twice from a service that gives these responses, and then reports the room as taken. */
+async function bookingsWith(...responses: boolean[]): Promise<ServiceLoad> {
+  const load = await loadOn({ book: async () => responses.shift() ?? false })
+  const request = (workloads.booking as Workload).next(smallDataset)
+  await load.prepare({ title: '', callers: 1, prepare: () => [request, request], next: () => request })
+  return load
+}
+
+test('the final check detects a double booking, and a free room that was reported as taken', async () => {
+  await (await bookingsWith(true)).verify()
+  await expect((await bookingsWith(true, true)).verify()).rejects.toThrow('booked twice')
+  await expect((await bookingsWith()).verify()).rejects.toThrow('but is free')
+})
+
 test('the Zipf sampler picks each rank in proportion to its weight', () => {
   let step = 0
   const pick = zipf(3, 1, () => (step++ + 0.5) / 11)

@@ -5,6 +5,7 @@ import type { Measured } from '../figures/figure.ts'
 import { Latencies } from '../figures/latencies.ts'
 import { waitFor } from '../harness/wait.ts'
 import { ExpectedBalances, type Outcome } from './balances.ts'
+import { ExpectedBookings } from './bookings.ts'
 import { type Dataset, smallDataset } from './items.ts'
 import { rejectedStatus } from './routes.ts'
 import type { System } from './systems.ts'
@@ -73,6 +74,7 @@ export class ServiceLoad {
   readonly #dataset: Dataset
   readonly #pools: readonly Pool[]
   readonly #expected = new ExpectedBalances()
+  readonly #bookings = new ExpectedBookings()
   #sent = 0
   /** Of the whole run, including warm-ups. */
   readonly failures = { rejected: 0, unknown: 0, last: '' }
@@ -106,8 +108,13 @@ export class ServiceLoad {
     await this.#sendAll([{ path: '/analyze', changes: [] }])
   }
 
-  /** Reads every account that was written since the last check. Throws if a balance is wrong. */
+  async prepare({ prepare }: Workload): Promise<void> {
+    await this.#sendAll(prepare?.() ?? [])
+  }
+
+  /** Reads every account that was written since the last check. Throws if a balance or a booking is wrong. */
   async verify(): Promise<void> {
+    this.#bookings.check()
     await this.#sendAll(this.#expected.takeTouched().map(read))
   }
 
@@ -196,12 +203,13 @@ export class ServiceLoad {
   }
 
   async #send(operation: Operation): Promise<Outcome> {
-    const { path, reads, expected } = operation
+    const { path, reads, expected, books } = operation
     const pool = this.#pools[this.#sent++ % this.#pools.length] as Pool
     try {
       const { status, body } = await request(pool, (reads ?? expected) === undefined ? 'POST' : 'GET', path)
       const outcome = status === 200 ? 'done' : status === rejectedStatus ? 'rejected' : 'unknown'
       this.#expected.record(operation, outcome)
+      if (books !== undefined) this.#bookings.record(books, outcome, body)
       if (outcome !== 'done') {
         this.failures[outcome]++
         this.failures.last = `${path}: ${body}`

@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
 import { saveProfile, startProfile } from '../harness/cpu-profile.ts'
+import type { Booking } from './bookings.ts'
 import { createItems, type Item, summarize } from './items.ts'
 import { startStallMonitor, stopStallMonitor } from './stalls.ts'
 
@@ -18,6 +19,19 @@ export interface ItemStore {
   count(from: number, to: number): Promise<number>
 }
 
+/** One index has the name, and another the category and the price. */
+export interface Product {
+  readonly name: string
+  readonly category: number
+  readonly price: number
+}
+
+export interface ProductStore {
+  create(id: string, product: Product): Promise<unknown>
+  /** Increments a field that is in no index. */
+  view(id: string): Promise<unknown>
+}
+
 export interface Backend {
   /** Resolves to the new balance. */
   add(account: string, amount: number): Promise<number>
@@ -32,6 +46,10 @@ export interface Backend {
   calls?(id: string): Promise<unknown>
   /** Only the systems that run the query workloads have it. */
   readonly items?: ItemStore
+  /** Stores the booking in a serializable transaction, unless another one overlaps it. Resolves to whether it was stored. */
+  book?(id: string, booking: Booking): Promise<boolean>
+  /** Only Synod has it. */
+  readonly products?: ProductStore
   /** Whether the error guarantees that the request had no effect. */
   isRejection?(error: unknown): boolean
 }
@@ -64,11 +82,24 @@ function route(backend: Backend, url: string): Promise<unknown> {
     case 'workflow':
       return (backend.workflow ?? backend.saga)(first, second, id)
     case 'calls':
-      return backend.calls?.(first) ?? Promise.reject(new Error('only Synod has this workload'))
+      return backend.calls?.(first) ?? noRoute(url)
+    case 'book': {
+      const booking = { room: Number(first), start: Number(second) }
+      return backend.book?.(id, booking).then(isBooked => (isBooked ? 'booked' : 'taken')) ?? noRoute(url)
+    }
+    case 'product': {
+      const product = { name: `product ${id}`, category: Number(first), price: Number(second) }
+      return backend.products?.create(id, product) ?? noRoute(url)
+    }
+    case 'view':
+      return backend.products?.view(first) ?? noRoute(url)
     default:
-      if (backend.items === undefined) throw new Error(`no route for ${url}`)
-      return routeItems(backend.items, url)
+      return backend.items === undefined ? noRoute(url) : routeItems(backend.items, url)
   }
+}
+
+function noRoute(url: string): never {
+  throw new Error(`no route for ${url}`)
 }
 
 async function routeItems(items: ItemStore, url: string): Promise<unknown> {
@@ -86,7 +117,7 @@ async function routeItems(items: ItemStore, url: string): Promise<unknown> {
     case 'count':
       return items.count(first, second)
     default:
-      throw new Error(`no route for ${url}`)
+      return noRoute(url)
   }
 }
 

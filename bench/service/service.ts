@@ -83,7 +83,8 @@ export function benchService(options: BenchOptions): Promise<BenchReport> {
 async function compareSystems(options: BenchOptions): Promise<BenchReport> {
   const { rate, large, progress } = options
   const { starts, notes } = await selectSystems(options)
-  const hasItems = rate === undefined && selectWorkloads(options).some(([, { isQuery }]) => isQuery)
+  const hasIndexes =
+    rate === undefined && selectWorkloads(options).some(([, one]) => one.isQuery ?? one.writesIndexedType)
   const dataset = large === undefined ? smallDataset : { rows: large, textBytes: largeVariant.textBytes }
   const heapMb = large === undefined ? undefined : largeVariant.heapMb
   const zones = options.zones && (await prepareZones())
@@ -93,7 +94,11 @@ async function compareSystems(options: BenchOptions): Promise<BenchReport> {
     for (const [id, start] of starts) {
       progress(`service: starting ${id}`)
       const network = zones?.createNetwork()
-      sides.push({ id, network, load: new ServiceLoad(await start({ hasItems, heapMb, network }), dataset) })
+      sides.push({
+        id,
+        network,
+        load: new ServiceLoad(await start({ hasIndexes, heapMb, network }), dataset),
+      })
     }
     for (const { load } of sides) await load.createAccounts()
     comparisons =
@@ -167,6 +172,7 @@ async function runWorkloads(sides: readonly Side[], options: BenchOptions): Prom
       await Promise.all(sidesOf(sides, workload).map(({ load }) => load.createItems()))
     }
     progress(`service: ${workload.title}`)
+    await Promise.all(sidesOf(sides, workload).map(({ load }) => load.prepare(workload)))
     const run = (forSeconds: number): Promise<Result[]> =>
       interleave(emptyResults(sides, workload), forSeconds, (side, roundSeconds) =>
         round(side.load, side.workload, roundSeconds, side.totals),
@@ -174,7 +180,11 @@ async function runWorkloads(sides: readonly Side[], options: BenchOptions): Prom
     await run(comparisons.length === 0 ? firstWarmUpFactor * warmUp : warmUp)
     const target = fsyncDelayMs === undefined ? workload.target : workload.slowDiskTarget
     const results = await run(seconds)
-    comparisons.push(compare(workload, zones || large !== undefined ? undefined : target, results))
+    const targets = {
+      ...workload.otherTargets,
+      ...(zones ? workload.zonesTargets : large === undefined && { postgres: target }),
+    }
+    comparisons.push(compare(workload, targets, results))
     if (isUnderWrites(workload))
       comparisons.push({ figures: [], values: compareUnderWrites(workload, results), notes: [] })
     await profileAndVerify(sidesOf(sides, workload), name, options, load => round(load, workload, seconds))
@@ -202,7 +212,11 @@ async function measureIdle(sides: readonly Side[], { seconds, progress }: BenchO
   }
 }
 
-function sidesOf(sides: readonly Side[], { isSynodOnly, isQuery }: Workload): readonly Side[] {
+function sidesOf(
+  sides: readonly Side[],
+  { isSynodOnly, isQuery, baselines: only }: Workload,
+): readonly Side[] {
+  if (only !== undefined) return sides.filter(({ id }) => id === 'synod' || only.includes(id))
   if (isQuery) return sides.filter(({ id }) => !(id in baselines) || baselines[id]?.hasQueries)
   return isSynodOnly ? sides.filter(({ id }) => !(id in baselines)) : sides
 }
@@ -302,15 +316,15 @@ async function interleave<One extends Side>(
 }
 
 function compare(
-  { title: what, maxP99Ratio, otherTargets }: Workload,
-  target: number | undefined,
+  { title: what, maxP99Ratio }: Workload,
+  targets: Readonly<Record<string, number | undefined>>,
   results: readonly Result[],
 ): Comparison {
   const [synod, ...others] = results as [Result, ...Result[]]
   const ours = synod.totals.measured()
   if (others.length === 0) return { figures: [{ what, ours }], values: [], notes: [] }
   const figures = others.map(({ id, name, totals }) => {
-    const ratio = id === 'postgres' ? target : otherTargets?.[id]
+    const ratio = targets[id]
     return {
       what,
       ours,

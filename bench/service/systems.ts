@@ -35,8 +35,8 @@ export interface System {
 
 /** The conditions under which a system runs. */
 export interface Setup {
-  /** Whether a query workload will run. */
-  readonly hasItems: boolean
+  /** Whether a workload with an indexed type will run. */
+  readonly hasIndexes: boolean
   /** The heap limit of each Node.js process. */
   readonly heapMb?: number | undefined
   /** If present, all of the system's connections pass through it. */
@@ -121,7 +121,7 @@ export async function synodSystem(
       addresses = Array.from({ length: processes }, (_, n) => `127.0.0.1:${advertisedPort + n}`)
       return {
         library: libraryOf(checkout),
-        hasItems: setup.hasItems,
+        hasIndexes: setup.hasIndexes,
         name: `n${at + 1}`,
         members: Object.fromEntries(addresses.map((address, n) => [`n${n + 1}`, address])),
         peerPort: port + at,
@@ -148,7 +148,7 @@ export async function connectSystem(setup: Setup): Promise<System> {
   })
   return startWeb<SynodSettings>(setup, 'synod', members, () => ({
     library: libraryOf(root),
-    hasItems: setup.hasItems,
+    hasIndexes: setup.hasIndexes,
     urls,
     token,
   }))

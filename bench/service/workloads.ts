@@ -1,5 +1,6 @@
 /** The requests of the service benchmark, and the effect that each must have. */
 import { randomUUID } from 'node:crypto'
+import type { Booking } from './bookings.ts'
 import { type Dataset, expectedSummary, lowestPosition } from './items.ts'
 
 export interface Operation {
@@ -9,6 +10,7 @@ export interface Operation {
   readonly reads?: number
   /** The only correct response of a query. */
   readonly expected?: string
+  readonly books?: Booking
 }
 
 export interface Workload {
@@ -22,14 +24,22 @@ export interface Workload {
   readonly maxP99Ratio?: number
   /** The target rates as multiples of other systems', or of the `reference`. */
   readonly otherTargets?: Readonly<Record<string, number>>
+  /** The same with the delays between zones. */
+  readonly zonesTargets?: Readonly<Record<string, number>>
   /** The name of a workload that Synod runs in the same rounds, as a further baseline. */
   readonly reference?: string
   /** It runs only on Synod, and on the commit of `--against`. */
   readonly isSynodOnly?: true
+  /** It runs only on Synod and on these baselines, and not on the commit of `--against`. */
+  readonly baselines?: readonly string[]
+  /** It writes an indexed type. */
+  readonly writesIndexedType?: true
   /** It reads the items, and runs only on the systems that store them. */
   readonly isQuery?: true
   /** The longest acceptable stall of an event loop in the large variant, which measures it only if this is set. */
   readonly maxStallMs?: number
+  /** The requests that create its rows. */
+  prepare?(): Operation[]
   next(dataset: Dataset): Operation
 }
 
@@ -84,6 +94,26 @@ export function updateItem(dataset: Dataset): Operation {
   return { path: `/update/${randomRange(1, dataset)}`, changes: [] }
 }
 
+const below = (bound: number): number => Math.floor(Math.random() * bound)
+
+/** A random hour of 19 years in one of 1,000 rooms. Few requests overlap a booking, so nearly all of them write. */
+function book(): Operation {
+  const books = { room: below(1_000), start: below(10_000_000) }
+  return { path: `/book/${books.room}/${books.start}/${randomUUID()}`, changes: [], books }
+}
+
+const bookings = {
+  baselines: ['connect', 'postgres', 'postgres-interactive'],
+  writesIndexedType: true,
+  next: book,
+} as const
+
+const products = 10_000
+
+function createProduct(id: string | number): Operation {
+  return { path: `/product/${below(100)}/${below(100_000)}/${id}`, changes: [] }
+}
+
 /** Returns a sampler of 0 to `size` − 1, in which rank k has the weight 1 / k^`exponent`. */
 export function zipf(size: number, exponent: number, random = Math.random): () => number {
   let total = 0
@@ -100,7 +130,7 @@ export function zipf(size: number, exponent: number, random = Math.random): () =
   }
 }
 
-const uniform = (): number => Math.floor(Math.random() * accounts)
+const uniform = (): number => below(accounts)
 const skewed = zipf(accounts, 0.99)
 
 /** Sagas and workflows run last, so that their journals do not affect the other workloads. */
@@ -138,6 +168,31 @@ export const workloads: Readonly<Record<string, Workload>> = {
     isQuery: true,
     maxStallMs: 20,
     next: dataset => count(1_100, dataset),
+  },
+  booking: { ...bookings, title: 'booking', callers: 64, zonesTargets: { 'postgres-interactive': 1 } },
+  // With one caller, the rate is the inverse of the mean latency, whose target is 0.6 times the baseline's.
+  booking1: {
+    ...bookings,
+    title: 'booking, 1 caller',
+    callers: 1,
+    zonesTargets: { 'postgres-interactive': 1.67 },
+  },
+  unindexed: {
+    title: 'write that changes no index',
+    callers: 64,
+    isSynodOnly: true,
+    writesIndexedType: true,
+    otherTargets: { against: 0.95 },
+    prepare: () => Array.from({ length: products }, (_, id) => createProduct(id)),
+    next: () => ({ path: `/view/${below(products)}`, changes: [] }),
+  },
+  insert: {
+    title: 'insert with two indexes',
+    callers: 64,
+    isSynodOnly: true,
+    writesIndexedType: true,
+    otherTargets: { against: 0.85 },
+    next: () => createProduct(randomUUID()),
   },
   saga: {
     title: 'saga of three steps',

@@ -3,8 +3,10 @@
  * it back. Each prepared statement is a round trip.
  */
 import pg from 'pg'
+import { bookingMinutes } from '../bookings.ts'
 import { charge, serve } from '../routes.ts'
 import type { PostgresSettings } from './postgres.ts'
+import { serializablePool, withRetries } from './serializable.ts'
 
 const statements = {
   read: 'SELECT balance FROM accounts WHERE id = $1',
@@ -14,6 +16,8 @@ const statements = {
   started: 'INSERT INTO payments VALUES ($1, $2, $3, 1) ON CONFLICT DO NOTHING',
   charged: 'UPDATE payments SET step = 2, receipt = $2 WHERE id = $1 AND step = 1',
   credited: 'UPDATE payments SET step = 3 WHERE id = $1 AND step = 2',
+  overlaps: 'SELECT count(*)::integer FROM bookings WHERE room = $1 AND start > $2 AND start < $3',
+  book: 'INSERT INTO bookings VALUES ($1, $2, $3)',
 }
 
 function query(
@@ -28,7 +32,18 @@ async function transaction<Result>(
   pool: pg.Pool,
   body: (tx: pg.PoolClient) => Promise<Result>,
 ): Promise<Result> {
-  const tx = await pool.connect()
+  const client = await pool.connect()
+  try {
+    return await transactionOn(client, body)
+  } finally {
+    client.release()
+  }
+}
+
+async function transactionOn<Result>(
+  tx: pg.PoolClient,
+  body: (tx: pg.PoolClient) => Promise<Result>,
+): Promise<Result> {
   try {
     await tx.query('BEGIN')
     const result = await body(tx)
@@ -37,8 +52,6 @@ async function transaction<Result>(
   } catch (error) {
     await tx.query('ROLLBACK')
     throw error
-  } finally {
-    tx.release()
   }
 }
 
@@ -52,6 +65,7 @@ async function add(tx: pg.PoolClient, account: string, amount: number): Promise<
 
 serve<PostgresSettings>(async ({ url }) => {
   const pool = new pg.Pool({ connectionString: url, idleTimeoutMillis: 0 })
+  const serializable = serializablePool(url)
   return {
     add: (account, amount) => transaction(pool, tx => add(tx, account, amount)),
     read: async account => (await query(pool, 'read', account)).rows[0].balance,
@@ -61,6 +75,15 @@ serve<PostgresSettings>(async ({ url }) => {
         const accounts = Number(from) > Number(to) ? [from, to] : [to, from]
         for (const account of accounts) await add(tx, account, account === from ? -1 : 1)
       }),
+    book: (id, { room, start }) =>
+      withRetries(serializable, client =>
+        transactionOn(client, async tx => {
+          const { rows } = await query(tx, 'overlaps', room, start - bookingMinutes, start + bookingMinutes)
+          if (rows[0].count > 0) return false
+          await query(tx, 'book', id, room, start)
+          return true
+        }),
+      ),
     async saga(from, to, id) {
       await transaction(pool, async tx => {
         if ((await query(tx, 'started', id, from, to)).rowCount === 1) await add(tx, from, -1)

@@ -1,6 +1,8 @@
 /** The service on `pg`, with its default pool. Each transaction is one prepared statement, and so one round trip. */
 import pg from 'pg'
+import { bookingMinutes } from '../bookings.ts'
 import { charge, serve } from '../routes.ts'
+import { serializablePool, withRetries } from './serializable.ts'
 
 export interface PostgresSettings {
   readonly url: string
@@ -19,6 +21,8 @@ const statements = {
   update: 'UPDATE items SET position = position # 1 WHERE id = $1',
   find: 'SELECT id, position, text FROM items WHERE position >= $1 ORDER BY position LIMIT $2',
   count: 'SELECT count(*)::integer FROM items WHERE position >= $1 AND position < $2',
+  book: `INSERT INTO bookings SELECT $1::uuid, $2::integer, $3::integer WHERE NOT EXISTS
+    (SELECT FROM bookings WHERE room = $2 AND start > $3 - ${bookingMinutes} AND start < $3 + ${bookingMinutes})`,
 }
 
 serve<PostgresSettings>(async ({ url }) => {
@@ -26,6 +30,7 @@ serve<PostgresSettings>(async ({ url }) => {
   const pool = new pg.Pool({ connectionString: url, idleTimeoutMillis: 0 })
   const query = (name: keyof typeof statements, ...values: unknown[]): Promise<pg.QueryResult> =>
     pool.query({ name, text: statements[name], values })
+  const serializable = serializablePool(url)
   return {
     add: async (account, amount) => (await query('add', account, amount)).rows[0].balance,
     read: async account => (await query('read', account)).rows[0].balance,
@@ -35,6 +40,15 @@ serve<PostgresSettings>(async ({ url }) => {
       await query('charged', id, await charge())
       await query('credit', id)
     },
+    book: (id, { room, start }) =>
+      withRetries(serializable, async client => {
+        const { rowCount } = await client.query({
+          name: 'book',
+          text: statements.book,
+          values: [id, room, start],
+        })
+        return rowCount === 1
+      }),
     items: {
       insert: items => query('insert', JSON.stringify(items)),
       // The planner needs statistics, and an index-only scan needs the visibility map.

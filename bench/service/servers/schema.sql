@@ -2,6 +2,8 @@ CREATE TABLE accounts (id integer PRIMARY KEY, balance integer NOT NULL CHECK (b
 CREATE TABLE payments (id uuid PRIMARY KEY, payer integer NOT NULL, payee integer NOT NULL, step integer NOT NULL, receipt text);
 CREATE TABLE items (id integer PRIMARY KEY, position integer NOT NULL, text text NOT NULL);
 CREATE INDEX ON items (position);
+CREATE TABLE bookings (id uuid PRIMARY KEY, room integer NOT NULL, start integer NOT NULL);
+CREATE INDEX ON bookings (room, start);
 
 -- Like an actor, an account exists from its first change.
 CREATE FUNCTION add(account integer, amount integer, OUT result integer) LANGUAGE plpgsql AS $$

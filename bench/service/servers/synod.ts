@@ -1,11 +1,16 @@
-/** The service on Synod, with default settings. For `--against`, the queries need only the API of release 6908c58a, and the rest that of d7cd9f5c. */
+/**
+ * The service on Synod, with default settings. For `--against`, items and products need only the API of
+ * release 6908c58a, and the rest that of d7cd9f5c. Bookings do not run there.
+ */
 import { createServer } from 'node:http'
 import type * as Synod from '../../../cluster/src/app/index.ts'
+import type { Application as StrictApplication } from '../../../cluster/src/app/strict.ts'
+import { type Booking, bookingMinutes } from '../bookings.ts'
 import type { Item } from '../items.ts'
-import { charge, serve } from '../routes.ts'
+import { charge, type Product, serve } from '../routes.ts'
 
-/** `library`: the URL of its entry module. `hasItems`: whether the model includes the indexed type. */
-export type SynodSettings = { readonly library: string; readonly hasItems: boolean } & (
+/** `library`: the URL of its entry module. `hasIndexes`: whether the model includes the indexed types. */
+export type SynodSettings = { readonly library: string; readonly hasIndexes: boolean } & (
   | Member
   | { readonly urls: string[]; readonly token: string }
 )
@@ -23,7 +28,7 @@ interface Payment {
   to: string
 }
 
-serve<SynodSettings>(async ({ library, hasItems, ...settings }) => {
+serve<SynodSettings>(async ({ library, hasIndexes, ...settings }) => {
   const { actor, saga, workflow, join, connect, DefiniteError } = (await import(library)) as typeof Synod
   const Account = actor({
     type: 'accounts',
@@ -47,6 +52,30 @@ serve<SynodSettings>(async ({ library, hasItems, ...settings }) => {
       },
       flip(item) {
         item.position ^= 1
+      },
+    },
+  })
+  const Products = actor({
+    type: 'products',
+    state: () => ({ name: '', category: -1, price: -1, views: 0 }),
+    index: { name: product => product.name, price: product => [product.category, product.price] },
+    on: {
+      create(product, values: Product) {
+        Object.assign(product, values)
+      },
+      view(product) {
+        if (product.name === '') throw new Error('no such product')
+        product.views += 1
+      },
+    },
+  })
+  const Bookings = actor({
+    type: 'bookings',
+    state: () => ({ room: -1, start: -1 }),
+    index: { room: booking => [booking.room, booking.start] },
+    on: {
+      create(booking, values: Booking) {
+        Object.assign(booking, values)
       },
     },
   })
@@ -77,7 +106,7 @@ serve<SynodSettings>(async ({ library, hasItems, ...settings }) => {
     },
   })
   const model = {
-    actors: hasItems ? [Account, Items] : [Account],
+    actors: hasIndexes ? [Account, Items, Products, Bookings] : [Account],
     sagas: PayWorkflow ? [Pay, Calls, PayWorkflow] : [Pay, Calls],
   }
   const joinAs = async ({ peerPort, ...member }: Member): Promise<Synod.Application> => {
@@ -99,6 +128,21 @@ serve<SynodSettings>(async ({ library, hasItems, ...settings }) => {
     saga: (from, to, id) => app.run(Pay, id, { from, to }),
     calls: id => app.run(Calls, id),
     workflow: PayWorkflow && ((from, to, id) => app.run(PayWorkflow, id, { from, to })),
+    book: (id, { room, start }) =>
+      (app as StrictApplication).transaction(async tx => {
+        const overlapping = {
+          prefix: [room],
+          gt: start - bookingMinutes,
+          lt: start + bookingMinutes,
+        } as const
+        if ((await tx.count(Bookings, 'room', overlapping)) > 0) return false
+        await tx.get(Bookings, id).create({ room, start })
+        return true
+      }),
+    products: {
+      create: (id, product) => app.get(Products, id).create(product),
+      view: id => app.get(Products, id).view(),
+    },
     items: {
       insert: items =>
         app.transaction(async tx => {
