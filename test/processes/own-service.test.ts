@@ -29,6 +29,7 @@ const pages = [
   'how-to/sagas',
   'how-to/workflows',
   'how-to/queries',
+  'how-to/relations',
   'how-to/live-queries',
   'how-to/connect',
   'how-to/testing',
@@ -175,7 +176,7 @@ test('one process calls an actor, and finds its state again', async () => {
   await follow('tutorial/first-actor')
 })
 
-test.each(['transactions', 'timers', 'workflows', 'sagas', 'queries', 'testing'])(
+test.each(['transactions', 'timers', 'workflows', 'sagas', 'queries', 'relations', 'testing'])(
   'the examples of how-to/%s run',
   name => follow(`how-to/${name}`),
 )
