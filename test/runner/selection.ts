@@ -161,6 +161,7 @@ export const ciUnitFiles: readonly string[] = [
   'cluster/src/app/simulation/simulate.test.ts',
   'cluster/src/app/snapshots/snapshots.test.ts',
   'cluster/src/app/transactions/queries-random.test.ts',
+  'cluster/src/app/transactions/queries.test.ts',
   'cluster/src/app/transactions/transaction.test.ts',
   'cluster/src/app/workflows/cancellation.test.ts',
   'cluster/src/app/workflows/children.test.ts',

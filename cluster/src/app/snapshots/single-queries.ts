@@ -36,7 +36,7 @@ const backoffMs = { first: 10, max: 500 } as const
 /** The rows of all concurrent queries, as a multiple of the limit of one. */
 const totalBytesFactor = 2
 const contention =
-  'the rows that it reads or counts keep changing. Read fewer of them, keep a counter for a large total, or give their keys one prefix'
+  'the rows that it reads or counts keep changing. Read fewer of them, give their keys one prefix, or use app.transaction, which briefly delays their writers'
 
 export class SingleQueries {
   readonly #ports: SingleQueryPorts
