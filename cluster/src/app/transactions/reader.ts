@@ -110,6 +110,6 @@ export class TransactionReader implements Reader {
 
 function tooManyRows(): RangeError {
   return rangeError(
-    `the queries of a transaction can return ${maxQueriedRows} actors and counters: use the option limit and several transactions, or count, or app.query`,
+    `the queries of a transaction can return ${maxQueriedRows} actors, counters and collection entries: use the option limit and several transactions, or count, or app.query`,
   )
 }
