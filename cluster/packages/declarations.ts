@@ -5,6 +5,7 @@ import { dirname, join, resolve } from 'node:path'
 import { type OutputOptions, rolldown } from 'rolldown'
 import { dts } from 'rolldown-plugin-dts'
 import { importedBy, others, root } from './compile.ts'
+import { withoutPeers } from './manifest.ts'
 
 /** Output name → source file, relative to the repository and listed in `tsconfig.json`. */
 type Entries = Readonly<Record<string, string>>
@@ -35,7 +36,7 @@ async function bundleTypes(entries: Entries, types: string, options: OutputOptio
   const { output } = await bundle.write(options)
   await bundle.close()
   // The library bundles its dependencies, so an application need not have their types.
-  const packages = importedBy(output.filter(file => file.type === 'chunk'))
+  const packages = withoutPeers(importedBy(output.filter(file => file.type === 'chunk')))
   if (packages.length > 0)
     throw new Error(`the public types import ${packages.join(', ')}: mark those members as internal`)
 }

@@ -10,15 +10,15 @@ test('tools can read the manifest through the package name', () => {
 test('TypeScript 5 with module commonjs, which ignores exports, finds the same declarations', () => {
   const { exports, types, typesVersions } = require('./package.json')
   expect(types).toBe(exports['.'].types)
-  for (const name of ['strict', 'client', 'browser', 'react'])
+  for (const name of ['strict', 'client', 'browser', 'react', 'better-auth'])
     expect(typesVersions['*'][name]).toEqual([exports[`./${name}`].types])
 })
 
-test('the package installs without React, and beside any version of it', () => {
+test.each(['react', 'better-auth'])('the package installs without %s, and beside any version of it', name => {
   const { peerDependencies, peerDependenciesMeta } = require('./package.json')
   // npm rejects a version outside the range even for an optional peer. Only `*` also accepts prereleases.
-  expect(peerDependencies.react).toBe('*')
-  expect(peerDependenciesMeta.react).toEqual({ optional: true })
+  expect(peerDependencies[name]).toBe('*')
+  expect(peerDependenciesMeta[name]).toEqual({ optional: true })
 })
 
 test("installing the package cannot change an application's OpenTelemetry versions", () => {

@@ -10,6 +10,7 @@ interface Manifest {
   readonly files: readonly string[]
   readonly engines: { readonly node: string }
   readonly dependencies: Readonly<Record<string, string>>
+  readonly peerDependencies: Readonly<Record<string, string>>
 }
 
 const read = (folder: string): Manifest =>
@@ -22,10 +23,15 @@ export const ownPackage: Readonly<Record<string, string>> = {
   ownPackage: JSON.stringify({ name: manifest.name, node: manifest.engines.node.replace('>=', '') }),
 }
 
+/** The application installs a peer dependency itself, if it uses the entry point that imports it. */
+export function withoutPeers(packages: readonly string[]): string[] {
+  return packages.filter(name => !Object.hasOwn(manifest.peerDependencies, name))
+}
+
 /** Throws unless the manifest declares exactly the imported packages, in the versions that the workspace tests. */
 export function checkDependencies(imported: readonly string[]): void {
   const workspace = ['runtime', 'actors', 'cluster', 'dashboard'].map(read)
   const versions = Object.assign({}, ...workspace.map(({ dependencies }) => dependencies))
-  const needed = Object.fromEntries(imported.map(name => [name, `^${versions[name]}`]))
+  const needed = Object.fromEntries(withoutPeers(imported).map(name => [name, `^${versions[name]}`]))
   deepStrictEqual(manifest.dependencies, needed, 'update the dependencies in the root package.json')
 }

@@ -16,6 +16,7 @@ export const entries = {
   index: 'cluster/src/app/index.ts',
   strict: 'cluster/src/app/strict.ts',
   client: 'cluster/src/client/index.ts',
+  'better-auth': 'cluster/src/app/better-auth/index.ts',
 }
 
 /** They start each other by path, so they keep their places in the source layout. */
@@ -28,10 +29,11 @@ const programs: readonly string[] = [
 ]
 
 /**
- * The first two load native addons. Only the programs import the others. Everything else is bundled, so that Synod cannot
- * conflict with an application's versions, and the unused parts of OpenTelemetry and the S3 client are not installed.
+ * The first two load native addons, and the third is the application's own. Only the programs import the others. Everything
+ * else is bundled, so that Synod cannot conflict with an application's versions, and the unused parts of OpenTelemetry and
+ * the S3 client are not installed.
  */
-const external = /^(better-sqlite3|msgpackr|commander|csv-parse|picocolors|protobufjs)(\/|$)/
+const external = /^(better-sqlite3|msgpackr|better-auth|commander|csv-parse|picocolors|protobufjs)(\/|$)/
 
 function isProgramCode(file: string): boolean {
   return /^(dashboard|cluster\/src\/(cli|launcher|admin-client|config\/cli-program\.ts))(\/|$)/.test(
@@ -79,6 +81,7 @@ export async function buildCode(dist: string): Promise<OutputChunk[]> {
     'synod/index-api': entries.index,
     'synod/strict-api': entries.strict,
     'synod/client-api': entries.client,
+    'synod/better-auth-api': entries['better-auth'],
     'synod/node-version': 'cluster/packages/node-version.ts',
     ...Object.fromEntries(programs.map(program => [`synod-cli/${program}`, `${program}.ts`])),
   }
@@ -99,6 +102,8 @@ function checkLibraryImports(chunks: readonly OutputChunk[]): void {
   for (const file of reached) {
     const { imports = [], dynamicImports = [] } = chunks.find(({ fileName }) => fileName === file) ?? {}
     for (const imported of [...imports, ...dynamicImports]) {
+      // The other entry points must work without this optional peer.
+      if (file === 'synod/better-auth-api.js' && imported.startsWith('better-auth/')) continue
       if (imported.startsWith('synod-cli/') || (external.test(imported) && imported !== 'better-sqlite3'))
         throw new Error(`${file} is part of the library, and must not import ${imported}`)
       reached.add(imported)

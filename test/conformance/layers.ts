@@ -61,6 +61,7 @@ const library: Readonly<Record<string, string>> = {
   join: 'host: a member',
   connect: 'host: a client',
   simulation: 'host: `simulate`',
+  'better-auth': '`synod/better-auth`',
 }
 const belowLibrary = ['process', 'config', 'recording', 'backup', 'node', 'client', 'browser']
 

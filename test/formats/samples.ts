@@ -20,6 +20,8 @@ import { constraintId, constraintKeys } from '../../actors/src/transactions/cons
 import { hash53 } from '../../actors/src/transactions/dedup/expired-ids.ts'
 import { placementIndexes } from '../../actors/src/transactions/migration/placement-index.ts'
 import { tables, txKey } from '../../actors/src/transactions/rows.ts'
+import { keyOf as authKey } from '../../cluster/src/app/better-auth/rows.ts'
+import { authActors } from '../../cluster/src/app/better-auth/tables.ts'
 import { callRecordKey } from '../../cluster/src/app/inspection/call.ts'
 import { path as libraryPath } from '../../cluster/src/app/join/join-options.ts'
 import { counter } from '../../cluster/src/app/model/actors/counter.ts'
@@ -159,6 +161,11 @@ function keys(): Record<string, unknown> {
     'sample index key with escapes': Buffer.from(encodeElements(['\0😀', -1.5, false])),
     'sample index names': [storedName('carts', 'byUser'), ...placementIndexes(shard).map(({ name }) => name)],
     'sample name of a multi-entry index': storedName('carts', 'byItem', true),
+    'sample names of Better Auth': authActors({ advanced: { database: { generateId: 'serial' } } }).flatMap(
+      ({ type, definition: { index, timers, state } }) =>
+        Object.keys({ ...index, ...timers, ...state() }).map(name => `${type} ${name}`),
+    ),
+    'sample key of a serial ID of Better Auth': authKey(7),
     'sample key of an import checkpoint': checkpointKey('id', { keyspace: 'kv', index: 1 }),
     'sample key of the constraints': constraintKeys[1],
     'sample label of a constraint': constraintId('users', 'email'),

@@ -122,6 +122,24 @@ test('[AP200] synod/strict shares one engine with synod', async () => {
   expect(stdout).toBe('actor job saga simulate workflow\n')
 })
 
+test('synod/better-auth signs a user up on the engine of synod', async () => {
+  link('better-auth', project)
+  onTestFinished(() => rmSync(join(project, 'node_modules', 'better-auth')))
+  const program = `
+    import { betterAuth } from 'better-auth'
+    import { join } from 'synod'
+    import { authActors, synodAdapter } from 'synod/better-auth'
+    const options = { baseURL: 'http://127.0.0.1', emailAndPassword: { enabled: true } }
+    const app = await join({ actors: authActors(options), data: 'auth' })
+    const { api } = betterAuth({ ...options, database: synodAdapter(app) })
+    const body = { name: 'Ann', email: 'ann@example.com', password: 'a long password' }
+    await api.signUpEmail({ body })
+    console.log((await api.signInEmail({ body })).user.name)
+    await app.leave()`
+  writeFileSync(join(project, 'sign-up.mjs'), program)
+  expect(await run(process.execPath, 'sign-up.mjs')).toEqual({ stdout: 'Ann\n', stderr: '' })
+})
+
 test('the library adds no globals, and leaves the installed msgpackr unchanged', async () => {
   const program = `
     import { pack, unpack } from './node_modules/synod/node_modules/msgpackr/node-index.js'

@@ -32,6 +32,8 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/examples/booking/booking.test.ts',
   'cluster/examples/conduit/data.test.ts',
   'cluster/examples/delivery/delivery.test.ts',
+  'cluster/src/app/better-auth/adapter.test.ts',
+  'cluster/src/app/better-auth/suites.test.ts',
   'cluster/src/app/join/backup.test.ts',
   'cluster/src/app/collections/collections-simulated.test.ts',
   'cluster/src/app/jobs/succession.test.ts',

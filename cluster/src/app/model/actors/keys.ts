@@ -22,18 +22,21 @@ export function actorIn(row: string): { readonly type: string; readonly key: str
 
 const mostKeyLength = 900
 
+function problemOf(key: unknown): string | undefined {
+  if (typeof key !== 'string') return 'must be a string'
+  if (key === '' || key.startsWith('/')) return 'must not be empty or begin with /'
+  if (key.length > mostKeyLength)
+    return `must have at most ${mostKeyLength} characters, but has ${key.length}`
+  return key.isWellFormed() ? undefined : 'contains an unpaired surrogate'
+}
+
+export function isKey(key: unknown): key is string {
+  return problemOf(key) === undefined
+}
+
 /** Throws a `TypeError` that says what to change. */
 export function checkKey(type: string, key: unknown, subject?: string): asserts key is string {
-  const problem =
-    typeof key !== 'string'
-      ? 'must be a string'
-      : key === '' || key.startsWith('/')
-        ? 'must not be empty or begin with /'
-        : key.length > mostKeyLength
-          ? `must have at most ${mostKeyLength} characters, but has ${key.length}`
-          : key.isWellFormed()
-            ? undefined
-            : 'contains an unpaired surrogate'
+  const problem = problemOf(key)
   if (problem !== undefined)
     throw usageError(`${subject ?? `the key of an actor of type ${type}`} ${problem}`)
 }

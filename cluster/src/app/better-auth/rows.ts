@@ -1,0 +1,105 @@
+/** The actor that stores one row of a Better Auth model, and the actor that issues serial IDs. */
+import { createHash } from 'node:crypto'
+import { type Actor, actor, type Context, type IndexElement } from '../model/actors/definition.ts'
+import { unique } from '../model/indexes/markers.ts'
+import { isDate } from '../model/values/value.ts'
+
+/** By column name. Better Auth passes arrays and JSON as strings. */
+export type Row = Readonly<Record<string, unknown>>
+
+export interface Index {
+  readonly name: string
+  readonly columns: readonly string[]
+  readonly isUnique: boolean
+}
+
+export interface RowLayout {
+  readonly type: string
+  readonly indexes: readonly Index[]
+  /** The column with the date at which a row expires. */
+  readonly expiryColumn: string | undefined
+}
+
+type RowMethods = {
+  get(state: object): Row | undefined
+  /** Replaces the row, or deletes it. */
+  put(state: object, row: Row | undefined): void
+}
+
+export type RowActor = Actor<RowMethods, Row, Record<string, (row: object) => readonly IndexElement[]>>
+
+/** [BA8] */
+const keepExpiredMs = 3_600_000
+/** The length of a SHA-256 digest in hex. Shorter strings are indexed as they are, so they cannot equal a digest. */
+const digestLength = 64
+
+/** Equal layouts share a definition, so that the adapter uses the one that the application has registered. */
+const definitions = new Map<string, RowActor>()
+
+export function rowActor(layout: RowLayout): RowActor {
+  const signature = JSON.stringify(layout)
+  const definition = definitions.get(signature) ?? define(layout)
+  definitions.set(signature, definition)
+  return definition
+}
+
+function define({ type, indexes, expiryColumn }: RowLayout): RowActor {
+  const functions = indexes.map(({ name, columns, isUnique }) => {
+    const valueIn = (row: Row): IndexElement[] | undefined => indexValue(columns.map(column => row[column]))
+    return [name, isUnique ? unique(valueIn) : valueIn] as const
+  })
+  return actor({
+    type,
+    // A state without fields needs no migration when a plugin adds a column.
+    state: (): Record<string, unknown> => ({}),
+    alwaysStore: true,
+    explicitRanges: true,
+    index: Object.fromEntries(functions),
+    // A bundler must not change the identity of an index. Change this ID together with `indexValue`.
+    indexIds: Object.fromEntries(indexes.map(({ name }) => [name, 'better-auth-1'])),
+    timers: {
+      expire(_row, { deleteActor }) {
+        // The timer may have been set before expiry was turned off.
+        if (expiryColumn !== undefined) deleteActor()
+      },
+    },
+    on: {
+      get: (row, _: undefined, { exists }) => (exists() ? row : undefined),
+      put(state, row: Row | undefined, { timer, cancelTimer, deleteActor }: Context<'expire'>) {
+        if (row === undefined) return deleteActor()
+        Object.assign(state, row)
+        const expiresAt = expiryColumn === undefined ? undefined : row[expiryColumn]
+        if (isDate(expiresAt)) timer('expire', { at: deletionTime(expiresAt) })
+        else cancelTimer('expire')
+      },
+    },
+  }) as unknown as RowActor
+}
+
+/** A timer accepts only the dates from 1970 to the latest that a `Date` can hold. */
+function deletionTime(expiresAt: Date): number {
+  return Math.min(Math.max(expiresAt.getTime() + keepExpiredMs, 0), 8.64e15)
+}
+
+/** [BA1] Undefined if a value is null. It calls no helper of Synod, because each process analyzes the helpers of every index. */
+export function indexValue(values: readonly unknown[]): IndexElement[] | undefined {
+  if (values.some(value => value === undefined || value === null)) return undefined
+  return (values as readonly IndexElement[]).map(value =>
+    typeof value === 'string' && value.length >= digestLength
+      ? createHash('sha256').update(value, 'utf16le').digest('hex')
+      : value,
+  )
+}
+
+/** Serial IDs are padded, so that keys have their order. */
+export function keyOf(id: unknown): string {
+  return typeof id === 'number' ? String(id).padStart(16, '0') : String(id)
+}
+
+/** Its key is the actor type of a model. */
+export const Sequence: Actor<{ next(state: object): number }> = actor({
+  type: 'auth-sequences',
+  state: () => ({ last: 0 }),
+  alwaysStore: true,
+  on: { next: sequence => ++sequence.last },
+}) as never
