@@ -8,6 +8,7 @@ interface Offer {
   readonly title: string
   readonly category: string
   readonly seller: string
+  readonly sellerName: string
   readonly minutes: number
 }
 
@@ -16,11 +17,14 @@ export const Lot = actor({
   state: () => ({
     title: '',
     category: '',
+    // `seller` and `leader` are the IDs of users, because names are not unique.
     seller: '',
+    sellerName: '',
     endsAt: 0,
     price: 0,
     bids: 0,
     leader: '',
+    leaderName: '',
     status: 'unsold' as Status,
   }),
   index: {
@@ -39,13 +43,14 @@ export const Lot = actor({
       lot.endsAt = now() + minutes * 60_000
       timer('close', { at: lot.endsAt })
     },
-    bid(lot, { user, amount }: { user: string; amount: number }) {
+    bid(lot, { user, name, amount }: { user: string; name: string; amount: number }) {
       // A browser sees the message of a `PublicError`, and only an ID for any other error.
       if (lot.status !== 'open') throw new PublicError('This lot is closed.')
       if (user === lot.seller) throw new PublicError('You cannot bid on your own lot.')
       if (amount <= lot.price) throw new PublicError(`Bid more than $${lot.price}.`)
       lot.price = amount
       lot.leader = user
+      lot.leaderName = name
       lot.bids += 1
     },
     settle(lot, { isPaid }: { isPaid: boolean }) {

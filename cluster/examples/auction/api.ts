@@ -2,6 +2,7 @@
 import { mutation, query, range } from 'synod/strict'
 import { z } from 'zod'
 import { Lot } from './actors.ts'
+import type { Caller } from './auth.ts'
 
 const Category = z.enum(['Art', 'Books', 'Music'])
 export type Category = z.infer<typeof Category>
@@ -14,7 +15,7 @@ export const api = {
   }),
   bid: mutation({
     args: z.object({ id: z.uuid(), amount: z.int().min(1).max(1_000_000) }),
-    run: (tx, { user }, { id, amount }) => tx.get(Lot, id).bid({ user, amount }),
+    run: (tx, { user, name }: Caller, { id, amount }) => tx.get(Lot, id).bid({ user, name, amount }),
   }),
   sell: mutation({
     args: z.object({
@@ -22,9 +23,9 @@ export const api = {
       category: Category,
       minutes: z.int().min(1).max(60),
     }),
-    async run(tx, { user }, offer) {
+    async run(tx, { user, name }: Caller, offer) {
       const id = crypto.randomUUID()
-      await tx.get(Lot, id).open({ ...offer, seller: user })
+      await tx.get(Lot, id).open({ ...offer, seller: user, sellerName: name })
       return id
     },
   }),

@@ -1,12 +1,13 @@
 /** Tests the API through the same client as the page uses, in virtual time. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { authActors } from 'synod/better-auth'
 import { type LiveClient, LiveError } from 'synod/browser'
-import { type Application, serve, simulate } from 'synod/strict'
+import { type Application, type LiveRequest, serve, simulate } from 'synod/strict'
 import { expect, test } from 'vitest'
 import { Lot, Payment } from './actors.ts'
 import { api } from './api.ts'
+import { authOptions, createAuth } from './auth.ts'
 import { mockCharges } from './mock-payments.ts'
-import { mockAuthenticate, mockToken } from './mock-sign-in.ts'
 
 type Client = LiveClient<typeof api>
 
@@ -14,8 +15,13 @@ const options = { actors: [Lot], runs: [Payment] }
 const offer = { title: 'Atlas', category: 'Books', minutes: 1 } as const
 const closed = { category: 'Books', isOpen: false, limit: 10 } as const
 
-function signIn(app: Application, user: string, token = () => mockToken(user, 20_000)): Client {
-  return serve(app, { api, authenticate: mockAuthenticate }).client({ token, timeoutMs: 600_000 })
+/** Better Auth checks cookies with asynchronous cryptography, whose timing a seed does not determine. */
+function mockAuthenticate({ token = '' }: LiveRequest) {
+  return { user: token, name: token, expiresAt: Date.now() + 20_000 }
+}
+
+function signIn(app: Application, user: string): Client {
+  return serve(app, { api, authenticate: mockAuthenticate }).client({ token: user, timeoutMs: 600_000 })
 }
 
 function untilPaid(client: Client): Promise<void> {
@@ -65,10 +71,20 @@ test('a lot rejects invalid bids, and closes without a bid or a payment', () =>
     expect((await ann.lots.read(closed)).map(({ state }) => state.status)).toEqual(['unsold', 'unpaid'])
   }))
 
-test('an altered or expired token is rejected', () =>
-  simulate({ ...options, faults: false }, async app => {
-    for (const token of [`${mockToken('ann').slice(0, -1)}!`, mockToken('ann', -1)])
-      await expect(signIn(app, 'ann', () => token).sell(offer)).rejects.toMatchObject({
-        code: 'UNAUTHENTICATED',
-      })
+test('a session cookie identifies its user until it expires', () =>
+  simulate({ actors: authActors(authOptions), faults: false }, async app => {
+    // A simulation does not wait for real work that is as slow as scrypt.
+    const password = { hash: async (text: string) => text }
+    const { auth, authenticate } = createAuth(app, {
+      baseURL: 'http://127.0.0.1:3000',
+      emailAndPassword: { enabled: true, password },
+      session: { expiresIn: 60 },
+    })
+    const body = { name: 'Ann', email: 'ann@example.com', password: 'a long password' }
+    const { headers, response } = await auth.api.signUpEmail({ body, returnHeaders: true })
+    const [cookie = ''] = headers.getSetCookie().map(text => text.split(';')[0])
+    expect(await authenticate({ headers: { cookie } })).toMatchObject({ user: response.user.id, name: 'Ann' })
+    expect(await authenticate({ headers: { cookie: cookie.replace('=', '=x') } })).toBeUndefined()
+    await sleep(61_000)
+    expect(await authenticate({ headers: { cookie } })).toBeUndefined()
   }))

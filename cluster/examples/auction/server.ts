@@ -1,24 +1,28 @@
-/** One port serves the page, the live queries, and the other members. */
+/** One port serves the page, the sign-in, the live queries, and the other members. */
 import { createServer } from 'node:http'
 import { getRequestListener } from '@hono/node-server'
 import { serveStatic } from '@hono/node-server/serve-static'
 import { Hono } from 'hono'
+import { authActors } from 'synod/better-auth'
 import { join, optionsFromEnvironment, serve } from 'synod/strict'
 import { Lot, Payment } from './actors.ts'
 import { api } from './api.ts'
-import { mockAuthenticate, mockToken } from './mock-sign-in.ts'
+import { authOptions, createAuth } from './auth.ts'
 
+const port = Number(process.env.PORT ?? 3000)
 const server = createServer()
 const app = await join({
-  actors: [Lot],
+  actors: [Lot, ...authActors(authOptions)],
   runs: [Payment],
   data: process.env.DATA ?? 'data/auction',
   server,
   ...optionsFromEnvironment(),
 })
-serve(app, { server, api, authenticate: mockAuthenticate })
+const baseURL = process.env.BETTER_AUTH_URL ?? `http://127.0.0.1:${port}`
+const { auth, authenticate } = createAuth(app, { baseURL })
+serve(app, { server, api, authenticate })
 
-const routes = new Hono().post('/mock-sign-in/:user{\\w+}', c => c.text(mockToken(c.req.param('user'))))
+const routes = new Hono().all('/api/auth/*', c => auth.handler(c.req.raw))
 const respond = getRequestListener(routes.fetch)
 if (process.env.NODE_ENV === 'production') {
   routes.use(serveStatic({ root: 'dist' }))
@@ -27,7 +31,7 @@ if (process.env.NODE_ENV === 'production') {
   const vite = await import('vite')
   const { middlewares } = await vite.createServer({ server: { middlewareMode: true, ws: { server } } })
   server.on('request', (request, response) =>
-    (request.method === 'POST' ? respond : middlewares)(request, response),
+    (request.url?.startsWith('/api/auth/') ? respond : middlewares)(request, response),
   )
 }
 
@@ -38,5 +42,4 @@ async function shutDown(): Promise<void> {
 }
 process.on('SIGTERM', shutDown).on('SIGINT', shutDown)
 
-const port = Number(process.env.PORT ?? 3000)
 server.listen(port, process.env.HOST ?? '127.0.0.1', () => console.log(`http://127.0.0.1:${port}`))

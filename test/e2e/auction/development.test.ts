@@ -7,7 +7,7 @@ import { expect, test } from '@playwright/test'
 import { freeBasePort } from '../../../cluster/src/launcher/ports.fixture.ts'
 import { root } from '../../processes/cluster.fixture.ts'
 import { Project, stop } from './project.ts'
-import { bid, expectStale, firstLot, offer, signIn } from './visitor.ts'
+import { bid, changeUser, expectStale, firstLot, offer, signUp } from './visitor.ts'
 
 const tutorial = readFileSync(join(root, 'docs/tutorial/live-application.md'), 'utf8')
 let project: Project
@@ -47,7 +47,7 @@ function patched(source: string, diff: string): string {
 }
 
 test('the tutorial adds a live query, and Vite updates the open page', async ({ browser }) => {
-  const [ann, bob] = [await signIn(browser, url, 'ann'), await signIn(browser, url, 'bob')]
+  const [ann, bob] = [await signUp(browser, url, 'ann'), await signUp(browser, url, 'bob')]
   await offer(ann, 'Etching')
   await bid(bob, 10)
   for (const page of [ann, bob]) await expect(firstLot(page).locator('data')).toHaveText('$10')
@@ -67,9 +67,8 @@ test('the tutorial adds a live query, and Vite updates the open page', async ({ 
   await expect(ann.getByText('You are winning: nothing')).toBeVisible()
   await expect(bob.getByLabel('Closed lots')).toBeChecked()
 
-  await ann.getByRole('button', { name: 'Sign out' }).click()
-  await ann.getByLabel('Name').fill('dee')
-  await ann.getByRole('button', { name: 'Sign in' }).click()
+  await (await signUp(browser, url, 'dee')).close()
+  await changeUser(ann, 'dee')
   await bid(ann, 20)
   await expect(bob.getByText('You are winning: nothing')).toBeVisible()
 })
@@ -77,7 +76,7 @@ test('the tutorial adds a live query, and Vite updates the open page', async ({ 
 test('the list is paged and filtered, shows a rejection, and is accessible in both themes', async ({
   browser,
 }) => {
-  const page = await signIn(browser, url, 'ann')
+  const page = await signUp(browser, url, 'ann')
   for (let count = 1; count <= 7; count++) await offer(page, `Print ${count}`)
   await expect(page.getByRole('listitem')).toHaveCount(6)
   await page.getByRole('button', { name: 'Show more' }).click()

@@ -1,16 +1,16 @@
 /** The built auction in three processes behind nginx, with the template's configuration. */
 import type { ChildProcess } from 'node:child_process'
 import { expect, type Page, test } from '@playwright/test'
-import { mockToken } from '../../../cluster/examples/auction/mock-sign-in.ts'
 import { freeBasePort } from '../../../cluster/src/launcher/ports.fixture.ts'
 import { LoadBalancer } from '../../processes/nginx.fixture.ts'
 import { ensureServer } from '../../server-package.ts'
 import { longTestTimeoutMs } from '../../timeouts.ts'
 import { Project, stop } from './project.ts'
 import { Relay } from './relay.ts'
-import { bid, expectStale, firstLot, offer, signIn } from './visitor.ts'
+import { bid, changeUser, expectStale, firstLot, offer, signUp } from './visitor.ts'
 
 const indexes = [0, 1, 2]
+const authSecret = crypto.randomUUID()
 let base: number
 let project: Project
 let nginx: LoadBalancer
@@ -30,6 +30,10 @@ function start(index: number): Promise<ChildProcess> {
     NODE_ENV: 'production',
     NODE_OPTIONS: `--import=${new URL('redirect-ports.ts', import.meta.url)}`,
     REDIRECTED_PORTS: JSON.stringify(Object.fromEntries(outgoing)),
+    BETTER_AUTH_SECRET: authSecret,
+    BETTER_AUTH_URL: nginx.url,
+    // One page bypasses nginx.
+    BETTER_AUTH_TRUSTED_ORIGINS: `http://127.0.0.1:${portOf(index)}`,
     DATA: `data/${index}`,
     SYNOD_OPTIONS: JSON.stringify({ name: `n${index + 1}`, members, secret: 'the secret of this test' }),
   })
@@ -123,38 +127,30 @@ async function isolate(index: number, pinned: Page): Promise<void> {
   expect(new Set(await states())).toEqual(new Set(['stale', 50]))
 }
 
-/** Ann reconnects with a token for five seconds. The test withholds the next one while Bob bids. */
-async function expireToken(): Promise<void> {
-  const [expired, renewed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
-  await ann.route('**/mock-sign-in/*', async route => {
-    expired.resolve()
-    await renewed.promise
-    await route.continue()
-  })
-  await ann.route('**/mock-sign-in/*', route => route.fulfill({ body: mockToken('ann', 5_000) }), {
-    times: 1,
-  })
-  fronts[await processOf('ann')]?.socketOf('ann')?.client.destroy()
-  await expired.promise
-  await expectStale(ann)
-  const states = await record(ann)
+/** Ann's next connection is refused, so she sees Bob's bid only after she has signed in again. */
+async function revokeSession(): Promise<void> {
+  const front = fronts[await processOf('ann')]
+  const options = { headers: { Origin: nginx.url }, data: {} }
+  await expect(await ann.request.post(`${nginx.url}/api/auth/revoke-sessions`, options)).toBeOK()
+  front?.socketOf('ann')?.client.destroy()
+  await expect(ann.getByRole('alert')).toHaveText('the server has refused the credentials')
   await bid(bob, 60)
   await expectPrice(60, bob)
+  await expect(ann.getByRole('listitem')).toHaveCount(0)
+  await changeUser(ann, 'ann')
+  await expectPrice(60, ann)
   await bid(ann, 70)
-  await expect(firstLot(ann).locator('data')).toHaveText('$50')
-  renewed.resolve()
   await expectPrice(70, ann, bob)
-  expect(await states()).not.toContain(50)
 }
 
 test('[LQ3, LQ6, LQ9, LQ10, LQ11] each bid counts once, and no page shows an old price as current', async ({
   browser,
 }) => {
-  const seller = await signIn(browser, nginx.url, 'sue')
+  const seller = await signUp(browser, nginx.url, 'sue')
   await offer(seller, 'Etching')
   await seller.close()
-  ann = await signIn(browser, nginx.url, 'ann')
-  bob = await signIn(browser, nginx.url, 'bob')
+  ann = await signUp(browser, nginx.url, 'ann')
+  bob = await signUp(browser, nginx.url, 'bob')
   const histories = [await record(ann), await record(bob)]
   await bid(bob, 10)
   await expectPrice(10, ann, bob)
@@ -162,9 +158,9 @@ test('[LQ3, LQ6, LQ9, LQ10, LQ11] each bid counts once, and no page shows an old
   await test.step('a process dies between a commit and its response', killBeforeResponse)
   await test.step('a process is cut off from its peers during a bid', async () => {
     const index = await processOf('ann')
-    await isolate(index, await signIn(browser, `http://127.0.0.1:${portOf(index)}`, 'dee'))
+    await isolate(index, await signUp(browser, `http://127.0.0.1:${portOf(index)}`, 'dee'))
   })
-  await test.step('a token expires', expireToken)
+  await test.step('a session is revoked', revokeSession)
 
   for (const history of histories) {
     const prices = (await history()).filter(state => state !== 'stale')

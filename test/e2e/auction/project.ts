@@ -18,7 +18,17 @@ export class Project {
     writeFileSync(join(this.folder, 'package.json'), '{ "type": "module" }')
     const modules = join(this.folder, 'node_modules')
     mkdirSync(modules)
-    for (const name of ['@hono', '@vitejs', 'hono', 'react', 'react-dom', 'synod', 'vite', 'zod'])
+    for (const name of [
+      '@hono',
+      '@vitejs',
+      'better-auth',
+      'hono',
+      'react',
+      'react-dom',
+      'synod',
+      'vite',
+      'zod',
+    ])
       symlinkSync(join(root, 'cluster/node_modules', name), join(modules, name))
     symlinkSync(join(root, 'node_modules/vitest'), join(modules, 'vitest'))
   }

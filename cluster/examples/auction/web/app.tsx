@@ -1,41 +1,34 @@
 import { type ReactNode, useState } from 'react'
 import type { Category } from '../api.ts'
-import { client } from './client.ts'
+import { authClient, client } from './client.ts'
 import { Form } from './form.tsx'
 import { Lots } from './lots.tsx'
+import { SignIn } from './sign-in.tsx'
 
 const categories: readonly Category[] = ['Art', 'Books', 'Music']
 
 export function App(): ReactNode {
-  const [user, setUser] = useState(sessionStorage.getItem('user'))
-  function changeUser(name: string): void {
-    sessionStorage.setItem('user', name)
-    // This discards the results of the previous user, and fetches a new token.
+  const { data, isPending } = authClient.useSession()
+  async function signOut(): Promise<void> {
+    await authClient.signOut()
     client.$reconnect()
-    setUser(name)
   }
   return (
     <>
       <header>
         <h1>Auction</h1>
-        {user && (
-          <button type="button" onClick={() => changeUser('')}>
-            Sign out {user}
+        {data && (
+          <button type="button" onClick={signOut}>
+            Sign out {data.user.name}
           </button>
         )}
       </header>
-      {user ? (
-        <Market />
-      ) : (
-        <section>
-          <h2>Mock sign-in</h2>
-          <p>Choose any name of letters and digits. There is no password.</p>
-          <Form button="Sign in" onSubmit={fields => changeUser(String(fields.get('user')))}>
-            <label>
-              Name <input name="user" required pattern="\w+" maxLength={20} />
-            </label>
-          </Form>
-        </section>
+      {data && <Market />}
+      {/* A hidden form keeps its input while Better Auth checks the session again. */}
+      {!data && (
+        <div hidden={isPending}>
+          <SignIn />
+        </div>
       )}
     </>
   )

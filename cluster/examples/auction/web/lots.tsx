@@ -45,12 +45,12 @@ function LotCard({ id, lot }: { id: string; lot: StateOf<typeof Lot> }): ReactNo
     <li aria-label={lot.title}>
       <h2>{lot.title}</h2>
       <p>
-        From {lot.seller} · {lot.status === 'open' ? <Countdown to={lot.endsAt} /> : outcomes[lot.status]}
+        From {lot.sellerName} · {lot.status === 'open' ? <Countdown to={lot.endsAt} /> : outcomes[lot.status]}
       </p>
       <data value={lot.price}>${lot.price}</data>
       <p>
         {lot.bids === 1 ? '1 bid' : `${lot.bids} bids`}
-        {lot.leader && ` · highest by ${lot.leader}`}
+        {lot.leader && ` · highest by ${lot.leaderName}`}
       </p>
       {lot.status === 'open' && (
         <Form button="Bid" onSubmit={fields => client.bid({ id, amount: Number(fields.get('amount')) })}>

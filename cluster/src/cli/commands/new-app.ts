@@ -32,8 +32,8 @@ const files: Readonly<Record<string, readonly string[]>> = {
     'actors.ts',
     'api.ts',
     'auction.test.ts',
+    'auth.ts',
     'mock-payments.ts',
-    'mock-sign-in.ts',
     'nginx.conf',
     'server.ts',
     'tsconfig.json',
@@ -131,6 +131,7 @@ function extendManifest(file: string, example: string): void {
     Object.assign(manifest.dependencies, { '@hono/node-server': '2.1.8', hono: '4.13.19' })
   if (example === 'auction') {
     manifest.scripts.build = 'vite build'
+    manifest.dependencies['better-auth'] = '1.7.30'
     Object.assign(manifest.devDependencies, {
       '@types/react': '19.3.4',
       '@types/react-dom': '19.3.0',
