@@ -1,7 +1,12 @@
 /** Implements the database operations of Better Auth. Its adapter factory maps names, defaults and joins. */
 import { usageError } from '@synod/runtime/protocol'
-import type { BetterAuthOptions, Where } from 'better-auth'
-import { type CustomAdapter, createAdapterFactory, type DBAdapter } from 'better-auth/adapters'
+import type { Where } from 'better-auth'
+import {
+  type CustomAdapter,
+  createAdapterFactory,
+  type DBAdapter,
+  type DBAdapterInstance,
+} from 'better-auth/adapters'
 import type { App, ExtendedApplication } from '../application/application.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import { copyValue } from '../model/values/value.ts'
@@ -25,10 +30,7 @@ export interface SynodAdapterOptions {
  * const app = await join({ actors: authActors(options), data: 'data' })
  * const auth = betterAuth({ ...options, database: synodAdapter(app) })
  */
-export function synodAdapter(
-  app: App,
-  options: SynodAdapterOptions = {},
-): (options: BetterAuthOptions) => DBAdapter {
+export function synodAdapter(app: App, options: SynodAdapterOptions = {}): DBAdapterInstance {
   if (typeof app?.transaction !== 'function')
     throw usageError('synodAdapter needs the application: pass the awaited result of join or connect')
   requireKnownOptions('synodAdapter', options, ['maxScannedRows'])
