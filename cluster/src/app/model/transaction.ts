@@ -65,7 +65,8 @@ export interface Transaction {
  * 900 actors in total. Later releases may add members, so do not implement it.
  *
  * @example
- * if ((await tx.count(Booking, 'room', range({ prefix: [room], gte: from, lt: to }))) > 0) throw new Error('the room is taken')
+ * const overlapping = range({ prefix: [room], gte: from, lt: to })
+ * if ((await tx.count(Booking, 'room', overlapping)) > 0) throw new Error('the room is taken')
  * await tx.get(Booking, id).create({ room, from })
  */
 export interface ExtendedTransaction extends Transaction, Database {}
