@@ -20,7 +20,7 @@ export {
   replicated,
 } from './compat/objects/replicated.ts'
 export type { Predicate } from './concurrency/compat/predicates.ts'
-export { entriesIn, type IndexLabels, type RangeRead } from './concurrency/ranges.ts'
+export { entriesIn, type IndexLabels, mayChange, type RangeRead } from './concurrency/ranges.ts'
 export {
   type Leadership,
   pendingIndex,

@@ -65,11 +65,12 @@ const underHold: PrefetchedRows = new Map([['', { value: null, version: 0 }]])
 /** [CL11] A longer attempt may have waited for a failover, which says nothing about the next one. */
 const maxReserveMs = 250
 
-/** `contended`: keys to claim from the first attempt on. */
+/** `contended`: keys to claim from the first attempt on. `earlier`: the operations of an attempt that has failed before. */
 export async function untilCommitted<Result>(
   attempt: (prefetched: PrefetchedRows) => Promise<Attempt<Result>>,
   committer: Committer,
   contended: readonly OnKey[] = [],
+  earlier: readonly Operation[] = [],
 ): Promise<Result> {
   const claimed = new Map<string, OnKey>()
   const claim = (keys: readonly OnKey[]) => {
@@ -84,7 +85,7 @@ export async function untilCommitted<Result>(
   /** How long the last attempt took. */
   let tookMs = 0
   /** Of the last attempt, if it has read ranges. */
-  let toHold: readonly Operation[] | undefined
+  let toHold = earlier.some(hasRanges) ? earlier : undefined
   let held: HeldReads | undefined
   try {
     for (;;) {

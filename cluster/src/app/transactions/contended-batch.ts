@@ -1,7 +1,13 @@
 /** [TB4–TB6] A batch of contended transactions: claims their rows, runs them in sequence, and commits them together. */
 import type { OperationResult } from '@synod/actors'
 import { DefiniteError, IndefiniteError, Unavailable } from '../../client/errors.ts'
-import { type Committer, isConflict, isRejection, type OnKey } from '../../client/optimistic-retry.ts'
+import {
+  type Committer,
+  hasRanges,
+  isConflict,
+  isRejection,
+  type OnKey,
+} from '../../client/optimistic-retry.ts'
 import { copyOf } from '../model/actors/copy.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import { type Caller, callerOf, shareTransactionId } from '../model/environment.ts'
@@ -21,6 +27,8 @@ export interface BatchMember {
   readonly keys: string[]
   /** Those of its last attempt. */
   operations: readonly RowOperation[]
+  /** [TB15] A range of that attempt has changed, so the body must run again. */
+  hasStaleRange: boolean
   /** Runs the body after the transactions in `batch`. Resolves to undefined if this attempt cannot share a commit. */
   rerun(batch: WriteBatch): Promise<readonly RowOperation[] | undefined>
   /** [TB13] Starts the queries for the clocks that `rerun` would otherwise wait for. */
@@ -131,13 +139,14 @@ export class ContendedBatch {
         this.#deferred.push(member)
         continue
       }
-      if (!batch.isCurrent(member.operations)) {
+      if (this.#deferIfChanged(member, batch)) continue
+      if (member.hasStaleRange || !batch.isCurrent(member.operations)) {
         cancel ??= environment.schedule(maxBodyWaitMs, () => timeout.resolve('timeout'))
         const status = await this.#rerun(member, batch, timeout.promise)
         isClosed = status === 'timeout'
         // [TB8] Bodies that wait must do so in parallel.
         if (isClosed) this.#ports.onStalled?.()
-        if (status !== 'current') continue
+        if (status !== 'current' || this.#deferIfChanged(member, batch)) continue
       }
       if (batch.add(member.operations)) included.push(member)
       else if (included.length === 0) runAlone(member)
@@ -151,6 +160,14 @@ export class ContendedBatch {
     this.#members = included
   }
 
+  /** [TB15] */
+  #deferIfChanged(member: BatchMember, batch: WriteBatch): boolean {
+    if (!batch.changesRangeOf(member.operations)) return false
+    member.hasStaleRange = true
+    this.#deferred.push(member)
+    return true
+  }
+
   async #rerun(
     member: BatchMember,
     batch: WriteBatch,
@@ -162,6 +179,7 @@ export class ContendedBatch {
     const operations = await Promise.race([attempt, timeout]).catch(() => undefined)
     if (typeof operations === 'object' && batch.isCurrent(operations)) {
       member.operations = operations
+      member.hasStaleRange = false
       return 'current'
     }
     // Two attempts of one body must not overlap.
@@ -169,7 +187,7 @@ export class ContendedBatch {
     return operations === 'timeout' ? 'timeout' : 'left'
   }
 
-  /** Returns false after a conflict. */
+  /** Returns false if members must try again after a conflict. */
   async #commit({ operations, sources }: WriteBatch): Promise<boolean> {
     const caller = callerOf(this.#members)
     try {
@@ -183,7 +201,9 @@ export class ContendedBatch {
       return true
     } catch (error) {
       if (!isConflict(error)) throw error
-      const { key } = operations[error.operation] as RowOperation
+      const failed = operations[error.operation] as RowOperation
+      const { key } = failed
+      if (hasRanges(failed)) return this.#onRangeConflict(failed)
       // [CL20] Waiting for a further or released claim while holding these could deadlock across groups.
       if (!this.#keys.has(key) || this.#ports.store.spansGroups(rowsAt(this.#keys))) this.#release()
       this.#keys.add(key)
@@ -191,6 +211,14 @@ export class ContendedBatch {
     } finally {
       shareTransactionId(this.#members, caller)
     }
+  }
+
+  /** [TB15] No claim keeps inserts out of a range, so its reader needs a hold. Returns whether no member is left. */
+  #onRangeConflict(check: RowOperation): boolean {
+    const reader = this.#members.find(({ operations }) => operations.includes(check)) as BatchMember
+    this.#members = this.#members.filter(member => member !== reader)
+    runAlone(reader)
+    return this.#members.length === 0
   }
 
   #release(): void {

@@ -363,17 +363,10 @@ export class Drafts implements ExtendedTransaction {
     return { tx: this, saga, key, afterCommit: work => void this.afterCommit.push(work) }
   }
 
-  /** [TB4] Counters and indexes do not reflect the uncommitted writes of a batch. */
+  /** [TB4] Counters and the search of `take` do not reflect the uncommitted writes of a batch. */
   get isShareable(): boolean {
     const { own, counters } = this.#checks
-    return (
-      !this.#usesTake && this.#queries === undefined && counters.length === 0 && own.length <= maxGuessedRows
-    )
-  }
-
-  /** Whether the commit can share a request, although it cannot be part of a batch. */
-  get hasOnlyQueries(): boolean {
-    return this.#queries !== undefined && !this.#usesTake && this.#checks.counters.length === 0
+    return !this.#usesTake && counters.length === 0 && own.length <= maxGuessedRows
   }
 
   /** The operations of the drafts, preceded by the checks of the queries. */

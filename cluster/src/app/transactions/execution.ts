@@ -52,8 +52,6 @@ interface Run<Result> extends Attempt<CallResult<Result>> {
   readonly afterCommit: readonly (() => void)[]
   /** The operations, if they can be part of a batch. */
   readonly shareable: readonly RowOperation[] | undefined
-  /** Whether they can share a request with other commits instead (TX59). */
-  readonly hasOnlyQueries: boolean
   /** [VD5] Checks that also validate the attempt if its operations have a conflict. */
   readonly fallback: readonly Operation[] | undefined
   /** The time for which the body waited for anything but its reads. */
@@ -162,10 +160,7 @@ class Execution<Result> {
       hasClaims: boolean,
     ): Promise<readonly OperationResult[]> => {
       // A client's token may be read-only, so its checks must not be sent with writes.
-      const canShare =
-        (operations === first?.shareable || (operations === first?.operations && first.hasOnlyQueries)) &&
-        ((first.changed.length > 0 && first.hasOnlyQueries) ||
-          operations.every(({ key }) => groups.of(key).isHere))
+      const canShare = operations === first?.shareable && operations.every(({ key }) => groups.of(key).isHere)
       const results = await this.#inTurn(hasClaims, () =>
         canShare ? store.commitAnywhere(operations, caller) : this.#commitOwn(operations, hasClaims),
       )
@@ -180,8 +175,10 @@ class Execution<Result> {
       this.#claimed = new Set(rows.map(({ key }) => key))
       return committer.claim(rows)
     }
+    // Without `first`, the last attempt has already failed to commit.
+    const failed = first === undefined ? this.#last?.operations : undefined
     try {
-      await untilCommitted(attempt, { ...committer, commit, claim, contendedWith }, contended)
+      await untilCommitted(attempt, { ...committer, commit, claim, contendedWith }, contended, failed)
     } catch (error) {
       if (!(error instanceof Refused && this.#hasGuessed && first !== undefined)) throw error
       // [TB2] A stale row may have made the transaction too large.
@@ -328,7 +325,6 @@ class Execution<Result> {
       changed,
       afterCommit: drafts.afterCommit,
       shareable: isShareable ? operations : undefined,
-      hasOnlyQueries: drafts.hasOnlyQueries,
       fallback: this.#last && checksAtSnapshot(operations, this.#last.operations, ahead),
       waitedMs,
       busyMs: pace.busyMs,

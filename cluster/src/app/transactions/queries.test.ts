@@ -270,6 +270,40 @@ describe.each<[string, number | undefined, boolean]>([
     }))
 })
 
+test('[TB15] transactions with queries and unique values share the commits of a hot actor', () =>
+  deploy({ actors }, async ({ members: [app, other] }) => {
+    await app.get(User, 'first').create({ email: 'first' })
+    const commands = () => app.wiring.groups.all[0].feed.point
+    const before = commands()
+    const visit = (one: Application, key: string) =>
+      one.transaction(async tx => {
+        const [found] = await tx.find(Booking, 'room', inRoom('hall'))
+        if (found === undefined) await book(tx, key, 'hall', 1)
+        else await tx.get(Booking, found.key).update({ at: 1, note: `${found.state.note}x` })
+        await tx.get(User, key).create({ email: key })
+      })
+    await visit(app, 'creator')
+    await Promise.all(numbered('k', 60).map((key, at) => visit(at % 2 ? app : other, key)))
+    expect((await app.find(Booking, 'room', inRoom('hall'))).map(({ state }) => state.note.length)).toEqual([
+      60,
+    ])
+    expect(commands() - before).toBeLessThan(15)
+  }))
+
+test('[TB15] a transaction in a batch sees the entries that earlier ones have added to its range', () =>
+  deploy({ actors }, async ({ members: [app] }) => {
+    await app.get(User, 'hot').create({})
+    const insert = (key: string) =>
+      app.transaction(async tx => {
+        await tx.get(User, 'hot').update({ name: key })
+        const count = await tx.count(Booking, 'room', inRoom('a'))
+        await book(tx, key, 'a', count)
+        return count
+      })
+    const counts = await Promise.all(numbered('k', 12).map(insert))
+    expect(counts.toSorted((a, b) => a - b)).toEqual(counts.map((_, at) => at))
+  }))
+
 test('[TQ6] a query states its limit, and a page within it can be changed completely', () =>
   deploy({ actors }, async ({ members: [app] }) => {
     const keys = numbered('k', maxQueriedRows + 1)

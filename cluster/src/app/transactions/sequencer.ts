@@ -2,7 +2,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import { supports } from '@synod/runtime/protocol'
 import { Refused, Unavailable } from '../../client/errors.ts'
-import { isConflict } from '../../client/optimistic-retry.ts'
+import { hasRanges, isConflict } from '../../client/optimistic-retry.ts'
 import type { Caller } from '../model/environment.ts'
 import type { Store } from '../store/store.ts'
 import { type BatchMember, ContendedBatch, maxSharedWaitMs, type Outcome } from './contended-batch.ts'
@@ -71,6 +71,7 @@ export class Sequencer {
     const isContended = keys.some(key => this.#busy.has(key) || this.#isHot(key, nowMs))
     this.#contendedShare += (Number(isContended) - this.#contendedShare) / 64
     const joinsBatch = isContended || (this.#busy.has(anyRow) && this.#combines(nowMs))
+    let hasStaleRange = false
     if (!joinsBatch && !store.paces.mustClaim(operations)) {
       const release = this.#reserve(keys)
       try {
@@ -80,6 +81,7 @@ export class Sequencer {
         const { key } = operations[error.operation] ?? {}
         // [TB2] A stale row may have made the transaction too large.
         if (key === undefined || !isConflict(error)) return { contended: [] }
+        hasStaleRange = hasRanges(operations[error.operation] as RowOperation)
         if (!keys.includes(key)) keys.push(key)
         this.#markHot(key)
       } finally {
@@ -97,6 +99,7 @@ export class Sequencer {
         caller,
         keys,
         operations,
+        hasStaleRange,
         resolve,
         reject,
         refreshClocks,

@@ -1,6 +1,7 @@
 /** [TB4] Merges the operations of consecutive transactions into one commit: each row's first condition and last write. */
-import { defaultSessionLimits, type Operation, sizeOf } from '@synod/actors'
-import type { Found } from '../../client/optimistic-retry.ts'
+import { defaultSessionLimits, mayChange, type Operation, sizeOf } from '@synod/actors'
+import { type Found, hasRanges } from '../../client/optimistic-retry.ts'
+import { actorIn } from '../model/actors/keys.ts'
 import { mergedLabels } from '../model/indexes/labels.ts'
 
 export type RowOperation = Extract<Operation, { op: 'check' | 'put' | 'delete' }>
@@ -19,6 +20,8 @@ const absent: Found = { value: null, version: 0 }
 export class WriteBatch {
   readonly #rows: Map<string, Found>
   readonly #entries = new Map<string, Entry>()
+  /** [TX59] They precede all writes in the commit. */
+  readonly #rangeChecks: RowOperation[] = []
   readonly #nextVersion: () => number
   #bytes = 0
 
@@ -42,12 +45,27 @@ export class WriteBatch {
     })
   }
 
+  /** [TB15] Whether the batch has changed a range that a transaction reads. Indexes do not show that before the commit. */
+  changesRangeOf(operations: readonly RowOperation[]): boolean {
+    const ranges = operations.flatMap(one => (one.op === 'check' ? (one.ranges ?? []) : []))
+    if (ranges.length === 0) return false
+    return this.#entries.values().some(({ merged: write }) => {
+      if (write.op === 'check') return false
+      const type = actorIn(write.key)?.type
+      return ranges.some(range => range.type === type && mayChange(write.indexLabels, range.index, range))
+    })
+  }
+
   /** Appends a transaction that is current. Returns false, and changes nothing, if it does not fit. */
   add(operations: readonly RowOperation[]): boolean {
     const sizes = operations.map(one => one.key.length + (one.op === 'put' ? sizeOf(one.value) : 0))
     if (sizes.reduce((sum, bytes) => sum + bytes, this.#bytes) > maxBytes) return false
-    if (this.#entries.size + operations.length > defaultSessionLimits.operations) return false
-    for (const [at, source] of operations.entries()) this.#merge(source, sizes[at] ?? 0)
+    if (this.#rangeChecks.length + this.#entries.size + operations.length > defaultSessionLimits.operations)
+      return false
+    for (const [at, source] of operations.entries()) {
+      if (hasRanges(source)) this.#rangeChecks.push(source)
+      else this.#merge(source, sizes[at] ?? 0)
+    }
     return true
   }
 
@@ -66,12 +84,12 @@ export class WriteBatch {
   }
 
   get operations(): readonly RowOperation[] {
-    return Array.from(this.#entries.values(), ({ merged }) => merged)
+    return [...this.#rangeChecks, ...Array.from(this.#entries.values(), ({ merged }) => merged)]
   }
 
   /** For each of `operations`, the operation of a transaction that it stands for. */
   get sources(): readonly RowOperation[] {
-    return Array.from(this.#entries.values(), ({ source }) => source)
+    return [...this.#rangeChecks, ...Array.from(this.#entries.values(), ({ source }) => source)]
   }
 }
 
