@@ -8,7 +8,7 @@ import { reloadGuards } from './constraints.ts'
 import { dropRecord, expireResult, mayExpireResult } from './dedup/capacity.ts'
 import { defaultRetentionMs, isExpired, mayExpire } from './dedup/exactly-once.ts'
 import { recordExpiredId } from './dedup/expired-ids.ts'
-import { clearWindow, indexedKeyspace } from './label-window.ts'
+import { clearWindow, dropLabels, indexedKeyspace, windowLimits } from './label-window.ts'
 import { assignmentOf, rowKey, table, txId, type UnfinishedRow } from './rows.ts'
 
 /**
@@ -24,6 +24,7 @@ export function applyForget(store: Store, command: Forget, context: ApplyContext
   }
   if (command.cursor === '') store.delete(rowKey.sweep)
   else if (command.cursor !== undefined) store.put(rowKey.sweep, command.cursor)
+  dropLabels(store, context.timeMs - windowLimits.ageMs)
   let forgotten = 0
   for (const tx of command.records) {
     const record = table.records(store).get(tx)

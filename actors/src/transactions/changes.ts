@@ -8,7 +8,7 @@ import type { ApplyContext, Store } from '../replicated/state-machine.ts'
 import { invalidate, track, trackedIndexes } from './compat/tracked-predicates.ts'
 import { isConstraintKey, setGuards } from './constraints.ts'
 import { recordErasure } from './dedup/redaction.ts'
-import { clearWindow, indexedKeyspace, type LabelledWrite, recordWrites } from './label-window.ts'
+import { dropLabels, indexedKeyspace, type LabelledWrite, recordWrites } from './label-window.ts'
 import { sizeOf } from './limits.ts'
 import type { Operation } from './operations.ts'
 import { table } from './rows.ts'
@@ -72,9 +72,9 @@ export function applyWrites(
     }
     if (operation.external === true) count(store, operation, before?.value, value, measures)
   }
+  if (labelled !== undefined) recordWrites(store, labelled, context)
   // [TX58] Labels contain the keys and the indexed values of the erased tenant.
-  if (hasErased) clearWindow(store, context.index)
-  else if (labelled !== undefined) recordWrites(store, labelled, context.index)
+  if (hasErased) dropLabels(store, Number.POSITIVE_INFINITY)
 }
 
 /** A value as recordings show it. */

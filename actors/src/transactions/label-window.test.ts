@@ -112,24 +112,36 @@ test('[TX57] a write that changes no entry adds nothing to the window', () => {
   expect(shard.rows('labels')).toEqual(rows)
 })
 
-test.each<[string, (shard: OneShard) => unknown, number]>([
-  [
-    'an assignment',
-    shard => shard.apply({ type: 'assign', assignment: { epoch: 2, shards: [], groups: {} } }),
-    2,
-  ],
-  ['an erasure', shard => outcomeOf(shard, { op: 'delete', keyspace: 'app', key: 'a/marker', erases: 5 }), 1],
-])('[TX58] %s empties the window', (_, change, epoch) => {
+test('[TX58] an assignment empties the window', () => {
   const shard = withCar()
   const readAt = shard.index()
-  change(shard)
+  shard.apply({ type: 'assign', assignment: { epoch: 2, shards: [], groups: {} } })
   expect(shard.rows('labels')).toEqual(['labels'])
-  expect(shard.execute('t:1', [check(readAt)], { epoch })).toMatchObject({
+  expect(shard.execute('t:1', [check(readAt)], { epoch: 2 })).toMatchObject({
     outcome: { reason: 'checkFailed' },
   })
-  expect(shard.execute('t:2', [check(shard.index())], { epoch })).toMatchObject({
+  expect(shard.execute('t:2', [check(shard.index())], { epoch: 2 })).toMatchObject({
     outcome: { status: 'committed' },
   })
+})
+
+test.each<[string, (shard: OneShard) => unknown]>([
+  ['an erasure', shard => outcomeOf(shard, { op: 'delete', keyspace: 'app', key: 'a/marker', erases: 5 })],
+  [
+    'a minute',
+    shard => {
+      shard.clock.timeMs += windowLimits.ageMs + 1
+      shard.apply({ type: 'forget', finished: [], records: [], tombstones: [], sessions: [] })
+    },
+  ],
+])('[TX57] [TX58] %s removes the labels, and fails only the ranges that needed them', (_, change) => {
+  const shard = withCar()
+  const readAt = shard.index()
+  outcomeOf(shard, put('a/vans', [7, 'x']))
+  change(shard)
+  expect(shard.rows('labels.')).toEqual([])
+  expect(outcomeOf(shard, check(readAt))).toBe('committed')
+  expect(outcomeOf(shard, check(readAt, { type: 'vans' }))).toBe('refused')
 })
 
 test('[TX58] a position from a lost history has a conflict', () => {

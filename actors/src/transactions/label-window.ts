@@ -18,6 +18,8 @@ export const windowLimits = {
   labelBytes: 16,
   /** Raw writes can invent any number of types. */
   scopes: 4_096,
+  /** Labels contain the keys and values of deleted actors, which must not stay in the backups of a quiet group. */
+  ageMs: 60_000,
 } as const
 
 /** The row `labels`. */
@@ -34,6 +36,7 @@ interface LabelWindow {
 /** The row `labels.<number>`: the writes of one transaction that change index entries. */
 interface LabelBatch {
   readonly position: number
+  readonly timeMs: number
   readonly bytes: number
   readonly writes: readonly (readonly [scope: string, labels: IndexLabels])[]
 }
@@ -103,8 +106,9 @@ function putEmptyWindow(store: Store, lowWaterMark: number): void {
   store.put(rowKey.labels, { lowWaterMark, first: 0, next: 0, bytes: 0, scopes: 0 } satisfies LabelWindow)
 }
 
-/** `position`: of the command that applies the writes, which for a prepared share is later than their version. */
-export function recordWrites(store: Store, writes: readonly LabelledWrite[], position: number): void {
+/** The position is that of the command that applies the writes, which for a prepared share is later than their version. */
+export function recordWrites(store: Store, writes: readonly LabelledWrite[], context: ApplyContext): void {
+  const { index: position, timeMs } = context
   const before = windowOf(store)
   if (before === undefined) return
   const changes: [string, IndexLabels][] = []
@@ -124,7 +128,8 @@ export function recordWrites(store: Store, writes: readonly LabelledWrite[], pos
       bytes += windowLimits.labelBytes + (typeof label === 'string' ? label.length : 0)
   }
   if (scopes > windowLimits.scopes) clearWindow(store, position)
-  else if (changes.length > 0) append(store, { ...before, scopes }, { position, bytes, writes: changes })
+  else if (changes.length > 0)
+    append(store, { ...before, scopes }, { position, timeMs, bytes, writes: changes })
   else if (scopes > before.scopes) store.put(rowKey.labels, { ...before, scopes })
 }
 
@@ -146,13 +151,25 @@ function evaluatedSince({ indexes, since, writtenAt }: ScopeHistory, index: numb
   return since[indexes.indexOf(index)] ?? writtenAt
 }
 
-/** [TX57] */
 function append(store: Store, window: LabelWindow, batch: LabelBatch): void {
-  let { first } = window
-  let bytes = window.bytes + batch.bytes
   store.put(batchKey(window.next), batch)
-  while (bytes > windowLimits.bytes) {
+  const grown = { ...window, next: window.next + 1, bytes: window.bytes + batch.bytes }
+  store.put(rowKey.labels, evict(store, grown, batch.timeMs - windowLimits.ageMs))
+}
+
+/** Removes the labels that were written before this time. Types without such labels keep their low-water marks. */
+export function dropLabels(store: Store, beforeMs: number): void {
+  const window = windowOf(store)
+  const rest = window && evict(store, window, beforeMs)
+  if (rest?.first !== window?.first) store.put(rowKey.labels, rest)
+}
+
+/** [TX57] */
+function evict(store: Store, window: LabelWindow, beforeMs: number): LabelWindow {
+  let { first, bytes } = window
+  while (first < window.next) {
     const oldest = store.get(batchKey(first)) as LabelBatch
+    if (bytes <= windowLimits.bytes && oldest.timeMs >= beforeMs) break
     store.delete(batchKey(first++))
     bytes -= oldest.bytes
     for (const [scope] of oldest.writes) {
@@ -161,7 +178,7 @@ function append(store: Store, window: LabelWindow, batch: LabelBatch): void {
         store.put(scopeKey(scope), { ...history, lowWaterMark: oldest.position })
     }
   }
-  store.put(rowKey.labels, { ...window, first, next: window.next + 1, bytes })
+  return { ...window, first, bytes }
 }
 
 /** Why a range may have changed since it was read. It names no entry, because refusals are stored. */
