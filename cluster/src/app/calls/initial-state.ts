@@ -8,6 +8,7 @@ import type { Actor } from '../model/actors/definition.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import { firstState, isFields, storableState } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
+import { uniqueIndexesOf } from '../model/indexes/markers.ts'
 import { asJson, decodeRecord, encodeRecord } from '../model/values/tags.ts'
 import { copyValue, isDate, valuesEqual } from '../model/values/value.ts'
 import type { Store } from '../store/store.ts'
@@ -24,6 +25,8 @@ export type InitialStateRecord = {
   readonly accepted: InitialState
   /** Of the process that started last, to detect a rollback. */
   readonly latest: InitialState
+  /** [UQ3] Those that every definition of the type has had. */
+  readonly uniqueIndexes?: readonly string[]
 }
 
 const prefix = '/~initial-state/'
@@ -51,7 +54,8 @@ export async function checkInitialStates(
     const row = { keyspace, key: initialStateKey(actor.type) }
     const [{ value = null, version = 0 } = {}] = await store.read([row], caller)
     const stored = decodeRecord<InitialStateRecord | null>(value)
-    const { record, changes, added } = compare(actor, sample, stored, hasOlderData)
+    const { record: compared, changes, added } = compare(actor, sample, stored, hasOlderData)
+    const record = withUniqueIndexes(compared, actor, stored)
     if (added.length > 0) report(nestedFieldWarning(actor, added, record))
     if (changes.length > 0) report(warningFor(actor, changes, record))
     const operations = valuesEqual(record, stored)
@@ -62,6 +66,20 @@ export async function checkInitialStates(
   await Promise.all(
     samples.map(({ actor, sample }) => untilCommitted(() => check(actor, sample), store.committer(caller))),
   )
+}
+
+function withUniqueIndexes(
+  { uniqueIndexes: _, ...record }: InitialStateRecord,
+  actor: Actor,
+  stored: InitialStateRecord | null,
+): InitialStateRecord {
+  const uniqueIndexes = uniqueIndexesOf(actor).filter(index => wasAlwaysUnique(stored, index))
+  return uniqueIndexes.length === 0 ? record : { ...record, uniqueIndexes }
+}
+
+/** False if a member has defined the type without this unique index. That member may still run, or come back in a rollback. */
+export function wasAlwaysUnique(stored: InitialStateRecord | null, index: string): boolean {
+  return stored === null || stored.uniqueIndexes?.includes(index) === true
 }
 
 export function initialStateOf(actor: Actor): InitialState {

@@ -50,6 +50,8 @@ export function constraintControl(ports: ConstraintPorts): ConstraintControl {
           return hasExisted ? entries.filter(one => one !== entry) : entries
         }),
       )
+      // Until a group has applied the commit, it would still reject other writers.
+      await call(caller => record.awaitCopies(caller))
       return hasExisted
     },
   }
@@ -71,14 +73,12 @@ async function enforce(ports: ConstraintPorts, actor: Actor, index: string): Pro
     record.update(caller, entries => {
       const entry = entryIn(entries, actor, index)
       // Concurrent and repeated calls share one period, so that they do not invalidate each other.
-      if (isRecorded(entry, actor) && (entry.state === 'enforced' || entry.checkId !== undefined))
-        return entries
+      if (isRecorded(entry, actor) && entry.checkId !== undefined) return entries
       const checkId = lists.store.environment.unique()
       return withEntry(entries, actor, index, { state: 'pending', rejectsOtherWriters: true, checkId })
     }),
   )
   const checkId = entryIn(guarded, actor, index)?.checkId
-  if (checkId === undefined) return resultOf([])
   const conclude = async (isUnique: boolean): Promise<boolean> => {
     const concluded = await call(caller =>
       record.update(caller, entries =>
@@ -87,6 +87,7 @@ async function enforce(ports: ConstraintPorts, actor: Actor, index: string): Pro
           : entries,
       ),
     )
+    await call(caller => record.awaitCopies(caller))
     const entry = entryIn(concluded, actor, index)
     return isRecorded(entry, actor) && entry.state === 'enforced'
   }

@@ -3,6 +3,7 @@ import { constraintKeys, entriesOfRecord, type Operation } from '@synod/actors'
 import { type Json, supports } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
 import { type Attempt, type Found, readOnly, untilCommitted } from '../../client/optimistic-retry.ts'
+import { type InitialStateRecord, initialStateKey, wasAlwaysUnique } from '../calls/initial-state.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { Draft } from '../model/actors/draft.ts'
 import { keyspace } from '../model/actors/keys.ts'
@@ -10,6 +11,7 @@ import type { Caller } from '../model/environment.ts'
 import { identityOf, isSameIndex } from '../model/index-identity/identity.ts'
 import type { StoredConstraint } from '../model/indexes/constraints.ts'
 import { uniqueIndexesOf } from '../model/indexes/markers.ts'
+import { decodeRecord } from '../model/values/tags.ts'
 import { listQuery } from '../queries/query.ts'
 import type { ListPorts } from '../queries/sources.ts'
 import { type VersionWait, versionWait } from '../store/version-gate.ts'
@@ -126,14 +128,16 @@ export class ConstraintRecord {
     const isEmpty = listing.length + listing.unreadable.length === 0
     // A pending constraint claims nothing about the rows, so their writers need not conflict with it.
     if (isEmpty) ranges.adopt(own)
-    return changed.reduce(
-      (all, index) =>
-        withEntry(all, actor, index, {
-          state: isEmpty ? 'enforced' : 'pending',
-          rejectsOtherWriters: isEmpty || entryIn(all, actor, index)?.rejectsOtherWriters === true,
-        }),
-      entries,
-    )
+    const [found] = await this.#lists.store.readRows([{ keyspace, key: initialStateKey(actor.type) }], caller)
+    const definitions = decodeRecord<InitialStateRecord | null>(found?.value ?? null)
+    return changed.reduce((all, index) => {
+      const wasGuarded = entryIn(all, actor, index)?.rejectsOtherWriters === true
+      const isNew = isEmpty && (wasGuarded || wasAlwaysUnique(definitions, index))
+      return withEntry(all, actor, index, {
+        state: isNew ? 'enforced' : 'pending',
+        rejectsOtherWriters: isNew || wasGuarded,
+      })
+    }, entries)
   }
 }
 

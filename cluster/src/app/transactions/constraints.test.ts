@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Application } from '../application/application.ts'
-import { actor, Refused, UniqueViolation, unique } from '../index.ts'
+import { actor, NewerState, Refused, UniqueViolation, unique } from '../index.ts'
 import { type Deployment, deploy, numbered } from '../queries/deployments.fixture.ts'
 import { scanLimits } from './duplicate-scan.ts'
 import { User, userWithoutIndex } from './users.fixture.ts'
@@ -159,3 +159,43 @@ test('[UQ3] a process that stays without the cluster version gets an error that 
     await expect(late.get(User, 'a').update({ name: 'Ann' })).rejects.toMatchObject({ name: 'Unavailable' })
   })
 })
+
+test('[UQ3] an empty type is not new if a member has defined it without the constraint', () =>
+  run(undefined, async (app, old) => {
+    await old.wiring.checkInitialStates(() => undefined)
+    await app.wiring.checkInitialStates(() => undefined)
+    await app.wiring.declareConstraints()
+    expect(await app.constraints.list()).toEqual([pending])
+    await insert(old, ['a'])
+  }))
+
+test('[UQ3] a type is new if every member has defined it with the constraint', () =>
+  run(undefined, async app => {
+    for (let start = 0; start < 2; start++) await app.wiring.checkInitialStates(() => undefined)
+    await app.wiring.declareConstraints()
+    expect(await app.constraints.list()).toEqual([enforced])
+  }))
+
+test('[UQ4] enforce finds a duplicate that an earlier index function has admitted', () =>
+  run(undefined, async (app, _, { connect }) => {
+    const index = { email: unique(({ email }: { email: string }) => email.toLowerCase()) }
+    const Folded = actor({ type: 'users', state: User.definition.state as () => { email: string }, index })
+    const { constraints } = connect({ actors: [Folded] })
+    await app.get(User, 'a').create({ email: 'Ann' })
+    expect(await constraints.enforce(Folded, 'email')).toMatchObject(enforced)
+    await app.get(User, 'b').create({ email: 'ann' })
+    expect((await constraints.enforce(Folded, 'email')).duplicates).toEqual([['a', 'b']])
+  }))
+
+test('[UQ1] a row for which the index fails blocks no new value, but one of newer code does', () =>
+  run(undefined, async (app, old, { connect }) => {
+    await old.get(Old, 'broken').create({ email: {} as string })
+    await app.get(User, 'a').create({ email: 'a' })
+    await expect(app.get(User, 'b').create({ email: 'a' })).rejects.toThrow(UniqueViolation)
+    const Newer = actor({ type: 'users', version: 2, state: User.definition.state })
+    const newer = connect({ actors: [Newer] }).get(Newer, 'migrated')
+    await newer.create({ email: 'c' })
+    await expect(app.get(User, 'c').create({ email: 'c' })).rejects.toThrow(NewerState)
+    await newer.delete()
+    await app.get(User, 'c').create({ email: 'c' })
+  }))

@@ -272,9 +272,7 @@ describe.each<[string, number | undefined, boolean]>([
 
 test('[TB15] transactions with queries and unique values share the commits of a hot actor', () =>
   deploy({ actors }, async ({ members: [app, other] }) => {
-    await app.get(User, 'first').create({ email: 'first' })
     const commands = () => app.wiring.groups.all[0].feed.point
-    const before = commands()
     const visit = (one: Application, key: string) =>
       one.transaction(async tx => {
         const [found] = await tx.find(Booking, 'room', inRoom('hall'))
@@ -282,10 +280,12 @@ test('[TB15] transactions with queries and unique values share the commits of a 
         else await tx.get(Booking, found.key).update({ at: 1, note: `${found.state.note}x` })
         await tx.get(User, key).create({ email: key })
       })
-    await visit(app, 'creator')
+    await visit(app, 'first')
+    await visit(other, 'second')
+    const before = commands()
     await Promise.all(numbered('k', 60).map((key, at) => visit(at % 2 ? app : other, key)))
     expect((await app.find(Booking, 'room', inRoom('hall'))).map(({ state }) => state.note.length)).toEqual([
-      60,
+      61,
     ])
     expect(commands() - before).toBeLessThan(15)
   }))

@@ -1,21 +1,30 @@
 /** [UQ1] A write that adds a value to a unique index makes a validated query for that value. */
 import type { UniqueLookup } from '../calls/actor-calls.ts'
 import type { Actor } from '../model/actors/definition.ts'
+import { NewerState } from '../model/actors/row.ts'
 import { keyAt } from '../model/indexes/encoding.ts'
 import type { UniqueEntry } from '../model/indexes/uniqueness.ts'
 import type { Query } from '../queries/query.ts'
+import { isFromNewerCode } from '../queries/readable.ts'
 import type { ListPorts } from '../queries/sources.ts'
 import { OwnWrites } from './own-writes.ts'
 import { RangeReader } from './range-reader.ts'
 
 /** For method calls. The stored entry of their own actor is no duplicate, so they need no view of their writes. */
 export function uniqueLookup(lists: ListPorts): UniqueLookup {
-  return async (entries, caller, mayBeStale) => {
+  const lookUp: UniqueLookup = async (entries, caller, mayBeStale) => {
     const ranges = new RangeReader({ lists, caller, mayBeStale })
     const distinct = new Map(entries.map(entry => [`${entry.index} ${entry.value}${entry.key}`, entry]))
-    const duplicates = await duplicatesAmong(ranges, new OwnWrites(), [...distinct.values()])
-    return { checks: ranges.checks, duplicates }
+    try {
+      const duplicates = await duplicatesAmong(ranges, new OwnWrites(), [...distinct.values()])
+      return { checks: ranges.checks, duplicates }
+    } catch (error) {
+      // No commit validates this error, and the actor may have been deleted since.
+      if (mayBeStale && error instanceof NewerState) return lookUp(entries, caller, false)
+      throw error
+    }
   }
+  return lookUp
 }
 
 /** `value` is encoded. */
@@ -24,7 +33,10 @@ export function valueQuery(actor: Actor, index: string, value: string): Query {
   return { actor, prefix: '', index, interval, cursorAt: keyAt }
 }
 
-/** The entries whose value another actor has. */
+/**
+ * The entries whose value another actor has. An actor for which the index function fails has no value, and `enforce` reports it.
+ * One that newer code has written may have any.
+ */
 export async function duplicatesAmong(
   ranges: RangeReader,
   own: OwnWrites,
@@ -32,7 +44,12 @@ export async function duplicatesAmong(
 ): Promise<UniqueEntry[]> {
   const isDuplicate = async ({ actor, key, index, value }: UniqueEntry): Promise<boolean> => {
     const query = valueQuery(actor, index, value)
-    const { listing } = await ranges.page(query, 2, 0, own.within(query))
+    const { listing } = await ranges.page(query, 2, 0, own.within(query), true)
+    if (listing.unreadable.some(isFromNewerCode)) {
+      throw new NewerState(
+        `${actor.type} ${key} cannot be checked against the unique index ${index}, because newer code has written other ${actor.type}: update the code of this process; no changes were applied`,
+      )
+    }
     return listing.some(other => other.key !== key)
   }
   const results = await Promise.all(entries.map(isDuplicate))

@@ -8,7 +8,7 @@ export interface Constraint {
   readonly type: string
   /** The name of the index. */
   readonly index: string
-  /** `enforced`: no duplicates exist, and no writer can create one. `pending`: the stored actors have not been checked. */
+  /** `enforced`: the stored actors had no duplicates, and every writer must check the constraint. `pending`: the stored actors have not been checked. */
   readonly state: 'pending' | 'enforced'
   /** Also true for a pending constraint while it is being enforced, and after its index has changed. */
   readonly rejectsOtherWriters: boolean
