@@ -21,7 +21,8 @@ export async function holdReads(
   attempted: readonly Operation[],
   attemptMs: number,
 ): Promise<HeldReads | undefined> {
-  const checks = checksOf(attempted)
+  // A hold only takes locks. The rows of a batch have negative versions, which a member would reject.
+  const checks = checksOf(attempted).map(check => ('version' in check ? { ...check, version: 0 } : check))
   /** A key of each group whose locks are still held. */
   const held = new Map(checks.map(check => [groupOf(check.key), check]))
   const withHold = (operations: readonly Operation[], ms: number): Operation[] => {

@@ -18,7 +18,7 @@ export type Outcome =
   /** The last attempt has committed. A write has no result if a later transaction of its batch has replaced it. */
   | { readonly results: readonly (OperationResult | undefined)[] }
   /** Nothing was applied. The transaction must run again alone, after claiming these rows. */
-  | { readonly contended: readonly OnKey[] }
+  | { readonly contended: readonly OnKey[]; readonly needsHold?: true }
 
 /** A transaction that waits for a batch. */
 export interface BatchMember {
@@ -213,11 +213,13 @@ export class ContendedBatch {
     }
   }
 
-  /** [TB15] No claim keeps inserts out of a range, so its reader needs a hold. Returns whether no member is left. */
-  #onRangeConflict(check: RowOperation): boolean {
-    const reader = this.#members.find(({ operations }) => operations.includes(check)) as BatchMember
-    this.#members = this.#members.filter(member => member !== reader)
-    runAlone(reader)
+  /** [TB15] No claim keeps inserts out of a range, so its readers need a hold. Returns whether no member is left. */
+  #onRangeConflict({ key }: RowOperation): boolean {
+    const readers = this.#members.filter(({ operations }) => operations.some(one => one.key === key))
+    this.#members = this.#members.filter(member => !readers.includes(member))
+    for (const { resolve, keys } of readers) resolve({ contended: rowsAt(keys), needsHold: true })
+    // [CL20] The groups that had prepared have ended their claims, and the others have not.
+    if (this.#ports.store.spansGroups(rowsAt(this.#keys))) this.#release()
     return this.#members.length === 0
   }
 

@@ -143,10 +143,10 @@ class Execution<Result> {
       groups.remoteClient && refreshClocks,
     )
     if ('results' in outcome) this.#onCommitted(outcome.results)
-    else await this.#commitAlone(outcome.contended)
+    else await this.#commitAlone(outcome.contended, undefined, outcome.needsHold)
   }
 
-  async #commitAlone(contended: readonly OnKey[], first?: Run<Result>): Promise<void> {
+  async #commitAlone(contended: readonly OnKey[], first?: Run<Result>, needsHold = false): Promise<void> {
     const { store, groups } = this.#parts
     const caller = this.#caller
     let pending = first
@@ -175,8 +175,7 @@ class Execution<Result> {
       this.#claimed = new Set(rows.map(({ key }) => key))
       return committer.claim(rows)
     }
-    // Without `first`, the last attempt has already failed to commit.
-    const failed = first === undefined ? this.#last?.operations : undefined
+    const failed = needsHold ? this.#last?.operations : undefined
     try {
       await untilCommitted(attempt, { ...committer, commit, claim, contendedWith }, contended, failed)
     } catch (error) {

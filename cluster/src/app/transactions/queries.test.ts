@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { actor, collection, counter, UniqueViolation, unique } from '../index.ts'
 import { labelBounds, mergedLabels } from '../model/indexes/labels.ts'
@@ -302,6 +302,31 @@ test('[TB15] a transaction in a batch sees the entries that earlier ones have ad
       })
     const counts = await Promise.all(numbered('k', 12).map(insert))
     expect(counts.toSorted((a, b) => a - b)).toEqual(counts.map((_, at) => at))
+  }))
+
+test('[TB15] a client finishes a burst on a hot actor while inserts change the range that it reads', () =>
+  deploy({ actors }, async ({ members: [other], connect, environment }) => {
+    const app = connect({ actors })
+    const send = vi.spyOn(app.wiring.store, 'commitAlone')
+    await app.get(Booking, 'hot').create({ room: 'hall' })
+    let isOver = false
+    const inserts = (async () => {
+      for (let round = 0; !isOver; round++)
+        await book(other, `k${round}`, 'a', round).then(() => environment.sleep(3))
+    })()
+    const visit = () =>
+      app.transaction(async tx => {
+        const hot = await tx.get(Booking, 'hot').get()
+        await tx.get(Booking, 'hot').update({ note: `${hot?.note}x` })
+        await tx.count(Booking, 'room', inRoom('a'))
+      })
+    await Promise.all(Array.from({ length: 8 }, visit))
+    isOver = true
+    await inserts
+    expect((await app.get(Booking, 'hot').get())?.note).toHaveLength(8)
+    const holds = send.mock.calls.map(([operations]) => operations).filter(([first]) => first?.hold?.ms)
+    expect(holds.length).toBeGreaterThan(0)
+    expect(holds.flat().filter(one => 'version' in one && one.version !== 0)).toEqual([])
   }))
 
 test('[TQ6] a query states its limit, and a page within it can be changed completely', () =>
