@@ -3,7 +3,7 @@
 import { errorMessage } from '@synod/runtime/errors'
 import type { Actor, WithoutCounters } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
-import { type Change, NewerState, stateOf } from '../model/actors/row.ts'
+import { type Change, stateOf } from '../model/actors/row.ts'
 import type { Listed, Unreadable } from '../model/reads.ts'
 
 /** Throws if the state cannot be read. */
@@ -11,15 +11,15 @@ export function listed<State>(actor: Actor, { row, kept }: Change): Listed<State
   return { key: actorIn(row)?.key ?? '', state: stateOf(actor, row, kept) as WithoutCounters<State> }
 }
 
-const fromNewerCode = new WeakSet<Unreadable>()
+const causes = new WeakMap<Unreadable, unknown>()
 
 export function unreadable({ row }: Change, error: unknown): Unreadable {
   const result = { key: actorIn(row)?.key ?? '', reason: errorMessage(error) }
-  if (error instanceof NewerState) fromNewerCode.add(result)
+  causes.set(result, error)
   return result
 }
 
-/** Whether other code can read the actor. The public result has only a message. */
-export function isFromNewerCode(result: Unreadable): boolean {
-  return fromNewerCode.has(result)
+/** The public result has only the message of this error. */
+export function causeOf(result: Unreadable): unknown {
+  return causes.get(result)
 }

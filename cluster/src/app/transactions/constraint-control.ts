@@ -66,7 +66,7 @@ async function enforce(ports: ConstraintPorts, actor: Actor, index: string): Pro
   const resultOf = (duplicates: Enforcement['duplicates']): Enforcement => ({
     type,
     index,
-    ...stateFor(duplicates.length === 0),
+    ...stateFor(duplicates.length === 0, staysGuarded),
     duplicates,
   })
   const guarded = await call(caller =>
@@ -75,15 +75,21 @@ async function enforce(ports: ConstraintPorts, actor: Actor, index: string): Pro
       // Concurrent and repeated calls share one period, so that they do not invalidate each other.
       if (isRecorded(entry, actor) && entry.checkId !== undefined) return entries
       const checkId = lists.store.environment.unique()
-      return withEntry(entries, actor, index, { state: 'pending', rejectsOtherWriters: true, checkId })
+      const staysGuarded = entry?.staysGuarded ?? entry?.rejectsOtherWriters === true
+      return withEntry(entries, actor, index, {
+        state: 'pending',
+        rejectsOtherWriters: true,
+        checkId,
+        staysGuarded,
+      })
     }),
   )
-  const checkId = entryIn(guarded, actor, index)?.checkId
+  const { checkId, staysGuarded = false } = entryIn(guarded, actor, index) ?? {}
   const conclude = async (isUnique: boolean): Promise<boolean> => {
     const concluded = await call(caller =>
       record.update(caller, entries =>
         entryIn(entries, actor, index)?.checkId === checkId
-          ? withEntry(entries, actor, index, stateFor(isUnique))
+          ? withEntry(entries, actor, index, stateFor(isUnique, staysGuarded))
           : entries,
       ),
     )
@@ -105,6 +111,9 @@ async function enforce(ports: ConstraintPorts, actor: Actor, index: string): Pro
   )
 }
 
-function stateFor(isUnique: boolean): Pick<Constraint, 'state' | 'rejectsOtherWriters'> {
-  return { state: isUnique ? 'enforced' : 'pending', rejectsOtherWriters: isUnique }
+function stateFor(
+  isUnique: boolean,
+  staysGuarded: boolean,
+): Pick<Constraint, 'state' | 'rejectsOtherWriters'> {
+  return { state: isUnique ? 'enforced' : 'pending', rejectsOtherWriters: isUnique || staysGuarded }
 }

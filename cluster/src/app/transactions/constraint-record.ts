@@ -158,7 +158,7 @@ export function withEntry(
   entries: Entries,
   actor: Actor,
   index: string,
-  fields: Pick<StoredConstraint, 'state' | 'rejectsOtherWriters' | 'checkId'>,
+  fields: Pick<StoredConstraint, 'state' | 'rejectsOtherWriters' | 'checkId' | 'staysGuarded'>,
 ): Entries {
   const entry = { type: actor.type, index, identity: identityOf(actor, index).identity, ...fields }
   const replaced = entryIn(entries, actor, index)

@@ -184,7 +184,11 @@ test('[UQ4] enforce finds a duplicate that an earlier index function has admitte
     await app.get(User, 'a').create({ email: 'Ann' })
     expect(await constraints.enforce(Folded, 'email')).toMatchObject(enforced)
     await app.get(User, 'b').create({ email: 'ann' })
-    expect((await constraints.enforce(Folded, 'email')).duplicates).toEqual([['a', 'b']])
+    expect(await constraints.enforce(Folded, 'email')).toEqual({
+      ...pending,
+      rejectsOtherWriters: true,
+      duplicates: [['a', 'b']],
+    })
   }))
 
 test('[UQ1] a row for which the index fails blocks no new value, but one of newer code does', () =>

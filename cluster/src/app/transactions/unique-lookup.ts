@@ -1,14 +1,20 @@
 /** [UQ1] A write that adds a value to a unique index makes a validated query for that value. */
+
+import { DefiniteError } from '../../client/errors.ts'
 import type { UniqueLookup } from '../calls/actor-calls.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { NewerState } from '../model/actors/row.ts'
 import { keyAt } from '../model/indexes/encoding.ts'
+import { isIndexFailure } from '../model/indexes/index-values.ts'
 import type { UniqueEntry } from '../model/indexes/uniqueness.ts'
 import type { Query } from '../queries/query.ts'
-import { isFromNewerCode } from '../queries/readable.ts'
+import { causeOf } from '../queries/readable.ts'
 import type { ListPorts } from '../queries/sources.ts'
+import { maxUnknown } from '../replica/seek.ts'
 import { OwnWrites } from './own-writes.ts'
 import { RangeReader } from './range-reader.ts'
+
+class UncheckedValue extends DefiniteError {}
 
 /** For method calls. The stored entry of their own actor is no duplicate, so they need no view of their writes. */
 export function uniqueLookup(lists: ListPorts): UniqueLookup {
@@ -20,7 +26,8 @@ export function uniqueLookup(lists: ListPorts): UniqueLookup {
       return { checks: ranges.checks, duplicates }
     } catch (error) {
       // No commit validates this error, and the actor may have been deleted since.
-      if (mayBeStale && error instanceof NewerState) return lookUp(entries, caller, false)
+      if (mayBeStale && (error instanceof NewerState || error instanceof UncheckedValue))
+        return lookUp(entries, caller, false)
       throw error
     }
   }
@@ -35,7 +42,7 @@ export function valueQuery(actor: Actor, index: string, value: string): Query {
 
 /**
  * The entries whose value another actor has. An actor for which the index function fails has no value, and `enforce` reports it.
- * One that newer code has written may have any.
+ * One whose state cannot be read may have any.
  */
 export async function duplicatesAmong(
   ranges: RangeReader,
@@ -45,11 +52,15 @@ export async function duplicatesAmong(
   const isDuplicate = async ({ actor, key, index, value }: UniqueEntry): Promise<boolean> => {
     const query = valueQuery(actor, index, value)
     const { listing } = await ranges.page(query, 2, 0, own.within(query), true)
-    if (listing.unreadable.some(isFromNewerCode)) {
-      throw new NewerState(
-        `${actor.type} ${key} cannot be checked against the unique index ${index}, because newer code has written other ${actor.type}: update the code of this process; no changes were applied`,
+    const causes = listing.unreadable.map(causeOf)
+    const problem = `${actor.type} ${key} cannot be checked against the unique index ${index}, and no changes were applied`
+    if (causes.some(cause => cause instanceof NewerState))
+      throw new NewerState(`${problem}: newer code has written other ${actor.type}, so update this process`)
+    // A page reports only so many, and any further one may be readable by other code.
+    if (causes.length >= maxUnknown || !causes.every(isIndexFailure))
+      throw new UncheckedValue(
+        `${problem}: other ${actor.type} cannot be read. To find them, run: synod app enforce ${actor.type}`,
       )
-    }
     return listing.some(other => other.key !== key)
   }
   const results = await Promise.all(entries.map(isDuplicate))

@@ -20,6 +20,8 @@ export interface StoredConstraint extends Constraint, GuardedConstraint {
   readonly identity: IndexIdentity
   /** Identifies a period in which other writers were rejected without interruption, and the identity did not change. */
   readonly checkId?: string
+  /** During a check: whether other writers were rejected before it. Its failure must not admit them then. */
+  readonly staysGuarded?: boolean
 }
 
 export function constraintsIn(record: unknown): Constraint[] {

@@ -111,8 +111,19 @@ function problemOfValues(values: unknown): string | undefined {
   return undefined
 }
 
+const failures = new WeakSet<object>()
+
+/** Whether the index function has failed, as opposed to the reading of the state. */
+export function isIndexFailure(error: unknown): boolean {
+  return failures.has(Object(error))
+}
+
 function failure({ type }: Actor, name: string, { row }: Change, reason: string, cause?: unknown): TypeError {
-  return usageError(`the index ${name} of ${type} fails for ${actorIn(row)?.key}: ${reason}`, { cause })
+  const error = usageError(`the index ${name} of ${type} fails for ${actorIn(row)?.key}: ${reason}`, {
+    cause,
+  })
+  failures.add(error)
+  return error
 }
 
 export function keyOf(row: string): string {
