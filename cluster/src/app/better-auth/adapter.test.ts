@@ -275,7 +275,46 @@ test('[BA4, BA7] a large transaction fails if it loses a consumed row, and repor
     })
     await expect(committed).rejects.toThrow(IndefiniteError)
     await expect(committed).rejects.toMatchObject({ cause: expect.any(TransactionConflict) })
-    expect(await db.count({ model: 'note' })).toBe(maxWrites)
+    expect(await db.count({ model: 'note' })).toBe(1)
+  }))
+
+test('[BA6] a row that changes cannot prevent the deletion of all matches', () =>
+  alone(async app => {
+    const db = adapterOf(app)
+    await add(db, 'note', { id: 'busy', owner: 'ann' })
+    const all = { model: 'note', where: by('owner', 'ann') }
+    await db.transaction(async tx => {
+      await tx.findMany(all)
+      await tx.deleteMany(all)
+      await db.update({ model: 'note', where: by('id', 'busy'), update: { views: 1 } })
+    })
+    expect(await db.count({ model: 'note' })).toBe(0)
+  }))
+
+test('[BA7] a large transaction that fails has not consumed its token', () =>
+  alone(async app => {
+    const db = adapterOf(app)
+    await Promise.all(Array.from({ length: maxWrites + 1 }, () => add(db, 'note', { owner: 'ann' })))
+    await add(db, 'note', { id: 'token' })
+    const reset = db.transaction(async tx => {
+      await tx.consumeOne({ model: 'note', where: by('id', 'token') })
+      await tx.deleteMany({ model: 'note', where: by('owner', 'ann') })
+      await add(tx, 'note', { id: 'last' })
+      await add(db, 'note', { id: 'last' })
+    })
+    await expect(reset).rejects.toThrow(IndefiniteError)
+    expect(await db.findOne({ model: 'note', where: by('id', 'token') })).not.toBeNull()
+  }))
+
+test('[BA1] a duplicate has a cause that Better Auth recognizes', () =>
+  alone(async app => {
+    const db = adapterOf(app)
+    await add(db, 'user', { id: 'a', email: 'a' })
+    for (const duplicate of [
+      { id: 'a', email: 'b' },
+      { id: 'b', email: 'a' },
+    ])
+      await expect(add(db, 'user', duplicate)).rejects.toMatchObject({ cause: { code: '23505' } })
   }))
 
 test('[BA8] sessions and verifications are deleted an hour after their current expiry', () =>

@@ -8,6 +8,8 @@ import {
   type DBAdapterInstance,
 } from 'better-auth/adapters'
 import type { App, ExtendedApplication } from '../application/application.ts'
+import { RecordExists } from '../model/actors/records.ts'
+import { UniqueViolation } from '../model/indexes/uniqueness.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import { copyValue } from '../model/values/value.ts'
 import { BufferedStorage } from './buffered-storage.ts'
@@ -91,9 +93,9 @@ function operations({ storage, tables, newId, getFieldName }: OperationPorts): C
     const table = tableOf(model)
     for (;;) {
       const rows = await take(model, where, isSingle ? 1 : undefined)
-      const applied = await storage.write(
-        rows.map(row => ({ kind: 'change', table, row, where, change, isSingle })),
-      )
+      const applied = await storage
+        .write(rows.map(row => ({ kind: 'change', table, row, where, change, isSingle })))
+        .catch(rethrowForBetterAuth)
       // [BA4] If a concurrent call has changed the row that was found, another one may still match.
       if (!isSingle || rows.length === applied.length) return applied
     }
@@ -126,7 +128,7 @@ function operations({ storage, tables, newId, getFieldName }: OperationPorts): C
     async create({ model, data }) {
       const table = tableOf(model)
       const row = { ...data, id: data.id ?? (await newId(table)) }
-      await storage.write([{ kind: 'insert', table, row }])
+      await storage.write([{ kind: 'insert', table, row }]).catch(rethrowForBetterAuth)
       return output(model, row)
     },
     findOne: async ({ model, where }) => output(model, (await take(model, where, 1))[0]),
@@ -160,6 +162,12 @@ function operations({ storage, tables, newId, getFieldName }: OperationPorts): C
     deleteMany: async ({ model, where }) => (await deleteRows(model, where, false)).length,
     consumeOne: async ({ model, where }) => output(model, (await deleteRows(model, where, true))[0]),
   }
+}
+
+/** Better Auth recognizes a duplicate only by the codes of SQL drivers, in an error or its cause. This one is PostgreSQL's. */
+function rethrowForBetterAuth(error: unknown): never {
+  if (error instanceof UniqueViolation || error instanceof RecordExists) error.cause = { code: '23505' }
+  throw error
 }
 
 function assign(fields: Row): Change {

@@ -32,8 +32,10 @@ const maxValidatedReads = 400
 export class BufferedStorage implements Storage {
   readonly #app: ExtendedApplication
   readonly #maxScannedRows: number
-  readonly #reads: { readonly query: PageQuery; readonly page: Page }[] = []
+  readonly #reads: { readonly table: Table; readonly query: PageQuery; readonly page: Page }[] = []
   readonly #writes: Write[] = []
+  /** The deletions of all matches, for rows that no earlier write has changed. */
+  readonly #bulkDeletions = new Set<Write>()
   /** By actor type and ID. A deleted row is undefined. */
   readonly #changed = new Map<string, Map<unknown, Row | undefined>>()
   #readCount = 0
@@ -58,7 +60,10 @@ export class BufferedStorage implements Storage {
   async *search(table: Table, where: Conditions): AsyncGenerator<Row> {
     this.#requireOpen()
     const changed = new Map(this.#changedIn(table))
-    const ports = { maxScannedRows: this.#maxScannedRows, read: (query: PageQuery) => this.#read(query) }
+    const ports = {
+      maxScannedRows: this.#maxScannedRows,
+      read: (query: PageQuery) => this.#read(table, query),
+    }
     for (const row of changed.values()) if (row !== undefined && matches(row, where)) yield row
     for await (const row of search(ports, table, where)) if (!changed.has(row.id)) yield row
   }
@@ -77,6 +82,8 @@ export class BufferedStorage implements Storage {
       const stored = write.kind === 'change' ? write.row : undefined
       const outcome = outcomeOf(write, changed.has(id) ? changed.get(id) : stored)
       if (outcome === undefined) continue
+      if (write.kind === 'change' && !write.isSingle && outcome.after === undefined && !changed.has(id))
+        this.#bulkDeletions.add(write)
       changed.set(id, storableCopy(outcome.after, `a row of ${write.table.actor.type}`))
       this.#writes.push(write)
       applied.push(outcome)
@@ -102,23 +109,25 @@ export class BufferedStorage implements Storage {
     )
   }
 
-  async #read(query: PageQuery): Promise<Page> {
+  async #read(table: Table, query: PageQuery): Promise<Page> {
     const page = await query(this.#app)
     this.#readCount += Math.max(page.rows.length, 1)
-    if (this.#readCount <= maxValidatedReads) this.#reads.push({ query, page })
+    if (this.#readCount <= maxValidatedReads) this.#reads.push({ table, query, page })
     return page
   }
 
   async #commit(): Promise<void> {
     const isSmall = this.#readCount <= maxValidatedReads && this.#writes.length <= maxWrites
-    const reads = isSmall ? this.#reads : []
-    await inBatches(this.#writes, batch =>
+    const bulk = [...this.#bulkDeletions]
+    // [BA6] Otherwise a session could prevent its own revocation by changing.
+    const reads = isSmall ? this.#reads.filter(({ table }) => !bulk.some(write => write.table === table)) : []
+    const writes = [...bulk, ...this.#writes.filter(write => !this.#bulkDeletions.has(write))]
+    await inBatches(writes, batch =>
       this.#app.transaction(async tx => {
         const pages = await Promise.all(reads.map(({ query }) => query(tx)))
         if (reads.some(({ page }, at) => !valuesEqual(page.rows, pages[at]?.rows))) throw conflict()
         const results = await applyAll(tx, batch)
-        if (batch.some((write, at) => write.kind === 'change' && write.isSingle && !results[at]))
-          throw conflict()
+        if (batch.some((write, at) => isLost(write, results[at]))) throw conflict()
         return results
       }),
     )
@@ -133,6 +142,12 @@ export class BufferedStorage implements Storage {
   #requireOpen(): void {
     if (!this.#isOpen) throw usageError('this transaction has ended: await everything in its callback')
   }
+}
+
+/** Whether another request has taken the one row on which the callback has acted. It may have been replaced under its ID. */
+function isLost(write: Write, applied: Applied | undefined): boolean {
+  if (write.kind !== 'change' || !write.isSingle) return false
+  return applied === undefined || (applied.after === undefined && !valuesEqual(applied.before, write.row))
 }
 
 function conflict(): TransactionConflict {

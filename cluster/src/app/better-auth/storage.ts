@@ -55,8 +55,10 @@ export async function inBatches(
 ): Promise<Applied[]> {
   const results: (Applied | undefined)[] = []
   while (results.length < writes.length) {
+    // The last batch is a full one, so that the writes behind the bulk deletions commit together.
+    const size = (writes.length - results.length) % maxWrites || maxWrites
     try {
-      results.push(...(await commit(writes.slice(results.length, results.length + maxWrites))))
+      results.push(...(await commit(writes.slice(results.length, results.length + size))))
     } catch (cause) {
       if (results.length === 0) throw cause
       // The error of the batch would claim that no changes were applied.
