@@ -20,7 +20,7 @@ async function start(options: Partial<JoinOptions> = {}) {
   onTestFinished(site.stop)
   const run = (...args: string[]) => cluster(...args, '--url', site.url, '--token', site.token)
   const app = site.app as unknown as Application
-  await expect.poll(() => app.constraints.list(), { timeout: 30_000 }).toHaveLength(1)
+  await expect.poll(() => app.constraints.list()).toHaveLength(1)
   const load = (text: string, ...flags: string[]) => {
     writeFileSync(join(site.folder, 'input'), text)
     return run('import', join(site.folder, 'input'), '--type', 'users', ...flags)

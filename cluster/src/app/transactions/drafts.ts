@@ -81,7 +81,7 @@ export interface DraftPorts {
   /** [TB13] `Group.timeFor`, counted as a read. */
   readonly timeFor: (group: Group, row: Row | undefined) => Promise<void> | undefined
   /** [TB2] The row of an actor without a request. It may be stale, so the commit must validate it. */
-  readonly guess: ((row: string) => Found | undefined) | undefined
+  readonly guess: ((row: string, mayBeLocal: boolean) => Found | undefined) | undefined
   /** [CQ6] Returns a promise if the transaction must wait for memory, without holding the row. */
   readonly reserve: (row: string, found: Found | undefined) => Promise<void> | undefined
   readonly ahead: PrefetchedRows
@@ -184,7 +184,7 @@ export class Drafts implements ExtendedTransaction {
         mayBeStale: guess !== undefined,
         read: async row => {
           const rows = [{ keyspace, key: row }]
-          return guess?.(row) ?? ((foundIn(ahead, rows) ?? (await read(rows, true)))[0] as Found)
+          return guess?.(row, true) ?? ((foundIn(ahead, rows) ?? (await read(rows, true)))[0] as Found)
         },
         requireOpen: () => this.#requireOpen(),
       },
@@ -429,10 +429,11 @@ export class Drafts implements ExtendedTransaction {
     const rows = rowsOf(actor, key)
     const { ahead, guess, read, reserve } = this.#ports
     const { key: row } = rows[0] as OnKey
-    const canGuess = rows.length === 1 && this.#checks.own.length < maxGuessedRows && !needsLeaderRead(actor)
+    const canGuess = rows.length === 1 && this.#checks.own.length < maxGuessedRows
+    const mayBeStale = canGuess && !needsLeaderRead(actor)
     const queried = rows.length === 1 ? this.#queries?.known(row) : undefined
-    const guessed = queried ?? (canGuess ? guess?.(row) : undefined)
-    const found = guessed === undefined ? (foundIn(ahead, rows) ?? (await read(rows, canGuess))) : [guessed]
+    const guessed = queried ?? (canGuess ? guess?.(row, mayBeStale) : undefined)
+    const found = guessed === undefined ? (foundIn(ahead, rows) ?? (await read(rows, mayBeStale))) : [guessed]
     const reserved = isReserved ? undefined : reserve(row, found[0])
     if (reserved !== undefined) return reserved.then(() => this.#open(actor, key, true))
     this.#check(rows, found)

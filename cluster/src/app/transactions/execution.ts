@@ -206,9 +206,9 @@ class Execution<Result> {
   /** [TB2] Resolves to undefined if the attempt fails in a way that no commit can validate. */
   async #speculate(batch?: WriteBatch): Promise<Run<Result> | undefined> {
     try {
-      return await this.#attempt(nothing, row => {
+      return await this.#attempt(nothing, (row, mayBeLocal) => {
         if (this.#isLate) throw this.#parts.bodies.late()
-        const found = batch?.get(row) ?? this.#local(row) ?? this.#fetched.get(row)
+        const found = batch?.get(row) ?? (mayBeLocal ? this.#local(row) : undefined) ?? this.#fetched.get(row)
         this.#hasGuessed ||= found !== undefined
         return found
       })
