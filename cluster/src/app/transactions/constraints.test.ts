@@ -138,7 +138,11 @@ test('[UQ2] [UQ4] code with another version or index function can write, and nee
     expect(await app.constraints.list()).toEqual([{ ...pending, rejectsOtherWriters: true }])
     await expect(insert(old, ['c'])).rejects.toThrow(Refused)
     await expect(app.constraints.enforce(User, 'email')).rejects.toThrow(/users b cannot be checked/)
-    expect(await next.constraints.enforce(Next, 'email')).toEqual({ ...pending, duplicates: [['A', 'a']] })
+    expect(await next.constraints.enforce(Next, 'email')).toEqual({
+      ...pending,
+      rejectsOtherWriters: true,
+      duplicates: [['A', 'a']],
+    })
   }))
 
 test('[UQ3] a process that does not know the cluster version yet is not taken for another writer', () => {
