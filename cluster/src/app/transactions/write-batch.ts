@@ -49,7 +49,7 @@ export class WriteBatch {
   changesRangeOf(operations: readonly RowOperation[]): boolean {
     const ranges = operations.flatMap(one => (one.op === 'check' ? (one.ranges ?? []) : []))
     if (ranges.length === 0) return false
-    return this.#entries.values().some(({ merged: write }) => {
+    return [...this.#entries.values()].some(({ merged: write }) => {
       if (write.op === 'check') return false
       const type = actorIn(write.key)?.type
       return ranges.some(range => range.type === type && mayChange(write.indexLabels, range.index, range))
