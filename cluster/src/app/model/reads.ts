@@ -99,7 +99,10 @@ export interface EntryPage<Entry> {
 
 /** The options of `list` and `find` in a query. */
 export interface LiveListOptions<Counters extends boolean>
-  extends Omit<ListOptionsWith<Counters>, 'maxAgeMs'> {}
+  extends Omit<ListOptionsWith<Counters>, 'maxAgeMs'> {
+  /** Ends the page at this cursor. Unlike in the application, an invalid one is an error. */
+  readonly until?: string | undefined
+}
 
 /** The reads of a query. They work as on the application, but share one snapshot. */
 export interface QueryDatabase {
