@@ -8,7 +8,7 @@ import type { ApplyContext, Store } from '../replicated/state-machine.ts'
 import { invalidate, track, trackedIndexes } from './compat/tracked-predicates.ts'
 import { isConstraintKey, setGuards } from './constraints.ts'
 import { recordErasure } from './dedup/redaction.ts'
-import { dropLabels, indexedKeyspace, type LabelledWrite, recordWrites } from './label-window.ts'
+import { eraseLabels, indexedKeyspace, type LabelledWrite, recordWrites } from './label-window.ts'
 import { sizeOf } from './limits.ts'
 import type { Operation } from './operations.ts'
 import { table } from './rows.ts'
@@ -43,7 +43,7 @@ export function applyWrites(
   const isTracking = trackedIndexes(store) !== undefined
   const grown = steps.length > 1 ? new Set<Json>() : undefined
   let labelled: LabelledWrite[] | undefined
-  let hasErased = false
+  let erased: number[] | undefined
   for (const { operation, lock } of steps) {
     if (operation.op === 'get' && operation.predicate !== undefined)
       track(store, operation.keyspace, operation.predicate, locked)
@@ -68,13 +68,13 @@ export function applyWrites(
     }
     if (operation.op === 'delete' && operation.erases !== undefined) {
       recordErasure(store, operation.erases, context)
-      hasErased = true
+      erased = [...(erased ?? []), operation.erases]
     }
     if (operation.external === true) count(store, operation, before?.value, value, measures)
   }
   if (labelled !== undefined) recordWrites(store, labelled, context)
   // [TX58] Labels contain the keys and the indexed values of the erased tenant.
-  if (hasErased) dropLabels(store, Number.POSITIVE_INFINITY)
+  if (erased !== undefined) for (const tenant of erased) eraseLabels(store, tenant)
 }
 
 /** A value as recordings show it. */

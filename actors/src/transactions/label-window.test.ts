@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { exclude, locksOf } from '../concurrency/lock-modes.ts'
 import type { IndexLabels, RangeRead } from '../concurrency/ranges.ts'
-import { hash32 } from '../sharding/shard-map.ts'
+import { hash32, placement } from '../sharding/shard-map.ts'
 import { repairWindow, windowLimits } from './label-window.ts'
 import { client, leaderBench, prepareOf, submit } from './leader-bench.fixture.ts'
 import { numbered, type OneShard, oneShard } from './one-shard.fixture.ts'
@@ -126,7 +126,11 @@ test('[TX58] an assignment empties the window', () => {
 })
 
 test.each<[string, (shard: OneShard) => unknown]>([
-  ['an erasure', shard => outcomeOf(shard, { op: 'delete', keyspace: 'app', key: 'a/marker', erases: 5 })],
+  [
+    'an erasure',
+    shard =>
+      outcomeOf(shard, { op: 'delete', keyspace: 'app', key: 'a/marker', erases: placement('a/marker') }),
+  ],
   [
     'a minute',
     shard => {
@@ -137,11 +141,20 @@ test.each<[string, (shard: OneShard) => unknown]>([
 ])('[TX57] [TX58] %s removes the labels, and fails only the ranges that needed them', (_, change) => {
   const shard = withCar()
   const readAt = shard.index()
-  outcomeOf(shard, put('a/vans', [7, 'x']))
+  outcomeOf(shard, put('a/vans', [7, 'secret']))
   change(shard)
-  expect(shard.rows('labels.')).toEqual([])
+  expect(JSON.stringify(shard.picture())).not.toContain('secret')
   expect(outcomeOf(shard, check(readAt))).toBe('committed')
   expect(outcomeOf(shard, check(readAt, { type: 'vans' }))).toBe('refused')
+})
+
+test('[TX58] an erasure keeps the labels of other tenants', () => {
+  const shard = withCar()
+  const readAt = shard.index()
+  outcomeOf(shard, put('b/cars', [7, 'x']), put('a/vans', [7, 'secret']))
+  outcomeOf(shard, { op: 'delete', keyspace: 'app', key: 'a/marker', erases: placement('a/marker') })
+  expect(outcomeOf(shard, check(readAt))).toBe('committed')
+  expect(outcomeOf(shard, check(readAt, { from: 'x', to: 'y' }))).toBe('refused')
 })
 
 test('[TX58] a position from a lost history has a conflict', () => {

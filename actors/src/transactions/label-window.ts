@@ -6,6 +6,7 @@
 import { supports } from '@synod/runtime/protocol'
 import { entriesIn, hasEntryIn, type IndexLabels, type RangeRead, scopeOf } from '../concurrency/ranges.ts'
 import type { ApplyContext, ReadonlyStore, Store } from '../replicated/state-machine.ts'
+import { placement } from '../sharding/shard-map.ts'
 import { afterPrefix, rowKey } from './rows.ts'
 
 /** The keyspace of actors. Writes to any other do not pay for the window. */
@@ -38,7 +39,7 @@ interface LabelBatch {
   readonly position: number
   readonly timeMs: number
   readonly bytes: number
-  readonly writes: readonly (readonly [scope: string, labels: IndexLabels])[]
+  readonly writes: readonly (readonly [scope: string, labels: IndexLabels, tenant: number])[]
 }
 
 /** The row `labels:<scope>`, for the rows of one type. */
@@ -111,7 +112,7 @@ export function recordWrites(store: Store, writes: readonly LabelledWrite[], con
   const { index: position, timeMs } = context
   const before = windowOf(store)
   if (before === undefined) return
-  const changes: [string, IndexLabels][] = []
+  const changes: [string, IndexLabels, number][] = []
   let { scopes } = before
   let bytes = 0
   for (const { item, labels = noLabels } of writes) {
@@ -122,7 +123,7 @@ export function recordWrites(store: Store, writes: readonly LabelledWrite[], con
     if (history === undefined) scopes += 1
     if (updated !== history) store.put(key, updated)
     if (!labels.some(label => typeof label === 'string')) continue
-    changes.push([scope, labels])
+    changes.push([scope, labels, placement(item.slice(indexedKeyspace.length + 1))])
     bytes += windowLimits.writeBytes + scope.length
     for (const label of labels)
       bytes += windowLimits.labelBytes + (typeof label === 'string' ? label.length : 0)
@@ -172,13 +173,26 @@ function evict(store: Store, window: LabelWindow, beforeMs: number): LabelWindow
     if (bytes <= windowLimits.bytes && oldest.timeMs >= beforeMs) break
     store.delete(batchKey(first++))
     bytes -= oldest.bytes
-    for (const [scope] of oldest.writes) {
-      const history = store.get(scopeKey(scope)) as ScopeHistory
-      if (history.lowWaterMark < oldest.position)
-        store.put(scopeKey(scope), { ...history, lowWaterMark: oldest.position })
-    }
+    for (const [scope] of oldest.writes) raiseLowWaterMark(store, scope, oldest.position)
   }
   return { ...window, first, bytes }
+}
+
+/** [TX58] A tenant is identified by its placement, as in stored responses (PG2). The batches keep their place in the window. */
+export function eraseLabels(store: Store, tenant: number): void {
+  const { first = 0, next = 0 } = windowOf(store) ?? {}
+  for (let number = first; number < next; number++) {
+    const batch = store.get(batchKey(number)) as LabelBatch
+    const erased = batch.writes.filter(write => write[2] === tenant)
+    if (erased.length === 0) continue
+    store.put(batchKey(number), { ...batch, writes: batch.writes.filter(write => write[2] !== tenant) })
+    for (const [scope] of erased) raiseLowWaterMark(store, scope, batch.position)
+  }
+}
+
+function raiseLowWaterMark(store: Store, scope: string, position: number): void {
+  const history = store.get(scopeKey(scope)) as ScopeHistory
+  if (history.lowWaterMark < position) store.put(scopeKey(scope), { ...history, lowWaterMark: position })
 }
 
 /** Why a range may have changed since it was read. It names no entry, because refusals are stored. */
