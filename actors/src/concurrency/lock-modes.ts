@@ -38,8 +38,16 @@ export type LockMode = 'shared' | 'add' | 'exclusive'
 export interface LockRequest {
   readonly items: ReadonlyMap<string, LockMode>
   readonly prefixes: readonly string[]
-  /** [CC9, CC10] By item. */
-  readonly labels?: ReadonlyMap<string, WriteLabels>
+  /** [CC9, CC10] The labels of the writes, by item. An item is in at most one of the two maps. */
+  readonly labels?: ReadonlyMap<string, Labels>
+  readonly indexLabels?: ReadonlyMap<string, IndexLabels>
+}
+
+export function labelsOfItem(request: LockRequest | undefined, item: string): WriteLabels | undefined {
+  const indexLabels = request?.indexLabels?.get(item)
+  if (indexLabels !== undefined) return { indexLabels }
+  const labels = request?.labels?.get(item)
+  return labels && { labels }
 }
 
 export function compatible(a: LockMode, b: LockMode): boolean {
@@ -73,7 +81,8 @@ export function labelsOf(write: OnKey, before: LockMode | undefined): WriteLabel
 export function locksOf(operations: Iterable<Locking>): LockRequest {
   const items = new Map<string, LockMode>()
   const prefixes: string[] = []
-  let labels: Map<string, WriteLabels> | undefined
+  let labels: Map<string, Labels> | undefined
+  let indexLabels: Map<string, IndexLabels> | undefined
   for (const operation of operations) {
     if (operation.op === 'scan') {
       prefixes.push(`${operation.keyspace}/${operation.prefix}`)
@@ -88,10 +97,12 @@ export function locksOf(operations: Iterable<Locking>): LockRequest {
       continue
     }
     const own = labelsOf(operation, before)
-    if (own === undefined) labels?.delete(item)
-    else labels = (labels ?? new Map()).set(item, own)
+    if (own?.labels === undefined) labels?.delete(item)
+    else labels = (labels ?? new Map()).set(item, own.labels)
+    if (own?.indexLabels === undefined) indexLabels?.delete(item)
+    else indexLabels = (indexLabels ?? new Map()).set(item, own.indexLabels)
   }
-  return labels === undefined ? { items, prefixes } : { items, prefixes, labels }
+  return { items, prefixes, ...(labels && { labels }), ...(indexLabels && { indexLabels }) }
 }
 
 /**
@@ -129,6 +140,6 @@ export function exclude(a: LockRequest, b: LockRequest): boolean {
 function rangeMeets(ranges: LockRequest, other: LockRequest): boolean {
   if (ranges.prefixes.length === 0) return false
   return ranges.prefixes.some(prefix =>
-    [...other.items].some(([item, mode]) => coveredBy(item, mode, prefix, other.labels?.get(item))),
+    [...other.items].some(([item, mode]) => coveredBy(item, mode, prefix, labelsOfItem(other, item))),
   )
 }

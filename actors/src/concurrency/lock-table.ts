@@ -3,7 +3,14 @@
  * here. Compatible modes are equal, so an item has one mode and a set of holders.
  */
 import { assert, ChurnMap } from '@synod/runtime/protocol'
-import { compatible, coveredBy, type LockMode, type LockRequest, type WriteLabels } from './lock-modes.ts'
+import {
+  compatible,
+  coveredBy,
+  type LockMode,
+  type LockRequest,
+  labelsOfItem,
+  type WriteLabels,
+} from './lock-modes.ts'
 
 export interface LockTable {
   readonly items: Map<string, { readonly mode: LockMode; readonly holders: Set<string> }>
@@ -26,7 +33,7 @@ export function conflicting(table: LockTable, request: LockRequest, by: string):
     const held = table.items.get(item)
     if (held !== undefined && !compatible(held.mode, mode)) add(held.holders)
     for (const [prefix, holders] of table.prefixes)
-      if (coveredBy(item, mode, prefix, request.labels?.get(item))) add(holders)
+      if (coveredBy(item, mode, prefix, labelsOfItem(request, item))) add(holders)
   }
   for (const prefix of request.prefixes) {
     for (const [item, held] of table.items)
@@ -41,7 +48,7 @@ export function isFree(table: LockTable, request: LockRequest): boolean {
     if (held !== undefined && !compatible(held.mode, mode)) return false
     if (table.prefixes.size === 0) continue
     for (const prefix of table.prefixes.keys())
-      if (coveredBy(item, mode, prefix, request.labels?.get(item))) return false
+      if (coveredBy(item, mode, prefix, labelsOfItem(request, item))) return false
   }
   for (const prefix of request.prefixes) {
     for (const [item, held] of table.items)
@@ -56,7 +63,7 @@ function heldLabels(
   item: string,
   [holder = '']: ReadonlySet<string>,
 ): WriteLabels | undefined {
-  return table.held.get(holder)?.labels?.get(item)
+  return labelsOfItem(table.held.get(holder), item)
 }
 
 /** The caller has checked that there is no conflict. */

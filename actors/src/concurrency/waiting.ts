@@ -9,7 +9,14 @@
  * to wound late.
  */
 import { ChurnMap } from '@synod/runtime/protocol'
-import { compatible, coveredBy, exclude, type LockMode, type LockRequest } from './lock-modes.ts'
+import {
+  compatible,
+  coveredBy,
+  exclude,
+  type LockMode,
+  type LockRequest,
+  labelsOfItem,
+} from './lock-modes.ts'
 import { isFree, type LockTable } from './lock-table.ts'
 
 /** The order of wound-wait: the older transaction wins. All attempts of a transaction keep its age. */
@@ -118,8 +125,8 @@ function blocks(waiter: Waiter, item: string, mode: LockMode): boolean {
   return !compatible(wanted, mode) || (mode === 'add' && waiter.escrow.includes(item))
 }
 
-function wantsRangeOf(waiter: Waiter, item: string, mode: LockMode, { labels }: LockRequest): boolean {
-  return waiter.request.prefixes.some(prefix => coveredBy(item, mode, prefix, labels?.get(item)))
+function wantsRangeOf(waiter: Waiter, item: string, mode: LockMode, request: LockRequest): boolean {
+  return waiter.request.prefixes.some(prefix => coveredBy(item, mode, prefix, labelsOfItem(request, item)))
 }
 
 /**

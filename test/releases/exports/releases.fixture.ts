@@ -42,7 +42,7 @@ function omitStateFields(exports: Exports, name: string, fields: readonly string
   for (const field of fields) expect((state.properties as Map<string, Property>).delete(field)).toBe(true)
 }
 
-/** Compares the working tree with a release: its usage programs, and `modules` or else all entry points. */
+/** Compares the working tree with a release: its usage programs, and `modules` or else all its entry points. */
 export async function breakingChangesSince(
   release: Release,
   modules?: readonly string[],
@@ -52,11 +52,14 @@ export async function breakingChangesSince(
   onTestFinished(() => {
     for (const folder of [before, after]) rmSync(folder, { recursive: true })
   })
-  const released = readExports(await declareRelease(release, before), usageOf(release), modules)
+  const declarations = await declareRelease(release, before)
+  // An entry point that the release lacks cannot break a program written for it.
+  const compared = modules ?? Object.keys(declarations.entryPoints)
+  const released = readExports(declarations, usageOf(release), compared)
   expect(released.errors, `the usage programs must compile with ${release}`).toEqual([])
   expect(released.exports.size).toBeGreaterThan(0)
   for (const [name, fields] of Object.entries(replacedState)) omitStateFields(released.exports, name, fields)
-  const current = readExports(declareCurrent(after), usageOf(release), modules)
+  const current = readExports(declareCurrent(after), usageOf(release), compared)
   expect(current.errors, `programs written for ${release} must still compile`).toEqual([])
   const keepsMocks = releases.indexOf(release) >= releases.indexOf(firstImplemented)
   return {

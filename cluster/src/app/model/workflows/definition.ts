@@ -79,7 +79,11 @@ type Named<Signals, Name> = Name extends keyof Signals
   : never
 
 /** The first parameter of a workflow. The function may await only these operations. Their results consist of JSON, dates and bigints. */
-export interface WorkflowContext<Signals = Record<string, unknown>, Extension = unknown, Tx = Transaction> {
+export interface WorkflowContext<
+  Signals = Record<string, unknown>,
+  Extension = unknown,
+  Tx extends Transaction = Transaction,
+> {
   /** The key that was passed to `run`. */
   readonly key: string
   /** The `version` of the definition that started this run. */
@@ -165,7 +169,7 @@ export interface WorkflowDefinition<
   Schemas = Record<string, Schema>,
   Input = unknown,
   Extension = unknown,
-  Tx = Transaction,
+  Tx extends Transaction = Transaction,
 > extends Omit<SagaDefinition, 'steps'> {
   /** A synchronous, deterministic Standard Schema. A start with other arguments throws `Invalid`, and `run` receives the schema's output. */
   readonly args?: ArgsSchema<Input, Args> | undefined
