@@ -34,10 +34,10 @@ export function apiReference(): string {
     ...['SessionOptions', 'Received'].map(name => [name, find(`${browser}/types.ts`, name)] as const),
   ])
   // The exported interface picks its members from this class.
-  // It declares its properties itself, with their released types.
+  // It declares its properties, `transaction` and `once` itself, with their released types.
   const methods = find(`${app}/application/application.ts`, 'Application')
     .flatMap(members)
-    .filter(member => !/^- `\w+:/.test(member))
+    .filter(member => !/^- `(\w+:|transaction<|once<)/.test(member))
   const workerOptions = find(`${app}/sagas/worker-options.ts`, 'WorkerOptions').flatMap(members)
   const inherited: Record<string, string[]> = {
     Application: methods,

@@ -134,7 +134,7 @@ export function recordWrites(store: Store, writes: readonly LabelledWrite[], con
   else if (scopes > before.scopes) store.put(rowKey.labels, { ...before, scopes })
 }
 
-/** [TX56] */
+/** [TX56] An index that this write has not evaluated is dropped, so every earlier range of it has a conflict. */
 function afterWrite(history: ScopeHistory, labels: IndexLabels, position: number): ScopeHistory {
   const { writtenAt, lowWaterMark, indexes, since } = history
   const evaluated = labels.filter(label => typeof label === 'number')
@@ -165,7 +165,7 @@ export function dropLabels(store: Store, beforeMs: number): void {
   if (rest?.first !== window?.first) store.put(rowKey.labels, rest)
 }
 
-/** [TX57] */
+/** [TX57] The types of an evicted batch get a higher low-water mark, so the ranges that needed it have a conflict. */
 function evict(store: Store, window: LabelWindow, beforeMs: number): LabelWindow {
   let { first, bytes } = window
   while (first < window.next) {

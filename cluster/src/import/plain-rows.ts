@@ -11,7 +11,7 @@ import { checked } from '../app/model/actors/schema.ts'
 import { collectionsOf } from '../app/model/collections/fields.ts'
 import { generationLength, type Head } from '../app/model/collections/format.ts'
 import { tagMark } from '../app/model/collections/writes.ts'
-import { checkEntries } from '../app/model/indexes/index-values.ts'
+import { requirePositions } from '../app/model/indexes/index-values.ts'
 import { encodeRecord, parseBigint, parseDate } from '../app/model/values/tags.ts'
 import { isDate, storableCopy } from '../app/model/values/value.ts'
 import { socketLimits } from '../node/socket/socket-codes.ts'
@@ -206,7 +206,7 @@ export class ActorRows implements PlainRows {
       if (head.length > 0) row = { ...row, collections: { ...row.collections, [field]: head } }
     }
     for (const index of Object.keys(actor.definition.index ?? {}))
-      checkEntries(actor, index, { row: key, kept: row })
+      requirePositions(actor, index, { row: key, kept: row })
     const value: unknown = encodeRow(row)
     checkValue(value, socketLimits.rowLevels)
     return {

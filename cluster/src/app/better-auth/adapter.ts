@@ -101,7 +101,7 @@ function operations({ storage, tables, newId, getFieldName }: OperationPorts): C
     }
   }
 
-  /** [BA9] */
+  /** [BA9] It cascades, because Better Auth leaves the rows of plugins to the database. */
   async function deleteRows(model: string, where: Conditions, isSingle: boolean): Promise<Row[]> {
     const deleted = (await changeRows(model, where, () => undefined, isSingle)).map(
       ({ before }) => before as Row,

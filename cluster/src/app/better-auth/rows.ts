@@ -28,7 +28,7 @@ type RowMethods = {
 
 export type RowActor = Actor<RowMethods, Row, Record<string, (row: object) => readonly IndexElement[]>>
 
-/** [BA8] */
+/** [BA8] Better Auth reads expired rows, to report that a code has expired. */
 const keepExpiredMs = 3_600_000
 /** The length of a SHA-256 digest in hex. Shorter strings are indexed as they are, so they cannot equal a digest. */
 const digestLength = 64

@@ -48,7 +48,7 @@ export function directStorage(app: ExtendedApplication, maxScannedRows: number):
   }
 }
 
-/** [BA7] */
+/** [BA7] A bulk operation can exceed the limits of one transaction, and must still succeed. */
 export async function inBatches(
   writes: readonly Write[],
   commit: (batch: readonly Write[]) => Promise<(Applied | undefined)[]>,

@@ -61,7 +61,7 @@ function columnOf(model: Model, field: string): string {
   return model.fields[field]?.fieldName || field
 }
 
-/** [BA8] */
+/** [BA8] Better Auth can be configured to keep expired rows, and a timer must not delete those. */
 function expires(model: string, { session, verification }: BetterAuthOptions): boolean {
   if (model === 'session') return session?.preserveSessionInDatabase !== true
   return model === 'verification' && verification?.disableCleanup !== true

@@ -85,7 +85,7 @@ function rangeQuery(
 
 const bounds = ['gt', 'gte', 'lt', 'lte'] as const
 
-/** [OQ32] */
+/** [OQ32] An object in a request, or a missing parameter, must not match the whole index. */
 function requireExplicitRange(subject: string, range: IndexRange<IndexResult>): void {
   if (!isExplicitRange(range)) {
     throw usageError(
@@ -135,7 +135,10 @@ function sameType(prefix: string, bound: IndexElement): [from: string, to: strin
   return [prefix + String.fromCharCode(tag), prefix + String.fromCharCode(tag + 1)]
 }
 
-/** Not for a multi-entry index. The position of a row by the code of this process. Undefined if the index omits it, and null if it is unknown. */
+/**
+ * The position of a row by the code of this process. Undefined if the index omits it, and null if it is unknown. For a
+ * multi-entry index, use `positionsOf`.
+ */
 export function positionOf({ actor, index, interval }: Query, change: Change): string | null | undefined {
   const key = actorIn(change.row)?.key ?? ''
   const position = index === undefined ? key : positionIn(actor, index, change)

@@ -27,11 +27,11 @@ test('[OQ31] find and count accept a range, also from another copy of the librar
       expect(await app.query(db => db.count(Reset, 'byTime', later))).toBe(2)
       expect(await app.query(db => db.find(Reset, 'byTime', range({ lt: ['t', 2] })).then(keysOf))).toBe('r1')
     }
-    // @ts-expect-error
+    // @ts-expect-error: a range has no such condition.
     await expect(member.count(Reset, 'token', range({ gte: 'a', below: 'b' }))).rejects.toThrow(
       'no condition below',
     )
-    // @ts-expect-error
+    // @ts-expect-error: the values of this index are strings.
     expect(await member.count(Reset, 'token', range({ gte: 1 }))).toBe(0)
   }).then(async () => {
     vi.resetModules()

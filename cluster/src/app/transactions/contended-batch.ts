@@ -160,7 +160,7 @@ export class ContendedBatch {
     this.#members = included
   }
 
-  /** [TB15] */
+  /** [TB15] An index shows the writes of a batch only after its commit, so the member waits for the next batch. */
   #deferIfChanged(member: BatchMember, batch: WriteBatch): boolean {
     if (!batch.changesRangeOf(member.operations)) return false
     member.hasStaleRange = true

@@ -142,8 +142,6 @@ describe.each<[string, number | undefined, boolean]>([
     run(async (app, _, { connect }) => {
       const Old = actor({ type: 'bookings', state: Booking.definition.state })
       const old = connect({ actors: [Old] })
-      // With this row, the constraint is pending.
-      await old.get(Old, 'first').create({})
       const count = (tx: Tx) => tx.count(Booking, 'room', inRoom('a'))
       expect(await attemptsOf(app, count, () => old.get(Old, 'x').create({ room: 'a' }))).toEqual([0, 1])
     }))

@@ -12,7 +12,7 @@ import type { Change } from '../model/actors/row.ts'
 import { rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import type { Caller, Environment } from '../model/environment.ts'
 import { encode, type IndexResult } from '../model/indexes/encoding.ts'
-import { checkEntries, hasValue, keyOf, positionsIn } from '../model/indexes/index-values.ts'
+import { hasValue, keyOf, positionsIn, requirePositions } from '../model/indexes/index-values.ts'
 import { otherIn } from '../replica/choices.ts'
 
 export interface TakingPorts {
@@ -101,7 +101,7 @@ export class Taking {
       const unknown = this.#isNear(group, search)
         ? await this.#read(group, search, () => group.indexes.unknown(actor, index))
         : [search.unknown.get(group)]
-      for (const change of unknown) if (change !== undefined) checkEntries(actor, index, change)
+      for (const change of unknown) if (change !== undefined) requirePositions(actor, index, change)
     }
     return undefined
   }

@@ -59,7 +59,7 @@ export async function duplicatesAmong(
     // A page reports only so many, and any further one may be readable by other code.
     if (causes.length >= maxUnknown || !causes.every(isIndexFailure))
       throw new UncheckedValue(
-        `${problem}: other ${actor.type} cannot be read. To find them, run: synod app enforce ${actor.type}`,
+        `${problem}: other ${actor.type} cannot be read. To find them, run: synod app enforce ${actor.type} ${index} --module FILE`,
       )
     return listing.some(other => other.key !== key)
   }

@@ -73,7 +73,7 @@ test('[AP211] one of several concurrent calls creates a record, and one deletes 
 test('[AP212] create and update reject unknown fields, and ignore undefined ones', async () => {
   await play([User], async ({ apps: [app] }) => {
     const user = app.get(User, 'a')
-    // @ts-expect-error
+    // @ts-expect-error: the state has no such field.
     await expect(user.create({ nme: 'Ann' })).rejects.toThrow(/has no field "nme".*name/)
     expect(await user.get()).toBeUndefined()
     await user.create({ name: 'Ann', age: undefined })

@@ -68,13 +68,6 @@ export function hasValue(actor: Actor, name: string, change: Change, value: Inde
   return requirePositions(actor, name, change).includes(encode(value) + keyOf(change.row))
 }
 
-/** Throws like `requirePositions`. Every write calls it, so it encodes only the values whose total size is limited. */
-export function checkEntries(actor: Actor, name: string, change: Change): void {
-  const index = declaredIndex(actor, name)
-  if (index.isMultiEntry) requirePositions(actor, name, change)
-  else evaluate(actor, name, index, change)
-}
-
 /** The result of the function: undefined, a valid value or, for a multi-entry index, an array of valid values. */
 function evaluate(actor: Actor, name: string, index: DeclaredIndex, change: Change): unknown {
   const { row, kept } = change

@@ -57,7 +57,7 @@ export function declaredIndex({ definition }: Actor, name: string): DeclaredInde
   return declarationOf(definition.index?.[name] as DeclaredIndex['target'])
 }
 
-/** [OQ8] */
+/** [OQ8] With one required parameter, the key would replace the default value of a second one. */
 export function takesKey({ target }: DeclaredIndex): boolean {
   return target.length !== 1
 }
