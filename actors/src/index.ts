@@ -5,7 +5,7 @@ export {
   toBigInteger,
   toBigInteger as exact,
 } from './big-integer.ts'
-export { type ActorToSpawn, learner, paxosGroupActors } from './compat/deprecated.ts'
+export { type ActorToSpawn, hasPreparedWrites, learner, paxosGroupActors } from './compat/deprecated.ts'
 export {
   type Asker,
   type ClientOptions,

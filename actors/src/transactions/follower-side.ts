@@ -26,7 +26,7 @@ function blocker(store: ReadonlyStore, query: Query, position: number, last?: Tx
 }
 
 /** An escrow row does not name its transactions, so the prepared rows are searched. */
-function preparedWriter(
+export function preparedWriter(
   store: ReadonlyStore,
   position: number,
   isRead: (item: string) => boolean,
