@@ -5,7 +5,7 @@ export {
   toBigInteger,
   toBigInteger as exact,
 } from './big-integer.ts'
-export { type ActorToSpawn, hasPreparedWrites, learner, paxosGroupActors } from './compat/deprecated.ts'
+export { type ActorToSpawn, learner, paxosGroupActors } from './compat/deprecated.ts'
 export {
   type Asker,
   type ClientOptions,
@@ -144,6 +144,7 @@ export {
   type GuardedConstraint,
   isConstraintKey,
 } from './transactions/constraints.ts'
+export { hasPreparedWrites } from './transactions/follower-side.ts'
 export type { TransactionsStatus } from './transactions/leader/status.ts'
 export { limits as transactionLimits, sizeOf, sizeOfResult } from './transactions/limits.ts'
 export { doubtfulItems, isLost, lostWithin, reconcileShard } from './transactions/lost-rows.ts'

@@ -1,11 +1,10 @@
-/** Exports of earlier releases, as wrappers over their replacements. */
+/** Exports of release 0.1.0 (`cdf0ece`), as wrappers over their replacements. */
 import type { AnyActorType, Placement } from '@synod/runtime/protocol'
 import { paxos } from '../paxos/replication.ts'
 import { replica } from '../replica/replica.ts'
 import type { LogConfig } from '../replicated/log.ts'
-import type { ReadonlyStore, StateMachine } from '../replicated/state-machine.ts'
+import type { StateMachine } from '../replicated/state-machine.ts'
 import { groupActors } from '../replications.ts'
-import { preparedWriter } from '../transactions/follower-side.ts'
 
 /** @deprecated Use `Placement` from `@synod/runtime/protocol`. */
 export type ActorToSpawn = Placement
@@ -28,12 +27,4 @@ export function learner(machine: StateMachine): AnyActorType {
   const start: typeof actor.start = (given, rows, out) =>
     actor.start({ ...given, config: { ...given.config, beside } }, rows, out)
   return { ...actor, start }
-}
-
-/**
- * Whether a transaction that was prepared up to `position` still holds a write.
- * @deprecated A read needs to wait only for the transactions that write the rows which it reads.
- */
-export function hasPreparedWrites(store: ReadonlyStore, position: number): boolean {
-  return preparedWriter(store, position, () => true) !== undefined
 }
