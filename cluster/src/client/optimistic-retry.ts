@@ -21,7 +21,7 @@ export interface Attempt<Result> {
   readonly operations: readonly Operation[]
 }
 
-/** A value as it was read. `version` 0: the key does not exist. */
+/** A value as it was read. `version` 0: the key does not exist. An uncommitted write of a batch has a negative version. */
 export interface Found {
   readonly value: Json
   readonly version: number

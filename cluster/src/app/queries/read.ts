@@ -44,7 +44,7 @@ export async function exists(
   caller: Caller,
 ): Promise<boolean> {
   checkKey(actor.type, key)
-  return (await store.readRows(rowsOf(actor, key), caller)).some(({ version }) => version > 0)
+  return (await store.readRows(rowsOf(actor, key), caller)).some(({ version }) => version !== 0)
 }
 
 /** Completes listed states in place, and raises the page's age to that of the counters. */

@@ -5,6 +5,7 @@ import { labelBounds, mergedLabels } from '../model/indexes/labels.ts'
 import type { ExtendedTransaction as Tx } from '../model/transaction.ts'
 import { type Deployment, deploy, numbered } from '../queries/deployments.fixture.ts'
 import { maxQueriedRows } from './reader.ts'
+import { WriteBatch } from './write-batch.ts'
 
 const Booking = actor({
   type: 'bookings',
@@ -301,6 +302,31 @@ test('[TB15] a transaction in a batch sees the entries that earlier ones have ad
     const counts = await Promise.all(numbered('k', 12).map(insert))
     expect(counts.toSorted((a, b) => a - b)).toEqual(counts.map((_, at) => at))
   }))
+
+test('[TB4] every read of a transaction in a batch sees the rows that earlier ones have created or deleted', () =>
+  deploy({ actors }, async ({ members: [app] }) => {
+    const toggle = () =>
+      app.transaction(async tx => {
+        const [exists, { state }] = [await tx.exists(User, 'a'), await tx.read(User, 'a')]
+        const record = await tx.get(User, 'a').get()
+        await (record ? tx.get(User, 'a').delete() : tx.get(User, 'a').create({ name: 'Ann' }))
+        return [exists, state.name === 'Ann', record !== undefined].join()
+      })
+    const results = await Promise.all(Array.from({ length: 12 }, toggle))
+    expect(results.toSorted()).toEqual([
+      ...Array(6).fill('false,false,false'),
+      ...Array(6).fill('true,true,true'),
+    ])
+  }))
+
+test('[TB4] a batch rejects a transaction that has read two versions of a row', () => {
+  const check = (version: number) => ({ op: 'check', keyspace: 'app', key: 'a/users', version }) as const
+  const batch = new WriteBatch([], () => -1)
+  expect([batch.isCurrent([check(2), check(2)]), batch.isCurrent([check(2), check(1)])]).toEqual([
+    true,
+    false,
+  ])
+})
 
 test('[TB15] a client finishes a burst on a hot actor while inserts change the range that it reads', () =>
   deploy({ actors }, async ({ members: [other], connect, environment }) => {

@@ -179,8 +179,10 @@ async function performStep(
       return tx.get(type, step.key).delete()
     case 'put': {
       const item = tx.get(type, step.key)
+      // A query and a method must agree on a row.
+      const exists = await tx.exists(type, step.key)
       const before = await item.get()
-      await (before === undefined ? item.create(step.fields) : item.update(step.fields))
+      await (exists ? item.update(step.fields) : item.create(step.fields))
       return before?.note ?? null
     }
     case 'update':

@@ -38,9 +38,12 @@ export class WriteBatch {
 
   /** Whether a transaction has read what it would read at the end of this batch. The commit validates unknown rows. */
   isCurrent(operations: readonly RowOperation[]): boolean {
+    // A query and a method can read a row at different times, and the merged commit would check only the first version.
+    const read = new Map<string, number>()
     return operations.every(({ key, version }) => {
       if (version === undefined) return true
-      const current = this.#rows.get(key)?.version ?? this.#entries.get(key)?.merged.version
+      const current = this.#rows.get(key)?.version ?? this.#entries.get(key)?.merged.version ?? read.get(key)
+      read.set(key, version)
       return current === undefined ? version >= 0 : version === current
     })
   }
