@@ -93,11 +93,11 @@ export class IndexReader {
 
   /**
    * [IX8] Passes over the first `max` positions of a range, where `max` is at least 1. With infinity, it counts the range.
-   * Undefined if it has done one step of the work, and must be called again. A `stepShare` below 1 shortens that step.
+   * Undefined if it has done one step of the work, and must be called again.
    */
-  skip(scan: IndexScan, max: number, stepShare = 1): Skipped | undefined {
+  skip(scan: IndexScan, max: number): Skipped | undefined {
     const prefix = this.#readable('e')
-    const skipped = skipNames(this.#store, this.#segments(prefix), nameRange(prefix, scan), max, stepShare)
+    const skipped = skipNames(this.#store, this.#segments(prefix), nameRange(prefix, scan), max)
     return skipped && { count: skipped.count, last: skipped.last?.slice(prefix.length) }
   }
 

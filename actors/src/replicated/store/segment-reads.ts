@@ -57,21 +57,13 @@ export function skipNames(
   segments: Segments,
   range: NameRange,
   max: number,
-  stepShare: number,
 ): Skipped | undefined {
-  const skipped =
-    range.from < range.to ? skip(store, segments, range, max, stepShare) : { count: 0, last: undefined }
+  const skipped = range.from < range.to ? skip(store, segments, range, max) : { count: 0, last: undefined }
   limitSegments(store.cache)
   return skipped
 }
 
-function skip(
-  store: StoreData,
-  segments: Segments,
-  range: NameRange,
-  max: number,
-  stepShare: number,
-): Skipped | undefined {
+function skip(store: StoreData, segments: Segments, range: NameRange, max: number): Skipped | undefined {
   const { from, to, reverse } = range
   let lowest = segmentAt(segments, from)
   let highest = segmentAt(segments, to, true)
@@ -80,7 +72,7 @@ function skip(
   for (let at = reverse ? highest : lowest; at >= lowest && at <= highest; at += reverse ? -1 : 1) {
     let segment = segments.all[at] as Segment
     if (segment.count === undefined) {
-      if (units >= stepShare * skipLimits.unitsPerStep) return undefined
+      if (units >= skipLimits.unitsPerStep) return undefined
       const forward = at === lowest ? from : segment.from
       const backward = at === highest ? to : endOfSegment(segments, at)
       at = divide(store, segments, at, reverse ? backward : forward)

@@ -1,7 +1,8 @@
 /** Paces the calls on the application that settle without I/O (SPEC.md, CY1 and CY4). */
+
+import { Pace, TimeSlicer } from '../budget/time-slices.ts'
 import type { Environment, EventLoop } from '../model/environment.ts'
 import { currentBody } from './nested-calls.ts'
-import { Pace, TimeSlicer } from './time-slices.ts'
 
 const futileRestMs = 100
 

@@ -5,7 +5,7 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { usageError } from '@synod/runtime/protocol'
-import type { Pacing } from './time-slices.ts'
+import type { Pacing } from '../budget/time-slices.ts'
 
 interface Body {
   readonly cluster: object

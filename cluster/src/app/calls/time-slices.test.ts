@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { environment } from '../application/releasable-timers.ts'
+import { Pace, sliceLimits, TimeSlicer } from '../budget/time-slices.ts'
 import { actor, type Transaction, Unavailable } from '../index.ts'
 import { type Cluster, flow, overrideLimits, range, withCluster } from '../workflows/workflows.fixture.ts'
 import { asStep } from './nested-calls.ts'
-import { Pace, sliceLimits, TimeSlicer } from './time-slices.ts'
 
 const Meter = actor({
   type: 'meters',

@@ -8,6 +8,7 @@ import { Choices, type Share } from '../replica/choices.ts'
 import { ClusterClock } from '../replica/cluster-clock.ts'
 import { Indexes } from '../replica/indexes.ts'
 import { JournalIndex } from '../replica/journal-index.ts'
+import { ReadPacer } from '../replica/read-pacer.ts'
 import { RecordIndex } from '../replica/record-index.ts'
 import type { Replica } from '../replica/replicas.ts'
 import { ScanCounters } from '../replica/scan-reports.ts'
@@ -53,11 +54,11 @@ export class Group {
   #lastReading: { readonly askedAt: number; readonly keyCount: number } | undefined
   #timeQuery: Promise<void> | undefined
 
-  constructor(replica: Replica, ports: GroupPorts) {
+  constructor(replica: Replica, ports: GroupPorts, pacer: ReadPacer) {
     this.name = replica.group
     this.replica = replica
     this.feed = replica.feed
-    this.indexes = new Indexes(this.feed, ports.environment)
+    this.indexes = new Indexes(this.feed, ports.environment, pacer)
     this.choices = new Choices(this.feed, () => shareOf(replica), ports.environment)
     this.journals = new JournalIndex(this.feed, ports.isActorType)
     this.records = new RecordIndex(this.feed, this.journals, () => ports.environment.nowMs())
@@ -152,7 +153,8 @@ export class Groups {
   readonly remoteClient: RemoteClient | undefined
 
   constructor(replicas: readonly Replica[], ports: GroupPorts) {
-    this.all = replicas.map(replica => new Group(replica, ports)) as [Group, ...Group[]]
+    const pacer = new ReadPacer(ports.environment)
+    this.all = replicas.map(replica => new Group(replica, ports, pacer)) as [Group, ...Group[]]
     this.remoteClient = ports.remoteClient
   }
 

@@ -5,7 +5,7 @@
 import { type Random, Simulation } from '@synod/runtime/simulation'
 import { expect, test } from 'vitest'
 import type { Application } from '../application/application.ts'
-import { sliceLimits } from '../calls/time-slices.ts'
+import { sliceLimits } from '../budget/time-slices.ts'
 import { type ExtendedJobContext, job } from '../model/jobs/definition.ts'
 import { queue } from '../model/queues/definition.ts'
 import { RetryAfter } from '../model/sagas/errors.ts'

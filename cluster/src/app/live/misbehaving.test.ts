@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import { z } from 'zod'
-import { sliceLimits } from '../calls/time-slices.ts'
+import { sliceLimits } from '../budget/time-slices.ts'
 import { actor, mutation, type QueryDatabase, query } from '../index.ts'
 import { validateWithinLimit, validationLimits } from '../model/actors/bounded-validation.ts'
 import { overrideLimits, range } from '../workflows/workflows.fixture.ts'

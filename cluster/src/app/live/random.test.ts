@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import type { LiveError } from '../../browser/types.ts'
-import { sliceLimits } from '../calls/time-slices.ts'
+import { sliceLimits } from '../budget/time-slices.ts'
 import {
   type Application,
   mutation,

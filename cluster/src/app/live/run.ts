@@ -1,8 +1,8 @@
 /** Calls a query function until its reads form a snapshot (SPEC.md, LQ1), and reports when it reads its caller (LQ4). */
 import { Unavailable } from '../../client/errors.ts'
 import type { Wiring } from '../application/wiring.ts'
+import { Pace } from '../budget/time-slices.ts'
 import { asBody } from '../calls/nested-calls.ts'
-import { Pace } from '../calls/time-slices.ts'
 import { NewerState } from '../model/actors/row.ts'
 import { databaseOf } from '../snapshots/database.ts'
 import { Pass, type PassPorts } from '../snapshots/pass.ts'

@@ -1,5 +1,5 @@
 /** Admission control for the validation of large arguments, which can take a thousand times their size (SPEC.md, LQ18). */
-import type { Pace } from '../calls/time-slices.ts'
+import type { Pace } from '../budget/time-slices.ts'
 import type { Environment } from '../model/environment.ts'
 import { type Lane, Scheduler, type Work } from './scheduler.ts'
 

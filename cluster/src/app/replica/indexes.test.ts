@@ -7,6 +7,7 @@ import { actor } from '../model/actors/definition.ts'
 import { Courier } from '../queries/courier.fixture.ts'
 import { ChangeFeed } from './change-feed.ts'
 import { Indexes } from './indexes.ts'
+import { ReadPacer } from './read-pacer.ts'
 
 const Thing = actor({
   type: 'things',
@@ -65,7 +66,7 @@ describe('an index', () => {
     }
     let at = 0
     const feed = new ChangeFeed(() => replicas[at])
-    const indexes = new Indexes(feed, environment)
+    const indexes = new Indexes(feed, environment, new ReadPacer(environment))
     const found = () =>
       [indexes.find(Courier, 'free', 'north'), indexes.ofType('couriers')].map(changes => [...changes])
     expect(found()).toMatchObject([[{ row: 'ann/couriers' }], [{ row: 'ann/couriers' }]])

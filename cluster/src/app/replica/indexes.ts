@@ -23,6 +23,7 @@ import type { ChangeFeed } from './change-feed.ts'
 import type { Candidates } from './choices.ts'
 import { counterIndex, keyIndex, storedNameOf, unknownPrefix } from './index-definitions.ts'
 import { IndexValidation } from './index-validation.ts'
+import type { ReadPacer } from './read-pacer.ts'
 import {
   type Entry,
   firstRows,
@@ -33,7 +34,7 @@ import {
   type Seek,
   type SeekPage,
 } from './seek.ts'
-import { pageFrom, Skipper } from './skipper.ts'
+import { pageFrom, skipEntries, skipValues } from './skipper.ts'
 
 /** An index of the application. Where it is undefined, the index of keys is meant. */
 export interface NamedIndex {
@@ -54,6 +55,8 @@ interface Delay {
   readonly retryMs: number
 }
 
+type Outcome<Result> = Delay | Pick<Delay, 'retryMs'> | { readonly result: Result }
+
 export interface TypeCount {
   readonly type: string
   readonly count: number
@@ -69,7 +72,7 @@ const maxMergedKeys = 10_000
 /** Raw writes can create any number of types. */
 const maxCountedTypes = 2_000
 const pollMs = 20
-/** Between two steps of a validation or a count, however many queries wait for it. */
+/** Between two steps of a count, and of a validation, however many queries wait for that. */
 const stepPauseMs = 1
 
 /** By `IndexReader.identity`. In a simulation, several applications share a replica. */
@@ -78,14 +81,14 @@ const validations = new WeakMap<object, { readonly validation: IndexValidation; 
 export class Indexes {
   readonly #feed: ChangeFeed
   readonly #environment: Environment
-  readonly #skipper: Skipper
+  readonly #pacer: ReadPacer
   /** [OQ14] By type: the queries that wait for an index, oldest first. */
   readonly #waiting = new Map<string, Set<Pick<NamedIndex, 'actor'>>>()
 
-  constructor(feed: ChangeFeed, environment: Environment) {
+  constructor(feed: ChangeFeed, environment: Environment, pacer: ReadPacer) {
     this.#feed = feed
     this.#environment = environment
-    this.#skipper = new Skipper(environment)
+    this.#pacer = pacer
   }
 
   /**
@@ -100,7 +103,7 @@ export class Indexes {
     isPartial?: (result: Result) => boolean,
   ): Result | Promise<Result> {
     const { point } = this.#feed
-    const attempt = (): Delay | Pick<Delay, 'retryMs'> | { readonly result: Result } => {
+    const attempt = (): Outcome<Result> => {
       try {
         const delay = this.#delay(wanted, point)
         if (delay !== undefined) return delay
@@ -114,9 +117,13 @@ export class Indexes {
         return { reason: `the replica cannot be read (${error.message})`, retryMs: pollMs }
       }
     }
-    let outcome = attempt()
-    const retry = async (): Promise<Result> => {
-      for (; !('result' in outcome); outcome = attempt()) {
+    const finish = (outcome: Outcome<Result>): Result | Promise<Result> =>
+      'result' in outcome
+        ? outcome.result
+        : retry(outcome).finally(typeof wanted === 'object' ? this.#enqueue(wanted.actor) : undefined)
+    const retry = async (first: Outcome<Result>): Promise<Result> => {
+      for (let outcome = first; ; outcome = await this.#pacer.run(attempt)) {
+        if ('result' in outcome) return outcome.result
         if ('reason' in outcome && this.#environment.nowMs() >= dueAt) {
           throw new Unavailable(
             `${outcome.reason}; no changes were applied: retry later, or on another process`,
@@ -124,11 +131,9 @@ export class Indexes {
         }
         await this.#environment.sleep(outcome.retryMs)
       }
-      return outcome.result
     }
-    return 'result' in outcome
-      ? outcome.result
-      : retry().finally(typeof wanted === 'object' ? this.#enqueue(wanted.actor) : undefined)
+    const first = this.#pacer.run(attempt)
+    return first instanceof Promise ? first.then(finish) : finish(first)
   }
 
   /** Returns the function that ends the wait. */
@@ -251,7 +256,7 @@ export class Indexes {
     const keys = this.#stored(keyIndex.name)
     const prefix = `${type}/`
     // A list with a prefix does not wait for the index of keys.
-    const start = keys.isReady && !seek.withCounters ? this.#skipper.skip(keys, prefix, seek) : undefined
+    const start = keys.isReady && !seek.withCounters ? skipEntries(keys, prefix, seek) : undefined
     return pageFrom(start, seek, rest => {
       const range = rowRangeOf(type, rest)
       const entries = range
@@ -282,7 +287,7 @@ export class Indexes {
     const hasUnknown = !cachedKeysUnder(index, unknownPrefix, {}).next().done
     // The actors with unknown values lie among the matches of a single value, but not among its entries.
     const mergesUnknown = hasUnknown && exact !== undefined
-    const start = mergesUnknown ? undefined : this.#skipper.skipValues(index, inputs, seek)
+    const start = mergesUnknown ? undefined : skipValues(index, inputs, seek)
     const page = pageFrom(start, seek, rest => {
       const positions = mergesUnknown ? positionsWithUnknown(index, exact, rest) : index.cachedScan(rest)
       return firstRows(this.#entries(actor.type, positions, keyAt), rest.limit, rest.maxBytes)

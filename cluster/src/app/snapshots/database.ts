@@ -2,7 +2,7 @@
 import { inspect } from 'node:util'
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import type { Found, OnKey } from '../../client/optimistic-retry.ts'
-import type { Pacing } from '../calls/time-slices.ts'
+import type { Pacing } from '../budget/time-slices.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { checkKey, rowKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'

@@ -1,8 +1,8 @@
 /** [SN5] Runs the functions of `app.query`. They share one stream of changes from each group, which ends when none has run for a second. */
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
+import { Pace, type TimeSlicer } from '../budget/time-slices.ts'
 import { asBody } from '../calls/nested-calls.ts'
-import { Pace, type TimeSlicer } from '../calls/time-slices.ts'
 import { maxSnapshotBytes } from '../groups/range.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import type { Caller } from '../model/environment.ts'

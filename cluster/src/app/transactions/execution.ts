@@ -10,12 +10,12 @@ import {
   type PrefetchedRows,
   untilCommitted,
 } from '../../client/optimistic-retry.ts'
+import { Pace, type TimeSlicer } from '../budget/time-slices.ts'
 import type { ActorCalls } from '../calls/actor-calls.ts'
 import { commitOperations, counterClaims } from '../calls/commit-operations.ts'
 import { checksAtSnapshot, trackPredicate } from '../calls/compat/predicates.ts'
 import type { DropRecorder } from '../calls/dropped-runs.ts'
 import { type LargeStateQueues, StateReservation } from '../calls/large-states.ts'
-import { Pace, type TimeSlicer } from '../calls/time-slices.ts'
 import { TransactionBacklogs } from '../calls/timer-backlog.ts'
 import type { Group, Points } from '../groups/groups.ts'
 import type { Draft } from '../model/actors/draft.ts'

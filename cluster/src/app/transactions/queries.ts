@@ -1,7 +1,7 @@
 /** The queries of one attempt, and the checks that they add to its commit. */
 import type { Operation } from '@synod/actors'
 import type { Found } from '../../client/optimistic-retry.ts'
-import type { Pace } from '../calls/time-slices.ts'
+import type { Pace } from '../budget/time-slices.ts'
 import type { Draft } from '../model/actors/draft.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import { type UniqueEntry, violationOf } from '../model/indexes/uniqueness.ts'

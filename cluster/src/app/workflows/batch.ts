@@ -1,7 +1,7 @@
 /** Decides what the holder of a workflow's lease commits next. It changes only its replay and a copy of the journal. */
 
 import type { Json } from '@synod/runtime/protocol'
-import type { Pacing } from '../calls/time-slices.ts'
+import type { Pacing } from '../budget/time-slices.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 import type { Failed } from '../model/sagas/events.ts'
 import { copyJournal, isSafeToRepeat } from '../model/sagas/journal.ts'

@@ -1,8 +1,8 @@
 import type { Json } from '@synod/runtime/protocol'
 import type { CallSpan } from '../../client/tracing.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
+import { Pace } from '../budget/time-slices.ts'
 import type { CallPacer } from '../calls/call-pacer.ts'
-import { Pace } from '../calls/time-slices.ts'
 import type { Environment } from '../model/environment.ts'
 import {
   Cancelled,

@@ -2,7 +2,7 @@
 import { inspect } from 'node:util'
 import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
 import { DefiniteError, Unavailable } from '../../client/errors.ts'
-import { Pace, type TimeSlicer } from '../calls/time-slices.ts'
+import { Pace, type TimeSlicer } from '../budget/time-slices.ts'
 import { checkKey, keyspace } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
 import { entryPrefix, headIn } from '../model/collections/format.ts'

@@ -4,7 +4,7 @@
  */
 import { usageError } from '@synod/runtime/protocol'
 import { oldLimitBytes, oldUsedBytes } from '../../node/capacity/heap-limit.ts'
-import type { Pacing } from '../calls/time-slices.ts'
+import type { Pacing } from '../budget/time-slices.ts'
 import { workflowLimits } from '../model/workflows/state.ts'
 
 export const loopLimits = {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Application } from '../application/application.ts'
-import { sliceLimits } from '../calls/time-slices.ts'
+import { sliceLimits } from '../budget/time-slices.ts'
 import type { WorkflowContext } from '../model/workflows/definition.ts'
 import { Ledger } from '../sagas/sagas.fixture.ts'
 import { loopLimits } from './loop-guard.ts'

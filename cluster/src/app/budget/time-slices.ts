@@ -1,5 +1,5 @@
 /**
- * Cooperative scheduling for the application's functions (SPEC.md, CY1 to CY4). A call that needs no I/O settles in a
+ * Cooperative scheduling for the application's functions (../calls/SPEC.md, CY1 to CY4). A call without I/O settles in a
  * microtask, so a loop of such calls would keep timers, sockets and the node itself from running.
  */
 import { inEmptyContext } from '../../client/async-context.ts'
