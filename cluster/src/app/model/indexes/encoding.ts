@@ -47,7 +47,8 @@ export function encodeElements(value: IndexResult): string {
 function encodeDouble(value: number): string {
   // Adding 0 turns -0 into 0.
   double.writeDoubleBE(value + 0)
-  double.writeBigInt64BE(double.readBigInt64BE() ^ (value < 0 ? -1n : -(1n << 63n)))
+  double.writeInt32BE(double.readInt32BE(0) ^ (value < 0 ? -1 : 1 << 31), 0)
+  if (value < 0) double.writeInt32BE(~double.readInt32BE(4), 4)
   return double.toString('hex')
 }
 
