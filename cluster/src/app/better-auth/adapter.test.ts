@@ -361,6 +361,25 @@ test('[BA9] deleting a user deletes or clears the references of a plugin', () =>
     expect(await db.findMany({ model: 'note' })).toMatchObject([{ id: 'shared', editor: null }])
   }))
 
+test.each([1, maxWrites + 50])('[BA9] a deletion with %i dependents that fails can be repeated', count =>
+  alone(async app => {
+    const db = adapterOf(app)
+    await add(db, 'user', { id: 'ann' })
+    await Promise.all(Array.from({ length: count }, () => add(db, 'note', { owner: 'ann' })))
+    const transaction = app.transaction.bind(app)
+    const commits = vi.spyOn(app, 'transaction')
+    if (count > maxWrites) commits.mockImplementationOnce(transaction)
+    commits.mockRejectedValueOnce(new Error('planned'))
+    const user = { model: 'user', where: by('id', 'ann') }
+    await expect(db.delete(user)).rejects.toThrow()
+    expect(await get(db, 'user', 'ann')).not.toBeNull()
+    commits.mockClear()
+    await db.delete(user)
+    expect([commits.mock.calls.length, await db.count({ model: 'note' })]).toEqual([1, 0])
+    expect(await get(db, 'user', 'ann')).toBeNull()
+  }),
+)
+
 test('the guide shows the code of the auction', () => {
   const read = (path: string) =>
     readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8').replace(/^ +/gm, '')

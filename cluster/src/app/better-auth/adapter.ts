@@ -12,7 +12,7 @@ import { RecordExists } from '../model/actors/records.ts'
 import { UniqueViolation } from '../model/indexes/uniqueness.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import { copyValue } from '../model/values/value.ts'
-import { BufferedStorage } from './buffered-storage.ts'
+import { BufferedStorage, TransactionConflict } from './buffered-storage.ts'
 import { ascending, type Conditions } from './conditions.ts'
 import { type Row, Sequence } from './rows.ts'
 import { type Applied, type Change, directStorage, type Storage } from './storage.ts'
@@ -45,6 +45,7 @@ export function synodAdapter(app: App, options: SynodAdapterOptions = {}): DBAda
     const tables = tablesOf(authOptions)
     const newId = async ({ actor }: Table): Promise<string | number> =>
       hasSerialIds(authOptions) ? app.get(Sequence, actor.type).next() : crypto.randomUUID()
+    const newBuffer = (): BufferedStorage => new BufferedStorage(extended, maxScannedRows)
     const adapterOn = (storage: Storage): DBAdapter =>
       createAdapterFactory({
         config: {
@@ -56,11 +57,11 @@ export function synodAdapter(app: App, options: SynodAdapterOptions = {}): DBAda
           transaction(callback) {
             // A nested transaction is part of the enclosing one.
             if (storage instanceof BufferedStorage) return callback(adapterOn(storage))
-            const buffered = new BufferedStorage(extended, maxScannedRows)
+            const buffered = newBuffer()
             return buffered.run(() => callback(adapterOn(buffered)))
           },
         },
-        adapter: ({ getFieldName }) => operations({ storage, tables, newId, getFieldName }),
+        adapter: ({ getFieldName }) => operations({ storage, tables, newId, newBuffer, getFieldName }),
       })(authOptions)
     return adapterOn(directStorage(extended, maxScannedRows))
   }
@@ -70,17 +71,26 @@ interface OperationPorts {
   readonly storage: Storage
   readonly tables: ReadonlyMap<string, Table>
   newId(table: Table): Promise<string | number>
+  newBuffer(): BufferedStorage
   getFieldName(field: { model: string; field: string }): string
 }
 
-function operations({ storage, tables, newId, getFieldName }: OperationPorts): CustomAdapter {
+/** A deletion has a conflict only if a row whose reference it clears has just changed. */
+const maxDeletionAttempts = 5
+
+function operations({ storage, tables, newId, newBuffer, getFieldName }: OperationPorts): CustomAdapter {
   // The factory has rejected unknown models.
   const tableOf = (model: string): Table => tables.get(model) as Table
 
-  async function take(model: string, where: Conditions, limit = Number.POSITIVE_INFINITY): Promise<Row[]> {
+  async function take(
+    model: string,
+    where: Conditions,
+    limit = Number.POSITIVE_INFINITY,
+    from = storage,
+  ): Promise<Row[]> {
     const rows: Row[] = []
     if (limit <= 0) return rows
-    for await (const row of storage.search(tableOf(model), where)) if (rows.push(row) >= limit) break
+    for await (const row of from.search(tableOf(model), where)) if (rows.push(row) >= limit) break
     return rows
   }
 
@@ -89,11 +99,12 @@ function operations({ storage, tables, newId, getFieldName }: OperationPorts): C
     where: Conditions,
     change: Change,
     isSingle: boolean,
+    target = storage,
   ): Promise<Applied[]> {
     const table = tableOf(model)
     for (;;) {
-      const rows = await take(model, where, isSingle ? 1 : undefined)
-      const applied = await storage
+      const rows = await take(model, where, isSingle ? 1 : undefined, target)
+      const applied = await target
         .write(rows.map(row => ({ kind: 'change', table, row, where, change, isSingle })))
         .catch(rethrowForBetterAuth)
       // [BA4] If a concurrent call has changed the row that was found, another one may still match.
@@ -101,20 +112,47 @@ function operations({ storage, tables, newId, getFieldName }: OperationPorts): C
     }
   }
 
-  /** [BA9] It cascades, because Better Auth leaves the rows of plugins to the database. */
+  /** [BA9] Without a transaction, a crash would leave rows that refer to a deleted one, and that no retry finds. */
   async function deleteRows(model: string, where: Conditions, isSingle: boolean): Promise<Row[]> {
-    const deleted = (await changeRows(model, where, () => undefined, isSingle)).map(
-      ({ before }) => before as Row,
-    )
-    if (deleted.length === 0) return deleted
-    for (const { model: other, column, target, onDelete } of tableOf(model).referencedBy) {
-      const referring: Where[] = [
-        { field: column, operator: 'in', value: deleted.map(row => row[target] as string) },
-      ]
-      if (onDelete === 'cascade') await deleteRows(other, referring, false)
-      if (onDelete === 'set null') await changeRows(other, referring, assign({ [column]: null }), false)
+    if (storage instanceof BufferedStorage || tableOf(model).referencedBy.length === 0)
+      return deleteIn(storage, model, where, isSingle)
+    for (let attempt = 1; ; attempt++) {
+      const buffer = newBuffer()
+      const deleted = await buffer
+        .run(() => deleteIn(buffer, model, where, isSingle))
+        .catch((error: unknown) => {
+          if (!(error instanceof TransactionConflict) || attempt === maxDeletionAttempts) throw error
+        })
+      if (deleted === undefined) continue
+      // The commit does not detect the references that were added since the search (BA6).
+      await cascade(storage, model, deleted)
+      return deleted
     }
+  }
+
+  async function deleteIn(
+    target: Storage,
+    model: string,
+    where: Conditions,
+    isSingle: boolean,
+  ): Promise<Row[]> {
+    const applied = await changeRows(model, where, () => undefined, isSingle, target)
+    const deleted = applied.map(({ before }) => before as Row)
+    await cascade(target, model, deleted)
     return deleted
+  }
+
+  /** Better Auth leaves the rows of plugins to the database. */
+  async function cascade(target: Storage, model: string, deleted: readonly Row[]): Promise<void> {
+    if (deleted.length === 0) return
+    for (const { model: other, column, target: key, onDelete } of tableOf(model).referencedBy) {
+      const referring: Where[] = [
+        { field: column, operator: 'in', value: deleted.map(row => row[key] as string) },
+      ]
+      if (onDelete === 'cascade') await deleteIn(target, other, referring, false)
+      if (onDelete === 'set null')
+        await changeRows(other, referring, assign({ [column]: null }), false, target)
+    }
   }
 
   /** A column that was never set is null, as in SQL. */

@@ -118,7 +118,8 @@ export class BufferedStorage implements Storage {
 
   async #commit(): Promise<void> {
     const isSmall = this.#readCount <= maxValidatedReads && this.#writes.length <= maxWrites
-    const bulk = [...this.#bulkDeletions]
+    // [BA9] If a later batch fails, a row must remain as long as others refer to it, so that a retry finds those.
+    const bulk = [...this.#bulkDeletions].reverse()
     // [BA6] Otherwise a session could prevent its own revocation by changing.
     const reads = isSmall ? this.#reads.filter(({ table }) => !bulk.some(write => write.table === table)) : []
     const writes = [...bulk, ...this.#writes.filter(write => !this.#bulkDeletions.has(write))]
