@@ -103,7 +103,7 @@ describe.each<[string, number | undefined, boolean]>([
       expect(list).not.toHaveBeenCalled()
       expect(new Set(find.mock.calls.map(([{ type }, index]) => `${type} ${index}`))).toEqual(
         new Set([
-          'auth.people address',
+          'auth.people email',
           'auth.account userId',
           'auth.account providerId+accountId',
           'auth.session token',

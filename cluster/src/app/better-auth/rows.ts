@@ -56,7 +56,12 @@ function define({ type, indexes, expiryColumn }: RowLayout): RowActor {
     explicitRanges: true,
     index: Object.fromEntries(functions),
     // A bundler must not change the identity of an index. Change this ID together with `indexValue`.
-    indexIds: Object.fromEntries(indexes.map(({ name }) => [name, 'better-auth-1'])),
+    indexIds: Object.fromEntries(
+      indexes.map(({ name, columns }) => [
+        name,
+        `better-auth-1 ${createHash('sha256').update(columns.join('+')).digest('hex')}`,
+      ]),
+    ),
     timers: {
       expire(_row, { deleteActor }) {
         // The timer may have been set before expiry was turned off.
