@@ -179,13 +179,18 @@ test('[OQ23] a count in many steps is one snapshot, and outlasts its deadline', 
     Object.assign(countLimits, { pageRows: 100 })
     const keys = numbered('a/', 600)
     await open(writer, keys)
-    // Most calls then make no progress, and the others count a single segment.
+    // Most calls then make no progress, and the others count 100 further entries.
     const { storedIndex } = ChangeFeed.prototype
     let calls = 0
     vi.spyOn(ChangeFeed.prototype, 'storedIndex').mockImplementation(function (this: ChangeFeed, name) {
       const index = storedIndex.call(this, name)
       const skip = index?.skip.bind(index)
-      if (index && skip) index.skip = (scan, max) => skip(scan, max, ++calls % 300 === 0 ? 0.001 : 0)
+      if (index === undefined || skip === undefined) return index
+      index.skip = (scan, max) => {
+        if (++calls >= 2_400) return skip(scan, max)
+        if (calls % 300 === 0) skip(scan, calls / 3)
+        return undefined
+      }
       return index
     })
     let isCounting = true
