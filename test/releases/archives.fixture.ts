@@ -27,8 +27,10 @@ const outsideCi: readonly string[] = [
   '6908c58a-club',
   '6908c58a-studio',
   '6908c58a-warehouse',
+  'd7cd9f5c-backup',
   'd7cd9f5c-cluster',
   'd7cd9f5c-warehouse',
+  'f3f364cc-cluster',
 ].map(name => `${name}.tar.br`)
 
 export function namedInCi(kind: string): string[] {
