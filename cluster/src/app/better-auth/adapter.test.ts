@@ -361,24 +361,37 @@ test('[BA9] deleting a user deletes or clears the references of a plugin', () =>
     expect(await db.findMany({ model: 'note' })).toMatchObject([{ id: 'shared', editor: null }])
   }))
 
-test.each([1, maxWrites + 50])('[BA9] a deletion with %i dependents that fails can be repeated', count =>
+test('[BA9] a deletion commits with its cascades, and only one of several callers counts it', () =>
   alone(async app => {
     const db = adapterOf(app)
     await add(db, 'user', { id: 'ann' })
-    await Promise.all(Array.from({ length: count }, () => add(db, 'note', { owner: 'ann' })))
-    const transaction = app.transaction.bind(app)
-    const commits = vi.spyOn(app, 'transaction')
-    if (count > maxWrites) commits.mockImplementationOnce(transaction)
-    commits.mockRejectedValueOnce(new Error('planned'))
+    await add(db, 'note', { owner: 'ann' })
     const user = { model: 'user', where: by('id', 'ann') }
-    await expect(db.delete(user)).rejects.toThrow()
-    expect(await get(db, 'user', 'ann')).not.toBeNull()
-    commits.mockClear()
-    await db.delete(user)
-    expect([commits.mock.calls.length, await db.count({ model: 'note' })]).toEqual([1, 0])
-    expect(await get(db, 'user', 'ann')).toBeNull()
-  }),
-)
+    const commits = vi.spyOn(app, 'transaction')
+    const counts = await Promise.all([db.deleteMany(user), db.deleteMany(user)])
+    expect([counts.toSorted(), commits.mock.calls.length]).toEqual([[0, 1], 2])
+    expect(await db.count({ model: 'note' })).toBe(0)
+  }))
+
+describe.each([1, maxWrites + 50])('[BA9] a user with %i dependents who stops matching a deletion', count => {
+  test.each([false, true])('keeps them (in a transaction: %s)', isInTransaction =>
+    alone(async app => {
+      const db = adapterOf(app)
+      for (const id of ['ann', 'bob']) await add(db, 'user', { id, name: 'unverified' })
+      await add(db, 'note', { owner: 'bob' })
+      await Promise.all(Array.from({ length: count }, () => add(db, 'note', { owner: 'ann' })))
+      const transaction = app.transaction.bind(app)
+      vi.spyOn(app, 'transaction').mockImplementationOnce(async body => {
+        await db.update({ model: 'user', where: by('id', 'ann'), update: { name: 'verified' } })
+        return transaction(body)
+      })
+      const cleanUp = (target: Db) => target.deleteMany({ model: 'user', where: by('name', 'unverified') })
+      if (isInTransaction) await expect(db.transaction(cleanUp)).rejects.toThrow(TransactionConflict)
+      expect(await cleanUp(db)).toBe(1)
+      expect([await db.count({ model: 'user' }), await db.count({ model: 'note' })]).toEqual([1, count])
+    }),
+  )
+})
 
 test('the guide shows the code of the auction', () => {
   const read = (path: string) =>

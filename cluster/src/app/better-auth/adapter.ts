@@ -13,9 +13,17 @@ import { UniqueViolation } from '../model/indexes/uniqueness.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import { copyValue } from '../model/values/value.ts'
 import { BufferedStorage, TransactionConflict } from './buffered-storage.ts'
-import { ascending, type Conditions } from './conditions.ts'
+import { ascending, type Conditions, matches } from './conditions.ts'
 import { type Row, Sequence } from './rows.ts'
-import { type Applied, type Change, directStorage, type Storage } from './storage.ts'
+import {
+  type Applied,
+  type Change,
+  directStorage,
+  inBatches,
+  partlyApplied,
+  type Storage,
+  type Write,
+} from './storage.ts'
 import { hasSerialIds, type Table, tablesOf } from './tables.ts'
 
 /** The options of `synodAdapter`. */
@@ -75,8 +83,10 @@ interface OperationPorts {
   getFieldName(field: { model: string; field: string }): string
 }
 
-/** A deletion has a conflict only if a row whose reference it clears has just changed. */
+/** A deletion has a conflict if one of its rows stops matching, or if a row whose reference it clears changes. */
 const maxDeletionAttempts = 5
+/** With their usual dependents, this many rows fit into one transaction. */
+const rowsPerDeletion = 10
 
 function operations({ storage, tables, newId, newBuffer, getFieldName }: OperationPorts): CustomAdapter {
   // The factory has rejected unknown models.
@@ -114,19 +124,48 @@ function operations({ storage, tables, newId, newBuffer, getFieldName }: Operati
 
   /** [BA9] Without a transaction, a crash would leave rows that refer to a deleted one, and that no retry finds. */
   async function deleteRows(model: string, where: Conditions, isSingle: boolean): Promise<Row[]> {
-    if (storage instanceof BufferedStorage || tableOf(model).referencedBy.length === 0)
+    const table = tableOf(model)
+    if (storage instanceof BufferedStorage || table.referencedBy.length === 0)
       return deleteIn(storage, model, where, isSingle)
-    for (let attempt = 1; ; attempt++) {
+    for (;;) {
+      const rows = await take(model, where, isSingle ? 1 : undefined)
+      const commit = (batch: readonly Row[]): Promise<(Applied | undefined)[]> =>
+        deleteAtomically(model, batch, where)
+      const deleted = await inBatches(rows, commit, rowsPerDeletion)
+      if (!isSingle || rows.length === deleted.length) return deleted.map(({ before }) => before as Row)
+    }
+  }
+
+  /** The result has one element for each row, which is undefined if that no longer matches. */
+  async function deleteAtomically(
+    model: string,
+    found: readonly Row[],
+    where: Conditions,
+  ): Promise<(Applied | undefined)[]> {
+    const table = tableOf(model)
+    const ids: Where[] = [{ field: 'id', operator: 'in', value: found.map(({ id }) => id as string) }]
+    for (let [rows, attempt] = [found, 1]; ; attempt++) {
       const buffer = newBuffer()
-      const deleted = await buffer
-        .run(() => deleteIn(buffer, model, where, isSingle))
-        .catch((error: unknown) => {
-          if (!(error instanceof TransactionConflict) || attempt === maxDeletionAttempts) throw error
-        })
-      if (deleted === undefined) continue
+      const writes = rows.map(
+        (row): Write => ({ kind: 'change', table, row, where, change: () => undefined, isSingle: false }),
+      )
+      try {
+        await buffer.run(() => buffer.write(writes).then(() => cascade(buffer, model, rows)))
+      } catch (error) {
+        if (!(error instanceof TransactionConflict) || attempt === maxDeletionAttempts) throw error
+        rows = (await take(model, ids)).filter(row => matches(row, where))
+        continue
+      }
+      const results = writes.map(write => buffer.committed.get(write))
       // The commit does not detect the references that were added since the search (BA6).
-      await cascade(storage, model, deleted)
-      return deleted
+      await cascade(
+        storage,
+        model,
+        results.flatMap(result => result?.before ?? []),
+      ).catch((cause: unknown) => {
+        throw partlyApplied('rows were deleted, but others may still refer to them', cause)
+      })
+      return found.map((_, at) => results[at])
     }
   }
 

@@ -4,6 +4,7 @@ import type { Where } from 'better-auth'
 import { DefiniteError } from '../../client/errors.ts'
 import type { ExtendedApplication } from '../application/application.ts'
 import { UniqueViolation } from '../model/indexes/uniqueness.ts'
+import type { Transaction } from '../model/transaction.ts'
 import { storableCopy, valuesEqual } from '../model/values/value.ts'
 import { type Conditions, matches } from './conditions.ts'
 import { keyOf, type Row } from './rows.ts'
@@ -30,6 +31,8 @@ export class TransactionConflict extends DefiniteError {
 const maxValidatedReads = 400
 
 export class BufferedStorage implements Storage {
+  /** The writes that the commit has applied. */
+  readonly committed = new Map<Write, Applied>()
   readonly #app: ExtendedApplication
   readonly #maxScannedRows: number
   readonly #reads: { readonly table: Table; readonly query: PageQuery; readonly page: Page }[] = []
@@ -38,6 +41,8 @@ export class BufferedStorage implements Storage {
   readonly #bulkDeletions = new Set<Write>()
   /** By actor type and ID. A deleted row is undefined. */
   readonly #changed = new Map<string, Map<unknown, Row | undefined>>()
+  /** [BA9] A referenced row is deleted among the other writes, so its cascades must not commit ahead of those. */
+  #keepsOrder = false
   #readCount = 0
   #isOpen = true
 
@@ -82,8 +87,10 @@ export class BufferedStorage implements Storage {
       const stored = write.kind === 'change' ? write.row : undefined
       const outcome = outcomeOf(write, changed.has(id) ? changed.get(id) : stored)
       if (outcome === undefined) continue
-      if (write.kind === 'change' && !write.isSingle && outcome.after === undefined && !changed.has(id))
-        this.#bulkDeletions.add(write)
+      if (write.kind === 'change' && outcome.after === undefined) {
+        if (!write.isSingle && !changed.has(id) && !this.#keepsOrder) this.#bulkDeletions.add(write)
+        else this.#keepsOrder ||= write.table.referencedBy.length > 0
+      }
       changed.set(id, storableCopy(outcome.after, `a row of ${write.table.actor.type}`))
       this.#writes.push(write)
       applied.push(outcome)
@@ -118,20 +125,23 @@ export class BufferedStorage implements Storage {
 
   async #commit(): Promise<void> {
     const isSmall = this.#readCount <= maxValidatedReads && this.#writes.length <= maxWrites
-    // [BA9] If a later batch fails, a row must remain as long as others refer to it, so that a retry finds those.
-    const bulk = [...this.#bulkDeletions].reverse()
+    const bulk = [...this.#bulkDeletions]
     // [BA6] Otherwise a session could prevent its own revocation by changing.
     const reads = isSmall ? this.#reads.filter(({ table }) => !bulk.some(write => write.table === table)) : []
     const writes = [...bulk, ...this.#writes.filter(write => !this.#bulkDeletions.has(write))]
-    await inBatches(writes, batch =>
-      this.#app.transaction(async tx => {
+    await inBatches(writes, async batch => {
+      const results = await this.#app.transaction(async tx => {
         const pages = await Promise.all(reads.map(({ query }) => query(tx)))
         if (reads.some(({ page }, at) => !valuesEqual(page.rows, pages[at]?.rows))) throw conflict()
-        const results = await applyAll(tx, batch)
-        if (batch.some((write, at) => isLost(write, results[at]))) throw conflict()
-        return results
-      }),
-    )
+        const applied = await applyAll(tx, batch)
+        for (const [at, write] of batch.entries())
+          if (isLost(write, applied[at]) || (await survives(tx, write, applied[at]))) throw conflict()
+        return applied
+      })
+      for (const [at, applied] of results.entries())
+        if (applied) this.committed.set(batch[at] as Write, applied)
+      return results
+    })
   }
 
   #changedIn({ actor: { type } }: Table): Map<unknown, Row | undefined> {
@@ -149,6 +159,13 @@ export class BufferedStorage implements Storage {
 function isLost(write: Write, applied: Applied | undefined): boolean {
   if (write.kind !== 'change' || !write.isSingle) return false
   return applied === undefined || (applied.after === undefined && !valuesEqual(applied.before, write.row))
+}
+
+/** [BA9] Whether a referenced row has stopped matching its deletion. The cascades would then remove the data of a row that stays. */
+async function survives(tx: Transaction, write: Write, applied: Applied | undefined): Promise<boolean> {
+  const { table, row } = write
+  if (applied !== undefined || write.kind !== 'change' || table.referencedBy.length === 0) return false
+  return write.change(row) === undefined && (await tx.get(table.actor, keyOf(row.id)).get()) !== undefined
 }
 
 function conflict(): TransactionConflict {

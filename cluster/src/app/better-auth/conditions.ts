@@ -36,14 +36,24 @@ function satisfies(row: Row, { field, operator = 'eq', value, mode }: Where): bo
       return order >= 0
     case 'in':
     case 'not_in':
-      return (
-        Array.isArray(value) && value.some(one => compare(stored, fold(one)) === 0) === (operator === 'in')
-      )
+      if (!Array.isArray(value)) return false
+      if (mode !== 'insensitive' && typeof stored === 'string')
+        return setOf(value).has(stored) === (operator === 'in')
+      return value.some(one => compare(stored, fold(one)) === 0) === (operator === 'in')
     case 'contains':
     case 'starts_with':
     case 'ends_with':
       return typeof stored === 'string' && typeof given === 'string' && stored[textTests[operator]](given)
   }
+}
+
+const sets = new WeakMap<readonly unknown[], ReadonlySet<unknown>>()
+
+/** A cascade compares many rows with the same long list of IDs. */
+function setOf(values: readonly unknown[]): ReadonlySet<unknown> {
+  const set = sets.get(values) ?? new Set(values)
+  sets.set(values, set)
+  return set
 }
 
 const textTests = { contains: 'includes', starts_with: 'startsWith', ends_with: 'endsWith' } as const

@@ -49,24 +49,31 @@ export function directStorage(app: ExtendedApplication, maxScannedRows: number):
 }
 
 /** [BA7] A bulk operation can exceed the limits of one transaction, and must still succeed. */
-export async function inBatches(
-  writes: readonly Write[],
-  commit: (batch: readonly Write[]) => Promise<(Applied | undefined)[]>,
+export async function inBatches<Item>(
+  writes: readonly Item[],
+  commit: (batch: readonly Item[]) => Promise<(Applied | undefined)[]>,
+  maxSize: number = maxWrites,
 ): Promise<Applied[]> {
   const results: (Applied | undefined)[] = []
   while (results.length < writes.length) {
     // The last batch is a full one, so that the writes behind the bulk deletions commit together.
-    const size = (writes.length - results.length) % maxWrites || maxWrites
+    const size = (writes.length - results.length) % maxSize || maxSize
     try {
       results.push(...(await commit(writes.slice(results.length, results.length + size))))
     } catch (cause) {
       if (results.length === 0) throw cause
-      // The error of the batch would claim that no changes were applied.
-      const message = `a batch failed after ${results.length} of ${writes.length} writes had been applied: repeat the request`
-      throw Object.assign(new IndefiniteError(message), { cause })
+      throw partlyApplied(
+        `a batch failed after ${results.length} of ${writes.length} writes had been applied: repeat the request`,
+        cause,
+      )
     }
   }
   return results.filter(result => result !== undefined)
+}
+
+/** The cause alone would claim that no changes were applied. */
+export function partlyApplied(message: string, cause: unknown): IndefiniteError {
+  return Object.assign(new IndefiniteError(message), { cause })
 }
 
 export async function applyAll(tx: Transaction, writes: readonly Write[]): Promise<(Applied | undefined)[]> {
