@@ -3,7 +3,7 @@
 import { getHeapStatistics } from 'node:v8'
 import type { Attributes } from '@opentelemetry/api'
 import { newestClusterVersion } from '@synod/runtime/host'
-import { type Budget, milliseconds, type Request } from '@synod/runtime/protocol'
+import { type Budget, milliseconds, type Request, supports } from '@synod/runtime/protocol'
 import { Bodies } from '../../client/bodies.ts'
 import { oldLimitBytes, oldUsedBytes } from '../../node/capacity/heap-limit.ts'
 import type { Log } from '../../node/logging/log.ts'
@@ -64,6 +64,7 @@ import type { Drafts } from '../transactions/drafts.ts'
 import { type TransactionPorts, transact } from '../transactions/execution.ts'
 import { Sequencer } from '../transactions/sequencer.ts'
 import { uniqueLookup } from '../transactions/unique-lookup.ts'
+import { validatedReads } from '../transactions/validated-query.ts'
 import { Freshness } from '../watch/freshness.ts'
 import { Subscriptions } from '../watch/watch.ts'
 import { Histories } from '../workflows/histories.ts'
@@ -273,7 +274,16 @@ export class Wiring {
       calls: this.calls,
     })
 
-    this.queries = new SingleQueries({ reads: this, registry, cluster, slicer: this.pacer.functions })
+    this.queries = new SingleQueries({
+      reads: this,
+      registry,
+      cluster,
+      slicer: this.pacer.functions,
+      validatedReads: (pace, caller) =>
+        supports(level(), 'rangeReads')
+          ? validatedReads({ lists: this.listPorts, registry, pace, caller })
+          : undefined,
+    })
 
     this.retention = new Retention({
       groups,

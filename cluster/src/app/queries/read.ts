@@ -6,7 +6,7 @@ import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { ActorCalls } from '../calls/actor-calls.ts'
 import type { Actor, Methods } from '../model/actors/definition.ts'
 import { checkKey, rowKey } from '../model/actors/keys.ts'
-import { firstState, foreignValue, type StoredActor, stateOf } from '../model/actors/row.ts'
+import { firstState, foreignValue, isRow, type StoredActor, stateOf } from '../model/actors/row.ts'
 import { countersOf, rowsOf, storedCounters } from '../model/actors/stored-actor.ts'
 import type { Caller } from '../model/environment.ts'
 import type { Listed, ReadResult } from '../model/reads.ts'
@@ -44,7 +44,9 @@ export async function exists(
   caller: Caller,
 ): Promise<boolean> {
   checkKey(actor.type, key)
-  return (await store.readRows(rowsOf(actor, key), caller)).some(({ version }) => version !== 0)
+  const found = await store.readRows(rowsOf(actor, key), caller)
+  // A deleted actor keeps a row until the runs that it has requested have started.
+  return found.some(({ value, version }) => version !== 0 && !(isRow(value) && value.isPlaceholder))
 }
 
 /** Completes listed states in place, and raises the page's age to that of the counters. */

@@ -65,6 +65,7 @@ function rowPrefixOf({ query: { actor, prefix } }: Request): string {
 export function selectLocally(
   { indexes }: Group,
   { query, limit, skip, caller }: PageRequest,
+  mayPause = true,
 ): Selection | Promise<Selection> {
   const { actor, index, interval } = query
   return indexes.whenReady(
@@ -81,5 +82,6 @@ export function selectLocally(
       return selection
     },
     isSkipPending,
+    mayPause,
   )
 }

@@ -101,6 +101,7 @@ export class Indexes {
     dueAt: number,
     read: () => Result,
     isPartial?: (result: Result) => boolean,
+    mayPause = true,
   ): Result | Promise<Result> {
     const { point } = this.#feed
     const attempt = (): Outcome<Result> => {
@@ -132,7 +133,7 @@ export class Indexes {
         await this.#environment.sleep(outcome.retryMs)
       }
     }
-    const first = this.#pacer.run(attempt)
+    const first = mayPause ? this.#pacer.run(attempt) : attempt()
     return first instanceof Promise ? first.then(finish) : finish(first)
   }
 

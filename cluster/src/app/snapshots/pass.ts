@@ -263,7 +263,8 @@ export class Pass implements Reader {
     const read = (tail: Tail, caller: Caller): Selection | Promise<Selection> => {
       // Later passes read spare rows, which replace those that concurrent writes remove from the page.
       const request = { query, limit: limit + 4 ** this.#number - 1, skip, caller, onBatch }
-      if (tail.isLocal()) return selectLocally(group, request)
+      // Writes get in during a pause, so a later pass could fail as often as it pauses.
+      if (tail.isLocal()) return selectLocally(group, request, this.#number === 0)
       return selectRemotely(
         this.#ports.reads.remote,
         { group, point: tail.point, member: source.probe.member },

@@ -17,6 +17,14 @@ export interface SingleQueryPorts {
   readonly registry: Registry
   readonly slicer: TimeSlicer
   readonly cluster: object
+  /** [SN7] Undefined below cluster version 6. */
+  validatedReads(pace: Pace, caller: Caller): ValidatedReads | undefined
+}
+
+export interface ValidatedReads {
+  readonly database: Database
+  /** Whether the reads so far are still current. */
+  areValid(): Promise<boolean>
 }
 
 type Body<Result> = (db: Database) => Result | PromiseLike<Result>
@@ -35,6 +43,8 @@ const maxPasses = 6
 const backoffMs = { first: 10, max: 500 } as const
 /** The rows of all concurrent queries, as a multiple of the limit of one. */
 const totalBytesFactor = 2
+class Contended extends Unavailable {}
+
 const contention =
   'the rows that it reads or counts keep changing. Read fewer of them, give their keys one prefix, or use app.transaction, which briefly delays their writers'
 
@@ -76,7 +86,8 @@ export class SingleQueries {
   }
 
   /** Throws the error of the function, or `Unavailable` at the deadline. */
-  async run<Result>(body: Body<Result>, { dueAt }: Caller): Promise<Result> {
+  async run<Result>(body: Body<Result>, caller: Caller): Promise<Result> {
+    const { dueAt } = caller
     if (typeof body !== 'function') throw usageError('query needs a function: use app.query(db => …)')
     const { freshness, store } = this.#ports.reads
     const { environment } = store
@@ -88,7 +99,8 @@ export class SingleQueries {
     this.#runs.add(run)
     try {
       for (let pauseMs: number = backoffMs.first; ; pauseMs = Math.min(2 * pauseMs, backoffMs.max)) {
-        const outcome = await this.#attempt(run, body, since)
+        let outcome = await this.#attempt(run, body, since)
+        if (outcome instanceof Contended) outcome = (await this.#validate(run, body, caller)) ?? outcome
         if (!(outcome instanceof Error))
           return 'value' in outcome ? outcome.value : Promise.reject(outcome.error)
         if (!(outcome instanceof Unavailable)) throw outcome
@@ -132,7 +144,26 @@ export class SingleQueries {
       run.isContended ||= snapshotAt === undefined && count > 0
       run.pass = pass.next()
     }
-    return new Unavailable(contention)
+    return new Contended(contention)
+  }
+
+  /** [SN7] Resolves to undefined if the reads have not formed a snapshot. */
+  async #validate<Result>(
+    { expired }: Run,
+    body: Body<Result>,
+    caller: Caller,
+  ): Promise<Outcome<Result> | undefined> {
+    const { cluster, slicer, validatedReads } = this.#ports
+    const pace = new Pace(slicer)
+    const reads = validatedReads(pace, caller)
+    if (reads === undefined) return undefined
+    const called = asBody(cluster, pace, async () => body(reads.database), true).then(
+      value => ({ value }),
+      (error: unknown) => ({ error }),
+    )
+    const outcome = await Promise.race([called, expired])
+    pace.close(0)
+    return outcome !== undefined && (await reads.areValid()) ? outcome : undefined
   }
 
   /** The largest query always continues, so that one of them finishes. */

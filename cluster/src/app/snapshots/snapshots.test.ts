@@ -3,7 +3,9 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { Unavailable } from '../../client/errors.ts'
 import { keyIn, play, playGroups } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
-import { actor, counter, type Database } from '../index.ts'
+import { actor, counter, type Database, job } from '../index.ts'
+import type { ExtendedTransaction } from '../model/transaction.ts'
+import { Account, deploy, numbered, open } from '../queries/deployments.fixture.ts'
 import { immortal, nodesFor, Process } from '../simulation/process.ts'
 import { Source } from './source.ts'
 
@@ -49,6 +51,28 @@ test('[SN6] an actor that stores only a counter exists', () => {
   return play([Page], async ({ apps: [app] }) => {
     await app.get(Page, 'a').view()
     expect([await app.exists(Page, 'a'), await app.exists(Page, 'b')]).toEqual([true, false])
+  })
+})
+
+test('[SN6] a deleted actor does not exist while it waits to start a run', () => {
+  const Notify = job({ type: 'notifications', run: () => undefined })
+  const Door = actor({
+    type: 'doors',
+    state: () => ({}),
+    on: {
+      close(_door, _, { run, deleteActor }) {
+        run(Notify, 'a')
+        deleteActor()
+      },
+    },
+  })
+  return deploy({ actors: [Door], sagas: [Notify] }, async ({ members: [app] }) => {
+    const close = (tx: ExtendedTransaction) =>
+      tx
+        .get(Door, 'a')
+        .close()
+        .then(() => tx.exists(Door, 'a'))
+    expect(await app.transaction(close)).toBe(false)
   })
 })
 
@@ -186,3 +210,27 @@ test('[SN2] the test finds a result without its read points', async () => {
   onTestFinished(() => sync.mockRestore())
   await expect(readAcrossGroups()).rejects.toThrow(/without its cause|half of a transaction/)
 })
+
+test('[SN7] two large counts across groups agree under steady writes to their type', () =>
+  deploy({ replicas: 3, deadlineMs: 2_000 }, async ({ members: [writer], connect, environment }) => {
+    const keys = numbered('k', 2_200)
+    await open(writer, keys)
+    await Promise.all(keys.slice(1_100).map(key => writer.get(Account, key).add(1)))
+    let isOver = false
+    const repeat = async (write: (round: number) => Promise<unknown>) => {
+      for (let round = 0; !isOver; round++) await write(round)
+    }
+    const move = (round: number) => writer.get(Account, keys[round] as string).add(1)
+    const writes = Promise.all([
+      ...numbered('other', 12).map(key =>
+        repeat(round => writer.get(Account, key).set({ note: `${round}` })),
+      ),
+      repeat(round => move(round).then(() => environment.sleep(100))),
+    ])
+    const client = connect()
+    const sum = async (db: Database) =>
+      (await db.count(Account, 'balance', 1)) + (await db.count(Account, 'balance', 2))
+    for (let round = 0; round < 3; round++) expect(await client.query(sum)).toBe(keys.length)
+    isOver = true
+    await writes
+  }))
