@@ -161,7 +161,7 @@ function operations({ storage, tables, newId, newBuffer, getFieldName }: Operati
       await cascade(
         storage,
         model,
-        results.flatMap(result => result?.before ?? []),
+        results.flatMap(result => (result ? [result.before as Row] : [])),
       ).catch((cause: unknown) => {
         throw partlyApplied('rows were deleted, but others may still refer to them', cause)
       })
