@@ -24,7 +24,7 @@ import type { table } from '../../actors/src/transactions/rows.ts'
 import type { loggedValues } from '../../cluster/src/admin-client/logged-values.ts'
 import type { saveRecording } from '../../cluster/src/admin-client/save-recording.ts'
 import type { LegacyCountersRecord } from '../../cluster/src/app/calls/compat/legacy-counters.ts'
-import type { InitialStateRecord } from '../../cluster/src/app/calls/initial-state.ts'
+import type { VersionRecord } from '../../cluster/src/app/calls/version-record.ts'
 import type { connect } from '../../cluster/src/app/connect/connect.ts'
 import type {
   ClientRequest,
@@ -35,6 +35,7 @@ import type { NotReady, QueryResponses } from '../../cluster/src/app/groups/remo
 import type { ServerRequest } from '../../cluster/src/app/groups/remote/server.ts'
 import type { CallRecord } from '../../cluster/src/app/inspection/call.ts'
 import type { join } from '../../cluster/src/app/join/join.ts'
+import type { InitialStateRecord } from '../../cluster/src/app/model/actors/initial-state.ts'
 import type { Row } from '../../cluster/src/app/model/actors/row.ts'
 import type { EntryRow, Marker } from '../../cluster/src/app/model/collections/format.ts'
 import type { LegacyJournal } from '../../cluster/src/app/model/compat/legacy-journal.ts'
@@ -147,6 +148,7 @@ export interface DeclaredTypes {
   'library call record': CallRecord
   'library constraint': StoredConstraint
   'library initial state': InitialStateRecord
+  'library version defaults': VersionRecord
   'library legacy counters': LegacyCountersRecord
   'library saga journal': StoredJournal
   'library workflow history entry': HistoryEntry

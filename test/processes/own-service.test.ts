@@ -35,8 +35,14 @@ const pages = [
   'how-to/testing',
   'how-to/changing-code',
 ]
-/** These sections run in jest.test.ts, nextjs.test.ts and cluster/examples/workflows/patterns.test.ts. */
-const testedElsewhere = ['Use Jest', 'Next.js', 'Common patterns', 'Queues']
+/** These sections run in jest.test.ts, nextjs.test.ts, rename-field.test.ts and cluster/examples/workflows/patterns.test.ts. */
+const testedElsewhere = [
+  'Use Jest',
+  'Next.js',
+  'Rename a field without failed calls',
+  'Common patterns',
+  'Queues',
+]
 /** The code blocks that no test has used yet. Installation and bundling (`bash` blocks) have their own test files. */
 const unused = new Set<Block>()
 let url: (name: string) => string

@@ -150,6 +150,7 @@ export {
   type WorkflowStepOptions,
   workflow,
 } from './model/workflows/definition.ts'
+export { IncompleteResult } from './queries/omissions.ts'
 export type { QueueStatus } from './queues/queue-store.ts'
 export type { QueueWaitReason } from './queues/wait-reasons.ts'
 export type {

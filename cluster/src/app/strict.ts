@@ -46,10 +46,10 @@ export type WorkflowDefinition<
 /** The options of `ctx.step`. */
 export type WorkflowStepOptions<Result> = synod.WorkflowStepOptions<Result, ExtendedStepContext>
 
-/** Defines an actor type, as in `synod`. Defaults: `alwaysStore: true` and `explicitRanges: true`. */
+/** Defines an actor type, as in `synod`. Defaults: `alwaysStore: true`, `explicitRanges: true` and `completeResults: true`. */
 export const actor: typeof synod.actor = (definition: object) => ({
   ...(synod.actor(
-    withDefaults(definition, { alwaysStore: true, explicitRanges: true }) as never,
+    withDefaults(definition, { alwaysStore: true, explicitRanges: true, completeResults: true }) as never,
   ) as synod.Actor<never, never, never>),
   // Otherwise all definitions would seem to come from this file, and a name clash would pass for a hot reload.
   file: definingFile(actor),

@@ -1,9 +1,9 @@
 /** [IM6] Converts rows of JSON or of a table to keys or actors. */
 import { errorMessage } from '@synod/runtime/errors'
 import { nanoid } from 'nanoid'
-import type { InitialStateRecord } from '../app/calls/initial-state.ts'
 import { Counter } from '../app/model/actors/counter.ts'
 import { type Actor, actor as defineActor } from '../app/model/actors/definition.ts'
+import type { InitialStateRecord } from '../app/model/actors/initial-state.ts'
 import { keyspace as actorKeyspace, checkKey, rowKey } from '../app/model/actors/keys.ts'
 import { firstState, rowOf, storableState } from '../app/model/actors/row.ts'
 import { encodeRow } from '../app/model/actors/row-encoding.ts'

@@ -1,7 +1,7 @@
 /** What an import needs from a cluster, and how it retries. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Operation, ShardMap } from '@synod/actors'
-import type { InitialStateRecord } from '../app/calls/initial-state.ts'
+import type { InitialStateRecord } from '../app/model/actors/initial-state.ts'
 import { isTaggedRow } from '../app/model/actors/row-encoding.ts'
 import type { Found } from '../client/optimistic-retry.ts'
 import { clusterLine } from '../config/command.ts'

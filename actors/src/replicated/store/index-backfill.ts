@@ -34,7 +34,7 @@ export function openIndexes(store: StoreData, machine: IndexedMachine): void {
   if (store.indexes === undefined) return
   adoptDefinitions(store, store.indexes)
   for (const [table, { size }] of store.tables) {
-    const own = store.indexes.all.filter(index => index.backfill && index.definition.table === table)
+    const own = store.indexes.all.filter(index => isBuildable(index) && index.definition.table === table)
     if (size <= maxRowsBuiltAtOpen) advance(store, own, 50 * unitsPerStep)
   }
 }
@@ -50,7 +50,7 @@ export function backfillStep(
   const { indexes } = store
   if (indexes === undefined) return 'idle'
   adoptDefinitions(store, indexes)
-  const unfinished = indexes.all.filter(index => index.backfill)
+  const unfinished = indexes.all.filter(isBuildable)
   const isSmall = ({ definition }: Index): boolean =>
     (store.tables.get(definition.table)?.size ?? 0) <= maxRowsBuiltAtOpen
   const building = unfinished.every(isSmall) ? unfinished : admit(unfinished)
@@ -59,10 +59,16 @@ export function backfillStep(
   const pure = pending.filter(({ definition }) => definition.pure)
   if (pending.length > 0) advance(store, pure.length > 0 ? pure : pending, unitsPerStep)
   if (building.length === 0) deleteDropped(store, indexes)
-  const hasBackground = indexes.dropped.length > 0 || indexes.all.some(index => index.revalidation)
+  const hasBackground =
+    indexes.dropped.length > 0 ||
+    indexes.all.some(index => index.revalidation || (index.backfill && !isBuildable(index)))
   if (unfinished.length > 0 && building.length === 0) return hasBackground ? 'background' : 'paused'
-  if (indexes.all.some(index => index.backfill)) return 'building'
+  if (indexes.all.some(isBuildable)) return 'building'
   return hasBackground ? 'background' : 'idle'
+}
+
+function isBuildable({ backfill, definition }: Index): boolean {
+  return backfill !== undefined && definition.mustWait?.() !== true
 }
 
 function passOf({ backfill, revalidation }: Index): Pass {

@@ -27,6 +27,8 @@ export interface IndexDefinition<Row = unknown> {
   readonly pure: boolean
   /** The results do not depend on the row's value, so updates are skipped. */
   readonly byName?: boolean
+  /** While it is true, the index is not built, because its functions lack an input. */
+  mustWait?(): boolean
   /** Selects rows by name. Unless the index is pure, it must be the same for all fingerprints. */
   covers?(name: string): boolean
   /**

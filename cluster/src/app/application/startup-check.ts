@@ -5,7 +5,6 @@ import type { Environment } from '../model/environment.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 
 const firstRetryMs = 500
-const maxRetryMs = 30_000
 
 /**
  * Retries until the cluster is available. Any other failure becomes a warning. The host must release the timers of
@@ -17,6 +16,7 @@ export async function runStartupCheck(
   hasEnded: () => boolean,
   environment: Pick<Environment, 'sleep' | 'random'>,
   purpose = 'check the initial states',
+  maxRetryMs = 30_000,
 ): Promise<void> {
   for (let retryMs = firstRetryMs; !hasEnded(); retryMs = Math.min(2 * retryMs, maxRetryMs)) {
     try {

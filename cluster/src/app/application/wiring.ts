@@ -18,6 +18,7 @@ import { FenceGuard } from '../calls/fence-guard.ts'
 import { checkInitialStates } from '../calls/initial-state.ts'
 import { LargeStateQueues } from '../calls/large-states.ts'
 import { asBody } from '../calls/nested-calls.ts'
+import { loadDefaults } from '../calls/version-record.ts'
 import type { ErasurePorts } from '../erasure/erase.ts'
 import { Barriers } from '../groups/barriers.ts'
 import { type Group, type GroupPorts, Groups } from '../groups/groups.ts'
@@ -29,6 +30,7 @@ import { type ResponderPorts, respond } from '../groups/remote/responder.ts'
 import type { AnyQuery } from '../groups/remote/server.ts'
 import { Retention } from '../idempotency/retention.ts'
 import { type Actor, byType, type Methods, type Ref } from '../model/actors/definition.ts'
+import { withEarlierDefaults } from '../model/actors/earlier-defaults.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
 import { refTo } from '../model/actors/ref.ts'
 import { Registry } from '../model/actors/registry.ts'
@@ -45,6 +47,7 @@ import { queueActor } from '../model/queues/queue-actor.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import type { DropReport } from '../model/schedules/timer-pass.ts'
 import type { Transaction } from '../model/transaction.ts'
+import { Omissions } from '../queries/omissions.ts'
 import type { ListPorts } from '../queries/sources.ts'
 import { QueueStore } from '../queues/queue-store.ts'
 import type { OpenSaga } from '../replica/journal-index.ts'
@@ -71,6 +74,7 @@ import { Histories } from '../workflows/histories.ts'
 import { type PlannerPorts, WorkflowPlanner } from '../workflows/planner.ts'
 import { ReplayCache } from '../workflows/replay-cache.ts'
 import { type BackgroundPorts, BackgroundWork } from './background.ts'
+import { runStartupCheck } from './startup-check.ts'
 
 export interface ApplicationPorts extends WorkerOptions {
   /** [WF4] */
@@ -163,6 +167,8 @@ export class Wiring {
   readonly log: Log
   readonly spanAttributes: Attributes | undefined
   readonly #deadlineMs: number
+  readonly #warn: NonNullable<ApplicationPorts['warn']>
+  #hasEnded = false
   readonly cluster: object
 
   /** Builds the layers from the bottom up. Callbacks connect a lower layer to a higher one. */
@@ -192,8 +198,16 @@ export class Wiring {
     this.fence = new FenceGuard(node.fence, this.pacer)
     this.#deadlineMs = deadlineMs
     this.cluster = ports.cluster ?? this
-    this.registry = new Registry({ warn, replaced: () => ports.onReplaced?.() })
-    this.define(ports.actors, ports.sagas)
+    this.registry = new Registry({
+      warn,
+      replaced: () => {
+        this.#loadDefaultsForIndexes()
+        ports.onReplaced?.()
+      },
+      bind: actor => withEarlierDefaults(actor, replicas),
+    })
+    this.#warn = warn
+    this.#register(ports.actors, ports.sagas)
     const budget = applicationBudget(ports.budget, capacityError)
     const limits = idempotencyLimits(ports.idempotency)
 
@@ -238,7 +252,8 @@ export class Wiring {
     const readPoints = new ReadPoints({ store, groups, members: this.remote, level })
     this.readPoints = readPoints
     this.points = readPoints.all
-    this.listPorts = { store, groups, members: this.remote, barriers, readPoints }
+    const omissions = new Omissions(log, environment)
+    this.listPorts = { store, groups, members: this.remote, barriers, readPoints, omissions }
 
     const constraints = new ConstraintRecord(this.listPorts, level)
     this.constraints = constraints
@@ -271,11 +286,13 @@ export class Wiring {
       freshness,
       cluster,
       access,
+      omissions,
       calls: this.calls,
     })
 
     this.queries = new SingleQueries({
       reads: this,
+      lists: this.listPorts,
       registry,
       cluster,
       slicer: this.pacer.functions,
@@ -415,12 +432,36 @@ export class Wiring {
     }
     if (ports.started === undefined) startTimers()
     else void ports.started.then(startTimers)
+    this.#loadDefaultsForIndexes()
   }
 
   /** [AP91] Adds or replaces definitions. */
-  define(actors: readonly Actor[], sagas: readonly Saga[] = []): void {
+  define(actors: readonly Actor[], sagas?: readonly Saga[]): void {
+    this.#register(actors, sagas)
+    this.#loadDefaultsForIndexes()
+  }
+
+  #register(actors: readonly Actor[], sagas: readonly Saga[] = []): void {
     byType([...actors, ...sagas, ...internalTypes.map(type => ({ type }))])
     this.registry.register([...actors, ...sagas])
+  }
+
+  /** [SC3] A call loads the defaults that it needs, but an index build has no caller. */
+  #loadDefaultsForIndexes(): void {
+    const { store } = this
+    if (this.#ports.access !== undefined) return
+    for (const actor of this.registry.actors.values()) {
+      if (actor.earlierDefaults?.isLoaded !== false || actor.definition.index === undefined) continue
+      void runStartupCheck(
+        async () => loadDefaults(store, actor, { dueAt: store.environment.nowMs() + checkTimeoutMs }),
+        this.#warn,
+        () => this.#hasEnded,
+        store.environment,
+        `read the defaults of earlier versions of ${actor.type}`,
+        // A member is not ready until its indexes are built.
+        1_000,
+      )
+    }
   }
 
   /** [AP82] */
@@ -529,6 +570,7 @@ export class Wiring {
 
   /** Ends the subscriptions and rejects later calls. Resolves when the open ones have ended. */
   async end(): Promise<void> {
+    this.#hasEnded = true
     const drained = this.engine.drain()
     if (drained !== undefined) await drained
     for (const { feed } of this.groups.all) feed.end()

@@ -54,6 +54,7 @@ function define({ type, indexes, expiryColumn }: RowLayout): RowActor {
     state: (): Record<string, unknown> => ({}),
     alwaysStore: true,
     explicitRanges: true,
+    completeResults: true,
     index: Object.fromEntries(functions),
     // A bundler must not change the identity of an index. Change this ID together with `indexValue`.
     indexIds: Object.fromEntries(

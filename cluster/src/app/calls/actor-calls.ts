@@ -46,6 +46,7 @@ import { LargeStateQueues, StateReservation } from './large-states.ts'
 import { OutboxWait } from './outbox-wait.ts'
 import { type CacheEntry, RowCache } from './row-cache.ts'
 import { BacklogGate } from './timer-backlog.ts'
+import { loadDefaults } from './version-record.ts'
 
 interface Call {
   readonly method: Method | undefined
@@ -222,6 +223,8 @@ export class ActorCalls {
     const { entry } = queue
     try {
       const caller = callerOf(calls)
+      const loading = loadDefaults(this.#store, actor, caller)
+      if (loading !== undefined) await loading
       const gate =
         actor.definition.timers && new BacklogGate(this.backlogs, this.#store.environment, caller, calls)
       const commit = async (): Promise<void> => {

@@ -58,6 +58,7 @@ export function applicationMetrics(wiring: Application['wiring']): Metric[] {
     ),
     drops.metric,
     scanMetric(groups.all),
+    wiring.listPorts.omissions.metric,
     gauge(
       'synod_app_idempotency_keys',
       'Stored keys of sagas and once calls',

@@ -58,12 +58,12 @@ export class Run {
     caller: LiveCaller,
     publish: (returned: Returned, snapshotAt: 'now' | Ticket) => void,
   ): Promise<void> {
-    const { cluster, registry, pacer } = this.#wiring
+    const { cluster, registry, listPorts: lists, pacer } = this.#wiring
     const { lane, validations, onWait } = this.#owner
     for (let count = 0; count < maxPasses; count++) {
       const { pass } = this
       const pace = new Pace(pacer.functions, { onPause: onWait })
-      const db = databaseOf(pass, registry, pace)
+      const db = databaseOf(pass, { registry, lists }, pace)
       const running = asBody(
         cluster,
         pace,

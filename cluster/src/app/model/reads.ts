@@ -51,6 +51,8 @@ export interface ListOptions extends ReadOptions {
   readonly offset?: number | undefined
   /** The page size: 1 to 10,000. */
   readonly limit?: number | undefined
+  /** Accepts a result that omits unreadable actors, although their type has `completeResults`. Check its `unreadable`. */
+  readonly allowIncomplete?: boolean | undefined
 }
 
 /** `ListOptions` with the option that changes the type of the states. */

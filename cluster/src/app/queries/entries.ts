@@ -4,6 +4,7 @@ import { inspect } from 'node:util'
 import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
 import { DefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Found, OnKey } from '../../client/optimistic-retry.ts'
+import { loadDefaults } from '../calls/version-record.ts'
 import type { BarrierTarget } from '../groups/pages.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
@@ -52,6 +53,8 @@ export async function fetchEntries(
   options: EntriesOptions,
   caller: Caller,
 ): Promise<EntryPage<Json>> {
+  const loading = loadDefaults(store, collection.actor, caller)
+  if (loading !== undefined) await loading
   if (!readPoints.hasInlineBarriers) return readEntries(store, collection, options, caller)
   const { actor, key, field } = collection
   let fetched: Promise<ReadonlyMap<string, Found>> | undefined

@@ -16,7 +16,16 @@ import { type ListPorts, select } from './sources.ts'
 
 const checkNames = warnOnUnknownOptions<ListOptionsWith<boolean>>(
   'list',
-  { maxAgeMs: true, reverse: true, after: true, until: true, offset: true, limit: true, counters: true },
+  {
+    maxAgeMs: true,
+    reverse: true,
+    after: true,
+    until: true,
+    offset: true,
+    limit: true,
+    counters: true,
+    allowIncomplete: true,
+  },
   { cursor: 'after', next: 'after', skip: 'offset', descending: 'reverse', pageSize: 'limit' },
 )
 
@@ -62,6 +71,7 @@ async function run<State extends object>(
   caller: Caller,
 ): Promise<Listing<State>> {
   const page = await readPage<State>(ports, query, options, caller)
+  ports.omissions.check(query.actor, page.unreadable, options.allowIncomplete)
   if (options.counters === true)
     await addCounters(ports.store, query.actor, page, ageBoundOf(options), caller)
   return page

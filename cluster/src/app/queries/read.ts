@@ -4,6 +4,7 @@ import type { AgeBound } from '../../client/read-options.ts'
 import { ageBoundOf, type ReadOptions } from '../../client/read-options.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { ActorCalls } from '../calls/actor-calls.ts'
+import { loadDefaults } from '../calls/version-record.ts'
 import type { Actor, Methods } from '../model/actors/definition.ts'
 import { checkKey, rowKey } from '../model/actors/keys.ts'
 import { firstState, foreignValue, isRow, type StoredActor, stateOf } from '../model/actors/row.ts'
@@ -26,6 +27,8 @@ export async function readState<On extends Methods, State extends object>(
   checkKey(actor.type, key)
   checkOptions(options)
   const bound = ageBoundOf(options)
+  const loading = loadDefaults(store, actor, caller)
+  if (loading !== undefined) await loading
   const kind = (bound?.maxAgeMs ?? 0) === 0 ? 'linearizable' : 'stale'
   const { row, counters, ageMs } = await actorCalls.admitRead(rowKey(actor.type, key), kind, caller, () =>
     store.readWithin(actor, key, bound, caller),

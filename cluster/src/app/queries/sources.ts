@@ -1,5 +1,7 @@
 /** [OQ20] Selects a page: it gets a read point of each group, and reads a replica that has reached it. */
+
 import type { AgeBound } from '../../client/read-options.ts'
+import { loadDefaults } from '../calls/version-record.ts'
 import type { Barriers } from '../groups/barriers.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { BarrierTarget, ReadTarget } from '../groups/pages.ts'
@@ -10,6 +12,7 @@ import { needsOfList } from '../replica/indexes.ts'
 import { isSkipPending } from '../replica/seek.ts'
 import type { Store } from '../store/store.ts'
 import { scanLeaders } from './compat/leader-scan.ts'
+import type { Omissions } from './omissions.ts'
 import { type PageRequest, selectRemotely } from './remote-selection.ts'
 import { Selection } from './selection.ts'
 
@@ -20,6 +23,7 @@ export interface ListPorts {
   readonly members: RemoteClient
   readonly barriers: Barriers
   readonly readPoints: ReadPoints
+  readonly omissions: Omissions
 }
 
 interface Request extends PageRequest {
@@ -35,6 +39,8 @@ export interface Selected {
 export async function select(ports: ListPorts, request: Request): Promise<Selected> {
   const { store, groups, members, barriers, readPoints } = ports
   const { query, bound, caller } = request
+  const loading = loadDefaults(store, query.actor, caller)
+  if (loading !== undefined) await loading
   const scope = { prefix: rowPrefixOf(request), bound }
   let targets: readonly (ReadTarget & { readonly ageMs: number })[] = readPoints.barriers(scope)
   if (groups.remoteClient === undefined) {

@@ -5,6 +5,7 @@ import { keyIn, next, play, playGroups } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
 import { handleQuery } from '../groups/remote/handlers.ts'
 import { indexId, indexName } from '../groups/remote/protocol.ts'
+import { collection, counter } from '../index.ts'
 import { type Actor, actor } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import { inRowOrder } from '../model/compat/row-order.ts'
@@ -104,6 +105,52 @@ test('[OQ9] the fingerprint covers all that determines a value, but not the meth
   expect(() => above(0, { indexVersions: 2 })).toThrow('like { above: 2 }')
 })
 
+test.each<[string, (state: never) => unknown, object, boolean]>([
+  ['a new field', ({ n }: { n: number }) => n, { note: '' }, true],
+  [
+    'a new counter and collection',
+    (item: { n: number }) => item.n + 1,
+    { a: counter(), b: collection() },
+    true,
+  ],
+  ['another default of an unread field', (item: { n: number }) => [item.n], { tags: ['x'] }, true],
+  ['another default of a field that is read', (item: { n: number }) => item.n, { n: 0 }, false],
+  ['a new field that was read as undefined', (item: { note?: string }) => item.note, { note: '' }, false],
+  [
+    'a new field that a callback reads',
+    (item: { tags: string[]; note?: string }) => item.tags.map(() => item.note),
+    { note: '' },
+    false,
+  ],
+  [
+    'an array that becomes a collection',
+    (item: { tags: string[] }) => String(item.tags),
+    { tags: collection() },
+    false,
+  ],
+  ['a new field, if the state is used whole', (item: object) => JSON.stringify(item), { note: '' }, false],
+  [
+    'a new field, with a computed name',
+    (item: Record<string, string>) => item[item.tags as string],
+    { note: '' },
+    false,
+  ],
+  [
+    'a new field, with a rest pattern',
+    ({ n: _, ...rest }: { n: number }) => Object.keys(rest),
+    { note: '' },
+    false,
+  ],
+])('[SC7] whether an index is kept after %s', (_, value, fields, isKept) => {
+  const indexOf = (state: () => object) => {
+    const definitions = new IndexDefinitions()
+    definitions.define(above(0, { state, index: { value } }))
+    return definitions.all.at(-1)
+  }
+  const before = indexOf(() => ({ n: -1, tags: [] }))
+  expect(indexOf(() => ({ n: -1, tags: [], ...fields }))?.accepts?.(before?.fingerprint ?? '')).toBe(isKept)
+})
+
 test('[OQ9] a function that mutates the state or rejects affects neither the row nor another index', () => {
   const count = ({ tags }: { tags: string[] }) => tags.push('x')
   const Faulty = above(0, {
@@ -161,6 +208,21 @@ test('[OQ10] the background pass also corrects an index that was built before it
     expect(await app.find(Item, 'above', true)).toHaveLength(19)
     await environment.sleep(3_000)
     expect(await app.find(Item, 'above', true)).toHaveLength(29)
+  })
+})
+
+test('[OQ10] an index is rebuilt if more actors have become readable than a query checks', () => {
+  const settings: { limit?: { value: number } } = {}
+  const Late = above(0, { index: { above: ({ n }: { n: number }) => n > (settings.limit as { value: number }).value } })
+  return play([Item], async ({ apps: [app], environment }) => {
+    Object.assign(validationLimits, { actors: 20, samples: 0, actorsPerStep: 10 })
+    await fill(app, 300)
+    for (const { feed } of app.wiring.groups.all) feed.definitions.define(Late)
+    app.wiring.define([Late])
+    await app.get(Late, 'other').set(0).catch(() => undefined)
+    await environment.sleep(5_000)
+    settings.limit = { value: -1 }
+    expect(await app.find(Late, 'above', { gte: true })).toHaveLength(300)
   })
 })
 

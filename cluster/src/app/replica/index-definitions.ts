@@ -90,7 +90,7 @@ export class IndexDefinitions {
     return this.#all
   }
 
-  /** Adds or replaces the indexes of a type. It calls none of the type's functions. */
+  /** Adds or replaces the indexes of a type. Of the type's functions, it calls only `state`. */
   define(actor: Actor): void {
     if (this.#types.get(actor.type)?.actor === actor) return
     const defined: DefinedType = { actor, own: [], hasDerivedStates: false }
@@ -129,6 +129,7 @@ function applicationIndex(defined: DefinedType, name: string): IndexDefinition {
     }),
     accepts,
     pure: false,
+    mustWait: () => actor.earlierDefaults?.isLoaded === false,
     // It runs for every write of every type, so it allocates nothing.
     covers(item) {
       const start = item.indexOf('/', namePrefix.length) + 1

@@ -48,6 +48,12 @@ export class IndexValidation {
       // Queries report these actors, so a change is no sign that results are missing.
       const hasMore = isLarge && this.#refresh(index, keysUnder(index, unknownPrefix, { from: this.#from }))
       if (hasMore && this.#checked < validationLimits.actors) return true
+      // A range evaluates only the first of those that remain, so it would omit the others without a report.
+      if (hasMore && this.#differs) {
+        repair.rebuild()
+        this.#phase = 'done'
+        return true
+      }
       this.#phase = isLarge ? 'sample' : 'all'
       this.#from = ''
       this.#checked = 0

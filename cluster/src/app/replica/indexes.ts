@@ -152,6 +152,11 @@ export class Indexes {
       const [oldest = wanted] = this.#waiting.get(actor.type) ?? []
       if (oldest.actor !== actor)
         return { reason: `an index is being built for another definition of ${actor.type}`, retryMs: pollMs }
+      if (actor.earlierDefaults?.isLoaded === false)
+        return {
+          reason: `the defaults of earlier versions of ${actor.type} are being loaded`,
+          retryMs: pollMs,
+        }
       feed.definitions.define(actor)
     }
     const keys = feed.storedIndex(keyIndex.name)

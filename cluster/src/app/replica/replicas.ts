@@ -9,6 +9,7 @@ import {
 } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import type { Actor } from '../model/actors/definition.ts'
+import { withEarlierDefaults } from '../model/actors/earlier-defaults.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import type { ClusterTime } from '../model/environment.ts'
 import { ChangeFeed } from './change-feed.ts'
@@ -78,7 +79,8 @@ export function replicasOf(map: ShardMap, ports: ReplicaPorts): readonly Replica
 
 /** [AP54] A replica drops the stored indexes that are not defined when it starts. */
 export function defineIndexes(replicas: readonly Replica[], actors: readonly Actor[]): void {
-  for (const { feed } of replicas) for (const actor of actors) feed.definitions.define(actor)
+  for (const { feed } of replicas)
+    for (const actor of actors) feed.definitions.define(withEarlierDefaults(actor, replicas))
 }
 
 export function listenerFor(replicas: readonly Replica[], group: string): ChangeListener | undefined {

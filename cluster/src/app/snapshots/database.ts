@@ -1,8 +1,10 @@
 /** The `db` of a query. It reduces its reads to three: rows by key, pages of a range, and counts. */
+
 import { inspect } from 'node:util'
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import type { Found, OnKey } from '../../client/optimistic-retry.ts'
 import type { Pacing } from '../budget/time-slices.ts'
+import { loadDefaults } from '../calls/version-record.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { checkKey, rowKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
@@ -16,6 +18,7 @@ import { bounded, checkListOptions, isOffset } from '../queries/list.ts'
 import { countQuery, findQuery, listQuery, type Query } from '../queries/query.ts'
 import { addCounters, counterValues, exists } from '../queries/read.ts'
 import { longestList } from '../queries/selection.ts'
+import type { ListPorts } from '../queries/sources.ts'
 
 export interface Reader {
   rows(keys: readonly OnKey[]): Promise<readonly Found[]>
@@ -33,7 +36,24 @@ type Options = LiveListOptions<boolean>
 /** The reader has its own timeout. */
 const caller = { dueAt: Number.POSITIVE_INFINITY }
 
-export function databaseOf(reader: Reader, registry: Registry, pacing: Pacing): ExtendedQueryDatabase {
+export interface DatabasePorts {
+  readonly registry: Registry
+  readonly lists: Pick<ListPorts, 'store' | 'omissions'>
+}
+
+const loadTimeoutMs = 5_000
+
+export function databaseOf(
+  reader: Reader,
+  { registry, lists }: DatabasePorts,
+  pacing: Pacing,
+): ExtendedQueryDatabase {
+  /** Calls `read` synchronously if it can, so that a read sees exactly the writes that its transaction has made before it. */
+  function withDefaults<Result>(actor: Actor, read: (actor: Actor) => Promise<Result>): Promise<Result> {
+    const dueAt = lists.store.environment.nowMs() + loadTimeoutMs
+    return loadDefaults(lists.store, actor, { dueAt })?.then(() => read(actor)) ?? read(actor)
+  }
+
   const rows = (keys: readonly OnKey[]): Promise<readonly Found[]> => reader.rows(keys)
   const store = {
     read: rows,
@@ -46,17 +66,28 @@ export function databaseOf(reader: Reader, registry: Registry, pacing: Pacing): 
     queryFor: (options: Options) => Query,
     options: Options = {},
   ): Promise<never> {
-    requireKnownOptions(method, options, ['limit', 'after', 'offset', 'until', 'reverse', 'counters'])
+    requireKnownOptions(method, options, [
+      'limit',
+      'after',
+      'offset',
+      'until',
+      'reverse',
+      'counters',
+      'allowIncomplete',
+    ])
     checkListOptions(options)
     const { offset = 0 } = options
     if (!isOffset(offset))
       throw rangeError(`the offset of ${method} is ${inspect(offset)}: use an integer of 0 or more`)
     const query = bounded(queryFor, options)
-    const page = await reader.page(query, options.limit ?? longestList + 1, offset)
+    const page = await withDefaults(query.actor, () =>
+      reader.page(query, options.limit ?? longestList + 1, offset),
+    )
+    lists.omissions.check(query.actor, page.unreadable, options.allowIncomplete)
     // The function may change its states, and a later pass reads the same page.
     const copy = copyValue(page) as Listed<object>[]
     if (options.counters === true) await addCounters(store, query.actor, copy, undefined, caller)
-    if (page.unreadable.length > 0) reader.incomplete.add(page)
+    if (page.unreadable.length > 0 && options.allowIncomplete !== true) reader.incomplete.add(page)
     if (page.next !== undefined) Object.defineProperty(copy, 'next', { value: page.next })
     const get = (): Listing<object>['unreadable'] => {
       reader.incomplete.delete(page)
@@ -67,14 +98,15 @@ export function databaseOf(reader: Reader, registry: Registry, pacing: Pacing): 
 
   async function read(actor: Actor, key: string): Promise<never> {
     checkKey(actor.type, key)
-    const { row, counters } = storedActorOf(actor, await rows(rowsOf(actor, key)))
+    const { row, counters } = storedActorOf(actor, await withDefaults(actor, () => rows(rowsOf(actor, key))))
     return {
       state: { ...stateOf(actor, rowKey(actor.type, key), row), ...counterValues(actor, key, counters) },
     } as never
   }
 
   async function count(actor: Actor, scope: string, match: readonly unknown[]): Promise<number> {
-    return reader.count(countQuery(registry, actor, scope, match))
+    const query = countQuery(registry, actor, scope, match)
+    return withDefaults(query.actor, () => reader.count(query))
   }
 
   async function paced(result: Promise<unknown>): Promise<unknown> {
@@ -96,7 +128,13 @@ export function databaseOf(reader: Reader, registry: Registry, pacing: Pacing): 
         paced(select('find', paging => findQuery(registry.require(actor), index, value, paging), options)),
       ),
     entries: (actor, key, field, options = {}) =>
-      handled(paced(readEntries(store, { actor: registry.prefer(actor), key, field }, options, caller))),
+      handled(
+        paced(
+          withDefaults(registry.prefer(actor), own =>
+            readEntries(store, { actor: own, key, field }, options, caller),
+          ),
+        ),
+      ),
     count: (actor: Actor, scope: string = '', ...match: unknown[]) =>
       handled(paced(count(actor, scope, match))),
     exists: (actor, key) => handled(paced(exists(store, registry.prefer(actor), key, caller))),

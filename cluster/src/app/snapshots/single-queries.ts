@@ -4,17 +4,15 @@ import { Unavailable } from '../../client/errors.ts'
 import { Pace, type TimeSlicer } from '../budget/time-slices.ts'
 import { asBody } from '../calls/nested-calls.ts'
 import { maxSnapshotBytes } from '../groups/range.ts'
-import type { Registry } from '../model/actors/registry.ts'
 import type { Caller } from '../model/environment.ts'
 import type { Database } from '../model/reads.ts'
 import type { Ticket } from '../watch/freshness.ts'
-import { databaseOf } from './database.ts'
+import { type DatabasePorts, databaseOf } from './database.ts'
 import { Pass, type PassPorts } from './pass.ts'
 import { Source, type SourcePorts } from './source.ts'
 
-export interface SingleQueryPorts {
+export interface SingleQueryPorts extends DatabasePorts {
   readonly reads: SourcePorts
-  readonly registry: Registry
   readonly slicer: TimeSlicer
   readonly cluster: object
   /** [SN7] Undefined below cluster version 6. */
@@ -119,11 +117,11 @@ export class SingleQueries {
 
   /** Resolves to an error if the reads have not formed a snapshot. */
   async #attempt<Result>(run: Run, body: Body<Result>, since: Ticket): Promise<Outcome<Result> | Error> {
-    const { cluster, registry, slicer } = this.#ports
+    const { cluster, slicer } = this.#ports
     for (let count = 0; count < maxPasses; count++) {
       const { pass, expired } = run
       const pace = new Pace(slicer)
-      const called = asBody(cluster, pace, async () => body(databaseOf(pass, registry, pace)), true).then(
+      const called = asBody(cluster, pace, async () => body(databaseOf(pass, this.#ports, pace)), true).then(
         value => ({ value }),
         (error: unknown) => ({ error }),
       )

@@ -9,6 +9,7 @@ import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { Pace } from '../budget/time-slices.ts'
 import { predicateOf } from '../calls/compat/predicates.ts'
 import type { TransactionBacklogs } from '../calls/timer-backlog.ts'
+import { loadDefaults } from '../calls/version-record.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { Actor, IndexOf, Methods, Ref, Taken, ValueOf } from '../model/actors/definition.ts'
 import { Draft } from '../model/actors/draft.ts'
@@ -224,6 +225,8 @@ export class Drafts implements ExtendedTransaction {
     checkTakeOptions(options)
     const validate = options?.validate ?? false
     if (typeof validate !== 'boolean') throw usageError('take: validate must be true or false')
+    const loading = loadDefaults(this.#ports.lists.store, actor, this.#ports.caller)
+    if (loading !== undefined) await loading
     const row = await (validate
       ? this.#searchValidated(actor, index, value)
       : this.#search(actor, index, value))
@@ -427,7 +430,9 @@ export class Drafts implements ExtendedTransaction {
 
   async #open(actor: Actor, key: string, isReserved = false): Promise<Draft> {
     const rows = rowsOf(actor, key)
-    const { ahead, guess, read, reserve } = this.#ports
+    const { ahead, guess, read, reserve, lists, caller } = this.#ports
+    const loading = loadDefaults(lists.store, actor, caller)
+    if (loading !== undefined) await loading
     const { key: row } = rows[0] as OnKey
     const canGuess = rows.length === 1 && this.#checks.own.length < maxGuessedRows
     const mayBeStale = canGuess && !needsLeaderRead(actor)

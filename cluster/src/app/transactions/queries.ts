@@ -26,11 +26,11 @@ export class TransactionQueries {
   readonly #reader: TransactionReader
 
   constructor(ports: QueryPorts, opened: readonly Draft[]) {
-    const { read, requireOpen, registry, pace } = ports
+    const { read, requireOpen, pace } = ports
     this.#ports = ports
     this.#ranges = new RangeReader(ports)
     this.#reader = new TransactionReader({ read, requireOpen, ranges: this.#ranges, own: this.#own })
-    this.database = databaseOf(this.#reader, registry, pace)
+    this.database = databaseOf(this.#reader, ports, pace)
     for (const draft of opened) this.onRun(draft)
   }
 

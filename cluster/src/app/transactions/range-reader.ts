@@ -2,9 +2,10 @@
  * [TQ1, TQ4] Reads ranges of indexes for one attempt, and remembers at which position of each group it has read them. The
  * reads need not form a snapshot, because the commit fails if an entry in a range has changed since that position.
  */
+
 import { hash32, type Operation, type RangeRead, transactionLimits } from '@synod/actors'
 import { assert, rangeError } from '@synod/runtime/protocol'
-import { DefiniteError } from '../../client/errors.ts'
+import { loadDefaults } from '../calls/version-record.ts'
 import { type Group, nowhereIn } from '../groups/groups.ts'
 import type { BarrierTarget } from '../groups/pages.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
@@ -14,6 +15,7 @@ import type { Listing } from '../model/reads.ts'
 import { count } from '../queries/count.ts'
 import { pageOf } from '../queries/list.ts'
 import { type OffsetPorts, selectAtOffset } from '../queries/offset.ts'
+import { IncompleteResult } from '../queries/omissions.ts'
 import type { Query } from '../queries/query.ts'
 import { type PageRequest, selectRemotely } from '../queries/remote-selection.ts'
 import type { Item, Selection } from '../queries/selection.ts'
@@ -87,8 +89,11 @@ export class RangeReader {
     const items: Item[] = []
     const listing = pageOf<object>(query, merged, limit, undefined, item => items.push(item))
     if (listing.next !== undefined) read.interval = through(query.interval, (items.at(-1) as Item).position)
-    const [unreadable] = listing.unreadable
-    if (unreadable !== undefined && !acceptsUnreadable) throw incomplete(query, unreadable)
+    if (listing.unreadable.length > 0 && !acceptsUnreadable) {
+      const { type } = query.actor
+      this.#ports.lists.omissions.record(type, listing.unreadable)
+      throw new IncompleteResult(type, listing.unreadable, 'A transaction cannot omit an actor')
+    }
     return { listing, items }
   }
 
@@ -125,6 +130,8 @@ export class RangeReader {
     const { lists, caller } = this.#ports
     const upgraded = lists.store.requireRangeReads(caller)
     if (upgraded !== undefined) await upgraded
+    const loading = loadDefaults(lists.store, query.actor, caller)
+    if (loading !== undefined) await loading
     this.#requireCapacity(1)
     const read: Read = { query, interval: query.interval, positions: new Map() }
     this.#reads.push(read)
@@ -170,10 +177,4 @@ function rangeIn(group: Group, { query: { actor, index }, interval, positions }:
   if (position === undefined) return []
   const id = index === undefined ? keyIndex : (indexIds(actor).get(index) as number)
   return [{ type: actor.type, index: id, ...labelBounds(interval.from, interval.to), position }]
-}
-
-function incomplete({ actor }: Query, { key, reason }: Listing<object>['unreadable'][number]): DefiniteError {
-  return new DefiniteError(
-    `a query in a transaction cannot omit ${actor.type} ${key}, which this process cannot read: ${reason}`,
-  )
 }

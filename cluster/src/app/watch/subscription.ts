@@ -1,11 +1,15 @@
 /** Decides the next update of one subscription: a part of a snapshot, a commit, or a change in its freshness. */
+
 import { Unavailable } from '../../client/errors.ts'
+import { loadDefaults } from '../calls/version-record.ts'
 import { type Range, type RangeName, rangeOf } from '../groups/range.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import type { Change, Row } from '../model/actors/row.ts'
 import { countersOf } from '../model/actors/stored-actor.ts'
+import type { Caller } from '../model/environment.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
+import type { Omissions } from '../queries/omissions.ts'
 import { partialCursor, splitCursor } from '../replica/cursor.ts'
 import type { RetainedChanges } from '../replica/retained-changes.ts'
 import type { Store } from '../store/store.ts'
@@ -17,6 +21,7 @@ import { type ActorChange, contentsOf, type Update, type WatchOptionsWith } from
 
 export interface SubscriptionPorts extends MergePorts {
   readonly store: Store
+  readonly omissions: Omissions
   readonly retained: RetainedChanges
   /** Reports each read that the subscription waits for. The promise never rejects. */
   onRead(read: Promise<void>): void
@@ -91,7 +96,11 @@ export class Subscription {
       if (this.#isStale !== this.#wasStale) this.#wake()
     }
     this.#cleanups.push(freshness.monitor(this.#isInternal ? [] : this.#merge.groups, onTick))
-    if (after !== undefined || this.#hasCounters) this.#read(this.#resume())
+    const mustResume = after !== undefined || this.#hasCounters
+    if (this.#actor.earlierDefaults?.isLoaded === false) {
+      const loading = this.#retry(async caller => loadDefaults(this.#ports.store, this.#actor, caller))
+      this.#read(loading.then(() => (mustResume && !this.#hasEnded ? this.#resume() : undefined)))
+    } else if (mustResume) this.#read(this.#resume())
   }
 
   async #resume(): Promise<void> {
@@ -134,6 +143,7 @@ export class Subscription {
     this.#missed = isStale ? Number.POSITIVE_INFINITY : Math.min(this.#missed - 1, this.#backlog.length)
     this.#remember(changes, position)
     const contents = contentsOf<State>(this.#actor, changes, this.#range.isOne)
+    this.#ports.omissions.check(this.#actor, contents.unreadable, this.#options.allowIncomplete)
     return { ...contents, isSnapshot, ...position, ...(this.#wasStale && { isStale: true }) }
   }
 
@@ -227,14 +237,19 @@ export class Subscription {
     this.#next = { changes: actors, isSnapshot, position }
   }
 
-  /** Retries until the subscription ends. */
   async #readActor(key: string): Promise<ActorChange> {
-    const { store, environment } = this.#ports
+    const { row, counters = {} } = await this.#retry(caller =>
+      this.#ports.store.readWithin(this.#actor, key, undefined, caller),
+    )
+    return { row: rowKey(this.#actor.type, key), kept: row, counters }
+  }
+
+  /** Retries until the subscription ends. */
+  async #retry<Result>(read: (caller: Caller) => Promise<Result>): Promise<Result> {
+    const { environment } = this.#ports
     for (;;) {
       try {
-        const caller = { dueAt: environment.nowMs() + counterReads.timeoutMs }
-        const { row, counters = {} } = await store.readWithin(this.#actor, key, undefined, caller)
-        return { row: rowKey(this.#actor.type, key), kept: row, counters }
+        return await read({ dueAt: environment.nowMs() + counterReads.timeoutMs })
       } catch (error) {
         if (!(error instanceof Unavailable) || this.isClosed) throw error
         await environment.sleep(counterReads.retryMs)

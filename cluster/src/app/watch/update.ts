@@ -19,6 +19,8 @@ export interface WatchOptions {
   readonly snapshot?: boolean | undefined
   /** Ends the subscription, even while it waits for a change. */
   readonly signal?: AbortSignal | undefined
+  /** Accepts updates that omit unreadable actors, although their type has `completeResults`. Check their `unreadable`. */
+  readonly allowIncomplete?: boolean | undefined
 }
 
 /** `WatchOptions` with the option that changes the type of the states. */

@@ -32,7 +32,7 @@ const snapshotWaitMs = 250
 
 const checkOptions = warnOnUnknownOptions<WatchOptionsWith<boolean>>(
   'watch',
-  { after: true, snapshot: true, signal: true, counters: true },
+  { after: true, snapshot: true, signal: true, counters: true, allowIncomplete: true },
   { cursor: 'after', since: 'after', from: 'after' },
 )
 

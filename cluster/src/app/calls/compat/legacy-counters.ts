@@ -3,11 +3,11 @@ import { supports } from '@synod/runtime/protocol'
 import { type Attempt, untilCommitted } from '../../../client/optimistic-retry.ts'
 import type { Warn } from '../../../config/warnings.ts'
 import type { Actor } from '../../model/actors/definition.ts'
+import { type InitialStateRecord, initialStateKey } from '../../model/actors/initial-state.ts'
 import { keyspace } from '../../model/actors/keys.ts'
 import { countersOf } from '../../model/actors/stored-actor.ts'
 import type { Caller } from '../../model/environment.ts'
 import type { Store } from '../../store/store.ts'
-import { type InitialStateRecord, initialStateKey } from '../initial-state.ts'
 
 /** A replicated row, so that it survives replaced disks and restores. Its key belongs to no actor. */
 export type LegacyCountersRecord = {

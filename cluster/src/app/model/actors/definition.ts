@@ -11,6 +11,7 @@ import type { TimerDue } from '../schedules/agenda.ts'
 import type { MustReturnStorableData } from '../values/storable.ts'
 import type { Counter } from './counter.ts'
 import { definingFile } from './defining-file.ts'
+import type { EarlierDefaults } from './earlier-defaults.ts'
 import { type RecordMethods, recordMethods } from './records.ts'
 import type { Schema } from './schema.ts'
 import type { CallWithInput, CheckedMethods, MethodsFor, WithSchemas } from './schema-types.ts'
@@ -129,6 +130,11 @@ export interface Definition<
    */
   readonly explicitRanges?: boolean
   /**
+   * Makes `list`, `find` and `watch` throw `IncompleteResult` instead of omitting an actor that they cannot read, unless the
+   * caller passes `allowIncomplete`. Default: false; true in `synod/strict`.
+   */
+  readonly completeResults?: boolean
+  /**
    * By index: an identity of 1 to 100 characters, for a function that Synod does not recognize after bundling. Functions
    * with the same ID are assumed to be equal, so change the ID whenever the results change.
    */
@@ -151,7 +157,8 @@ export interface Definition<
   }
   /**
    * Converts a state that was stored with an earlier `version` to the current one, excluding counters. Without it,
-   * stored states only gain new fields. Omit a collection to keep it, or return an array to fill an empty one.
+   * stored states only gain new fields. It receives the state as that version showed it, with the defaults of fields that
+   * were never written. Omit a collection to keep it, or return an array to fill an empty one.
    */
   readonly migrate?: (state: never, version: number) => Migrated<State>
 }
@@ -187,6 +194,8 @@ export interface Actor<
   readonly isOutbox?: true
   /** The module that defined it, if the stack trace names one (AP90). @internal */
   readonly file?: string | undefined
+  /** Only in the copy of a definition that one process uses (SC3). @internal */
+  readonly earlierDefaults?: EarlierDefaults
   /** For the compiler only. */
   readonly [methods]?: { readonly on: On; readonly state: State; readonly index: Index }
 }
@@ -279,6 +288,7 @@ const checkDefinition = warnOnUnknownOptions<AnyDefinition>(
     timers: true,
     index: true,
     explicitRanges: true,
+    completeResults: true,
     indexIds: true,
     indexVersions: true,
     version: true,
@@ -346,6 +356,8 @@ function validateDefinition(definition: AnyDefinition): void {
   if (typeof alwaysStore !== 'boolean') throw usageError(`actor type ${type}: alwaysStore must be a boolean`)
   if (typeof (definition.explicitRanges ?? false) !== 'boolean')
     throw usageError(`actor type ${type}: explicitRanges must be a boolean`)
+  if (typeof (definition.completeResults ?? false) !== 'boolean')
+    throw usageError(`actor type ${type}: completeResults must be a boolean`)
   if (typeof enumerableCounters !== 'boolean')
     throw usageError(`actor type ${type}: enumerableCounters must be a boolean`)
   if (!Number.isSafeInteger(initialStateRevision) || initialStateRevision < 1) {

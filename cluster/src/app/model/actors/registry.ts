@@ -19,6 +19,8 @@ export interface RegistryPorts {
   warn(code: string, message: string): void
   /** A definition has replaced another one on its first use. */
   replaced(): void
+  /** [SC3] The definition that this process uses in place of the given one. */
+  bind<Type extends Actor>(actor: Type): Type
 }
 
 export class Registry {
@@ -57,9 +59,9 @@ export class Registry {
   /** For transactions, lists and subscriptions, which accept unregistered definitions. */
   prefer<Type extends Actor>(given: Type): Type {
     const current = given.isInternal ? given : this.#resolve(given)
-    if (!(current instanceof DefinitionConflict)) return current ?? given
+    if (!(current instanceof DefinitionConflict)) return current ?? this.#ports.bind(given)
     this.#ports.warn(current.code, current.message)
-    return given
+    return this.#ports.bind(given)
   }
 
   #resolve<Type extends Defined>(given: Type): Type | DefinitionConflict | undefined {
@@ -75,7 +77,7 @@ export class Registry {
     }
     this.#set(given)
     this.#ports.replaced()
-    return given
+    return this.#current(given) as Type
   }
 
   #current({ type }: Defined): Defined | undefined {
@@ -84,8 +86,10 @@ export class Registry {
 
   #set(next: Defined): void {
     this.#accepted.add(next)
-    if (isActor(next)) this.actors.set(next.type, next)
-    else this.sagas.set(next.type, next)
+    if (!isActor(next)) return void this.sagas.set(next.type, next)
+    const bound = this.#ports.bind(next)
+    this.#accepted.add(bound)
+    this.actors.set(next.type, bound)
   }
 }
 

@@ -76,7 +76,8 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
     )
   }
   const copy = copyValue(row.state) as object
-  const state = form === version || migrate === undefined ? copy : migrate(copy as never, form)
+  const state =
+    form === version || migrate === undefined ? copy : migrate(asShown(actor, row, copy) as never, form)
   const former = counterIn(actor, state)
   if (former !== undefined) {
     throw usageError(
@@ -88,6 +89,14 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
     return storableState(actor, { ...firstState(actor).state, ...state }) as object
   }
   return state === copy ? state : (storableState(actor, state) as object)
+}
+
+/** [SC1] Adds the defaults that the code of the row's version showed. A collection has left the state, so it gets none. */
+function asShown(actor: Actor, { form = 1, collections }: Row, state: object): object {
+  const defaults = Object.entries(actor.earlierDefaults?.of(actor, form) ?? {}).filter(
+    ([name]) => !Object.hasOwn(state, name) && headIn(collections, name) === undefined,
+  )
+  return defaults.length === 0 ? state : { ...(copyValue(Object.fromEntries(defaults)) as object), ...state }
 }
 
 /** [AP37] The `kv` commands can write anything anywhere. */

@@ -62,7 +62,7 @@ test('[AP111] after a reload, the new code decides the outcome for a stale modul
 test('[AP112] a renamed or minified copy from another file is accepted, and other code is not', () => {
   const warningsFor = (code: string): string[] => {
     const codes: string[] = []
-    const registry = new Registry({ warn: one => codes.push(one), replaced() {} })
+    const registry = new Registry({ warn: one => codes.push(one), replaced() {}, bind: one => one })
     registry.register([load(source).Seat])
     registry.require<Actor>(load(code, 'page.js').Seat)
     return codes

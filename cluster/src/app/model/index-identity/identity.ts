@@ -1,7 +1,11 @@
 /** [OQ9, OQ15 to OQ17] Decides whether two definitions, of different processes or deployments, have the same index. */
+
 import { createHash } from 'node:crypto'
 import type { Actor } from '../actors/definition.ts'
+import { initialStateOf } from '../actors/initial-state.ts'
+import { collectionsOf } from '../collections/fields.ts'
 import { declaredIndex, takesKey } from '../indexes/markers.ts'
+import { tag } from '../values/tags.ts'
 import type { AnyFunction } from './captured.ts'
 import { digest } from './constants.ts'
 import { type NormalForm, normalForm } from './normal-form.ts'
@@ -80,6 +84,8 @@ export function isSameIndex(a: IndexIdentity, b: IndexIdentity): boolean {
 interface StoredIdentity extends IndexIdentity {
   /** For `state` and `migrate`. One equal digest suffices, because `state` may capture the time of the start. */
   readonly inputs: readonly { readonly normalForm: string | undefined; readonly text: string }[]
+  /** [SC7] A digest of the defaults of the fields that the index function reads, if those are known. */
+  readonly defaults?: string | undefined
 }
 
 export interface Fingerprint {
@@ -97,7 +103,7 @@ function fingerprintOf(actor: Actor, name: string): Fingerprint {
     text: digest(String(input)),
   }))
   const { identity, analyzed } = identify(actor, name)
-  const own: StoredIdentity = { ...identity, inputs }
+  const own: StoredIdentity = { ...identity, inputs, defaults: defaultsDigest(actor, analyzed.form.fields) }
   return {
     fingerprint: JSON.stringify(own),
     functions: [analyzed, ...others],
@@ -107,10 +113,27 @@ function fingerprintOf(actor: Actor, name: string): Fingerprint {
       const hasSameInputs = inputs.every(({ normalForm, text }, at) => {
         const before = other.inputs[at]
         if (text === before?.text) return true
+        if (at === 0 && own.defaults !== undefined && own.defaults === other.defaults) return true
         return normalForm === undefined ? own.declared !== undefined : normalForm === before?.normalForm
       })
       return hasSameInputs && isSameIndex(own, other)
     },
+  }
+}
+
+/** `state` contributes to an indexed state only the top-level fields that a row lacks, and the names of the collections. */
+function defaultsDigest(actor: Actor, fields: readonly string[] | undefined): string | undefined {
+  if (fields === undefined) return undefined
+  try {
+    const { fields: defaults, counters } = initialStateOf(actor)
+    const kindOf = (name: string): unknown => {
+      if (Object.hasOwn(defaults, name)) return [tag(defaults[name])]
+      return Object.hasOwn(counters, name) ? 'counter' : collectionsOf(actor).includes(name)
+    }
+    return digest(JSON.stringify(fields.map(name => [name, kindOf(name)])))
+  } catch {
+    // `state` may use a variable that the program sets after `join`. Any change of it then causes a rebuild.
+    return undefined
   }
 }
 

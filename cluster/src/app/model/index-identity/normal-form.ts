@@ -14,7 +14,7 @@ import { isRandomSource, mayUseLocalSettings, usesNondeterministically } from '.
 import { type Analysis, Closure, Path, PathEnd, Symbolic, unsupported } from './path.ts'
 import { assignedCaptures, isNative, parseFunction } from './syntax.ts'
 
-/** What a function reads besides its arguments. */
+/** What a function reads. */
 interface Dependencies {
   /** It reads a variable of an enclosing scope, which the program may change later. */
   readonly hasCaptures: boolean
@@ -22,6 +22,8 @@ interface Dependencies {
   readonly isNondeterministic: boolean
   /** It may depend on the time zone or locale of its process. */
   readonly usesLocalSettings: boolean
+  /** The properties of its first argument that it reads, in order. Undefined if it uses that argument in any other way. */
+  readonly fields: readonly string[] | undefined
 }
 
 /** The digest, or the reason why there is none. */
@@ -40,11 +42,15 @@ export function normalForm(target: AnyFunction, arity: number): NormalForm {
   const analysis = new FunctionAnalysis()
   try {
     const digest = analysis.digestOf(analysis.closureOf(target), 0, arity)
-    const { hasCaptures, isNondeterministic, usesLocalSettings } = analysis
-    return { digest, hasCaptures, isNondeterministic, usesLocalSettings }
+    const { hasCaptures, isNondeterministic, usesLocalSettings, fields } = analysis
+    return { digest, hasCaptures, isNondeterministic, usesLocalSettings, fields }
   } catch (error) {
     return { obstacle: errorMessage(error) }
   }
+}
+
+function isFirstArgument(value: unknown): boolean {
+  return value instanceof Symbolic && value.term === '$0.0'
 }
 
 class FunctionAnalysis implements Analysis {
@@ -54,6 +60,19 @@ class FunctionAnalysis implements Analysis {
   readonly #closures = new Map<AnyFunction, Closure>()
   readonly #constants = new Map<unknown, string>()
   #steps = 0
+  readonly #fields = new Set<string>()
+  /** The uses of the first argument, except for reading a property with a constant name. */
+  #otherUses = 0
+
+  get fields(): readonly string[] | undefined {
+    return this.#otherUses === 0 ? [...this.#fields].sort() : undefined
+  }
+
+  onGet(object: unknown, key: unknown): void {
+    if (!isFirstArgument(object) || typeof key !== 'string') return
+    this.#fields.add(key)
+    this.#otherUses -= 1
+  }
 
   step(): void {
     if (++this.#steps > maxSteps) unsupported('too many branches')
@@ -88,6 +107,7 @@ class FunctionAnalysis implements Analysis {
   }
 
   describe(value: unknown, level: number): string {
+    if (isFirstArgument(value)) this.#otherUses += 1
     if (value instanceof Symbolic)
       return value.term ?? unsupported('`this`, `arguments` or a captured counter')
     if (value instanceof Closure) return `function ${this.digestOf(value, level + 1)}`

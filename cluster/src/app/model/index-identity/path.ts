@@ -56,6 +56,8 @@ export interface Analysis {
   step(): void
   closureOf(target: AnyFunction): Closure
   describe(value: unknown, level: number): string
+  /** A property is read, and both operands are described next. */
+  onGet(object: unknown, key: unknown): void
 }
 
 /** Thrown to end a path. With a condition, the path forks there. */
@@ -89,6 +91,7 @@ export class Path {
 
   /** Records an operation. Their order is part of the normal form, because they may throw or change objects. */
   emit(operation: string, operands: readonly unknown[], type?: Symbolic['type']): Symbolic {
+    if (operation === 'get') this.analysis.onGet(operands[0], operands[1])
     this.text += `${operation}(${operands.map(operand => this.describe(operand))});`
     return new Symbolic(`%${this.#level}.${this.#operations++}`, type)
   }

@@ -34,7 +34,11 @@ test('[OQ30, OQ8] a marked function gets the key only if it requires it', () => 
 
 test('[OQ30] a reload notices an edit of a marked function, and a new marker', () => {
   const warnings: string[] = []
-  const registry = new Registry({ warn: code => warnings.push(code), replaced: () => undefined })
+  const registry = new Registry({
+    warn: code => warnings.push(code),
+    replaced: () => undefined,
+    bind: one => one,
+  })
   registry.register([articlesWith({ slug })])
   registry.require(articlesWith({ slug: unique(slug) }))
   registry.require(articlesWith({ slug: unique(slug) }))

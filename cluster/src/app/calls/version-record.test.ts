@@ -1,0 +1,124 @@
+import { describe, expect, test } from 'vitest'
+import type { Application } from '../application/application.ts'
+import { type Actor, actor, collection } from '../index.ts'
+import { keyspace } from '../model/actors/keys.ts'
+import { deploy } from '../queries/deployments.fixture.ts'
+import { versionRecordPrefix } from './version-record.ts'
+
+const profiles = (state: () => object, more = {}) => actor({ type: 'profiles', state, ...more }) as never
+const first = () => profiles(() => ({ name: '' }))
+const second = (more = {}) => profiles(() => ({ name: '', isPrivate: true }), more)
+const third = (version = 2) =>
+  actor({
+    type: 'profiles',
+    version,
+    state: () => ({ name: '', visibility: '', log: collection<string>() }),
+    migrate: ({ name, isPrivate }: { name: string; isPrivate: boolean }) => ({
+      name,
+      visibility: isPrivate ? 'private' : 'public',
+      log: [String(isPrivate)],
+    }),
+    index: { visibility: profile => profile.visibility },
+  })
+type Profile = ReturnType<typeof third>
+
+/** What a member does when it starts with this definition. */
+async function start<Type extends Actor>(app: Application, type: Type): Promise<Type> {
+  app.wiring.define([type])
+  await app.wiring.checkInitialStates(() => undefined)
+  return type
+}
+
+async function createAnn(app: Application): Promise<void> {
+  await app.get(await start<Profile>(app, first()), 'ann').create({ name: 'Ann' })
+}
+
+const visibilityIn = async (app: Application, type: Profile) => (await app.read(type, 'ann')).state.visibility
+
+const reads: Record<string, (app: Application, type: Profile) => Promise<unknown>> = {
+  call: (app, type) => app.get(type, 'ann').get(),
+  read: (app, type) => app.read(type, 'ann'),
+  list: (app, type) => app.list(type, ''),
+  find: (app, type) => app.find(type, 'visibility', 'private'),
+  count: async (app, type) => (await app.count(type, 'visibility', 'private')) && 'private',
+  entries: async (app, type) =>
+    (await app.entries(type, 'ann', 'log')).entries[0]?.value === 'true' && 'private',
+  query: (app, type) => app.query(db => db.read(type, 'ann')),
+  queryPage: (app, type) => app.query(db => db.find(type, 'visibility', 'private')),
+  transaction: (app, type) => app.transaction(tx => tx.get(type, 'ann').get()),
+  transactionPage: (app, type) => app.transaction(tx => tx.list(type, '')),
+  take: (app, type) => app.transaction(async tx => (await tx.take(type, 'visibility', 'private'))?.get()),
+  async watch(app, type) {
+    for await (const { actors } of app.watch(type, '')) return actors
+  },
+}
+
+describe.each([undefined, 3])('with replicas: %s', replicas => {
+  test('[SC1, SC3] each kind of read, as the first one of a process, migrates the default of an added field', () =>
+    deploy({ actors: [], replicas }, async ({ members, connect }) => {
+      const [app] = members
+      await createAnn(app)
+      await start(app, second())
+      for (const [name, read] of Object.entries(reads)) {
+        const type = third()
+        for (const member of members) member.wiring.define([type])
+        for (const reader of [app, connect({ actors: [type] })])
+          expect(JSON.stringify(await read(reader, type)), name).toContain('private')
+      }
+    }))
+})
+
+test('[SC3] a definition that is not registered gets the defaults, and only those of its own cluster', async () => {
+  const type = third()
+  for (const isPrivate of [true, false]) {
+    await deploy({ actors: [] }, async ({ members: [app], connect }) => {
+      await createAnn(app)
+      await start(
+        app,
+        profiles(() => ({ name: '', isPrivate })),
+      )
+      expect(await visibilityIn(connect({ actors: [] }), type)).toBe(isPrivate ? 'private' : 'public')
+    })
+  }
+})
+
+test('[SC2] a restart of the previous release keeps the default of a field that it lacks', () =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    await createAnn(app)
+    await start(app, second())
+    await start(app, first())
+    expect(await visibilityIn(app, await start(app, third()))).toBe('private')
+  }))
+
+test('[SC1] a version without migrate adds its defaults to earlier states too', () =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    await createAnn(app)
+    await start(app, second({ version: 2 }))
+    expect(await visibilityIn(app, await start(app, third(3)))).toBe('private')
+  }))
+
+test('[SC1] a random default is not recorded', () =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    await createAnn(app)
+    await start(
+      app,
+      profiles(() => ({ name: '', token: Math.random() })),
+    )
+    const migrate = (old: object) => ({ name: Object.keys(old).join() })
+    const type = await start<Profile>(
+      app,
+      profiles(() => ({ name: '' }), { version: 2, migrate }),
+    )
+    expect((await app.read(type, 'ann')).state.name).toBe('name')
+  }))
+
+test('[SC4] the record of 0.5.0 supplies the defaults, before and after a member has replaced it', () =>
+  deploy({ actors: [] }, async ({ members: [app], connect, environment }) => {
+    await createAnn(app)
+    await start(app, second())
+    const asReleased = [{ op: 'delete', keyspace, key: `${versionRecordPrefix}profiles` }] as const
+    await app.wiring.store.commitAlone(asReleased, { dueAt: environment.nowMs() + 10_000 }, false)
+    expect(await visibilityIn(connect({ actors: [] }), third())).toBe('private')
+    await start(app, third())
+    expect(await visibilityIn(connect({ actors: [] }), third())).toBe('private')
+  }))

@@ -1,0 +1,74 @@
+/** [SC1 to SC4] The replicated record of each version's defaults. Its key belongs to no actor, and earlier releases ignore it. */
+import type { Json } from '@synod/runtime/protocol'
+import type { OnKey } from '../../client/optimistic-retry.ts'
+import type { Actor } from '../model/actors/definition.ts'
+import { type VersionDefaults, without } from '../model/actors/earlier-defaults.ts'
+import {
+  type InitialState,
+  type InitialStateRecord,
+  initialStateKey,
+  varyingFields,
+} from '../model/actors/initial-state.ts'
+import { keyspace } from '../model/actors/keys.ts'
+import { collectionsOf } from '../model/collections/fields.ts'
+import type { Caller } from '../model/environment.ts'
+import { decodeRecord } from '../model/values/tags.ts'
+import type { Store } from '../store/store.ts'
+
+export type VersionRecord = { readonly versions: readonly VersionDefaults[] }
+
+export const versionRecordPrefix = '/~versions/'
+
+/** The rows whose values `recordedVersions` needs. */
+export function recordRows(type: string): readonly [initialState: OnKey, versions: OnKey] {
+  return [
+    { keyspace, key: initialStateKey(type) },
+    { keyspace, key: versionRecordPrefix + type },
+  ]
+}
+
+/** [SC4] Members of 0.5.0 record only the initial state of the latest version, so that record completes the other one. */
+export function recordedVersions(initialState: Json, versionRecord: Json): readonly VersionDefaults[] {
+  const { versions = [] } = decodeRecord<VersionRecord | null>(versionRecord) ?? {}
+  const released = decodeRecord<InitialStateRecord | null>(initialState)
+  if (released === null) return versions
+  const { version, latest } = released
+  const known = versions.find(entry => entry.version === version)
+  const { excluded = Object.keys(latest.counters), coversEarlier = false } = known ?? {}
+  const fields = { ...without(latest.fields, excluded), ...known?.fields }
+  return replaced(versions, { version, fields, excluded, coversEarlier })
+}
+
+/** The versions once this definition has started. `sample` is an earlier evaluation of `latest`. */
+export function withDefinition(
+  versions: readonly VersionDefaults[],
+  actor: Actor,
+  latest: InitialState,
+  sample: InitialState,
+): readonly VersionDefaults[] {
+  const { version = 1, migrate } = actor.definition
+  const known = versions.find(entry => entry.version === version)
+  const own = [...varyingFields(latest, sample), ...Object.keys(latest.counters), ...collectionsOf(actor)]
+  // [SC2] A field stays when a definition lacks it, because that may be the previous release during a deployment.
+  const earlier = known?.excluded.filter(name => !Object.hasOwn(latest.fields, name)) ?? []
+  const excluded = [...new Set([...own, ...earlier])].sort()
+  const fields = without({ ...known?.fields, ...latest.fields }, excluded)
+  return replaced(versions, { version, fields, excluded, coversEarlier: migrate === undefined })
+}
+
+function replaced(versions: readonly VersionDefaults[], entry: VersionDefaults): VersionDefaults[] {
+  const others = versions.filter(({ version }) => version !== entry.version)
+  return [...others, entry].sort((a, b) => a.version - b.version)
+}
+
+/** [SC3] Returns a promise if the states of this definition cannot be migrated yet. */
+export function loadDefaults(
+  store: Pick<Store, 'readRows'>,
+  { type, earlierDefaults }: Actor,
+  caller: Caller,
+): Promise<void> | undefined {
+  if (earlierDefaults === undefined || earlierDefaults.isLoaded) return undefined
+  return store.readRows(recordRows(type), caller).then(([initialState, versions]) => {
+    earlierDefaults.load(recordedVersions(initialState?.value ?? null, versions?.value ?? null))
+  })
+}

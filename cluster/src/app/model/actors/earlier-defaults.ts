@@ -1,0 +1,67 @@
+/**
+ * [SC1 to SC3] The defaults that earlier versions of a type showed for the fields that a stored state lacks. They belong to the data
+ * of one cluster, so a process uses its own copy of each definition that has `migrate`.
+ */
+import type { Json } from '@synod/runtime/protocol'
+import { Unavailable } from '../../../client/errors.ts'
+import type { Actor } from './definition.ts'
+
+export type Fields = Readonly<Record<string, Json>>
+
+/** What the code of one version has shown. It is stored. */
+export type VersionDefaults = {
+  readonly version: number
+  /** The latest default of each top-level field that this version has had. */
+  readonly fields: Fields
+  /** The fields without a fixed default: random ones, counters and collections. */
+  readonly excluded: readonly string[]
+  /** The code had no `migrate`, so it also added its defaults to the states of earlier versions. */
+  readonly coversEarlier: boolean
+}
+
+export class EarlierDefaults {
+  /** In ascending order. */
+  #versions: readonly VersionDefaults[] | undefined
+
+  get isLoaded(): boolean {
+    return this.#versions !== undefined
+  }
+
+  /** Only the first call counts, because a migration must have one result for the life of an index entry. */
+  load(versions: readonly VersionDefaults[]): void {
+    this.#versions ??= versions
+  }
+
+  /** For a state of version `stored`. The caller must copy the values. */
+  of({ type, definition }: Actor, stored: number): Fields {
+    if (this.#versions === undefined)
+      throw new Unavailable(
+        `the defaults of earlier versions of ${type} have not been loaded yet: retry later`,
+      )
+    return defaultsFor(this.#versions, stored, definition.version ?? 1)
+  }
+}
+
+export function defaultsFor(versions: readonly VersionDefaults[], stored: number, current: number): Fields {
+  let defaults: Fields = {}
+  for (const { version, fields, excluded, coversEarlier } of versions) {
+    if (version === stored || (coversEarlier && version > stored && version < current))
+      defaults = { ...without(defaults, excluded), ...fields }
+  }
+  return defaults
+}
+
+export function without(fields: Fields, names: readonly string[]): Fields {
+  return Object.fromEntries(Object.entries(fields).filter(([name]) => !names.includes(name)))
+}
+
+const copies = new WeakMap<object, WeakMap<Actor, Actor>>()
+
+/** The copy of a definition for the process that has these replicas. A definition without `migrate` needs none. */
+export function withEarlierDefaults<Type extends Actor>(actor: Type, replicas: object): Type {
+  if (actor.definition.migrate === undefined || actor.isInternal) return actor
+  const own = copies.get(replicas) ?? new WeakMap<Actor, Actor>()
+  const copy = own.get(actor) ?? { ...actor, earlierDefaults: new EarlierDefaults() }
+  copies.set(replicas, own.set(actor, copy).set(copy, copy))
+  return copy as Type
+}

@@ -1,0 +1,241 @@
+/**
+ * [AP82, SC5] Compares the initial state of a definition with the recorded one. The record of each type is a replicated row, so a
+ * replaced disk and a restored backup have it too. Its key belongs to no actor.
+ */
+import type { Json } from '@synod/runtime/protocol'
+import { collectionsOf } from '../collections/fields.ts'
+import { uniqueIndexesOf } from '../indexes/markers.ts'
+import { asJson } from '../values/tags.ts'
+import { copyValue, isDate, valuesEqual } from '../values/value.ts'
+import type { Actor } from './definition.ts'
+import type { Fields } from './earlier-defaults.ts'
+import { firstState, isFields, storableState } from './row.ts'
+
+export type InitialState = { readonly fields: Fields; readonly counters: Fields }
+
+export type InitialStateRecord = {
+  readonly version: number
+  readonly revision: number
+  /** Whether a written state may have been left unstored. */
+  readonly mayOmit: boolean
+  /** The first value of each field in this revision. */
+  readonly accepted: InitialState
+  /** Of the process that started last, to detect a rollback. */
+  readonly latest: InitialState
+  /** [UQ3] Those that every definition of the type has had. */
+  readonly uniqueIndexes?: readonly string[]
+}
+
+const prefix = '/~initial-state/'
+const maxReportedFields = 10
+const maxValueLength = 80
+
+export function initialStateKey(type: string): string {
+  return prefix + type
+}
+
+export function withUniqueIndexes(
+  { uniqueIndexes: _, ...record }: InitialStateRecord,
+  actor: Actor,
+  stored: InitialStateRecord | null,
+): InitialStateRecord {
+  const uniqueIndexes = uniqueIndexesOf(actor).filter(index => wasAlwaysUnique(stored, index))
+  return uniqueIndexes.length === 0 ? record : { ...record, uniqueIndexes }
+}
+
+/** False if a member has defined the type without this unique index. That member may still run, or come back in a rollback. */
+export function wasAlwaysUnique(stored: InitialStateRecord | null, index: string): boolean {
+  return stored === null || stored.uniqueIndexes?.includes(index) === true
+}
+
+export function initialStateOf(actor: Actor): InitialState {
+  const { state, counters } = firstState(actor)
+  const values = Array.from(counters, ([name, { initial }]) => [name, initial])
+  return { fields: storableState(actor, state) as Fields, counters: Object.fromEntries(values) }
+}
+
+interface Comparison {
+  readonly record: InitialStateRecord
+  readonly changes: readonly string[]
+  /** The paths of new nested fields, which stored actors lack (AP122). */
+  readonly added: readonly string[]
+  /** [SC5] The changes that need a migration. */
+  readonly incompatible: readonly string[]
+}
+
+/** The top-level fields that differ between two evaluations of one function. */
+export function varyingFields(one: InitialState, other: InitialState): string[] {
+  return Object.keys(one.fields).filter(name => !valuesEqual(one.fields[name], other.fields[name]))
+}
+
+/** `sample`: an earlier evaluation of the same definition. Fields that differ from it are nondeterministic. */
+export function compare(
+  actor: Actor,
+  sample: InitialState,
+  stored: InitialStateRecord | null,
+  hasOlderData: boolean,
+): Comparison {
+  const { version = 1, initialStateRevision: revision = 1, alwaysStore = false } = actor.definition
+  const latest = initialStateOf(actor)
+  const mayOmit = !alwaysStore || (stored?.mayOmit ?? hasOlderData)
+  const record = { version, revision, mayOmit, accepted: latest, latest }
+  const fresh = { record, changes: [], added: [], incompatible: [] }
+  if (stored === null || revision > stored.revision) return fresh
+  const before = migrated(actor, stored.accepted, stored.version)
+  const inSample = new Set(version < stored.version ? [] : addedFields(before.fields, sample.fields))
+  const added = [...addedFields(before.fields, latest.fields)].filter(path => inSample.has(path))
+  const isOlder = version < stored.version || revision < stored.revision
+  const incompatible = isOlder ? [] : incompatibleChanges(actor, stored, latest, sample)
+  if (!stored.mayOmit && added.length + incompatible.length === 0) return fresh
+  const changesFrom = ({ fields, counters }: InitialState): Map<string, string> =>
+    new Map([...differences(fields, latest.fields), ...differences(counters, latest.counters)])
+  const changed = new Map([
+    ...changesFrom(migrated(actor, stored.latest, stored.version)),
+    ...changesFrom(before),
+  ])
+  for (const path of changesFrom(sample).keys()) changed.delete(path)
+  const changes = Array.from(stored.mayOmit ? changed : [], ([path, change]) => `${path} ${change}`)
+  if (isOlder) return { record: stored, changes, added, incompatible }
+  // The record stays as it is, so that each start finds the same changes.
+  if (incompatible.length > 0) return { record: { ...stored, mayOmit }, changes, added, incompatible }
+  const accepted = {
+    fields: { ...latest.fields, ...before.fields },
+    counters: { ...latest.counters, ...before.counters },
+  }
+  return { record: { ...record, accepted }, changes, added, incompatible }
+}
+
+/** [SC5] */
+function incompatibleChanges(
+  actor: Actor,
+  stored: InitialStateRecord,
+  latest: InitialState,
+  sample: InitialState,
+): string[] {
+  const [before, again] = [0, 1].map(() => tryMigrate(actor, stored.latest, stored.version))
+  if (before === undefined || again === undefined) return []
+  const namesIn = ({ fields, counters }: InitialState): string[] => Object.keys({ ...fields, ...counters })
+  const [known, current] = [namesIn(before), [...namesIn(latest), ...collectionsOf(actor)]]
+  const removed = known.filter(name => !current.includes(name))
+  const added = namesIn(latest).filter(name => !known.includes(name))
+  // A migration may copy an old field along with the others, so only a definition without one is suspect.
+  const { version = 1, migrate } = actor.definition
+  const isRenamed = removed.length > 0 && added.length > 0 && (version === stored.version || !migrate)
+  return [
+    ...typeChanges(before.fields, latest.fields),
+    ...(isRenamed ? [`${removed.join(', ')} removed and ${added.join(', ')} added, as in a rename`] : []),
+    ...varyingFields(latest, sample)
+      .filter(name => added.includes(name))
+      .map(name => `${name} has a random default, so a stored actor gets another value on each read`),
+    ...varyingFields(before, again).map(
+      name => `migrate gives ${name} a random value, so a stored actor gets another one on each read`,
+    ),
+  ]
+}
+
+/** A default of null says nothing about the type of its field. */
+function* typeChanges(before: Fields, after: Fields, parent = ''): Iterable<string> {
+  for (const [name, old] of Object.entries(before)) {
+    const value = Object.hasOwn(after, name) ? after[name] : null
+    if (old === null || value === null) continue
+    if (hasFields(old) && hasFields(value)) yield* typeChanges(old, value, `${parent}${name}.`)
+    else if (typeOf(old) !== typeOf(value))
+      yield `${parent}${name} was ${typeOf(old)}, and is now ${typeOf(value)}`
+  }
+}
+
+function typeOf(value: unknown): string {
+  if (Array.isArray(value)) return 'an array'
+  if (isDate(value)) return 'a Date'
+  return typeof value === 'object' ? 'an object' : `a ${typeof value}`
+}
+
+/** What an actor in this state would be now, had it been stored. */
+function migrated(actor: Actor, state: InitialState, from: number): InitialState {
+  // Without a result, fields with the same name are compared.
+  return tryMigrate(actor, state, from) ?? state
+}
+
+/** Undefined if `migrate` throws, because it need not accept a state that was never stored. */
+function tryMigrate(actor: Actor, state: InitialState, from: number): InitialState | undefined {
+  const { version = 1, migrate } = actor.definition
+  if (from >= version || migrate === undefined) return state
+  try {
+    return {
+      ...state,
+      fields: storableState(actor, migrate(copyValue(state.fields) as never, from)) as Fields,
+    }
+  } catch {
+    return undefined
+  }
+}
+
+/** The path and the change of each field that both have. */
+function* differences(before: Fields, after: Fields, parent = ''): Iterable<[string, string]> {
+  const show = (value: Json): string => JSON.stringify(asJson(value)).slice(0, maxValueLength)
+  for (const [name, old] of Object.entries(before)) {
+    if (!Object.hasOwn(after, name)) continue
+    const value = after[name] as Json
+    if (
+      hasFields(old) &&
+      hasFields(value) &&
+      valuesEqual(Object.keys(old).sort(), Object.keys(value).sort())
+    ) {
+      yield* differences(old as Fields, value as Fields, `${parent}${name}.`)
+    } else if (!valuesEqual(old, value)) yield [parent + name, `from ${show(old)} to ${show(value)}`]
+  }
+}
+
+function hasFields(value: unknown): value is Fields {
+  return isFields(value) && !isDate(value)
+}
+
+/** Omits top-level fields, which an actor gains when it is read (AP36). */
+function* addedFields(before: Fields, after: Fields, parent = ''): Iterable<string> {
+  for (const [name, value] of Object.entries(after)) {
+    const old = Object.hasOwn(before, name) ? before[name] : undefined
+    if (old === undefined && parent !== '') yield parent + name
+    if (hasFields(old) && hasFields(value)) yield* addedFields(old, value, `${parent}${name}.`)
+  }
+}
+
+export function warningsFor(actor: Actor, { record, changes, added, incompatible }: Comparison): string[] {
+  return [
+    ...(incompatible.length > 0 ? [incompatibleWarning(actor, incompatible, record)] : []),
+    ...(added.length > 0 ? [nestedFieldWarning(actor, added, record)] : []),
+    ...(changes.length > 0 ? [warningFor(actor, changes, record)] : []),
+  ]
+}
+
+function incompatibleWarning(
+  { type, definition: { version = 1 } }: Actor,
+  changes: readonly string[],
+  record: InitialStateRecord,
+): string {
+  const remedy = version > record.version ? 'Convert' : `Set version: ${version + 1}, and convert`
+  return (
+    `the state of actor type ${type} changed in a way that does not apply to stored actors: ${changes.slice(0, maxReportedFields).join('; ')}. ` +
+    `${remedy} these fields in migrate, with results that depend only on the state. ` +
+    `If the stored values are still correct, set initialStateRevision: ${record.revision + 1}.`
+  )
+}
+
+function nestedFieldWarning(
+  { type }: Actor,
+  paths: readonly string[],
+  { version, revision }: InitialStateRecord,
+): string {
+  return (
+    `the initial state of actor type ${type} has new nested fields, which are undefined in stored actors: ${paths.slice(0, maxReportedFields).join(', ')}. ` +
+    `Set version: ${version + 1}, and add them in migrate. If they are optional, set initialStateRevision: ${revision + 1}.`
+  )
+}
+
+function warningFor({ type }: Actor, changes: readonly string[], { revision }: InitialStateRecord): string {
+  return (
+    `the initial state of actor type ${type} changed: ${changes.slice(0, maxReportedFields).join(', ')}. ` +
+    'Actors whose state equalled the old initial state were not stored, and now have the new values. To keep their ' +
+    'values, restore the old initial state, and set the new values in a method. To accept the change, set ' +
+    `initialStateRevision: ${revision + 1} in the definition. alwaysStore: true protects later writes.`
+  )
+}
