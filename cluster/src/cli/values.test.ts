@@ -18,6 +18,7 @@ const Bill = actor({
     },
   },
 })
+const Memo = actor({ type: 'memos', state: () => ({ body: null as unknown }) })
 const Wait = workflow({ type: 'waits', run: ctx => ctx.receive('go') })
 const at = new Date('2027-01-31')
 const tagged = { $date: at.toISOString() }
@@ -28,7 +29,7 @@ const json = async (...args: string[]) => JSON.parse((await run(...args, '--json
 const stateOf = async (key: string) => (await site.app.read(Bill, key)).state
 
 beforeAll(async () => {
-  site = await startOrders(1, { actors: [Bill], sagas: [Wait] })
+  site = await startOrders(1, { actors: [Bill, Memo], sagas: [Wait] })
 })
 afterAll(() => site.stop())
 
@@ -76,4 +77,39 @@ test('[VL5] a table has the types of the initial state, and those that options n
   expect((await load('e,1,31.01.2027\n')).err).toContain('must be a date like')
   expect((await load('f,1,2027-01-31 01:00:00.123456+01\n')).err).toContain('keeps only the milliseconds')
   expect((await load('e,1,2027-01-31\n', 'paid')).err).toContain('has no field "paid"')
+})
+
+test('[IM18] a time without an offset needs a zone', async () => {
+  const file = join(site.folder, 'local.csv')
+  writeFileSync(file, 'id,paidAt\nlocal,2027-01-31 01:00:00\n')
+  const load = (...options: string[]) =>
+    run('import', file, '--type', 'bills', '--column', 'paidAt=date', ...options)
+  expect(await load()).toMatchObject({ code: 2, err: expect.stringContaining('--time-zone') })
+  expect(await load('--time-zone', 'CET')).toMatchObject({ code: 2 })
+  expect((await load('--time-zone', 'Europe/Berlin')).err).toContain('column "paidAt": date (option)')
+  expect(await stateOf('local')).toMatchObject({ paidAt: at })
+})
+
+test.for<[string, unknown]>([
+  ['tags', [at, 2n ** 70n, at.toISOString(), '7', tagged, undefined, '\ud83d', '\u202e']],
+  ['lookalikes', [at.toISOString(), tagged, { $$bigint: '7' }, { $date: 'soon' }]],
+])('[IM20, DA11] what app get prints of a state with %s is valid input', async ([key, body]) => {
+  const file = join(site.folder, key)
+  const bodyOf = async (copy: string) => (await site.app.read(Memo, copy)).state.body
+  await site.app.get(Memo, key).create({ body })
+
+  const { out: state } = await run('app', 'get', 'memos', key, '--state')
+  await run('app', 'call', 'memos', `${key}/call`, 'create', state, '--tagged')
+  expect(await bodyOf(`${key}/call`)).toStrictEqual(body)
+  expect((await run('app', 'call', 'memos', `${key}/raw`, 'create', state)).err).toContain('add --tagged')
+
+  const actor = await json('app', 'get', 'memos', key)
+  const rows = [actor, { ...actor, key: `${key}/actor` }]
+  writeFileSync(file, rows.map(row => JSON.stringify(row)).join('\n'))
+  expect((await run('import', file, '--type', 'memos')).out).toContain('1 created, 1 unchanged')
+  expect(await bodyOf(`${key}/actor`)).toStrictEqual(body)
+
+  writeFileSync(file, JSON.stringify({ id: `${key}/row`, ...JSON.parse(state) }))
+  await run('import', file, '--type', 'memos', '--tagged')
+  expect(await bodyOf(`${key}/row`)).toStrictEqual(body)
 })

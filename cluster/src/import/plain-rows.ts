@@ -5,26 +5,39 @@ import { Counter } from '../app/model/actors/counter.ts'
 import { type Actor, actor as defineActor } from '../app/model/actors/definition.ts'
 import type { InitialStateRecord } from '../app/model/actors/initial-state.ts'
 import { keyspace as actorKeyspace, checkKey, rowKey } from '../app/model/actors/keys.ts'
-import { firstState, rowOf, storableState } from '../app/model/actors/row.ts'
+import { firstState, migratedState, type Row, rowOf, storableState } from '../app/model/actors/row.ts'
 import { encodeRow } from '../app/model/actors/row-encoding.ts'
 import { checked } from '../app/model/actors/schema.ts'
 import { collectionsOf } from '../app/model/collections/fields.ts'
 import { generationLength, type Head } from '../app/model/collections/format.ts'
 import { tagMark } from '../app/model/collections/writes.ts'
 import { requirePositions } from '../app/model/indexes/index-values.ts'
-import { encodeRecord, parseBigint, parseDate } from '../app/model/values/tags.ts'
-import { isDate, storableCopy } from '../app/model/values/value.ts'
+import { encodeRecord } from '../app/model/values/tags.ts'
+import { storableCopy } from '../app/model/values/value.ts'
 import { socketLimits } from '../node/socket/socket-codes.ts'
 import { codeOf } from '../process/failure.ts'
 import { type Fields, findKeyField, invalidInput, missingKeyField } from './input.ts'
-import { checkStoreKey, checkValue, excerpt, type ImportRecord, InvalidRow, type Reporter } from './record.ts'
+import { type PrintedActor, printedActor } from './printed-actor.ts'
+import {
+  type ActorParts,
+  checkStoreKey,
+  checkValue,
+  excerpt,
+  type ImportRecord,
+  InvalidRow,
+  type Reporter,
+  untagInput,
+} from './record.ts'
 import type { Staging } from './staging.ts'
 import type { RowShape } from './table/types.ts'
 import type { ColumnType } from './table/values.ts'
+import { isTextType, TypedFields, type TypeOptions, typeOf } from './typed-fields.ts'
 
 export interface PlainRows extends RowShape {
   /** Throws `InvalidRow`. */
   recordOf(fields: Fields, line: number): ImportRecord
+  /** Called after the last row. */
+  finish?(): void
 }
 
 /** The first row decides which field holds the key. */
@@ -95,13 +108,7 @@ export function recordedActor(type: string, record: InitialStateRecord | undefin
   return defineActor({ type, version: record.version, state: () => state, on: {} }) as unknown as Actor
 }
 
-/** The fields whose initial value does not show their type. */
-export interface TypedFields {
-  readonly dates?: readonly string[] | undefined
-  readonly bigints?: readonly string[] | undefined
-}
-
-export interface ActorRowOptions extends TypedFields {
+export interface ActorRowOptions extends TypeOptions {
   readonly key: string | undefined
   /** False for a `recordedActor`. */
   readonly isComplete: boolean
@@ -112,33 +119,17 @@ export interface ActorRowOptions extends TypedFields {
 
 const maxReportedFields = 20
 
-/** For the types that files can only express as text. `parse` returns null if the value does not fit. */
-interface TextParser {
-  readonly expected: string
-  parse(value: unknown): unknown
-}
-
-const dateParser: TextParser = {
-  expected: 'a date like 2027-01-31, or a time with its offset like 2027-01-31T12:00:00Z',
-  parse: value => (typeof value === 'string' ? parseDate(value) : null),
-}
-
-const bigintParser: TextParser = {
-  expected: 'an integer; in JSON, quote one above 2^53',
-  parse: value =>
-    typeof value === 'string' || Number.isSafeInteger(value) ? parseBigint(String(value)) : null,
-}
-
 export class ActorRows implements PlainRows {
   /** Lacks the fields that are initially null. */
   readonly fieldTypes = new Map<string, ColumnType>()
+  readonly namedTypes: Map<string, ColumnType>
   readonly #actor: Actor
   readonly #options: ActorRowOptions
   readonly #keyField: KeyField
   readonly #names: ReadonlySet<string>
-  readonly #parsers = new Map<string, TextParser>()
+  readonly #typed: TypedFields
   readonly #reported = new Set<string>()
-  readonly #truncated = new Set<string>()
+  #hasReportedOtherParts = false
 
   constructor(actor: Actor, options: ActorRowOptions) {
     this.#actor = actor
@@ -146,42 +137,98 @@ export class ActorRows implements PlainRows {
     this.#keyField = new KeyField(options.key)
     const initial = actor.definition.state()
     this.#names = new Set(Object.keys(initial))
+    this.#typed = new TypedFields(this.#names, options, options.reporter)
+    this.namedTypes = this.#typed.namedTypes
     for (const [name, value] of Object.entries(initial)) {
-      if (isDate(value) || options.dates?.includes(name)) this.#parsers.set(name, dateParser)
-      if (typeof value === 'bigint' || options.bigints?.includes(name)) this.#parsers.set(name, bigintParser)
-      const type = this.#parsers.has(name) ? 'string' : value instanceof Counter ? 'number' : typeOf(value)
+      const type = value instanceof Counter ? 'number' : typeOf(value)
       if (type !== undefined) this.fieldTypes.set(name, type)
+      // For an array or a collection, the option names the type of the elements.
+      if (Array.isArray(value) || collectionsOf(actor).includes(name)) this.namedTypes.delete(name)
     }
-    for (const name of [...(options.dates ?? []), ...(options.bigints ?? [])]) {
-      if (this.#names.has(name)) continue
+    for (const path of [...(options.dates ?? []), ...(options.bigints ?? [])]) {
+      if (this.#names.has(path) || this.#names.has(path.split('.', 1)[0] as string)) continue
       // An optional field has no initial value. As for any additional field, only `--module` allows it.
       if (!options.isComplete)
         throw invalidInput(
-          `the initial state of ${actor.type} has no field ${excerpt(name)}: correct --dates or --bigints, or add --module if the field is optional`,
+          `the initial state of ${actor.type} has no field ${excerpt(path)}: correct --dates or --bigints, or add --module if the field is optional`,
         )
       options.reporter.warning(
-        `the initial state of ${actor.type} has no field ${excerpt(name)}: unless it is optional, correct --dates or --bigints`,
+        `the initial state of ${actor.type} has no field ${excerpt(path)}: unless it is optional, correct --dates or --bigints`,
       )
-      this.#parsers.set(name, options.dates?.includes(name) ? dateParser : bigintParser)
-      this.fieldTypes.set(name, 'string')
     }
     options.staging.counterNames.set(actor.type, new Set(firstState(actor).counters.keys()))
   }
 
   recordOf(fields: Fields, line: number): ImportRecord {
-    const [key, given] = this.#keyField.split(fields)
+    try {
+      const printed = this.#names.has('pendingSagas') ? undefined : printedActor(fields, this.#actor.type)
+      return printed === undefined ? this.#fromPlain(fields, line) : this.#fromPrinted(printed, line)
+    } catch (error) {
+      // The library reports an invalid key, state or index value with such a code.
+      throw codeOf(error).startsWith('SYNOD_') ? new InvalidRow(errorMessage(error)) : error
+    }
+  }
+
+  finish(): void {
+    this.#typed.finish()
+  }
+
+  #fromPlain(fields: Fields, line: number): ImportRecord {
+    const [key, given] = this.#keyField.split(this.#options.tagged ? (untagInput(fields) as Fields) : fields)
     const keyName = this.#keyField.name as string
     if (this.#names.has(keyName)) {
       const isNumber = this.fieldTypes.get(keyName) === 'number' && String(Number(key)) === key
       given[keyName] = isNumber ? Number(key) : key
     }
-    try {
-      checkKey(this.#actor.type, key, 'the key')
-      return this.#build(rowKey(this.#actor.type, key), given, line)
-    } catch (error) {
-      // The library reports an invalid key, state or index value with such a code.
-      throw codeOf(error).startsWith('SYNOD_') ? new InvalidRow(errorMessage(error)) : error
+    return this.#build(this.#rowKey(key), given, line)
+  }
+
+  /** [IM20] The state is stored as it was, so that the application migrates it as it would have. */
+  #fromPrinted(printed: PrintedActor, line: number): ImportRecord {
+    const actor = this.#actor
+    const key = this.#rowKey(printed.key)
+    const initial = firstState(actor)
+    if (printed.hasOtherParts && !this.#hasReportedOtherParts) {
+      this.#hasReportedOtherParts = true
+      this.#options.reporter.warning(
+        `line ${line}: the output of app get lacks collection entries, timers and pending sagas: to copy them, use synod export`,
+      )
     }
+    const counters = Object.entries(printed.counters).map(([name, value]) => {
+      const counter = initial.counters.get(name)
+      if (counter === undefined) throw new InvalidRow(`${actor.type} has no counter ${excerpt(name)}`)
+      return [name, counterValue(name, value, counter)]
+    })
+    const parts = { ...(counters.length > 0 && { counters: Object.fromEntries(counters) }), replaces: [] }
+    if (printed.state === undefined) return { ...this.#build(key, {}, line), actor: parts }
+    const fields = Object.entries(printed.state).map(([name, value]) => [
+      name,
+      this.#typed.convert(name, value, undefined, true),
+    ])
+    const form = printed.stateVersion
+    const row = { state: storableState(actor, Object.fromEntries(fields)), ...(form > 1 && { form }) }
+    const state = currentState(actor, key, row)
+    checked(actor.definition.schema?.state, state, 'state')
+    if (form === (actor.definition.version ?? 1)) this.#reportOtherTypes(state, line)
+    return this.#record(key, row, parts, line)
+  }
+
+  /** The application may have stored any type, but the file may also have been edited by mistake. */
+  #reportOtherTypes(state: object, line: number): void {
+    for (const [name, value] of Object.entries(state)) {
+      const expected = this.fieldTypes.get(name)
+      if (expected === undefined || (typeOf(value) ?? expected) === expected || this.#reported.has(name))
+        continue
+      this.#reported.add(name)
+      this.#options.reporter.warning(
+        `line ${line}: ${excerpt(name)} stays ${excerpt(value)}, although its initial value has the type ${expected}`,
+      )
+    }
+  }
+
+  #rowKey(key: string): string {
+    checkKey(this.#actor.type, key, 'the key')
+    return rowKey(this.#actor.type, key)
   }
 
   #build(key: string, given: Fields, line: number): ImportRecord {
@@ -193,29 +240,32 @@ export class ActorRows implements PlainRows {
     const replaces = collectionsOf(actor).filter(name => Object.hasOwn(given, name))
     let counters: Record<string, number> | undefined
     for (const [name, value] of Object.entries(given)) {
-      // As for a number, an empty cell leaves the field unset.
-      if (value === '' && this.#parsers.has(name)) continue
       const counter = initial.counters.get(name)
       if (counter !== undefined) counters = { ...counters, [name]: counterValue(name, value, counter) }
-      else if (!replaces.includes(name)) state[name] = this.#fieldValue(name, value)
+      else if (!replaces.includes(name)) {
+        const converted = this.#convert(name, value, (initial.state as Fields)[name])
+        if (converted !== undefined) state[name] = this.#checkField(name, converted)
+      }
     }
     let row = rowOf(actor, storableState(actor, state), {})
     checked(actor.definition.schema?.state, state, 'state')
     for (const field of replaces) {
-      const head = this.#stageEntries(key, field, given[field])
+      const head = this.#stageEntries(key, field, this.#convert(field, given[field], undefined))
       if (head.length > 0) row = { ...row, collections: { ...row.collections, [field]: head } }
     }
-    for (const index of Object.keys(actor.definition.index ?? {}))
-      requirePositions(actor, index, { row: key, kept: row })
+    return this.#record(key, row, counters ? { counters, replaces } : { replaces }, line)
+  }
+
+  #convert(name: string, value: unknown, initial: unknown): unknown {
+    return this.#typed.convert(name, value, initial, this.#options.tagged === true)
+  }
+
+  #record(key: string, row: Row, parts: ActorParts, line: number): ImportRecord {
+    for (const index of Object.keys(this.#actor.definition.index ?? {}))
+      requirePositions(this.#actor, index, { row: key, kept: row })
     const value: unknown = encodeRow(row)
     checkValue(value, socketLimits.rowLevels)
-    return {
-      keyspace: actorKeyspace,
-      key,
-      line,
-      value,
-      actor: counters ? { counters, replaces } : { replaces },
-    }
+    return { keyspace: actorKeyspace, key, line, value, actor: parts }
   }
 
   #reportResets(initial: object, given: Fields, line: number): void {
@@ -228,22 +278,9 @@ export class ActorRows implements PlainRows {
     }
   }
 
-  #fieldValue(name: string, value: unknown): unknown {
+  #checkField(name: string, value: unknown): unknown {
     if (!this.#names.has(name)) this.#checkUnknownField(name)
-    const parser = this.#parsers.get(name)
-    if (parser !== undefined && value !== null) {
-      const parsed = parser.parse(value)
-      if (parsed === null)
-        throw new InvalidRow(`${excerpt(name)} is ${excerpt(value)}, but must be ${parser.expected}`)
-      if (!this.#truncated.has(name) && /\.\d{3}0*[1-9]/.test(String(value))) {
-        this.#truncated.add(name)
-        this.#options.reporter.warning(
-          `${excerpt(name)} has times like ${excerpt(value)}, of which a Date keeps only the milliseconds`,
-        )
-      }
-      return parsed
-    }
-    const expected = this.fieldTypes.get(name)
+    const expected = isTextType(this.namedTypes.get(name)) ? undefined : this.fieldTypes.get(name)
     // A schema can allow several types.
     const isChecked =
       expected !== undefined && value !== null && this.#actor.definition.schema?.state === undefined
@@ -288,10 +325,13 @@ export class ActorRows implements PlainRows {
   }
 }
 
-function typeOf(value: unknown): ColumnType | undefined {
-  if (value === null || value === undefined) return undefined
-  const type = typeof value
-  return type === 'string' || type === 'number' || type === 'boolean' ? type : 'json'
+/** Throws `InvalidRow`, because `migrate` may throw anything. */
+function currentState(actor: Actor, key: string, row: Row): object {
+  try {
+    return migratedState(actor, key, row)
+  } catch (error) {
+    throw new InvalidRow(`the state cannot be read: ${errorMessage(error)}`)
+  }
 }
 
 function counterValue(name: string, value: unknown, { bounds: { min, max } }: Counter): number {

@@ -10,7 +10,7 @@ import {
   type Heads,
   packedEntries,
 } from '../app/model/collections/format.ts'
-import { untag } from '../app/model/values/tags.ts'
+import { asJson, untag } from '../app/model/values/tags.ts'
 import { isCheckpointKey } from './checkpoint.ts'
 
 export interface ImportRecord {
@@ -52,7 +52,9 @@ export interface Reporter {
 
 /** Quotes input for a message. */
 export function excerpt(value: unknown): string {
-  const text = String(JSON.stringify(value))
+  const text = String(
+    JSON.stringify(value, (_, part: unknown) => (typeof part === 'bigint' ? asJson(part) : part)),
+  )
   return text.length > 80 ? `${text.slice(0, 80)}…` : text
 }
 

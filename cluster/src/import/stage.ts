@@ -8,18 +8,19 @@ import { counted } from '../text/format.ts'
 import { ExportRows, type ExportSelection, isExportLine } from './export-rows.ts'
 import { decodeInput, type Fields, type InputRow, invalidInput, readNdjson, readStart } from './input.ts'
 import { readJsonArray } from './json-array.ts'
-import { ActorRows, keyspaceRows, type PlainRows, recordedActor, type TypedFields } from './plain-rows.ts'
+import { ActorRows, keyspaceRows, type PlainRows, recordedActor } from './plain-rows.ts'
 import { describeRecord, InvalidRow, type Reporter, tenantOf } from './record.ts'
 import { Spool } from './spool.ts'
 import type { Staging } from './staging.ts'
 import { readTable, type TableSummary } from './table/read.ts'
 import { type TableOptions, tableFormats } from './table/types.ts'
 import { type Cluster, requireKeyspace, requireSupportedRow } from './target.ts'
+import { isTextType, type TypeOptions } from './typed-fields.ts'
 
 export const inputFormats = ['export', 'ndjson', 'json', ...tableFormats] as const
 export type InputFormat = (typeof inputFormats)[number]
 
-export interface StageOptions extends ExportSelection, TableOptions, TypedFields {
+export interface StageOptions extends ExportSelection, TableOptions, TypeOptions {
   readonly format?: InputFormat | undefined
   readonly encoding?: string | undefined
   readonly value?: string | undefined
@@ -87,6 +88,8 @@ export async function stage(
     if (tableFormat !== 'csv' || header !== undefined || nullText !== undefined)
       digest.update(JSON.stringify([tableFormat, header, nullText]))
     if (options.dates ?? options.bigints) digest.update(JSON.stringify([options.dates, options.bigints]))
+    const readings = [options.timeZone, options.onDst, options.numericDates, options.tagged]
+    if (readings.some(reading => reading !== undefined)) digest.update(JSON.stringify(readings))
     return { id: digest.digest('hex').slice(0, 24), ...result }
   } finally {
     await text.return(undefined)
@@ -107,6 +110,8 @@ function detectFormat(start: string): InputFormat | undefined {
   if (/^((#|\/\/|\/\*|```).*\n)*\[(\n|\s*([{\]]|\[?"))/.test(text)) return 'json'
   if (/^\{ *\n/.test(text))
     throw invalidInput('the input is indented JSON: convert it to one object per line with jq -c .')
+  if (/^\S+ .* {2}\(row version \d+.*\)\n/.test(text))
+    throw invalidInput('the input is the text that synod app get prints: add --json to that command')
   // The reader reports the comment.
   if (/^((#|\/\/|```).*\n)+\{/.test(text)) return 'ndjson'
   if (!text.startsWith('{')) return undefined
@@ -159,6 +164,11 @@ function tableFlags({
   return { column: columns, delimiter, decimal, header, null: nullText }
 }
 
+function typeFlags(options: TypeOptions): Record<string, unknown> {
+  const { dates, bigints, tagged, timeZone, onDst, numericDates } = options
+  return { dates, bigints, tagged, 'time-zone': timeZone, 'on-dst': onDst, 'numeric-dates': numericDates }
+}
+
 async function stageExport(
   rows: AsyncIterable<InputRow[]>,
   options: StageOptions,
@@ -170,8 +180,7 @@ async function stageExport(
     {
       key,
       value,
-      dates: options.dates,
-      bigints: options.bigints,
+      ...typeFlags(options),
       ...tableFlags(options),
       // An export needs a definition only to check its constraints.
       module: module && uniqueIndexesOf(module).length > 0 ? undefined : module,
@@ -250,6 +259,7 @@ async function stagePlain(
     throw invalidInput(
       `the input has ${counted(invalid, 'invalid row')}: correct the input, or add --skip-invalid`,
     )
+  plain.finish?.()
   return { invalid, ...omitted, table: summary }
 }
 
@@ -257,7 +267,7 @@ async function plainRowsFor(
   options: StageOptions,
   { staging, cluster, reporter }: StageContext,
 ): Promise<PlainRows> {
-  const { type, actor, key, value, dates, bigints, keyspaces = ['kv'] } = options
+  const { type, actor, key, value, columns, keyspaces = ['kv'] } = options
   if (cluster.isApplication) {
     if (type === undefined)
       throw invalidInput('the target is an application: name the actor type of the rows with --type')
@@ -270,9 +280,8 @@ async function plainRowsFor(
     if (actor === undefined)
       reporter.warning('without --module, rows are not checked against schemas, counter bounds and indexes')
     return new ActorRows(definition, {
+      ...options,
       key,
-      dates,
-      bigints,
       isComplete: actor !== undefined,
       replacesExisting: options.onConflict === 'replace',
       staging,
@@ -281,7 +290,9 @@ async function plainRowsFor(
   }
   if (type !== undefined)
     throw invalidInput('the target is a standalone cluster: use --keyspace instead of --type')
-  rejectOptions({ dates, bigints }, 'a keyspace')
+  rejectOptions(typeFlags(options), 'a keyspace')
+  if ([...(columns?.values() ?? [])].some(isTextType))
+    throw invalidInput('a keyspace stores only JSON: use the type string for dates and bigints')
   const [keyspace, other] = keyspaces
   if (keyspace === undefined || other !== undefined)
     throw invalidInput('plain rows need exactly one --keyspace')

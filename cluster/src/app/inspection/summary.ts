@@ -4,10 +4,11 @@ import type { Json } from '@synod/runtime/protocol'
 import type { ActorName, ActorSummary, TimerSummary } from '../../node/routes/actor-messages.ts'
 import { typeForm } from '../model/actors/definition.ts'
 import { isFields, isRow, type Row } from '../model/actors/row.ts'
-import { stateVersionOf } from '../model/actors/row-encoding.ts'
+import { isTaggedRow, stateVersionOf } from '../model/actors/row-encoding.ts'
 import type { Head } from '../model/collections/format.ts'
 import type { ClusterTime } from '../model/environment.ts'
 import { internalTypes } from '../model/internal-types.ts'
+import { hasTagKeys } from '../model/values/tags.ts'
 
 /** Whether it can be the type of an actor or a saga, unlike those of the library's own rows. */
 export function isApplicationType(type: string): boolean {
@@ -32,6 +33,7 @@ export function summarize(
   return {
     ...empty,
     ...(!value.isPlaceholder && { state: value.state, stateVersion: stateVersionOf(value) }),
+    ...(!isTaggedRow(value) && hasTagKeys(value.state) && { isLiteral: true }),
     timers: timersOf(value, now),
     collections: storedHeads(value).map(([name, { length }]) => ({ name, length })),
     pendingSagas: (value.outbox ?? []).map(saga => ({ type: String(saga.type), key: String(saga.key) })),

@@ -1,7 +1,7 @@
 /** `synod app`: lists, reads and calls the actors of an application (../../app/inspection/SPEC.md). */
 import { randomUUID } from 'node:crypto'
 import type { Json } from '@synod/runtime/protocol'
-import { type Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import {
   ActorNotFound,
   callActor,
@@ -18,7 +18,7 @@ import {
 } from '../../admin-client/find-cluster.ts'
 import { outcomeUnknownExitCode } from '../../admin-client/sagas.ts'
 import { suggestion } from '../../config/suggestions.ts'
-import { type CallResult, pageLimits } from '../../node/routes/actor-messages.ts'
+import { type ActorDetails, type CallResult, pageLimits } from '../../node/routes/actor-messages.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { readStandardInput, requireUtf8Argument } from '../../process/text-input.ts'
 import { within } from '../arguments.ts'
@@ -34,6 +34,7 @@ interface Options extends WhereOptions {
 interface ReadOptions extends Options {
   readonly prefix?: string
   readonly collection?: string
+  readonly state?: true
   readonly after?: string
   readonly limit?: number
   readonly reverse?: true
@@ -72,6 +73,9 @@ export const app: CommandDefinition = {
       .action(list)
     add('get <type> <key>', 'print the state, counters, timers and collections of an actor')
       .option('--collection <name>', 'print the entries of this collection')
+      .addOption(
+        new Option('--state', 'print only the state, as JSON for call --tagged or import --tagged').conflicts('collection'),
+      )
       .option('--reverse', 'newest entries first')
       .option('--after <cursor>', 'continue after this cursor or entry index')
       .option(...limit)
@@ -137,11 +141,21 @@ async function get(type: string, key: string, options: ReadOptions): Promise<voi
   if (collection === undefined) rejectPaging(options, '--collection')
   const found = await find(options)
   const actor = await readActor(found, { type, key })
+  if (options.state) return printState(actor)
   if (collection === undefined) return show(options, actor, actorText)
   show(options, await listEntries(found, { type, key, collection, after, limit, reverse }), entriesText)
   const names = actor.collections.map(({ name }) => name)
   if (names.length > 0 && !names.includes(collection))
     printError(`the collection ${collection} is empty or does not exist; ${suggestion(collection, names)}`)
+}
+
+/** Loaded on demand, because most commands need no part of the library. */
+const tags = () => import('../../app/model/values/tags.ts')
+
+/** [DA11] The output always has the tagged form, so that its reader need not know how the row is stored. */
+async function printState({ type, key, state, isLiteral }: ActorDetails): Promise<void> {
+  if (state === undefined) throw new Failure(`${type} ${key} has its initial state, which is not stored`)
+  printJson(isLiteral ? (await tags()).tag(state) : state)
 }
 
 async function call(
@@ -160,6 +174,8 @@ async function call(
     args: text === undefined ? undefined : ((await jsonOf(text)) as Json),
     ...(options.tagged && { tagged: true }),
   }
+  if (!options.tagged && (await tags()).hasTagKeys(request.args))
+    printError('warning: {"$date":"…"} and {"$bigint":"…"} are passed as objects: for a Date and a bigint, add --tagged')
   const found = await find(options)
   const { module: file, idempotencyKey = randomUUID() } = options
   // Before the call, so that an interrupted command can be retried too.

@@ -11,7 +11,8 @@ import { actorRowOf, describeRecord, type ImportRecord, type Reporter } from '..
 import { SocketTarget } from '../../import/socket-target.ts'
 import { inputFormats, type Staged, type StageOptions, stage } from '../../import/stage.ts'
 import { Staging } from '../../import/staging.ts'
-import type { ColumnType } from '../../import/table/values.ts'
+import { type ColumnType, columnTypes } from '../../import/table/values.ts'
+import { dateUnits, dstChoices, isTimeZone } from '../../import/times.ts'
 import type { UniqueValues } from '../../import/unique-values.ts'
 import { codeOf, exitCode, Failure, systemProblem } from '../../process/failure.ts'
 import { decodeText } from '../../process/text-input.ts'
@@ -35,6 +36,10 @@ interface Options
       | 'header'
       | 'dates'
       | 'bigints'
+      | 'tagged'
+      | 'timeZone'
+      | 'onDst'
+      | 'numericDates'
       | 'onDuplicate'
       | 'skipInvalid'
     > {
@@ -57,6 +62,7 @@ export const importData: CommandDefinition = {
     'import shop.ndjson',
     'import customers.csv --keyspace kv --key email --dry-run',
     'import accounts.csv --url 3001/_synod --type accounts --module ./actors.ts',
+    'import orders.csv --url 3001/_synod --type orders --dates paidAt,items.dueAt --time-zone Europe/Berlin',
   ],
   define(command) {
     command.argument('<file>', 'an export, JSON, CSV or the output of psql or mysql, or - for standard input')
@@ -78,8 +84,37 @@ export const importData: CommandDefinition = {
       )
       .option('--key <field>', 'the field or column that holds the key (default: key, or else id)')
       .option('--value <field>', 'store only this field, instead of an object of all fields except the key')
-      .option('--dates <fields>', 'actors: the comma-separated fields to store as Date', nameList)
-      .option('--bigints <fields>', 'actors: the comma-separated fields to store as bigint', nameList)
+      .option(
+        '--dates <fields>',
+        'actors: the comma-separated fields or paths (items.dueAt) to store as Date',
+        nameList,
+      )
+      .option(
+        '--bigints <fields>',
+        'actors: the comma-separated fields or paths to store as bigint',
+        nameList,
+      )
+      .option(
+        '--tagged',
+        'actors: read {"$date":"…"} and {"$bigint":"…"} in any field as a Date and a bigint',
+      )
+      .option(
+        '--time-zone <zone>',
+        'actors: the zone of times without an offset, such as UTC or Europe/Berlin',
+        timeZoneName,
+      )
+      .addOption(
+        new Option(
+          '--on-dst <action>',
+          'actors: if the clocks of that zone skip or repeat a time; fail by default',
+        ).choices(dstChoices),
+      )
+      .addOption(
+        new Option(
+          '--numeric-dates <unit>',
+          'actors: read a number in a date field as Unix time or a Julian day',
+        ).choices(dateUnits),
+      )
       .option('--dry-run', 'validate the input and compare it with the cluster, but write nothing')
       .addOption(
         new Option('--on-conflict <action>', 'if a key exists with other data')
@@ -120,7 +155,7 @@ export const importData: CommandDefinition = {
       .option('--null <text>', 'tables: the unquoted cell that means null, such as NULL')
       .option(
         '--column <name=type>',
-        'tables: string, number, boolean, json or skip (repeatable)',
+        'tables: string, number, boolean, date, bigint, json or skip (repeatable)',
         columnType,
       )
       .option(
@@ -152,6 +187,11 @@ function encodingName(label: string): string {
   }
 }
 
+function timeZoneName(name: string): string {
+  if (isTimeZone(name)) return name
+  throw new InvalidArgumentError('It must be UTC, an offset such as +01:00, or a name such as Europe/Berlin.')
+}
+
 function delimiterCharacter(text: string): string {
   if (text === 'tab' || text === '\\t') return '\t'
   if (/^[^"\r\n]$/.test(text)) return text
@@ -162,12 +202,13 @@ function columnType(
   text: string,
   earlier: ReadonlyMap<string, ColumnType> | undefined,
 ): ReadonlyMap<string, ColumnType> {
-  const [, name, type] = /^(.+)=(string|number|boolean|json|skip)$/s.exec(text) ?? []
-  if (name === undefined)
+  const [, name, type] = /^(.+)=(\w+)$/s.exec(text) ?? []
+  const known = columnTypes.find(one => one === type)
+  if (name === undefined || known === undefined)
     throw new InvalidArgumentError(
-      'It must be a name and a type (string, number, boolean, json or skip), as in zip=string.',
+      `It must be a name and a type (${columnTypes.join(', ')}), as in zip=string.`,
     )
-  return new Map(earlier).set(name, type as ColumnType)
+  return new Map(earlier).set(name, known)
 }
 
 function notify(message: string): void {

@@ -37,6 +37,7 @@ export function actorText(actor: ActorDetails): string {
   const versions = `row version ${version}${stateVersion > 1 ? `, state version ${stateVersion}` : ''}`
   const facts = [
     ...(actor.isInvalid ? ['a raw write has replaced this row with an invalid value, so calls fail'] : []),
+    ...(actor.isLiteral ? ['keys such as $date belong to this state, and are not tags; --state escapes them'] : []),
     ...actor.counters.map(({ name, value }) => `counter ${name}: ${JSON.stringify(value)}`),
     ...actor.timers.map(({ name, dueAt, schedule }) => {
       const cron = schedule === undefined ? '' : ` (${schedule.cron}, ${schedule.timeZone})`

@@ -28,9 +28,11 @@ export function columnsOf(
   const isDatabase = isFromDatabase(dialect)
   const typingOf = (name: string, profile: ColumnProfile): Typing => {
     const chosen = options.columns?.get(name)
+    const named = options.shape?.namedTypes?.get(name)
     const defined = fieldTypes?.get(name)
     if (chosen !== undefined) return { type: chosen, source: 'option' }
     if (name === key) return { type: 'string', source: 'key' }
+    if (named !== undefined) return { type: named, source: 'option' }
     if (defined !== undefined) return { type: defined, source: 'definition' }
     if (isQuotedText(profile, table)) return { type: 'string', source: 'quoted' }
     const isStrict = profile.isLate || (isDatabase && options.decimal !== ',')

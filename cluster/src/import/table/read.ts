@@ -10,6 +10,7 @@ import { findHeader, headerProblem } from './header.ts'
 import { profileTable, type TableProfile } from './profile.ts'
 import { readTextRows } from './text-rows.ts'
 import type { Dialect, TableFormat, TableOptions, TableRow } from './types.ts'
+import { isPlaceholder } from './values.ts'
 import { nullOption, typeOption, warningsFor } from './warnings.ts'
 
 /** [IM15] How a table is read. */
@@ -159,7 +160,7 @@ function fieldValue(cell: string | null, isQuoted: boolean, column: Column): unk
     if (!(error instanceof InvalidRow)) throw error
     const { name, source, type } = column
     const parts = [`column ${excerpt(name)}: ${error.message}`]
-    if (cell && !isQuoted && /^(null|\\N|#?N\/?A|NaN|None|-)$/i.test(cell))
+    if (cell && !isQuoted && isPlaceholder(cell))
       parts.push(`if it is a missing value, add ${nullOption(cell)}`)
     if (source === 'inferred' || type === 'string')
       parts.push(`to import the text as it is, add ${typeOption(column, 'string')}`)

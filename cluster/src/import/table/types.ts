@@ -19,6 +19,8 @@ export interface TableOptions {
 export interface RowShape {
   /** The types of an actor's fields, except those that are initially null or absent. */
   readonly fieldTypes?: ReadonlyMap<string, ColumnType>
+  /** The types that `--dates` and `--bigints` give to fields. */
+  readonly namedTypes?: ReadonlyMap<string, ColumnType>
   onHeader?(names: readonly string[]): void
 }
 

@@ -3,7 +3,8 @@ import { isIPv4 } from 'node:net'
 import { parseJson } from '../input.ts'
 import { excerpt, InvalidRow } from '../record.ts'
 
-export type ColumnType = 'string' | 'number' | 'boolean' | 'json' | 'skip'
+export const columnTypes = ['string', 'number', 'boolean', 'date', 'bigint', 'json', 'skip'] as const
+export type ColumnType = (typeof columnTypes)[number]
 export type DecimalMark = '.' | ','
 
 /** With optional thousands separators. */
@@ -80,15 +81,29 @@ export function convertCell(cell: string, format: CellFormat): unknown {
   const { type, source } = format
   if (type === 'string' && format.isFromDatabase) return cell
   if (source !== 'option') rejectLostValue(cell)
-  // Programs write ="007" to keep a spreadsheet from dropping the zeros.
-  if (type === 'string') return /^="([^"]*)"$/.exec(cell)?.[1] ?? cell
+  if (type === 'string') return withoutFormula(cell)
   const text = cell.trim()
   if (text === '' || type === 'skip') return undefined
   if (type === 'json') return parseJson(text)
   if (type === 'number') return parseNumber(text, format)
+  if (type === 'date' || type === 'bigint') {
+    if (isPlaceholder(text)) throw new InvalidRow(`${excerpt(cell)} is not a ${type}`)
+    // It is parsed later, like such text in JSON (../typed-fields.ts).
+    return withoutFormula(text)
+  }
   const value = booleans.get(text.toLowerCase())
   if (value === undefined) throw new InvalidRow(`${excerpt(cell)} is neither true nor false`)
   return value
+}
+
+/** Programs write ="007" to keep a spreadsheet from dropping the zeros. */
+function withoutFormula(cell: string): string {
+  return /^="([^"]*)"$/.exec(cell)?.[1] ?? cell
+}
+
+/** Whether the cell is a common way to write a missing value. */
+export function isPlaceholder(cell: string): boolean {
+  return /^(null|\\N|#?N\/?A|NaN|None|-)$/i.test(cell)
 }
 
 function rejectLostValue(cell: string): void {

@@ -101,6 +101,7 @@ const dayZeroMs = Date.UTC(1899, 11, 30)
 const days = { in1927: 10_000, in2000: 36_526, in2100: 73_415, endOf9999: 2_958_465 } as const
 
 function dates(column: Column): string | undefined {
+  if (column.type === 'date' || column.type === 'bigint') return undefined
   const day = column.isFromDatabase || column.source === 'quoted' ? undefined : findDayNumber(column)
   if (day !== undefined) {
     const date = new Date(dayZeroMs + day * 86_400_000).toISOString().slice(0, 10)

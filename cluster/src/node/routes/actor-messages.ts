@@ -38,6 +38,8 @@ export interface ActorSummary extends ActorName {
   readonly version: number
   /** As stored, without migrations, counters and collections. Missing if the actor has its initial state. */
   readonly state?: Json
+  /** [DA11] The state has keys such as `$date`, which are its own and not tags. */
+  readonly isLiteral?: true
   /** The `version` of the definition that wrote the state. */
   readonly stateVersion?: number
   /** A raw write has replaced the row with `state`, and calls fail (AP37). */

@@ -87,7 +87,7 @@ const actorFields = {
   collections: listOf(record({ name: string, length: integer })),
   pendingSagas: listOf(record({ type: string, key: string })),
 }
-const stateFields = { state: value, stateVersion: integer, isInvalid: boolean }
+const stateFields = { state: value, stateVersion: integer, isInvalid: boolean, isLiteral: boolean }
 
 export const actorResponses = {
   types: record({

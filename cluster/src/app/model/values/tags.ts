@@ -12,6 +12,16 @@ const tagKey = /^\$+(date|bigint|undefined|utf16)$/
 const isoDate =
   /^((?:[+-]\d\d)?\d{4}-\d\d-(\d\d))(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d(?::?\d\d)?))?$/
 
+export function isTagKey(name: string): boolean {
+  return tagKey.test(name)
+}
+
+/** Whether `untag` would change this JSON, or reject it. */
+export function hasTagKeys(json: unknown): boolean {
+  if (typeof json !== 'object' || json === null) return false
+  return Object.entries(json).some(([name, part]) => isTagKey(name) || hasTagKeys(part))
+}
+
 /** Whether JSON cannot express a storable value. `JSON.stringify` preserves any string, unlike the store. */
 export function needsTags(value: unknown, checksStrings = true): boolean {
   if (typeof value === 'string') return checksStrings && !value.isWellFormed()
