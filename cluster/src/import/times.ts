@@ -80,7 +80,7 @@ export class TimeParser {
     const { numericDates: unit } = this.#options
     if (unit === undefined)
       throw new InvalidRow(
-        'but must be a date like 2027-01-31: for Unix times or Julian days, add --numeric-dates seconds, milliseconds or julian',
+        'but must be a date like 2027-01-31: in a spreadsheet, format it so; for Unix times or Julian days, add --numeric-dates seconds, milliseconds or julian',
       )
     const ms =
       unit === 'julian' ? (count - julianDayOf1970) * dayMs : count * (unit === 'seconds' ? 1_000 : 1)
