@@ -9,6 +9,9 @@ import type {
   CallResult,
   EntryList,
   EntryQuery,
+  IndexList,
+  IndexMatches,
+  IndexQuery,
   MethodCall,
   TypeList,
 } from '../node/routes/actor-messages.ts'
@@ -17,7 +20,7 @@ import { answerWithinMs } from './ask-nodes.ts'
 import { type AdminCall, answerOf, type FoundCluster, request, wasNotSent } from './find-cluster.ts'
 import { outcomeUnknownExitCode, queryString } from './sagas.ts'
 
-/** The actor is not stored or, for a call, no member has the code of its type. */
+/** The actor is not stored or, for a call or a search, no member has the code of its type. */
 export class ActorNotFound extends Failure {}
 
 const timeoutMs = 30_000
@@ -38,6 +41,14 @@ export function readActor(found: FoundCluster, name: ActorName): Promise<ActorDe
 
 export function listEntries(found: FoundCluster, query: EntryQuery): Promise<EntryList> {
   return fromAnyNode(found, `/entries?${queryString(query)}`)
+}
+
+export function listIndexes(found: FoundCluster, type: string): Promise<IndexList> {
+  return fromDefiningMember(found, `/indexes?${queryString({ type })}`)
+}
+
+export function findActors(found: FoundCluster, query: IndexQuery): Promise<IndexMatches> {
+  return fromDefiningMember(found, `/find?${queryString(query)}`)
 }
 
 /** [DA5] Adds a call that this process runs to the audit log of a member. */
@@ -80,6 +91,8 @@ type Request = Omit<AdminCall, 'token'>
 interface FailedRequest {
   readonly kind: 'rejected' | 'notFound' | 'unsupported' | 'unavailable' | 'unknown'
   readonly failure: Failure
+  /** A member has explained why it is unavailable. */
+  readonly isExplained?: boolean
 }
 
 function post(body: object, idempotencyKey: string): Request {
@@ -88,18 +101,40 @@ function post(body: object, idempotencyKey: string): Request {
 
 async function fromAnyNode<Body>(found: FoundCluster, path: string, call: Request = {}): Promise<Body> {
   const failed: FailedRequest[] = []
-  for (const { url } of found.nodes) {
-    const isLast = failed.length === found.nodes.length - 1
-    const reply = await send<Body>(
-      found,
-      `${url}/app${path}`,
-      isLast ? call : { ...call, timeoutMs: answerWithinMs },
-    )
+  for await (const reply of repliesOf<Body>(found, path, call)) {
     if ('body' in reply) return reply.body
     if (reply.kind === 'rejected' || reply.kind === 'notFound') throw reply.failure
     failed.push(reply)
   }
   throw mostRelevant(failed)
+}
+
+/** [DA14] During a deployment, only some members may have the type or the route. */
+async function fromDefiningMember<Body>(found: FoundCluster, path: string): Promise<Body> {
+  const failed: FailedRequest[] = []
+  for await (const reply of repliesOf<Body>(found, path, {})) {
+    if ('body' in reply) return reply.body
+    if (reply.kind === 'rejected') throw reply.failure
+    failed.push(reply)
+  }
+  const relevant = failed.find(one => one.isExplained) ?? failed.find(({ kind }) => kind === 'notFound')
+  if (relevant !== undefined) throw relevant.failure
+  if (!failed.some(({ kind }) => kind === 'unsupported')) throw mostRelevant(failed)
+  throw new Failure(
+    'a search by index needs an application with a member of a release after 0.5.0: upgrade a member, and connect to it',
+  )
+}
+
+/** Asks one node after another, as long as the caller continues. */
+async function* repliesOf<Body>(
+  found: FoundCluster,
+  path: string,
+  call: Request,
+): AsyncGenerator<{ readonly body: Body } | FailedRequest> {
+  for (const [at, { url }] of found.nodes.entries()) {
+    const isLast = at === found.nodes.length - 1
+    yield await send<Body>(found, `${url}/app${path}`, isLast ? call : { ...call, timeoutMs: answerWithinMs })
+  }
 }
 
 function mostRelevant(failed: readonly FailedRequest[]): Failure {
@@ -129,7 +164,7 @@ async function send<Body>(
     }
     // Any other 404 is from the application's own server, before it has joined. The 503 of a proxy is not definite.
     if (status === 404 || (status === 503 && problem !== '') || (status === 0 && wasNotSent(failure)))
-      return { kind: 'unavailable', failure }
+      return { kind: 'unavailable', failure, isExplained: status === 503 }
     return { kind: status >= 400 && status < 500 ? 'rejected' : 'unknown', failure }
   }
 }

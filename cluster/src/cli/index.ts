@@ -1,6 +1,14 @@
 /** `@synod/cluster/cli`, for the dashboard's server: what the commands that look at a cluster read from its nodes. */
 
-export { ActorNotFound, listActors, listActorTypes, listEntries, readActor } from '../admin-client/actors.ts'
+export {
+  ActorNotFound,
+  findActors,
+  listActors,
+  listActorTypes,
+  listEntries,
+  listIndexes,
+  readActor,
+} from '../admin-client/actors.ts'
 export { answered, askAll, askAny, askOne, type NodeAnswer, type Told } from '../admin-client/ask-nodes.ts'
 export { callAny } from '../admin-client/call-node.ts'
 export type { FoundCluster } from '../admin-client/find-cluster.ts'

@@ -37,7 +37,7 @@ export const ofNodes = {
   /** Like `clients`, in an application only. */
   actors: `
     GET /app/types        GET /app/actors    GET /app/actor    GET /app/entries
-    POST /app/call        POST /app/call-report`,
+    GET /app/indexes      GET /app/find      POST /app/call    POST /app/call-report`,
   admins: `
     GET /admin/status     GET /admin/now     GET /admin/actors GET /admin/inspect/:type/:name
     GET /admin/links      GET /admin/deadletters               GET /admin/events     GET /admin/recording

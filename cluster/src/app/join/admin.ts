@@ -22,11 +22,12 @@ import type { Application } from '../application/application.ts'
 import { growthOfOperations } from '../budget/commit-growth.ts'
 import type { Group } from '../groups/groups.ts'
 import { callMethod } from '../inspection/call.ts'
+import { findActors, listIndexes } from '../inspection/find.ts'
 import { rawWriteGuard } from '../inspection/loss.ts'
 import { countTypes, listActors, readActor } from '../inspection/reads.ts'
 import { searchRuns } from '../inspection/run-search.ts'
 import type { DrainResult } from '../jobs/queue-control.ts'
-import { checkType } from '../model/actors/definition.ts'
+import { type Actor, checkType } from '../model/actors/definition.ts'
 import { checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
 import { Invalid } from '../model/actors/schema.ts'
 import type { Caller } from '../model/environment.ts'
@@ -151,6 +152,13 @@ function withTags<Body>(body: Body): Body {
 
 function actorService(app: Application): ActorService {
   const { listPorts: ports, registry } = app.wiring
+  const definitionOf = (type: string): Actor => {
+    const actor = registry.actors.get(type)
+    if (actor !== undefined) return actor
+    const types = [...registry.actors.keys()]
+    const hint = types.length === 0 ? '' : ` (${suggestion(type, types)})`
+    throw new HttpProblem(`the member has no code for the actor type ${type}${hint}`, 404, 'not-found')
+  }
   return {
     keyspace,
     types: () => read(app, caller => countTypes(ports, caller)),
@@ -161,6 +169,8 @@ function actorService(app: Application): ActorService {
       const detail = `${name.type} ${name.key} is not stored: the actor has its initial state, or the type or key is misspelled`
       throw new HttpProblem(detail, 404, 'not-found')
     },
+    indexes: async type => (registry.sagas.has(type) ? { indexes: [] } : listIndexes(definitionOf(type))),
+    find: query => read(app, caller => findActors(ports, definitionOf(query.type), query, caller)),
     entries: ({ type, key, collection: field, after, ...options }) =>
       read(app, async caller => {
         checkType(type)
@@ -173,13 +183,7 @@ function actorService(app: Application): ActorService {
           caller,
         ).then(withTags)
       }),
-    async call(call, idempotencyKey) {
-      const actor = registry.actors.get(call.type)
-      if (actor !== undefined) return callMethod(app, actor, call, idempotencyKey)
-      const types = [...registry.actors.keys()]
-      const hint = types.length === 0 ? '' : ` (${suggestion(call.type, types)})`
-      throw new HttpProblem(`the member has no code for the actor type ${call.type}${hint}`, 404, 'not-found')
-    },
+    call: async (call, idempotencyKey) => callMethod(app, definitionOf(call.type), call, idempotencyKey),
   }
 }
 

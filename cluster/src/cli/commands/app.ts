@@ -1,4 +1,4 @@
-/** `synod app`: lists, reads and calls the actors of an application (../../app/inspection/SPEC.md). */
+/** `synod app`: lists, finds, reads and calls the actors of an application (../../app/inspection/SPEC.md). */
 import { randomUUID } from 'node:crypto'
 import type { Json } from '@synod/runtime/protocol'
 import { type Command, InvalidArgumentError, Option } from 'commander'
@@ -25,6 +25,7 @@ import { within } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
 import { actorListText, actorText, entriesText, typesText } from '../format/actor-lines.ts'
 import { print, printError, printJson, shellWord } from '../output.ts'
+import { findByIndex } from './app-find.ts'
 import { jsonOf } from './kv.ts'
 
 interface Options extends WhereOptions {
@@ -50,6 +51,8 @@ export const app: CommandDefinition = {
   examples: [
     'app list --url 3001/_synod',
     'app list wallets --prefix acme/ --url 3001/_synod',
+    'app find users email ann@example.com --url 3001/_synod',
+    `app find bookings room '["acme",12]' --reverse --url 3001/_synod`,
     'app get wallets acme/ann --url 3001/_synod',
     'app get wallets acme/ann --collection ledger --reverse --url 3001/_synod',
     `app call wallets acme/ann deposit '{"amount":5}' --url 3001/_synod`,
@@ -71,10 +74,20 @@ export const app: CommandDefinition = {
       .option('--after <key>', 'continue after this key')
       .option(...limit)
       .action(list)
+    add(
+      'find <type> <index> <value>',
+      'find actors by an index value, or by a JSON array of its leading elements',
+    )
+      .option('--reverse', 'in descending order')
+      .option('--after <cursor>', 'continue after this cursor')
+      .option(...limit)
+      .action(findByIndex)
     add('get <type> <key>', 'print the state, counters, timers and collections of an actor')
       .option('--collection <name>', 'print the entries of this collection')
       .addOption(
-        new Option('--state', 'print only the state, as JSON for call --tagged or import --tagged').conflicts('collection'),
+        new Option('--state', 'print only the state, as JSON for call --tagged or import --tagged').conflicts(
+          'collection',
+        ),
       )
       .option('--reverse', 'newest entries first')
       .option('--after <cursor>', 'continue after this cursor or entry index')
@@ -175,7 +188,9 @@ async function call(
     ...(options.tagged && { tagged: true }),
   }
   if (!options.tagged && (await tags()).hasTagKeys(request.args))
-    printError('warning: {"$date":"…"} and {"$bigint":"…"} are passed as objects: for a Date and a bigint, add --tagged')
+    printError(
+      'warning: {"$date":"…"} and {"$bigint":"…"} are passed as objects: for a Date and a bigint, add --tagged',
+    )
   const found = await find(options)
   const { module: file, idempotencyKey = randomUUID() } = options
   // Before the call, so that an interrupted command can be retried too.

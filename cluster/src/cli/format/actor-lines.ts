@@ -1,5 +1,11 @@
-/** The output of `synod app list` and `synod app get`. */
-import type { ActorDetails, ActorList, EntryList, TypeList } from '../../node/routes/actor-messages.ts'
+/** The output of `synod app list`, `find` and `get`. */
+import type {
+  ActorDetails,
+  ActorList,
+  EntryList,
+  IndexMatches,
+  TypeList,
+} from '../../node/routes/actor-messages.ts'
 import { colour, printable, shellWord, table } from '../output.ts'
 
 const maxPreviewLength = 100
@@ -32,12 +38,25 @@ export function actorListText({ actors, next }: ActorList): string {
   return (actors.length === 0 ? 'no actors' : rows) + nextPage(next)
 }
 
+export function matchesText({ values, actors, unreadable, next }: IndexMatches): string {
+  const rows = table(actors, [
+    { title: 'key', value: ({ key }) => key },
+    { title: 'value', value: ({ value }) => JSON.stringify(value) },
+    { title: 'state', value: ({ state }) => preview(JSON.stringify(state)) },
+  ])
+  const searched = printable(values.map(value => JSON.stringify(value)).join(' or '))
+  const none = `no ${unreadable.length > 0 ? 'readable ' : ''}actors match ${searched}`
+  return (actors.length === 0 ? none : rows) + nextPage(next)
+}
+
 export function actorText(actor: ActorDetails): string {
   const { type, key, version, state, stateVersion = 1 } = actor
   const versions = `row version ${version}${stateVersion > 1 ? `, state version ${stateVersion}` : ''}`
   const facts = [
     ...(actor.isInvalid ? ['a raw write has replaced this row with an invalid value, so calls fail'] : []),
-    ...(actor.isLiteral ? ['keys such as $date belong to this state, and are not tags; --state escapes them'] : []),
+    ...(actor.isLiteral
+      ? ['keys such as $date belong to this state, and are not tags; --state escapes them']
+      : []),
     ...actor.counters.map(({ name, value }) => `counter ${name}: ${JSON.stringify(value)}`),
     ...actor.timers.map(({ name, dueAt, schedule }) => {
       const cron = schedule === undefined ? '' : ` (${schedule.cron}, ${schedule.timeZone})`

@@ -70,6 +70,40 @@ export interface ActorList {
   readonly next?: string | undefined
 }
 
+export interface IndexList {
+  readonly indexes: readonly {
+    readonly name: string
+    readonly isUnique: boolean
+    /** It is declared with `each`. */
+    readonly isMultiEntry: boolean
+  }[]
+}
+
+export interface IndexQuery extends Paging {
+  readonly type: string
+  readonly index: string
+  /** [DA12] As a person types it: JSON with tags, or text that stands for a value of any type. */
+  readonly value: string
+  readonly reverse?: boolean | undefined
+}
+
+export interface IndexMatch {
+  readonly key: string
+  /** The one of `values` that the actor has. */
+  readonly value: Json
+  /** As the member's code reads it, with tags, and without counters. */
+  readonly state: Json
+}
+
+export interface IndexMatches {
+  /** The index values that the text stands for, with tags. */
+  readonly values: readonly Json[]
+  readonly actors: readonly IndexMatch[]
+  /** [DA13] Actors that may match. Unless it is empty, the result is incomplete. */
+  readonly unreadable: readonly { readonly key: string; readonly reason: string }[]
+  readonly next?: string | undefined
+}
+
 export interface EntryQuery extends ActorName, Paging {
   readonly collection: string
   readonly reverse?: boolean | undefined

@@ -24,6 +24,9 @@ import {
   callPhases,
   type EntryList,
   type EntryQuery,
+  type IndexList,
+  type IndexMatches,
+  type IndexQuery,
   type MethodCall,
   pageLimits,
   type TypeList,
@@ -37,6 +40,8 @@ export interface ActorService {
   types(): Promise<TypeList>
   list(query: ActorQuery): Promise<ActorList>
   get(name: ActorName): Promise<ActorDetails>
+  indexes(type: string): Promise<IndexList>
+  find(query: IndexQuery): Promise<IndexMatches>
   entries(query: EntryQuery): Promise<EntryList>
   call(call: MethodCall, idempotencyKey: string | undefined): Promise<CallResult>
 }
@@ -56,6 +61,15 @@ const paging = { after: key.optional(), limit: z.coerce.number().int().min(1).ma
 const nameSchema = z.strictObject({ type, key })
 const listSchema = z.strictObject({ type, prefix: key.optional(), ...paging })
 const entriesSchema = nameSchema.extend({ collection: key, reverse: z.stringbool().optional(), ...paging })
+const findSchema = z.strictObject({
+  type,
+  index: key,
+  value: z.string().max(4_096),
+  reverse: z.stringbool().optional(),
+  ...paging,
+  // The cursor holds an index value and a key.
+  after: z.string().max(12_000).optional(),
+})
 const callSchema = nameSchema.extend({
   method: z.string().max(255),
   args: z.custom<Json>().optional(),
@@ -81,6 +95,7 @@ function readRoutes(node: GatewayNode, ports: ActorRoutePorts): readonly Route[]
     },
   })
   const invalid = { 400: 'The query is invalid.' }
+  const undefinedType = { 404: 'This member does not define the actor type.' }
   return [
     {
       ...reading(z.strictObject({}), service => service.types()),
@@ -105,6 +120,22 @@ function readRoutes(node: GatewayNode, ports: ActorRoutePorts): readonly Route[]
       summary: 'Read the stored state, counters, timers and collection lengths of an actor',
       result: actorResponses.get,
       answers: { 200: 'The actor.', ...invalid, 404: 'The actor is not stored.' },
+    },
+    {
+      ...reading(z.strictObject({ type }), (service, query) => service.indexes(query.type)),
+      path: '/app/indexes',
+      operationId: 'listIndexes',
+      summary: 'List the indexes of an actor type',
+      result: actorResponses.indexes,
+      answers: { 200: 'The indexes that this member defines.', ...invalid, ...undefinedType },
+    },
+    {
+      ...reading(findSchema, (service, query) => service.find(query)),
+      path: '/app/find',
+      operationId: 'findActors',
+      summary: 'Find actors by an index value, or by its leading elements',
+      result: actorResponses.find,
+      answers: { 200: 'One page of actors, in index order.', ...invalid, ...undefinedType },
     },
     {
       ...reading(entriesSchema, (service, query) => service.entries(query)),

@@ -96,6 +96,18 @@ export const actorResponses = {
   }),
   list: record({ actors: listOf(record(actorFields, stateFields)) }, { next }),
   get: record({ ...actorFields, counters: listOf(record({ name: string, value })) }, stateFields),
+  indexes: record({ indexes: listOf(record({ name: string, isUnique: boolean, isMultiEntry: boolean })) }),
+  find: record(
+    {
+      values: described(listOf(value), 'The index values that were searched for.'),
+      actors: listOf(record({ key: string, value, state: value })),
+      unreadable: described(
+        listOf(record({ key: string, reason: string })),
+        'Actors that may match. Unless it is empty, the result is incomplete.',
+      ),
+    },
+    { next },
+  ),
   entries: record({ entries: listOf(record({ index: integer, value })), length: integer }, { next }),
   call: record({ isReplay: boolean }, { result: value }),
 } as const
