@@ -1,6 +1,10 @@
 /** The Data page, for an application and for a standalone cluster. */
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
 import { expect, type Locator, type Page } from '@playwright/test'
+import { User } from '../../cluster/src/app/inspection/users.fixture.ts'
 import { Note, Wallet } from '../../cluster/src/app/inspection/wallets.fixture.ts'
+import { clusterProgram } from '../../cluster/src/config/command.ts'
 import { pages } from '../../dashboard/web/app/pages.ts'
 import { checkAppearance } from './appearance.ts'
 import { test as withCluster } from './cluster.ts'
@@ -88,6 +92,64 @@ test('[DB19, DB20] a viewer finds an actor, and pages through its collection', a
     await page.goto(`${site.dashboard}/actors?actor=missing/notes`)
     await expect(details).toContainText('This actor is not stored.')
     expect((await fetch(`${site.dashboard}/api/views/storedActor?type=notes&key=7`)).status).toBe(401)
+  })
+})
+
+test('[DB23] a viewer finds actors by an index, with the keyboard', async ({ page, site }) => {
+  const { keys, details, open } = partsOf(page)
+  const region = page.getByRole('region', { name: 'Keys', exact: true })
+  const index = page.getByRole('combobox', { name: 'Find by' })
+  const search = async (name: string, value: string) => {
+    await index.selectOption(name)
+    await page.getByLabel('Index value').fill(value)
+    await page.keyboard.press('Enter')
+  }
+  await Promise.all(
+    Array.from({ length: 60 }, (_, at) =>
+      site.app
+        .get(User, `user-${100 + at}`)
+        .create({ email: `u${at}@example.com`, team: 'red', code: at === 0 ? '7' : at }),
+    ),
+  )
+  await page.goto(`${site.dashboard}/data?type=users`)
+
+  await test.step('the keyboard selects an index, searches, and opens the match', async () => {
+    await expect(index.getByRole('option')).toHaveText(['key prefix', 'email', 'code', 'team', 'tag'])
+    await index.focus()
+    for (const key of ['ArrowDown', 'Tab']) await page.keyboard.press(key)
+    await page.keyboard.type('u7@example.com\n')
+    await expect(region.getByRole('status')).toHaveText('1 match for "u7@example.com"')
+    for (const key of ['Tab', 'Tab', 'Enter']) await page.keyboard.press(key)
+    await expect(details).toContainText('users user-107')
+    await checkAppearance(page, 'data-index')
+  })
+
+  await test.step('the URL holds the value with its quotes, and the page', async () => {
+    await search('code', '7')
+    await expect(keys).toHaveText([/^user-107/, /^user-100/])
+    await search('code', '"7"')
+    await page.reload()
+    await expect(keys).toHaveText([/^user-100/])
+    await search('team', '["red"]')
+    await open('Next keys')
+    await page.reload()
+    await expect(keys).toHaveCount(10)
+    await expect(index).toHaveValue('team')
+  })
+
+  await test.step('an error and an incomplete result are alerts', async () => {
+    await page.goto(`${site.dashboard}/data?type=users&index=mail&value=a`)
+    await expect(region.getByRole('alert')).toContainText('defined indexes: email, code, team, tag')
+    const where = ['--url', site.url, '--token', site.token]
+    for (const args of [
+      ['app', 'drop-constraint', 'users', 'email'],
+      ['kv', 'put', 'newer/users', '{"state":{},"form":2}', '--keyspace', 'app'],
+    ])
+      await promisify(execFile)(process.execPath, [clusterProgram, ...args, ...where])
+    await search('email', 'nobody@example.com')
+    await expect(region.getByRole('alert')).toContainText(/incomplete.*newer: .*version 2/)
+    await expect(region.getByRole('status')).toContainText('No readable matches')
+    await checkAppearance(page, 'data-incomplete')
   })
 })
 

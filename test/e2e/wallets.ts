@@ -1,5 +1,6 @@
 /** An application with 300 wallets and its dashboard, signed in as a viewer. */
 import { test as base, expect } from '@playwright/test'
+import { User } from '../../cluster/src/app/inspection/users.fixture.ts'
 import { Note, Receipt, Wallet } from '../../cluster/src/app/inspection/wallets.fixture.ts'
 import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
 import { loginLink } from '../../cluster/src/node/http/auth/signed-sessions.ts'
@@ -12,7 +13,7 @@ export const test = base.extend<{ site: Awaited<ReturnType<typeof startOrders>> 
     async ({ page }, use) => {
       const errors: Error[] = []
       page.on('pageerror', error => errors.push(error))
-      const site = await startOrders(1, { actors: [Wallet, Note], sagas: [Receipt] })
+      const site = await startOrders(1, { actors: [Wallet, Note, User], sagas: [Receipt] })
       await withDashboard(site, async dashboard => {
         const ann = site.app.get(Wallet, 'acme/ann')
         const deposit = (at: number) => ({

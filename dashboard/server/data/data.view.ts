@@ -4,11 +4,14 @@ import {
   type ActorSummary,
   askAny,
   callAny,
+  Failure,
   type FoundCluster,
+  findActors,
   keyspacesOf,
   listActors,
   listActorTypes,
   listEntries,
+  listIndexes,
   readActor,
   shellWord,
 } from '@synod/cluster/cli'
@@ -45,8 +48,8 @@ interface Scanned {
   readonly more: boolean
 }
 
-const maxRows = { keys: 50, entries: 20, scheduled: 100 }
-const maxCharacters = { preview: 120, entry: 2_000, value: 65_536 }
+const maxRows = { keys: 50, entries: 20, scheduled: 100, unreadable: 10 }
+const maxCharacters = { preview: 120, reason: 300, entry: 2_000, value: 65_536 }
 const everyMs = 3_000
 
 const name = z.string().min(1).max(100)
@@ -97,6 +100,49 @@ export const keys = view({
         preview: preview(sagaIn(name, key, state)?.summary ?? JSON.stringify(state) ?? 'initial state'),
       })),
       next,
+    }
+  },
+})
+
+export const indexes = view({
+  query: z.strictObject({ type: name }),
+  everyMs,
+  async read(
+    { type },
+    { cluster },
+  ): Promise<{ readonly names: readonly string[]; readonly problem?: string }> {
+    const found = await cluster.running()
+    try {
+      return { names: (await listIndexes(found, type)).indexes.map(index => index.name) }
+    } catch (error) {
+      // The keys can still be listed, for example if only clients define the type.
+      if (error instanceof Failure) return { names: [], problem: error.message }
+      throw error
+    }
+  },
+})
+
+/** [DB23] */
+export const matches = view({
+  query: z.strictObject({
+    type: name,
+    index: key,
+    value: z.string().max(4_096),
+    after: z.string().max(12_000).optional(),
+  }),
+  everyMs,
+  async read(query, { cluster }) {
+    const page = await findActors(await cluster.running(), { ...query, limit: maxRows.keys }).catch(
+      unreadable,
+    )
+    return {
+      keys: page.actors.map(({ key, state }) => ({ key, preview: preview(JSON.stringify(state)) })),
+      next: page.next,
+      searched: page.values.map(value => preview(JSON.stringify(value))).join(' or '),
+      unreadable: page.unreadable
+        .slice(0, maxRows.unreadable)
+        .map(({ key, reason }) => ({ key, preview: excerpt(reason, maxCharacters.reason).text })),
+      hasMoreUnreadable: page.unreadable.length > maxRows.unreadable,
     }
   },
 })

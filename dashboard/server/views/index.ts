@@ -9,7 +9,16 @@ import { actors } from '../actors/actors.view.ts'
 import { instances } from '../actors/instances.view.ts'
 import { saga, sagas } from '../actors/sagas.view.ts'
 import { overview } from '../cluster/overview.view.ts'
-import { actorTypes, entries, keys, keyspaces, storedActor, storedValue } from '../data/data.view.ts'
+import {
+  actorTypes,
+  entries,
+  indexes,
+  keys,
+  keyspaces,
+  matches,
+  storedActor,
+  storedValue,
+} from '../data/data.view.ts'
 import { heat } from '../groups/heat.view.ts'
 import { log } from '../groups/log.view.ts'
 import { shards } from '../groups/shards.view.ts'
@@ -43,11 +52,13 @@ export const views = {
   entries,
   heat,
   incidents,
+  indexes,
   instances,
   keys,
   keyspaces,
   load,
   log,
+  matches,
   messages,
   nodeHistory,
   nodeLog,

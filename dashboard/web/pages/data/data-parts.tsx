@@ -6,7 +6,17 @@ import type { Excerpt } from '../../../server/data/data.view.ts'
 import { useFilters } from '../../hooks/filters.ts'
 import { link, StoredText } from '../workflows/run-parts.tsx'
 
-const parameters = ['type', 'keyspace', 'prefix', 'after', 'key', 'collection', 'before'] as const
+const parameters = [
+  'type',
+  'keyspace',
+  'prefix',
+  'index',
+  'value',
+  'after',
+  'key',
+  'collection',
+  'before',
+] as const
 
 export type Selection = Readonly<Partial<Record<(typeof parameters)[number], string | undefined>>>
 

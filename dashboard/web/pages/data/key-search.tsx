@@ -1,0 +1,98 @@
+/** [DB23] The form that searches keys by prefix, or actors by an index. */
+import { printable } from '@synod/cluster/printable'
+import { type ReactNode, useEffect, useId, useState } from 'react'
+import { Button } from '../../components/button.tsx'
+import { useView } from '../../feed/index.ts'
+import { useFilters } from '../../hooks/filters.ts'
+import { type Selection, useSelection } from './data-parts.tsx'
+
+const control = 'h-[26px] min-w-0 flex-1 rounded-control border border-edge'
+
+export function ActorSearch({ type }: { readonly type: string }): ReactNode {
+  const { names = [], problem } = useView('indexes', { type }).value ?? {}
+  return (
+    <KeySearch indexes={names}>
+      {problem !== undefined && (
+        <p className="text-ink2">The search by index is unavailable: {printable(problem)}.</p>
+      )}
+    </KeySearch>
+  )
+}
+
+interface Props {
+  readonly indexes: readonly string[]
+  readonly children?: ReactNode
+}
+
+export function KeySearch({ indexes, children }: Props): ReactNode {
+  const [, setFilters] = useFilters<keyof Selection>()
+  const { index: searchedIndex = '', value = '', prefix = '' } = useSelection()
+  const searchedText = searchedIndex === '' ? prefix : value
+  const [index, setIndex] = useState(searchedIndex)
+  const [text, setText] = useState(searchedText)
+  const hintId = useId()
+  // The browser's history changes the search too.
+  useEffect(() => {
+    setIndex(searchedIndex)
+    setText(searchedText)
+  }, [searchedIndex, searchedText])
+  // A link may name an index that the type lacks.
+  const names = [...new Set([...indexes, searchedIndex])].filter(name => name !== '')
+  const isByKey = index === ''
+  return (
+    <form
+      className="space-y-2 border-rule border-b py-2"
+      onSubmit={event => {
+        event.preventDefault()
+        setFilters({
+          prefix: (isByKey && text) || undefined,
+          index: index || undefined,
+          value: (!isByKey && text) || undefined,
+          after: undefined,
+        })
+      }}
+    >
+      {names.length > 0 && (
+        <label className="flex items-center gap-2">
+          <span className="shrink-0 text-ink2">Find by</span>
+          <select
+            value={index}
+            onChange={({ target }) => setIndex(target.value)}
+            className={`${control} bg-paper px-1`}
+          >
+            <option value="">key prefix</option>
+            <optgroup label="Indexes">
+              {names.map(name => (
+                <option key={name} value={name}>
+                  {printable(name)}
+                </option>
+              ))}
+            </optgroup>
+          </select>
+        </label>
+      )}
+      <div className="flex gap-2">
+        <input
+          aria-label={isByKey ? 'Key prefix' : 'Index value'}
+          aria-describedby={isByKey ? undefined : hintId}
+          placeholder={isByKey ? 'key prefix' : 'value'}
+          value={text}
+          onChange={({ target }) => setText(target.value)}
+          maxLength={1_024}
+          autoComplete="off"
+          autoCapitalize="off"
+          spellCheck={false}
+          className={`${control} px-2`}
+        />
+        <Button type="submit">Find</Button>
+      </div>
+      {!isByKey && (
+        <p id={hintId} className="text-ink2">
+          The exact text, a number, a time like <span className="whitespace-nowrap">2027-01-31T12:00Z</span>,
+          or leading elements like ["acme", 12].
+        </p>
+      )}
+      {children}
+    </form>
+  )
+}
