@@ -164,6 +164,18 @@ test('[IX1] [IX2] a backfill resumes after a restart, and evaluates each row onc
   expect(position).toHaveBeenCalledTimes(990)
 })
 
+test('[IX2] an index that must wait is built only afterwards, and does not delay the others', () => {
+  const replica = new Replica(1_100)
+  const position = vi.fn((name: string) => name)
+  let mustWait = true
+  replica.definitions = [{ ...byRemainder(2, false), position, mustWait: () => mustWait }, byRemainder(2, true)]
+  while (replica.step() === 'building');
+  expect([replica.step(), replica.index('pure').isReady, position.mock.calls]).toEqual(['background', true, []])
+  mustWait = false
+  while (replica.step() !== 'idle');
+  expect(position).toHaveBeenCalledTimes(990)
+})
+
 test('[IX2] a small store is indexed when it opens', () => {
   const replica = new Replica(1_000)
   replica.definitions = [byRemainder(2, true), byRemainder(2, false)]
