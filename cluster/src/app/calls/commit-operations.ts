@@ -5,6 +5,7 @@ import type { OnKey } from '../../client/optimistic-retry.ts'
 import type { Draft } from '../model/actors/draft.ts'
 import { actorIn, keyspace, rowKey } from '../model/actors/keys.ts'
 import { countersOf } from '../model/actors/stored-actor.ts'
+import type { RowWrite } from '../model/indexes/entry-changes.ts'
 import { labelsOf } from '../model/indexes/labels.ts'
 import { withValueLabels } from './compat/predicates.ts'
 
@@ -12,7 +13,11 @@ import { withValueLabels } from './compat/predicates.ts'
  * The operations of a draft, with index labels (TQ3) and adds that yield to validated readers (VD2). `isClaimed`: the
  * caller has claimed the actor's row.
  */
-export function commitOperations(draft: Draft, level: number, isClaimed: boolean): readonly Operation[] {
+export function commitOperations(
+  draft: RowWrite & Pick<Draft, 'rowKey' | 'operations'>,
+  level: number,
+  isClaimed: boolean,
+): readonly Operation[] {
   const { actor } = draft
   const operations = draft.operations()
   // No query reads the library's own records, so only their counters matter.

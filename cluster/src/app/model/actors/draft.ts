@@ -156,12 +156,7 @@ export class Draft {
   #migrate(row: Row | undefined): Row | undefined {
     if (row === undefined || isPresent(this.actor, row)) return row
     if (row.isPlaceholder) return this.#placeholder(row.outbox)
-    const migrated = migratedState(this.actor, this.rowKey, row)
-    const heads = this.#collections?.convert(migrated, row.collections)
-    return withHeads(
-      rowOf(this.actor, withoutCollections(this.actor, migrated) as Json, scheduledIn(row)),
-      heads,
-    )
+    return migratedRow(this.actor, this.rowKey, row, this.#collections)
   }
 
   /** An actor that is not stored still needs a row for the sagas that it has requested (WT8). */
@@ -402,6 +397,18 @@ export class Draft {
     if (!this.#isRowChanged) return { ...this.#stored, counters }
     return { row: this.#row, version: this.#row === undefined ? 0 : version, counters }
   }
+}
+
+/** A stored row in the form of this code. `collections` receives the entries of arrays that become collections. */
+export function migratedRow(
+  actor: Actor,
+  key: string,
+  row: Row,
+  collections: CollectionWrites | undefined,
+): Row {
+  const migrated = migratedState(actor, key, row)
+  const heads = collections?.convert(migrated, row.collections)
+  return withHeads(rowOf(actor, withoutCollections(actor, migrated) as Json, scheduledIn(row)), heads)
 }
 
 function withHeads(row: Row, collections: Heads | undefined): Row {
