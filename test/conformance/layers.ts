@@ -55,6 +55,7 @@ const library: Readonly<Record<string, string>> = {
   workflows: 'the planner that replays a workflow',
   jobs: 'handles of runs, schedules, and commands for queues',
   erasure: 'erasure of a tenant',
+  migration: 'checks and migrations of all stored data',
   inspection: 'reads without definitions, calls by name, and losses of raw writes',
   application: 'the API, and the wiring of the layers',
   live: 'queries and mutations for browsers',

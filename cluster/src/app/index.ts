@@ -45,6 +45,10 @@ export {
 } from './live/definition.ts'
 export type { LiveLimits, LiveRequest, ServeOptions } from './live/options.ts'
 export { type LiveServer, serve } from './live/serve.ts'
+export type { DataCheck, DataCheckOptions } from './migration/check.ts'
+export type { MigratedType, Migration, MigrationOptions } from './migration/migrate.ts'
+export type { DataProblem, DataProblemKind } from './migration/problems.ts'
+export type { DataProgress, DataScanOptions } from './migration/scanner.ts'
 export { type Bounds, Counter, counter, OutOfBounds } from './model/actors/counter.ts'
 export {
   type Actor,

@@ -8,6 +8,9 @@ import { type EraseOptions, type EraseResult, erase } from '../erasure/erase.ts'
 import { type RunHandle, runHandle } from '../jobs/handle.ts'
 import { type ExtendedQueueControl, type QueueControl, queueControl } from '../jobs/queue-control.ts'
 import { type ExtendedScheduleControl, type ScheduleControl, scheduleControl } from '../jobs/schedules.ts'
+import { check, type DataCheck, type DataCheckOptions } from '../migration/check.ts'
+import { type Migration, type MigrationOptions, migrate } from '../migration/migrate.ts'
+import type { ScannerPorts } from '../migration/scanner.ts'
 import { copyOf } from '../model/actors/copy.ts'
 import type {
   Actor,
@@ -218,6 +221,34 @@ export class Application {
   }
 
   /**
+   * Reads all stored actors and open runs with this code, and reports those that it cannot use. It changes nothing, and a
+   * read-only token is enough. It throws only if it cannot finish.
+   */
+  check(options?: DataCheckOptions): Promise<DataCheck> {
+    const { registry, pacer } = this.#wiring
+    const ports = { ...this.#scannerPorts('check'), registry, sagas: this.sagas }
+    return withCallSite(() => pacer.pace(() => check(ports, options)))
+  }
+
+  /**
+   * Rewrites the actors that older code has stored, and then enforces pending unique constraints. Code with a lower `version`
+   * cannot read the rewritten actors, so it can no longer be rolled back to. After an error or a crash, call it again.
+   *
+   * Throws `DefiniteError` if a member has other definitions. Actors that fail are listed in the result.
+   */
+  migrate(options?: MigrationOptions): Promise<Migration> {
+    const { registry, pacer, constraints: record, level } = this.#wiring
+    const ports = { ...this.#scannerPorts('migrate'), registry, record, level }
+    return withCallSite(() => pacer.pace(() => migrate(ports, options)))
+  }
+
+  #scannerPorts(name: string): ScannerPorts {
+    const { listPorts: lists, pacer, calls } = this.#wiring
+    const hasEnded = (): boolean => this.#wiring.hasEnded
+    return { lists, slicer: pacer.functions, call: step => calls.run(name, '', step), hasEnded }
+  }
+
+  /**
    * Reads the stored state of an actor. With `maxAgeMs`, the replica in this process serves it; otherwise the read is
    * linearizable. Unlike a method call, it does not fire due timers.
    *
@@ -400,7 +431,7 @@ export interface App
 /** `Application` of `synod/strict`. Later releases may add members, so do not implement it. */
 export interface ExtendedApplication
   extends Omit<App, 'transaction' | 'once'>,
-    Pick<Application, 'transaction' | 'once' | 'query' | 'exists'> {
+    Pick<Application, 'transaction' | 'once' | 'query' | 'exists' | 'check' | 'migrate'> {
   /** Lists, enforces and drops unique constraints. */
   readonly constraints: ConstraintControl
   /** Inspects, cancels and retries the sagas of all processes. */

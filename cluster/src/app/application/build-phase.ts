@@ -70,6 +70,8 @@ export function deferredApp(open: () => Promise<ExtendedApplication>): ExtendedA
     exists: deferredMethod(open, 'exists'),
     query: deferredMethod(open, 'query'),
     erase: deferredMethod(open, 'erase'),
+    check: deferredMethod(open, 'check'),
+    migrate: deferredMethod(open, 'migrate'),
     async *stream(workflow, key, options) {
       yield* (await open()).stream(workflow, key, options)
     },

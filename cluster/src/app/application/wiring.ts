@@ -168,8 +168,11 @@ export class Wiring {
   readonly spanAttributes: Attributes | undefined
   readonly #deadlineMs: number
   readonly #warn: NonNullable<ApplicationPorts['warn']>
-  #hasEnded = false
   readonly cluster: object
+  /** The cluster version that this process may write. */
+  readonly level: () => number
+  /** Whether `end` was called. */
+  hasEnded = false
 
   /** Builds the layers from the bottom up. Callbacks connect a lower layer to a higher one. */
   constructor(ports: ApplicationPorts) {
@@ -193,6 +196,7 @@ export class Wiring {
     const node = sessionNodes[0] as SessionNode
     this.#ports = ports
     this.log = log
+    this.level = level
     this.spanAttributes = spanAttributes
     this.pacer = new CallPacer(environment)
     this.fence = new FenceGuard(node.fence, this.pacer)
@@ -455,7 +459,7 @@ export class Wiring {
       void runStartupCheck(
         async () => loadDefaults(store, actor, { dueAt: store.environment.nowMs() + checkTimeoutMs }),
         this.#warn,
-        () => this.#hasEnded,
+        () => this.hasEnded,
         store.environment,
         `read the defaults of earlier versions of ${actor.type}`,
         // A member is not ready until its indexes are built.
@@ -570,7 +574,7 @@ export class Wiring {
 
   /** Ends the subscriptions and rejects later calls. Resolves when the open ones have ended. */
   async end(): Promise<void> {
-    this.#hasEnded = true
+    this.hasEnded = true
     const drained = this.engine.drain()
     if (drained !== undefined) await drained
     for (const { feed } of this.groups.all) feed.end()

@@ -38,6 +38,10 @@ export class AnyProcess implements ExtendedApplication, LiveHost {
     this.#program.calling(this.#one().application.exists(...args))
   readonly query: ExtendedApplication['query'] = body =>
     this.#program.calling(this.#one().application.query(body))
+  readonly check: ExtendedApplication['check'] = options =>
+    this.#program.calling(this.#one().application.check(options))
+  readonly migrate: ExtendedApplication['migrate'] = options =>
+    this.#program.calling(this.#one().application.migrate(options))
   readonly sagas: ExtendedApplication['sagas'] = this.#control('sagas', controlMethods)
   readonly queues: ExtendedApplication['queues'] = this.#control('queues', queueMethods)
   readonly schedules: ExtendedApplication['schedules'] = this.#control('schedules', scheduleMethods)

@@ -36,6 +36,7 @@ import {
   maxQueryWaitMs,
   type QueryOf,
   type QueryResponses,
+  summaryOf,
 } from './protocol.ts'
 import { isRunQuery, readRuns } from './run-queries.ts'
 
@@ -63,6 +64,7 @@ export async function handleQuery(
   const { feed } = group
   if (query.type === 'changes') return changes(group, query, ports.environment)
   if (query.type === 'time') return time(group, ports)
+  if (query.type === 'definitions') return { items: Array.from(ports.actors.values(), summaryOf) }
   if (!('barrier' in query && query.barrier)) return readAtPoint(group, query, ports)
   const ageMs = await ports.barriers.pass(group, query.barrier, dueAt)
   if (ageMs === undefined) return undefined
@@ -75,7 +77,7 @@ export async function handleQuery(
 
 async function readAtPoint(
   group: Group,
-  query: Exclude<GroupQuery, QueryOf<'changes' | 'time'>>,
+  query: Exclude<GroupQuery, QueryOf<'changes' | 'time' | 'definitions'>>,
   ports: HandlerPorts,
 ): Promise<AnyResponse | undefined> {
   const { feed } = group

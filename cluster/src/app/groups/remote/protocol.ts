@@ -4,11 +4,12 @@ import type { Found } from '../../../client/optimistic-retry.ts'
 import type { Actor } from '../../model/actors/definition.ts'
 import type { Change } from '../../model/actors/row.ts'
 import { countersOf } from '../../model/actors/stored-actor.ts'
+import { collectionsOf } from '../../model/collections/fields.ts'
 import type { EntryRange } from '../../model/collections/format.ts'
 import type { ClusterTime } from '../../model/environment.ts'
 import { type IndexIdentity, identityOf } from '../../model/index-identity/identity.ts'
 import type { IndexResult } from '../../model/indexes/encoding.ts'
-import { declaredIndex, takesKey } from '../../model/indexes/markers.ts'
+import { declaredIndex, takesKey, uniqueIndexesOf } from '../../model/indexes/markers.ts'
 import { tag } from '../../model/values/tags.ts'
 import type { Commit } from '../../replica/change-feed.ts'
 import type { LogPosition } from '../../replica/cursor.ts'
@@ -63,6 +64,19 @@ export function indexName(actor: Actor, name: string, value: IndexResult): Index
   return { ...indexId(actor, name), value: tag(value) as IndexName['value'] }
 }
 
+/** The parts of a definition that decide whether its code can use the rows and constraints of other code. */
+export interface DefinitionSummary {
+  readonly type: string
+  readonly version: number
+  readonly collections: readonly string[]
+  readonly uniqueIndexes: readonly string[]
+}
+
+export function summaryOf(actor: Actor): DefinitionSummary {
+  const { type, version = 1 } = actor.definition
+  return { type, version, collections: collectionsOf(actor), uniqueIndexes: uniqueIndexesOf(actor) }
+}
+
 /** `point`: a log position. A member that does not reach it within `maxQueryWaitMs` does not respond. */
 export type GroupQuery = QueryBody & {
   /** The sender understands `NotReady`. 0.2.0 does not, and gets no response instead. */
@@ -98,6 +112,8 @@ type QueryBody =
   | { readonly type: 'time' }
   /** [DA1] The number of stored actors of each type. 0.3.0 does not respond. */
   | { readonly type: 'types'; readonly point: number }
+  /** [MG9] The actor types of the member's own code. 0.5.0 does not respond. */
+  | { readonly type: 'definitions'; readonly point: number }
   /** All rows of a subscription, at one log position. */
   | {
       readonly type: 'snapshot'
@@ -156,6 +172,7 @@ export interface QueryResponses extends RunResponses {
     readonly items: readonly TypeCount[]
     readonly more: boolean
   }
+  readonly definitions: { readonly items: readonly DefinitionSummary[] }
   readonly snapshot: {
     readonly items: readonly Change[]
     /** The limit that the rows exceed. There are no items then. */

@@ -1,0 +1,185 @@
+/** [MG1 to MG5] `app.check`: reads all data with given definitions, and changes nothing. */
+import { isConstraintKey } from '@synod/actors'
+import { type Actor, byType } from '../model/actors/definition.ts'
+import { actorIn } from '../model/actors/keys.ts'
+import type { Registry } from '../model/actors/registry.ts'
+import { isRow, stateOf } from '../model/actors/row.ts'
+import { type EntryName, parseEntryKey } from '../model/collections/format.ts'
+import { requirePositions } from '../model/indexes/index-values.ts'
+import { internalTypes } from '../model/internal-types.ts'
+import { requireKnownOptions } from '../model/queues/definition.ts'
+import type { Saga } from '../model/sagas/definition.ts'
+import { isJournalState } from '../model/sagas/journal-format.ts'
+import type { SagaControl } from '../sagas/control.ts'
+import { type CurrentRow, currentRow, kindOfUnreadable, requireValidState } from './current-row.ts'
+import { DuplicateSearch } from './duplicates.ts'
+import { EntryCheck } from './entries.ts'
+import { type DataProblem, Problems } from './problems.ts'
+import { incompatibility, openJournalIn } from './runs.ts'
+import {
+  type DataScanOptions,
+  type ScannedRow,
+  Scanner,
+  type ScannerPorts,
+  scanOptionNames,
+} from './scanner.ts'
+
+/** The options of `check`. */
+export interface DataCheckOptions extends DataScanOptions {
+  /** The actor types to check. They need not be registered, and do not replace the registered ones. Default: the registered types. */
+  // biome-ignore lint/suspicious/noExplicitAny: methods and states are private to each type.
+  readonly actors?: readonly Actor<any, any>[] | undefined
+  /** The same for job, workflow and saga types. */
+  // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
+  readonly runs?: readonly Saga<any>[] | undefined
+}
+
+/** The result of `check`. */
+export interface DataCheck {
+  /** Empty if the code can use all the data that was checked. */
+  readonly problems: readonly DataProblem[]
+  /** For each type, the number of its stored actors or open runs, and of the actors that `migrate` would rewrite. */
+  readonly checked: readonly { readonly type: string; readonly count: number; readonly outdated: number }[]
+  /** Up to 100 types that have stored actors or open runs, but no definition in this check. */
+  readonly unchecked: readonly { readonly type: string; readonly count: number }[]
+}
+
+export interface CheckPorts extends ScannerPorts {
+  readonly registry: Registry
+  readonly sagas: Pick<SagaControl, 'check'>
+}
+
+const maxUncheckedTypes = 100
+
+export async function check(ports: CheckPorts, options: DataCheckOptions = {}): Promise<DataCheck> {
+  requireKnownOptions('check', options, ['actors', 'runs', ...scanOptionNames])
+  const { actors = [...ports.registry.actors.values()], runs = [...ports.registry.sagas.values()] } = options
+  const scanner = new Scanner(ports, options, 'checking')
+  const checker = new Checker(ports, scanner, actors, runs)
+  return await scanner.run(actors, () => checker.run())
+}
+
+class Checker {
+  readonly #ports: CheckPorts
+  readonly #scanner: Scanner
+  readonly #actors: ReadonlyMap<string, Actor>
+  readonly #runs: ReadonlyMap<string, Saga>
+  readonly #problems = new Problems()
+  readonly #duplicates: DuplicateSearch
+  readonly #entries: EntryCheck
+  readonly #checked = new Map<string, { readonly type: string; count: number; outdated: number }>()
+  readonly #unchecked = new Map<string, number>()
+
+  constructor(ports: CheckPorts, scanner: Scanner, actors: readonly Actor[], runs: readonly Saga[]) {
+    for (const type of byType<Actor | Saga>([...actors, ...runs]).keys())
+      this.#checked.set(type, { type, count: 0, outdated: 0 })
+    this.#ports = ports
+    this.#scanner = scanner
+    this.#actors = byType(actors)
+    this.#runs = byType(runs)
+    this.#duplicates = new DuplicateSearch(actors, scanner, ports.lists.store, this.#problems)
+    this.#entries = new EntryCheck(scanner, ports.lists.store, this.#problems)
+  }
+
+  async run(): Promise<DataCheck> {
+    for (const actor of this.#actors.values()) await this.#checkDefinition(actor)
+    await this.#scanner.pass(
+      'checking',
+      row => this.#visit(row),
+      () => this.#entries.flush(),
+    )
+    await this.#duplicates.report()
+    for (const run of this.#runs.values()) if (run.workflow !== undefined) await this.#replay(run)
+    return {
+      problems: this.#problems.all,
+      checked: [...this.#checked.values()],
+      unchecked: Array.from(this.#unchecked, ([type, count]) => ({ type, count })),
+    }
+  }
+
+  /** The problems of a type as a whole, which depend on no row. */
+  async #checkDefinition(actor: Actor): Promise<void> {
+    try {
+      stateOf(actor, '', undefined)
+    } catch (error) {
+      this.#problems.add({ kind: 'definition', type: actor.type }, [], error)
+    }
+  }
+
+  #visit(row: ScannedRow): Promise<void> | undefined {
+    const { type = '', key = '' } = actorIn(row.key) ?? {}
+    const actor = this.#actors.get(type)
+    if (actor !== undefined) this.#checkActor(actor, key, row)
+    else if (type.includes('#')) return this.#checkEntries(row)
+    // The library's metadata starts with a slash, and no actor's key does.
+    else if (!row.key.startsWith('/') && !isConstraintKey(row.key) && !internalTypes.includes(type))
+      this.#checkOther(type, key, row)
+    return undefined
+  }
+
+  #checkActor(actor: Actor, key: string, found: ScannedRow): void {
+    const { type } = actor
+    this.#scanner.done += 1
+    let current: CurrentRow | undefined
+    try {
+      current = currentRow(actor, key, found, () => '')
+    } catch (error) {
+      this.#problems.add({ kind: kindOfUnreadable(error), type }, [key], error)
+    }
+    this.#count(type, current !== undefined && current.puts.length > 0)
+    if (current === undefined || current.row.isPlaceholder) return
+    try {
+      requireValidState(actor, key, current.row)
+    } catch (error) {
+      this.#problems.add({ kind: 'state', type }, [key], error)
+    }
+    for (const name of Object.keys(actor.definition.index ?? {})) {
+      try {
+        this.#duplicates.add(
+          actor,
+          name,
+          key,
+          requirePositions(actor, name, { row: found.key, kept: current.row }),
+        )
+      } catch (error) {
+        this.#problems.add({ kind: 'index', type, name }, [key], error)
+      }
+    }
+    for (const put of current.puts.slice(0, -1))
+      if (put.op === 'put') this.#entries.checkNew(actor, parseEntryKey(put.key) as EntryName, put.value)
+  }
+
+  #checkEntries({ key, value }: ScannedRow): Promise<void> | undefined {
+    const name = parseEntryKey(key)
+    const actor = name && this.#actors.get(name.type)
+    return name && actor && this.#entries.checkStored(actor, name, value)
+  }
+
+  #checkOther(type: string, key: string, { value }: ScannedRow): void {
+    const run = this.#runs.get(type)
+    const journal = openJournalIn(value)
+    if (run !== undefined && journal !== undefined) {
+      this.#count(type, false)
+      const problem = run.workflow === undefined ? incompatibility(run, journal) : undefined
+      if (problem !== undefined) this.#problems.add({ kind: 'run', type }, [key], problem)
+    } else if (journal !== undefined || (isRow(value) && !isJournalState(value.state as object))) {
+      if (this.#unchecked.has(type) || this.#unchecked.size < maxUncheckedTypes)
+        this.#unchecked.set(type, (this.#unchecked.get(type) ?? 0) + 1)
+    }
+  }
+
+  #count(type: string, isOutdated: boolean): void {
+    const counts = this.#checked.get(type)
+    if (counts === undefined) return
+    counts.count += 1
+    if (isOutdated) counts.outdated += 1
+  }
+
+  async #replay(workflow: Saga): Promise<void> {
+    this.#scanner.enter('runs')
+    const subject = { kind: 'run', type: workflow.type } as const
+    const { incompatible, problems } = await this.#scanner.retry(() => this.#ports.sagas.check(workflow))
+    for (const { key, message } of problems) this.#problems.add(subject, [key], message)
+    this.#problems.addCount(subject, incompatible - problems.length)
+  }
+}
