@@ -24,6 +24,7 @@ const exitCodes = `## Exit codes
 - \`${exitCode.usage}\`: invalid arguments, configuration or credentials.
 - \`${outcomeUnknownExitCode}\`: the outcome of \`saga cancel\`, \`retry\`, \`skip\`, \`restart\` or \`signal\` is unknown. Check \`saga status\`.
   After a \`queue\` command, check \`queue list\`.
+- \`${exitCode.problemsFound}\`: \`app check\` or \`app migrate\` has finished, and found problems in the data.
 - \`${exitCode.fatal}\`: a node stopped after a fatal error. See its log.
 - \`${exitCode.stopped}\`: the command was interrupted.
 

@@ -4,7 +4,7 @@ import { dirname, resolve } from 'node:path'
 import { types } from 'node:util'
 
 /** `stopped`: 128 + SIGINT. */
-export const exitCode = { fine: 0, failed: 1, usage: 2, fatal: 70, stopped: 130 } as const
+export const exitCode = { fine: 0, failed: 1, usage: 2, problemsFound: 4, fatal: 70, stopped: 130 } as const
 
 /** Ends a command with only its message, without a stack, because the user can solve the problem. */
 export class Failure extends Error {

@@ -9,11 +9,14 @@ import type { Saga } from '../../app/model/sagas/definition.ts'
 import { suggestion } from '../../config/suggestions.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 
-export interface ActorModule {
-  /** The definition of the requested type. */
-  readonly actor: Actor
+export interface Definitions {
   readonly actors: readonly Actor[]
   readonly sagas: readonly Saga[]
+}
+
+export interface ActorModule extends Definitions {
+  /** The definition of the requested type. */
+  readonly actor: Actor
 }
 
 /** Reaches the definitions in `export default { actors: [Wallet] }`. */
@@ -21,21 +24,47 @@ const maxExportDepth = 3
 
 /** Runs the module in this process. Throws `Failure` unless it exports exactly one actor with this type. */
 export async function loadActorModule(file: string, type: string): Promise<ActorModule> {
-  const failure = (problem: string): Failure => new Failure(`--module ${file} ${problem}`, exitCode.usage)
-  if (!statSync(file, { throwIfNoEntry: false })?.isFile()) throw failure('is not a file')
-  const exports: object = await import(pathToFileURL(resolve(file)).href).catch((error: unknown) => {
-    throw failure(`cannot be loaded: ${errorMessage(error)}`)
-  })
-  const definitions = [...new Set(definitionsIn(exports, maxExportDepth))]
-  const actors = definitions.filter(one => 'definition' in one)
+  const { actors, sagas } = await exportedDefinitions(file)
   const [actor, duplicate] = actors.filter(one => one.type === type)
   if (actor === undefined) {
     const types = actors.map(one => one.type)
     const hint = types.length === 0 ? 'export the result of actor({ … })' : suggestion(type, types)
-    throw failure(`exports no actor type ${type}; ${hint}`)
+    throw failure(file, `exports no actor type ${type}; ${hint}`)
   }
-  if (duplicate !== undefined) throw failure(`exports several definitions of the actor type ${type}`)
-  return { actor, actors, sagas: definitions.filter((one): one is Saga => !('definition' in one)) }
+  if (duplicate !== undefined) throw failure(file, `exports several definitions of the actor type ${type}`)
+  return { actor, actors, sagas }
+}
+
+/** The same for several actor and run types, or for all that the module exports if `types` is empty. */
+export async function loadDefinitions(file: string, types: readonly string[]): Promise<Definitions> {
+  const { actors, sagas } = await exportedDefinitions(file)
+  const exported = [...actors, ...sagas].map(one => one.type)
+  if (exported.length === 0) throw failure(file, 'exports no definition; export the result of actor({ … })')
+  const wanted = types.length === 0 ? exported : types
+  for (const type of wanted) {
+    if (!exported.includes(type))
+      throw failure(file, `exports no type ${type}; ${suggestion(type, exported)}`)
+    if (exported.indexOf(type) !== exported.lastIndexOf(type))
+      throw failure(file, `exports several definitions of the type ${type}`)
+  }
+  const isWanted = ({ type }: Actor | Saga): boolean => wanted.includes(type)
+  return { actors: actors.filter(isWanted), sagas: sagas.filter(isWanted) }
+}
+
+async function exportedDefinitions(file: string): Promise<Definitions> {
+  if (!statSync(file, { throwIfNoEntry: false })?.isFile()) throw failure(file, 'is not a file')
+  const exports: object = await import(pathToFileURL(resolve(file)).href).catch((error: unknown) => {
+    throw failure(file, `cannot be loaded: ${errorMessage(error)}`)
+  })
+  const definitions = [...new Set(definitionsIn(exports, maxExportDepth))]
+  return {
+    actors: definitions.filter(one => 'definition' in one),
+    sagas: definitions.filter((one): one is Saga => !('definition' in one)),
+  }
+}
+
+function failure(file: string, problem: string): Failure {
+  return new Failure(`--module ${file} ${problem}`, exitCode.usage)
 }
 
 function definitionsIn(value: unknown, depth: number): (Actor | Saga)[] {
