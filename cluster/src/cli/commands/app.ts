@@ -26,6 +26,7 @@ import type { CommandDefinition } from '../command.ts'
 import { actorListText, actorText, entriesText, typesText } from '../format/actor-lines.ts'
 import { print, printError, printJson, shellWord } from '../output.ts'
 import { findByIndex } from './app-find.ts'
+import { addMigrationCommands } from './app-migration.ts'
 import { jsonOf } from './kv.ts'
 
 interface Options extends WhereOptions {
@@ -109,6 +110,7 @@ export const app: CommandDefinition = {
     add('enforce <type> [index]', 'check the unique indexes of a type, and reject writers that lack them')
       .requiredOption('--module <file>', 'a module that exports the actor type')
       .action(async (type, index, options) => (await constraints()).enforceConstraints(type, index, options))
+    addMigrationCommands(add)
     add('drop-constraint <type> <index>', 'accept writers that lack a unique constraint').action(
       async (type, index, options) => (await constraints()).dropConstraint(type, index, options),
     )
