@@ -1,0 +1,65 @@
+/** `synod app check` and `synod app migrate`, against a real member. */
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import type { Application } from '../app/application/application.ts'
+import { startOrders } from '../app/join/admin.fixture.ts'
+import { dump, insert, oldStates, oldUser, User } from '../app/migration/releases.fixture.ts'
+import { cluster } from './program.fixture.ts'
+
+const module = ['--module', join(import.meta.dirname, '../app/migration/releases.fixture.ts')]
+
+test('[MG1] [MG9] [MG13] a deployment is checked with a read-only token, and then migrated', async () => {
+  const Old = oldUser()
+  const site = await startOrders(1, { actors: [Old] })
+  onTestFinished(site.stop)
+  const app = site.app as unknown as Application
+  const runWith = (token: string, ...args: string[]) => cluster(...args, '--url', site.url, '--token', token)
+  const run = (...args: string[]) => runWith(site.token, 'app', ...args, ...module)
+  const reader = (await runWith(site.token, 'token', 'create', 'ci', '--read', 'app')).out.trim()
+  await insert(app, Old, { ...oldStates(['ann', 'bob']), cem: { mail: 'ANN' } })
+  await expect.poll(() => dump(app)).toContainEqual(expect.objectContaining({ key: '/~initial-state/users' }))
+
+  const before = await dump(app)
+  for (const token of [reader, site.token]) {
+    expect(await runWith(token, 'app', 'check', ...module)).toEqual({
+      code: 4,
+      out: 'users: 3 checked, 3 to migrate\nusers email: duplicate values (duplicate): 1\n  "ann", "cem": these actors have the same value\n',
+      err: expect.stringContaining('found 1 problem'),
+    })
+  }
+  expect(await run('check', '--ignore', 'state,duplicate')).toMatchObject({ code: 0 })
+  for (const mistake of [['--ignore', 'duplicates'], ['usres']])
+    expect(await run('check', ...mistake)).toMatchObject({ code: 2 })
+  expect(await run('migrate')).toMatchObject({
+    code: 1,
+    err: expect.stringMatching(/also after a rollback.*member n1 defines users with version 1 .*--force/s),
+  })
+  expect(await runWith(reader, 'app', 'migrate', '--force', ...module)).toMatchObject({ code: 2 })
+  expect(await dump(app)).toEqual(before)
+
+  app.wiring.registry.actors.set('users', User)
+  expect(await run('migrate')).toMatchObject({
+    code: 4,
+    out: expect.stringContaining('3 stored, 3 rewritten'),
+  })
+  await app.get(User, 'cem').set({ email: 'cem' })
+  expect(await run('migrate', 'users')).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(
+      /email is enforced.*delete the branches of migrate for version 1, if.*client.*backup/s,
+    ),
+  })
+  expect(JSON.parse((await run('check', '--json')).out)).toEqual({
+    problems: [],
+    checked: [{ type: 'users', count: 3, outdated: 0 }],
+    unchecked: [],
+  })
+})
+
+test('[MG13] a check that reaches no cluster exits with 1', async () => {
+  const site = await startOrders(1)
+  await site.stop()
+  expect(await cluster('app', 'check', ...module, '--url', site.url, '--token', site.token)).toMatchObject({
+    code: 1,
+  })
+})
