@@ -157,6 +157,16 @@ test('[MG7] [MG10] [MG11] rows that fail stay unchanged, and keep their branch a
     expect(await rows()).toEqual(before)
   }))
 
+test('[MG7] the result of a faulty migrate does not replace the state', () =>
+  deploy({}, async ({ connect }) => {
+    await insert(connect({ actors: [Old] }), Old, oldStates(['ann']))
+    const inPlace = (user: object): object => Object.assign(user, { email: new Map() })
+    for (const migrate of [async () => ({ email: 'ann' }), () => undefined, inPlace]) {
+      const app = connect({ actors: [userWith({ migrate, schema: {}, index: {} })] })
+      expect(keysByKind(await app.migrate())).toEqual({ migration: ['ann'] })
+    }
+  }))
+
 test('[MG7] [MG11] a rejected write and a duplicate are reported', () =>
   run({}, async (app, old, { connect }) => {
     await insert(old, Old, { ann: { mail: 'x' }, bob: { mail: 'X' } })

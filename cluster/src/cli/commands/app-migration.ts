@@ -64,10 +64,9 @@ async function migrate(types: readonly string[], options: Options): Promise<void
   const { loadDefinitions } = await import('./actor-module.ts')
   const { actors } = await loadDefinitions(options.module, types)
   if (actors.length === 0) throw new Failure('there is no actor type to migrate', exitCode.usage)
-  for (const { type, definition } of actors.filter(({ definition }) => (definition.version ?? 1) > 1))
-    printError(
-      `note: code before version ${definition.version} cannot read rewritten ${type}, also after a rollback`,
-    )
+  printError(
+    'note: older code cannot read an actor with a higher version or a converted array, also after a rollback',
+  )
   const outcome =
     'the migration did not finish; actors that it has rewritten stay so, and the same command continues it'
   const result = await withClient(options, actors, outcome, (app, common) =>
