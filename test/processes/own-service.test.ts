@@ -34,6 +34,7 @@ const pages = [
   'how-to/connect',
   'how-to/testing',
   'how-to/changing-code',
+  'how-to/check-and-migrate',
 ]
 /** These sections run in jest.test.ts, nextjs.test.ts, rename-field.test.ts and cluster/examples/workflows/patterns.test.ts. */
 const testedElsewhere = [
@@ -228,6 +229,7 @@ test('a new version takes over, one process after the other', async () => {
   await restart('n3')
   await restart('n1')
   await follow('how-to/changing-code')
+  await follow('how-to/check-and-migrate')
 })
 
 test('a lost disk is filled by the others, and a backup brings back everything', async () => {
