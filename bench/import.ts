@@ -1,4 +1,7 @@
-/** `synod import` of a CSV file, compared with a client that writes the same rows. Each gets a new cluster. */
+/**
+ * `synod import` of a CSV file, compared with a client that writes the same rows. Each gets a new cluster. The imported actors
+ * are then checked and migrated.
+ */
 import { createWriteStream } from 'node:fs'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
@@ -36,9 +39,13 @@ export async function benchImport({
     await pipeline(csvLines(rows), createWriteStream(file))
     for (const kind of importParts.filter(one => parts.includes(one))) {
       progress(`import: ${kind}`)
-      const ours = await timeOnNewCluster(kind, urls => importFile(file, kind, urls, rows))
+      const ours = await onNewCluster(kind, async urls => {
+        const seconds = await secondsOf(() => importFile(file, kind, urls, rows))
+        if (kind === 'actors') figures.push(...(await migrationFigures(urls, rows, seconds, folder)))
+        return seconds
+      })
       progress(`import: ${kind}, by ${callers} callers`)
-      const peer = await timeOnNewCluster(kind, urls => runCallers({ kind, urls, rows }))
+      const peer = await onNewCluster(kind, urls => secondsOf(() => runCallers({ kind, urls, rows })))
       figures.push({
         what: kind,
         ours: { rate: rows / ours },
@@ -80,17 +87,44 @@ async function importFile(
   if (JSON.parse(output).created !== rows) throw new Error(`the import is incomplete: ${output}`)
 }
 
+/** `app check` and `app migrate` of the imported actors. The members keep the earlier version, hence `--force`. */
+async function migrationFigures(
+  [url = '']: readonly string[],
+  rows: number,
+  importSeconds: number,
+  folder: string,
+): Promise<Figure[]> {
+  const module = ['--module', join(import.meta.dirname, 'loads/next-customer.ts')]
+  const rateOf = async (...args: string[]): Promise<number> =>
+    rows /
+    (await secondsOf(() =>
+      run(process.execPath, [heapFlag, clusterProgram, ...args, '--url', url], { timeoutMs }),
+    ))
+  const exported = { name: 'export', rate: await rateOf('export', '--output', join(folder, 'export.ndjson')) }
+  const checked = { rate: await rateOf('app', 'check', ...module) }
+  const migrated = { rate: await rateOf('app', 'migrate', '--force', ...module) }
+  return [
+    { what: 'app check', ours: checked, peer: exported, floor: { ratio: 0.5 } },
+    {
+      what: 'app migrate',
+      ours: migrated,
+      peer: { name: 'import', rate: rows / importSeconds },
+      floor: { ratio: 0.7 },
+    },
+  ]
+}
+
 async function runCallers(load: ImportLoad): Promise<void> {
   const client = keepScript(loadScript, [heapFlag])
   await client.ask(load, timeoutMs).finally(client.stop)
 }
 
-async function timeOnNewCluster(
+async function onNewCluster(
   kind: ImportKind,
-  work: (urls: readonly string[]) => Promise<void>,
+  work: (urls: readonly string[]) => Promise<number>,
 ): Promise<number> {
   const { urls, stop } = await (kind === 'keys' ? startCluster() : startMembers())
-  return secondsOf(() => work(urls)).finally(stop)
+  return work(urls).finally(stop)
 }
 
 async function startCluster(): Promise<Started> {

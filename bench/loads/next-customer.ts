@@ -1,0 +1,12 @@
+/** The next version of the import benchmark's actors, for `synod app check` and `synod app migrate`. */
+import { actor } from '../../cluster/src/app/index.ts'
+
+export const Customer = actor({
+  type: 'customers',
+  version: 2,
+  state: () => ({ name: '', email: '', cents: 0, active: false }),
+  migrate: ({ balance, ...rest }: { name: string; email: string; balance: number; active: boolean }) => ({
+    ...rest,
+    cents: 100 * balance,
+  }),
+})
