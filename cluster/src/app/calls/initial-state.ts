@@ -17,20 +17,20 @@ import { valuesEqual } from '../model/values/value.ts'
 import type { Store } from '../store/store.ts'
 import { recordedVersions, recordRows, type VersionRecord, withDefinition } from './version-record.ts'
 
-/** With `isDryRun`, it records nothing. */
+/** A field that holds the current time must differ from its sample. */
+const sampleDelayMs = 2
+
 export async function checkInitialStates(
   store: Store,
   actors: readonly Actor[],
   caller: Caller,
   report: (message: string) => void,
-  isDryRun = false,
 ): Promise<void> {
   const samples = actors.map(actor => ({ actor, sample: initialStateOf(actor) }))
   const hasRows = async (start: string): Promise<boolean> =>
     (await store.scan(start, undefined, caller, 1)).entries.length > 0
   const hasOlderData = (await hasRows('')) && !(await hasRows(initialStateKey('')))
-  // A field that holds the current time must differ from its sample.
-  await store.environment.sleep(2)
+  await store.environment.sleep(sampleDelayMs)
   const check = async (actor: Actor, sample: InitialState): Promise<Attempt<undefined>> => {
     const rows = recordRows(actor.type)
     const found = (await store.read(rows, caller)) as readonly [Found, Found]
@@ -50,9 +50,18 @@ export async function checkInitialStates(
         ? []
         : [{ op: 'put', ...row, value: encodeRecord(record), version }]
     })
-    return { result: undefined, operations: isDryRun ? [] : operations }
+    return { result: undefined, operations }
   }
   await Promise.all(
     samples.map(({ actor, sample }) => untilCommitted(() => check(actor, sample), store.committer(caller))),
   )
+}
+
+/** The warnings that a member would log if it started with this definition. It records nothing. */
+export async function previewWarnings(store: Store, actor: Actor, caller: Caller): Promise<string[]> {
+  const sample = initialStateOf(actor)
+  const [found] = await store.readRows([recordRows(actor.type)[0]], caller)
+  await store.environment.sleep(sampleDelayMs)
+  const stored = decodeRecord<InitialStateRecord | null>(found?.value ?? null)
+  return warningsFor(actor, compare(actor, sample, stored, false))
 }

@@ -122,3 +122,28 @@ test('[SC4] the record of 0.5.0 supplies the defaults, before and after a member
     await start(app, third())
     expect(await visibilityIn(connect({ actors: [] }), third())).toBe('private')
   }))
+
+test('[SC1, MG2, MG6] check and migrate use the defaults, and check reports the warnings of a start', () =>
+  deploy({ actors: [] }, async ({ members, connect }) => {
+    const [app] = members
+    await createAnn(app)
+    await start(app, second())
+    const client = connect({ actors: [] })
+    const { problems } = await client.check({ actors: [profiles(() => ({ name: 0, isPrivate: true }))] })
+    expect(problems).toMatchObject([{ kind: 'definition', examples: [{ message: expect.stringContaining('name was a string') }] }])
+    const isPrivate = { '~standard': { version: 1, vendor: 'test', validate: (value: { visibility: string }) => value.visibility === 'private' ? { value } : { issues: [{ message: 'public' }] } } }
+    const Checked = profiles(third().definition.state, { ...third().definition, schema: { state: isPrivate } })
+    expect((await client.check({ actors: [Checked] })).problems).toEqual([])
+    const type = third()
+    for (const member of members) await start(member, type)
+    expect((await connect({ actors: [type] }).migrate()).types).toMatchObject([{ rewritten: 1 }])
+    const Plain = profiles(type.definition.state, { version: 2 })
+    expect(await visibilityIn(connect({ actors: [] }), Plain)).toBe('private')
+  }))
+
+test('[AP35] an async migrate fails the call, instead of giving the initial state', () =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    await createAnn(app)
+    const type = await start<Profile>(app, second({ version: 2, migrate: async (old: object) => old }))
+    await expect(app.get(type, 'ann').update({})).rejects.toThrow('migrate of profiles is synchronous')
+  }))

@@ -1,4 +1,5 @@
 /** [MG1 to MG5] `app.check`: reads all data with given definitions, and changes nothing. */
+import { previewWarnings } from '../calls/initial-state.ts'
 import { isConstraintKey } from '@synod/actors'
 import { type Actor, byType } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
@@ -53,7 +54,8 @@ const maxUncheckedTypes = 100
 
 export async function check(ports: CheckPorts, options: DataCheckOptions = {}): Promise<DataCheck> {
   requireKnownOptions('check', options, ['actors', 'runs', ...scanOptionNames])
-  const { actors = [...ports.registry.actors.values()], runs = [...ports.registry.sagas.values()] } = options
+  const { actors: given = [...ports.registry.actors.values()], runs = [...ports.registry.sagas.values()] } = options
+  const actors = given.map(actor => ports.registry.bind(actor))
   const scanner = new Scanner(ports, options, 'checking')
   const checker = new Checker(ports, scanner, actors, runs)
   return await scanner.run(actors, () => checker.run())
@@ -99,11 +101,15 @@ class Checker {
 
   /** The problems of a type as a whole, which depend on no row. */
   async #checkDefinition(actor: Actor): Promise<void> {
+    const subject = { kind: 'definition', type: actor.type } as const
     try {
       stateOf(actor, '', undefined)
     } catch (error) {
-      this.#problems.add({ kind: 'definition', type: actor.type }, [], error)
+      return this.#problems.add(subject, [], error)
     }
+    const { store } = this.#ports.lists
+    for (const warning of await this.#scanner.call(caller => previewWarnings(store, actor, caller)))
+      this.#problems.add(subject, [], warning)
   }
 
   #visit(row: ScannedRow): Promise<void> | undefined {

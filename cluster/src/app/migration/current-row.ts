@@ -1,5 +1,4 @@
 /** [MG2, MG6] Converts a stored row to the form that this code writes. It runs no method and no timer. */
-import { isAsyncFunction } from 'node:util/types'
 import type { Operation } from '@synod/actors'
 import { type Json, usageError } from '@synod/runtime/protocol'
 import { checkValueSizes } from '../../client/size-limits.ts'
@@ -27,9 +26,6 @@ export interface CurrentRow {
 export function currentRow(actor: Actor, key: string, found: ScannedRow, unique: () => string): CurrentRow {
   const storedRow = decodeRow(found.value as unknown as Row)
   if (isPresent(actor, storedRow)) return { storedRow, row: storedRow, puts: [], bytes: 0 }
-  // Its promise has none of the fields, so the actor would be overwritten with the initial state.
-  if (isAsyncFunction(actor.definition.migrate))
-    throw usageError(`migrate of ${actor.type} must not be async`)
   const collections = new CollectionWrites(actor, key, unique)
   const migrated = isOlderPlaceholder(actor, storedRow)
     ? { ...storedRow, ...rowOf(actor, migratedState(actor, found.key, undefined) as Json, {}) }

@@ -1,4 +1,5 @@
 /** [MG12] The requests of one call of `check` or `migrate`: passes over the keyspace, retries, and progress reports. */
+import { loadDefaults } from '../calls/version-record.ts'
 import { milliseconds } from '@synod/runtime/protocol'
 import { AccessDenied, DefiniteError, IndefiniteError, Refused, Unavailable } from '../../client/errors.ts'
 import type { Found } from '../../client/optimistic-retry.ts'
@@ -70,6 +71,9 @@ export class Scanner {
   /** Requests that are still in flight when `work` fails are not retried. */
   async run<Result>(actors: readonly Actor[], work: () => Promise<Result>): Promise<Result> {
     try {
+      for (const actor of actors)
+        if (actor.earlierDefaults?.isLoaded === false)
+          await this.call(async caller => loadDefaults(this.#ports.lists.store, actor, caller))
       if (this.#options.onProgress !== undefined)
         for (const actor of actors) this.#total += await this.#count(actor)
       return await work()

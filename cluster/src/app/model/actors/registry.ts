@@ -64,6 +64,11 @@ export class Registry {
     return this.#ports.bind(given)
   }
 
+  /** [SC3] Unlike `prefer`, it never lets the definition replace the registered one. */
+  bind<Type extends Actor>(given: Type): Type {
+    return this.#ports.bind(given)
+  }
+
   #resolve<Type extends Defined>(given: Type): Type | DefinitionConflict | undefined {
     const current = this.#current(given)
     if (current === undefined || this.#accepted.has(given)) return current as Type | undefined

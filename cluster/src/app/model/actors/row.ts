@@ -1,5 +1,5 @@
 /** The row of an actor: its state, the version of the state's form, and its timers. */
-import { type Json, SynodError, usageError } from '@synod/runtime/protocol'
+import { type Json, SynodError, synchronous, usageError } from '@synod/runtime/protocol'
 import { clusterLine } from '../../../config/command.ts'
 import { collectionsOf, withLengths, withoutCollections } from '../collections/fields.ts'
 import { type Heads, headIn } from '../collections/format.ts'
@@ -77,7 +77,8 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
   }
   const copy = copyValue(row.state) as object
   const state =
-    form === version || migrate === undefined ? copy : migrate(asShown(actor, row, copy) as never, form)
+    form === version || migrate === undefined ? copy : // A promise has none of the fields, so the actor would get the initial state.
+ synchronous(migrate(asShown(actor, row, copy) as never, form), 'migrate of ', type)
   const former = counterIn(actor, state)
   if (former !== undefined) {
     throw usageError(
