@@ -276,7 +276,7 @@ export const trees: Readonly<Record<string, SourceTree>> = {
       verify: { holds: 'consistency checks', imports: ['process', 'backup', 'node/status'] },
       import: { holds: 'import of exports, NDJSON and CSV', imports: [...belowLibrary, 'app', 'verify'] },
       export: {
-        holds: 'NDJSON export',
+        holds: 'export as NDJSON and SQLite',
         imports: ['process', 'config', 'backup', 'app', 'import/checkpoint.ts'],
       },
       overview: {

@@ -47,3 +47,10 @@ export function parseExport(text: string): readonly RowLine[] {
   )
   return rows
 }
+
+/** The backup of an application, with these rows in its keyspace. */
+export function applicationBackupOf(rows: Record<string, unknown>): BackupFrame[] {
+  return Array.from(backupOf({ app: rows as Record<string, Json> }), frame =>
+    frame.type === 'begin' ? { ...frame, cluster: 'app' } : frame,
+  )
+}

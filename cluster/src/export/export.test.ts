@@ -6,7 +6,7 @@ import { collect } from '../backup/collect.ts'
 import type { BackupFrame, Begin } from '../backup/format.ts'
 import { loadGroupStates, replay } from '../backup/group-states.ts'
 import { withScratch } from '../backup/scratch.ts'
-import { backupOf, streamOf, toArray } from './export.fixture.ts'
+import { applicationBackupOf, backupOf, streamOf, toArray } from './export.fixture.ts'
 import { exportLines, writeLines } from './ndjson.ts'
 
 const rowsOf = (frames: BackupFrame[], keyspaces?: string[]) =>
@@ -80,9 +80,7 @@ test('[XP7] buffered signals and erasures are counted, without the names of tena
     'a/orders': { state: { $signals: [{ name: 'paid' }, { name: 'sent' }] } },
     'acme/#erasure': { state: { phase: 'deleting' } },
   }
-  const frames = Array.from(backupOf({ app }), frame =>
-    frame.type === 'begin' ? { ...frame, cluster: 'app' } : frame,
-  )
+  const frames = applicationBackupOf(app)
   const [header] = await toArray(exportLines(await loadGroupStates(streamOf(frames))))
   expect(header).toMatchObject({
     omitted: { bufferedSignals: 2, unfinishedErasures: 1 },

@@ -55,20 +55,24 @@ export interface ExportSummary {
   readonly rows: number
 }
 
+export function isApplication({ begin }: GroupStates): boolean {
+  // `join` always uses this cluster name.
+  return begin.cluster === 'app'
+}
+
 /** Throws `Failure` before the first line if a keyspace does not exist. */
 export async function* exportLines(
   copies: GroupStates,
   options: ExportOptions = {},
 ): AsyncGenerator<ExportLine> {
-  // `join` always uses this cluster name.
-  const isApplication = copies.begin.cluster === 'app'
-  const header = headerOf(copies, isApplication, options)
+  const hasActors = isApplication(copies)
+  const header = headerOf(copies, options)
   yield header
   const isWorkflowEntry = workflowEntryFilter(copies)
   let rows = 0
   for (const { keyspace, key, value, version, clockMs } of rowsIn(copies, header.keyspaces)) {
     if (isCheckpointKey(key)) continue
-    const actor = isApplication && keyspace === actorKeyspace ? actorNameOf(key) : undefined
+    const actor = hasActors && keyspace === actorKeyspace ? actorNameOf(key) : undefined
     if (
       actor !== undefined &&
       (isMarkerKey(key) ||
@@ -106,11 +110,7 @@ export async function writeLines(
   throw new Error('the export has no header or no end marker')
 }
 
-function headerOf(
-  copies: GroupStates,
-  isApplication: boolean,
-  { keyspaces, warnings = [] }: ExportOptions,
-): Header {
+function headerOf(copies: GroupStates, { keyspaces, warnings = [] }: ExportOptions): Header {
   const { begin } = copies
   const existing = keyspacesOf(begin.map).toSorted()
   const unknown = keyspaces?.find(name => !existing.includes(name))
@@ -120,7 +120,7 @@ function headerOf(
   const selected = existing.filter(name => keyspaces?.includes(name) ?? true)
   const { omitted, warnings: unfinished } = findOmissions(
     copies,
-    isApplication && selected.includes(actorKeyspace),
+    isApplication(copies) && selected.includes(actorKeyspace),
   )
   return {
     type: 'header',

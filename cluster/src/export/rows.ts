@@ -21,6 +21,19 @@ export function* rowsIn({ groups, keys }: GroupStates, keyspaces: readonly strin
   }
 }
 
+/** The rows of a transactional keyspace whose keys start with `prefix`, which must end with a slash. */
+export function* rowsUnder(
+  { groups }: GroupStates,
+  keyspace: string,
+  prefix: string,
+): Generator<readonly [suffix: string, value: Row['value']]> {
+  const start = `${keyspace}/${prefix}`
+  for (const { store } of groups.values()) {
+    for (const [item, stored] of store.table('v').scan(start, `${start.slice(0, -1)}0`))
+      yield [item.slice(start.length), (stored as Pick<Row, 'value'>).value]
+  }
+}
+
 /** The value of a row in a transactional keyspace, or undefined if there is none. */
 export function valueIn({ groups }: GroupStates, keyspace: string, key: string): Row['value'] | undefined {
   for (const { store } of groups.values()) {

@@ -260,8 +260,14 @@ export const commands: readonly ListedCommand[] = [
   {
     name: 'export',
     chapter: 'Applications and data',
-    summary: 'export a consistent snapshot of a cluster or backup as NDJSON',
+    summary: 'export a consistent snapshot of a cluster or backup as NDJSON or SQLite',
     load: async () => (await import('./export.ts')).exportData,
+  },
+  {
+    name: 'sql',
+    chapter: 'Applications and data',
+    summary: 'run a read-only SQL statement on a copy of the data',
+    load: async () => (await import('./sql.ts')).sql,
   },
   {
     name: 'import',

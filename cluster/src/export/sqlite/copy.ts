@@ -1,0 +1,156 @@
+/** [XP13, XP14] A SQLite copy of the data: a new one in a temporary file, or one that was kept. */
+import { closeSync, mkdtempSync, openSync, readSync, rmSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import Database from 'better-sqlite3'
+import { temporaryFolder } from '../../backup/scratch.ts'
+import { codeOf, exitCode, Failure } from '../../process/failure.ts'
+import type { Header } from '../ndjson.ts'
+import type { SqlValue } from './values.ts'
+
+/** "Synx" in ASCII. It distinguishes an export from other SQLite files, such as those of a node. */
+const applicationId = 0x53796e78
+const applicationIdOffset = 68
+const magic = 'SQLite format 3\0'
+const chunkBytes = 1 << 20
+
+const setup = `
+  PRAGMA journal_mode = OFF;
+  PRAGMA synchronous = OFF;
+  PRAGMA locking_mode = EXCLUSIVE;
+  PRAGMA cache_size = -49152;
+  PRAGMA application_id = ${applicationId};
+  BEGIN;
+  CREATE TABLE _export (format INTEGER NOT NULL, cluster TEXT NOT NULL, timeline TEXT NOT NULL, at TEXT NOT NULL, warnings TEXT NOT NULL);`
+
+export interface Result {
+  readonly columns: readonly string[]
+  /** Runs the statement. Integers are bigints. */
+  readonly rows: Iterable<readonly SqlValue[]>
+}
+
+/** Does not read from a pipe. */
+export function fileKind(path: string): 'export' | 'database' | 'other' {
+  if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return 'other'
+  const header = Buffer.alloc(applicationIdOffset + 4)
+  const descriptor = openSync(path, 'r')
+  try {
+    readSync(descriptor, header)
+  } finally {
+    closeSync(descriptor)
+  }
+  if (header.toString('latin1', 0, magic.length) !== magic) return 'other'
+  return header.readUInt32BE(applicationIdOffset) === applicationId ? 'export' : 'database'
+}
+
+export class Copy {
+  readonly database: Database.Database
+
+  constructor(database: Database.Database) {
+    this.database = database
+  }
+
+  static open(file: string): Copy {
+    return new Copy(new Database(file, { readonly: true, fileMustExist: true }))
+  }
+
+  describe(): Pick<Header, 'at' | 'warnings'> {
+    return withFailures('the copy cannot be read', () => {
+      const row = this.database.prepare<[], { at: string; warnings: string }>('SELECT * FROM _export').get()
+      if (row === undefined) throw new Error('the table _export is empty')
+      return { at: row.at, warnings: JSON.parse(row.warnings) }
+    })
+  }
+
+  /** Throws `Failure` unless `text` is one statement that returns rows, and cannot write. */
+  query(text: string): Result {
+    const { database } = this
+    database.unsafeMode(false).pragma('query_only = ON')
+    const tables = database
+      .prepare("SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB '_*' ORDER BY name")
+      .pluck()
+    const hint = `\nthe tables are: ${withFailures('the copy cannot be read', () => tables.all().join(', ') || 'none')}`
+    const statement = withFailures('invalid statement', () => database.prepare(text), exitCode.usage, hint)
+    // SQLite counts ATTACH and most settings as read-only, but they return no rows.
+    if (!statement.readonly || !statement.reader)
+      throw new Failure('the statement must be a read-only query, such as SELECT', exitCode.usage)
+    function* rows(): Generator<readonly SqlValue[]> {
+      try {
+        yield* statement.raw().safeIntegers().iterate() as Iterable<SqlValue[]>
+      } catch (error) {
+        throw new Failure(`the statement failed: ${(error as Error).message}`)
+      }
+    }
+    return { columns: statement.columns().map(({ name }) => name), rows: rows() }
+  }
+
+  close(): void {
+    this.database.close()
+  }
+}
+
+/** Its file has no name, so it ends with the process. */
+export class TemporaryCopy extends Copy {
+  readonly #descriptor: number
+
+  constructor() {
+    const { database, descriptor } = openUnnamed()
+    super(database)
+    this.#descriptor = descriptor
+  }
+
+  commit({ cluster, timeline, at, warnings }: Header): void {
+    this.database
+      .prepare('INSERT INTO _export VALUES (1, ?, ?, ?, ?)')
+      .run(cluster, timeline, at.replace('T', ' '), JSON.stringify(warnings))
+    this.database.exec('COMMIT')
+  }
+
+  /** The bytes of the committed file. */
+  async *chunks(): AsyncGenerator<Uint8Array> {
+    for (let position = 0; ; ) {
+      const chunk = Buffer.allocUnsafe(chunkBytes)
+      const length = readSync(this.#descriptor, chunk, 0, chunkBytes, position)
+      if (length === 0) return
+      position += length
+      yield chunk.subarray(0, length)
+    }
+  }
+
+  override close(): void {
+    super.close()
+    closeSync(this.#descriptor)
+  }
+}
+
+function openUnnamed(): { readonly database: Database.Database; readonly descriptor: number } {
+  const folder = mkdtempSync(join(temporaryFolder(), 'synod-export-'))
+  const path = join(folder, 'copy')
+  try {
+    const descriptor = openSync(path, 'wx+', 0o600)
+    // The default mode lets neither the journal be turned off, nor the schema be written.
+    return { descriptor, database: new Database(path).unsafeMode().exec(setup) }
+  } finally {
+    rmSync(folder, { recursive: true })
+  }
+}
+
+/** Turns a full or failing disk into a `Failure` with its remedy. Returns any other error unchanged. */
+export function explainCopyError(error: unknown): unknown {
+  if (!/^SQLITE_(FULL|IOERR)/.test(codeOf(error))) return error
+  return new Failure(
+    `cannot use ${temporaryFolder()} for the SQLite copy (${(error as Error).message}): set TMPDIR to a folder with more free space`,
+  )
+}
+
+function withFailures<Value>(
+  subject: string,
+  work: () => Value,
+  code: number = exitCode.failed,
+  hint = '',
+): Value {
+  try {
+    return work()
+  } catch (error) {
+    throw new Failure(`${subject}: ${(error as Error).message}${hint}`, code)
+  }
+}
