@@ -1,18 +1,21 @@
 /** The output of an export: a header, the rows, and an end marker (docs/reference/data-formats.md). */
 
 import { isConstraintKey } from '@synod/actors'
+import type { Json } from '@synod/runtime/protocol'
 import { actorIn, keyspace as actorKeyspace, rowKey } from '../app/model/actors/keys.ts'
 import { isRow } from '../app/model/actors/row.ts'
 import { isMarkerKey, parseEntryKey } from '../app/model/collections/format.ts'
 import { isErasureKey } from '../app/model/erasure/marker-format.ts'
 import { internalTypes } from '../app/model/internal-types.ts'
 import { isJournalState } from '../app/model/sagas/journal-format.ts'
+import { tag } from '../app/model/values/tags.ts'
 import { salvageWarnings, timelineName } from '../backup/format.ts'
 import type { GroupStates } from '../backup/group-states.ts'
 import { keyspacesOf } from '../config/stored-layout.ts'
 import { isCheckpointKey } from '../import/checkpoint.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { printable } from '../text/printable.ts'
+import { recordedDefaults } from './defaults.ts'
 import { findOmissions, type Omitted } from './omissions.ts'
 import { type Row, rowsIn, valueIn } from './rows.ts'
 
@@ -27,6 +30,8 @@ export interface Header {
   readonly warnings: readonly string[]
   /** [XP7] Missing if nothing was counted. */
   readonly omitted?: Omitted
+  /** [XP16] By actor type, with tags. Missing if none are recorded. */
+  readonly defaults?: Json
 }
 
 interface ActorName {
@@ -118,10 +123,9 @@ function headerOf(copies: GroupStates, { keyspaces, warnings = [] }: ExportOptio
     throw new Failure(`there is no keyspace "${unknown}": use ${existing.join(', ')}`, exitCode.usage)
   }
   const selected = existing.filter(name => keyspaces?.includes(name) ?? true)
-  const { omitted, warnings: unfinished } = findOmissions(
-    copies,
-    isApplication(copies) && selected.includes(actorKeyspace),
-  )
+  const hasActors = isApplication(copies) && selected.includes(actorKeyspace)
+  const { omitted, warnings: unfinished } = findOmissions(copies, hasActors)
+  const defaults = hasActors ? recordedDefaults(copies) : {}
   return {
     type: 'header',
     format: 1,
@@ -131,6 +135,7 @@ function headerOf(copies: GroupStates, { keyspaces, warnings = [] }: ExportOptio
     keyspaces: selected,
     warnings: [...new Set([...warnings, ...salvageWarnings(begin), ...unfinished])],
     ...(Object.keys(omitted).length > 0 && { omitted }),
+    ...(Object.keys(defaults).length > 0 && { defaults: tag(defaults) }),
   }
 }
 

@@ -1,11 +1,13 @@
 /** [IM2] Stages the lines of an export (docs/reference/data-formats.md), and joins the rows of each actor into one record. */
+
 import { shopKeyspaces } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { z } from 'zod'
 import { carried } from '../app/groups/layout.ts'
+import { defaultsFor, type VersionDefaults } from '../app/model/actors/earlier-defaults.ts'
 import { actorIn, keyspace as actorKeyspace, rowKey } from '../app/model/actors/keys.ts'
-import { isFields, isRow } from '../app/model/actors/row.ts'
-import { isTaggedRow, stateVersionOf } from '../app/model/actors/row-encoding.ts'
+import { isFields, isRow, type Row, withDefaults } from '../app/model/actors/row.ts'
+import { decodeRow, encodeRow, isTaggedRow, stateVersionOf } from '../app/model/actors/row-encoding.ts'
 import { type EntryName, parseEntryKey } from '../app/model/collections/format.ts'
 import { isShopValue } from '../node/socket/shop-import.ts'
 import { socketLimits } from '../node/socket/socket-codes.ts'
@@ -41,7 +43,19 @@ const headerSchema = z.object({
   format: z.literal(1),
   keyspaces: z.array(z.string()),
   warnings: z.array(z.string()).default([]),
+  defaults: z.unknown().optional(),
 })
+const defaultsSchema = z.record(
+  z.string(),
+  z.array(
+    z.object({
+      version: z.int(),
+      fields: z.custom<VersionDefaults['fields']>(isFields),
+      excluded: z.array(z.string()),
+      coversEarlier: z.boolean(),
+    }),
+  ),
+)
 const count = z.int().min(0)
 const headsSchema = z.record(
   z.string(),
@@ -63,6 +77,11 @@ export class ExportRows {
   readonly #cluster: Cluster
   readonly #selection: ExportSelection
   readonly #reporter: Reporter
+  /** [XP16] By type: the defaults of the source, and the version that the target runs. */
+  readonly #defaults = new Map<
+    string,
+    { versions: readonly VersionDefaults[]; targetVersion?: number | undefined }
+  >()
   #expected: 'header' | 'row' | 'nothing' = 'header'
   #rows = 0
   #declaredRows: unknown
@@ -76,6 +95,18 @@ export class ExportRows {
     this.#cluster = cluster
     this.#selection = selection
     this.#reporter = reporter
+  }
+
+  /** Pauses after the header, to ask the target for the versions of its types. */
+  async *withTargetVersions<Line>(chunks: AsyncIterable<Line[]>): AsyncGenerator<Line[]> {
+    for await (const lines of chunks) {
+      if (this.#expected === 'header') {
+        yield lines.splice(0, 1)
+        for (const [type, entry] of this.#defaults)
+          entry.targetVersion = (await this.#cluster.initialState(type))?.version
+      }
+      yield lines
+    }
   }
 
   /** Throws `InvalidRow` or `Failure`. */
@@ -105,6 +136,10 @@ export class ExportRows {
       throw invalidInput(
         `the export has no keyspace ${excerpt(unknown)}: --keyspace selects from ${header.keyspaces.join(', ')}`,
       )
+    const { data: defaults } = defaultsSchema.safeParse(untagInput(header.defaults ?? {}))
+    if (defaults === undefined) throw invalidInput(`line ${line}: "defaults" in the header is invalid`)
+    if (this.#cluster.isApplication)
+      for (const [type, versions] of Object.entries(defaults)) this.#defaults.set(type, { versions })
     for (const warning of header.warnings) this.#reporter.warning(`the export reports: ${warning}`)
     this.#expected = 'row'
   }
@@ -179,7 +214,21 @@ export class ExportRows {
     this.#pendingSagas += value.outbox?.length ?? 0
     const sourceMs = typeof clockMs === 'number' ? clockMs : this.#selection.sourceUptimeMs
     if (value.timers !== undefined && sourceMs === undefined) this.#withoutClock += 1
-    return { ...owner, value: carried(value, -(sourceMs ?? 0)), actor: {} }
+    return { ...owner, value: carried(this.#withDefaults(type, value), -(sourceMs ?? 0)), actor: {} }
+  }
+
+  /** [XP16] */
+  #withDefaults(type: string, stored: Json & Row): Json & Row {
+    const { versions = [], targetVersion } = this.#defaults.get(type) ?? {}
+    const version = stateVersionOf(stored)
+    if (versions.length === 0 || version === targetVersion) return stored
+    const row = decodeRow<Row>(stored)
+    const state = withDefaults(
+      row.state as object,
+      row,
+      defaultsFor(versions, version, Number.POSITIVE_INFINITY),
+    )
+    return state === row.state ? stored : (encodeRow({ ...row, state: state as Json }) as Json & Row)
   }
 
   /** Returns the counter names of the type. */

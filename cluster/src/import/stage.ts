@@ -190,8 +190,11 @@ async function stageExport(
     'an export',
   )
   const exported = new ExportRows(staging, cluster, options, reporter)
-  const { invalid, lastLine } = await forEachRow(rows, context, maxProblems, (fields, line) =>
-    exported.add(fields, line),
+  const { invalid, lastLine } = await forEachRow(
+    exported.withTargetVersions(rows),
+    context,
+    maxProblems,
+    (fields, line) => exported.add(fields, line),
   )
   exported.requireEnd(lastLine)
   if (invalid > 0) throw invalidInput(`the export has ${counted(invalid, 'invalid row')}`)

@@ -8,9 +8,9 @@ import { convert } from '../../export/sqlite/convert.ts'
 import { type Copy, explainCopyError, TemporaryCopy } from '../../export/sqlite/copy.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { isStdout } from '../data-output.ts'
+import { loadDefinitions } from './actor-module.ts'
 import { explainSystemError, protectBackup, writeExport } from './export-output.ts'
 import { loadSnapshot, type SourceOptions } from './export-source.ts'
-import { loadActors } from './sql-module.ts'
 import { restoreDefaultSignals } from './sql-signals.ts'
 
 /** Also writes the copy to `output`, if that is given. The caller must close the copy. */
@@ -23,7 +23,8 @@ export async function createCopy(
   let copy: TemporaryCopy | undefined
   try {
     if (output !== undefined && !isStdout(output)) await checkOutput(resolve(output))
-    const actors = options.module === undefined ? undefined : await loadActors(options.module)
+    const actors =
+      options.module === undefined ? undefined : (await loadDefinitions(options.module, [])).actors
     if (actors !== undefined) restoreDefaultSignals()
     const snapshot = await loadSnapshot(backup, options, scratch)
     copy = new TemporaryCopy()

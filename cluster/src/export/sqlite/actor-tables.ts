@@ -1,8 +1,8 @@
 /** [XP8, XP11] Converts the rows of one actor type. They may arrive in any order. */
 import { errorMessage } from '@synod/runtime/errors'
-import { type InitialStateRecord, initialStateOf } from '../../app/calls/initial-state.ts'
 import { storedHeads } from '../../app/inspection/summary.ts'
 import type { Actor } from '../../app/model/actors/definition.ts'
+import { type InitialStateRecord, initialStateOf } from '../../app/model/actors/initial-state.ts'
 import { rowKey } from '../../app/model/actors/keys.ts'
 import { isFields, isRow, migratedState, type Row, stateOf } from '../../app/model/actors/row.ts'
 import { decodeRow, stateVersionOf } from '../../app/model/actors/row-encoding.ts'

@@ -1,14 +1,17 @@
 /** [XP8] Fills a SQLite database with the rows of an export, in one pass. */
+
 import type { Database } from 'better-sqlite3'
-import { type InitialStateRecord, initialStateKey } from '../../app/calls/initial-state.ts'
 import { isApplicationType } from '../../app/inspection/summary.ts'
 import type { Actor } from '../../app/model/actors/definition.ts'
+import { withEarlierDefaults } from '../../app/model/actors/earlier-defaults.ts'
+import { type InitialStateRecord, initialStateKey } from '../../app/model/actors/initial-state.ts'
 import { keyspace as actorKeyspace, rowKey } from '../../app/model/actors/keys.ts'
 import type { EntryName } from '../../app/model/collections/format.ts'
 import { decodeRecord } from '../../app/model/values/tags.ts'
 import { salvageWarnings } from '../../backup/format.ts'
 import type { GroupStates } from '../../backup/group-states.ts'
 import { listed } from '../../text/format.ts'
+import { recordedDefaults } from '../defaults.ts'
 import {
   type ExportOptions,
   type ExportSummary,
@@ -73,7 +76,13 @@ class Converter {
   constructor(copies: GroupStates, tables: Tables, actors: readonly Actor[] | undefined) {
     this.#copies = copies
     this.#tables = tables
-    this.#actors = actors && new Map(actors.map(actor => [actor.type, actor]))
+    const defaults = new Map(actors && Object.entries(recordedDefaults(copies)))
+    const bound = actors?.map(given => {
+      const actor = withEarlierDefaults(given, copies)
+      actor.earlierDefaults?.load(defaults.get(actor.type) ?? [])
+      return actor
+    })
+    this.#actors = bound && new Map(bound.map(actor => [actor.type, actor]))
   }
 
   /** Creates the tables that must exist even without rows. Call it before the first `add`. */

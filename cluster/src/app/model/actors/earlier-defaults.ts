@@ -57,11 +57,11 @@ export function without(fields: Fields, names: readonly string[]): Fields {
 
 const copies = new WeakMap<object, WeakMap<Actor, Actor>>()
 
-/** The copy of a definition for the process that has these replicas. A definition without `migrate` needs none. */
-export function withEarlierDefaults<Type extends Actor>(actor: Type, replicas: object): Type {
+/** The copy of a definition for one source of data, such as the replicas of a process. One without `migrate` needs none. */
+export function withEarlierDefaults<Type extends Actor>(actor: Type, source: object): Type {
   if (actor.definition.migrate === undefined || actor.isInternal) return actor
-  const own = copies.get(replicas) ?? new WeakMap<Actor, Actor>()
+  const own = copies.get(source) ?? new WeakMap<Actor, Actor>()
   const copy = own.get(actor) ?? { ...actor, earlierDefaults: new EarlierDefaults() }
-  copies.set(replicas, own.set(actor, copy).set(copy, copy))
+  copies.set(source, own.set(actor, copy).set(copy, copy))
   return copy as Type
 }

@@ -10,6 +10,7 @@ import { asJson } from '../values/tags.ts'
 import { type Captured, capture, copyValue, isDate } from '../values/value.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
+import type { Fields } from './earlier-defaults.ts'
 import { keyspace } from './keys.ts'
 import { decodeRow, stateVersionOf } from './row-encoding.ts'
 
@@ -77,8 +78,14 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
   }
   const copy = copyValue(row.state) as object
   const state =
-    form === version || migrate === undefined ? copy : // A promise has none of the fields, so the actor would get the initial state.
- synchronous(migrate(asShown(actor, row, copy) as never, form), 'migrate of ', type)
+    form === version || migrate === undefined
+      ? copy
+      : // A promise has none of the fields, so the actor would get the initial state.
+        synchronous(
+          migrate(withDefaults(copy, row, actor.earlierDefaults?.of(actor, form)) as never, form),
+          'migrate of ',
+          type,
+        )
   const former = counterIn(actor, state)
   if (former !== undefined) {
     throw usageError(
@@ -92,12 +99,12 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
   return state === copy ? state : (storableState(actor, state) as object)
 }
 
-/** [SC1] Adds the defaults that the code of the row's version showed. A collection has left the state, so it gets none. */
-function asShown(actor: Actor, { form = 1, collections }: Row, state: object): object {
-  const defaults = Object.entries(actor.earlierDefaults?.of(actor, form) ?? {}).filter(
+/** [SC1] Returns `state` itself if it lacks none of the defaults. A collection has left the state, so it gets none. */
+export function withDefaults(state: object, { collections }: Row, defaults: Fields = {}): object {
+  const missing = Object.entries(defaults).filter(
     ([name]) => !Object.hasOwn(state, name) && headIn(collections, name) === undefined,
   )
-  return defaults.length === 0 ? state : { ...(copyValue(Object.fromEntries(defaults)) as object), ...state }
+  return missing.length === 0 ? state : { ...(copyValue(Object.fromEntries(missing)) as object), ...state }
 }
 
 /** [AP37] The `kv` commands can write anything anywhere. */

@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest'
+import { actor } from '../app/index.ts'
+import { encodeRecord } from '../app/model/values/tags.ts'
+import { loadGroupStates } from '../backup/group-states.ts'
+import { clusterWith, staged } from '../import/import.fixture.ts'
+import { applicationBackupOf, streamOf, toArray } from './export.fixture.ts'
+import { exportLines } from './ndjson.ts'
+import { convert } from './sqlite/convert.ts'
+import { TemporaryCopy } from './sqlite/copy.ts'
+
+const fields = { name: '', isPrivate: true, since: new Date(0) }
+const backup = () =>
+  loadGroupStates(
+    streamOf(
+      applicationBackupOf({
+        '/~initial-state/profiles': { version: 2, latest: { fields: { visibility: '' }, counters: {} } },
+        '/~versions/profiles': encodeRecord({
+          versions: [{ version: 1, fields, excluded: [], coversEarlier: true }],
+        }),
+        'ann/profiles': { state: { name: 'Ann' } },
+      }),
+    ),
+  )
+
+test.each([
+  [1, { state: { name: 'Ann' } }],
+  [
+    2,
+    expect.objectContaining({
+      state: { name: 'Ann', isPrivate: true, since: { $date: '1970-01-01T00:00:00.000Z' } },
+    }),
+  ],
+])('[XP16] an import into version %i keeps the state that the source showed', async (version, row) => {
+  const text = (await toArray(exportLines(await backup()))).map(line => `${JSON.stringify(line)}\n`).join('')
+  const initialState = async () => ({ version, latest: { fields: {}, counters: {} } }) as never
+  const { values } = await staged(text, {}, { ...clusterWith('app'), initialState })
+  expect(values).toEqual({ 'ann/profiles': row })
+})
+
+test('[XP11, SC1] a SQLite export migrates with the recorded defaults', async ({ onTestFinished }) => {
+  const Profile = actor({
+    type: 'profiles',
+    version: 2,
+    state: () => ({ visibility: '' }),
+    migrate: ({ isPrivate }: typeof fields) => ({ visibility: isPrivate ? 'private' : 'public' }),
+  })
+  const copy = new TemporaryCopy()
+  onTestFinished(() => copy.close())
+  await convert(await backup(), copy.database, { actors: [Profile as never] })
+  expect(copy.database.prepare('select visibility from profiles').pluck().all()).toEqual(['private'])
+})
