@@ -110,10 +110,10 @@ export class SizeCluster {
     return join(this.options.checkout ?? join(import.meta.dirname, '../..'), path)
   }
 
-  /** Runs `synod verify` with the sources and the heap limit of the members. */
-  verify(...args: readonly string[]): Promise<string> {
+  /** Runs `synod` with the sources and the heap limit of the members. */
+  cli(...args: readonly string[]): Promise<string> {
     const program = [`--max-old-space-size=${this.options.heapMb}`, this.#source('cluster/src/cli/main.ts')]
-    return run(process.execPath, [...program, 'verify', ...args], { timeoutMs })
+    return run(process.execPath, [...program, ...args], { timeoutMs })
   }
 
   async start(options: StartOptions = {}, started: readonly string[] = names): Promise<void> {

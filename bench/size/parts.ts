@@ -1,5 +1,5 @@
 /** The measurements of the size benchmark on library processes. */
-import { writeFileSync } from 'node:fs'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { count, type Figure, type Measured } from '../figures/figure.ts'
 import { percentile, type Value } from '../figures/value.ts'
@@ -119,8 +119,22 @@ async function verify({ large, report }: SizeRun): Promise<void> {
   const cluster = await large()
   const secretFile = join(cluster.folder, 'secret')
   writeFileSync(secretFile, secret, { mode: 0o600 })
-  const ours = await secondsOf(() => cluster.verify('--url', cluster.url('n1'), '--secret-file', secretFile))
+  const ours = await secondsOf(() =>
+    cluster.cli('verify', '--url', cluster.url('n1'), '--secret-file', secretFile),
+  )
   report({ what: 'verify of the cluster', ours, unit: 's' }, peakRss('after verify', await cluster.usage()))
+}
+
+async function exportBackup({ large, report }: SizeRun): Promise<void> {
+  const cluster = await large()
+  const [backup, output] = [join(cluster.folder, 'export.synod'), join(cluster.folder, 'export')]
+  await cluster.call('n1', 'backup', backup)
+  const timeOf = (format: string): Promise<number> =>
+    secondsOf(() => cluster.cli('export', backup, '--format', format, '--output', output))
+  const peer = { name: 'NDJSON', value: await timeOf('ndjson') }
+  const goal = Number((2 * peer.value).toFixed(2))
+  report({ what: 'export to SQLite', ours: await timeOf('sqlite'), unit: 's', peer, goal })
+  for (const file of [backup, output]) rmSync(file)
 }
 
 async function queries(sizeRun: SizeRun): Promise<void> {
@@ -173,6 +187,7 @@ export const libraryParts: Readonly<Record<string, (sizeRun: SizeRun) => Promise
   memory,
   start,
   verify,
+  export: exportBackup,
   queries,
   keys,
 }

@@ -31,7 +31,7 @@ async function backup(cluster: SizeCluster): Promise<Result[]> {
     },
     {
       what: 'verify of the backup',
-      ours: await secondsOf(() => cluster.verify(file)),
+      ours: await secondsOf(() => cluster.cli('verify', file)),
       unit: 's',
       speedup: 5,
     },
