@@ -134,7 +134,7 @@ test('[XP12, XP13] a failure names its cause, and changes no file', async () => 
   await fails(1, 'missing: there is no such file', ...sqlite, '-o', join(folder, 'missing/a.db'))
   await fails(
     2,
-    'exports no actor',
+    'exports no definition',
     ...sqlite,
     '-o',
     copy,
