@@ -393,6 +393,21 @@ describe.each([1, maxWrites + 50])('[BA9] a user with %i dependents who stops ma
   )
 })
 
+test('[BA9] repeating a deletion by ID removes the dependents that a failed batch has left', () =>
+  alone(async app => {
+    const db = adapterOf(app)
+    await add(db, 'user', { id: 'ann' })
+    await Promise.all(Array.from({ length: maxWrites + 50 }, () => add(db, 'note', { owner: 'ann' })))
+    const transaction = app.transaction.bind(app)
+    vi.spyOn(app, 'transaction')
+      .mockImplementationOnce(transaction)
+      .mockRejectedValueOnce(new Error('planned'))
+    const user = { model: 'user', where: by('id', 'ann') }
+    await expect(db.delete(user)).rejects.toThrow(IndefiniteError)
+    await db.delete(user)
+    expect(await db.count({ model: 'note' })).toBe(0)
+  }))
+
 test('the guide shows the code of the auction', () => {
   const read = (path: string) =>
     readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8').replace(/^ +/gm, '')

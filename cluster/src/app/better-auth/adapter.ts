@@ -122,7 +122,7 @@ function operations({ storage, tables, newId, newBuffer, getFieldName }: Operati
     }
   }
 
-  /** [BA9] Without a transaction, a crash would leave rows that refer to a deleted one, and that no retry finds. */
+  /** [BA9] Without a transaction, a crash would leave rows that refer to a deleted one. */
   async function deleteRows(model: string, where: Conditions, isSingle: boolean): Promise<Row[]> {
     const table = tableOf(model)
     if (storage instanceof BufferedStorage || table.referencedBy.length === 0)
@@ -132,6 +132,8 @@ function operations({ storage, tables, newId, newBuffer, getFieldName }: Operati
       const commit = (batch: readonly Row[]): Promise<(Applied | undefined)[]> =>
         deleteAtomically(model, batch, where)
       const deleted = await inBatches(rows, commit, rowsPerDeletion)
+      // An earlier deletion of this row may have failed between its batches.
+      if (rows.length === 0 && isById(where)) await cascade(storage, model, [{ id: where[0]?.value }])
       if (!isSingle || rows.length === deleted.length) return deleted.map(({ before }) => before as Row)
     }
   }
@@ -245,6 +247,10 @@ function operations({ storage, tables, newId, newBuffer, getFieldName }: Operati
 function rethrowForBetterAuth(error: unknown): never {
   if (error instanceof UniqueViolation || error instanceof RecordExists) error.cause = { code: '23505' }
   throw error
+}
+
+function isById([first, second]: Conditions): boolean {
+  return first?.field === 'id' && (first.operator ?? 'eq') === 'eq' && second === undefined
 }
 
 function assign(fields: Row): Change {
