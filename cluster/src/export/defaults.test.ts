@@ -3,6 +3,7 @@ import { actor } from '../app/index.ts'
 import { encodeRecord } from '../app/model/values/tags.ts'
 import { loadGroupStates } from '../backup/group-states.ts'
 import { clusterWith, staged } from '../import/import.fixture.ts'
+import { recordedDefaults } from './defaults.ts'
 import { applicationBackupOf, streamOf, toArray } from './export.fixture.ts'
 import { exportLines } from './ndjson.ts'
 import { convert } from './sqlite/convert.ts'
@@ -35,6 +36,13 @@ test.each([
   const initialState = async () => ({ version, latest: { fields: {}, counters: {} } }) as never
   const { values } = await staged(text, {}, { ...clusterWith('app'), initialState })
   expect(values).toEqual({ 'ann/profiles': row })
+})
+
+test('[XP16] an import into the source leaves the rows as they are', async () => {
+  const text = (await toArray(exportLines(await backup()))).map(line => `${JSON.stringify(line)}\n`).join('')
+  const defaults = async () => recordedDefaults(await backup()).profiles ?? []
+  const { values } = await staged(text, {}, { ...clusterWith('app'), defaults })
+  expect(values).toEqual({ 'ann/profiles': { state: { name: 'Ann' } } })
 })
 
 test('[XP11, SC1] a SQLite export migrates with the recorded defaults', async ({ onTestFinished }) => {

@@ -9,6 +9,7 @@ import { actorIn, keyspace as actorKeyspace, rowKey } from '../app/model/actors/
 import { isFields, isRow, type Row, withDefaults } from '../app/model/actors/row.ts'
 import { decodeRow, encodeRow, isTaggedRow, stateVersionOf } from '../app/model/actors/row-encoding.ts'
 import { type EntryName, parseEntryKey } from '../app/model/collections/format.ts'
+import { valuesEqual } from '../app/model/values/value.ts'
 import { isShopValue } from '../node/socket/shop-import.ts'
 import { socketLimits } from '../node/socket/socket-codes.ts'
 import { counted } from '../text/format.ts'
@@ -53,6 +54,7 @@ const defaultsSchema = z.record(
       fields: z.custom<VersionDefaults['fields']>(isFields),
       excluded: z.array(z.string()),
       coversEarlier: z.boolean(),
+      addedTo: z.record(z.string(), z.array(z.string())).default({}),
     }),
   ),
 )
@@ -68,6 +70,12 @@ export function isExportLine(fields: Fields): boolean {
   return fields.type === 'row' && 'keyspace' in fields && 'value' in fields
 }
 
+interface TypeDefaults {
+  readonly source: readonly VersionDefaults[]
+  target: readonly VersionDefaults[]
+  targetVersion?: number | undefined
+}
+
 export class ExportRows {
   /** The rows that the selection omits. */
   excluded = 0
@@ -77,11 +85,8 @@ export class ExportRows {
   readonly #cluster: Cluster
   readonly #selection: ExportSelection
   readonly #reporter: Reporter
-  /** [XP16] By type: the defaults of the source, and the version that the target runs. */
-  readonly #defaults = new Map<
-    string,
-    { versions: readonly VersionDefaults[]; targetVersion?: number | undefined }
-  >()
+  /** By actor type. */
+  readonly #defaults = new Map<string, TypeDefaults>()
   #expected: 'header' | 'row' | 'nothing' = 'header'
   #rows = 0
   #declaredRows: unknown
@@ -102,8 +107,10 @@ export class ExportRows {
     for await (const lines of chunks) {
       if (this.#expected === 'header') {
         yield lines.splice(0, 1)
-        for (const [type, entry] of this.#defaults)
+        for (const [type, entry] of this.#defaults) {
           entry.targetVersion = (await this.#cluster.initialState(type))?.version
+          entry.target = await this.#cluster.defaults(type)
+        }
       }
       yield lines
     }
@@ -139,7 +146,8 @@ export class ExportRows {
     const { data: defaults } = defaultsSchema.safeParse(untagInput(header.defaults ?? {}))
     if (defaults === undefined) throw invalidInput(`line ${line}: "defaults" in the header is invalid`)
     if (this.#cluster.isApplication)
-      for (const [type, versions] of Object.entries(defaults)) this.#defaults.set(type, { versions })
+      for (const [type, versions] of Object.entries(defaults))
+        this.#defaults.set(type, { source: versions, target: [] })
     for (const warning of header.warnings) this.#reporter.warning(`the export reports: ${warning}`)
     this.#expected = 'row'
   }
@@ -217,17 +225,15 @@ export class ExportRows {
     return { ...owner, value: carried(this.#withDefaults(type, value), -(sourceMs ?? 0)), actor: {} }
   }
 
-  /** [XP16] */
+  /** [XP16] A default that the target has recorded too is left out, so that an import into the source finds identical rows. */
   #withDefaults(type: string, stored: Json & Row): Json & Row {
-    const { versions = [], targetVersion } = this.#defaults.get(type) ?? {}
+    const { source = [], target = [], targetVersion } = this.#defaults.get(type) ?? {}
     const version = stateVersionOf(stored)
-    if (versions.length === 0 || version === targetVersion) return stored
+    if (source.length === 0 || version === targetVersion) return stored
+    const [shown, known] = [source, target].map(all => defaultsFor(all, version, Number.POSITIVE_INFINITY))
+    const needed = Object.entries(shown ?? {}).filter(([name, value]) => !valuesEqual(value, known?.[name]))
     const row = decodeRow<Row>(stored)
-    const state = withDefaults(
-      row.state as object,
-      row,
-      defaultsFor(versions, version, Number.POSITIVE_INFINITY),
-    )
+    const state = withDefaults(row.state as object, row, Object.fromEntries(needed))
     return state === row.state ? stored : (encodeRow({ ...row, state: state as Json }) as Json & Row)
   }
 

@@ -55,7 +55,13 @@ export function exportOf(rows: readonly object[], keyspace = 'app'): string {
 
 export function clusterWith(keyspace: string): Cluster {
   const map = initialMap({ nodes: [nodeId('n1')], keyspaces: { [keyspace]: { shards: 1, replicas: 1 } } })
-  return { map, isApplication: keyspace === 'app', supportsTags: true, initialState: async () => undefined }
+  return {
+    map,
+    isApplication: keyspace === 'app',
+    supportsTags: true,
+    initialState: async () => undefined,
+    defaults: async () => [],
+  }
 }
 
 /** A `Failure` becomes the last of the `messages`, and leaves `result` undefined. */

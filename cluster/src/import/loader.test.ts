@@ -51,6 +51,7 @@ async function load(
     ...real,
     commit,
     initialState: real.initialState.bind(real),
+    defaults: real.defaults.bind(real),
     read: real.read.bind(real),
     fewKeys: real.fewKeys.bind(real),
     clockMs: real.clockMs.bind(real),

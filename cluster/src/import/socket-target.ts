@@ -1,8 +1,11 @@
 /** A cluster or an application, reached through the client socket. That needs only keyspace permissions. */
+
 import { type Operation, type RoutesAnswer, type ShardMap, transactionLimits } from '@synod/actors'
 import { supports } from '@synod/runtime/protocol'
 import { nanoid } from 'nanoid'
+import { recordedVersions, recordRows } from '../app/calls/version-record.ts'
 import type { MemberResponse } from '../app/groups/remote/client-protocol.ts'
+import type { VersionDefaults } from '../app/model/actors/earlier-defaults.ts'
 import { type InitialStateRecord, initialStateKey } from '../app/model/actors/initial-state.ts'
 import { keyspace as actorKeyspace } from '../app/model/actors/keys.ts'
 import type { ClusterTime } from '../app/model/environment.ts'
@@ -64,6 +67,12 @@ export class SocketTarget implements Target {
   async initialState(type: string): Promise<InitialStateRecord | undefined> {
     const [found] = await withRetries(this.#retry, () => this.read(actorKeyspace, [initialStateKey(type)]))
     return decodeRecord<InitialStateRecord | undefined>(found?.value ?? undefined)
+  }
+
+  async defaults(type: string): Promise<readonly VersionDefaults[]> {
+    const keys = recordRows(type).map(({ key }) => key)
+    const [initialState, versions] = await withRetries(this.#retry, () => this.read(actorKeyspace, keys))
+    return recordedVersions(initialState?.value ?? null, versions?.value ?? null)
   }
 
   async read(keyspace: string, names: readonly string[]): Promise<readonly Found[]> {

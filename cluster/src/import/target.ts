@@ -1,6 +1,8 @@
 /** What an import needs from a cluster, and how it retries. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Operation, ShardMap } from '@synod/actors'
+import type { VersionDefaults } from '../app/model/actors/earlier-defaults.ts'
 import type { InitialStateRecord } from '../app/model/actors/initial-state.ts'
 import { isTaggedRow } from '../app/model/actors/row-encoding.ts'
 import type { Found } from '../client/optimistic-retry.ts'
@@ -16,6 +18,8 @@ export interface Cluster {
   readonly supportsTags: boolean
   /** [AP82] Undefined if no process has recorded the type. */
   initialState(type: string): Promise<InitialStateRecord | undefined>
+  /** [SC1] What each version of the type has shown for the fields that a state lacks. */
+  defaults(type: string): Promise<readonly VersionDefaults[]>
 }
 
 /** Each call is one attempt. It throws `Retryable`, or `Failure` if another attempt would fail too. */

@@ -168,9 +168,16 @@ test('[IX2] an index that must wait is built only afterwards, and does not delay
   const replica = new Replica(1_100)
   const position = vi.fn((name: string) => name)
   let mustWait = true
-  replica.definitions = [{ ...byRemainder(2, false), position, mustWait: () => mustWait }, byRemainder(2, true)]
+  replica.definitions = [
+    { ...byRemainder(2, false), position, mustWait: () => mustWait },
+    byRemainder(2, true),
+  ]
   while (replica.step() === 'building');
-  expect([replica.step(), replica.index('pure').isReady, position.mock.calls]).toEqual(['background', true, []])
+  expect([replica.step(), replica.index('pure').isReady, position.mock.calls]).toEqual([
+    'background',
+    true,
+    [],
+  ])
   mustWait = false
   while (replica.step() !== 'idle');
   expect(position).toHaveBeenCalledTimes(990)

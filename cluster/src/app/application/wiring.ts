@@ -205,7 +205,7 @@ export class Wiring {
     this.registry = new Registry({
       warn,
       replaced: () => {
-        this.#loadDefaultsForIndexes()
+        this.#preloadDefaults()
         ports.onReplaced?.()
       },
       bind: actor => withEarlierDefaults(actor, replicas),
@@ -436,13 +436,13 @@ export class Wiring {
     }
     if (ports.started === undefined) startTimers()
     else void ports.started.then(startTimers)
-    this.#loadDefaultsForIndexes()
+    this.#preloadDefaults()
   }
 
   /** [AP91] Adds or replaces definitions. */
   define(actors: readonly Actor[], sagas?: readonly Saga[]): void {
     this.#register(actors, sagas)
-    this.#loadDefaultsForIndexes()
+    this.#preloadDefaults()
   }
 
   #register(actors: readonly Actor[], sagas: readonly Saga[] = []): void {
@@ -450,12 +450,11 @@ export class Wiring {
     this.registry.register([...actors, ...sagas])
   }
 
-  /** [SC3] A call loads the defaults that it needs, but an index build has no caller. */
-  #loadDefaultsForIndexes(): void {
+  /** [SC3] A call loads the defaults that it needs, but an index build has no caller, and a read with `maxAgeMs` may have no quorum. */
+  #preloadDefaults(): void {
     const { store } = this
-    if (this.#ports.access !== undefined) return
     for (const actor of this.registry.actors.values()) {
-      if (actor.earlierDefaults?.isLoaded !== false || actor.definition.index === undefined) continue
+      if (actor.earlierDefaults?.isLoaded !== false) continue
       void runStartupCheck(
         async () => loadDefaults(store, actor, { dueAt: store.environment.nowMs() + checkTimeoutMs }),
         this.#warn,

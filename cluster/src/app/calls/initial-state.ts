@@ -36,9 +36,9 @@ export async function checkInitialStates(
     const found = (await store.read(rows, caller)) as readonly [Found, Found]
     const [initialState, versions] = found
     const stored = decodeRecord<InitialStateRecord | null>(initialState.value)
-    const comparison = compare(actor, sample, stored, hasOlderData)
+    const known = recordedVersions(initialState.value, versions.value, actor)
+    const comparison = compare(actor, sample, stored, hasOlderData, known)
     for (const warning of warningsFor(actor, comparison)) report(warning)
-    const known = recordedVersions(initialState.value, versions.value)
     const records: readonly [InitialStateRecord, VersionRecord] = [
       withUniqueIndexes(comparison.record, actor, stored),
       { versions: withDefinition(known, actor, initialStateOf(actor), sample) },
@@ -60,8 +60,12 @@ export async function checkInitialStates(
 /** The warnings that a member would log if it started with this definition. It records nothing. */
 export async function previewWarnings(store: Store, actor: Actor, caller: Caller): Promise<string[]> {
   const sample = initialStateOf(actor)
-  const [found] = await store.readRows([recordRows(actor.type)[0]], caller)
+  const [initialState, versions] = (await store.readRows(recordRows(actor.type), caller)) as readonly [
+    Found,
+    Found,
+  ]
   await store.environment.sleep(sampleDelayMs)
-  const stored = decodeRecord<InitialStateRecord | null>(found?.value ?? null)
-  return warningsFor(actor, compare(actor, sample, stored, false))
+  const stored = decodeRecord<InitialStateRecord | null>(initialState.value)
+  const known = recordedVersions(initialState.value, versions.value, actor)
+  return warningsFor(actor, compare(actor, sample, stored, false, known))
 }

@@ -44,14 +44,7 @@ function next(release: Release, kind: string, choice: number): Release {
   if (kind === 'index') return { ...release, indexed: at }
   if (kind === 'version') return { ...release, version: version + 1 }
   if (kind === 'add') {
-    const name = `f${fields.length}`
-    // The type of `migrate` requires every field in its result.
-    const added = { version, convert: (state: State) => ({ [name]: defaultOf(fields.length), ...state }) }
-    return {
-      ...release,
-      fields: [...fields, { name, scale: 1 }],
-      migrations: migrations.length > 0 ? [...migrations, added] : [],
-    }
+    return { ...release, fields: [...fields, { name: `f${fields.length}`, scale: 1 }] }
   }
   const { name, scale } = fields[at] as Field
   const changed = kind === 'rename' ? { name: `${name}r`, scale } : { name, scale: 2 * scale }

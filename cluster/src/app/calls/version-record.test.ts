@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { type Actor, actor, collection } from '../index.ts'
 import { keyspace } from '../model/actors/keys.ts'
@@ -23,9 +23,13 @@ const third = (version = 2) =>
 type Profile = ReturnType<typeof third>
 
 /** What a member does when it starts with this definition. */
-async function start<Type extends Actor>(app: Application, type: Type): Promise<Type> {
+async function start<Type extends Actor>(
+  app: Application,
+  type: Type,
+  warnings: string[] = [],
+): Promise<Type> {
   app.wiring.define([type])
-  await app.wiring.checkInitialStates(() => undefined)
+  await app.wiring.checkInitialStates(warning => warnings.push(warning))
   return type
 }
 
@@ -130,9 +134,21 @@ test('[SC1, MG2, MG6] check and migrate use the defaults, and check reports the 
     await start(app, second())
     const client = connect({ actors: [] })
     const { problems } = await client.check({ actors: [profiles(() => ({ name: 0, isPrivate: true }))] })
-    expect(problems).toMatchObject([{ kind: 'definition', examples: [{ message: expect.stringContaining('name was a string') }] }])
-    const isPrivate = { '~standard': { version: 1, vendor: 'test', validate: (value: { visibility: string }) => value.visibility === 'private' ? { value } : { issues: [{ message: 'public' }] } } }
-    const Checked = profiles(third().definition.state, { ...third().definition, schema: { state: isPrivate } })
+    expect(problems).toMatchObject([
+      { kind: 'definition', examples: [{ message: expect.stringContaining('name was a string') }] },
+    ])
+    const isPrivate = {
+      '~standard': {
+        version: 1,
+        vendor: 'test',
+        validate: (value: { visibility: string }) =>
+          value.visibility === 'private' ? { value } : { issues: [{ message: 'public' }] },
+      },
+    }
+    const Checked = profiles(third().definition.state, {
+      ...third().definition,
+      schema: { state: isPrivate },
+    })
     expect((await client.check({ actors: [Checked] })).problems).toEqual([])
     const type = third()
     for (const member of members) await start(member, type)
@@ -147,3 +163,64 @@ test('[AP35] an async migrate fails the call, instead of giving the initial stat
     const type = await start<Profile>(app, second({ version: 2, migrate: async (old: object) => old }))
     await expect(app.get(type, 'ann').update({})).rejects.toThrow('migrate of profiles is synchronous')
   }))
+
+test.each([
+  ['passes it on', (old: object) => ({ ...old }), []],
+  [
+    'drops it',
+    ({ name }: { name: string }) => ({ name }),
+    [expect.stringContaining('migrate does not return isPrivate')],
+  ],
+])('[SC1, SC5] a field is added beside a migrate that %s', (_, migrate, expected) =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    const warnings: string[] = []
+    await createAnn(app)
+    await start(
+      app,
+      profiles(() => ({ name: '' }), { version: 2, migrate }),
+      warnings,
+    )
+    await start(app, second({ version: 2, migrate }), warnings)
+    expect(warnings).toEqual(expected)
+    expect(await visibilityIn(app, await start(app, third(3)))).toBe('private')
+  }),
+)
+
+test('[SC2] the defaults of a version that was rolled back do not replace those of the running one', () =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    await createAnn(app)
+    for (const type of [second(), profiles(() => ({ name: '', isPrivate: false }), { version: 2 }), second()])
+      await start(app, type)
+    expect(await visibilityIn(app, await start(app, third(3)))).toBe('private')
+  }))
+
+test('[SC4] a sample of 0.5.0 that may be random is not used, and causes a warning', () =>
+  deploy({ actors: [] }, async ({ members: [app], environment }) => {
+    await createAnn(app)
+    await start(
+      app,
+      profiles(() => ({ name: '', token: Math.random(), locale: 'en' }), { initialStateRevision: 2 }),
+    )
+    const asReleased = [{ op: 'delete', keyspace, key: `${versionRecordPrefix}profiles` }] as const
+    await app.wiring.store.commitAlone(asReleased, { dueAt: environment.nowMs() + 10_000 }, false)
+    const warnings: string[] = []
+    const migrate = (old: object) => ({ name: Object.keys(old).sort().join(), locale: 'en' })
+    const type = profiles(() => ({ name: '', locale: 'en' }), {
+      version: 2,
+      migrate,
+      initialStateRevision: 2,
+    })
+    expect((await app.read(await start<Profile>(app, type, warnings), 'ann')).state.name).toBe('locale,name')
+    expect(warnings).toEqual([expect.stringContaining('migrate gets no default for token')])
+  }))
+
+test('[SC3] a read with maxAgeMs needs no quorum, even as the first use of a type', () => {
+  const type = profiles(() => ({ name: '' }), { version: 2, migrate: (old: object) => old }) as Profile
+  return deploy({ actors: [type] }, async ({ members: [app, other], environment }) => {
+    await other.get(type, 'ann').create({ name: 'Ann' })
+    await environment.sleep(2_000)
+    const readRows = vi.spyOn(app.wiring.store, 'readRows')
+    expect((await app.read(type, 'ann', { maxAgeMs: 60_000 })).state.name).toBe('Ann')
+    expect(readRows).not.toHaveBeenCalled()
+  })
+})

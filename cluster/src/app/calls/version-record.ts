@@ -1,18 +1,22 @@
 /** [SC1 to SC4] The replicated record of each version's defaults. Its key belongs to no actor, and earlier releases ignore it. */
+
 import type { Json } from '@synod/runtime/protocol'
 import type { OnKey } from '../../client/optimistic-retry.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { type VersionDefaults, without } from '../model/actors/earlier-defaults.ts'
 import {
+  fieldsAddedAfterMigrate,
   type InitialState,
   type InitialStateRecord,
   initialStateKey,
+  initialStateOf,
   varyingFields,
 } from '../model/actors/initial-state.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import { collectionsOf } from '../model/collections/fields.ts'
 import type { Caller } from '../model/environment.ts'
 import { decodeRecord } from '../model/values/tags.ts'
+import { isDate, valuesEqual } from '../model/values/value.ts'
 import type { Store } from '../store/store.ts'
 
 export type VersionRecord = { readonly versions: readonly VersionDefaults[] }
@@ -27,16 +31,34 @@ export function recordRows(type: string): readonly [initialState: OnKey, version
   ]
 }
 
-/** [SC4] Members of 0.5.0 record only the initial state of the latest version, so that record completes the other one. */
-export function recordedVersions(initialState: Json, versionRecord: Json): readonly VersionDefaults[] {
+/**
+ * [SC4] Members of 0.5.0 record only the initial state of the latest version, so that record completes the other one. It has one
+ * sample of each default, which is used only if it cannot be random: if it is blank, or the same in `actor`.
+ */
+export function recordedVersions(
+  initialState: Json,
+  versionRecord: Json,
+  actor?: Actor,
+): readonly VersionDefaults[] {
   const { versions = [] } = decodeRecord<VersionRecord | null>(versionRecord) ?? {}
   const released = decodeRecord<InitialStateRecord | null>(initialState)
   if (released === null) return versions
   const { version, latest } = released
+  const current = actor && initialStateOf(actor).fields
+  const fixed = Object.entries(latest.fields).filter(
+    ([name, value]) => isBlank(value) || valuesEqual(value, current?.[name]),
+  )
   const known = versions.find(entry => entry.version === version)
   const { excluded = Object.keys(latest.counters), coversEarlier = false } = known ?? {}
-  const fields = { ...without(latest.fields, excluded), ...known?.fields }
-  return replaced(versions, { version, fields, excluded, coversEarlier })
+  const fields = { ...without(Object.fromEntries(fixed), excluded), ...known?.fields }
+  const entry = { ...known, version, fields, excluded, coversEarlier }
+  return known === undefined ? [...versions, entry] : versions.with(versions.indexOf(known), entry)
+}
+
+function isBlank(value: unknown): boolean {
+  if (isDate(value)) return value.getTime() === 0
+  if (typeof value === 'object' && value !== null) return Object.values(value).every(isBlank)
+  return !value || value === true
 }
 
 /** The versions once this definition has started. `sample` is an earlier evaluation of `latest`. */
@@ -53,22 +75,22 @@ export function withDefinition(
   const earlier = known?.excluded.filter(name => !Object.hasOwn(latest.fields, name)) ?? []
   const excluded = [...new Set([...own, ...earlier])].sort()
   const fields = without({ ...known?.fields, ...latest.fields }, excluded)
-  return replaced(versions, { version, fields, excluded, coversEarlier: migrate === undefined })
-}
-
-function replaced(versions: readonly VersionDefaults[], entry: VersionDefaults): VersionDefaults[] {
-  const others = versions.filter(({ version }) => version !== entry.version)
-  return [...others, entry].sort((a, b) => a.version - b.version)
+  const addedTo: Record<number, readonly string[]> = { ...known?.addedTo }
+  for (const [from, names] of Object.entries(fieldsAddedAfterMigrate(actor, latest, versions)))
+    addedTo[Number(from)] = [...new Set([...(addedTo[Number(from)] ?? []), ...names])]
+  const entry = { version, fields, excluded, coversEarlier: migrate === undefined, addedTo }
+  return [...versions.filter(other => other !== known), entry]
 }
 
 /** [SC3] Returns a promise if the states of this definition cannot be migrated yet. */
 export function loadDefaults(
   store: Pick<Store, 'readRows'>,
-  { type, earlierDefaults }: Actor,
+  actor: Actor,
   caller: Caller,
 ): Promise<void> | undefined {
+  const { type, earlierDefaults } = actor
   if (earlierDefaults === undefined || earlierDefaults.isLoaded) return undefined
   return store.readRows(recordRows(type), caller).then(([initialState, versions]) => {
-    earlierDefaults.load(recordedVersions(initialState?.value ?? null, versions?.value ?? null))
+    earlierDefaults.load(recordedVersions(initialState?.value ?? null, versions?.value ?? null, actor))
   })
 }

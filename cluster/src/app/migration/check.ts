@@ -1,6 +1,7 @@
 /** [MG1 to MG5] `app.check`: reads all data with given definitions, and changes nothing. */
-import { previewWarnings } from '../calls/initial-state.ts'
+
 import { isConstraintKey } from '@synod/actors'
+import { previewWarnings } from '../calls/initial-state.ts'
 import { type Actor, byType } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
@@ -54,7 +55,8 @@ const maxUncheckedTypes = 100
 
 export async function check(ports: CheckPorts, options: DataCheckOptions = {}): Promise<DataCheck> {
   requireKnownOptions('check', options, ['actors', 'runs', ...scanOptionNames])
-  const { actors: given = [...ports.registry.actors.values()], runs = [...ports.registry.sagas.values()] } = options
+  const { actors: given = [...ports.registry.actors.values()], runs = [...ports.registry.sagas.values()] } =
+    options
   const actors = given.map(actor => ports.registry.bind(actor))
   const scanner = new Scanner(ports, options, 'checking')
   const checker = new Checker(ports, scanner, actors, runs)

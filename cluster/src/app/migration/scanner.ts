@@ -1,9 +1,10 @@
 /** [MG12] The requests of one call of `check` or `migrate`: passes over the keyspace, retries, and progress reports. */
-import { loadDefaults } from '../calls/version-record.ts'
+
 import { milliseconds } from '@synod/runtime/protocol'
 import { AccessDenied, DefiniteError, IndefiniteError, Refused, Unavailable } from '../../client/errors.ts'
 import type { Found } from '../../client/optimistic-retry.ts'
 import { Pace, type TimeSlicer } from '../budget/time-slices.ts'
+import { loadDefaults } from '../calls/version-record.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { NewerState } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'

@@ -213,13 +213,18 @@ test('[OQ10] the background pass also corrects an index that was built before it
 
 test('[OQ10] an index is rebuilt if more actors have become readable than a query checks', () => {
   const settings: { limit?: { value: number } } = {}
-  const Late = above(0, { index: { above: ({ n }: { n: number }) => n > (settings.limit as { value: number }).value } })
+  const Late = above(0, {
+    index: { above: ({ n }: { n: number }) => n > (settings.limit as { value: number }).value },
+  })
   return play([Item], async ({ apps: [app], environment }) => {
     Object.assign(validationLimits, { actors: 20, samples: 0, actorsPerStep: 10 })
     await fill(app, 300)
     for (const { feed } of app.wiring.groups.all) feed.definitions.define(Late)
     app.wiring.define([Late])
-    await app.get(Late, 'other').set(0).catch(() => undefined)
+    await app
+      .get(Late, 'other')
+      .set(0)
+      .catch(() => undefined)
     await environment.sleep(5_000)
     settings.limit = { value: -1 }
     expect(await app.find(Late, 'above', { gte: true })).toHaveLength(300)

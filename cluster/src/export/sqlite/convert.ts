@@ -76,7 +76,7 @@ class Converter {
   constructor(copies: GroupStates, tables: Tables, actors: readonly Actor[] | undefined) {
     this.#copies = copies
     this.#tables = tables
-    const defaults = new Map(actors && Object.entries(recordedDefaults(copies)))
+    const defaults = new Map(actors && Object.entries(recordedDefaults(copies, actors)))
     const bound = actors?.map(given => {
       const actor = withEarlierDefaults(given, copies)
       actor.earlierDefaults?.load(defaults.get(actor.type) ?? [])

@@ -17,10 +17,12 @@ export type VersionDefaults = {
   readonly excluded: readonly string[]
   /** The code had no `migrate`, so it also added its defaults to the states of earlier versions. */
   readonly coversEarlier: boolean
+  /** By earlier version: the fields that its `migrate` did not return, so that it showed their defaults. */
+  readonly addedTo?: Readonly<Record<number, readonly string[]>>
 }
 
 export class EarlierDefaults {
-  /** In ascending order. */
+  /** In the order of their last starts. */
   #versions: readonly VersionDefaults[] | undefined
 
   get isLoaded(): boolean {
@@ -43,12 +45,18 @@ export class EarlierDefaults {
 }
 
 export function defaultsFor(versions: readonly VersionDefaults[], stored: number, current: number): Fields {
-  let defaults: Fields = {}
-  for (const { version, fields, excluded, coversEarlier } of versions) {
-    if (version === stored || (coversEarlier && version > stored && version < current))
+  let [defaults, added]: [Fields, Fields] = [{}, {}]
+  for (const { version, fields, excluded, coversEarlier, addedTo } of versions) {
+    const isBetween = version > stored && version < current
+    if (version === stored || (coversEarlier && isBetween))
       defaults = { ...without(defaults, excluded), ...fields }
+    else if (isBetween) added = { ...added, ...only(fields, addedTo?.[stored] ?? []) }
   }
-  return defaults
+  return { ...added, ...defaults }
+}
+
+export function only(fields: Fields, names: readonly string[]): Fields {
+  return Object.fromEntries(Object.entries(fields).filter(([name]) => names.includes(name)))
 }
 
 export function without(fields: Fields, names: readonly string[]): Fields {

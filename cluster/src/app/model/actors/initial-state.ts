@@ -8,7 +8,7 @@ import { uniqueIndexesOf } from '../indexes/markers.ts'
 import { asJson } from '../values/tags.ts'
 import { copyValue, isDate, valuesEqual } from '../values/value.ts'
 import type { Actor } from './definition.ts'
-import type { Fields } from './earlier-defaults.ts'
+import { defaultsFor, type Fields, only, type VersionDefaults } from './earlier-defaults.ts'
 import { firstState, isFields, storableState } from './row.ts'
 
 export type InitialState = { readonly fields: Fields; readonly counters: Fields }
@@ -74,6 +74,7 @@ export function compare(
   sample: InitialState,
   stored: InitialStateRecord | null,
   hasOlderData: boolean,
+  versions: readonly VersionDefaults[] = [],
 ): Comparison {
   const { version = 1, initialStateRevision: revision = 1, alwaysStore = false } = actor.definition
   const latest = initialStateOf(actor)
@@ -85,7 +86,12 @@ export function compare(
   const inSample = new Set(version < stored.version ? [] : addedFields(before.fields, sample.fields))
   const added = [...addedFields(before.fields, latest.fields)].filter(path => inSample.has(path))
   const isOlder = version < stored.version || revision < stored.revision
-  const incompatible = isOlder ? [] : incompatibleChanges(actor, stored, latest, sample)
+  const incompatible = isOlder
+    ? []
+    : [
+        ...incompatibleChanges(actor, stored, latest, sample),
+        ...unknownDefaults(actor, stored, latest, versions),
+      ]
   if (!stored.mayOmit && added.length + incompatible.length === 0) return fresh
   const changesFrom = ({ fields, counters }: InitialState): Map<string, string> =>
     new Map([...differences(fields, latest.fields), ...differences(counters, latest.counters)])
@@ -133,6 +139,60 @@ function incompatibleChanges(
   ]
 }
 
+/** [SC5] The defaults that `migrate`, or that of a later version, cannot receive. */
+function unknownDefaults(
+  actor: Actor,
+  stored: InitialStateRecord,
+  latest: InitialState,
+  versions: readonly VersionDefaults[],
+): string[] {
+  const { version = 1, migrate } = actor.definition
+  if (migrate === undefined) return []
+  const previous = versions.find(entry => entry.version === stored.version)
+  const unrecorded = Object.entries(previous && stored.version < version ? stored.latest.fields : {}).filter(
+    ([name]) => !Object.hasOwn(previous?.fields ?? {}, name) && !previous?.excluded.includes(name),
+  )
+  const dropped = Object.entries(fieldsAddedAfterMigrate(actor, latest, versions)).flatMap(
+    ([from, names]) => {
+      const fields = { ...only(latest.fields, names), ...defaultsFor(versions, Number(from), version) }
+      const result = tryMigrate(actor, { fields, counters: {} }, Number(from))?.fields ?? fields
+      return names.filter(name => !Object.hasOwn(result, name) && !Object.hasOwn(stored.latest.fields, name))
+    },
+  )
+  return [
+    ...unrecorded.map(
+      ([name, value]) =>
+        `migrate gets no default for ${name}, because Synod 0.5.0 did not record whether ${show(value)} was random`,
+    ),
+    ...Array.from(
+      new Set(dropped),
+      name => `migrate does not return ${name}, so a later migration would miss its default`,
+    ),
+  ]
+}
+
+/** [SC1] By recorded earlier version: the fields of the initial state that `migrate` does not return for its defaults. */
+export function fieldsAddedAfterMigrate(
+  actor: Actor,
+  latest: InitialState,
+  versions: readonly VersionDefaults[],
+): Record<number, readonly string[]> {
+  const { version: current = 1, migrate } = actor.definition
+  const earlier = versions.filter(({ version }) => migrate !== undefined && version < current)
+  return Object.fromEntries(
+    earlier.flatMap(({ version }) => {
+      const state = { fields: defaultsFor(versions, version, current), counters: {} }
+      const { fields } = tryMigrate(actor, state, version) ?? latest
+      const names = Object.keys(latest.fields).filter(name => !Object.hasOwn(fields, name))
+      return names.length === 0 ? [] : [[version, names]]
+    }),
+  )
+}
+
+function show(value: Json): string {
+  return JSON.stringify(asJson(value)).slice(0, maxValueLength)
+}
+
 /** A default of null says nothing about the type of its field. */
 function* typeChanges(before: Fields, after: Fields, parent = ''): Iterable<string> {
   for (const [name, old] of Object.entries(before)) {
@@ -172,7 +232,6 @@ function tryMigrate(actor: Actor, state: InitialState, from: number): InitialSta
 
 /** The path and the change of each field that both have. */
 function* differences(before: Fields, after: Fields, parent = ''): Iterable<[string, string]> {
-  const show = (value: Json): string => JSON.stringify(asJson(value)).slice(0, maxValueLength)
   for (const [name, old] of Object.entries(before)) {
     if (!Object.hasOwn(after, name)) continue
     const value = after[name] as Json
