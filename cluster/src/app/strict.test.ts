@@ -44,7 +44,9 @@ test('[AP201] every extended interface is exported under its plain name', () => 
 })
 
 test('[AP200] a definition equals that of synod with the single options', () => {
-  expect(strict.actor(counter)).toEqual(synod.actor({ ...counter, alwaysStore: true, explicitRanges: true }))
+  expect(strict.actor(counter)).toEqual(
+    synod.actor({ ...counter, alwaysStore: true, explicitRanges: true, completeResults: true }),
+  )
   const exclusive = { type: 'a', exclusiveAttempts: true }
   const { specs } = synod.job({ ...exclusive, run, maxAttempts: 20 })
   expect(strict.job({ type: 'a', run })).toMatchObject({ ...exclusive, specs })

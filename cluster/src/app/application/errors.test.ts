@@ -6,6 +6,7 @@ const classesOf = (library: object) =>
   Object.entries(library).filter(([, value]) => value.prototype instanceof Error)
 
 const constructorArguments: Record<string, unknown[]> = {
+  IncompleteResult: ['users', [], 'remedy'],
   RetryAfter: [1_000],
   StepFailed: ['charge#1', { name: 'Error', message: 'message' }, false],
 }
