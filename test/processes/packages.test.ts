@@ -155,8 +155,9 @@ test('[BU86] encrypted backups in a bucket work from the package, from bundles a
       backup: { folder, encryption: { recipients } },
     }
     const result = await run(tools, at === 0 ? leastNode : process.execPath, file, JSON.stringify(options))
-    const stderr = at === 0 ? expect.stringMatching(/^.*a new cluster starts empty.*\n$/) : ''
-    expect(result).toEqual({ stdout: `${at + 1}\n`, stderr })
+    const line =
+      at === 0 ? /^.*a new cluster starts empty.*\n$/ : /^.*restoring .* no write .* is missing.*\n$/
+    expect(result).toEqual({ stdout: `${at + 1}\n`, stderr: expect.stringMatching(line) })
   }
   const { stdout } = await synod('export', folder, '--timeline', 'latest', '--identity', identity)
   expect(stdout).toContain('"count":3')
