@@ -376,7 +376,9 @@ test('[TQ6] a query does not omit an actor that newer code has written', () =>
       .get(Newer, 'x')
       .create({ room: 'a' })
     for (const read of [(tx: Tx) => tx.list(Booking, ''), (tx: Tx) => tx.find(Booking, 'room', inRoom('a'))])
-      await expect(app.transaction(read)).rejects.toThrow(/cannot omit bookings x.*version 2/)
+      await expect(app.transaction(read)).rejects.toThrow(
+        /bookings cannot read the actor x.*version 2.*cannot omit/,
+      )
   }))
 
 test('[TQ3] a long value conflicts with its range, although its label is truncated', () =>
