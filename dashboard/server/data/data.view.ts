@@ -122,7 +122,7 @@ export const indexes = view({
   },
 })
 
-/** [DB23] */
+/** One page of the actors that have a given value in an index [DB23]. */
 export const matches = view({
   query: z.strictObject({
     type: name,

@@ -72,7 +72,7 @@ const maxMergedKeys = 10_000
 /** Raw writes can create any number of types. */
 const maxCountedTypes = 2_000
 const pollMs = 20
-/** Between two steps of a count, and of a validation, however many queries wait for that. */
+/** The pause between two steps of a count or a validation, so that other work can run. */
 const stepPauseMs = 1
 
 /** By `IndexReader.identity`. In a simulation, several applications share a replica. */

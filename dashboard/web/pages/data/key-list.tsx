@@ -34,7 +34,6 @@ function Keys({ source }: { readonly source: Source }): ReactNode {
   )
 }
 
-/** [DB23] */
 function Matches(query: Readonly<Record<'type' | 'index' | 'value', string>>): ReactNode {
   const selection = useSelection()
   const news = useView('matches', { ...query, after: selection.after })

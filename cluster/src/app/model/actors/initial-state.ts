@@ -111,7 +111,7 @@ export function compare(
   return { record: { ...record, accepted }, changes, added, incompatible }
 }
 
-/** [SC5] */
+/** Lists the changes to the initial state that would alter stored actors without a migration [SC5]. */
 function incompatibleChanges(
   actor: Actor,
   stored: InitialStateRecord,
