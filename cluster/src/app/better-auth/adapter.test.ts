@@ -43,6 +43,12 @@ const options = {
           },
           indexes: [{ fields: ['owner', 'title'], unique: true }],
         },
+        comment: {
+          fields: {
+            note: { type: 'string', references: { model: 'note', field: 'id' } },
+            parent: { type: 'string', references: { model: 'comment', field: 'id' } },
+          },
+        },
       },
     },
   ],
@@ -393,20 +399,26 @@ describe.each([1, maxWrites + 50])('[BA9] a user with %i dependents who stops ma
   )
 })
 
-test('[BA9] repeating a deletion by ID removes the dependents that a failed batch has left', () =>
+test.each<[string, (db: ReturnType<typeof adapterOf>) => Promise<void>]>([
+  ['directly', db => db.delete({ model: 'user', where: by('id', 'ann') })],
+  ['in a transaction', db => db.transaction(tx => tx.delete({ model: 'user', where: by('id', 'ann') }))],
+])('[BA9] repeating a deletion by ID %s removes the dependents that a failed batch has left', (_, remove) =>
   alone(async app => {
     const db = adapterOf(app)
     await add(db, 'user', { id: 'ann' })
-    await Promise.all(Array.from({ length: maxWrites + 50 }, () => add(db, 'note', { owner: 'ann' })))
+    await add(db, 'note', { id: 'n', owner: 'ann' })
+    await add(db, 'comment', { id: 'a', note: 'n', parent: 'b' })
+    await add(db, 'comment', { id: 'b', parent: 'a' })
+    await Promise.all(Array.from({ length: maxWrites + 50 }, () => add(db, 'comment', { note: 'n' })))
     const transaction = app.transaction.bind(app)
     vi.spyOn(app, 'transaction')
       .mockImplementationOnce(transaction)
       .mockRejectedValueOnce(new Error('planned'))
-    const user = { model: 'user', where: by('id', 'ann') }
-    await expect(db.delete(user)).rejects.toThrow(IndefiniteError)
-    await db.delete(user)
-    expect(await db.count({ model: 'note' })).toBe(0)
-  }))
+    await expect(remove(db)).rejects.toThrow(IndefiniteError)
+    await remove(db)
+    for (const model of ['note', 'comment']) expect(await db.count({ model }), model).toBe(0)
+  }),
+)
 
 test('the guide shows the code of the auction', () => {
   const read = (path: string) =>

@@ -124,17 +124,22 @@ function operations({ storage, tables, newId, newBuffer, getFieldName }: Operati
 
   /** [BA9] Without a transaction, a crash would leave rows that refer to a deleted one. */
   async function deleteRows(model: string, where: Conditions, isSingle: boolean): Promise<Row[]> {
-    const table = tableOf(model)
-    if (storage instanceof BufferedStorage || table.referencedBy.length === 0)
-      return deleteIn(storage, model, where, isSingle)
+    const hasOwnCommit = !(storage instanceof BufferedStorage) && tableOf(model).referencedBy.length > 0
+    const applied = await (hasOwnCommit
+      ? deleteInBatches(model, where, isSingle)
+      : changeRows(model, where, () => undefined, isSingle))
+    const deleted = applied.map(({ before }) => before as Row)
+    // An earlier deletion of this row may have failed between its batches.
+    if (deleted.length === 0 && isById(where)) await cascade(storage, model, [{ id: where[0]?.value }])
+    else if (!hasOwnCommit) await cascade(storage, model, deleted)
+    return deleted
+  }
+
+  async function deleteInBatches(model: string, where: Conditions, isSingle: boolean): Promise<Applied[]> {
     for (;;) {
       const rows = await take(model, where, isSingle ? 1 : undefined)
-      const commit = (batch: readonly Row[]): Promise<(Applied | undefined)[]> =>
-        deleteAtomically(model, batch, where)
-      const deleted = await inBatches(rows, commit, rowsPerDeletion)
-      // An earlier deletion of this row may have failed between its batches.
-      if (rows.length === 0 && isById(where)) await cascade(storage, model, [{ id: where[0]?.value }])
-      if (!isSingle || rows.length === deleted.length) return deleted.map(({ before }) => before as Row)
+      const deleted = await inBatches(rows, batch => deleteAtomically(model, batch, where), rowsPerDeletion)
+      if (!isSingle || rows.length === deleted.length) return deleted
     }
   }
 
@@ -148,9 +153,7 @@ function operations({ storage, tables, newId, newBuffer, getFieldName }: Operati
     const ids: Where[] = [{ field: 'id', operator: 'in', value: found.map(({ id }) => id as string) }]
     for (let [rows, attempt] = [found, 1]; ; attempt++) {
       const buffer = newBuffer()
-      const writes = rows.map(
-        (row): Write => ({ kind: 'change', table, row, where, change: () => undefined, isSingle: false }),
-      )
+      const writes = deletionsOf(table, rows, where)
       try {
         await buffer.run(() => buffer.write(writes).then(() => cascade(buffer, model, rows)))
       } catch (error) {
@@ -171,28 +174,28 @@ function operations({ storage, tables, newId, newBuffer, getFieldName }: Operati
     }
   }
 
-  async function deleteIn(
+  /**
+   * Better Auth leaves the rows of plugins to the database. [BA9] Each dependent row outlasts its own dependents, so that a
+   * repeated deletion finds them all. `visited` ends cycles of references.
+   */
+  async function cascade(
     target: Storage,
     model: string,
-    where: Conditions,
-    isSingle: boolean,
-  ): Promise<Row[]> {
-    const applied = await changeRows(model, where, () => undefined, isSingle, target)
-    const deleted = applied.map(({ before }) => before as Row)
-    await cascade(target, model, deleted)
-    return deleted
-  }
-
-  /** Better Auth leaves the rows of plugins to the database. */
-  async function cascade(target: Storage, model: string, deleted: readonly Row[]): Promise<void> {
+    deleted: readonly Row[],
+    visited = new Set<string>(),
+  ): Promise<void> {
     if (deleted.length === 0) return
     for (const { model: other, column, target: key, onDelete } of tableOf(model).referencedBy) {
-      const referring: Where[] = [
+      const where: Where[] = [
         { field: column, operator: 'in', value: deleted.map(row => row[key] as string) },
       ]
-      if (onDelete === 'cascade') await deleteIn(target, other, referring, false)
-      if (onDelete === 'set null')
-        await changeRows(other, referring, assign({ [column]: null }), false, target)
+      if (onDelete === 'set null') await changeRows(other, where, assign({ [column]: null }), false, target)
+      if (onDelete !== 'cascade') continue
+      const found = await take(other, where, undefined, target)
+      const rows = found.filter(({ id }) => !visited.has(`${other}/${id}`))
+      for (const { id } of rows) visited.add(`${other}/${id}`)
+      await cascade(target, other, rows, visited)
+      await target.write(deletionsOf(tableOf(other), rows, where))
     }
   }
 
@@ -247,6 +250,10 @@ function operations({ storage, tables, newId, newBuffer, getFieldName }: Operati
 function rethrowForBetterAuth(error: unknown): never {
   if (error instanceof UniqueViolation || error instanceof RecordExists) error.cause = { code: '23505' }
   throw error
+}
+
+function deletionsOf(table: Table, rows: readonly Row[], where: Conditions): Write[] {
+  return rows.map(row => ({ kind: 'change', table, row, where, change: () => undefined, isSingle: false }))
 }
 
 function isById([first, second]: Conditions): boolean {
