@@ -54,7 +54,8 @@ const defaultsSchema = z.record(
       fields: z.custom<VersionDefaults['fields']>(isFields),
       excluded: z.array(z.string()),
       coversEarlier: z.boolean(),
-      addedTo: z.record(z.string(), z.array(z.string())).default({}),
+      unmigrated: z.array(z.string()).default([]),
+      retired: z.array(z.string()).default([]),
     }),
   ),
 )
@@ -217,12 +218,14 @@ export class ExportRows {
     if (value.collections !== undefined && !headsSchema.safeParse(value.collections).success)
       throw new InvalidRow('each of "value.collections" must have a generation and a length')
     this.#noteType(type, stateVersionOf(value))
-    requireSupportedRow(this.#cluster, value)
+    const row = this.#withDefaults(type, value)
+    requireSupportedRow(this.#cluster, row)
+    if (row !== value) checkValue(row, socketLimits.rowLevels)
     if (isTaggedRow(value)) untagInput([value.state, value.outbox])
     this.#pendingSagas += value.outbox?.length ?? 0
     const sourceMs = typeof clockMs === 'number' ? clockMs : this.#selection.sourceUptimeMs
     if (value.timers !== undefined && sourceMs === undefined) this.#withoutClock += 1
-    return { ...owner, value: carried(this.#withDefaults(type, value), -(sourceMs ?? 0)), actor: {} }
+    return { ...owner, value: carried(row, -(sourceMs ?? 0)), actor: {} }
   }
 
   /** [XP16] A default that the target has recorded too is left out, so that an import into the source finds identical rows. */
@@ -230,7 +233,9 @@ export class ExportRows {
     const { source = [], target = [], targetVersion } = this.#defaults.get(type) ?? {}
     const version = stateVersionOf(stored)
     if (source.length === 0 || version === targetVersion) return stored
-    const [shown, known] = [source, target].map(all => defaultsFor(all, version, Number.POSITIVE_INFINITY))
+    const [shown, known] = [source, target].map(
+      all => defaultsFor(all, version, Number.POSITIVE_INFINITY).fields,
+    )
     const needed = Object.entries(shown ?? {}).filter(([name, value]) => !valuesEqual(value, known?.[name]))
     const row = decodeRow<Row>(stored)
     const state = withDefaults(row.state as object, row, Object.fromEntries(needed))

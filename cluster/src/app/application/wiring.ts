@@ -470,7 +470,12 @@ export class Wiring {
   /** [AP82] */
   async checkInitialStates(report: (message: string) => void): Promise<void> {
     const caller = { dueAt: this.store.environment.nowMs() + checkTimeoutMs }
-    await checkInitialStates(this.store, [...this.registry.actors.values()], caller, report)
+    const actors = [...this.registry.actors.values()]
+    await checkInitialStates(
+      this.store,
+      { actors, isClient: this.#ports.access !== undefined, report },
+      caller,
+    )
   }
 
   /** [UQ3] Records the constraints of types that this process has not written yet. */

@@ -1,6 +1,8 @@
 /** [AP82, SC1] Records the initial state and the defaults of each type at startup, and reports the changes that harm stored data. */
 import type { Operation } from '@synod/actors'
+import { Refused } from '../../client/errors.ts'
 import { type Attempt, type Found, untilCommitted } from '../../client/optimistic-retry.ts'
+import { checkValueSizes } from '../../client/size-limits.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import {
   compare,
@@ -15,57 +17,99 @@ import type { Caller } from '../model/environment.ts'
 import { decodeRecord, encodeRecord } from '../model/values/tags.ts'
 import { valuesEqual } from '../model/values/value.ts'
 import type { Store } from '../store/store.ts'
-import { recordedVersions, recordRows, type VersionRecord, withDefinition } from './version-record.ts'
+import {
+  recordedVersions,
+  recordRows,
+  type VersionRecord,
+  versionRecordOf,
+  withDefinition,
+} from './version-record.ts'
 
 /** A field that holds the current time must differ from its sample. */
 const sampleDelayMs = 2
 
+type Records = readonly [initialState: Found, versions: Found]
+
+interface Start {
+  readonly actor: Actor
+  /** An earlier evaluation of its initial state. */
+  readonly sample: InitialState
+  readonly isClient: boolean
+}
+
+export interface InitialStateCheck {
+  readonly actors: readonly Actor[]
+  /** [SC2] A client checks and records only the types that no member has defined. */
+  readonly isClient: boolean
+  report(message: string): void
+}
+
 export async function checkInitialStates(
   store: Store,
-  actors: readonly Actor[],
+  { actors, isClient, report }: InitialStateCheck,
   caller: Caller,
-  report: (message: string) => void,
 ): Promise<void> {
-  const samples = actors.map(actor => ({ actor, sample: initialStateOf(actor) }))
+  const starts = actors.map(actor => ({ actor, sample: initialStateOf(actor), isClient }))
   const hasRows = async (start: string): Promise<boolean> =>
     (await store.scan(start, undefined, caller, 1)).entries.length > 0
-  const hasOlderData = (await hasRows('')) && !(await hasRows(initialStateKey('')))
+  // It must describe the time before the first record is written.
+  let hasOlderData: Promise<boolean> | undefined
   await store.environment.sleep(sampleDelayMs)
-  const check = async (actor: Actor, sample: InitialState): Promise<Attempt<undefined>> => {
-    const rows = recordRows(actor.type)
-    const found = (await store.read(rows, caller)) as readonly [Found, Found]
-    const [initialState, versions] = found
-    const stored = decodeRecord<InitialStateRecord | null>(initialState.value)
-    const known = recordedVersions(initialState.value, versions.value, actor)
-    const comparison = compare(actor, sample, stored, hasOlderData, known)
-    for (const warning of warningsFor(actor, comparison)) report(warning)
-    const records: readonly [InitialStateRecord, VersionRecord] = [
-      withUniqueIndexes(comparison.record, actor, stored),
-      { versions: withDefinition(known, actor, initialStateOf(actor), sample) },
-    ]
-    // [SC4] One commit replaces both rows, because the first one may have the only record of the previous version.
-    const operations = rows.flatMap((row, at): Operation[] => {
-      const [{ value, version }, record] = [found[at] as Found, records[at] as VersionRecord]
-      return valuesEqual(record, decodeRecord(value))
-        ? []
-        : [{ op: 'put', ...row, value: encodeRecord(record), version }]
-    })
+  const check = async (start: Start): Promise<Attempt<undefined>> => {
+    const found = (await store.read(recordRows(start.actor.type), caller)) as Records
+    const stored = decodeRecord<InitialStateRecord | null>(found[0].value)
+    if (isClient && stored !== null && stored.isFromClient !== true)
+      return { result: undefined, operations: [] }
+    hasOlderData ??= hasRows('').then(async hasData => hasData && !(await hasRows(initialStateKey(''))))
+    const { warnings, operations } = planStart(start, found, await hasOlderData)
+    for (const warning of warnings) report(warning)
     return { result: undefined, operations }
   }
-  await Promise.all(
-    samples.map(({ actor, sample }) => untilCommitted(() => check(actor, sample), store.committer(caller))),
-  )
+  await Promise.all(starts.map(start => untilCommitted(() => check(start), store.committer(caller))))
+}
+
+function planStart(
+  { actor, sample, isClient }: Start,
+  found: Records,
+  hasOlderData: boolean,
+): { readonly warnings: readonly string[]; readonly operations: Operation[] } {
+  const [initialState, versions] = found
+  const stored = decodeRecord<InitialStateRecord | null>(initialState.value)
+  const known = recordedVersions(initialState.value, versions.value, actor)
+  const comparison = compare(actor, sample, stored, hasOlderData, known)
+  const { isFromClient: _, ...record } = withUniqueIndexes(comparison.record, actor, stored)
+  const records: readonly [InitialStateRecord, VersionRecord] = [
+    isClient ? { ...record, isFromClient: true } : record,
+    versionRecordOf(withDefinition(known, actor, initialStateOf(actor), sample)),
+  ]
+  // [SC4] One commit replaces both rows, because the first one may have the only record of the previous version.
+  const operations = recordRows(actor.type).flatMap((row, at): Operation[] => {
+    const [{ value, version }, next] = [found[at] as Found, records[at] as VersionRecord]
+    return valuesEqual(next, decodeRecord(value))
+      ? []
+      : [{ op: 'put', ...row, value: encodeRecord(next), version }]
+  })
+  const warnings = warningsFor(actor, comparison)
+  try {
+    checkValueSizes(operations)
+    return { warnings, operations }
+  } catch (error) {
+    if (!(error instanceof Refused)) throw error
+    const warning =
+      `the defaults of actor type ${actor.type} are too large to record, so a migration can get undefined in place of a new one. ` +
+      'Set large values in a method instead of the initial state.'
+    return { warnings: [...warnings, warning], operations: [] }
+  }
 }
 
 /** The warnings that a member would log if it started with this definition. It records nothing. */
-export async function previewWarnings(store: Store, actor: Actor, caller: Caller): Promise<string[]> {
+export async function previewWarnings(
+  store: Store,
+  actor: Actor,
+  caller: Caller,
+): Promise<readonly string[]> {
   const sample = initialStateOf(actor)
-  const [initialState, versions] = (await store.readRows(recordRows(actor.type), caller)) as readonly [
-    Found,
-    Found,
-  ]
+  const found = (await store.readRows(recordRows(actor.type), caller)) as Records
   await store.environment.sleep(sampleDelayMs)
-  const stored = decodeRecord<InitialStateRecord | null>(initialState.value)
-  const known = recordedVersions(initialState.value, versions.value, actor)
-  return warningsFor(actor, compare(actor, sample, stored, false, known))
+  return planStart({ actor, sample, isClient: false }, found, false).warnings
 }

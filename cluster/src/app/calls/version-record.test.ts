@@ -28,6 +28,8 @@ async function start<Type extends Actor>(
   type: Type,
   warnings: string[] = [],
 ): Promise<Type> {
+  // A restart has no earlier definition, whereas a reload rejects an unrelated one.
+  app.wiring.registry.actors.clear()
   app.wiring.define([type])
   await app.wiring.checkInitialStates(warning => warnings.push(warning))
   return type
@@ -186,6 +188,83 @@ test.each([
   }),
 )
 
+const rename = ({ phone, ...rest }: { phone?: string }) => ({ mobile: phone, ...rest })
+class Converter {
+  convert = rename
+}
+const converter = new Converter()
+
+test.each([
+  ['an optional field', rename],
+  ['a condition', (old: { phone?: string }) => (old.phone ? rename(old) : old)],
+  ['code that cannot be inspected', (old: object) => Reflect.get(converter, 'convert')(old)],
+])('[SC1] no default replaces a value that an earlier migrate has produced from %s', (_, migrate) =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    const on = { setPhone: (profile: object) => void Object.assign(profile, { phone: '555' }) }
+    const Plain = await start(app, actor({ type: 'profiles', state: () => ({ name: '' }), on }))
+    await app.get(Plain, 'ann').setPhone()
+    for (const version of [2, 3]) {
+      const type = await start<Profile>(
+        app,
+        profiles(() => ({ name: '', mobile: null }), { version, migrate }),
+      )
+      expect((await app.read(type, 'ann')).state).toEqual({ name: '', mobile: '555' })
+    }
+  }),
+)
+
+test('[SC1] a field beside a migrate also reaches the states of a version without a record', () =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    const Unrecorded: Profile = first()
+    app.wiring.define([Unrecorded])
+    await app.get(Unrecorded, 'ann').create({ name: 'Ann' })
+    await start(app, second({ version: 2, migrate: (old: object) => old }))
+    expect(await visibilityIn(app, await start(app, third(3)))).toBe('private')
+  }))
+
+test('[SC2] a removed field does not come back through a migrate that copies its argument', () =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    await start(app, second())
+    await createAnn(app)
+    const type = profiles(() => ({ name: '' }), { version: 2, migrate: (old: object) => ({ ...old }) })
+    expect((await app.read(await start<Profile>(app, type), 'ann')).state).toEqual({ name: 'Ann' })
+  }))
+
+test('[SC2, SC5] clients record and check a type until a member defines it', () =>
+  deploy({ actors: [] }, async ({ members: [app], connect }) => {
+    const client = (): Application => connect({ actors: [] })
+    const warnings: string[] = []
+    const changed = () => profiles(() => ({ name: 0, isPrivate: true }))
+    await createAnn(client())
+    await start(client(), second())
+    expect(await visibilityIn(client(), third())).toBe('private')
+    await start(client(), changed(), warnings)
+    expect(warnings.splice(0)).toEqual([expect.stringContaining('name was a string')])
+
+    await start(app, second())
+    await start(client(), changed(), warnings)
+    await start(
+      client(),
+      profiles(() => ({ name: '', isPrivate: false })),
+    )
+    expect(warnings).toEqual([])
+    expect(await visibilityIn(client(), third())).toBe('private')
+  }))
+
+test('[SC2] an unchanged default is stored once, and a record that would be too large causes a warning', () =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    const warnings: string[] = []
+    const release = (version: number, letter: string) =>
+      profiles(() => ({ text: letter.repeat(300_000) }), { version, initialStateRevision: version })
+    for (const version of [1, 2, 3, 4, 5]) await start(app, release(version, 'a'), warnings)
+    await start(app, release(6, 'b'), warnings)
+    await start(app, release(7, 'c'), warnings)
+    expect(warnings).toEqual([])
+    expect((await app.check({ actors: [release(8, 'd')] })).problems).toMatchObject([
+      { examples: [{ message: expect.stringContaining('too large to record') }] },
+    ])
+  }))
+
 test('[SC2] the defaults of a version that was rolled back do not replace those of the running one', () =>
   deploy({ actors: [] }, async ({ members: [app] }) => {
     await createAnn(app)
@@ -211,7 +290,7 @@ test('[SC4] a sample of 0.5.0 that may be random is not used, and causes a warni
       initialStateRevision: 2,
     })
     expect((await app.read(await start<Profile>(app, type, warnings), 'ann')).state.name).toBe('locale,name')
-    expect(warnings).toEqual([expect.stringContaining('migrate gets no default for token')])
+    expect(warnings).toEqual([expect.stringContaining('of token was random')])
   }))
 
 test('[SC3] a read with maxAgeMs needs no quorum, even as the first use of a type', () => {

@@ -3,13 +3,13 @@
 import type { Json } from '@synod/runtime/protocol'
 import type { OnKey } from '../../client/optimistic-retry.ts'
 import type { Actor } from '../model/actors/definition.ts'
-import { type VersionDefaults, without } from '../model/actors/earlier-defaults.ts'
+import { only, type VersionDefaults, without } from '../model/actors/earlier-defaults.ts'
 import {
-  fieldsAddedAfterMigrate,
   type InitialState,
   type InitialStateRecord,
   initialStateKey,
   initialStateOf,
+  unmigratedFields,
   varyingFields,
 } from '../model/actors/initial-state.ts'
 import { keyspace } from '../model/actors/keys.ts'
@@ -19,7 +19,10 @@ import { decodeRecord } from '../model/values/tags.ts'
 import { isDate, valuesEqual } from '../model/values/value.ts'
 import type { Store } from '../store/store.ts'
 
-export type VersionRecord = { readonly versions: readonly VersionDefaults[] }
+/** `unchanged` names the fields that are omitted because the previous entry has the same defaults, which can be large. */
+export type VersionRecord = {
+  readonly versions: readonly (VersionDefaults & { readonly unchanged?: readonly string[] })[]
+}
 
 export const versionRecordPrefix = '/~versions/'
 
@@ -40,7 +43,7 @@ export function recordedVersions(
   versionRecord: Json,
   actor?: Actor,
 ): readonly VersionDefaults[] {
-  const { versions = [] } = decodeRecord<VersionRecord | null>(versionRecord) ?? {}
+  const versions = versionsIn(decodeRecord<VersionRecord | null>(versionRecord))
   const released = decodeRecord<InitialStateRecord | null>(initialState)
   if (released === null) return versions
   const { version, latest } = released
@@ -53,6 +56,26 @@ export function recordedVersions(
   const fields = { ...without(Object.fromEntries(fixed), excluded), ...known?.fields }
   const entry = { ...known, version, fields, excluded, coversEarlier }
   return known === undefined ? [...versions, entry] : versions.with(versions.indexOf(known), entry)
+}
+
+function versionsIn(record: VersionRecord | null): VersionDefaults[] {
+  const versions: VersionDefaults[] = []
+  for (const { unchanged = [], ...entry } of record?.versions ?? [])
+    versions.push({
+      ...entry,
+      fields: { ...only(versions.at(-1)?.fields ?? {}, unchanged), ...entry.fields },
+    })
+  return versions
+}
+
+export function versionRecordOf(versions: readonly VersionDefaults[]): VersionRecord {
+  return {
+    versions: versions.map(({ fields, ...entry }, at) => {
+      const previous = versions[at - 1]?.fields ?? {}
+      const unchanged = Object.keys(fields).filter(name => valuesEqual(fields[name], previous[name]))
+      return { ...entry, fields: without(fields, unchanged), unchanged: unchanged.sort() }
+    }),
+  }
 }
 
 function isBlank(value: unknown): boolean {
@@ -75,10 +98,12 @@ export function withDefinition(
   const earlier = known?.excluded.filter(name => !Object.hasOwn(latest.fields, name)) ?? []
   const excluded = [...new Set([...own, ...earlier])].sort()
   const fields = without({ ...known?.fields, ...latest.fields }, excluded)
-  const addedTo: Record<number, readonly string[]> = { ...known?.addedTo }
-  for (const [from, names] of Object.entries(fieldsAddedAfterMigrate(actor, latest, versions)))
-    addedTo[Number(from)] = [...new Set([...(addedTo[Number(from)] ?? []), ...names])]
-  const entry = { version, fields, excluded, coversEarlier: migrate === undefined, addedTo }
+  const retired = Object.keys(without(fields, Object.keys(latest.fields))).sort()
+  const unmigrated = [
+    ...unmigratedFields(actor, Object.keys(without(fields, retired))),
+    ...retired.filter(name => known?.unmigrated?.includes(name)),
+  ].sort()
+  const entry = { version, fields, excluded, coversEarlier: migrate === undefined, unmigrated, retired }
   return [...versions.filter(other => other !== known), entry]
 }
 

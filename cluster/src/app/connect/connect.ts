@@ -133,7 +133,11 @@ async function openClient(given: ConnectionOptions): Promise<ExtendedConnected> 
       return closing
     }
     // The check runs in the background, because a client can connect while the cluster has no quorum.
-    const check = (): Promise<void> => app.wiring.checkLegacyCounters({ isMember: false, warn })
+    const check = async (): Promise<void> => {
+      await app.wiring.checkLegacyCounters({ isMember: false, warn })
+      if (info.canWrite)
+        await app.wiring.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))
+    }
     void runStartupCheck(check, warn, () => closing !== undefined, environment)
     return Object.assign(app, { close, metrics: () => clientMetrics(app.wiring, pool, calls) })
   } catch (error) {

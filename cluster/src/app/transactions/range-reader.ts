@@ -92,7 +92,11 @@ export class RangeReader {
     if (listing.unreadable.length > 0 && !acceptsUnreadable) {
       const { type } = query.actor
       this.#ports.lists.omissions.record(type, listing.unreadable)
-      throw new IncompleteResult(type, listing.unreadable, 'A transaction cannot omit an actor')
+      throw new IncompleteResult(
+        type,
+        listing.unreadable,
+        'A transaction cannot omit an actor: use code that can read it, which synod app check confirms',
+      )
     }
     return { listing, items }
   }

@@ -63,11 +63,11 @@ function isLegacyVersion(version = 0): boolean {
   return supports(version, 'clusterId') && !supports(version, 'validatedReads')
 }
 
-/** Only members record their definitions, so a type that only clients define may be as old as the data. */
+/** Clients of earlier releases recorded no definitions, so a type that only clients define may be as old as the data. */
 async function isClientType({ store, caller, isMember }: CounterCheck, type: string): Promise<boolean> {
   if (isMember) return false
   const [{ value = null } = {}] = await store.read([{ keyspace, key: initialStateKey(type) }], caller)
-  return value === null
+  return value === null || (value as InitialStateRecord).isFromClient === true
 }
 
 /** Returns null if the store is empty. */
@@ -77,7 +77,8 @@ async function recordOf({ store, actors, caller }: CounterCheck): Promise<Legacy
   for (let after: string | undefined, more = true; more; ) {
     const page = await store.scan(prefix, after, caller)
     for (const { key, value } of page.entries) {
-      types[key.slice(prefix.length)] = Object.keys((value as InitialStateRecord).latest.counters).length > 0
+      const { latest, isFromClient } = value as InitialStateRecord
+      if (isFromClient !== true) types[key.slice(prefix.length)] = Object.keys(latest.counters).length > 0
       after = key
     }
     more = page.more

@@ -17,8 +17,10 @@ export type VersionDefaults = {
   readonly excluded: readonly string[]
   /** The code had no `migrate`, so it also added its defaults to the states of earlier versions. */
   readonly coversEarlier: boolean
-  /** By earlier version: the fields that its `migrate` did not return, so that it showed their defaults. */
-  readonly addedTo?: Readonly<Record<number, readonly string[]>>
+  /** The fields that its `migrate` does not name. It showed their defaults for the states of earlier versions too. */
+  readonly unmigrated?: readonly string[]
+  /** The fields that its latest start lacked. */
+  readonly retired?: readonly string[]
 }
 
 export class EarlierDefaults {
@@ -35,7 +37,7 @@ export class EarlierDefaults {
   }
 
   /** For a state of version `stored`. The caller must copy the values. */
-  of({ type, definition }: Actor, stored: number): Fields {
+  of({ type, definition }: Actor, stored: number): Defaults {
     if (this.#versions === undefined)
       throw new Unavailable(
         `the defaults of earlier versions of ${type} have not been loaded yet: retry later`,
@@ -44,15 +46,24 @@ export class EarlierDefaults {
   }
 }
 
-export function defaultsFor(versions: readonly VersionDefaults[], stored: number, current: number): Fields {
+export interface Defaults {
+  readonly fields: Fields
+  /** The names of those that the code had stopped showing. */
+  readonly retired: readonly string[]
+}
+
+export function defaultsFor(versions: readonly VersionDefaults[], stored: number, current: number): Defaults {
   let [defaults, added]: [Fields, Fields] = [{}, {}]
-  for (const { version, fields, excluded, coversEarlier, addedTo } of versions) {
-    const isBetween = version > stored && version < current
-    if (version === stored || (coversEarlier && isBetween))
-      defaults = { ...without(defaults, excluded), ...fields }
-    else if (isBetween) added = { ...added, ...only(fields, addedTo?.[stored] ?? []) }
+  const shown = new Set<string>()
+  for (const { version, fields, excluded, coversEarlier, unmigrated = [], retired = [] } of versions) {
+    if (version !== stored && (version < stored || version >= current)) continue
+    const own = version === stored || coversEarlier ? fields : only(fields, unmigrated)
+    if (own === fields) defaults = { ...without(defaults, excluded), ...own }
+    else added = { ...added, ...own }
+    for (const name of Object.keys(without(own, retired))) shown.add(name)
   }
-  return { ...added, ...defaults }
+  const fields = { ...added, ...defaults }
+  return { fields, retired: Object.keys(fields).filter(name => !shown.has(name)) }
 }
 
 export function only(fields: Fields, names: readonly string[]): Fields {

@@ -4,6 +4,7 @@
  */
 import type { Json } from '@synod/runtime/protocol'
 import { collectionsOf } from '../collections/fields.ts'
+import { completeSourceText } from '../index-identity/source-digest.ts'
 import { uniqueIndexesOf } from '../indexes/markers.ts'
 import { asJson } from '../values/tags.ts'
 import { copyValue, isDate, valuesEqual } from '../values/value.ts'
@@ -24,11 +25,14 @@ export type InitialStateRecord = {
   readonly latest: InitialState
   /** [UQ3] Those that every definition of the type has had. */
   readonly uniqueIndexes?: readonly string[]
+  /** [SC2] No member has defined the type. */
+  readonly isFromClient?: true
 }
 
 const prefix = '/~initial-state/'
 const maxReportedFields = 10
 const maxValueLength = 80
+const identifier = /[\w$]+/g
 
 export function initialStateKey(type: string): string {
   return prefix + type
@@ -61,6 +65,8 @@ interface Comparison {
   readonly added: readonly string[]
   /** [SC5] The changes that need a migration. */
   readonly incompatible: readonly string[]
+  /** [SC5] The defaults that a migration would miss, each with its remedy. */
+  readonly missing: readonly string[]
 }
 
 /** The top-level fields that differ between two evaluations of one function. */
@@ -80,19 +86,15 @@ export function compare(
   const latest = initialStateOf(actor)
   const mayOmit = !alwaysStore || (stored?.mayOmit ?? hasOlderData)
   const record = { version, revision, mayOmit, accepted: latest, latest }
-  const fresh = { record, changes: [], added: [], incompatible: [] }
+  const fresh = { record, changes: [], added: [], incompatible: [], missing: [] }
   if (stored === null || revision > stored.revision) return fresh
   const before = migrated(actor, stored.accepted, stored.version)
   const inSample = new Set(version < stored.version ? [] : addedFields(before.fields, sample.fields))
   const added = [...addedFields(before.fields, latest.fields)].filter(path => inSample.has(path))
   const isOlder = version < stored.version || revision < stored.revision
-  const incompatible = isOlder
-    ? []
-    : [
-        ...incompatibleChanges(actor, stored, latest, sample),
-        ...unknownDefaults(actor, stored, latest, versions),
-      ]
-  if (!stored.mayOmit && added.length + incompatible.length === 0) return fresh
+  const incompatible = isOlder ? [] : incompatibleChanges(actor, stored, latest, sample)
+  const missing = isOlder ? [] : missingDefaults(actor, stored, latest, versions)
+  if (!stored.mayOmit && added.length + incompatible.length + missing.length === 0) return fresh
   const changesFrom = ({ fields, counters }: InitialState): Map<string, string> =>
     new Map([...differences(fields, latest.fields), ...differences(counters, latest.counters)])
   const changed = new Map([
@@ -101,14 +103,15 @@ export function compare(
   ])
   for (const path of changesFrom(sample).keys()) changed.delete(path)
   const changes = Array.from(stored.mayOmit ? changed : [], ([path, change]) => `${path} ${change}`)
-  if (isOlder) return { record: stored, changes, added, incompatible }
+  const findings = { changes, added, incompatible, missing }
+  if (isOlder) return { record: stored, ...findings }
   // The record stays as it is, so that each start finds the same changes.
-  if (incompatible.length > 0) return { record: { ...stored, mayOmit }, changes, added, incompatible }
+  if (incompatible.length + missing.length > 0) return { record: { ...stored, mayOmit }, ...findings }
   const accepted = {
     fields: { ...latest.fields, ...before.fields },
     counters: { ...latest.counters, ...before.counters },
   }
-  return { record: { ...record, accepted }, changes, added, incompatible }
+  return { record: { ...record, accepted }, ...findings }
 }
 
 /** Lists the changes to the initial state that would alter stored actors without a migration [SC5]. */
@@ -140,7 +143,7 @@ function incompatibleChanges(
 }
 
 /** [SC5] The defaults that `migrate`, or that of a later version, cannot receive. */
-function unknownDefaults(
+function missingDefaults(
   actor: Actor,
   stored: InitialStateRecord,
   latest: InitialState,
@@ -152,41 +155,48 @@ function unknownDefaults(
   const unrecorded = Object.entries(previous && stored.version < version ? stored.latest.fields : {}).filter(
     ([name]) => !Object.hasOwn(previous?.fields ?? {}, name) && !previous?.excluded.includes(name),
   )
-  const dropped = Object.entries(fieldsAddedAfterMigrate(actor, latest, versions)).flatMap(
-    ([from, names]) => {
-      const fields = { ...only(latest.fields, names), ...defaultsFor(versions, Number(from), version) }
-      const result = tryMigrate(actor, { fields, counters: {} }, Number(from))?.fields ?? fields
-      return names.filter(name => !Object.hasOwn(result, name) && !Object.hasOwn(stored.latest.fields, name))
-    },
-  )
+  const added = Object.keys(latest.fields).filter(name => !Object.hasOwn(stored.latest.fields, name))
   return [
     ...unrecorded.map(
       ([name, value]) =>
-        `migrate gets no default for ${name}, because Synod 0.5.0 did not record whether ${show(value)} was random`,
+        `Synod 0.5.0 did not record whether the default ${show(value)} of ${name} was random, so give that parameter of migrate a default`,
     ),
-    ...Array.from(
-      new Set(dropped),
-      name => `migrate does not return ${name}, so a later migration would miss its default`,
+    ...droppedFields(actor, only(latest.fields, added), versions).map(
+      name => `migrate does not return ${name} for every state, so add it to the result`,
     ),
   ]
 }
 
-/** [SC1] By recorded earlier version: the fields of the initial state that `migrate` does not return for its defaults. */
-export function fieldsAddedAfterMigrate(
-  actor: Actor,
-  latest: InitialState,
-  versions: readonly VersionDefaults[],
-): Record<number, readonly string[]> {
+/** The fields of `added` that `migrate` omits from the defaults of an earlier version, even if it receives them (SC1). */
+function droppedFields(actor: Actor, added: Fields, versions: readonly VersionDefaults[]): string[] {
   const { version: current = 1, migrate } = actor.definition
-  const earlier = versions.filter(({ version }) => migrate !== undefined && version < current)
-  return Object.fromEntries(
-    earlier.flatMap(({ version }) => {
-      const state = { fields: defaultsFor(versions, version, current), counters: {} }
-      const { fields } = tryMigrate(actor, state, version) ?? latest
-      const names = Object.keys(latest.fields).filter(name => !Object.hasOwn(fields, name))
-      return names.length === 0 ? [] : [[version, names]]
-    }),
-  )
+  const names = Object.keys(added)
+  if (migrate === undefined || names.length === 0) return []
+  const supplied = only(added, unmigratedFields(actor, names))
+  const earlier = new Set([...versions.map(({ version }) => version), current - 1])
+  const results = [...earlier]
+    .filter(version => version > 0 && version < current)
+    .flatMap(version => {
+      const state = copyValue({ ...supplied, ...defaultsFor(versions, version, current).fields })
+      try {
+        return [Object(migrate(state as never, version))]
+      } catch {
+        // It need not accept a state that was never stored.
+        return []
+      }
+    })
+  return names.filter(name => results.some(result => !(name in result)))
+}
+
+/**
+ * [SC1] The names that `migrate` cannot produce, because neither it nor its helpers and constants contain them. The default of
+ * any other field could replace a migrated value, as in `({ phone, ...rest }) => ({ mobile: phone, ...rest })`.
+ */
+export function unmigratedFields({ definition: { migrate } }: Actor, names: readonly string[]): string[] {
+  const text = migrate && completeSourceText(migrate)
+  if (text === undefined) return []
+  const words = new Set(text.match(identifier))
+  return names.filter(name => (name.match(identifier) ?? []).some(word => !words.has(word)))
 }
 
 function show(value: Json): string {
@@ -258,8 +268,10 @@ function* addedFields(before: Fields, after: Fields, parent = ''): Iterable<stri
   }
 }
 
-export function warningsFor(actor: Actor, { record, changes, added, incompatible }: Comparison): string[] {
+export function warningsFor(actor: Actor, comparison: Comparison): string[] {
+  const { record, changes, added, incompatible, missing } = comparison
   return [
+    ...(missing.length > 0 ? [missingDefaultWarning(actor, missing, record)] : []),
     ...(incompatible.length > 0 ? [incompatibleWarning(actor, incompatible, record)] : []),
     ...(added.length > 0 ? [nestedFieldWarning(actor, added, record)] : []),
     ...(changes.length > 0 ? [warningFor(actor, changes, record)] : []),
@@ -276,6 +288,17 @@ function incompatibleWarning(
     `the state of actor type ${type} changed in a way that does not apply to stored actors: ${changes.slice(0, maxReportedFields).join('; ')}. ` +
     `${remedy} these fields in migrate, with results that depend only on the state. ` +
     `If the stored values are still correct, set initialStateRevision: ${record.revision + 1}.`
+  )
+}
+
+function missingDefaultWarning(
+  { type }: Actor,
+  causes: readonly string[],
+  { revision }: InitialStateRecord,
+): string {
+  return (
+    `a migration of actor type ${type} can get undefined in place of a default: ${causes.slice(0, maxReportedFields).join('; ')}. ` +
+    `If no migration needs the default, set initialStateRevision: ${revision + 1}.`
   )
 }
 

@@ -7,10 +7,10 @@ import type { ClusterTime } from '../environment.ts'
 import { journalVersion } from '../sagas/journal-format.ts'
 import type { Scheduled } from '../schedules/timers.ts'
 import { asJson } from '../values/tags.ts'
-import { type Captured, capture, copyValue, isDate } from '../values/value.ts'
+import { type Captured, capture, copyValue, isDate, valuesEqual } from '../values/value.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
-import type { Fields } from './earlier-defaults.ts'
+import { type Fields, without } from './earlier-defaults.ts'
 import { keyspace } from './keys.ts'
 import { decodeRow, stateVersionOf } from './row-encoding.ts'
 
@@ -62,7 +62,6 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
   if (row === undefined) return storableState(actor, firstState(actor).state) as object
   if (!isRow(row)) throw foreignValue(key, row)
   const { type, definition } = actor
-  const { migrate } = definition
   const version = versionOf(actor, row.state)
   const { form = 1 } = row
   if (form > version) {
@@ -77,15 +76,7 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
     )
   }
   const copy = copyValue(row.state) as object
-  const state =
-    form === version || migrate === undefined
-      ? copy
-      : // A promise has none of the fields, so the actor would get the initial state.
-        synchronous(
-          migrate(withDefaults(copy, row, actor.earlierDefaults?.of(actor, form)) as never, form),
-          'migrate of ',
-          type,
-        )
+  const state = form === version || definition.migrate === undefined ? copy : runMigrate(actor, copy, row)
   const former = counterIn(actor, state)
   if (former !== undefined) {
     throw usageError(
@@ -97,6 +88,25 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
     return storableState(actor, { ...firstState(actor).state, ...state }) as object
   }
   return state === copy ? state : (storableState(actor, state) as object)
+}
+
+function runMigrate(actor: Actor, copy: object, row: Row): object {
+  const { form = 1 } = row
+  const { fields = {}, retired = [] } = actor.earlierDefaults?.of(actor, form) ?? {}
+  // A promise has none of the fields, so the actor would get the initial state.
+  const state = synchronous(
+    actor.definition.migrate?.(withDefaults(copy, row, fields) as never, form),
+    'migrate of ',
+    actor.type,
+  ) as Fields
+  // [SC2] Otherwise `{ ...old }` would give the actor a field that was removed before the actor existed.
+  const revived = retired.filter(
+    name =>
+      !Object.hasOwn(row.state as object, name) &&
+      !Object.hasOwn(firstState(actor).state, name) &&
+      valuesEqual(state?.[name], fields[name]),
+  )
+  return revived.length === 0 ? state : without(state, revived)
 }
 
 /** [SC1] Returns `state` itself if it lacks none of the defaults. A collection has left the state, so it gets none. */

@@ -26,18 +26,41 @@ import {
 const maxFunctions = 50
 const opaque = '?'
 
+interface Source {
+  /** The function itself, and the helpers that it captures. */
+  readonly functions: ReadonlySet<AnyFunction>
+  /** The descriptions of the captured values. Undefined for one that cannot be read. */
+  readonly constants: readonly (string | undefined)[]
+  /** False if the function can reach code or values that these omit. */
+  readonly isComplete: boolean
+}
+
 export function sourceDigest(root: AnyFunction): string {
+  const digests = inspect(root).constants.map(text => (text === undefined ? opaque : digest(text)))
+  return digest(`${sourceOf(root)} ${digests}`)
+}
+
+/** The text of a function, its helpers and its captured values. Undefined if a part of them cannot be read. */
+export function completeSourceText(root: AnyFunction): string | undefined {
+  const { functions, constants, isComplete } = inspect(root)
+  return isComplete ? [...Array.from(functions, sourceOf), ...constants].join('\n') : undefined
+}
+
+function inspect(root: AnyFunction): Source {
   const functions = new Set([root])
   const receivers = new Map<unknown, unknown>()
   const mutated = new Set<string>()
-  const captured: { readonly variable: string; readonly text: string }[] = []
+  const captured: { readonly variable: string; readonly text: string | undefined }[] = []
+  let isComplete = true
   const describeOther = (value: unknown): string => {
+    isComplete &&= typeof value === 'function' && functions.size < maxFunctions
     if (typeof value !== 'function') return opaque
     if (functions.size < maxFunctions) functions.add(value as AnyFunction)
     return digest(sourceOf(value as AnyFunction))
   }
   for (const target of functions) {
     const syntax = ifInspectable(() => parseFunction(target))
+    isComplete &&= syntax !== undefined
     if (syntax === undefined) continue
     let scopes: ReturnType<typeof capturedScopes> | undefined
     const read = (path: NamePath): unknown => {
@@ -51,12 +74,12 @@ export function sourceDigest(root: AnyFunction): string {
     for (const path of nodes.flatMap(capturedPaths)) {
       const [variable] = path
       if (mutated.has(variable)) continue
-      const text = ifInspectable(() => digest(describeConstant(read(path), describeOther)))
-      captured.push({ variable, text: text ?? opaque })
+      captured.push({ variable, text: ifInspectable(() => describeConstant(read(path), describeOther)) })
     }
   }
-  const constants = captured.filter(({ variable }) => !mutated.has(variable))
-  return digest(`${sourceOf(root)} ${constants.map(({ text }) => text)}`)
+  const constants = captured.filter(({ variable }) => !mutated.has(variable)).map(({ text }) => text)
+  isComplete &&= mutated.size === 0 && !constants.includes(undefined)
+  return { functions, constants, isComplete }
 }
 
 /** What cannot be parsed or read is covered only by `indexVersions` and the check of OQ10. */
