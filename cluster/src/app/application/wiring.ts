@@ -8,6 +8,7 @@ import { Bodies } from '../../client/bodies.ts'
 import { oldLimitBytes, oldUsedBytes } from '../../node/capacity/heap-limit.ts'
 import type { Log } from '../../node/logging/log.ts'
 import { applicationBudget } from '../budget/application-budget.ts'
+import type { Pace } from '../budget/time-slices.ts'
 import { ActorCalls } from '../calls/actor-calls.ts'
 import type { CallLog } from '../calls/call-log.ts'
 import { CallPacer } from '../calls/call-pacer.ts'
@@ -58,7 +59,7 @@ import { LeasedJobs } from '../sagas/leased-jobs.ts'
 import { SagaRequests } from '../sagas/requests.ts'
 import { StepTransactions } from '../sagas/step-transactions.ts'
 import type { WorkerOptions } from '../sagas/worker-options.ts'
-import { SingleQueries } from '../snapshots/single-queries.ts'
+import { SingleQueries, type ValidatedReads } from '../snapshots/single-queries.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { Store } from '../store/store.ts'
 import { versionGate, versionWait } from '../store/version-gate.ts'
@@ -300,10 +301,7 @@ export class Wiring {
       registry,
       cluster,
       slicer: this.pacer.functions,
-      validatedReads: (pace, caller) =>
-        supports(level(), 'rangeReads')
-          ? validatedReads({ lists: this.listPorts, registry, pace, caller })
-          : undefined,
+      validatedReads: (pace, caller) => this.validatedReads(pace, caller),
     })
 
     this.retention = new Retention({
@@ -467,7 +465,13 @@ export class Wiring {
     }
   }
 
-  /** [AP82] */
+  /** [SN7] Undefined below cluster version 6. */
+  validatedReads(pace: Pace, caller: Caller): ValidatedReads | undefined {
+    if (!supports(this.level(), 'rangeReads')) return undefined
+    return validatedReads({ lists: this.listPorts, registry: this.registry, pace, caller })
+  }
+
+  /** [AP82] Records the definitions of this process, and reports the changes that harm stored data. */
   async checkInitialStates(report: (message: string) => void): Promise<void> {
     const caller = { dueAt: this.store.environment.nowMs() + checkTimeoutMs }
     const actors = [...this.registry.actors.values()]

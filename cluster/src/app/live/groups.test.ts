@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { keyIn } from '../app.fixture.ts'
 import { PublicError, query } from '../index.ts'
+import { numbered } from '../queries/deployments.fixture.ts'
 import * as strict from '../strict.ts'
 import { Lot, observe, playLive, sleep } from './live.fixture.ts'
 
@@ -63,4 +64,35 @@ test('[LQ1] while two groups keep changing, only a query without alwaysConsisten
     },
     { replicas: 3 },
   )
+})
+
+test('[SN7, LQ3] two large counts keep updating under steady writes to their type, and never go back', () => {
+  const counts = strict.query({
+    run: db =>
+      Promise.all(['new', 'sold'].map(name => db.count(Lot, 'byPrice', strict.range({ prefix: [name] })))),
+  })
+  return playLive({ counts }, async ({ apps, connect }) => {
+    const [writer] = apps
+    const keys = numbered('k', 2_200)
+    for (let from = 0; from < keys.length; from += 220) {
+      const category = from < 1_100 ? 'new' : 'sold'
+      await writer.transaction(tx =>
+        Promise.all(keys.slice(from, from + 220).map(key => tx.get(Lot, key).set({ category }))),
+      )
+    }
+    let isOver = false
+    const writes = numbered('other', 12).map(async key => {
+      for (let price = 1; !isOver; price++) await writer.get(Lot, key).set({ price })
+    })
+    const page = observe(connect(3)[0].counts)
+    for (const key of keys.slice(0, 5)) {
+      await writer.get(Lot, key).set({ category: 'sold' })
+      await sleep(300)
+    }
+    isOver = true
+    expect(page.states.flatMap(({ data }) => (data ? [data.join()] : [])).slice(-4)).toEqual(
+      [2, 3, 4, 5].map(sold => `${1_100 - sold},${1_100 + sold}`),
+    )
+    await Promise.all(writes)
+  })
 })

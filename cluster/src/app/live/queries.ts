@@ -60,6 +60,8 @@ export class LiveQuery implements MeasuredCall {
   isIncomplete = false
   /** Set from a change to its reads until a run has caught up. */
   outdatedAt: Ticket | undefined = 0
+  /** [SN7] When the leaders last validated its result. A later result must not be older. */
+  validatedAt: Ticket = 0
   reads = noReads
   sources: readonly Source[] = []
   readBytes: number | undefined
@@ -257,6 +259,7 @@ export class LiveQueries {
     const run: Run = new Run(this.#wiring, this.#ports, {
       lane: owner.lane,
       validations: this.#listener.validations,
+      since: query.validatedAt,
       onWait,
       onReadCaller: () => {
         if (query.sharedKey !== undefined && this.#runs.get(query) === run) this.#reserve(query, owner)
@@ -308,6 +311,7 @@ export class LiveQueries {
       if (subscriber === owner) continue
       query.subscribers.delete(subscriber)
       subscriber.query = this.#add(query)
+      subscriber.query.validatedAt = query.validatedAt
       subscriber.query.subscribers.add(subscriber)
       subscriber.since = Math.max(subscriber.since, currentAt)
       this.#schedule(subscriber.query)
@@ -315,7 +319,9 @@ export class LiveQueries {
     if (query.subscribers.size === 0) this.#remove(query)
   }
 
-  #publish(query: LiveQuery, { pass }: Run, outcome: string, snapshotAt: 'now' | Ticket): void {
+  #publish(query: LiveQuery, run: Run, outcome: string, snapshotAt: 'now' | Ticket): void {
+    const { pass, validatedAt = query.validatedAt } = run
+    query.validatedAt = validatedAt
     if (outcome !== query.outcome)
       Object.assign(query, { outcome, body: undefined, version: ++this.#lastVersion })
     this.#dependencies.delete(query, query.reads)

@@ -4,6 +4,7 @@ import type { Wiring } from '../application/wiring.ts'
 import { Pace } from '../budget/time-slices.ts'
 import { asBody } from '../calls/nested-calls.ts'
 import { NewerState } from '../model/actors/row.ts'
+import type { Database } from '../model/reads.ts'
 import { databaseOf } from '../snapshots/database.ts'
 import { Pass, type PassPorts } from '../snapshots/pass.ts'
 import type { Ticket } from '../watch/freshness.ts'
@@ -18,6 +19,8 @@ export type Returned = string | { readonly error: unknown }
 export interface RunOwner {
   readonly lane: Lane
   readonly validations: Validations
+  /** [LQ3] The result must include every change that was acknowledged before this. */
+  readonly since: Ticket
   onReadCaller(): void
   /** The run waits for its next time slice, or for its validation. */
   onWait(): void
@@ -25,10 +28,13 @@ export interface RunOwner {
 
 const maxPasses = 6
 const timeoutTicks = 10
+const validationTimeoutMs = 5_000
 
 export class Run {
   pass: Pass
   hasTimedOut = false
+  /** [SN7] Set if the leaders have validated the result. It may then be newer than the sources. */
+  validatedAt: Ticket | undefined
   readonly #owner: RunOwner
   readonly #wiring: Wiring
   readonly #aborted = Promise.withResolvers<Returned>()
@@ -58,39 +64,71 @@ export class Run {
     caller: LiveCaller,
     publish: (returned: Returned, snapshotAt: 'now' | Ticket) => void,
   ): Promise<void> {
-    const { cluster, registry, listPorts: lists, pacer } = this.#wiring
-    const { lane, validations, onWait } = this.#owner
+    const { registry, listPorts: lists, freshness, store } = this.#wiring
+    const { since } = this.#owner
     for (let count = 0; count < maxPasses; count++) {
+      if (count > 0) this.pass = this.pass.next()
       const { pass } = this
-      const pace = new Pace(pacer.functions, { onPause: onWait })
-      const db = databaseOf(pass, { registry, lists }, pace)
-      const running = asBody(
-        cluster,
+      const pace = this.#newPace()
+      const returned = await this.#invoke(
+        api,
+        call,
+        caller,
+        databaseOf(pass, { registry, lists }, pace),
         pace,
-        () =>
-          invoke(api, 'query', call, db, this.#observe(caller), args =>
-            validations.admit(args, { lane, pace, onWait }),
-          ),
-        true,
       )
-      const returned = await Promise.race([
-        running.catch((error: unknown) => ({ error })),
-        this.#aborted.promise,
-      ])
       pass.close()
-      pace.close(0)
-      if (pass.failure === undefined) await pass.verify()
-      if (pass.failure !== undefined) throw pass.failure
-      // During a deployment, the page keeps its result until it reaches a process with the new code.
-      if (typeof returned !== 'string' && returned.error instanceof NewerState) throw returned.error
+      if (pass.failure === undefined) await pass.verify(since)
+      this.#requireResult(returned)
       const acceptsSkew = count === maxPasses - 1 && api.functions.get(call.name)?.alwaysConsistent !== true
       const snapshotAt = pass.snapshotAt(acceptsSkew)
-      if (snapshotAt !== undefined) return publish(returned, snapshotAt)
-      this.pass = pass.next()
+      if (snapshotAt === 'now' || (snapshotAt !== undefined && snapshotAt >= since))
+        return publish(returned, snapshotAt)
+    }
+    const pace = this.#newPace()
+    const reads = this.#wiring.validatedReads(pace, {
+      dueAt: store.environment.nowMs() + validationTimeoutMs,
+    })
+    if (reads !== undefined) {
+      const startedAt = freshness.now()
+      const returned = await this.#invoke(api, call, caller, reads.database, pace)
+      const isValid = this.pass.failure === undefined && (await reads.areValid())
+      this.#requireResult(returned)
+      this.validatedAt = freshness.now()
+      if (isValid) return publish(returned, startedAt)
     }
     throw new Unavailable(
       `it has read other changing rows in each of ${maxPasses} attempts: if a range depends on the time, use db.now. If the rows lie in several replication groups, give their keys one prefix`,
     )
+  }
+
+  #newPace(): Pace {
+    return new Pace(this.#wiring.pacer.functions, { onPause: this.#owner.onWait })
+  }
+
+  async #invoke(api: Api, call: Call, caller: LiveCaller, db: Database, pace: Pace): Promise<Returned> {
+    const { lane, validations, onWait } = this.#owner
+    const running = asBody(
+      this.#wiring.cluster,
+      pace,
+      () =>
+        invoke(api, 'query', call, db, this.#observe(caller), args =>
+          validations.admit(args, { lane, pace, onWait }),
+        ),
+      true,
+    )
+    const returned = await Promise.race([
+      running.catch((error: unknown) => ({ error })),
+      this.#aborted.promise,
+    ])
+    pace.close(0)
+    return returned
+  }
+
+  #requireResult(returned: Returned): void {
+    if (this.pass.failure !== undefined) throw this.pass.failure
+    // During a deployment, the page keeps its result until it reaches a process with the new code.
+    if (typeof returned !== 'string' && returned.error instanceof NewerState) throw returned.error
   }
 
   /** The target is empty, because `util.inspect` bypasses the traps. */
