@@ -43,12 +43,7 @@ const options = {
           },
           indexes: [{ fields: ['owner', 'title'], unique: true }],
         },
-        comment: {
-          fields: {
-            note: { type: 'string', references: { model: 'note', field: 'id' } },
-            parent: { type: 'string', references: { model: 'comment', field: 'id' } },
-          },
-        },
+        comment: { fields: { note: { type: 'string', references: { model: 'note', field: 'id' } } } },
       },
     },
   ],
@@ -406,19 +401,32 @@ test.each<[string, (db: ReturnType<typeof adapterOf>) => Promise<void>]>([
   alone(async app => {
     const db = adapterOf(app)
     await add(db, 'user', { id: 'ann' })
-    await add(db, 'note', { id: 'n', owner: 'ann' })
-    await add(db, 'comment', { id: 'a', note: 'n', parent: 'b' })
-    await add(db, 'comment', { id: 'b', parent: 'a' })
-    await Promise.all(Array.from({ length: maxWrites + 50 }, () => add(db, 'comment', { note: 'n' })))
+    await Promise.all(Array.from({ length: maxWrites + 50 }, () => add(db, 'note', { owner: 'ann' })))
     const transaction = app.transaction.bind(app)
     vi.spyOn(app, 'transaction')
       .mockImplementationOnce(transaction)
       .mockRejectedValueOnce(new Error('planned'))
     await expect(remove(db)).rejects.toThrow(IndefiniteError)
     await remove(db)
-    for (const model of ['note', 'comment']) expect(await db.count({ model }), model).toBe(0)
+    expect(await db.count({ model: 'note' })).toBe(0)
   }),
 )
+
+test('[BA9] a dependent that moves to another owner during a deletion in batches keeps its own dependents', () =>
+  alone(async app => {
+    const db = adapterOf(app)
+    const comments = maxWrites + 50
+    await add(db, 'user', { id: 'ann' })
+    await add(db, 'note', { id: 'n', owner: 'ann' })
+    await Promise.all(Array.from({ length: comments }, () => add(db, 'comment', { note: 'n' })))
+    const transaction = app.transaction.bind(app)
+    vi.spyOn(app, 'transaction').mockImplementationOnce(async (...args) => {
+      await db.update({ model: 'note', where: by('id', 'n'), update: { owner: 'bob' } })
+      return transaction(...args)
+    })
+    await db.delete({ model: 'user', where: by('id', 'ann') })
+    expect([await db.count({ model: 'user' }), await db.count({ model: 'comment' })]).toEqual([0, comments])
+  }))
 
 test('the guide shows the code of the auction', () => {
   const read = (path: string) =>

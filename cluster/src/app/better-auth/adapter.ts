@@ -125,21 +125,19 @@ function operations({ storage, tables, newId, newBuffer, getFieldName }: Operati
   /** [BA9] Without a transaction, a crash would leave rows that refer to a deleted one. */
   async function deleteRows(model: string, where: Conditions, isSingle: boolean): Promise<Row[]> {
     const hasOwnCommit = !(storage instanceof BufferedStorage) && tableOf(model).referencedBy.length > 0
-    const applied = await (hasOwnCommit
+    const deleted = await (hasOwnCommit
       ? deleteInBatches(model, where, isSingle)
-      : changeRows(model, where, () => undefined, isSingle))
-    const deleted = applied.map(({ before }) => before as Row)
+      : deleteIn(storage, model, where, isSingle))
     // An earlier deletion of this row may have failed between its batches.
     if (deleted.length === 0 && isById(where)) await cascade(storage, model, [{ id: where[0]?.value }])
-    else if (!hasOwnCommit) await cascade(storage, model, deleted)
     return deleted
   }
 
-  async function deleteInBatches(model: string, where: Conditions, isSingle: boolean): Promise<Applied[]> {
+  async function deleteInBatches(model: string, where: Conditions, isSingle: boolean): Promise<Row[]> {
     for (;;) {
       const rows = await take(model, where, isSingle ? 1 : undefined)
       const deleted = await inBatches(rows, batch => deleteAtomically(model, batch, where), rowsPerDeletion)
-      if (!isSingle || rows.length === deleted.length) return deleted
+      if (!isSingle || rows.length === deleted.length) return deleted.map(({ before }) => before as Row)
     }
   }
 
@@ -153,7 +151,9 @@ function operations({ storage, tables, newId, newBuffer, getFieldName }: Operati
     const ids: Where[] = [{ field: 'id', operator: 'in', value: found.map(({ id }) => id as string) }]
     for (let [rows, attempt] = [found, 1]; ; attempt++) {
       const buffer = newBuffer()
-      const writes = deletionsOf(table, rows, where)
+      const writes = rows.map(
+        (row): Write => ({ kind: 'change', table, row, where, change: () => undefined, isSingle: false }),
+      )
       try {
         await buffer.run(() => buffer.write(writes).then(() => cascade(buffer, model, rows)))
       } catch (error) {
@@ -174,28 +174,28 @@ function operations({ storage, tables, newId, newBuffer, getFieldName }: Operati
     }
   }
 
-  /**
-   * Better Auth leaves the rows of plugins to the database. [BA9] Each dependent row outlasts its own dependents, so that a
-   * repeated deletion finds them all. `visited` ends cycles of references.
-   */
-  async function cascade(
+  async function deleteIn(
     target: Storage,
     model: string,
-    deleted: readonly Row[],
-    visited = new Set<string>(),
-  ): Promise<void> {
+    where: Conditions,
+    isSingle: boolean,
+  ): Promise<Row[]> {
+    const applied = await changeRows(model, where, () => undefined, isSingle, target)
+    const deleted = applied.map(({ before }) => before as Row)
+    await cascade(target, model, deleted)
+    return deleted
+  }
+
+  /** Better Auth leaves the rows of plugins to the database. */
+  async function cascade(target: Storage, model: string, deleted: readonly Row[]): Promise<void> {
     if (deleted.length === 0) return
     for (const { model: other, column, target: key, onDelete } of tableOf(model).referencedBy) {
-      const where: Where[] = [
+      const referring: Where[] = [
         { field: column, operator: 'in', value: deleted.map(row => row[key] as string) },
       ]
-      if (onDelete === 'set null') await changeRows(other, where, assign({ [column]: null }), false, target)
-      if (onDelete !== 'cascade') continue
-      const found = await take(other, where, undefined, target)
-      const rows = found.filter(({ id }) => !visited.has(`${other}/${id}`))
-      for (const { id } of rows) visited.add(`${other}/${id}`)
-      await cascade(target, other, rows, visited)
-      await target.write(deletionsOf(tableOf(other), rows, where))
+      if (onDelete === 'cascade') await deleteIn(target, other, referring, false)
+      if (onDelete === 'set null')
+        await changeRows(other, referring, assign({ [column]: null }), false, target)
     }
   }
 
@@ -250,10 +250,6 @@ function operations({ storage, tables, newId, newBuffer, getFieldName }: Operati
 function rethrowForBetterAuth(error: unknown): never {
   if (error instanceof UniqueViolation || error instanceof RecordExists) error.cause = { code: '23505' }
   throw error
-}
-
-function deletionsOf(table: Table, rows: readonly Row[], where: Conditions): Write[] {
-  return rows.map(row => ({ kind: 'change', table, row, where, change: () => undefined, isSingle: false }))
 }
 
 function isById([first, second]: Conditions): boolean {
