@@ -4,12 +4,14 @@ import { Refused } from '../../client/errors.ts'
 import { type Attempt, type Found, untilCommitted } from '../../client/optimistic-retry.ts'
 import { checkValueSizes } from '../../client/size-limits.ts'
 import type { Actor } from '../model/actors/definition.ts'
+import { only } from '../model/actors/earlier-defaults.ts'
 import {
   compare,
   type InitialState,
   type InitialStateRecord,
   initialStateKey,
   initialStateOf,
+  varyingFields,
   warningsFor,
   withUniqueIndexes,
 } from '../model/actors/initial-state.ts'
@@ -76,10 +78,12 @@ function planStart(
   const [initialState, versions] = found
   const stored = decodeRecord<InitialStateRecord | null>(initialState.value)
   const known = recordedVersions(initialState.value, versions.value, actor)
-  const comparison = compare(actor, sample, stored, hasOlderData, known)
-  const { isFromClient: _, ...record } = withUniqueIndexes(comparison.record, actor, stored)
+  // A member replaces the record of a client, which may be a script with unreleased code.
+  const previous = stored?.isFromClient === true && !isClient ? null : stored
+  const comparison = compare(actor, sample, previous, stored?.mayOmit ?? hasOlderData, known)
+  const record = withUniqueIndexes(comparison.record, actor, stored)
   const records: readonly [InitialStateRecord, VersionRecord] = [
-    isClient ? { ...record, isFromClient: true } : record,
+    isClient ? clientRecord(record, stored, varyingFields(record.latest, sample)) : record,
     versionRecordOf(withDefinition(known, actor, initialStateOf(actor), sample)),
   ]
   // [SC4] One commit replaces both rows, because the first one may have the only record of the previous version.
@@ -99,6 +103,24 @@ function planStart(
       `the defaults of actor type ${actor.type} are too large to record, so a migration can get undefined in place of a new one. ` +
       'Set large values in a method instead of the initial state.'
     return { warnings: [...warnings, warning], operations: [] }
+  }
+}
+
+/** Clients can start very often, so another sample of a random default must not cause a write. */
+function clientRecord(
+  record: InitialStateRecord,
+  stored: InitialStateRecord | null,
+  varying: readonly string[],
+): InitialStateRecord {
+  const withStoredSamples = (state: InitialState, earlier: InitialState | undefined): InitialState => ({
+    ...state,
+    fields: { ...state.fields, ...only(earlier?.fields ?? {}, varying) },
+  })
+  return {
+    ...record,
+    accepted: withStoredSamples(record.accepted, stored?.accepted),
+    latest: withStoredSamples(record.latest, stored?.latest),
+    isFromClient: true,
   }
 }
 

@@ -48,10 +48,10 @@ function next(release: Release, kind: string, choice: number): Release {
   }
   const { name, scale } = fields[at] as Field
   const changed = kind === 'rename' ? { name: `${name}r`, scale } : { name, scale: 2 * scale }
-  const convert = ({ [name]: value, ...rest }: State) => ({
-    ...rest,
-    [changed.name]: ((value as number) * changed.scale) / scale,
-  })
+  // Real code names its fields. With computed names, a member would warn of each added field instead (SC1, SC5).
+  const convert = new Function(
+    `return ({ ${name}: value, ...rest }) => ({ ${changed.name}: value * ${changed.scale / scale}, ...rest })`,
+  )()
   return {
     ...release,
     version: version + 1,

@@ -193,14 +193,25 @@ class Converter {
   convert = rename
 }
 const converter = new Converter()
+const convertWith = ({ convert }: Converter, old: object) => convert(old)
 
 test.each([
   ['an optional field', rename],
   ['a condition', (old: { phone?: string }) => (old.phone ? rename(old) : old)],
-  ['code that cannot be inspected', (old: object) => Reflect.get(converter, 'convert')(old)],
+  ['a nested object', ({ contact, ...rest }: { contact?: object }) => ({ ...contact, ...rest })],
+  ['Object.assign', ({ contact, ...rest }: { contact?: object }) => Object.assign(contact ?? {}, rest)],
+  [
+    'a computed name',
+    ({ phone, ...rest }: { phone?: string }) => ({ ['mob'.concat('ile')]: phone, ...rest }),
+  ],
+  ['an escaped name', new Function('return ({ phone, ...rest }) => ({ \\u006Dobile: phone, ...rest })')()],
+  ['code that cannot be inspected', (old: object) => convertWith(converter, old)],
 ])('[SC1] no default replaces a value that an earlier migrate has produced from %s', (_, migrate) =>
   deploy({ actors: [] }, async ({ members: [app] }) => {
-    const on = { setPhone: (profile: object) => void Object.assign(profile, { phone: '555' }) }
+    const on = {
+      setPhone: (profile: object) =>
+        void Object.assign(profile, { phone: '555', contact: { mobile: '555' } }),
+    }
     const Plain = await start(app, actor({ type: 'profiles', state: () => ({ name: '' }), on }))
     await app.get(Plain, 'ann').setPhone()
     for (const version of [2, 3]) {
@@ -208,7 +219,7 @@ test.each([
         app,
         profiles(() => ({ name: '', mobile: null }), { version, migrate }),
       )
-      expect((await app.read(type, 'ann')).state).toEqual({ name: '', mobile: '555' })
+      expect((await app.read(type, 'ann')).state).toMatchObject({ name: '', mobile: '555' })
     }
   }),
 )
@@ -249,6 +260,19 @@ test('[SC2, SC5] clients record and check a type until a member defines it', () 
     )
     expect(warnings).toEqual([])
     expect(await visibilityIn(client(), third())).toBe('private')
+  }))
+
+test("[SC2, SC5] a member replaces a client's record of a higher version, and checks its own changes", () =>
+  deploy({ actors: [] }, async ({ members: [app], connect }) => {
+    const warnings: string[] = []
+    await start(connect({ actors: [] }), third(3))
+    await start(app, first(), warnings)
+    await start(
+      app,
+      profiles(() => ({ name: 0 })),
+      warnings,
+    )
+    expect(warnings).toEqual([expect.stringContaining('name was a string')])
   }))
 
 test('[SC2] an unchanged default is stored once, and a record that would be too large causes a warning', () =>

@@ -13,9 +13,12 @@ import { freeBasePort } from '../../launcher/ports.fixture.ts'
 import { RequestRecorder } from '../../node/gateway/request-recorder.ts'
 import { adminToken } from '../../node/http/auth/access.ts'
 import { next } from '../app.fixture.ts'
+import type { Application } from '../application/application.ts'
+import { recordRows } from '../calls/version-record.ts'
 import type { ClientRequest } from '../groups/remote/client-protocol.ts'
 import {
   AccessDenied,
+  actor,
   type ConnectionOptions,
   connect,
   type Joined,
@@ -240,6 +243,23 @@ test('[CN1] a trace continues in the member and in a worker', async () => {
   expect(begin.mock.calls.map(call => call[2]).join()).toContain(named('PUT')[0]?.spanContext().traceId)
   const { charge } = await inSpan('POST', () => app.run(TopUp, 'traced', {}))
   expect(charge).toBe(named('POST')[0]?.spanContext().traceId)
+})
+
+test('[SC2] a client that closes at once records a type that no member defines, and writes nothing the next time', async () => {
+  const Visit = actor({ type: 'visits', state: () => ({ isPrivate: true, atMs: Date.now() }) })
+  const { wiring } = member as unknown as Application
+  const read = () =>
+    wiring.store.readRows(recordRows('visits'), { dueAt: wiring.store.environment.nowMs() + 60_000 })
+  // The wait of `close` is limited, so a slow machine needs several clients.
+  await vi.waitFor(async () => {
+    await (await open({ actors: [Visit] })).close()
+    expect((await read())[1]?.value).toMatchObject({ versions: [{ fields: { isPrivate: true } }] })
+  })
+  const recorded = await read()
+  await ((await open({ actors: [Visit] })) as unknown as Application).wiring.checkInitialStates(
+    expect.unreachable,
+  )
+  expect(await read()).toEqual(recorded)
 })
 
 test('[CN5] a revocation ends calls and subscriptions', async () => {

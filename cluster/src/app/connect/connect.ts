@@ -83,6 +83,9 @@ export function connect(options: ConnectionOptions): Promise<Connected> {
   return detached(() => openClient(options))
 }
 
+/** How long after its start a client delays `close` to record its definitions. */
+const maxRecordingMs = 1_000
+
 async function openClient(given: ConnectionOptions): Promise<ExtendedConnected> {
   const options = mergeRunTypes('connect', given)
   checkOptions(options)
@@ -128,17 +131,22 @@ async function openClient(given: ConnectionOptions): Promise<ExtendedConnected> 
       started: new Promise(resolve => startBackgroundWork(resolve)),
     })
     let closing: Promise<void> | undefined
-    const close = (): Promise<void> => {
-      closing ??= app.wiring.end().finally(release)
-      return closing
-    }
     // The check runs in the background, because a client can connect while the cluster has no quorum.
     const check = async (): Promise<void> => {
       await app.wiring.checkLegacyCounters({ isMember: false, warn })
       if (info.canWrite)
         await app.wiring.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))
     }
-    void runStartupCheck(check, warn, () => closing !== undefined, environment)
+    const checked = runStartupCheck(check, warn, () => closing !== undefined, environment)
+    // [SC2] A short script would otherwise never record its definitions.
+    const recorded = Promise.race([checked, environment.sleep(info.canWrite ? maxRecordingMs : 0)])
+    const close = (): Promise<void> => {
+      closing ??= app.wiring
+        .end()
+        .then(() => recorded)
+        .finally(release)
+      return closing
+    }
     return Object.assign(app, { close, metrics: () => clientMetrics(app.wiring, pool, calls) })
   } catch (error) {
     release()

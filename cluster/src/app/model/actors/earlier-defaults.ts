@@ -17,7 +17,7 @@ export type VersionDefaults = {
   readonly excluded: readonly string[]
   /** The code had no `migrate`, so it also added its defaults to the states of earlier versions. */
   readonly coversEarlier: boolean
-  /** The fields that its `migrate` does not name. It showed their defaults for the states of earlier versions too. */
+  /** The fields that its `migrate` can only copy. It showed their defaults for the states of earlier versions too. */
   readonly unmigrated?: readonly string[]
   /** The fields that its latest start lacked. */
   readonly retired?: readonly string[]

@@ -4,7 +4,7 @@
  */
 import type { Json } from '@synod/runtime/protocol'
 import { collectionsOf } from '../collections/fields.ts'
-import { completeSourceText } from '../index-identity/source-digest.ts'
+import { propertyNamesIn } from '../index-identity/source-digest.ts'
 import { uniqueIndexesOf } from '../indexes/markers.ts'
 import { asJson } from '../values/tags.ts'
 import { copyValue, isDate, valuesEqual } from '../values/value.ts'
@@ -32,7 +32,6 @@ export type InitialStateRecord = {
 const prefix = '/~initial-state/'
 const maxReportedFields = 10
 const maxValueLength = 80
-const identifier = /[\w$]+/g
 
 export function initialStateKey(type: string): string {
   return prefix + type
@@ -47,7 +46,7 @@ export function withUniqueIndexes(
   return uniqueIndexes.length === 0 ? record : { ...record, uniqueIndexes }
 }
 
-/** False if a member has defined the type without this unique index. That member may still run, or come back in a rollback. */
+/** False if a process has recorded the type without this unique index. That process may still run, or come back in a rollback. */
 export function wasAlwaysUnique(stored: InitialStateRecord | null, index: string): boolean {
   return stored === null || stored.uniqueIndexes?.includes(index) === true
 }
@@ -189,14 +188,12 @@ function droppedFields(actor: Actor, added: Fields, versions: readonly VersionDe
 }
 
 /**
- * [SC1] The names that `migrate` cannot produce, because neither it nor its helpers and constants contain them. The default of
- * any other field could replace a migrated value, as in `({ phone, ...rest }) => ({ mobile: phone, ...rest })`.
+ * [SC1] The fields that `migrate` can only copy. The default of any other field could replace a migrated value, as in
+ * `({ phone, ...rest }) => ({ mobile: phone, ...rest })`.
  */
 export function unmigratedFields({ definition: { migrate } }: Actor, names: readonly string[]): string[] {
-  const text = migrate && completeSourceText(migrate)
-  if (text === undefined) return []
-  const words = new Set(text.match(identifier))
-  return names.filter(name => (name.match(identifier) ?? []).some(word => !words.has(word)))
+  const used = migrate && propertyNamesIn(migrate)
+  return used === undefined ? [] : names.filter(name => !used.has(name))
 }
 
 function show(value: Json): string {

@@ -1,4 +1,4 @@
-/** [OQ16] Identifies a function that has no normal form: by its source text, and by what it captures. */
+/** Inspects the source of a function and what it captures: to identify one without a normal form (OQ16), or to list its names (SC1). */
 import type { AnyNode } from 'acorn'
 import { type AnyFunction, capturedScopes } from './captured.ts'
 import {
@@ -25,6 +25,14 @@ import {
 
 const maxFunctions = 50
 const opaque = '?'
+const reflectiveGlobals: ReadonlySet<string> = new Set([
+  'Object',
+  'Reflect',
+  'JSON',
+  'Proxy',
+  'Function',
+  'eval',
+])
 
 interface Source {
   /** The function itself, and the helpers that it captures. */
@@ -40,10 +48,34 @@ export function sourceDigest(root: AnyFunction): string {
   return digest(`${sourceOf(root)} ${digests}`)
 }
 
-/** The text of a function, its helpers and its captured values. Undefined if a part of them cannot be read. */
-export function completeSourceText(root: AnyFunction): string | undefined {
+/**
+ * The properties that a function and its helpers can read or set, among other names. Any other property of an argument is at most
+ * copied, and replaces nothing. Undefined if the code may compute a name, merges two objects, or cannot be read.
+ */
+export function propertyNamesIn(root: AnyFunction): ReadonlySet<string> | undefined {
   const { functions, constants, isComplete } = inspect(root)
-  return isComplete ? [...Array.from(functions, sourceOf), ...constants].join('\n') : undefined
+  if (!isComplete) return undefined
+  const nodes = [...functions].flatMap(target => [...walk(parseFunction(target))])
+  if (nodes.some(usesUnnamedProperties)) return undefined
+  const strings = constants.flatMap(text => text?.match(/"(?:[^"\\]|\\.)*"/g) ?? [])
+  return new Set([...nodes.flatMap(namesIn), ...strings.map((text): string => JSON.parse(text))])
+}
+
+function usesUnnamedProperties(node: AnyNode): boolean {
+  if (node.type === 'Identifier') return reflectiveGlobals.has(node.name)
+  if (node.type === 'Property') return node.computed && node.key.type !== 'Literal'
+  if (node.type === 'MemberExpression') return node.computed && node.property.type !== 'Literal'
+  if (node.type === 'BinaryExpression') return node.operator === 'in' && node.left.type !== 'Literal'
+  if (node.type === 'ObjectExpression')
+    return node.properties.filter(({ type }) => type === 'SpreadElement').length > 1
+  return node.type === 'ForInStatement'
+}
+
+function namesIn(node: AnyNode): string[] {
+  if (node.type === 'Literal') return [String(node.value)]
+  const key =
+    node.type === 'Property' ? node.key : node.type === 'MemberExpression' ? node.property : undefined
+  return key?.type === 'Identifier' ? [key.name] : key?.type === 'Literal' ? namesIn(key) : []
 }
 
 function inspect(root: AnyFunction): Source {
