@@ -10,7 +10,7 @@ import { type Actor, actor } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import { inRowOrder } from '../model/compat/row-order.ts'
 import { ChangeFeed } from '../replica/change-feed.ts'
-import { IndexDefinitions } from '../replica/index-definitions.ts'
+import { IndexDefinitions, storedNameOf } from '../replica/index-definitions.ts'
 import { validationLimits } from '../replica/index-validation.ts'
 
 /** Hides a constant from the identity of an index. */
@@ -194,6 +194,29 @@ test('[OQ10] beyond the sample, the background pass finds a changed constant', (
     await environment.sleep(3_000)
     expect(await app.find(Item, 'above', true)).toHaveLength(29)
   }))
+
+const byLocale = ({ n }: { n: number }) => n.toLocaleString()
+test.each([
+  ['depends only on the rows', {}, false],
+  ['has a migration', { version: 2, migrate: (item: object) => item }, true],
+  ['has a declared ID', { indexIds: { above: 'one' } }, true],
+  ['has a default that is captured', { state: () => ({ n: validationLimits.actors }) }, true],
+  ['depends on the locale', { index: { above: byLocale } }, true],
+])(
+  '[OQ10] a large index that %s gets a background pass only if its entries can differ',
+  (_, changes, expected) =>
+    play([Item], async ({ apps: [app] }) => {
+      validationLimits.actors = 100
+      await fill(app, 300)
+      const index = { above: ({ n }: { n: number }) => n > 280 }
+      const type = above(0, { state: () => ({ n: -1 }), index, ...changes })
+      app.wiring.define([type])
+      await app.find(type, 'above', true)
+      expect(app.wiring.groups.all[0].feed.storedIndex(storedNameOf(type, 'above'))?.isRevalidating).toBe(
+        expected,
+      )
+    }),
+)
 
 test('[OQ10] the background pass also corrects an index that was built before its variable was set', () => {
   let limit = 280

@@ -20,15 +20,17 @@ export const validationLimits = {
 export class IndexValidation {
   readonly #feed: ChangeFeed
   readonly #type: string
+  readonly #isReproducible: boolean
   #phase: 'unknown' | 'all' | 'sample' | 'done' = 'unknown'
   /** The next key of this phase. */
   #from = ''
   #checked = 0
   #differs = false
 
-  constructor(feed: ChangeFeed, type: string) {
+  constructor(feed: ChangeFeed, type: string, isReproducible: boolean) {
     this.#feed = feed
     this.#type = type
+    this.#isReproducible = isReproducible
   }
 
   get isDone(): boolean {
@@ -68,7 +70,7 @@ export class IndexValidation {
       const hasMore = this.#refresh(index, sample(keys, prefix, random))
       if (this.#differs) repair.rebuild()
       else if (hasMore && this.#checked < validationLimits.samples) return true
-      else repair.revalidate()
+      else if (!this.#isReproducible) repair.revalidate()
     }
     this.#phase = 'done'
     return true

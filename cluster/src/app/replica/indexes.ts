@@ -7,7 +7,7 @@ import { rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
 import { inRowOrder } from '../model/compat/row-order.ts'
 import type { Environment } from '../model/environment.ts'
-import { stabilityOf } from '../model/index-identity/stability.ts'
+import { isReproducible, stabilityOf } from '../model/index-identity/stability.ts'
 import { encode, type IndexResult, keyAt } from '../model/indexes/encoding.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
 import {
@@ -170,7 +170,7 @@ export class Indexes {
     const index = this.#index(actor, name)
     const subject = `the index ${name} of ${actor.type}`
     const state = validations.get(index.identity) ?? {
-      validation: new IndexValidation(feed, actor.type),
+      validation: new IndexValidation(feed, actor.type, isReproducible(actor, name)),
       nextStepMs: Number.NEGATIVE_INFINITY,
     }
     const { validation } = state

@@ -30,6 +30,20 @@ export function stabilityOf(inputs: IndexInputs): Stability {
   return stability
 }
 
+/**
+ * [OQ10] Whether every process that has kept this index has computed the same entries. `migrate` also depends on the recorded
+ * defaults, and `indexIds` keeps an index whose function has changed.
+ */
+export function isReproducible(actor: Actor, index: string): boolean {
+  const inputs = { actor, index, hasDerivedStates: true }
+  return (
+    actor.definition.migrate === undefined &&
+    actor.definition.indexIds?.[index] === undefined &&
+    stabilityOf(inputs) === 'constant' &&
+    functionsOf(inputs).every(({ form }) => !form.usesLocalSettings)
+  )
+}
+
 /** Whether the captured values are those of the first analysis. Reading them takes about a millisecond. */
 export function hasSameCaptures(inputs: IndexInputs): boolean {
   return functionsOf(inputs).every(
