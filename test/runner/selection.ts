@@ -133,11 +133,13 @@ export const slowUnitFiles: readonly string[] = [
   'runtime/src/storage/journal/corrupt-entry.test.ts',
   'runtime/src/storage/journal/journal.test.ts',
   'runtime/src/storage/sqlite/compaction.test.ts',
+  'runtime/src/storage/sqlite/file.test.ts',
   'runtime/src/storage/sqlite/mixture.test.ts',
   'runtime/src/storage/sqlite/names.test.ts',
   'runtime/src/storage/sqlite/process.test.ts',
   'runtime/src/storage/sqlite/sqlite.test.ts',
   'runtime/src/storage/threaded.test.ts',
+  'runtime/src/storage/wal/recovery.test.ts',
   'runtime/src/storage/wal/rewrite.test.ts',
   'test/conformance/lab.test.ts',
   'test/conformance/pnpm.test.ts',
@@ -200,8 +202,6 @@ export const ciUnitFiles: readonly string[] = [
   'runtime/src/state-files/sqlite/damage.test.ts',
   'runtime/src/state-files/sqlite/state-files.test.ts',
   'runtime/src/storage/sqlite/crash.test.ts',
-  'runtime/src/storage/sqlite/file.test.ts',
-  'runtime/src/storage/wal/recovery.test.ts',
   'test/formats/coverage.test.ts',
   'test/formats/inventory.test.ts',
 ]
@@ -231,7 +231,7 @@ const restFiles: Files = {
   unit: ciUnitFiles,
   contract: named('contract/runs', ['pairwise']),
   // One stage, so that the others run while the lifecycle test waits for its cluster.
-  processes: named('processes', ['lifecycle', 'operators-fixed', 'built-packages', 'access', 'host-process']),
+  processes: named('processes', ['lifecycle', 'built-packages', 'access', 'host-process']),
   releases: named('releases', ['exports', 'folders', 'backups', 'rolling']),
 }
 
