@@ -51,6 +51,8 @@ test.each(['686c67cb', '6d6827d0', '6908c58a'] as const)(
     await expect.poll(async () => (await runs()).at(-1)).toBeGreaterThan(Date.now())
     const [first = 0, ...later] = await runs()
     expect(later, 'each run fired once').toEqual(later.map((_, at) => first + 1_000 * (at + 1)))
+    // `verify` needs an idle cluster, and can take longer than the second between two runs.
+    await app.call(0, '/schedule', { key: 'ticks', schedule: { at: Date.now() + 86_400_000 } })
     await expectPartitioned(app, data)
     await app.verified()
   },
