@@ -124,7 +124,7 @@ function clientRecord(
   }
 }
 
-/** The warnings that a member would log if it started with this definition. It records nothing. */
+/** The warnings that a process would log if it started with this definition. It records nothing. */
 export async function previewWarnings(
   store: Store,
   actor: Actor,
@@ -133,5 +133,6 @@ export async function previewWarnings(
   const sample = initialStateOf(actor)
   const found = (await store.readRows(recordRows(actor.type), caller)) as Records
   await store.environment.sleep(sampleDelayMs)
-  return planStart({ actor, sample, isClient: false }, found, false).warnings
+  // Unlike a member, a client compares with any record, including that of another client.
+  return planStart({ actor, sample, isClient: true }, found, false).warnings
 }

@@ -249,6 +249,7 @@ test('[SC2, SC5] clients record and check a type until a member defines it', () 
     await createAnn(client())
     await start(client(), second())
     expect(await visibilityIn(client(), third())).toBe('private')
+    expect((await client().check({ actors: [changed()] })).problems).toMatchObject([{ kind: 'definition' }])
     await start(client(), changed(), warnings)
     expect(warnings.splice(0)).toEqual([expect.stringContaining('name was a string')])
 

@@ -92,10 +92,11 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
 
 function runMigrate(actor: Actor, copy: object, row: Row): object {
   const { form = 1 } = row
+  const { migrate } = actor.definition
   const { fields = {}, retired = [] } = actor.earlierDefaults?.of(actor, form) ?? {}
   // A promise has none of the fields, so the actor would get the initial state.
   const state = synchronous(
-    actor.definition.migrate?.(withDefaults(copy, row, fields) as never, form),
+    migrate?.(withDefaults(copy, row, fields) as never, form),
     'migrate of ',
     actor.type,
   ) as Fields
