@@ -296,15 +296,16 @@ test('[BA7] a large transaction that fails has not consumed its token', () =>
   alone(async app => {
     const db = adapterOf(app)
     await Promise.all(Array.from({ length: maxWrites + 1 }, () => add(db, 'note', { owner: 'ann' })))
-    await add(db, 'note', { id: 'token' })
+    // Like a verification, a comment has no dependents, which would fix the order of the writes (BA9).
+    await add(db, 'comment', { id: 'token' })
     const reset = db.transaction(async tx => {
-      await tx.consumeOne({ model: 'note', where: by('id', 'token') })
+      await tx.consumeOne({ model: 'comment', where: by('id', 'token') })
       await tx.deleteMany({ model: 'note', where: by('owner', 'ann') })
       await add(tx, 'note', { id: 'last' })
       await add(db, 'note', { id: 'last' })
     })
     await expect(reset).rejects.toThrow(IndefiniteError)
-    expect(await db.findOne({ model: 'note', where: by('id', 'token') })).not.toBeNull()
+    expect(await db.findOne({ model: 'comment', where: by('id', 'token') })).not.toBeNull()
   }))
 
 test('[BA1] a duplicate has a cause that Better Auth recognizes', () =>
