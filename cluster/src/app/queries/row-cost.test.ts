@@ -81,18 +81,21 @@ test('[OQ22] a client evaluates each row once, and each caller gets its own copy
     }
   }))
 
+/** A declared ID may have kept the entries of another function, so this index needs the background pass (OQ10). */
+const Declared = accountWith({ ...Counted.definition, indexIds: { balance: 'one' } })
+
 test('[OQ22] rows are evaluated again until the background pass has checked all entries', () =>
-  deploy({ actors: [Counted] }, async ({ members: [app], connect, environment }) => {
+  deploy({ actors: [Declared] }, async ({ members: [app], connect, environment }) => {
     Object.assign(validationLimits, { actors: 10, samples: 0, actorsPerStep: 0 })
     await open(connect(), numbered('a/', 30))
     const [group] = app.wiring.groups.all
-    const request = { query: findQuery(Counted, 'balance', 1, {}), limit: 10, caller: { dueAt: 0 } }
+    const request = { query: findQuery(Declared, 'balance', 1, {}), limit: 10, caller: { dueAt: 0 } }
     const callsOfPage = (): number => {
       const before = counters.calls
       expect(selectLocally(group, request)).toMatchObject({ size: 10 })
       return counters.calls - before
     }
-    await app.find(Counted, 'balance', 0)
+    await app.find(Declared, 'balance', 0)
     expect(callsOfPage()).toBe(10)
     await environment.sleep(3_000)
     expect(callsOfPage()).toBe(0)
