@@ -40,7 +40,10 @@ class Client {
     })
     this.subscriptions = new Subscriptions(this.#connection)
     this.initialData = new InitialData(this.subscriptions)
-    this.#mutations = new Mutations(this.#connection, this.subscriptions, timeoutMs, () => this.#flushSoon())
+    this.#mutations = new Mutations(this.#connection, this.subscriptions, timeoutMs, () => {
+      this.initialData.onMutation()
+      this.#flushSoon()
+    })
   }
 
   subscribe(name: string, args: string, listener: (state: State) => void, isShared = true): () => void {
@@ -112,7 +115,8 @@ class Client {
   /** Subscriptions precede mutations, because the server responds to a mutation once the queries that it knows reflect it. */
   #flush(): void {
     const connection = this.#connection
-    if (this.subscriptions.prune() + this.#mutations.size === 0 || this.#refusal === closed) return
+    const subscribed = this.subscriptions.prune((...ended) => this.initialData.onUnsubscribe(...ended))
+    if (subscribed + this.#mutations.size === 0 || this.#refusal === closed) return
     connection.start()
     connection.check()
     const { welcome } = connection
@@ -140,6 +144,7 @@ class Client {
   #receive(message: ServerMessage, text: string): void {
     if (message.type === 'welcome') this.#onWelcome(message)
     else if (message.type === 'result') this.subscriptions.onResult(message, text)
+    else if (message.type === 'ordered') this.#mutations.onOrdered(message.key)
     else if (message.type === 'retry') this.#mutations.onRetry(message.key, message.isInDoubt)
     else if (message.type === 'response') {
       this.subscriptions.commit()

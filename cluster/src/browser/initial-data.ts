@@ -10,6 +10,8 @@ export class InitialData {
   readonly #subscriptions: Subscriptions
   /** The hashes of the values that have been shown. A component that mounts again passes the same one, which is old by then. */
   readonly #used = new Set<number>()
+  /** By the hash of a query that has had initial data: the hash of the data with which its last subscription has ended. */
+  readonly #last = new Map<number, number | undefined>()
 
   constructor(subscriptions: Subscriptions) {
     this.#subscriptions = subscriptions
@@ -18,14 +20,27 @@ export class InitialData {
   accepts(name: string, args: string, data: unknown): boolean {
     if (this.hasUserChanged || this.#used.size >= maxUsedValues) return false
     // A component that hydrates late must first repeat the server's output, although another one has the result.
-    return !this.#subscriptions.state(name, args).isLoading || !this.#used.has(hashOf(name, args, data))
+    if (!this.#subscriptions.state(name, args).isLoading) return true
+    const hash = hashOf(name, args, data)
+    return !this.#used.has(hash) || this.#last.get(hashOf(name, args)) === hash
   }
 
   /** The subscription takes the data over, so that optimistic updates apply to it. */
   consume(name: string, args: string, data: unknown): void {
     if (!this.accepts(name, args, data)) return
     this.#used.add(hashOf(name, args, data))
+    this.#last.set(hashOf(name, args), undefined)
     this.#subscriptions.seed(name, args, data)
+  }
+
+  /** A mutation may change any result, and the user must not edit a text that lacks it. */
+  onMutation(): void {
+    this.#last.clear()
+  }
+
+  onUnsubscribe(name: string, args: string, data: unknown): void {
+    const query = hashOf(name, args)
+    if (this.#last.has(query)) this.#last.set(query, hashOf(name, args, data))
   }
 }
 

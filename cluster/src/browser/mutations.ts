@@ -10,7 +10,8 @@ interface Mutation {
   readonly name: string
   readonly args: string
   readonly sequence: number
-  readonly isOrdered: boolean
+  /** By its optimistic update, or as the server has reported. */
+  isOrdered: boolean
   readonly calledMs: number
   dueMs: number
   /** The user for whom it was called. Undefined until the first `welcome`. */
@@ -107,6 +108,11 @@ export class Mutations {
     this.#onProgress(key, Number.POSITIVE_INFINITY)?.settle(outcome, isReflected)
   }
 
+  onOrdered(key: string): void {
+    const mutation = this.#open.get(key)
+    if (mutation !== undefined) mutation.isOrdered = true
+  }
+
   onRetry(key: string, isInDoubt: boolean): void {
     // Without a limit, the timeouts of mutations that all fail would add up.
     const mutation = this.#onProgress(key, 2 * this.#timeoutMs)
@@ -141,12 +147,16 @@ export class Mutations {
     }
   }
 
-  /** [LQ23] The server works on this mutation, so the timeouts of the later ones start again, unless they have failed themselves. */
+  /** [LQ23] The server works on this mutation, so the timeouts of those that wait for it start again. */
   #onProgress(key: string, maxWaitMs: number): Mutation | undefined {
     const current = this.#open.get(key)
     const dueMs = this.#connection.nowMs() + this.#timeoutMs
     for (const other of this.#open.values())
-      if (current && other.sequence > current.sequence && other.retries === 0)
+      if (
+        current?.isOrdered &&
+        other.sequence > current.sequence &&
+        (other.isOrdered || other.phase === 'queued')
+      )
         other.dueMs = Math.max(other.dueMs, Math.min(dueMs, other.calledMs + maxWaitMs))
     return current
   }

@@ -126,6 +126,8 @@ export type ServerMessage =
       readonly outcome: Outcome
       readonly isReflected?: boolean
     }
+  /** [LQ23] The mutation is declared `ordered`, which its client cannot know. */
+  | { readonly type: 'ordered'; readonly key: string }
   | { readonly type: 'retry'; readonly key: string; readonly isInDoubt: boolean }
   /** The server last reached a quorum at this time. It has sent every result and stale mark that was due. */
   | { readonly type: 'heartbeat'; readonly atMs: number }

@@ -209,6 +209,23 @@ test('a component that mounts again shows only initial data that is new', async 
 })
 
 test.each([
+  ['nothing', () => undefined, 5],
+  ['a mutation', () => void Promise.allSettled([client.bid()]), undefined],
+  ['a later result', () => render('a').then(() => respond('a', 6)), undefined],
+])(
+  '[LQ19] a component that mounts again shows unchanged initial data only if nothing has happened: %s',
+  async (_, between, shown) => {
+    await load('a', 5, { initialData: 5 })
+    await act(async () => root.render(null))
+    await between()
+    await act(async () => root.render(null))
+    rendered.length = 0
+    await render('a', { initialData: 5 })
+    expect(renderedData()).toEqual([shown])
+  },
+)
+
+test.each([
   ['a server of 0.5.0', { error: { code: 'NOT_FOUND', message: '' } }, false],
   ['a query that is always stale', { data: 0 }, true],
 ] as const)(

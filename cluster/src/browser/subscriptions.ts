@@ -112,11 +112,12 @@ export class Subscriptions {
   }
 
   /** Ends the subscriptions without listeners, and returns the number of the others. */
-  prune(): number {
+  prune(onEnd: (name: string, args: string, data: unknown) => void): number {
     for (const [key, subscription] of this.#all) {
-      const { id, observable } = subscription
+      const { id, name, args, observable } = subscription
       if (observable.listeners.size > 0 || subscription === this.#sequence) continue
       this.#all.delete(key)
+      onEnd(name, args, observable.state().data)
       this.#awaited.delete(subscription)
       if (this.#active.delete(id)) this.#connection.send({ type: 'unsubscribe', id })
     }

@@ -110,7 +110,10 @@ export interface SessionOptions {
         readonly forceRefresh: boolean
       }) => string | null | undefined | Promise<string | null | undefined>)
     | undefined
-  /** How long a mutation or a `read` is retried before it fails with `UNAVAILABLE`. Default: 30,000. */
+  /**
+   * How long a mutation or a `read` is retried before it fails with `UNAVAILABLE`. An `ordered` mutation waits longer while the server works
+   * on earlier ones. Default: 30,000.
+   */
   readonly timeoutMs?: number | undefined
 }
 

@@ -14,6 +14,7 @@ export interface MutationOwner {
   readonly openedAt: number
   readonly caller: LiveCaller | undefined
   checkExpiry(): boolean
+  onOrdered(key: string): void
   onVerdict(key: string, verdict: Verdict): void
 }
 
@@ -49,6 +50,7 @@ export class MutationQueue {
     const { key } = request
     const places = this.#places
     const needsPlace = isOrdered(host.api, request)
+    if (needsPlace && request.isOrdered !== true) this.#owner.onOrdered(key)
     const hasPlace =
       needsPlace && (places.has(key) ? places.get(key)?.phase === 'reserved' : places.size < 2 * maxMutations)
     if (hasPlace) places.set(key, { phase: 'reserved', ticks: 0 })

@@ -92,6 +92,37 @@ test('[LQ23] the timeouts of mutations that all keep failing do not add up', () 
     },
   ))
 
+test.each([
+  ['unordered', 'append'],
+  ['ordered', 'orderedAppend'],
+] as const)(
+  '[LQ23] an unordered mutation times out in time, although an earlier %s one ends late',
+  (_, earlier) => {
+    const before = (text: string) => (text === 'late' ? sleep(1_500) : new Promise(() => undefined))
+    return playLive(
+      { ...boardWith(before, false), orderedAppend: boardWith(before).append },
+      async ({ connect }) => {
+        const [client] = connect(0, { timeoutMs: 2_000 })
+        const first = client[earlier](['log', 'late'])
+        const second = client.append(['other', 'hangs']).catch(({ code }) => code)
+        expect([await Promise.race([second, sleep(2_100)]), await first]).toEqual(['UNAVAILABLE', 1])
+      },
+    )
+  },
+)
+
+test('[LQ23] a save that exceeds maxMutations waits for the slow ones before it', () =>
+  playLive(
+    boardWith(() => sleep(1_000)),
+    async ({ connect }) => {
+      const [client] = connect(0, { timeoutMs: 2_000 })
+      expect(await Promise.all([...'abcdef'].map(text => client.append(['log', text])))).toEqual([
+        1, 2, 3, 4, 5, 6,
+      ])
+    },
+    { limits: { maxMutations: 2 } },
+  ))
+
 test('[LQ24] an optimistic call does not repeat the updates of earlier ones', () =>
   playLive(board, async ({ connect }) => {
     const [client] = connect()

@@ -65,6 +65,7 @@ export class Session implements ViewOwner, MutationOwner {
   #expiresAtMs = Number.POSITIVE_INFINITY
   /** Each waits until the subscriptions are current at its ticket. */
   readonly #responses: { readonly ticket: Ticket; readonly text: string; readonly bytes: number }[] = []
+  #clientRevision = 1
   #ticks = 0
   #hasQueuedHeartbeat = false
   #isClosed = false
@@ -142,6 +143,10 @@ export class Session implements ViewOwner, MutationOwner {
     if (!this.#isClosed) this.host.waiting.add(this)
   }
 
+  onOrdered(key: string): void {
+    if (this.#clientRevision >= protocolRevision) this.#send({ type: 'ordered', key })
+  }
+
   onVerdict(key: string, verdict: Verdict): void {
     if (typeof verdict !== 'string') this.#finishMutation(textOf({ type: 'retry', key, ...verdict }))
     else {
@@ -207,6 +212,7 @@ export class Session implements ViewOwner, MutationOwner {
     if (this.host.isRevokedSince(identity.caller.user, this.openedAt)) return this.close(handshakeInterrupted)
     this.caller = identity.caller
     this.#expiresAtMs = identity.expiresAtMs
+    this.#clientRevision = revision
     if (revision >= protocolRevision && token && Number.isFinite(identity.expiresAtMs)) {
       const bytes = JSON.stringify(handshake).length
       this.#renewal = {
