@@ -11,10 +11,10 @@ import {
   type InitialStateRecord,
   initialStateKey,
   initialStateOf,
-  sampleOf,
   varyingFields,
   withUniqueIndexes,
 } from '../model/actors/initial-state.ts'
+import { sampleOf } from '../model/actors/state-sample.ts'
 import { warningsFor } from '../model/actors/state-warnings.ts'
 import type { Caller } from '../model/environment.ts'
 import { decodeRecord, encodeRecord } from '../model/values/tags.ts'
