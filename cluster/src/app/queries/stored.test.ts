@@ -151,6 +151,23 @@ test.each<[string, (state: never) => unknown, object, boolean]>([
   expect(indexOf(() => ({ n: -1, tags: [], ...fields }))?.accepts?.(before?.fingerprint ?? '')).toBe(isKept)
 })
 
+test('[OQ9] an index is rebuilt once when `state` stops capturing a default, which may have changed unnoticed', () => {
+  const indexOf = (state: () => object) => {
+    const definitions = new IndexDefinitions()
+    definitions.define(above(0, { state, index: { value: (item: { n: number }) => item.n } }))
+    return definitions.all.at(-1) ?? expect.unreachable()
+  }
+  const capturing = (n: number) => indexOf(() => ({ n }))
+  const releases = [
+    capturing(1),
+    capturing(2),
+    indexOf(() => ({ n: 2 })),
+    indexOf(() => ({ n: 2, note: '' })),
+  ]
+  const isKept = releases.slice(1).map((index, at) => index.accepts?.(releases[at]?.fingerprint ?? ''))
+  expect(isKept).toEqual([true, false, true])
+})
+
 test('[OQ9] a function that mutates the state or rejects affects neither the row nor another index', () => {
   const count = ({ tags }: { tags: string[] }) => tags.push('x')
   const Faulty = above(0, {

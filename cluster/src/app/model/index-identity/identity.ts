@@ -86,6 +86,8 @@ interface StoredIdentity extends IndexIdentity {
   readonly inputs: readonly { readonly normalForm: string | undefined; readonly text: string }[]
   /** [SC7] A digest of the defaults of the fields that the index function reads, if those are known. */
   readonly defaults?: string | undefined
+  /** Also if that is unknown. A change of captured values keeps the index, so its entries may come from earlier ones. */
+  readonly stateHasCaptures?: true | undefined
 }
 
 export interface Fingerprint {
@@ -103,13 +105,20 @@ function fingerprintOf(actor: Actor, name: string): Fingerprint {
     text: digest(String(input)),
   }))
   const { identity, analyzed } = identify(actor, name)
-  const own: StoredIdentity = { ...identity, inputs, defaults: defaultsDigest(actor, analyzed.form.fields) }
+  const own: StoredIdentity = {
+    ...identity,
+    inputs,
+    defaults: defaultsDigest(actor, analyzed.form.fields),
+    stateHasCaptures: others[0]?.form.hasCaptures !== false || undefined,
+  }
   return {
     fingerprint: JSON.stringify(own),
     functions: [analyzed, ...others],
     accepts(stored) {
       if (!stored.startsWith('{')) return stored === textFingerprint(actor, name)
       const other: StoredIdentity = JSON.parse(stored)
+      // Without captured values, no revalidation would correct those entries (OQ10).
+      if (other.stateHasCaptures && !own.stateHasCaptures) return false
       const hasSameInputs = inputs.every(({ normalForm, text }, at) => {
         const before = other.inputs[at]
         if (text === before?.text) return true
