@@ -44,9 +44,10 @@ export class InitialData {
   }
 }
 
-/** After a collision, a query only shows its loading state. */
+/** After a collision, a query shows its loading state or outdated initial data, until its first result. */
 function hashOf(...values: unknown[]): number {
-  let hash = 0
-  for (const character of encode(values)) hash = (31 * hash + character.charCodeAt(0)) | 0
+  let hash = 1
+  for (const character of encode(values))
+    hash = Math.imul(hash ^ (character.codePointAt(0) as number), 16_777_619)
   return hash
 }

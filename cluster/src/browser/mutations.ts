@@ -151,12 +151,10 @@ export class Mutations {
   #onProgress(key: string, maxWaitMs: number): Mutation | undefined {
     const current = this.#open.get(key)
     const dueMs = this.#connection.nowMs() + this.#timeoutMs
+    // [LQ28] A server of 0.5.0 reports nothing, but all mutations take turns on it.
+    if (current === undefined || (!current.isOrdered && this.#connection.welcome?.revision)) return current
     for (const other of this.#open.values())
-      if (
-        current?.isOrdered &&
-        other.sequence > current.sequence &&
-        (other.isOrdered || other.phase === 'queued')
-      )
+      if (other.sequence > current.sequence && (other.isOrdered || other.phase === 'queued'))
         other.dueMs = Math.max(other.dueMs, Math.min(dueMs, other.calledMs + maxWaitMs))
     return current
   }

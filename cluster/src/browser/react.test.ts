@@ -250,6 +250,19 @@ test('[LQ11] initial data ends with its user', async () => {
   expect(rendered.at(-1)).toEqual(loading)
 })
 
+test('[LQ28] mutations that take turns on a server of 0.5.0 do not time out while they wait', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date', 'performance'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const outcomes = Promise.allSettled([client.bid(), client.bid(), client.bid()])
+  await vi.advanceTimersByTimeAsync(0)
+  await welcome('ann')
+  for (const at of [0, 1, 2]) {
+    await vi.advanceTimersByTimeAsync(11_000)
+    await receive({ type: 'response', key: (sent[at] as MutateRequest).key, outcome: {} })
+  }
+  expect(await outcomes).toMatchObject(Array(3).fill({ status: 'fulfilled' }))
+})
+
 function Status({ seen }: { readonly seen: Set<string> }): null {
   useQuery(client.price, { lot: 'a' })
   seen.add(useConnection(client).status)
