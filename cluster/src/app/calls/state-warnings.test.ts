@@ -164,6 +164,15 @@ describe.each([true, false])('with alwaysStore: %s', alwaysStore => {
     expect(warnings).toEqual([expect.stringContaining('as in a rename')])
   })
 
+  test('[SC5] after a rollback, no warning recommends the version that was rolled back', async () => {
+    const withSite = (site: object) => () => ({ name: '', email: '', site })
+    const before: Release = [withSite({})]
+    const nested: Release = [withSite({ host: '' })]
+    const { warnings } = await afterReleases(before, [withSite({}), 2, copy], before, nested, nested)
+    expect(warnings.filter(warning => warning.includes('Set version: 2'))).toEqual([])
+    if (alwaysStore) expect(warnings).toEqual([expect.stringMatching(/site\.host.*Set version: 3/)])
+  })
+
   test('[SC5] a corrected release is compared with the one that was rolled back', async () => {
     const reverted: Release = [withPrivacy(true), 2, copy]
     expect((await afterReleases(v1, reverted, v1, v1, reverted)).warnings).toEqual([])

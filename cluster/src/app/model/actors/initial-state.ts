@@ -102,10 +102,14 @@ export function compare(
     ...replacedFields(actor, release, latest, versions),
   ])
   const missing = findAll(release => missingDefaults(actor, release, latest, versions))
+  const withRollback = (next: InitialStateRecord, rollback: Release | undefined): InitialStateRecord =>
+    rollback === undefined || follows(rollback) ? next : { ...next, rollback }
   if (!stored.mayOmit && added.length + incompatible.length + missing.length === 0) {
     const { version, revision, latest } = stored
-    const rollback = isOlder ? { version, revision, latest } : stored.rollback
-    return rollback === undefined || follows(rollback) ? fresh : { ...fresh, record: { ...record, rollback } }
+    return {
+      ...fresh,
+      record: withRollback(record, isOlder ? { version, revision, latest } : stored.rollback),
+    }
   }
   const changesFrom = ({ fields, counters }: InitialState): Map<string, string> =>
     new Map([...differences(fields, latest.fields), ...differences(counters, latest.counters)])
@@ -123,7 +127,7 @@ export function compare(
     fields: { ...latest.fields, ...before.fields },
     counters: { ...latest.counters, ...before.counters },
   }
-  return { record: { ...record, accepted }, ...findings }
+  return { record: withRollback({ ...record, accepted }, stored.rollback), ...findings }
 }
 
 /** Lists the changes to the initial state that would alter stored actors without a migration [SC5]. */

@@ -14,12 +14,17 @@ export function warningsFor(actor: Actor, comparison: Comparison): string[] {
   ]
 }
 
+/** A version that was rolled back has stored actors, which a new `migrate` of that version would skip. */
+function highestVersion({ version, rollback }: InitialStateRecord): number {
+  return Math.max(version, rollback?.version ?? 0)
+}
+
 function incompatibleWarning(
   { type, definition: { version = 1 } }: Actor,
   changes: readonly string[],
   record: InitialStateRecord,
 ): string {
-  const used = Math.max(record.version, record.rollback?.version ?? 0)
+  const used = highestVersion(record)
   const remedy = version > used ? 'Convert' : `Set version: ${used + 1}, and convert`
   return (
     `the state of actor type ${type} changed in a way that does not apply to stored actors: ${changes.slice(0, maxReportedFields).join('; ')}. ` +
@@ -39,14 +44,10 @@ function missingDefaultWarning(
   )
 }
 
-function nestedFieldWarning(
-  { type }: Actor,
-  paths: readonly string[],
-  { version, revision }: InitialStateRecord,
-): string {
+function nestedFieldWarning({ type }: Actor, paths: readonly string[], record: InitialStateRecord): string {
   return (
     `the initial state of actor type ${type} has new nested fields, which are undefined in stored actors: ${paths.slice(0, maxReportedFields).join(', ')}. ` +
-    `Set version: ${version + 1}, and add them in migrate. If they are optional, set initialStateRevision: ${revision + 1}.`
+    `Set version: ${highestVersion(record) + 1}, and add them in migrate. If they are optional, set initialStateRevision: ${record.revision + 1}.`
   )
 }
 
