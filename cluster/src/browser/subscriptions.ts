@@ -114,10 +114,10 @@ export class Subscriptions {
   /** Ends the subscriptions without listeners, and returns the number of the others. */
   prune(onEnd: (name: string, args: string, data: unknown) => void): number {
     for (const [key, subscription] of this.#all) {
-      const { id, name, args, observable } = subscription
+      const { id, name, args, confirmed, observable } = subscription
       if (observable.listeners.size > 0 || subscription === this.#sequence) continue
       this.#all.delete(key)
-      onEnd(name, args, observable.state().data)
+      onEnd(name, args, confirmed.outcome?.data)
       this.#awaited.delete(subscription)
       if (this.#active.delete(id)) this.#connection.send({ type: 'unsubscribe', id })
     }
