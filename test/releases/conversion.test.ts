@@ -86,8 +86,15 @@ test('[FU9, LG2, LG4, ST40] data outgrows the earlier release only after the upg
 
   await restartWith(main)
   await outputOf(cli('upgrade', '--confirm', '--url', nodes.url(0)))
+  // A restarted node can be just below the limit, so an accepted write does not show that the limit has ended.
+  await until('the limit of the earlier release has ended', async () =>
+    /^synod_rollback_heap_bytes\S* 0$/m.test(await (await fetch(`${nodes.url(0)}/metrics`)).text()),
+  )
   await until('writes are accepted again', async () => (await put()).ok)
-  while (values.length < 450) expect((await put()).status).toBe(200)
+  while (values.length < 450) {
+    response = await put()
+    expect(response.status, await response.text()).toBe(200)
+  }
   await restartWith(main)
   expect(statSync(join(nodes.data('n1'), 'node.db')).size).toBeLessThan(64 << 20)
 })
