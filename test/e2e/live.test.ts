@@ -64,14 +64,19 @@ for (const width of [1000, 1280]) {
     await page.goto('/')
     const waiting = page.getByText('not checked yet')
     const fine = page.getByRole('main').filter({ hasText: 'Consistency check passed' })
-    const topOfMap = (main: Locator) =>
-      main.getByRole('button', { name: 'Node n1, ready' }).evaluate(node => node.getBoundingClientRect().top)
-    const before = await topOfMap(fine.filter({ hasNot: waiting }))
-    const [after] = await Promise.all([
-      topOfMap(fine.filter({ has: waiting })),
-      cluster.run('kv', 'put', 'colour', '1'),
-    ])
-    expect(after).toBe(before)
+    const mapIn = (main: Locator) => main.getByRole('button', { name: 'Node n1, ready' })
+    const before = await mapIn(fine.filter({ hasNot: waiting })).evaluate(
+      node => node.getBoundingClientRect().top,
+    )
+    // A check that is already due covers a write at once, so the writes continue until one has to wait.
+    await expect
+      .poll(async () => {
+        await cluster.run('kv', 'put', 'colour', '1')
+        return mapIn(fine.filter({ has: waiting })).evaluateAll(nodes =>
+          nodes.map(node => node.getBoundingClientRect().top),
+        )
+      })
+      .toEqual([before])
   })
 }
 
