@@ -68,15 +68,18 @@ for (const width of [1000, 1280]) {
     const before = await mapIn(fine.filter({ hasNot: waiting })).evaluate(
       node => node.getBoundingClientRect().top,
     )
+    let after: number | undefined
     // A check that is already due covers a write at once, so the writes continue until one has to wait.
     await expect
       .poll(async () => {
         await cluster.run('kv', 'put', 'colour', '1')
-        return mapIn(fine.filter({ has: waiting })).evaluateAll(nodes =>
-          nodes.map(node => node.getBoundingClientRect().top),
+        after = await mapIn(fine.filter({ has: waiting })).evaluateAll(
+          ([node]) => node?.getBoundingClientRect().top,
         )
+        return after
       })
-      .toEqual([before])
+      .toBeDefined()
+    expect(after).toBe(before)
   })
 }
 
