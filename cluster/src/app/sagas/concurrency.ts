@@ -98,10 +98,6 @@ export class ConcurrencyLimiter {
     return () => void this.#listeners.delete(listener)
   }
 
-  isQueued(holder: SlotHolder): boolean {
-    return [...this.#pools.values()].some(({ queue }) => queue.has(holder))
-  }
-
   /** Whether the holder is queued, and the queue exceeds its limit. */
   isOverflow(name: string, holder: SlotHolder): boolean {
     const queue = this.#pools.get(name)?.queue

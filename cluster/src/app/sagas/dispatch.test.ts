@@ -1,9 +1,12 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { ReadyWork } from '../groups/ready-work.ts'
 import { WorkOffers } from '../groups/work-offers.ts'
 import { queue } from '../model/queues/definition.ts'
 import { type Saga, type StepContext, saga } from '../model/sagas/definition.ts'
-import { RetryAfter } from '../model/sagas/errors.ts'
-import { aborted, flow, flows, range, withCluster } from '../workflows/workflows.fixture.ts'
+import { RetryAfter, Undone } from '../model/sagas/errors.ts'
+import { currentJournalIn } from '../model/sagas/lanes.ts'
+import { aborted, decline, flow, flows, range, withCluster } from '../workflows/workflows.fixture.ts'
+import { hang } from './sagas.fixture.ts'
 
 const limited = (call: (key: string) => unknown): Saga =>
   saga({
@@ -68,6 +71,69 @@ test('[SG41, SG42] all workers share a backlog, which has no timers and delays n
     await Promise.all(range(20).map(n => cluster.run(`k${n}`)))
     expect(call).toHaveBeenCalledTimes(20)
   }))
+
+test.each(range(Number(process.env.SEEDS ?? 12)))(
+  '[SG41] without faults, the leader sends no hint twice, in whichever order responses arrive (seed %i)',
+  seed =>
+    withCluster(
+      async cluster => {
+        const take = vi.spyOn(ReadyWork.prototype, 'take')
+        onTestFinished(() => take.mockRestore())
+        const upTo = (max: number) => Math.floor(cluster.random() * max)
+        const delay = () => cluster.sleep(upTo(20))
+        const step = () => ({ call: delay, concurrency: 1 + upTo(2) })
+        const undoable = () => ({ ...step(), undo: step() })
+        const ship = { ...step(), call: () => delay().then(() => upTo(2) || decline()) }
+        const hold = upTo(2) ? undoable() : { change: delay, concurrency: 1, undo: { change: delay } }
+        cluster.deploy(saga({ ...flows, steps: { hold, charge: undoable(), ship } }))
+        const hears = <Value>(promise: Promise<Value>) => promise.finally(delay)
+        const clients = range(1 + upTo(2)).map(() =>
+          cluster.connect({ worker: true }, () => false, { hears, sending: send => hears(send()) }),
+        )
+        const callers = [cluster.app, cluster.follower, ...clients, ...clients]
+        const run = async (key: string) => {
+          await cluster.sleep(upTo(2) * upTo(100))
+          const outcome = await cluster.run(key, {}, callers[upTo(callers.length)])
+          if (!(outcome instanceof Undone)) expect(outcome).toMatchObject({ ship: 1 })
+        }
+        await cluster.sleep(2_000)
+        for (const round of range(4)) await Promise.all(range(8).map(() => run(`k${round}.${upTo(6)}`)))
+        // Compensations continue after their callers have returned.
+        await cluster.sleep(2_000)
+        const hints = take.mock.results
+          .flatMap(result => (result.type === 'return' ? result.value.items : []))
+          .map(({ row, kept }) => `${row} at revision ${currentJournalIn(kept)?.revision}`)
+        expect(hints.length).toBeGreaterThan(0)
+        expect(hints.filter((hint, at) => hints.indexOf(hint) < at)).toEqual([])
+      },
+      { worker: seed % 3 === 2, replicas: seed % 2 ? 3 : undefined },
+      seed,
+    ),
+)
+
+test('[SG41] a client that waits for a slot of one step runs the next step after another client has run the first', () =>
+  withCluster(
+    async cluster => {
+      const pack = vi.fn(async () => 'packed').mockImplementationOnce(hang)
+      const steps = { pack: { call: () => pack(), concurrency: 1 }, ship: { call: () => 'shipped' } }
+      cluster.deploy(saga({ ...flows, steps }))
+      const busy = cluster.connect()
+      await cluster.sleep(500)
+      // The sagas are in different groups, and the poll of each group has reported the one free slot.
+      await cluster.start('hanging')
+      await cluster.until(() => pack.mock.calls.length === 1)
+      await cluster.start('waiting')
+      await cluster.until(() => busy.wiring.engine.activeCount === 2)
+      const leaving = cluster.connect()
+      pack.mockImplementationOnce(async () => {
+        void leaving.wiring.engine.suspend()
+        return 'packed'
+      })
+      await cluster.settles('completed', 'waiting')
+      expect(pack).toHaveBeenCalledTimes(2)
+    },
+    { worker: false, replicas: 3 },
+  ))
 
 test('[SG42, SG46] a worker that polls no lanes, like 0.3.0, gets plain sagas but no workflows or queued steps', () =>
   withCluster(

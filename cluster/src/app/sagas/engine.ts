@@ -105,7 +105,7 @@ export class SagaEngine {
   /** By row. One worker per saga, so that a process never takes over its own running call. */
   readonly #workers = new Map<
     string,
-    { readonly client: JournalClient; readonly ended: Promise<void>; next?: Assignment }
+    { readonly worker: Worker; readonly ended: Promise<void>; next?: Assignment }
   >()
   #shutdownMs = Number.POSITIVE_INFINITY
   #publishAtMs = Number.NEGATIVE_INFINITY
@@ -273,14 +273,9 @@ export class SagaEngine {
     const { row, group } = store.locate(name)
     const current = this.#workers.get(row)
     if (journal.lease?.owner !== owner && (!journal.isDue || current !== undefined)) {
+      if (current === undefined || !isPulled || current.worker.client.isAheadOf(journal)) return
       // That worker may be about to end, and the leader would wait before it sends the row again.
-      if (
-        current !== undefined &&
-        isPulled &&
-        !current.client.isAheadOf(journal) &&
-        !this.limiter.isQueued(current.client)
-      )
-        current.next = assignment
+      if (!current.worker.takeHint(journal)) current.next = assignment
       return
     }
     const onError = (error: unknown): void => {
@@ -348,18 +343,18 @@ export class SagaEngine {
       // The caller needs an outcome, even if the worker has stopped before its first commit.
       void deferred?.commit()
       const entry = this.#workers.get(row)
-      if (entry?.client !== client) return
+      if (entry?.worker !== worker) return
       this.#workers.delete(row)
       if (entry.next !== undefined && !client.isAheadOf(entry.next.journal)) this.assign(entry.next)
     })
-    this.#workers.set(row, { client, ended })
+    this.#workers.set(row, { worker, ended })
   }
 
   /** Lets running calls end as at a shutdown, so that a handover does not repeat them. Returns a function that resumes. */
   async suspend(): Promise<() => void> {
     const { drainMs } = this.#settings
     this.#shutdownMs = Math.min(this.#shutdownMs, this.#ports.environment.nowMs() + drainMs)
-    for (const { client } of this.#workers.values()) client.wake()
+    this.#wakeWorkers()
     await this.#waitAtMost(
       drainMs + shutdown.commitMs,
       Array.from(this.#workers.values(), ({ ended }) => ended),
@@ -375,7 +370,7 @@ export class SagaEngine {
     const { drainMs } = this.#settings
     if (drainMs <= defaultDrainMs) return undefined
     this.#shutdownMs = this.#ports.environment.nowMs() + drainMs
-    for (const { client } of this.#workers.values()) client.wake()
+    this.#wakeWorkers()
     return this.#waitAtMost(
       drainMs - defaultDrainMs,
       Array.from(this.#workers.values(), ({ ended }) => ended),
@@ -389,10 +384,14 @@ export class SagaEngine {
     this.outcomes.close()
     const callsMs = Math.min(this.#settings.drainMs, defaultDrainMs) - shutdown.finishMs
     this.#shutdownMs = this.#ports.environment.nowMs() + callsMs
-    for (const { client } of this.#workers.values()) client.wake()
+    this.#wakeWorkers()
     await this.#waitAtMost(callsMs + shutdown.commitMs, workers())
     this.#hasStopped = true
-    for (const { client } of this.#workers.values()) client.wake()
+    this.#wakeWorkers()
+  }
+
+  #wakeWorkers(): void {
+    for (const { worker } of this.#workers.values()) worker.client.wake()
   }
 
   async #waitAtMost(timeoutMs: number, all: readonly Promise<unknown>[]): Promise<void> {

@@ -81,6 +81,10 @@ export class Worker {
   /** [SG13] By step. */
   readonly #unstored = new Map<string, unknown>()
   readonly #suspect: Suspect
+  /** The journal's attempt counter when the saga last had its turn in its lane. A claim ends that turn. */
+  #pulledAttempt: number | undefined
+  /** It waits in this process for a slot or for the quarantine, and will then try to claim the saga. */
+  #isWaiting = false
 
   constructor(saga: Saga, key: string, client: JournalClient, ports: WorkerPorts) {
     this.#saga = saga
@@ -103,6 +107,7 @@ export class Worker {
     const { client } = this
     // Other processes have had their time only for the task that was due at the start.
     const firstAttempt = leaseOf(client).attempt
+    if (isPulled) this.#pulledAttempt = firstAttempt
     try {
       for (;;) {
         const { lease, attempt } = leaseOf(client)
@@ -111,7 +116,7 @@ export class Worker {
         if (client.hasDeferredWrite && !this.#isChange(lease?.task)) await client.flush()
         else if (lease !== null && client.holds(fence)) await this.#perform(lease.task, fence)
         else if (
-          !(await this.#claim(isLastResort && attempt === firstAttempt, isPulled && attempt === firstAttempt))
+          !(await this.#claim(isLastResort && attempt === firstAttempt, attempt === this.#pulledAttempt))
         )
           return
       }
@@ -121,6 +126,14 @@ export class Worker {
       this.#ports.planner.close?.()
       this.#releaseExcept([])
     }
+  }
+
+  /** [SG41] Returns whether this worker takes the turn that the leader has given to the saga. Unless it waits, it may end instead. */
+  takeHint(journal: StoredJournal): boolean {
+    if (!this.#isWaiting || journal.id !== this.client.journal.id) return false
+    this.#pulledAttempt = journal.attempt
+    this.client.observe(journal)
+    return true
   }
 
   /** Returns false if there is nothing to claim, or no room to wait (SG31). */
@@ -141,8 +154,11 @@ export class Worker {
       return this.client.commit([{ ...claim, only: null }]).then(() => true)
     if (pools.some(pool => this.#isOverflow(pool))) return false
     this.client.unloadPayload()
-    if (pools[0]?.name === quarantineName) return this.#waitAsSuspect().then(() => true)
-    return this.client.wait().then(() => true)
+    this.#isWaiting = true
+    return (pools[0]?.name === quarantineName ? this.#waitAsSuspect() : this.client.wait()).then(() => {
+      this.#isWaiting = false
+      return true
+    })
   }
 
   /** [SG8] A queue gives half of the returned slots to new work, and the others to its suspects again. */

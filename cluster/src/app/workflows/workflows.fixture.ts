@@ -16,7 +16,7 @@ import { hang, Ledger, untilAborted } from '../sagas/sagas.fixture.ts'
 import { immortal, nodesFor, Process, type ProcessOptions } from '../simulation/process.ts'
 
 type Definition = NonNullable<ProcessOptions['sagas']>[number]
-type Clock = Pick<Cluster, 'sleep' | 'nowMs'>
+type Clock = Pick<Cluster, 'sleep' | 'nowMs' | 'random'>
 
 export const flows = { type: 'flows' } as const
 
@@ -61,6 +61,7 @@ export class Cluster {
   readonly members: Application[] = []
   readonly sleep: (ms: number) => Promise<void>
   readonly nowMs: () => number
+  readonly random: () => number
   readonly isolate: (nodes: Simulation['nodes']) => void
   readonly #processes: readonly Process[]
   readonly #pauses = new Map<Application, Promise<void>>()
@@ -75,6 +76,7 @@ export class Cluster {
     this.#processes = processes
     this.sleep = ms => clock.sleep(ms)
     this.nowMs = () => clock.nowMs()
+    this.random = () => clock.random()
   }
 
   /** The member that leads the first group. */
@@ -114,8 +116,12 @@ export class Cluster {
     }
   }
 
-  connect(options: Partial<ProcessOptions> = {}, losesResponse = (): boolean => false): Application {
-    return (this.#processes[0] as Process).connect(this.#processes, immortal, losesResponse, {
+  connect(
+    options: Partial<ProcessOptions> = {},
+    losesResponse = (): boolean => false,
+    life = immortal,
+  ): Application {
+    return (this.#processes[0] as Process).connect(this.#processes, life, losesResponse, {
       ...this.#code,
       ...options,
     })
@@ -183,8 +189,9 @@ export class Cluster {
 export function withCluster(
   program: (cluster: Cluster) => Promise<void>,
   options: Partial<ProcessOptions> = {},
+  seed = 1,
 ): Promise<void> {
-  const sim = new Simulation({ seed: 1, nodes: nodesFor(options.replicas) })
+  const sim = new Simulation({ seed, nodes: nodesFor(options.replicas) })
   const settings = { actors: [Ledger], leaseMs: 1_000, verifiesReplay: false, ...options }
   return sim.play(
     async environment => {
