@@ -124,6 +124,9 @@ test('[SG41] a client that waits for a slot of one step runs the next step after
       await cluster.until(() => pack.mock.calls.length === 1)
       await cluster.start('waiting')
       await cluster.until(() => busy.wiring.engine.activeCount === 2)
+      // The hint is the saga's turn, so it does not wait behind this backlog (SG43).
+      busy.wiring.engine.limiter.setBacklog('another group', ['flows execute call ship'])
+      const assign = vi.spyOn(busy.wiring.engine, 'assign')
       const leaving = cluster.connect()
       pack.mockImplementationOnce(async () => {
         void leaving.wiring.engine.suspend()
@@ -131,6 +134,7 @@ test('[SG41] a client that waits for a slot of one step runs the next step after
       })
       await cluster.settles('completed', 'waiting')
       expect(pack).toHaveBeenCalledTimes(2)
+      expect(assign.mock.calls.filter(([{ journal }]) => journal.steps[0]?.state === 'done')).toHaveLength(1)
     },
     { worker: false, replicas: 3 },
   ))

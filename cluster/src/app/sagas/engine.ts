@@ -274,7 +274,7 @@ export class SagaEngine {
     const current = this.#workers.get(row)
     if (journal.lease?.owner !== owner && (!journal.isDue || current !== undefined)) {
       if (current === undefined || !isPulled || current.worker.client.isAheadOf(journal)) return
-      // That worker may be about to end, and the leader would wait before it sends the row again.
+      // The hint must not be lost, because the leader would wait before it sends the row again.
       if (!current.worker.takeHint(journal)) current.next = assignment
       return
     }

@@ -128,7 +128,7 @@ export class Worker {
     }
   }
 
-  /** [SG41] Returns whether this worker takes the turn that the leader has given to the saga. Unless it waits, it may end instead. */
+  /** [SG41] Returns false unless this worker is waiting to claim this journal, because it might then end without a claim. */
   takeHint(journal: StoredJournal): boolean {
     if (!this.#isWaiting || journal.id !== this.client.journal.id) return false
     this.#pulledAttempt = journal.attempt
