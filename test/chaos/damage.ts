@@ -77,10 +77,15 @@ async function tryStateFiles(
   victim: string,
 ): Promise<{ done: string; end: End }> {
   await model.change(20)
+  // A replica has no state file until its first checkpoint.
+  await until('each replica has a checkpoint', async () =>
+    (await nodes.groups(victim)).every(({ applied, flushed = 0 }) => flushed > 0 || applied === 0),
+  )
   const before = await nodes.standing(victim)
   await nodes.stop(victim, oneOf(['SIGTERM', 'SIGKILL', 'SIGKILL']))
   await model.check()
   const done = stateFilesIn(nodes.data(victim)).map(damageFiles).join('; ')
+  assert.notEqual(done, '', `${victim} has no state file to damage`)
   try {
     assert.equal(await refusal(nodes, victim), undefined)
     await model.check()
