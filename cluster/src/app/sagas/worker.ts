@@ -83,7 +83,7 @@ export class Worker {
   readonly #suspect: Suspect
   /** The journal's attempt counter when the saga last had its turn in its lane. A claim ends that turn. */
   #pulledAttempt: number | undefined
-  /** It waits in this process for a slot or for the quarantine, and will then try to claim the saga. */
+  /** Whether this worker waits for a slot or for the quarantine. It will try to claim the saga afterwards. */
   #isWaiting = false
 
   constructor(saga: Saga, key: string, client: JournalClient, ports: WorkerPorts) {
@@ -128,7 +128,7 @@ export class Worker {
     }
   }
 
-  /** [SG41] Returns false unless this worker is waiting to claim this journal, because it might then end without a claim. */
+  /** [SG41] Returns whether this worker takes the hint. Only a waiting one does, because any other may end without a claim. */
   takeHint(journal: StoredJournal): boolean {
     if (!this.#isWaiting || journal.id !== this.client.journal.id) return false
     this.#pulledAttempt = journal.attempt
