@@ -12,7 +12,7 @@ import {
 } from './inventory.ts'
 
 /** Changes only with a release (SPEC.md). */
-const checksumAtRelease = 'b8a992e5c8d2de5fc0af5c8b67f33b5630dcc953117db1dfdab9f31bbe09606f'
+const checksumAtRelease = 'e3fc3cd1df5b7ff4d063c2d100ca8dc8c97b970aa37fc74e20cac0750cafa080'
 
 describe('inventory.txt', () => {
   const text = readFileSync(inventoryPath, 'utf8')

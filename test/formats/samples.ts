@@ -110,6 +110,7 @@ function constants(): Record<string, unknown> {
       guard4: guardGroups[4],
       guard5: guardGroups[5],
       guard6: guardGroups[6],
+      guard7: guardGroups[7],
     },
     'backup segment': { stanza: labelStanza, name: segmentFile('s3://bucket/a.synod.age', 7) },
     'client socket': { path: clientPath, protocol: briefAnswers },

@@ -25,6 +25,7 @@ export const releases = {
   '686c67cb': { hash: '686c67cb1286cc65f28db8ade108181ac42a4d99', version: '0.3.0', clusterVersion: 3 },
   '6d6827d0': { hash: '6d6827d02f90150d8418bf033a7a9ed8d0adb6d9', version: '0.4.0', clusterVersion: 4 },
   '6908c58a': { hash: '6908c58aaba2345d6651ca8862c5f35e93f11729', version: '0.5.0', clusterVersion: 5 },
+  '759e6106': { hash: '759e61063bd04249ba87f2dda486a35491d4c5dd', version: '0.6.0', clusterVersion: 6 },
 } as const satisfies Record<string, Release>
 
 export type ReleasedCommit = keyof typeof releases

@@ -28,6 +28,7 @@ export const guardGroups: Readonly<Record<number, string>> = {
   4: '(this backup needs Synod 0.4.0 or later)',
   5: '(this backup needs Synod 0.5.0 or later)',
   6: '(this backup needs Synod 0.6.0 or later)',
+  7: '(this backup needs Synod 0.7.0 or later)',
 }
 
 export function isGuardGroup(group: string): boolean {
