@@ -10,6 +10,14 @@ import { describeTlsError } from '@synod/runtime/tls-errors'
 import { principalOf } from '../gateway/principal.ts'
 import { type ProblemType, problemText } from '../gateway/problem.ts'
 import { anyNode, type RelayError, relayHeaders } from './relay-headers.ts'
+import {
+  agentOptions,
+  droppedFromResponse,
+  forwardedFor,
+  hopHeaders,
+  whenConnected,
+  without,
+} from './upstream.ts'
 
 export interface RelayOptions {
   /** Undefined in the dashboard, which is not a member. */
@@ -24,16 +32,12 @@ export interface RelayOptions {
 
 /** Per member, so that one that hangs does not block the others. A request holds only its stream buffers. */
 export const maxRelayedRequests = 256
-const connectTimeoutMs = 3_000
 /** Callers have their own deadlines. This one releases the request of a caller that has vanished. */
 const idleTimeoutMs = 3_600_000
-/** Drops an idle connection before a Node.js server with its default settings does. */
-const plainAgent = new http.Agent({ keepAlive: true, timeout: 4_000 })
+const plainAgent = new http.Agent(agentOptions)
 
-const hopHeaders = ['connection', 'keep-alive', 'proxy-authorization', 'te', 'trailer', 'upgrade']
 /** `Transfer-Encoding` stays: without it, the body of a `DELETE` would be sent without framing. */
 const droppedFromRequest = new Set([...hopHeaders, 'host', 'expect', 'cookie', 'origin'])
-const droppedFromResponse = new Set([...hopHeaders, 'transfer-encoding'])
 
 /** The member that a request is addressed to, if any. */
 export function addressedNode({ headers }: Pick<IncomingMessage, 'headers'>): string | undefined {
@@ -103,17 +107,11 @@ export class Relay {
       agent: isSecure ? this.#options.tlsAgent?.() : plainAgent,
     })
     const timeOut = (): void => void upstream.destroy(new Error('the connection timed out'))
-    const connectTimer = setTimeout(timeOut, connectTimeoutMs)
     let isConnected = false
-    const onConnect = (): void => {
+    whenConnected(upstream, () => {
       isConnected = true
-      clearTimeout(connectTimer)
       upstream.setTimeout(idleTimeoutMs, timeOut)
       request.pipe(upstream)
-    }
-    upstream.once('socket', socket => {
-      if (socket.connecting) socket.once(isSecure ? 'secureConnect' : 'connect', onConnect)
-      else if (!socket.destroyed) onConnect()
     })
     upstream.once('response', reply => {
       // The caller may have left in this turn of the event loop, and `pipeline` throws for a destroyed stream.
@@ -145,18 +143,16 @@ export class Relay {
     response.once('close', () => {
       this.#count(target, -1)
       socket.off('end', abandon)
-      clearTimeout(connectTimer)
       upstream.destroy()
     })
   }
 
   /** [RT2] Only the caller's own token is sent. `X-Forwarded-For` keeps it from counting as a local caller. */
-  #headersFor({ headers, socket }: IncomingMessage): IncomingHttpHeaders {
+  #headersFor(request: IncomingMessage): IncomingHttpHeaders {
     const { node } = this.#options
-    const addresses = [headers['x-forwarded-for'] ?? [], socket.remoteAddress ?? 'unknown'].flat()
     return {
-      ...without(headers, droppedFromRequest),
-      'x-forwarded-for': addresses.join(', '),
+      ...without(request.headers, droppedFromRequest),
+      'x-forwarded-for': forwardedFor(request),
       ...(node !== undefined && { [relayHeaders.relayedBy]: node }),
     }
   }
@@ -171,10 +167,6 @@ export class Relay {
 function mayRelay(request: IncomingMessage): boolean {
   const { name, role } = principalOf(request) ?? {}
   return name !== 'session' && (role === 'viewer' || role === 'operator')
-}
-
-function without(headers: IncomingHttpHeaders, names: ReadonlySet<string>): IncomingHttpHeaders {
-  return Object.fromEntries(Object.entries(headers).filter(([name]) => !names.has(name)))
 }
 
 function reject(response: ServerResponse, status: number, type: ProblemType, detail: string): void {
