@@ -62,7 +62,7 @@ export function administration(sources: Sources, pages: Pages, access: Access, a
   app.notFound(c => {
     const why = administered.includes(c.req.path)
       ? 'these nodes are not managed by a launcher'
-      : 'the shop API is served by the nodes'
+      : 'the key-value API is served by the nodes'
     return problem(c, 404, 'no-such-route', `no route for ${c.req.method} ${c.req.path}; ${why}`)
   })
   app.onError((error, c) =>

@@ -78,6 +78,7 @@ async function start(settings: DashboardSettings): Promise<void> {
     requireToken: settings.requireToken,
     tokens: new RemoteTokens(() => [...new Set(members.urls().map(nextHop))], token),
     port: settings.listen.port,
+    deadlineMs: settings.deadlineMs,
     audit,
     rejections,
   }

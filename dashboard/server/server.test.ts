@@ -103,10 +103,10 @@ describe('the page', () => {
     expect(body).toContain('class="down">No node reports which groups have a leader.<')
   })
 
-  test('is the only one: the shop is elsewhere', async () => {
-    expect(await send('/orders/find/1')).toMatchObject({
+  test('is the only one: keys are served by the nodes', async () => {
+    expect(await send('/kv/kv/1')).toMatchObject({
       status: 404,
-      body: expect.stringContaining('no route for GET /orders/find/1; the shop API is served by the nodes'),
+      body: expect.stringContaining('no route for GET /kv/kv/1; the key-value API is served by the nodes'),
     })
   })
 })

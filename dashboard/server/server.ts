@@ -8,6 +8,7 @@ import {
   door,
   type GuardedApplication,
   guardedServer,
+  isShopPath,
   type Log,
   nextHop,
   Relay,
@@ -18,6 +19,7 @@ import { administered, administration } from './administration.ts'
 import { targetsPath, targetsRoute } from './cluster/scrape-targets.ts'
 import { feedPath, ViewFeed } from './feed/feed.ts'
 import type { Pages } from './pages/pages.ts'
+import { shopApplication } from './shop.ts'
 import type { Sources } from './views/view.ts'
 
 /** For senders that know only the usual port of OTLP. */
@@ -27,7 +29,11 @@ export function otlpServer(settings: AccessSettings, traces: Pick<Hono, 'fetch'>
 
 export function dashboardServer(
   sources: Sources,
-  settings: AccessSettings & { readonly port: number; readonly audit?: Log },
+  settings: AccessSettings & {
+    readonly port: number
+    readonly audit?: Log
+    readonly deadlineMs?: number | undefined
+  },
   traces: Pick<Hono, 'fetch'>,
   pages: Pages,
 ): Server {
@@ -47,10 +53,12 @@ export function dashboardServer(
     listener: async (request, response) =>
       void relay.handle(request as IncomingMessage, response as ServerResponse),
   }
+  const shop = shopApplication(sources.cluster, settings.deadlineMs)
   const doorOf = (caller: Caller) => {
     const { path } = caller
     if (addressedNode(caller) !== undefined) return forMembers
     if (path === '/healthz' || path === enterPath) return forAll
+    if (isShopPath(path)) return shop
     if (path === targetsPath) return forDiscovery
     return /^\/((api|v1)\/|metrics$)/.test(path) && !isAdministered(path) ? ofTraces(caller) : forAdmins
   }

@@ -196,6 +196,10 @@ export const trees: Readonly<Record<string, SourceTree>> = {
         holds: 'the HTTP server and access control',
         imports: ['process', 'config', 'node/metrics', 'node/logging', 'node/gateway'],
       },
+      'node/forwarder': {
+        holds: 'one address for several servers',
+        imports: ['node/gateway', 'node/http'],
+      },
       'node/routes': {
         holds: 'the routes for clients, one file for each family',
         imports: ['config', 'node/metrics', 'node/backpressure', 'node/gateway', 'node/http'],

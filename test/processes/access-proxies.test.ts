@@ -22,7 +22,7 @@ afterAll(async () => {
 const versions = [nodeVersions.oldest, process.versions.node, nodeVersions.newest]
 /** Of the first server of `startServers`. */
 const ports = new Map<string, Readonly<Record<Way, number>>>()
-const servers = [0, 1, 2, 3, 4]
+const servers = [0, 1, 2, 3, 4, 5, 6]
 
 beforeAll(async () => {
   const [nginx, haproxy] = await Promise.all([ensureServer('nginx'), ensureServer('haproxy')])

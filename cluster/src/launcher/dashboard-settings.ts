@@ -17,6 +17,8 @@ export interface DashboardSettings {
   readonly launcher: string | undefined
   /** One is enough, as every node knows the others. */
   readonly nodes: readonly { readonly id: string; readonly url: string }[]
+  /** The nodes' deadline for a request, which bounds the requests that are forwarded to them. */
+  readonly deadlineMs?: number | undefined
   /** A saved recording to show instead of running nodes. */
   readonly recording?: string | undefined
   /** The cluster's secret, from which the admin token is derived. */

@@ -18,6 +18,8 @@ export interface RunningCluster {
   readonly dashboardProcess?: ProcessId | undefined
   /** The reason why nothing answers at the base port. Follows the word "dashboard". */
   readonly dashboardProblem?: string | undefined
+  /** The URL that forwards the shop's routes. Absent without a dashboard, or without a shop. */
+  readonly shop?: string | undefined
   /** The URL of the launcher's API, only for this machine. Absent in earlier versions, which had it on the base port. */
   readonly launcherUrl?: string
   readonly data: string

@@ -50,12 +50,29 @@ function application(): Server {
 
 const traces = { fetch: () => new Response('behind the gate') }
 const cluster = new Cluster({ launcher: undefined, nodes: [] }, () => settings.admin)
+
+/** A base port with the default settings, so that the node at `offset` has the last word. */
+function basePort(offset: number): Server {
+  const nodes = [{ id: 'n1', url: `http://127.0.0.1:${base + offset}`, state: 'ready' }]
+  const launched = new Cluster(
+    { launcher: `http://127.0.0.1:${base + 7}/${offset}`, nodes: [] },
+    () => settings.admin,
+  )
+  nodeLists.set(`/${offset}/api/cluster`, JSON.stringify({ nodes }))
+  return dashboardServer(sourcesOf(launched), { ...settings, port: 0 }, traces, new Pages())
+}
+
+const nodeLists = new Map<string | undefined, string>()
+const launcher = createServer(({ url }, response) => response.end(nodeLists.get(url)))
 const servers = [
   node(false).server,
   application(),
   dashboardServer(sourcesOf(cluster), { ...settings, port: base + 2 }, traces, new Pages()),
   otlpServer(settings, traces),
   node(false, true).server,
+  basePort(0),
+  basePort(4),
+  launcher,
 ]
 await Promise.all(
   servers.map((server, at) => new Promise<void>(resolve => server.listen(base + at, '127.0.0.1', resolve))),

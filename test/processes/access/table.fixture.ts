@@ -160,7 +160,22 @@ export const callers: Readonly<Record<string, Caller>> = {
   "an operator's browser": { headers: cookie('operator'), may: ['all', 'all', 'all', 'all'] },
 }
 
-/** Starts a node, an application, a dashboard, a trace server and a node with `requireToken`, from port `base`. */
+/** The last two are base ports that forward the shop to the first node, and to the one with `requireToken`. */
+const serverNames = [
+  'node',
+  'application',
+  'dashboard',
+  'traces',
+  'requireToken',
+  'shop',
+  'shop with requireToken',
+]
+
+const shopRoutes = routesIn(ofNodes.clients)
+  .filter(route => / \/(orders|stock|payment)\//.test(route))
+  .join(' ')
+
+/** Starts the servers of `serverNames` on consecutive ports from `base`. */
 export function startServers(base: number, execPath: string): Promise<ChildProcess> {
   const start = { base, admin, access: 'access', hosts: ['shop.example'], table: { version: 1, tokens } }
   const child = fork(join(import.meta.dirname, 'servers.ts'), [JSON.stringify(start)], { execPath })
@@ -171,7 +186,13 @@ export function startServers(base: number, execPath: string): Promise<ChildProce
 }
 
 /** Whether the gate let it in, whatever the answer of the route behind it. */
-function isLetIn(port: number, route: string, { headers }: Caller, below = ''): Promise<boolean> {
+function isLetIn(
+  port: number,
+  route: string,
+  { headers }: Caller,
+  below = '',
+  mustBeServed = false,
+): Promise<boolean> {
   const [method = '', pattern = ''] = route.split(' ')
   const path = below + pattern.replace(/:\w+(\{.*?\})?|\*/g, 'x')
   const isUpgrade = method === 'UPGRADE'
@@ -188,6 +209,8 @@ function isLetIn(port: number, route: string, { headers }: Caller, below = ''): 
     const asked = request(
       { port, path, method: verb, headers: { ...headers, ...wish }, agent: false },
       answer => {
+        // A request that was not forwarded says nothing about the node's check.
+        if (answer.statusCode === 503 && mustBeServed) reject(new Error(`${route} was not forwarded`))
         answer.resume().once('end', () => resolve(answer.statusCode !== 401 && answer.statusCode !== 403))
       },
     )
@@ -206,10 +229,9 @@ export async function violations(base: number, caller: Caller): Promise<string[]
   const check = async (at: number, routes: string | undefined, may: May, below?: string) => {
     await Promise.all(
       routesIn(routes).map(async route => {
-        const isIn = await isLetIn(base + at, route, caller, below)
+        const isIn = await isLetIn(base + at, route, caller, below, at >= 5)
         const expected = may === 'all' || (may === 'look' && !changes(route))
-        if (isIn !== expected)
-          wrong.push(`${['node', 'application', 'dashboard', 'traces', 'requireToken'][at]}: ${route}`)
+        if (isIn !== expected) wrong.push(`${serverNames[at]}: ${route}`)
       }),
     )
   }
@@ -230,6 +252,9 @@ export async function violations(base: number, caller: Caller): Promise<string[]
   await check(2, ofDashboards.everybody, 'all')
   await check(2, ofDashboards.discovery, caller.metrics ?? clients)
   await check(2, ofDashboards.admins, admins)
+  await check(2, shopRoutes, clients)
+  await check(5, shopRoutes, clients)
+  await check(6, shopRoutes, application)
   for (const at of [2, 3]) {
     await check(at, ofDashboards.clients, clients)
     await check(at, ofDashboards.metrics, caller.metrics ?? clients)

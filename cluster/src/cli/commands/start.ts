@@ -81,7 +81,7 @@ export const start: CommandDefinition = {
       .option('--nodes <n>', 'number of nodes: 1, 3 or 5 (default: 3)', wholeNumber)
       .option(
         '--port <port>',
-        'base port; node i listens on port + i (default: the last port used, initially 8000)',
+        'base port, for the dashboard and the shop; node i listens on port + i (default: the last port used, initially 8000)',
         wholeNumber,
       )
       .option('--host <address>', 'address to listen on (default: 127.0.0.1)')
@@ -231,11 +231,11 @@ function lastSecuritySettings(data: string): { tls?: unknown; access?: { require
 const linkOf = ({ dashboard, adminToken }: RunningCluster) => loginLink(dashboard, adminToken, 'operator')
 
 function summary(running: RunningCluster) {
-  const { dashboard, dashboardProblem, nodes, data, trouble, caFile } = running
+  const { dashboard, dashboardProblem, shop = null, nodes, data, trouble, caFile } = running
   const [page, link] = dashboardProblem === undefined ? [dashboard, linkOf(running)] : [null, null]
   // A node that died a moment ago has no process. Its 0 would mean the caller's own group to `kill`.
   const told = nodes.map(({ id, url, process: { pid } }) => ({ id, url, pid: pid === 0 ? null : pid }))
-  return { dashboard: page, link, nodes: told, data, trouble, caFile }
+  return { dashboard: page, link, shop, nodes: told, data, trouble, caFile }
 }
 
 function welcome(running: RunningCluster, tookMs: number, isDetached: boolean): string {
@@ -255,6 +255,7 @@ function welcome(running: RunningCluster, tookMs: number, isDetached: boolean): 
     running.dashboardProblem === undefined
       ? `  dashboard ${linkOf(running)}`
       : `  dashboard ${running.dashboardProblem}${running.dashboardProblem === stillStarting ? linkHint : ''}`,
+    ...(running.shop === undefined ? [] : [`  shop      ${running.shop}`]),
     ...nodes,
     `  data      ${running.data}`,
     ...(running.caFile === undefined ? [] : [`  CA        ${running.caFile}`]),

@@ -242,13 +242,27 @@ export interface ShopRoute extends Route {
   readonly deadlineMs: number
 }
 
+const services: Readonly<Record<string, readonly Entry[]>> = { orders, stock, payment }
+
+/** Whether a path is below one of the services, also after its dot segments are resolved. It need not have a route. */
+export function isShopPath(path: string): boolean {
+  const serviceOf = (text = ''): string => /^\/(\w+)(?:\/|$)/.exec(text)?.[1] ?? ''
+  const service = serviceOf(path)
+  return Object.hasOwn(services, service) && serviceOf(URL.parse(path, 'http://node')?.pathname) === service
+}
+
+/** The deadline for a path of the shop. `deadlineMs` is the configured one. */
+export function shopDeadlineMs(path: string, deadlineMs: number): number {
+  return /^\/\w+\/batch_init\//.test(path) ? bulkDeadlineMs : deadlineMs
+}
+
 export function shopRoutes(node: TransactingNode, deadlineMs: number): readonly ShopRoute[] {
   const of = (service: string, list: readonly Entry[]) =>
     list.map(([method, path, operationId, summary, result, request]): ShopRoute => {
       const asked = {
         tag: service,
         request,
-        deadlineMs: path.startsWith('/batch_init') ? bulkDeadlineMs : deadlineMs,
+        deadlineMs: shopDeadlineMs(`/${service}${path}`, deadlineMs),
       }
       return {
         ...asked,
@@ -267,5 +281,5 @@ export function shopRoutes(node: TransactingNode, deadlineMs: number): readonly 
         handle: c => serveShop(c, node, asked),
       }
     })
-  return [...of('orders', orders), ...of('stock', stock), ...of('payment', payment)]
+  return Object.entries(services).flatMap(([service, list]) => of(service, list))
 }

@@ -253,7 +253,7 @@ function nameIn(host: string): string {
 }
 
 /** Whether the caller is on this machine. A request forwarded by a proxy that says so comes from elsewhere. */
-function isLocal({ remoteAddress, headers }: Caller): boolean {
+export function isLocal({ remoteAddress, headers }: Caller): boolean {
   const forwarded = headers['x-forwarded-for'] ?? headers.forwarded ?? headers['x-real-ip']
   return forwarded === undefined && isLoopback(remoteAddress.replace(/^::ffff:/, ''))
 }

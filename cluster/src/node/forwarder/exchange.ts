@@ -1,0 +1,81 @@
+/** One attempt of the forwarder: sends the caller's request to one backend, and waits for the head of its response. */
+import http, { type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from 'node:http'
+import https from 'node:https'
+import { isIP } from 'node:net'
+import { describeTlsError } from '@synod/runtime/tls-errors'
+import { isLocal } from '../http/auth/access.ts'
+import { callerOf } from '../http/server.ts'
+import { agentOptions, forwardedFor, hopHeaders, whenConnected, without } from '../http/upstream.ts'
+
+export type Attempt =
+  | { readonly outcome: 'response'; readonly reply: IncomingMessage }
+  | { readonly outcome: 'not-sent' | 'no-response'; readonly cause: string }
+
+const plainAgent = new http.Agent(agentOptions)
+const secureAgent = new https.Agent(agentOptions)
+
+/** Headers that `Connection` names stay, or a caller could remove the `X-Forwarded-For` of a proxy before this one. */
+const droppedFromRequest = new Set([...hopHeaders, 'expect'])
+
+export function hasBody({ headers }: IncomingMessage): boolean {
+  return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) !== 0
+}
+
+/** The request to the backend ends with `response`, or after `timeoutMs`, even if its response has begun. */
+export function exchange(
+  request: IncomingMessage,
+  response: ServerResponse,
+  backendUrl: string,
+  timeoutMs: number,
+): Promise<Attempt> {
+  const url = new URL(backendUrl)
+  const isSecure = url.protocol === 'https:'
+  const name = url.hostname.replace(/^\[|\]$/g, '')
+  const upstream = (isSecure ? https : http).request(url, {
+    method: request.method,
+    // Not resolved as a URL: the backend must check the path that the caller sent.
+    path: request.url,
+    headers: headersFor(request),
+    agent: isSecure ? secureAgent : plainAgent,
+    // By default, the certificate would be verified against the caller's `Host`.
+    servername: isIP(name) === 0 ? name : '',
+  })
+  const timer = setTimeout(() => upstream.destroy(new Error(`timed out after ${timeoutMs} ms`)), timeoutMs)
+  const abort = (): void => void upstream.destroy()
+  // A caller that closes its side may have left, or may still be reading. The backend decides, as it would directly.
+  const halfClose = (): void => void upstream.socket?.end()
+  const { socket } = request
+  response.once('close', abort)
+  upstream.once('finish', () => (socket.readableEnded ? halfClose() : socket.once('end', halfClose)))
+  upstream.once('response', () => socket.off('end', halfClose))
+  upstream.once('close', () => {
+    clearTimeout(timer)
+    response.off('close', abort)
+    socket.off('end', halfClose)
+  })
+  let isSent = false
+  whenConnected(upstream, () => {
+    isSent = true
+    if (hasBody(request)) request.pipe(upstream)
+    else upstream.end()
+  })
+  return new Promise(resolve => {
+    upstream.once('response', reply => resolve({ outcome: 'response', reply }))
+    upstream.on('error', (error: NodeJS.ErrnoException) => {
+      const cause = describeTlsError(error) ?? (error.message || String(error.code))
+      resolve({ outcome: isSent ? 'no-response' : 'not-sent', cause })
+    })
+  })
+}
+
+/** [FW1] `Host`, `Origin` and credentials are unchanged, and a remote caller does not become a local one. */
+function headersFor(request: IncomingMessage): OutgoingHttpHeaders {
+  const { host: _sent, ...headers } = without(request.headersDistinct, droppedFromRequest)
+  // The server has replaced `Host` if the target was a full URL.
+  const { host } = request.headers
+  return {
+    ...headers,
+    ...(host !== undefined && { host }),
+    ...(!isLocal(callerOf(request)) && { 'x-forwarded-for': forwardedFor(request) }),
+  }
+}

@@ -1,0 +1,123 @@
+/** One address for several equivalent servers. It never repeats a request that may have taken effect (SPEC.md). */
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { buffer } from 'node:stream/consumers'
+import { type ProblemType, problemText } from '../gateway/problem.ts'
+import { droppedFromResponse, without } from '../http/upstream.ts'
+import type { Backends } from './backends.ts'
+import { type Attempt, exchange, hasBody } from './exchange.ts'
+
+export interface ForwarderOptions {
+  readonly backends: Backends
+  /** The time after which a backend gives up on this request, and responds with an error. */
+  deadlineMs(request: IncomingMessage): number
+  /** How much longer than its deadline a backend may take. */
+  readonly graceMs?: number
+  /** Each open request holds two sockets and their stream buffers. */
+  readonly maxRequests?: number
+}
+
+/** Only a response up to this size is read to find out whether another backend may be tried. */
+const maxProblemBytes = 16 * 1024
+
+export class Forwarder {
+  readonly #options: Required<ForwarderOptions>
+  #openRequests = 0
+
+  constructor(options: ForwarderOptions) {
+    this.#options = { graceMs: 5_000, maxRequests: 4_096, ...options }
+  }
+
+  /** Never rejects. */
+  async forward(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { maxRequests } = this.#options
+    if (this.#openRequests >= maxRequests)
+      return reject(response, 503, 'overloaded', `${maxRequests} requests are already being forwarded`)
+    this.#openRequests += 1
+    response.once('close', () => {
+      this.#openRequests -= 1
+      // The connection can carry the next request only after the rest of this body.
+      request.unpipe().resume()
+    })
+    await this.#tryBackends(request, response).catch((error: Error) =>
+      reject(response, 504, 'outcome-unknown', `forwarding the request failed: ${error.message}`),
+    )
+  }
+
+  async #tryBackends(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { backends, graceMs } = this.#options
+    const deadlineMs = this.#options.deadlineMs(request)
+    await backends.refresh()
+    const retryUntilMs = performance.now() + deadlineMs
+    const tried = new Set<string>()
+    const failures: string[] = []
+    // A body is streamed and not stored, so it can be sent only once.
+    let isBodyUsed = false
+    const next = () => {
+      const mayRetry = !isBodyUsed && !request.socket.readableEnded && performance.now() < retryUntilMs
+      return !response.destroyed && (tried.size === 0 || mayRetry) ? backends.choose(tried) : undefined
+    }
+    let backend = next()
+    while (backend !== undefined) {
+      const { id, url } = backend
+      tried.add(url)
+      backend.openRequests += 1
+      let attempt: Attempt
+      try {
+        attempt = await exchange(request, response, url, deadlineMs + graceMs)
+      } finally {
+        backend.openRequests -= 1
+      }
+      isBodyUsed = attempt.outcome !== 'not-sent' && hasBody(request)
+      if (attempt.outcome === 'response') {
+        const { reply } = attempt
+        if (!isSmallRejection(reply)) return send(reply, response)
+        const body = await buffer(reply)
+        backend = isUnavailable(body) ? next() : undefined
+        if (backend === undefined) return send(reply, response, body)
+        failures.push(`${id} is unavailable`)
+      } else {
+        if (!response.destroyed) backend.health = 'down'
+        if (attempt.outcome === 'no-response' && request.method !== 'GET' && request.method !== 'HEAD') {
+          const detail = `${id} did not respond (${attempt.cause}), and the request was not repeated; check its effect, or repeat it if it has an Idempotency-Key`
+          return reject(response, 504, 'outcome-unknown', detail)
+        }
+        failures.push(`${id}: ${attempt.cause}`)
+        backend = next()
+      }
+    }
+    reject(response, 503, 'unavailable', ['no node can serve the request', ...failures].join('; '))
+  }
+}
+
+function isSmallRejection({ statusCode, headers }: IncomingMessage): boolean {
+  const bytes = Number(headers['content-length'])
+  return (
+    statusCode === 503 && headers['content-type'] === 'application/problem+json' && bytes <= maxProblemBytes
+  )
+}
+
+/** [FW3] `overloaded` had no effect either, but sending it on would multiply the load. */
+function isUnavailable(body: Buffer): boolean {
+  try {
+    return JSON.parse(body.toString()).type === 'urn:synod:problem:unavailable'
+  } catch {
+    // The caller gets a malformed document as it is.
+    return false
+  }
+}
+
+function send(reply: IncomingMessage, response: ServerResponse, body?: Buffer): void {
+  if (response.destroyed) return void reply.destroy()
+  response.writeHead(reply.statusCode ?? 502, without(reply.headers, droppedFromResponse))
+  if (body !== undefined) response.end(body)
+  // Closing the connection is the only way to tell the caller that the response is incomplete.
+  else reply.on('error', () => response.destroy()).pipe(response)
+}
+
+function reject(response: ServerResponse, status: 503 | 504, type: ProblemType, detail: string): void {
+  if (response.headersSent) return void response.destroy()
+  response.statusCode = status
+  response.setHeader('Content-Type', 'application/problem+json')
+  if (status === 503) response.setHeader('Retry-After', '1')
+  response.end(problemText(status, type, detail))
+}
