@@ -27,6 +27,13 @@ test('the README counts the throughput comparisons that Synod loses', () => {
   expect(summary).toContain(`slower in ${losses.length} of the ${comparisons.length} throughput comparisons`)
 })
 
+test('the first screen of the README names the roles and the four uses', () => {
+  const [firstScreen = ''] = read('README.md').split('<picture>')
+  const roles = ['acceptor', 'proposer', 'learner', 'shard', 'coordinator', 'quorum replica']
+  const uses = ['pnpm cluster start', 'dashboard', 'OpenTelemetry', 'Jaeger', 'Playwright']
+  expect([...roles, ...uses].filter(term => !firstScreen.includes(term))).toEqual([])
+})
+
 /** Such a page only keeps a link of an earlier release working. */
 const hasMoved = (page: string) => read(`docs/${page}`).startsWith('This page has moved')
 
