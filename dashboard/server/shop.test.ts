@@ -21,10 +21,13 @@ async function listening(server: Server) {
 }
 
 /** Responds to the shop's routes with its name and the credentials that it got. */
-async function node(id: string, { state = 'ready', isReady = true, member = {} } = {}) {
+async function node(
+  id: string,
+  { state = 'ready', isReady = true, groups = [{ member: {} }] as object[] } = {},
+) {
   const server = createServer(({ url, headers }, response) => {
     if (url === '/readyz') response.writeHead(isReady ? 200 : 503).end('{}')
-    else if (url === '/admin/now') response.end(JSON.stringify({ groups: [{ member }] }))
+    else if (url === '/admin/now') response.end(JSON.stringify({ groups }))
     else response.end(`${id} ${headers.authorization}`)
   })
   return { id, state, url: await listening(server) }
@@ -59,15 +62,15 @@ test("[DB40] only the shop's paths are forwarded, and without the dashboard's to
   for (const path of others) expect(await post(path), path).toMatch(/^401 /)
 })
 
-test('[DB41] nodes that are paused, not ready or cut off get no requests while another is healthy', async () => {
+test('[DB41] nodes that are paused, not ready, cut off or drained get no requests while another is healthy', async () => {
   const nodes = [
     await node('n1', { state: 'paused' }),
     await node('n2', { isReady: false }),
-    await node('n3', { member: { leaderlessForMs: 5 } }),
+    await node('n3', { groups: [{ member: { leaderlessForMs: 5 } }] }),
   ]
   const post = await basePort(nodes)
   await expect.poll(() => post('/payment/create_user')).toBe('200 n3 undefined')
-  nodes.push(await node('n4'))
+  nodes.push(await node('n4'), await node('n5', { groups: [{}] }))
   const six = () => Promise.all(Array.from({ length: 6 }, () => post('/payment/create_user')))
   await expect.poll(async () => new Set(await six())).toEqual(new Set(['200 n4 undefined']))
 })

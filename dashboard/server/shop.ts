@@ -35,10 +35,9 @@ export function shopApplication(cluster: Cluster, deadlineMs = 10_000): GuardedA
   const probe = async ({ url }: Backend): Promise<Health> => {
     const get = (path: string): Promise<unknown> => getJson(url + path, cluster.adminToken, probeTimeoutMs)
     const [, now] = await Promise.all([get('/readyz'), get('/admin/now')])
-    const lacksLeader = (now as NodeStatusReport).groups.some(
-      ({ member }) => member?.leaderlessForMs !== undefined,
-    )
-    return lacksLeader ? 'degraded' : 'healthy'
+    const replicas = (now as NodeStatusReport).groups.flatMap(({ member }) => member ?? [])
+    const reachesLeaders = replicas.length > 0 && replicas.every(one => one.leaderlessForMs === undefined)
+    return reachesLeaders ? 'healthy' : 'degraded'
   }
   const forwarder = new Forwarder({
     backends: new Backends({ list, probe }, ({ message }) =>
