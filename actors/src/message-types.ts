@@ -36,7 +36,9 @@ const fromHost: Record<LeaderElected['type'], MessageKind> = {
   leaderElected: { reach: 'local', about: 'election' },
 }
 
-const fromLog: Record<Endorsed['type'], MessageKind> = { endorsed: { reach: 'local', about: 'read' } }
+const fromLog: Record<Endorsed['type'], MessageKind> = {
+  endorsed: { reach: 'local', about: 'read', call: 'answers' },
+}
 
 const asked = { reach: 'local', about: 'transaction', call: 'asks' } as const
 const requests: Record<SessionRequest['type'], MessageKind> = {

@@ -1,7 +1,13 @@
 /** `@synod/cluster/edge`, for the dashboard's server: the nodes' HTTP and access rules, and requests to the cluster. */
 
 export { errorMessage } from '@synod/runtime/errors'
-export { type BlockReader, type RecordingEntry, type Requested, readBlocks } from '@synod/runtime/host'
+export {
+  type BlockReader,
+  type RecordingEntry,
+  type Requested,
+  readBlocks,
+  selectTraces,
+} from '@synod/runtime/host'
 export { restrictFolder, restrictToOwner } from '@synod/runtime/private-files'
 export { sendRequest, tokenOf } from './admin-client/find-cluster.ts'
 export { addRoutes, clientNodes, nextHop, setEntryPoints } from './admin-client/node-routes.ts'

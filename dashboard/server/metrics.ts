@@ -2,18 +2,18 @@
 import { clusterInfo, counter, gauge, type Metric, prometheus } from '@synod/cluster/edge'
 import { type ChecksView, checks } from '@synod/cluster/overview'
 import { Hono } from 'hono'
-import type { Collector, SpanExport } from './collector/index.ts'
+import type { Collecting } from './collector/index.ts'
 import type { TraceFigures, TraceStore } from './traces/index.ts'
 
-export interface Collecting {
-  readonly collector: Pick<Collector, 'figures'>
-  readonly exported: Pick<SpanExport, 'figures'> | undefined
+interface Counted {
+  readonly collector: Pick<Collecting['collector'], 'figures'>
+  readonly exported: Pick<NonNullable<Collecting['exported']>, 'figures'> | undefined
 }
 
 /** Collecting begins when a node is ready. */
 export function metricsRoute(
   store: Pick<TraceStore, 'figures'>,
-  collecting: () => Collecting | undefined,
+  collecting: () => Counted | undefined,
   lastCheck: () => Promise<ChecksView | undefined> = () => Promise.resolve(undefined),
   serverMetrics: () => readonly Metric[] = () => [],
 ): Hono {
@@ -46,15 +46,31 @@ function checkMetric(proof: ChecksView | undefined): Metric {
   )
 }
 
-const none = { made: 0, dropped: 0, missedBlocks: 0, sent: 0, rejected: 0, lost: 0, waiting: 0 }
+const none = {
+  made: 0,
+  incomplete: {},
+  unstored: 0,
+  dropped: 0,
+  missedBlocks: 0,
+  sent: 0,
+  rejected: 0,
+  lost: 0,
+  waiting: 0,
+}
 
-function metricsOf(stored: TraceFigures, collecting: Collecting | undefined): readonly Metric[] {
+function metricsOf(stored: TraceFigures, collecting: Counted | undefined): readonly Metric[] {
   const { traces, bytes, removedTraces, droppedSpans } = stored
-  const { made, dropped, missedBlocks } = collecting?.collector.figures() ?? none
+  const { made, incomplete, unstored, dropped, missedBlocks } = collecting?.collector.figures() ?? none
   const { sent, rejected, lost, waiting } = collecting?.exported?.figures() ?? none
   const reasons = Object.entries(droppedSpans).map(([reason, value]) => ({ labels: { reason }, value }))
   return [
     counter('synod_traces_made_total', 'Traces built from node recordings', made),
+    counter(
+      'synod_traces_incomplete_total',
+      'Traces that lack spans',
+      Object.entries<number>(incomplete).map(([reason, value]) => ({ labels: { reason }, value })),
+    ),
+    counter('synod_traces_over_store_rate_total', 'Requests above the rate of the trace store', unstored),
     counter('synod_traces_dropped_total', 'Traces skipped because of high load', dropped),
     counter(
       'synod_traces_missed_blocks_total',

@@ -27,7 +27,8 @@ import {
 import { Cluster } from './cluster/cluster.ts'
 import { nodeToken } from './cluster/node-token.ts'
 import { Nodes } from './cluster/nodes.ts'
-import { type Collecting, clusterMetrics, metricsRoute } from './metrics.ts'
+import type { Collecting } from './collector/index.ts'
+import { clusterMetrics, metricsRoute } from './metrics.ts'
 import { buildPages, installedPages } from './pages/build.ts'
 import { Pages } from './pages/pages.ts'
 import { SavedRecording } from './saved/saved-recording.ts'
@@ -40,6 +41,9 @@ const { version } = createRequire(import.meta.url)('../package.json') as { versi
 
 /** How long until it is tried again to listen on a port that is taken. */
 const tryAgainMs = 5_000
+
+/** A stopping process exports its last traces for at most this time. A launcher kills it after 5 s. */
+const lastExportMs = 3_000
 
 const kept = { mostBytes: 256 << 20, mostAgeMs: 7 * 86_400_000 }
 
@@ -94,14 +98,21 @@ async function start(settings: DashboardSettings): Promise<void> {
     () => [...tls.metrics(), ...clusterMetrics(sources.cluster.name), ...rejections.metrics()],
   ).route('/', traceRoutes(store, mostBytes))
   const pages = new Pages()
-  const known = { store, ...(settings.jaeger !== undefined && { jaeger: settings.jaeger }) }
+  const known = {
+    store,
+    collecting: () => collecting,
+    ...(settings.jaeger !== undefined && { jaeger: settings.jaeger }),
+  }
   const saved = settings.recording === undefined ? undefined : new SavedRecording(settings.recording)
   const shown = saved === undefined ? settings : { ...settings, nodes: await saved.serve() }
   const incidentFile = saved === undefined ? join(settings.data, dashboardFiles.incidents) : undefined
   const sources = sourcesOf(new Cluster(shown, token, saved), known, incidentFile)
   const members: Nodes = new Nodes(shown.nodes, token)
   const server = dashboardServer(sources, access, traces, pages)
-  const stop = () => process.exit(0)
+  const stop = (): void => {
+    setTimeout(() => process.exit(0), lastExportMs)
+    void Promise.resolve(collecting?.exported && collecting.stop()).then(() => process.exit(0))
+  }
   process.on('SIGTERM', stop)
   // Ctrl-C reaches the whole foreground group. Under a launcher, the launcher decides.
   for (const signal of ['SIGINT', 'SIGHUP'] as const) process.on(signal, () => parent.present() || stop())

@@ -12,7 +12,7 @@ import { ThroughputMeter } from './workflows/throughput.ts'
 
 export function sourcesOf(
   cluster: Cluster,
-  known: Pick<Sources, 'store' | 'jaeger'> = {},
+  known: Pick<Sources, 'store' | 'jaeger' | 'collecting'> = {},
   incidentFile?: string,
 ): Sources {
   const eventLogs = new EventLogs(cluster)

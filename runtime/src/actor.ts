@@ -106,7 +106,7 @@ export interface Outbox<Message = unknown> {
   /**
    * Says that a slot of this actor's log holds work of a transaction, so that the transaction's trace shows the slot.
    * For recordings only, and without an effect. `transaction` is an id, or its text form `session:sequence`; `step`
-   * says what became of it, such as `prepared`.
+   * says what became of it, such as `prepared`. An actor without a log uses `batchSteps`.
    */
   concerns?(transaction: unknown, slot: number, step: string): void
   /**
@@ -224,3 +224,9 @@ export function assert(condition: unknown, rule: string): asserts condition {
 export class InvariantBroken extends Error {
   override readonly name = 'InvariantBroken'
 }
+
+/**
+ * Steps of `Outbox.concerns` for an actor that serves several requests with one call. `queued`: this event received the
+ * request that the ID stands for. `called`: the call whose tag is passed as the slot serves that request.
+ */
+export const batchSteps = { queued: 'queued', called: 'called' } as const

@@ -89,10 +89,15 @@ function* falseCauses(truth: Truth, { name, node, startMs, endMs, attributes, ev
 }
 
 function* falseShape(span: Span, spans: readonly Span[]) {
-  const parent = spans.find(({ spanId }) => spanId === span.parentId)
+  const parent = spans.find(({ traceId, spanId }) => traceId === span.traceId && spanId === span.parentId)
   if (parent === undefined || span.startMs < parent.startMs || span.endMs > parent.endMs)
     yield 'is outside its parent'
-  if (span.links.some(link => !spans.some(({ spanId }) => spanId === link.spanId))) yield 'has a broken link'
+  if (
+    span.links.some(
+      link => !spans.some(({ traceId, spanId }) => traceId === link.traceId && spanId === link.spanId),
+    )
+  )
+    yield 'has a broken link'
   if (/ n?\d+$|again/.test(span.name)) yield 'has a variable name'
 }
 

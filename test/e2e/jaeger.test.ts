@@ -33,6 +33,12 @@ test('[CT10] Jaeger finds a checkout and shows it without warnings', async ({ cl
   await page.goto(`${jaeger.ui}/search?service=stock&limit=100`)
   await page.getByRole('heading', { name: traceId.slice(0, 7) }).click()
   await expectCleanTrace(page, trace)
+  const later = trace.spans.flatMap(({ tags }) => tags).find(({ key }) => key === 'synod.background_trace')
+  const { spans } = await exportedTrace(cluster, jaeger, String(later?.value))
+  expect(spans.flatMap(({ warnings }) => warnings ?? [])).toEqual([])
+  await page.goto(`${jaeger.ui}/trace/${later?.value}`)
+  await expect(rows(page).first()).toContainText('background work')
+  await expect(rows(page)).toHaveCount(spans.length)
 })
 
 test("[TS30] the guide's proxy shows Synod's store in the Jaeger UI", async ({

@@ -79,6 +79,7 @@ import type { TokenService } from '../../cluster/src/node/tokens/token-service.t
 import type { ToLauncher } from '../../cluster/src/process/parent.ts'
 import type { leaveToken } from '../../cluster/src/process/port-token.ts'
 import type { collect } from '../../dashboard/server/collector/index.ts'
+import type { ProgressFile } from '../../dashboard/server/collector/progress-file.ts'
 import type { IncidentStore } from '../../dashboard/server/incidents/store.ts'
 import type { runDashboard } from '../../dashboard/server/process.ts'
 import type { openTraceStore } from '../../dashboard/server/traces/store.ts'
@@ -94,7 +95,7 @@ export interface Programs {
   launcher: typeof Launcher
   library: [typeof join, typeof connect]
   tools: [typeof saveRecording, typeof loggedValues, typeof salvaged]
-  dashboard: typeof openTraceStore
+  dashboard: [typeof openTraceStore, typeof collect]
   deprecated: [typeof replicated, typeof defineActor, typeof openSystem]
 }
 
@@ -174,7 +175,7 @@ export interface DeclaredTypes {
 
 /** Code whose calls of `JSON.stringify` and `JSON.parse` define a format that has no exported type. */
 export interface JsonCode {
-  'file collected.json': typeof collect
+  'file collected.json': typeof ProgressFile
   'file dashboard.json': typeof runDashboard
   'file incidents.json': typeof IncidentStore
   'file of a port': typeof leaveToken

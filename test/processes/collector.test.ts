@@ -30,6 +30,7 @@ async function checkout(): Promise<string> {
   return traceId
 }
 
+const traceIdOf = (headers: Headers) => headers.get('traceparent')?.split('-')[1] ?? ''
 const json = async (url: string) => (await asOwner(url)).json() as Promise<{ readonly data?: unknown }>
 
 test('[CT1] a checkout is one trace with all services and no orphan', async () => {
@@ -55,23 +56,32 @@ test('[CT10] another store gets the same spans', async () => {
 })
 
 test('[CT16] an unsampled request reaches only the built-in store', async () => {
-  const traceIds: string[] = []
-  const has = async (store: string, traceId: string): Promise<boolean> =>
-    (await asOwner(`${store}/api/traces/${traceId}`)).ok
-  // A node retains only some unsampled requests.
-  let stored = ''
-  await until('one is stored', async () => {
-    const { traceId } = askedTrace()
-    const headers = { traceparent: `00-${traceId}-${'1'.repeat(16)}-00` }
-    const beganMs = performance.now()
-    const { ok } = await fetch(`${cluster.url(0)}/kv/kv`, { headers })
-    // Failed and slow ones are exported.
-    if (ok && performance.now() - beganMs < 900 && traceIds.length < 30) traceIds.push(traceId)
-    for (const id of traceIds) if (await has(cluster.dashboard, id)) stored = id
-    return stored !== ''
-  })
+  const { traceId } = askedTrace()
+  const headers = { traceparent: `00-${traceId}-${'1'.repeat(16)}-00` }
+  await fetch(`${cluster.url(0)}/kv/kv`, { headers })
+  await traceAt(cluster.dashboard, traceId)
   await traceAt(other.url, await checkout())
-  expect(await has(other.url, stored)).toBe(false)
+  expect((await asOwner(`${other.url}/api/traces/${traceId}`)).ok).toBe(false)
+})
+
+test('[CT1, CT16] every checkout without a traceparent is stored and exported', async () => {
+  const user = await shop.createUser(1_000)
+  const item = await shop.createItem(1, 1_000)
+  const orders = []
+  for (let count = 0; count < 40; count++) orders.push(await shop.createOrder(user, [item, 1]))
+  for (const { headers } of await Promise.all(orders.map(order => shop.post(`/orders/checkout/${order}`)))) {
+    for (const url of [cluster.dashboard, other.url]) {
+      const { spans } = await traceAt(url, traceIdOf(headers))
+      expect(spans.map(({ operationName }) => operationName)).toContain('decide: replicate slot')
+    }
+  }
+})
+
+test('[CT6] the reads of the Data page are not traced', async () => {
+  expect((await asOwner(`${cluster.dashboard}/api/views/keys?of=keyspace&name=orders`)).status).toBe(200)
+  await traceAt(other.url, await checkout())
+  const query = new URLSearchParams({ service: 'gateway', tags: '{"url.path":"/kv/orders"}' })
+  expect((await json(`${other.url}/api/traces?${query}`)).data).toEqual([])
 })
 
 test('[CT3] after the death of the dashboard, each trace is there once', async () => {
@@ -125,12 +135,31 @@ test('[CT13] the status has the reason of a store that rejects spans, and the me
   other.broken = undefined
 })
 
-test('[CT2] a trace without the part of a dead node says so', async () => {
-  await cluster.fault({ kind: 'kill', node: 'n3' })
-  await until('the groups are led again', async () => (await cluster.groups(0)).every(({ leader }) => leader))
-  const { traceId, headers } = askedTrace()
-  const answer = await fetch(`${cluster.url(0)}/payment/create_user`, { method: 'POST', headers })
-  expect(answer.status).toBe(200)
-  const { spans } = await traceAt(cluster.dashboard, traceId)
-  expect(spans[0]?.tags).toContainEqual({ key: 'synod.complete', type: 'bool', value: false })
+test('[CT2] a request that was answered just before its node was killed is exported whole', async () => {
+  const order = await shop.createOrder(await shop.createUser(10), [await shop.createItem(1, 1), 1])
+  const node = (await cluster.nodes())[0]
+  const { headers } = await fetch(`${node?.url}/orders/checkout/${order}`, { method: 'POST' })
+  process.kill(node?.pid as number, 'SIGKILL')
+  const { spans } = await traceAt(other.url, traceIdOf(headers))
+  expect(spans.map(({ operationName }) => operationName)).toContain('decide: replicate slot')
+  expect(spans.flatMap(({ tags }) => tags.map(({ key }) => key))).not.toContain('synod.complete')
+  await cluster.allReady()
+})
+
+test('[CT2] a trace without the records of a node says so', async () => {
+  await until('the groups are led', async () => (await cluster.groups(0)).every(({ leader }) => leader))
+  await asOwner(`${cluster.url(2)}/admin/recording`, { method: 'PUT', body: '{"on":false}' })
+  const { headers } = await fetch(`${cluster.url(0)}/payment/create_user`, { method: 'POST' })
+  const { spans } = await traceAt(cluster.dashboard, traceIdOf(headers))
+  expect(spans.flatMap(({ tags }) => tags)).toContainEqual({
+    key: 'synod.complete',
+    type: 'bool',
+    value: false,
+  })
+})
+
+test('[CT5] the last request before a shutdown is exported', async () => {
+  const { headers } = await fetch(`${cluster.url(0)}/payment/create_user`, { method: 'POST' })
+  await cluster.stop()
+  await traceAt(other.url, traceIdOf(headers))
 })

@@ -17,7 +17,7 @@ const toAcceptor: Record<AcceptorMessage['type'], MessageKind> = {
   accept: { ...log, slot: 'slot', term: 'ballot' },
   heartbeat: { ...heartbeat, slot: 'chosen' },
   confirm: { ...heartbeat, about: 'read' },
-  endorse: { ...local, about: 'read' },
+  endorse: { ...local, about: 'read', call: 'asks' },
   chosen: { ...log, slot: 'chosen', term: 'ballot' },
   preVote: election,
   fetch: { ...log, slot: 'from' },

@@ -16,7 +16,7 @@ import type {
 import type { ReplicaAnswer } from './messages.ts'
 import { isStrict, isTold } from './quorum.ts'
 import { placeOf } from './refusals.ts'
-import { openRound, troubleOf, votesFor } from './rounds.ts'
+import { addAsk, openRound, troubleOf, votesFor } from './rounds.ts'
 import { type Entry, everybody, isNewer, stampOf } from './stamp.ts'
 import { transacted } from './writes.ts'
 
@@ -25,7 +25,7 @@ type WritingBack = Extract<RoundWork, { kind: 'writeBack' }>
 
 /** All keys must lie here. `id`: set if the read came as a transaction of one `get`. */
 export function beginRead(
-  { state, nowMs }: CoordinatorContext,
+  context: CoordinatorContext,
   asker: Caller,
   keys: readonly { readonly keyspace: string; readonly key: string }[],
   {
@@ -34,6 +34,7 @@ export function beginRead(
     maxAgeMs,
   }: { readonly id?: TxId; readonly deadlineMs: number; readonly maxAgeMs?: number },
 ): void {
+  const { state, nowMs } = context
   const number = state.nextNumber++
   const ask: ReadAsk = {
     kind: 'read',
@@ -47,7 +48,7 @@ export function beginRead(
     ageMs: maxAgeMs === undefined ? undefined : 0,
     maxAgeMs,
   }
-  state.asks.set(number, ask)
+  addAsk(context, ask)
   for (const [position, { keyspace, key }] of keys.entries()) {
     placeOf(state, keyspace, placement(key))?.reads.push({ ask: number, position, key })
   }

@@ -1,7 +1,8 @@
 /** Rounds: a question to all replicas of a set, repeated until enough votes have answered (RG2). */
-import { type Address, linkTimeoutMs, nodeOf, unreachable } from '@synod/runtime/protocol'
+import { type Address, batchSteps, linkTimeoutMs, nodeOf, unreachable } from '@synod/runtime/protocol'
 import { mergeIncarnations } from '../replicated/incarnations.ts'
 import type {
+  Ask,
   CoordinatorContext,
   CoordinatorState,
   ReplicaSetQueue,
@@ -13,12 +14,20 @@ import { sumOf } from './quorum.ts'
 
 const patience = { firstMs: 100, mostMs: 1_000 }
 
+/** A round serves many requests. The recording gets the identity of each, here and in `openRound`. */
+export function addAsk({ state, out }: CoordinatorContext, ask: Ask): void {
+  state.asks.set(ask.number, ask)
+  out.concerns?.({ session: state.writer, sequence: ask.number }, ask.number, batchSteps.queued)
+}
+
 export function openRound(context: CoordinatorContext, place: ReplicaSetQueue, work: RoundWork): void {
-  const { state } = context
+  const { state, out } = context
   const tag = state.nextNumber++
   const round: Round = { tag, place, work, answers: new Map(), sends: 0, sentAt: 0, retryAt: 0 }
   state.rounds.set(tag, round)
   place.open += 1
+  for (const sequence of new Set(asksOf(round)))
+    out.concerns?.({ session: state.writer, sequence }, tag, batchSteps.called)
   sendRound(context, round)
 }
 

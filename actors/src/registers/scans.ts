@@ -10,7 +10,7 @@ import type {
   ScanAsk,
 } from './coordinator-state.ts'
 import { isStrict } from './quorum.ts'
-import { openRound, troubleOf } from './rounds.ts'
+import { addAsk, openRound, troubleOf } from './rounds.ts'
 import { type Entry, isNewer, stampOf } from './stamp.ts'
 
 type Scanning = Extract<RoundWork, { kind: 'scan' }>
@@ -44,7 +44,7 @@ export function beginScan(
     statesAge,
     parts,
   }
-  state.asks.set(number, ask)
+  addAsk(context, ask)
   for (const place of places) openRound(context, place, { kind: 'scan', ask: number, prefix, after, limit })
 }
 

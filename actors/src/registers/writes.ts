@@ -6,7 +6,7 @@ import type { Operation, Outcome, TxId } from '../transactions/operations.ts'
 import type { CoordinatorContext, Round, RoundWork, WriteAsk } from './coordinator-state.ts'
 import { hint } from './hints.ts'
 import { placeOf } from './refusals.ts'
-import { openRound, troubleOf } from './rounds.ts'
+import { addAsk, openRound, troubleOf } from './rounds.ts'
 import type { Entry } from './stamp.ts'
 
 type Counting = Extract<RoundWork, { kind: 'count' }>
@@ -14,11 +14,12 @@ type Writing = Extract<RoundWork, { kind: 'write' }>
 
 /** `operations` are puts and deletes that can be done. `id`: missing for a bulk. */
 export function beginWrites(
-  { state, nowMs }: CoordinatorContext,
+  context: CoordinatorContext,
   asker: Caller,
   operations: readonly Operation[],
   { id, deadlineMs }: { readonly id?: TxId; readonly deadlineMs: number },
 ): void {
+  const { state, nowMs } = context
   const number = state.nextNumber++
   const ask: WriteAsk = {
     kind: 'write',
@@ -30,7 +31,7 @@ export function beginWrites(
     isSent: false,
     version: 0,
   }
-  state.asks.set(number, ask)
+  addAsk(context, ask)
   for (const operation of operations) {
     const { keyspace, key } = operation
     const value = operation.op === 'put' ? operation.value : null

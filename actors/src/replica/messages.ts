@@ -159,7 +159,7 @@ export const replicaMessages: Messages[string] = {
   'replica.entries': { reach: 'between nodes', about: 'log' },
   'replica.begins': { reach: 'between nodes', about: 'shard map' },
   'replica.ends': { reach: 'local', about: 'shard map' },
-  'replica.read': { reach: 'local', about: 'read' },
+  'replica.read': { reach: 'local', about: 'read', call: 'asks' },
   'replica.readPoint': { reach: 'local', about: 'read' },
   'replica.requestReadIndex': { reach: 'local', about: 'read' },
   'replica.readIndexAsked': { reach: 'between nodes', about: 'read' },

@@ -4,6 +4,8 @@
  */
 export interface FollowerRead {
   readonly type: 'replica.read'
+  /** Repeats the tag of `query`, so that the flight recorder can attribute the message to its request. */
+  readonly tag?: number
   readonly query: { readonly tag: number }
   readonly maxAgeMs: number
 }

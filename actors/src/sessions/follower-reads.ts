@@ -23,6 +23,7 @@ export function sendLocally(context: SessionContext, call: SessionCall, maxAgeMs
   const query = messageOf(context, call) as ReadKeys | ScanKeys
   out.send(replicaAddress(state.node, call.group), {
     type: 'replica.read',
+    tag: query.tag,
     query,
     maxAgeMs,
   } satisfies FollowerRead)

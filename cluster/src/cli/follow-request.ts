@@ -1,5 +1,6 @@
 /** Finds one request in the recordings, and makes its trace. */
 
+import type { Requested } from '@synod/runtime/host'
 import type { Recorded, Span } from '../admin-client/recorded.ts'
 import { Failure } from '../process/failure.ts'
 import type { FoundRequest } from '../recording/find-requests.ts'
@@ -8,6 +9,8 @@ import { timeOfDay } from './output.ts'
 
 export interface Followed {
   readonly request: FoundRequest
+  /** Its record. A request that is still running has none. */
+  readonly root?: Requested
   readonly trace: Trace
   /** Other requests of the same name, the newest first. */
   readonly others: readonly FoundRequest[]
@@ -51,9 +54,10 @@ export async function follow(
     throw new Failure(unknown(about, sinceMs, missing))
   }
   const others = requests.filter(one => one !== request)
-  const { trace, missing: silent } = await traceOf(recorded, request, mostDetail)
+  const { root, trace, missing: silent } = await traceOf(recorded, request, mostDetail)
   return {
     request,
+    root,
     trace,
     missing: silent,
     others: others.slice(0, mostOthers),
@@ -100,7 +104,7 @@ async function traceIn(recorded: Recorded, span: Span, { spanId }: FoundRequest,
   if (root === undefined) return undefined
   const trace = assemble(recording, root)
   const isWhole = trace.choices.every(({ disks, members }) => disks.length === members)
-  return { trace, missing, isWhole }
+  return { root, trace, missing, isWhole }
 }
 
 /** A request is listed when it has ended, and by its transaction only if it succeeded. */

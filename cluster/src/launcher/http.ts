@@ -10,8 +10,8 @@ import type { ContentfulStatusCode } from 'hono/utils/http-status'
 import { z } from 'zod'
 import { clusterLine } from '../config/command.ts'
 import { auditActions } from '../node/admin/audit-log.ts'
-import { askedEvents, wholeOr } from '../node/admin/event-query.ts'
-import { positionOf, recordingName, sendBlocks } from '../node/admin/recording.ts'
+import { askedEvents } from '../node/admin/event-query.ts'
+import { recordingName, sendExcerpt } from '../node/admin/recording.ts'
 import { jsonBody } from '../node/gateway/body.ts'
 import { parse } from '../node/gateway/parse.ts'
 import { HttpProblem } from '../node/gateway/problem.ts'
@@ -88,20 +88,14 @@ export function launcherApp(launcher: LauncherPort, audit?: Log): Hono {
   return app
 }
 
-/**
- * Query: `from` and `to` in Unix milliseconds, and `after` as nodes take it; `node` and `file`, for the recordings of a node
- * that may be down.
- */
+/** Query: that of a node, and `node` for the recordings of a node that may be down. */
 function sendRecording(c: Context, launcher: LauncherPort): Response {
-  const from = wholeOr(c.req.query('from'), 0)
-  const to = wholeOr(c.req.query('to'), Number.MAX_SAFE_INTEGER)
-  const after = positionOf(c.req.query('after'))
   const node = c.req.query('node')
   const { data, nodes } = launcher.view()
-  if (node === undefined) return sendBlocks(launcher.feed.tape?.read(from, to, after) ?? [])
+  if (node === undefined) return sendExcerpt(c, (...part) => launcher.feed.tape?.read(...part) ?? [])
   if (!nodes.some(({ id }) => id === node)) throw new HttpProblem(`there is no node ${node}`)
   const name = recordingName(c.req.query('file') ?? 'tape')
-  return sendBlocks(readRecording(join(data, node), name, from, to, after))
+  return sendExcerpt(c, (...part) => readRecording(join(data, node), name, ...part))
 }
 
 async function cause(c: Context, faults: Faults): Promise<Response> {

@@ -190,7 +190,11 @@ export function serve(
     unlisted.check()
     return state
   })
-  const edge = new RequestRecorder(recordings.recorder, request => recordings.ended(request))
+  const edge = new RequestRecorder(recordings.recorder, request => {
+    recordings.ended(request)
+    // A call that an application serves from its cache takes less time than the write would.
+    if (request.hasReachedKernel) recordings.flushSoon()
+  })
   const dashboard = new DashboardAddress(statusPage, () => performance.now())
   const quorums = registers && new Set(Object.keys(registers))
   const options = {

@@ -1,7 +1,7 @@
 /** Messages that ask, paired with their answers. */
 
 import type { Message } from './messages.ts'
-import { groupOf, isRequester, nodeOf } from './names.ts'
+import { groupOf, isQuorumReplica, isRequester, nodeOf } from './names.ts'
 
 export interface RecordedCall {
   readonly asked: Message
@@ -16,13 +16,19 @@ export interface RecordedCall {
 }
 
 /** The messages that answer, by the type of the message that asks. */
-const answers: Readonly<Record<string, string>> = {
-  readKeys: 'keysRead',
-  scanKeys: 'keysScanned',
-  submit: 'submitted',
-  lookup: 'submitted',
-  prepare: 'vote',
-  finish: 'finished',
+const answers: Readonly<Record<string, readonly string[]>> = {
+  readKeys: ['keysRead'],
+  scanKeys: ['keysScanned'],
+  'replica.read': ['keysRead', 'keysScanned'],
+  submit: ['submitted'],
+  lookup: ['submitted'],
+  prepare: ['vote'],
+  readShare: ['shareRead'],
+  finish: ['finished'],
+  askCounter: ['counter'],
+  query: ['found'],
+  queryRange: ['foundRange'],
+  store: ['stored'],
 }
 /** The responses that reject any call, and what they say about the node that sent them. */
 export const refusals: ReadonlyMap<string, string> = new Map([
@@ -30,7 +36,7 @@ export const refusals: ReadonlyMap<string, string> = new Map([
   ['wrongEpoch', 'has a different shard map'],
   ['overloaded', 'is overloaded'],
 ])
-const anyAnswer = new Set([...refusals.keys(), ...Object.values(answers)])
+const anyAnswer = new Set([...refusals.keys(), ...Object.values(answers).flat()])
 const minFolded = 3
 
 /** `messages` in the order of time. */
@@ -48,7 +54,11 @@ export function callsOf(deliveries: readonly Message[]): readonly RecordedCall[]
   const asked = messages.filter(({ type, from, to }) => {
     return answers[type] !== undefined && !isRequester(to) && groupOf(from) !== groupOf(to)
   })
-  const series = byKey(asked, ({ from, to, type }) => `${from} ${groupOf(to)} ${type}`)
+  // A group has one leader, so a call to another member is a retry. A quorum is asked all at once.
+  const series = byKey(
+    asked,
+    ({ from, to, type }) => `${from} ${isQuorumReplica(to) ? to : groupOf(to)} ${type}`,
+  )
   return [...series.values()]
     .flatMap(attempts => {
       const take = (one: Message, arrivedMs: number | undefined) =>
@@ -118,7 +128,7 @@ function takeAnswer(
   if (list === undefined || arrivedMs === undefined) return undefined
   const fits = (one: Message) =>
     one.sentMs >= arrivedMs &&
-    (one.type === answers[asked.type] || refusals.has(one.type)) &&
+    (answers[asked.type]?.includes(one.type) || refusals.has(one.type)) &&
     mayAnswer(one, asked)
   const at = list.findIndex(fits)
   return at < 0 ? undefined : list.splice(at, 1)[0]

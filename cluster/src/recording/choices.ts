@@ -34,6 +34,10 @@ export interface Choice {
   readonly chosenMs: number
   /** A leader has heard of it, and has applied it. */
   readonly appliedMs: number
+  /** Where it was applied, and when that ended. */
+  readonly learner: { readonly node: string; readonly doneMs: number }
+  /** The group uses Viewstamped Replication instead of Paxos. */
+  readonly isViewstamped?: true
   /** In the order in which they finished. */
   readonly disks: readonly Disk[]
   readonly majority: number
@@ -87,6 +91,11 @@ function choiceOf(recording: Recording, story: Slot, path: CriticalPath): Choice
     }),
     chosenMs: Math.min(knownMs, ...storedMs),
     appliedMs,
+    learner: {
+      node: applied.node,
+      doneMs: Math.min(appliedMs + applied.tookMs, recording.lastSeenMs(applied)),
+    },
+    ...(first?.type === 'prepareOp' && { isViewstamped: true }),
     disks,
     majority,
     members,

@@ -4,12 +4,14 @@ import { roundingMs } from './clock-alignment.ts'
 import { idOf } from './ids.ts'
 import type { Span } from './span.ts'
 
-/** `spans`: the root first. It stays first. */
+/** Takes the spans of a request, the root first. Returns its trace, followed by the linked trace of its later work. */
 export function exportedSpans(spans: readonly Span[]): readonly Span[] {
   const [root, ...others] = spans
   if (root === undefined) return []
-  const { traceId } = root
-  const backgroundId = idOf(`${root.spanId} background`, 2)
+  const background = {
+    traceId: idOf(`${root.traceId} ${root.spanId} background`, 4),
+    spanId: idOf(`${root.spanId} background`, 2),
+  }
   const children = Map.groupBy(others, ({ parentId }) => parentId)
   const placed: Span[] = []
   const placeChildren = (cause: Span, ancestors: readonly Span[]): void => {
@@ -18,34 +20,41 @@ export function exportedSpans(spans: readonly Span[]): readonly Span[] {
       const span = {
         ...child,
         name: operationOf(child.name),
-        parentId: parent?.spanId ?? backgroundId,
+        traceId: (parent ?? background).traceId,
+        parentId: (parent ?? background).spanId,
         ...(parent && { startMs: clamp(child.startMs, parent), endMs: clamp(child.endMs, parent) }),
-        ...(parent !== cause && { links: [{ traceId, spanId: cause.spanId }] }),
+        ...(parent !== cause && { links: [{ traceId: cause.traceId, spanId: cause.spanId }] }),
       }
       placed.push(span)
       placeChildren(span, [...ancestors, span])
     }
   }
   placeChildren(root, [root])
-  const late = placed.filter(({ parentId }) => parentId === backgroundId)
-  if (late.length > 0) placed.unshift(backgroundSpan(root, backgroundId, late))
-  return [root, ...placed.sort((one, other) => one.startMs - other.startMs)]
+  placed.sort((one, other) => one.startMs - other.startMs)
+  const later = placed.filter(({ traceId }) => traceId !== root.traceId)
+  if (later.length === 0) return [root, ...placed]
+  return [
+    { ...root, attributes: { ...root.attributes, 'synod.background_trace': background.traceId } },
+    ...placed.filter(({ traceId }) => traceId === root.traceId),
+    backgroundSpan(root, background, later),
+    ...later,
+  ]
 }
 
-/** It has no link of its own: Jaeger treats the link of a span without a parent as its parent. */
-function backgroundSpan({ traceId, service, node }: Span, spanId: string, late: readonly Span[]): Span {
+/** Its service is a keyspace, so that a search for the gateway lists only requests. */
+function backgroundSpan(request: Span, ids: Pick<Span, 'traceId' | 'spanId'>, later: readonly Span[]): Span {
+  const { service, node } = later.find(span => span.service !== request.service) ?? request
   return {
-    traceId,
-    spanId,
+    ...ids,
     name: 'background work',
     service,
     node,
     kind: 'internal',
-    startMs: Math.min(...late.map(({ startMs }) => startMs)),
-    endMs: Math.max(...late.map(({ endMs }) => endMs)),
-    attributes: {},
+    startMs: Math.min(...later.map(({ startMs }) => startMs)),
+    endMs: Math.max(...later.map(({ endMs }) => endMs)),
+    attributes: { 'synod.request': request.name },
     events: [],
-    links: [],
+    links: [{ traceId: request.traceId, spanId: request.spanId }],
     isCritical: false,
   }
 }

@@ -40,6 +40,7 @@ export type { Passage } from './messages.ts'
 export { groupOf, isAsker, nodeOf } from './names.ts'
 export type { ReplicaVotes } from './quorums.ts'
 export { Recording } from './recording.ts'
+export { isServerError, requestSpan } from './request-span.ts'
 export { type Attributes, labelOf, type Span, type SpanEvent } from './span.ts'
 export { momentAt, outlineOf, placeOf, type Stretch, stretchesOf } from './stretches.ts'
 export {

@@ -24,6 +24,11 @@ export function serviceOf(group: string): string {
 export const replicaType = 'learner'
 export const sessionType = 'session'
 
+/** Whether the actor stores the keys of a quorum keyspace. */
+export function isQuorumReplica(address: string): boolean {
+  return actorTypeOf(address) === 'quorumReplica'
+}
+
 /** An actor that works for one caller at a time: a session or a service, and no member of a group. */
 export function isRequester(address: string): boolean {
   return groupOf(address) === 'main'

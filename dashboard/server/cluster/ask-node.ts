@@ -4,6 +4,10 @@ import { handshakeProblem, networkFacts, PollRejected, sendRequest } from '@syno
 /** The page is rebuilt every two seconds, so a slow node is asked again then. */
 const answerWithinMs = 1_000
 
+/** The user agent of the dashboard's own reads. They are polls, so they get no traces (CT6). */
+export const dashboardClient = 'synod-dashboard'
+export const pollHeaders = { 'user-agent': dashboardClient }
+
 export type AnswerOrProblem<Answer> =
   | { readonly answer: Answer }
   | { readonly problem: string; readonly isNotFound?: true }
@@ -24,7 +28,8 @@ export async function askNode<Answer>(
 
 /** Throws an error that says what is wrong with the server: `does not answer`. */
 export async function getJson(url: string, adminToken: string, timeoutMs: number): Promise<unknown> {
-  const response = await sendRequest(url, { token: adminToken, timeoutMs }).catch((error: unknown) => {
+  const call = { token: adminToken, timeoutMs, headers: pollHeaders }
+  const response = await sendRequest(url, call).catch((error: unknown) => {
     if (networkFacts(error).isConnectionRefused) throw new PollRejected('is not responding', 'connection')
     const problem = handshakeProblem(error)
     throw new Error(problem === undefined ? 'is not responding' : `is unreachable: ${problem}`)

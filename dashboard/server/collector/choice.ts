@@ -1,5 +1,6 @@
-/** Each node keeps a bounded number of requests in a second, but there may be many nodes, and traces take time. */
-import { type Awaited, endOf } from './window.ts'
+/** Selects among the archived requests. Each node archives a bounded number per second, but there may be many nodes. */
+import type { Requested } from '@synod/cluster/edge'
+import { endOf } from './trace-budget.ts'
 
 /** The others went well, and nobody asked for them. They are there for comparison. */
 export const mostPerSecond = { wanted: 200, others: 20 }
@@ -11,11 +12,11 @@ export class Choice {
   readonly #seconds = new Map<number, { wanted: number; others: number }>()
 
   /** The requests that get a trace, of those that were found at the same time. */
-  of(found: readonly Awaited[]): readonly Awaited[] {
+  of(found: readonly Requested[]): readonly Requested[] {
     return found.toSorted((one, other) => weight(other) - weight(one)).filter(one => this.#hasRoom(one))
   }
 
-  #hasRoom({ request }: Awaited): boolean {
+  #hasRoom(request: Requested): boolean {
     const counts = this.#countsOf(Math.floor(endOf(request) / 1_000))
     const kind = request.sampled || request.outcome !== 'ok' ? 'wanted' : 'others'
     const hasRoom = counts[kind]++ < mostPerSecond[kind]
@@ -33,6 +34,6 @@ export class Choice {
 }
 
 /** First those that somebody asked for, then the refused ones, then the slow ones. */
-function weight({ request: { sampled, outcome, tookMs } }: Awaited): number {
+function weight({ sampled, outcome, tookMs }: Requested): number {
   return (sampled ? 2e9 : 0) + (outcome === 'ok' ? 0 : 1e9) + tookMs
 }

@@ -1,22 +1,25 @@
 /**
- * Pulls the kept records of all nodes, makes a trace of each kept request, and hands it on. Everything is bounded, and
- * done in short slices: the same process serves the pages.
+ * Follows the requests of all nodes, and hands on a trace for each one that is exported or stored. All work is bounded,
+ * and done in short slices, because the same process serves the pages.
  */
-
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type BlockReader, logToStderr, type RecordingEntry, type Requested } from '@synod/cluster/edge'
-import { type Clocks, Recording, type Span, spansOf } from '@synod/cluster/recording'
+import { logToStderr, type RecordingEntry, type Requested } from '@synod/cluster/edge'
+import type { Span } from '@synod/cluster/recording'
+import { dashboardClient } from '../cluster/ask-node.ts'
 import type { NodeToken } from '../cluster/node-token.ts'
 import { RecordingReader } from '../cluster/recording-reader.ts'
 import { createYielder } from '../traces/yield.ts'
 import { Choice } from './choice.ts'
-import { type Awaited, endOf, Window } from './window.ts'
-
-interface CollectedTrace {
-  readonly request: Requested
-  /** The root is first. */
-  readonly spans: readonly Span[]
-}
+import { NodeRecordings, type Progress, type TimeRange } from './node-recordings.ts'
+import { endOf, TraceBudget } from './trace-budget.ts'
+import {
+  afterResponseMs,
+  type CollectedTrace,
+  type IncompleteReason,
+  incompleteReasons,
+  rootOnly,
+  TraceBuilder,
+} from './trace-builder.ts'
 
 export interface CollectorOptions {
   /** All nodes, of which more may join. */
@@ -26,224 +29,244 @@ export interface CollectorOptions {
   readonly url: string
   /** The URL of the launcher's API, if the nodes have one. */
   readonly launcher: string | undefined
-  /** Everything before this moment was collected by an earlier process. */
-  readonly fromMs: number
-  /** Whether an earlier process has stored this request. Asked for requests that ended before this one began. */
+  /** What an earlier process has collected. A node without progress is read from `fromMs` on. */
+  readonly resume: { readonly fromMs: number; readonly nodes: Readonly<Record<string, Progress>> }
+  readonly isExported: (request: Requested) => boolean
   readonly isStored: (request: Requested) => boolean
-  readonly take: (traces: readonly CollectedTrace[]) => void
-  /** Everything before this moment is handed on. */
-  readonly done: (untilMs: number) => void
+  readonly store: (traces: readonly (readonly Span[])[]) => void
+  readonly export: (traces: readonly (readonly Span[])[]) => void
+  /** All requests up to here are handed on. */
+  readonly done: (nodes: Readonly<Record<string, Progress>>) => void
 }
 
-const roundMs = 2_000
-/** After an outage, the past is read in steps, so that memory has room for it. */
-const stepMs = 5_000
-/** The nodes copy their parts of a story within this time. */
-const settleMs = 3_000
-/** A restarted node has the end of the stories that its death interrupted. */
-const patienceMs = 10_000
-const mostRecords = 300_000
-/**
- * Traces are made together, because the records around them are decoded and ordered each time. Somebody may wait for a
- * trace that was asked for. Few records take no time, and many should not pile up.
- */
-const batch = { askedMs: 4_000, othersMs: 10_000, fewRecords: 1_000, manyRecords: 50_000 }
-const tracesAtOnce = 20
-const mostSeen = 20_000
-const mostComplaints = 20
-
-interface Watched {
-  readonly reader: RecordingReader
-  answeredMs: number
-  missedMs: number
+export interface CollectorFigures {
+  readonly made: number
+  readonly incomplete: Readonly<Record<IncompleteReason, number>>
+  /** Requests above the rate of the built-in store. It gets only those that the nodes archive. */
+  readonly unstored: number
+  /** Archived requests that deserved a trace, but were too many. */
+  readonly dropped: number
+  readonly missedBlocks: number
 }
+
+interface Wanted {
+  readonly request: Requested
+  readonly isStored: boolean
+  readonly isExported: boolean
+}
+type Built = Wanted & CollectedTrace
+
+/** The nodes archive their parts of a trace within this many rounds of each other. */
+const archiveRounds = 4
+/** The records of a batch are in memory together. */
+const maxBatch = { requests: 400, spanMs: 10_000 }
+const membersEveryMs = 3_000
+const tracesAtOnce = 25
+const rootsAtOnce = 500
+const maxComplaints = 20
 
 export class Collector {
   readonly #options: CollectorOptions
-  readonly #nodes: Watched[] = []
+  readonly #nodes: NodeRecordings[] = []
+  readonly #budget = new TraceBudget()
   readonly #choice = new Choice()
-  readonly #window = new Window(mostRecords)
-  readonly #clocks: Record<string, Clocks[string]> = {}
-  readonly #seen = new Set<string>()
+  readonly #builder: TraceBuilder
   readonly #complaints = new Set<string>()
-  readonly #beganMs = nowMs()
-  #untilMs: number
-  #isStopped = false
+  readonly #incomplete = Object.fromEntries(incompleteReasons.map(reason => [reason, 0])) as Record<
+    IncompleteReason,
+    number
+  >
+  readonly #stop = new AbortController()
+  #running: Promise<void> | undefined
   #made = 0
-  #failed = 0
+  #unstored = 0
 
   constructor(options: CollectorOptions) {
     this.#options = options
-    this.#untilMs = options.fromMs
+    this.#builder = new TraceBuilder({
+      nodes: () => this.#nodes,
+      launcherEvents: range => this.#launcherEvents(range),
+      onError: (what, error) => this.#complain(what, error),
+    })
   }
 
-  async run(): Promise<void> {
-    while (!this.#isStopped) {
-      const began = performance.now()
-      const isLive = await this.#round()
-      if (isLive) await sleep(Math.max(0, roundMs - (performance.now() - began)), undefined, { ref: false })
+  start(): void {
+    this.#running = this.#run()
+  }
+
+  /** Resolves when the requests that have ended by now are handed on. */
+  async stop(): Promise<void> {
+    this.#stop.abort()
+    await this.#running
+  }
+
+  figures(): CollectorFigures {
+    return {
+      made: this.#made,
+      incomplete: { ...this.#incomplete },
+      unstored: this.#unstored,
+      dropped: this.#choice.dropped,
+      missedBlocks: this.#nodes.reduce((sum, node) => sum + node.missedBlocks, 0),
     }
   }
 
-  stop(): void {
-    this.#isStopped = true
+  /** A round reads the new requests, and traces those of the round before, whose later work has ended by then. */
+  async #run(): Promise<void> {
+    const { signal } = this.#stop
+    await this.#meetNodes()
+    void this.#watchMembers()
+    let waiting: readonly Iterable<Requested>[] = []
+    let archived: readonly Requested[] = []
+    for (let round = 1; ; round++) {
+      const isLast = signal.aborted
+      const read = await this.#fromEachNode(node => node.newRequests())
+      const dueMs = performance.now() + afterResponseMs
+      await this.#collect(waiting)
+      waiting = read
+      if (isLast) return this.#collect(waiting)
+      if (round % archiveRounds === 0) {
+        await this.#collectArchived(archived)
+        archived = (await this.#fromEachNode(node => node.archivedRequests())).flat()
+      }
+      if (!signal.aborted) await sleep(Math.max(0, dueMs - performance.now()), undefined, { ref: false })
+    }
   }
 
-  figures() {
-    const missedBlocks = this.#nodes.reduce((sum, { reader }) => sum + reader.missedBlocks, 0)
-    return {
-      made: this.#made,
-      dropped: this.#failed + this.#choice.dropped + this.#window.dropped,
-      missedBlocks,
+  /** Separate from the rounds, because a paused node delays the list. */
+  async #watchMembers(): Promise<void> {
+    while (!this.#stop.signal.aborted) {
+      await sleep(membersEveryMs, undefined, { ref: false })
+      await this.#meetNodes()
     }
   }
 
   async #meetNodes(): Promise<void> {
-    const { nodes, url: dashboard, adminToken, fromMs } = this.#options
-    const kept = new URLSearchParams({ file: 'kept', dashboard })
+    const { nodes, url: dashboard, adminToken: token, launcher, resume } = this.#options
     for (const { id, url } of await nodes()) {
-      if (this.#nodes.some(({ reader }) => reader.id === id)) continue
-      const reader = new RecordingReader(id, [`${url}/admin/recording?${kept}`], adminToken)
-      this.#nodes.push({ reader, answeredMs: fromMs, missedMs: Number.NEGATIVE_INFINITY })
+      if (this.#nodes.some(node => node.id === id)) continue
+      const start = { progress: resume.nodes[id], fromMs: resume.fromMs }
+      this.#nodes.push(new NodeRecordings({ id, url, launcher, dashboard, token, ...start }))
     }
   }
 
-  /** Returns whether it has reached the present. */
-  async #round(): Promise<boolean> {
-    await this.#meetNodes()
-    const now = nowMs()
-    const untilMs = Math.min(now, this.#untilMs + stepMs)
-    const isLive = untilMs === now
-    this.#untilMs = untilMs
-    const found = await Promise.all(this.#nodes.map(node => this.#read(node, isLive)))
-    for (const awaited of this.#choice.of(found.flat())) this.#window.await(awaited)
-    const settledMs = this.#settledMs()
-    if (this.#isWorthIt(settledMs)) await this.#assemble(this.#window.take(settledMs))
-    this.#window.forget(untilMs)
-    this.#options.done(this.#window.oldestMs ?? untilMs)
-    return isLive
+  async #fromEachNode<Result>(read: (node: NodeRecordings) => Promise<Result>): Promise<Result[]> {
+    const results = this.#nodes.map(node =>
+      read(node).then(
+        result => [result],
+        error => {
+          this.#complain(`cannot read the recording of ${node.id}`, error)
+          return []
+        },
+      ),
+    )
+    return (await Promise.all(results)).flat(1) as Result[]
   }
 
-  #isWorthIt(settledMs: number): boolean {
-    const { size, oldestMs = settledMs, oldestAskedMs = settledMs } = this.#window
-    if (size < batch.fewRecords || size > batch.manyRecords) return true
-    return oldestMs < settledMs - batch.othersMs || oldestAskedMs < settledMs - batch.askedMs
-  }
-
-  /** Returns the requests that need a trace. */
-  async #read(node: Watched, isLive: boolean): Promise<readonly Awaited[]> {
-    const untilMs = this.#untilMs
-    const blocks = await node.reader
-      .read(this.#options.fromMs, isLive ? undefined : untilMs)
-      .catch(error => this.#complain(`cannot read the recording of ${node.reader.id}`, error))
-    if (blocks === undefined) {
-      node.missedMs = untilMs
-      return []
-    }
-    node.answeredMs = untilMs
-    // In the past, a block may reach beyond the step. Its records and its requests count as read when they had settled.
-    const readAt = (atMs: number) => Math.min(Math.max(untilMs, atMs + settleMs), nowMs())
-    const breathe = createYielder()
-    const found: Awaited[] = []
-    for (const block of blocks) {
-      this.#window.add(block, isLive ? untilMs : readAt(lastMsOf(block)))
-      this.#clocks[block.node] = (block.about.clocks ?? {}) as Clocks[string]
-      for (const request of block.requests()) {
-        if (!request.kept || !this.#isNew(request)) continue
-        found.push({ request, readMs: isLive ? untilMs : readAt(endOf(request)) })
+  async #collect(lists: readonly Iterable<Requested>[]): Promise<void> {
+    const pause = createYielder()
+    const roots: Built[] = []
+    const batch: Wanted[] = []
+    for (const request of inOrderOfEnds(lists)) {
+      if (isPoll(request)) continue
+      const isExported = this.#options.isExported(request)
+      const isStored = this.#budget.canStore(request)
+      const isWhole = isExported && this.#budget.canExportWhole(request)
+      if (!isStored) this.#unstored++
+      if (isStored || isWhole) {
+        if (isFull(batch, request)) await this.#trace(batch.splice(0), false)
+        batch.push({ request, isStored, isExported })
+      } else if (isExported) {
+        roots.push({ ...rootOnly(request, 'rate limit'), isStored, isExported })
+        if (roots.length >= rootsAtOnce) this.#handOn(roots.splice(0))
       }
-      await breathe()
+      await pause()
     }
-    return found
+    this.#handOn(roots)
+    await this.#trace(batch, false)
+    this.#options.done(
+      Object.fromEntries(this.#nodes.flatMap(({ id, progress }) => (progress ? [[id, progress]] : []))),
+    )
   }
 
-  #isNew(request: Requested): boolean {
-    const key = `${request.process} ${request.event}`
-    if (this.#seen.has(key)) return false
-    this.#seen.add(key)
-    const [oldest] = this.#seen
-    if (this.#seen.size > mostSeen && oldest !== undefined) this.#seen.delete(oldest)
-    return endOf(request) > this.#beganMs || !this.#options.isStored(request)
-  }
-
-  /** All nodes that answer have told their part of the requests that were read before this moment. */
-  #settledMs(): number {
-    const answered = this.#nodes.map(({ answeredMs }) => answeredMs)
-    const waitedFor = answered.filter(answeredMs => answeredMs > this.#untilMs - patienceMs)
-    return Math.min(this.#untilMs, ...waitedFor) - settleMs
-  }
-
-  #trace(recording: Recording, { request, readMs }: Awaited): readonly Span[] {
-    const beganMs = readMs - request.tookMs - settleMs
-    const isComplete = this.#nodes.every(({ missedMs }) => missedMs < beganMs)
-    try {
-      return told(spansOf(recording, request), isComplete)
-    } catch (error) {
-      // The process would start again with the same request, and fail again.
-      this.#complain(`cannot build a trace for ${request.path}`, error)
-      this.#failed++
-      return []
+  /** On a busy cluster, the store still gets the requests that the nodes retain: failed and slow ones, and a few others. */
+  async #collectArchived(archived: readonly Requested[]): Promise<void> {
+    const pause = createYielder()
+    const missing: Requested[] = []
+    for (const request of archived) {
+      if (!isPoll(request) && !this.#options.isStored(request)) missing.push(request)
+      await pause()
     }
+    const batch: Wanted[] = []
+    for (const request of this.#choice.of(missing).toSorted((one, other) => endOf(one) - endOf(other))) {
+      if (isFull(batch, request)) await this.#trace(batch.splice(0), true)
+      batch.push({ request, isStored: true, isExported: false })
+    }
+    await this.#trace(batch, true)
   }
 
-  /** Tells each kind of trouble once. */
-  #complain(what: string, error: unknown): void {
-    const { message, stack } = error as Error
-    if (this.#complaints.size >= mostComplaints || this.#complaints.has(message)) return
-    this.#complaints.add(message)
-    logToStderr(`${what}: ${stack ?? message}`)
+  async #trace(batch: readonly Wanted[], isArchived: boolean): Promise<void> {
+    if (batch.length === 0) return
+    const requests = batch.map(({ request }) => request)
+    const built: Built[] = []
+    let index = 0
+    for await (const trace of this.#builder.build(requests, isArchived)) {
+      built.push({ ...(batch[index++] as Wanted), ...trace })
+      if (built.length >= tracesAtOnce) this.#handOn(built.splice(0))
+    }
+    this.#handOn(built)
   }
 
-  /** Only the launcher records when and why a node exited. */
-  async #launcherEvents(due: readonly Awaited[]): Promise<readonly RecordingEntry[]> {
+  #handOn(built: readonly Built[]): void {
+    this.#made += built.length
+    for (const { incomplete } of built) if (incomplete !== undefined) this.#incomplete[incomplete]++
+    const toExport = built.filter(({ isExported }) => isExported).map(({ spans }) => spans)
+    const toStore = built.filter(({ isStored }) => isStored).map(({ spans }) => spans)
+    if (toExport.length > 0) this.#options.export(toExport)
+    if (toStore.length > 0) this.#options.store(toStore)
+  }
+
+  async #launcherEvents({ fromMs, toMs }: TimeRange): Promise<readonly RecordingEntry[]> {
     const { launcher, adminToken } = this.#options
     if (launcher === undefined) return []
-    const fromMs = Math.min(...due.map(({ request }) => request.atMs)) - patienceMs
     const blocks = await new RecordingReader('', [`${launcher}/api/recording`], adminToken)
-      .read(fromMs, this.#untilMs)
+      .read(fromMs, toMs)
       .catch(error => this.#complain("cannot read the launcher's event log", error))
     return blocks?.flatMap(block => [...block.entries()]) ?? []
   }
 
-  async #assemble(due: readonly Awaited[]): Promise<void> {
-    if (due.length === 0) return
-    const breathe = createYielder()
-    const entries = concat(this.#window.entries(), await this.#launcherEvents(due))
-    const recording = await Recording.inSteps(entries, this.#clocks, breathe)
-    for (let at = 0; at < due.length; at += tracesAtOnce) {
-      const traces: CollectedTrace[] = []
-      for (const awaited of due.slice(at, at + tracesAtOnce)) {
-        traces.push({ request: awaited.request, spans: this.#trace(recording, awaited) })
-        await breathe()
-      }
-      this.#options.take(traces)
-      this.#made += traces.length
-      await breathe()
-    }
+  /** Logs each kind of error once. */
+  #complain(what: string, error: unknown): void {
+    const { message, stack } = error as Error
+    if (this.#complaints.size >= maxComplaints || this.#complaints.has(message)) return
+    this.#complaints.add(message)
+    logToStderr(`${what}: ${stack ?? message}`)
   }
 }
 
-/** The spans of a trace. Its root says in a sentence where the time went, and whether a node's part may be missing. */
-function told(
-  { spans: [root, ...others], explanation }: ReturnType<typeof spansOf>,
-  isComplete: boolean,
-): readonly Span[] {
-  if (root === undefined) return []
-  const about = { 'synod.explanation': explanation, ...(!isComplete && { 'synod.complete': false }) }
-  return [{ ...root, attributes: { ...root.attributes, ...about } }, ...others]
+function isPoll({ client }: Requested): boolean {
+  return client === dashboardClient
 }
 
-function* concat<Item>(...lists: Iterable<Item>[]): Iterable<Item> {
-  for (const list of lists) yield* list
+function isFull(batch: readonly Wanted[], next: Requested): boolean {
+  const first = batch[0]?.request
+  return (
+    first !== undefined &&
+    (batch.length >= maxBatch.requests || Math.abs(endOf(next) - endOf(first)) > maxBatch.spanMs)
+  )
 }
 
-function lastMsOf(block: BlockReader): number {
-  let lastMs = 0
-  for (const { atMs } of block.entries()) lastMs = atMs
-  return lastMs
-}
-
-/** Like the wall clock, but it never goes back. */
-function nowMs(): number {
-  return performance.timeOrigin + performance.now()
+/** Merges the lists of the nodes. */
+function* inOrderOfEnds(lists: readonly Iterable<Requested>[]): Iterable<Requested> {
+  const heads = lists.flatMap(list => {
+    const rest = list[Symbol.iterator]()
+    const { done, value } = rest.next()
+    return done ? [] : [{ rest, request: value as Requested }]
+  })
+  while (heads.length > 0) {
+    const head = heads.reduce((one, other) => (endOf(other.request) < endOf(one.request) ? other : one))
+    yield head.request
+    const { done, value } = head.rest.next()
+    if (done) heads.splice(heads.indexOf(head), 1)
+    else head.request = value
+  }
 }

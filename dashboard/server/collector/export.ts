@@ -42,7 +42,7 @@ export class SpanExport {
   readonly #counts = { sent: 0, rejected: 0, lost: 0, waiting: 0 }
   /** Includes the batch in flight. */
   #bytes = 0
-  #isSending = false
+  #draining: Promise<void> | undefined
   /** The last reported problem, without the backend's message, which may differ each time. */
   #problem: string | undefined
 
@@ -68,11 +68,15 @@ export class SpanExport {
     while (this.#bytes > maxQueuedBytes && this.#queue.length > 0) {
       this.#counts.lost += this.#release(this.#queue.splice(0, 1))
     }
-    if (!this.#isSending) void this.#drain()
+    if (this.#queue.length > 0) this.#draining ??= this.#drain()
+  }
+
+  /** Resolves when the queue is empty. */
+  async whenIdle(): Promise<void> {
+    await this.#draining
   }
 
   async #drain(): Promise<void> {
-    this.#isSending = true
     let failures = 0
     while (this.#queue.length > 0) {
       const batch = this.#takeBatch()
@@ -91,7 +95,7 @@ export class SpanExport {
         this.#counts.sent += spans - rejected
       } else this.#counts.lost += spans
     }
-    this.#isSending = false
+    this.#draining = undefined
   }
 
   #takeBatch(): readonly QueuedTrace[] {

@@ -1,6 +1,5 @@
 /** The collector of a process: from the nodes to the store, and to another store of traces if there is one. */
 
-import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type DashboardSettings, dashboardFiles, logToStderr, type Requested } from '@synod/cluster/edge'
 import type { NodeToken } from '../cluster/node-token.ts'
@@ -9,11 +8,10 @@ import { exportBatch } from './backend.ts'
 import { Collector, type CollectorOptions } from './collector.ts'
 import { isOwn } from './endpoint.ts'
 import { type ReportProblem, SpanExport } from './export.ts'
-import { exportFilter } from './sampling.ts'
+import { ProgressFile } from './progress-file.ts'
+import { type ExportFilter, exportFilter } from './sampling.ts'
 import { SdkSpans } from './sdk-spans.ts'
 import { configureBackend } from './variables.ts'
-
-export type { Collector, SpanExport }
 
 export interface CollectingOptions {
   readonly nodes: CollectorOptions['nodes']
@@ -27,22 +25,21 @@ export interface CollectingOptions {
   readonly reportProblem: ReportProblem
 }
 
-/** After a longer outage, the collector begins here. */
-const mostPastMs = 3_600_000
-/** Without a note, the cluster has just been created. */
-const usualPastMs = 30_000
-/** The note is written this often. What is read again by the next process is already stored. */
-const noteEveryMs = 5_000
+export interface Collecting {
+  readonly collector: Collector
+  readonly exported: SpanExport | undefined
+  /** The sampler. Undefined without an exporter. */
+  readonly isExported: ExportFilter | undefined
+  /** [CT5] Collects and exports the requests that have ended by now. The caller limits the wait. */
+  stop(): Promise<void>
+}
 
-export function collect(options: CollectingOptions): {
-  collector: Collector
-  exported: SpanExport | undefined
-} {
+export function collect(options: CollectingOptions): Collecting {
   const { nodes, adminToken, url, data, version, store } = options
   const sdk = new SdkSpans(version)
   const exported = startExport(options, sdk)
-  const isExported = exportFilter(process.env, logToStderr)
-  const note = new ProgressNote(join(data, dashboardFiles.collectorProgress))
+  const isExported = exported && exportFilter(process.env, logToStderr)
+  const progress = new ProgressFile(join(data, dashboardFiles.collectorProgress))
   const collector = new Collector({
     async nodes() {
       const members = await nodes()
@@ -52,18 +49,15 @@ export function collect(options: CollectingOptions): {
     adminToken,
     url,
     launcher: options.settings.launcher,
-    fromMs: note.fromMs,
+    resume: progress.resume,
+    isExported: isExported ?? (() => false),
     isStored: request => isStored(store, request),
-    take(traces) {
-      store.add(sdk.toOtlp(traces.flatMap(({ spans }) => spans)))
-      exported?.add(
-        traces.filter(({ request, spans }) => isExported(request, spans[0])).map(({ spans }) => spans),
-      )
-    },
-    done: untilMs => note.write(untilMs),
+    store: traces => store.add(sdk.toOtlp(traces.flat())),
+    export: traces => exported?.add(traces),
+    done: positions => progress.write(positions),
   })
-  void collector.run()
-  return { collector, exported }
+  collector.start()
+  return { collector, exported, isExported, stop: () => collector.stop().then(() => exported?.whenIdle()) }
 }
 
 /** Returns undefined if the export is disabled. */
@@ -84,35 +78,4 @@ function startExport(
 function isStored(store: Pick<TraceStore, 'trace'>, { traceId, spanId }: Requested): boolean {
   const parts = store.trace(traceId)?.resourceSpans ?? []
   return parts.some(part => part.scopeSpans.some(({ spans }) => spans.some(span => span.spanId === spanId)))
-}
-
-class ProgressNote {
-  readonly fromMs: number
-  readonly #file: string
-  #writtenMs = 0
-
-  constructor(file: string) {
-    this.#file = file
-    this.fromMs = Math.max(this.#read() ?? Date.now() - usualPastMs, Date.now() - mostPastMs)
-  }
-
-  write(untilMs: number): void {
-    if (untilMs - this.#writtenMs < noteEveryMs) return
-    this.#writtenMs = untilMs
-    try {
-      writeFileSync(this.#file, JSON.stringify({ untilMs }), { mode: 0o600 })
-    } catch {
-      // Without space, the next process looks at more traces than it needs to, and finds them in the store.
-    }
-  }
-
-  #read(): number | undefined {
-    try {
-      const { untilMs } = JSON.parse(readFileSync(this.#file, 'utf8')) as { untilMs?: unknown }
-      return typeof untilMs === 'number' ? untilMs : undefined
-    } catch {
-      // There is no earlier process, or its note is damaged.
-      return undefined
-    }
-  }
 }

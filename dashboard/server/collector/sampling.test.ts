@@ -1,19 +1,28 @@
 import { expect, test, vi } from 'vitest'
 import { exportFilter } from './sampling.ts'
 
-const unsampled = { traceId: '4'.padEnd(32, '0'), parentId: '1'.repeat(16), sampled: false, tookMs: 50 }
-const untraced = { ...unsampled, parentId: undefined }
+const untraced = {
+  traceId: '4'.padEnd(32, '0'),
+  spanId: '2'.repeat(16),
+  route: 'GET /',
+  parentId: undefined,
+  sampled: false,
+}
+const unsampled = { ...untraced, parentId: '1'.repeat(16) }
 
-test.each(['', 'parentbased_always_off'])(
-  '[CT16] with the sampler "%s", the caller decides, except for failed and slow requests',
-  name => {
-    const isExported = exportFilter({ OTEL_TRACES_SAMPLER: name }, expect.unreachable)
-    expect(isExported(unsampled, {})).toBe(false)
-    expect(isExported({ ...unsampled, sampled: true }, {})).toBe(true)
-    expect(isExported({ ...unsampled, tookMs: 1_000 }, {})).toBe(true)
-    expect(isExported(unsampled, { error: 'unavailable' })).toBe(true)
-  },
-)
+test.each([
+  ['', false, true],
+  ['parentbased_always_off', false, true],
+  ['always_on', true, true],
+  ['always_off', false, false],
+])('[CT16] the sampler "%s" alone decides about requests with a parent', (name, ifUnsampled, ifSampled) => {
+  const isExported = exportFilter({ OTEL_TRACES_SAMPLER: name }, expect.unreachable)
+  expect(isExported(unsampled)).toBe(ifUnsampled)
+  const failed = { ...unsampled, tookMs: 5_000, status: 503 }
+  expect(isExported(failed)).toBe(ifUnsampled)
+  expect(isExported({ ...unsampled, sampled: true })).toBe(ifSampled)
+  expect(isExported({ ...untraced, sampled: true })).toBe(ifSampled)
+})
 
 test.each([
   ['', '', true, 0],
@@ -27,7 +36,7 @@ test.each([
   (name, ratio, expected, warnings) => {
     const log = vi.fn()
     const isExported = exportFilter({ OTEL_TRACES_SAMPLER: name, OTEL_TRACES_SAMPLER_ARG: ratio }, log)
-    expect(isExported(untraced, {})).toBe(expected)
+    expect(isExported(untraced)).toBe(expected)
     expect(log).toHaveBeenCalledTimes(warnings)
   },
 )

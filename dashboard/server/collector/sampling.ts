@@ -1,44 +1,62 @@
-/** [CT16] Selects the traces for the OTLP backend. The built-in store also keeps others, for comparison. */
-import { ROOT_CONTEXT } from '@opentelemetry/api'
-import { SamplingDecision, TraceIdRatioBasedSampler } from '@opentelemetry/sdk-trace'
+/** [CT16] The standard sampler, as `OTEL_TRACES_SAMPLER` configures it. */
+import { ROOT_CONTEXT, SpanKind, TraceFlags, trace } from '@opentelemetry/api'
+import {
+  AlwaysOffSampler,
+  AlwaysOnSampler,
+  ParentBasedSampler,
+  type Sampler,
+  SamplingDecision,
+  TraceIdRatioBasedSampler,
+} from '@opentelemetry/sdk-trace'
 import type { Requested } from '@synod/cluster/edge'
-import type { Span } from '@synod/cluster/recording'
 import type { Environment } from './endpoint.ts'
 
 export type ExportFilter = (
-  request: Pick<Requested, 'traceId' | 'parentId' | 'sampled' | 'tookMs'>,
-  root: Pick<Span, 'error'> | undefined,
+  request: Pick<Requested, 'traceId' | 'spanId' | 'parentId' | 'sampled' | 'route'>,
 ) => boolean
 
-const slowMs = 1_000
-
 export function exportFilter(environment: Environment, log: (line: string) => void): ExportFilter {
-  const sampler = new TraceIdRatioBasedSampler(rootRatio(environment, log))
-  return ({ traceId, parentId, sampled, tookMs }, root) => {
-    if (sampled || root?.error !== undefined || tookMs >= slowMs) return true
-    if (parentId !== undefined) return false
-    return sampler.shouldSample(ROOT_CONTEXT, traceId).decision === SamplingDecision.RECORD_AND_SAMPLED
+  const sampler = samplerOf(environment, log)
+  return ({ traceId, spanId, parentId, sampled, route }) => {
+    // A caller without a span of its own can set the flag, too.
+    const parent =
+      parentId === undefined && !sampled
+        ? ROOT_CONTEXT
+        : trace.setSpanContext(ROOT_CONTEXT, {
+            traceId,
+            spanId: parentId ?? spanId,
+            traceFlags: sampled ? TraceFlags.SAMPLED : TraceFlags.NONE,
+            isRemote: true,
+          })
+    const { decision } = sampler.shouldSample(parent, traceId, route, SpanKind.SERVER, {}, [])
+    return decision === SamplingDecision.RECORD_AND_SAMPLED
   }
 }
 
-/** The share of the retained requests without a `traceparent` to export. */
-function rootRatio(environment: Environment, log: (line: string) => void): number {
-  const name = environment.OTEL_TRACES_SAMPLER?.trim().toLowerCase() || 'always_on'
-  switch (name.replace(/^parentbased_/, '')) {
-    case 'always_on':
-      return 1
-    case 'always_off':
-      return 0
-    case 'traceidratio': {
-      const ratio = Number(environment.OTEL_TRACES_SAMPLER_ARG?.trim() || 1)
-      if (ratio >= 0 && ratio <= 1) return ratio
-      log('OTEL_TRACES_SAMPLER_ARG is ignored: use a number from 0 to 1')
-      return 1
-    }
-    default:
-      log(
-        'OTEL_TRACES_SAMPLER is ignored: use parentbased_always_on, parentbased_always_off or parentbased_traceidratio',
-      )
-      return 1
+function samplerOf(environment: Environment, log: (line: string) => void): Sampler {
+  const name = environment.OTEL_TRACES_SAMPLER?.trim().toLowerCase() || 'parentbased_always_on'
+  const rootName = name.replace(/^parentbased_/, '')
+  const root = rootSampler(rootName, environment, log)
+  if (root === undefined) {
+    log(
+      'OTEL_TRACES_SAMPLER is ignored: use always_on, always_off or traceidratio, each optionally after parentbased_',
+    )
   }
+  return root !== undefined && rootName === name
+    ? root
+    : new ParentBasedSampler({ root: root ?? new AlwaysOnSampler() })
+}
+
+function rootSampler(
+  name: string,
+  environment: Environment,
+  log: (line: string) => void,
+): Sampler | undefined {
+  if (name === 'always_on') return new AlwaysOnSampler()
+  if (name === 'always_off') return new AlwaysOffSampler()
+  if (name !== 'traceidratio') return undefined
+  const ratio = Number(environment.OTEL_TRACES_SAMPLER_ARG?.trim() || 1)
+  if (ratio >= 0 && ratio <= 1) return new TraceIdRatioBasedSampler(ratio)
+  log('OTEL_TRACES_SAMPLER_ARG is ignored: use a number from 0 to 1')
+  return new AlwaysOnSampler()
 }

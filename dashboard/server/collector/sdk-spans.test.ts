@@ -91,7 +91,11 @@ test('[CT15] a resource names the service, the node and its host', () => {
     'service.version': '1',
     'host.name': hostname(),
   })
-  expect(local?.attributes).toEqual({ 'server.address': 'db2.example', 'synod.server': 'n2' })
+  expect(local?.attributes).toEqual({
+    'server.address': 'db2.example',
+    'server.port': 8001,
+    'synod.server': 'n2',
+  })
   expect(remote?.resource.attributes['host.name']).toBe('db2.example')
   sdk.setNodes([{ id: 'n1', url: 'http://[2001:db8::1]:8001' }])
   expect(sdk.convert([root])[0]?.resource.attributes['host.name']).toBe('2001:db8::1')

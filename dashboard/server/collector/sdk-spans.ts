@@ -18,11 +18,14 @@ import {
 } from '@opentelemetry/resources'
 import { NoopSpanProcessor, type ReadableSpan, TracerProvider } from '@opentelemetry/sdk-trace'
 import {
+  ATTR_HTTP_REQUEST_METHOD,
   ATTR_SERVER_ADDRESS,
+  ATTR_SERVER_PORT,
   ATTR_SERVICE_INSTANCE_ID,
   ATTR_SERVICE_NAME,
   ATTR_SERVICE_NAMESPACE,
   ATTR_SERVICE_VERSION,
+  ATTR_URL_SCHEME,
 } from '@opentelemetry/semantic-conventions'
 import type { Attributes, Span } from '@synod/cluster/recording'
 import { limits } from '../traces/limits.ts'
@@ -40,6 +43,12 @@ const kinds: Readonly<Record<Span['kind'], SpanKind>> = {
 const traceFlags = TraceFlags.SAMPLED
 const maxTracers = 1_000
 
+interface Endpoint {
+  readonly host: string
+  readonly port: number
+  readonly scheme: string
+}
+
 export class SdkSpans {
   readonly #version: string
   readonly #common = defaultResource()
@@ -47,7 +56,7 @@ export class SdkSpans {
     .merge(detectResources({ detectors: [resourceAttributesEnvDetector] }))
   /** A provider has one resource, so each service on each node needs its own. */
   readonly #tracers = new Map<string, Tracer>()
-  readonly #hosts = new Map<string, string>()
+  readonly #endpoints = new Map<string, Endpoint>()
   /** The SDK takes ids only from a generator, which returns these. */
   #ids = { traceId: '', spanId: '' }
   readonly #finished: ReadableSpan[] = []
@@ -59,8 +68,11 @@ export class SdkSpans {
   /** Updates the nodes' hosts. Removed nodes stay known, because their spans may still be queued. */
   setNodes(nodes: readonly { readonly id: string; readonly url: string }[]): void {
     for (const { id, url } of nodes) {
-      const host = URL.parse(url)?.hostname
-      if (host) this.#hosts.set(id, isLocalHost(host) ? hostname() : host.replace(/^\[|\]$/g, ''))
+      const parsed = URL.parse(url)
+      if (!parsed?.hostname) continue
+      const host = isLocalHost(parsed.hostname) ? hostname() : parsed.hostname.replace(/^\[|\]$/g, '')
+      const scheme = parsed.protocol.slice(0, -1)
+      this.#endpoints.set(id, { host, scheme, port: Number(parsed.port || (scheme === 'https' ? 443 : 80)) })
     }
   }
 
@@ -100,14 +112,19 @@ export class SdkSpans {
   /** A recording names a server only by its node id. */
   #withServerHost(attributes: Attributes): Attributes {
     const node = String(attributes[ATTR_SERVER_ADDRESS] ?? '')
-    const host = this.#hosts.get(node)
-    return host === undefined
-      ? attributes
-      : { ...attributes, [ATTR_SERVER_ADDRESS]: host, 'synod.server': node }
+    const endpoint = this.#endpoints.get(node)
+    if (endpoint === undefined) return attributes
+    return {
+      ...attributes,
+      [ATTR_SERVER_ADDRESS]: endpoint.host,
+      [ATTR_SERVER_PORT]: endpoint.port,
+      ...(ATTR_HTTP_REQUEST_METHOD in attributes && { [ATTR_URL_SCHEME]: endpoint.scheme }),
+      'synod.server': node,
+    }
   }
 
   #tracer({ service, node }: Span): Tracer {
-    const host = this.#hosts.get(node)
+    const host = this.#endpoints.get(node)?.host
     const key = `${service} ${node} ${host}`
     const cached = this.#tracers.get(key)
     if (cached !== undefined) return cached

@@ -18,6 +18,7 @@ import {
 import { z } from 'zod'
 import { sagaIn } from '../actors/saga.ts'
 import { unreadable } from '../actors/sagas.view.ts'
+import { pollHeaders } from '../cluster/ask-node.ts'
 import { view } from '../views/view.ts'
 
 /** JSON as text, because the feed cannot carry `null`. */
@@ -221,8 +222,8 @@ async function scan(
   }: { readonly prefix: string; readonly after?: string | undefined; readonly limit: number },
 ): Promise<Scanned> {
   const query = new URLSearchParams({ prefix, limit: String(limit), ...(after !== undefined && { after }) })
-  return (await callAny(found, `/kv/${encodeURIComponent(keyspace)}?${query}`).catch(unreadable))
-    .body as Scanned
+  const path = `/kv/${encodeURIComponent(keyspace)}?${query}`
+  return (await callAny(found, path, { headers: pollHeaders }).catch(unreadable)).body as Scanned
 }
 
 function excerpt(text: string, maxLength: number): Excerpt {

@@ -6,7 +6,7 @@ import { nameOfRequest } from '../../shared/request-names.ts'
 import { recordedBy } from '../cluster/recorded.ts'
 import { Unreadable, view } from '../views/view.ts'
 import { storedSpans } from './stored-trace.ts'
-import { inJaeger, type TraceView } from './trace.view.ts'
+import { jaegerLink, type TraceView } from './trace.view.ts'
 
 const maxLines = 1_000
 
@@ -26,7 +26,6 @@ export const runTrace = view({
     const { requests, found, missing } = await recorded.find(query)
     const stored = storedSpans(sources.store?.trace(id)?.resourceSpans ?? [])
     const { more, ...waterfall } = waterfallOf(requests, stored)
-    const jaeger = inJaeger(id, sources)
     return {
       ...waterfall,
       trace: id,
@@ -36,7 +35,7 @@ export const runTrace = view({
       missing,
       isStored: false,
       isComplete: false,
-      ...(jaeger !== undefined && { jaeger }),
+      ...jaegerLink(id, sources),
     }
   },
 })

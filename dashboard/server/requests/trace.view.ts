@@ -10,6 +10,7 @@ import {
 } from '@synod/cluster/cli'
 import { z } from 'zod'
 import { around, recordedBy } from '../cluster/recorded.ts'
+import type { ExportFilter } from '../collector/sampling.ts'
 import { type Sources, Unreadable, view } from '../views/view.ts'
 import { spansOf } from './stored-trace.ts'
 
@@ -50,17 +51,18 @@ export const trace = view({
   }),
   everyMs: 4_000,
   isFinal: ({ isComplete }: TraceView) => isComplete,
-  async read({ id, near }, sources): Promise<TraceView> {
-    const found = await recordedTrace(id, near, sources)
-    const jaeger = inJaeger(found.trace, sources)
-    return jaeger === undefined ? found : { ...found, jaeger }
-  },
+  read: ({ id, near }, sources) => recordedTrace(id, near, sources),
 })
 
-/** Of ordinary requests, only some get a trace. Jaeger has those that our store has. */
-export function inJaeger(trace: string, { jaeger, store }: Pick<Sources, 'jaeger' | 'store'>) {
-  if (jaeger === undefined || store?.trace(trace) === undefined) return undefined
-  return `${jaeger.replace(/\/$/, '')}/trace/${trace}`
+/** With an exporter, Jaeger has the requests that the sampler selects. Otherwise it can only read the built-in store. */
+export function jaegerLink(
+  trace: string,
+  { jaeger, store, collecting }: Pick<Sources, 'jaeger' | 'store' | 'collecting'>,
+  request?: Parameters<ExportFilter>[0],
+): Pick<TraceView, 'jaeger'> {
+  if (jaeger === undefined) return {}
+  const isThere = (request && collecting?.()?.isExported?.(request)) ?? store?.trace(trace) !== undefined
+  return isThere ? { jaeger: `${jaeger.replace(/\/$/, '')}/trace/${trace}` } : {}
 }
 
 async function recordedTrace(id: string, near: number | undefined, sources: Sources): Promise<TraceView> {
@@ -69,7 +71,7 @@ async function recordedTrace(id: string, near: number | undefined, sources: Sour
       mostDetail,
       near: around(sources.cluster, near),
     })
-    const { request, trace, missing } = followed
+    const { request, root, trace, missing } = followed
     const { traceId, explanation, startMs, endMs, spans } = trace
     return {
       trace: traceId,
@@ -80,13 +82,14 @@ async function recordedTrace(id: string, near: number | undefined, sources: Sour
       missing,
       isStored: false,
       ...shown(linesOf(spans)),
+      ...jaegerLink(traceId, sources, root),
       isComplete: Date.now() - endMs > completeAfterMs,
     }
   } catch (error) {
     if (!(error instanceof Failure)) throw error
     const stored = storedTrace(id, sources)
     if (stored === undefined) throw new Unreadable(404, error.message)
-    return stored
+    return { ...stored, ...jaegerLink(id, sources) }
   }
 }
 

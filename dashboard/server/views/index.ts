@@ -9,6 +9,7 @@ import { actors } from '../actors/actors.view.ts'
 import { instances } from '../actors/instances.view.ts'
 import { saga, sagas } from '../actors/sagas.view.ts'
 import { overview } from '../cluster/overview.view.ts'
+import { traceLosses } from '../collector/losses.view.ts'
 import {
   actorTypes,
   entries,
@@ -82,6 +83,7 @@ export const views = {
   stories,
   story,
   trace,
+  traceLosses,
   transactions,
   unanswered,
   versions,

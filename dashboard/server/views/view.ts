@@ -7,6 +7,7 @@ import type { Load } from '../actions/load.ts'
 import type { ScenarioRunner } from '../actions/scenarios.ts'
 import type { Actors } from '../actors/actors.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import type { Collecting } from '../collector/index.ts'
 import type { EventLogs } from '../history/event-logs.ts'
 import type { IncidentMonitor } from '../incidents/monitor.ts'
 import type { NodeMonitor } from '../nodes/monitor.ts'
@@ -29,6 +30,8 @@ export interface Sources {
   readonly store?: Pick<TraceStore, 'trace'>
   /** The address of a Jaeger UI that has the traces, too. */
   readonly jaeger?: string
+  /** Returns undefined until a node is ready, and for a saved recording. */
+  readonly collecting?: () => Omit<Collecting, 'stop'> | undefined
 }
 
 export interface View<Query extends object = object, Value extends object = object> {

@@ -24,7 +24,8 @@ function choice(
     }
   })
   const common = { group, slot, step, transaction, node, disks, majority: 2, members: 3, isCritical: true }
-  return { ...common, beganMs: at(beganMs), chosenMs: at(chosenMs), appliedMs: at(chosenMs + 0.1) }
+  const learner = { node, doneMs: at(chosenMs + 0.1) }
+  return { ...common, learner, beganMs: at(beganMs), chosenMs: at(chosenMs), appliedMs: learner.doneMs }
 }
 
 function passage(

@@ -1,5 +1,5 @@
 /** Reads the part of a recording that overlaps a time. */
-import { header } from './format/layout.ts'
+import { header, kinds } from './format/layout.ts'
 import type { RingFile } from './ring-file.ts'
 
 /** How far a reader has read: the records before this word of this block. */
@@ -28,6 +28,32 @@ export function* excerpt(
     const block = withLength(bytes)
     if (!isKnown || sequence !== after.sequence) yield block
     else if (block.length > after.words * 4) yield withoutStart(block, after.words)
+  }
+}
+
+/** [RC17] Removes the records outside this time from whole blocks. Notes stay, because they explain later events. */
+export function* trimBlocks(
+  blocks: Iterable<Uint8Array>,
+  fromMs: number,
+  toMs: number,
+): Iterable<Uint8Array> {
+  for (const block of blocks) {
+    const bytes = new Uint8Array(block)
+    const words = new Int32Array(bytes.buffer)
+    const beganAt = new Float64Array(bytes.buffer, 0, header.words / 2)[header.wallMs / 2] as number
+    const [from, to] = [(fromMs - beganAt) * 1_000, (toMs - beganAt) * 1_000]
+    let used: number = header.words
+    for (let at: number = header.words; at < words.length; ) {
+      const kind = (words[at] as number) & 255
+      const end = at + ((words[at] as number) >>> 16)
+      if (end === at || end > words.length) break
+      const time = words[at + (kind === kinds.received || kind === kinds.committed ? 1 : 2)] as number
+      if (kind === kinds.text || kind === kinds.block || kind === kinds.note || (time >= from && time <= to))
+        while (at < end) words[used++] = words[at++] as number
+      at = end
+    }
+    words[header.used] = used
+    yield bytes.subarray(0, used * 4)
   }
 }
 

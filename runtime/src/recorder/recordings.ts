@@ -61,6 +61,7 @@ export class Recordings {
   readonly #links: () => readonly LinkStatus[]
   readonly #work: NodeJS.Timeout
   #clocksAt = 0
+  #isFlushQueued = false
   /** Of the archiver, as far as the retention knows. */
   #scannedRecords = 0
 
@@ -119,6 +120,20 @@ export class Recordings {
     if (kind !== undefined) this.keeper.keep(kind, request.event, request.beganMs, request.endedMs)
   }
 
+  /**
+   * [RC18] Writes the records of the ended requests in a microtask. A response that is sent from a later microtask can
+   * therefore be traced even if the process dies right after it.
+   */
+  flushSoon(): void {
+    if (this.#isFlushQueued) return
+    this.#isFlushQueued = true
+    queueMicrotask(() => {
+      this.#isFlushQueued = false
+      this.recorder.flush()
+      this.#requests.flush()
+    })
+  }
+
   /** The blocks of a recording that overlap this time, by the node's wall clock, oldest first. */
   read(name: RecordingName, fromMs: number, toMs: number, after?: Position): Iterable<Uint8Array> {
     this.#requests.flush()
@@ -154,6 +169,7 @@ export class Recordings {
     this.retention.nodes = this.#links().length + 1
     this.#requests.flush()
     this.recorder.flush()
+    for (const block of [this.#detail, this.#requests, this.#kept]) block.followWallClock()
     this.retention.scanned(this.keeper.scannedRecords - this.#scannedRecords, monotonicMs())
     this.#scannedRecords = this.keeper.scannedRecords
     void this.keeper.work()

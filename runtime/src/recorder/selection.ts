@@ -1,4 +1,5 @@
 /** What to keep of a recording: the transactions, calls and slots of some requests, within a span of time. */
+import { batchSteps } from '../actor.ts'
 import { flags, kinds } from './format/layout.ts'
 import type { RawBlock, RawRecord } from './format/raw-block.ts'
 import { NumberSet } from './number-set.ts'
@@ -37,6 +38,8 @@ export class Selection extends Stories {
   #byText: Readonly<Record<keyof Stories, Indexed>> = { transactions: [], calls: [], slots: [] }
   /** Keep every record of the time. */
   all = false
+  /** Keep every note, and not only those that usually explain a request. */
+  allNotes = false
 
   has(block: RawBlock, record: RawRecord): boolean {
     const { transaction, call, slot } = record
@@ -46,7 +49,7 @@ export class Selection extends Stories {
     if (call > 0 && names(this.#byText.calls, block, record, call)) return true
     if (slot > 0 && this.#hasSlot(block, record)) return true
     if (record.kind === kinds.committed) return false
-    if (record.kind === kinds.note && causes.has(block.text(record.at + 4))) return true
+    if (record.kind === kinds.note && (this.allNotes || causes.has(block.text(record.at + 4)))) return true
     const event = block.event(record)
     return this.events.has(event) || (record.kind === kinds.sent ? this.#sending : this.#shared).has(event)
   }
@@ -54,6 +57,11 @@ export class Selection extends Stories {
   /** Follows a request on its own node: its events cause others, which name its calls and transactions. */
   follow(block: RawBlock, record: RawRecord): void {
     const { kind, transaction, call } = record
+    if (kind === kinds.concerns && block.text(record.at + 4) === batchSteps.queued) {
+      if (this.events.has(block.event(record)))
+        this.#found('transactions', block.text(transaction), block.number(record, transaction))
+      return
+    }
     if (kind !== kinds.handled && kind !== kinds.sent && kind !== kinds.replied) return
     const isCaused = this.events.has(kind === kinds.handled ? block.cause(record) : block.event(record))
     // Events about the log serve many requests at once. They are found by their slots.
@@ -73,8 +81,18 @@ export class Selection extends Stories {
     if (block !== this.#block) this.#index(block)
     if (!names(this.#byText.transactions, block, record, transaction)) return
     this.#shared.add(block.event(record))
+    const step = block.text(at + 4)
     if (slot === 0) this.#sending.add(block.event(record))
-    else this.#found('slots', groupOf(block.text(at + 3)), block.long(slot))
+    else if (step === batchSteps.called) this.#found('calls', block.text(at + 3), block.long(slot))
+    else if (step !== batchSteps.queued) this.#found('slots', groupOf(block.text(at + 3)), block.long(slot))
+  }
+
+  /** Adds what another node has found. */
+  merge({ news }: Selection): void {
+    for (const kind of ['transactions', 'calls', 'slots'] as const) {
+      for (const [owner, numbers] of news[kind]) for (const number of numbers) add(this[kind], owner, number)
+    }
+    this.#block = undefined
   }
 
   #found(kind: keyof Stories, owner: string, number: number): void {

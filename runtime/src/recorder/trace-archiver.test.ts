@@ -5,12 +5,15 @@ import { expect, onTestFinished, test } from 'vitest'
 import type { Address } from '../address.ts'
 import { Changes } from './changes.ts'
 import { archiveCrashTail } from './crash-tail.ts'
+import { excerpt, trimBlocks } from './excerpt.ts'
 import { BlockWriter } from './format/block-writer.ts'
 import { mostRecordWords } from './format/layout.ts'
-import { BlockReader } from './format/reader.ts'
+import { BlockReader, readBlocks } from './format/reader.ts'
 import type { RecordingEntry } from './format/records.ts'
+import { writeNote } from './note.ts'
 import { Recorder } from './recorder.ts'
 import { RingFile } from './ring-file.ts'
+import { selectTraces } from './select-traces.ts'
 import { type KeepMessage, TraceArchiver } from './trace-archiver.ts'
 
 const blockBytes = mostRecordWords * 4 * 4
@@ -281,4 +284,50 @@ test('[RC15] the values of old changes are released', async () => {
   test.keeper.keep('asked', wanted.request, wanted.beganMs, test.time.ms)
   await test.settle()
   expect(entriesOf(test.values)).toMatchObject([{ attributes: { key: 'kv/new' } }])
+})
+
+const blocksOf = (file: RingFile) => [...excerpt(file, 0, Number.POSITIVE_INFINITY)]
+const entriesIn = (blocks: Iterable<BlockReader>) => [...blocks].flatMap(block => [...block.entries()])
+
+test('[RC10] a reader selects the same records of a request as the archiver', async () => {
+  const test = node()
+  story(test, 's:1', 6)
+  const wanted = story(test, 's:2', 7)
+  story(test, 's:3', 8)
+  test.keeper.keep('asked', wanted.request, wanted.beganMs, wanted.endedMs)
+  const archived = await test.settle()
+  const blocks = [...readBlocks(Buffer.concat(blocksOf(test.detail)))]
+  const request = { process: blocks[0]?.process ?? '', event: wanted.request }
+  const selected = entriesIn(await selectTraces(blocks, [request], async () => undefined))
+  expect(selected.map(({ kind }) => kind)).toEqual(archived.map(({ kind }) => kind))
+  expect(typesOf(selected)).toEqual(['transact', 'submit', 'propose', 'accept'])
+})
+
+test('[RC17] a trimmed block has the records of the time, and all notes', () => {
+  const test = node()
+  test.recorder.note(leader, 'leads', {})
+  story(test, 's:1', 6)
+  test.time.ms += 10
+  const { beganMs, endedMs } = story(test, 's:2', 7)
+  test.time.ms += 10
+  story(test, 's:3', 8)
+  test.recorder.flush()
+  const trimmed = trimBlocks(blocksOf(test.detail), 5_000_000 + beganMs, 5_000_001 + endedMs)
+  const entries = entriesIn(readBlocks(Buffer.concat([...trimmed])))
+  expect(typesOf(entries)).toEqual(['transact', 'submit', 'propose', 'accept'])
+  expect(entries.filter(({ kind }) => kind === 'committed')).toMatchObject([{ turn: 7 }])
+  expect(entries.filter(({ kind }) => kind === 'note')).toMatchObject([{ name: 'leads' }])
+})
+
+test('[RC19] records follow a wall clock that was set', () => {
+  const { detail } = node()
+  const clock = { offsetMs: 5_000_000, monotonicMs: () => 1, wallMs: () => clock.offsetMs }
+  const block = new BlockWriter({ words: blockBytes / 4, first: 1, clock, sink: detail, about: () => ({}) })
+  for (const stepMs of [0, 5, 3_600_000]) {
+    clock.offsetMs += stepMs
+    block.followWallClock()
+    writeNote(block, 0, 1, '', 'note', {})
+  }
+  block.flush()
+  expect(entriesOf(detail).map(({ atMs }) => atMs)).toEqual([5_000_000, 5_000_000, 8_600_005])
 })

@@ -1,6 +1,12 @@
 /** `/admin/recording`. `GET` sends the blocks of a recording, as `readBlocks` of the runtime reads them. */
 import { ReadableStream } from 'node:stream/web'
-import { type Position, type RecordingName, type Recordings, recordingNames } from '@synod/runtime/host'
+import {
+  type Position,
+  type RecordingName,
+  type Recordings,
+  recordingNames,
+  trimBlocks,
+} from '@synod/runtime/host'
 import type { Context } from 'hono'
 import { z } from 'zod'
 import { jsonBody } from '../gateway/body.ts'
@@ -22,18 +28,26 @@ export async function switchRecording(c: Context, { recorder }: RecordingSource)
   return c.json({ on })
 }
 
-/**
- * Query: `file` (default `kept`), and `from` and `to` in Unix milliseconds (default: everything). `after` leaves out the
- * records that the caller has (RC13).
- */
+/** Query: `file` (default `kept`), and that of `sendExcerpt`. */
 export function sendRecording(c: Context, recordings: RecordingSource): Response {
-  const blocks = recordings.read(
-    recordingName(c.req.query('file') ?? 'kept'),
-    wholeOr(c.req.query('from'), 0),
-    wholeOr(c.req.query('to'), Number.MAX_SAFE_INTEGER),
-    positionOf(c.req.query('after')),
-  )
-  return sendBlocks(blocks)
+  const name = recordingName(c.req.query('file') ?? 'kept')
+  return sendExcerpt(c, (fromMs, toMs, after) => recordings.read(name, fromMs, toMs, after))
+}
+
+/**
+ * Query: `from` and `to` in Unix milliseconds (default: everything). `after` omits the records that the caller has (RC13).
+ * Without it, `trim=true` omits those outside the time (RC17).
+ */
+export function sendExcerpt(
+  c: Context,
+  read: (fromMs: number, toMs: number, after: Position | undefined) => Iterable<Uint8Array>,
+): Response {
+  const fromMs = wholeOr(c.req.query('from'), 0)
+  const toMs = wholeOr(c.req.query('to'), Number.MAX_SAFE_INTEGER)
+  const after = positionOf(c.req.query('after'))
+  const blocks = read(fromMs, toMs, after)
+  const isTrimmed = after === undefined && c.req.query('trim') === 'true'
+  return sendBlocks(isTrimmed ? trimBlocks(blocks, fromMs, toMs) : blocks)
 }
 
 export function sendBlocks(blocks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Response {
@@ -43,7 +57,7 @@ export function sendBlocks(blocks: Iterable<Uint8Array> | AsyncIterable<Uint8Arr
   })
 }
 
-export function positionOf(text: string | undefined): Position | undefined {
+function positionOf(text: string | undefined): Position | undefined {
   if (text === undefined) return undefined
   const [, sequence, words] = /^(\d{1,15}):(\d{1,9})$/.exec(text) ?? []
   if (sequence !== undefined) return { sequence: Number(sequence), words: Number(words) }

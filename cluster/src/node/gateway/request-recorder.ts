@@ -8,6 +8,8 @@ import { parseTraceparent, TraceIds } from './trace-context.ts'
 export type OpenRequest = { -readonly [Field in keyof EdgeRequest]: EdgeRequest[Field] } & {
   /** False for a request that is rejected before any work was done for it. */
   isRecorded: boolean
+  /** An actor was asked to work on it. */
+  hasReachedKernel: boolean
   /** Undefined for an anonymous caller. */
   readonly principal?: Principal | undefined
 }
@@ -16,13 +18,13 @@ type Numbers = Pick<Recorder, 'event' | 'number' | 'clock'>
 
 export class RequestRecorder {
   readonly #recorder: Numbers
-  readonly #ended: (request: EdgeRequest) => void
+  readonly #ended: (request: OpenRequest) => void
   readonly #ids = new TraceIds()
   /** Spans are numbered like events, and differ between processes. */
   readonly #process = randomInt(2 ** 32) | 0
 
   /** `ended` records a finished request. */
-  constructor(recorder: Numbers, ended: (request: EdgeRequest) => void) {
+  constructor(recorder: Numbers, ended: (request: OpenRequest) => void) {
     this.#recorder = recorder
     this.#ended = ended
   }
@@ -46,6 +48,7 @@ export class RequestRecorder {
       outcome: 'ok',
       transaction: undefined,
       isRecorded: true,
+      hasReachedKernel: false,
       principal,
     }
   }
@@ -55,6 +58,7 @@ export class RequestRecorder {
     const recorder = this.#recorder
     const before = recorder.event
     recorder.event = request?.event ?? 0
+    if (request !== undefined) request.hasReachedKernel = true
     try {
       return ask()
     } finally {

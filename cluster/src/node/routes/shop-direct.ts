@@ -90,9 +90,10 @@ function serve(
     principalOf({ headers }),
   )
   open.path = recordedPath(name, url)
-  const end = (answer: PlainResponse) => {
+  const end = (answer: PlainResponse): void => {
     conclude(node.edge, open, answer.status, outgoing)
-    send(outgoing, answer, open)
+    // The request's record is written first (RC18).
+    queueMicrotask(() => orDefect(() => send(outgoing, answer, open)))
   }
   const orDefect = (step: () => void) => {
     try {

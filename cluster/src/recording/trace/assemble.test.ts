@@ -23,6 +23,7 @@ test('[TR2] requests that share a slot have traces of their own', () => {
       'replicate slot 7',
       'fsync on n1',
       'fsync on n2',
+      'apply slot 7',
     ])
     expect(spans[0]?.attributes['synod.transaction']).toBe(`n1.s:${index + 1}`)
   }
@@ -50,7 +51,7 @@ test('[TR2] a caller that asks again with the same id begins another trace', () 
   const asked = tape.handled(2_000, 'n1/session/main', 'transact', { subject })
   tape.replied(asked, 2_000.1, subject)
   const [first, again] = tracesOf(tape.entries)
-  expect(first?.spans).toHaveLength(6)
+  expect(first?.spans).toHaveLength(7)
   expect(again?.spans.map(({ name }) => name)).toEqual(['transact session'])
 })
 
@@ -193,12 +194,19 @@ test('[TR11] work that outlives the request links to its cause', () => {
   tape.committed('n3', 1_005, 50)
   const recording = new Recording(tape.entries)
   const spans = rootsOf(recording).flatMap(root => spansOf(recording, root).spans)
-  const idOf = (name: string) => spans.find(span => span.name === name)?.spanId ?? 'missing'
-  expect(spans.find(({ node }) => node === 'n3')).toMatchObject({
-    name: 'fsync',
+  const named = (name: string) => spans.find(span => span.name === name)
+  const [root] = spans
+  const background = named('background work')
+  expect(spans.filter(({ traceId, parentId }) => traceId === root?.traceId && !parentId)).toEqual([root])
+  expect(background).toMatchObject({
+    traceId: root?.attributes['synod.background_trace'],
+    links: [{ traceId: root?.traceId, spanId: root?.spanId }],
+  })
+  expect(spans.find(({ node, name }) => node === 'n3' && name === 'fsync')).toMatchObject({
     endMs: 1_055,
-    parentId: idOf('background work'),
-    links: [{ spanId: idOf('replicate slot') }],
+    traceId: background?.traceId,
+    parentId: background?.spanId,
+    links: [{ traceId: root?.traceId, spanId: named('replicate slot')?.spanId }],
   })
 })
 

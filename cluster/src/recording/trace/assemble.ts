@@ -7,6 +7,7 @@ import { explain } from '../explain.ts'
 import { exportedSpans } from '../exported-spans.ts'
 import { idOf } from '../ids.ts'
 import { messagesOf, type Passage, passagesOf } from '../messages.ts'
+import { nodeOf } from '../names.ts'
 import type { Recording } from '../recording.ts'
 import type { Span } from '../span.ts'
 import { criticalPathOf, type Segment } from './critical-path.ts'
@@ -74,10 +75,26 @@ export function assemble(recording: Recording, root: Root): Trace {
   }
 }
 
+export interface ExportedTrace extends Pick<Trace, 'spans' | 'explanation' | 'left'> {
+  /** The nodes that took part, or to which a message was on its way. */
+  readonly nodes: ReadonlySet<string>
+  /** Each of these nodes has recorded some of the request. */
+  readonly hasAllNodes: boolean
+}
+
 /** All that a store of traces needs. The pictures and sentences of a trace cost as much again. */
-export function spansOf(recording: Recording, root: Root): Pick<Trace, 'spans' | 'explanation'> {
-  const { spans, explanation } = follow(recording, root)
-  return { spans: exportedSpans(spans), explanation }
+export function spansOf(recording: Recording, root: Root): ExportedTrace {
+  const { spans, explanation, left, messages } = follow(recording, root)
+  const nodes = new Set([root.node])
+  const recorded = new Set([root.node])
+  for (const { from, to, lost, process, handledBy } of messages) {
+    nodes.add(nodeOf(from))
+    if (lost === undefined) nodes.add(nodeOf(to))
+    if (process !== undefined) recorded.add(nodeOf(from))
+    if (handledBy !== undefined) recorded.add(handledBy.node)
+  }
+  const hasAllNodes = [...nodes].every(node => recorded.has(node))
+  return { spans: exportedSpans(spans), explanation, left, nodes, hasAllNodes }
 }
 
 function follow(recording: Recording, root: Root) {

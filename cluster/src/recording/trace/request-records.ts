@@ -4,7 +4,8 @@
  * alone would lead to other requests in the same batch.
  */
 import type { Handled, Replied, Requested } from '@synod/runtime/host'
-import { groupOf, isAccept, isRequester, keysOf, transactionKey } from '../names.ts'
+import { batchSteps } from '@synod/runtime/protocol'
+import { groupOf, isAccept, isQuorumReplica, isRequester, keysOf, transactionKey } from '../names.ts'
 import type { Keyed, Life, Recording } from '../recording.ts'
 import { recoveredSlots } from '../recovered-slots.ts'
 
@@ -55,7 +56,7 @@ export function requestRecordsOf(recording: Recording, root: Root): RequestRecor
       if (event === undefined || isOfAnother(recording, event, root)) continue
       own.add(event)
       const { slot } = one.subject
-      if (slot === undefined) continue
+      if (slot === undefined || Object.hasOwn(batchSteps, one.step)) continue
       const group = groupOf(one.actor)
       const steps = inOrder(recording, recording.slots.get(`${group} ${slot}`) ?? [])
       const step = one.step.replace(/^recovered /, '')
@@ -125,12 +126,14 @@ function follow(recording: Recording, root: Root) {
   const keys = new Set<string>()
   const entries = new Set<Keyed>()
   const waiting: string[] = []
-  const adopt = (one: Keyed) => {
-    for (const key of keysOf(one.subject)) {
-      if (keys.has(key)) continue
-      keys.add(key)
-      waiting.push(key)
-    }
+  const add = (key: string): void => {
+    if (keys.has(key)) return
+    keys.add(key)
+    waiting.push(key)
+  }
+  const adopt = (one: Keyed): void => {
+    for (const key of keysOf(one.subject)) add(key)
+    if (one.kind === 'handled') for (const key of batchedCallsOf(recording, one)) add(key)
   }
   const run = recording.life(root)
   if (root.kind === 'handled') adopt(root)
@@ -145,11 +148,27 @@ function follow(recording: Recording, root: Root) {
         continue
       }
       entries.add(entry)
-      if (entry.kind !== 'handled' || !isRequester(entry.actor)) continue
+      // The response of a quorum replica serves a whole round, so its consequences may belong to other requests.
+      if (entry.kind !== 'handled' || !isRequester(entry.actor) || isQuorumReplica(entry.from)) continue
       for (const next of callsOf(recording.life(entry), entry.event)) adopt(next)
     }
   }
   return { keys, entries: [...entries], left }
+}
+
+/** [TR14] If the event queued its request for calls that serve several: the request's ID there, and those calls. */
+function batchedCallsOf(recording: Recording, event: Handled): readonly string[] {
+  const queued = recording
+    .life(event)
+    .concerns.get(event.event)
+    ?.find(({ step }) => step === batchSteps.queued)
+  const id = queued && transactionKey(queued.subject)
+  if (id === undefined) return []
+  const calls = recording.shared.get(id)?.filter(({ step }) => step === batchSteps.called) ?? []
+  return [
+    id,
+    ...calls.flatMap(({ actor, subject }) => keysOf({ call: { asker: actor, number: subject.slot ?? 0 } })),
+  ]
 }
 
 /**
@@ -162,7 +181,9 @@ function isOfAnother(recording: Recording, entry: Keyed, root: Root): boolean {
   const atMs = recording.at(began) - recording.at(root)
   const { errorMs } = recording.timeline
   if (atMs < -errorMs) return true
-  return root.kind === 'request' && atMs > root.tookMs + errorMs && addressesOf(entry).some(isRequester)
+  if (root.kind !== 'request' || atMs <= root.tookMs + errorMs) return false
+  // The replicas beyond a quorum respond later.
+  return addressesOf(entry).some(isRequester) && !addressesOf(entry).some(isQuorumReplica)
 }
 
 function addressesOf(entry: Keyed): readonly string[] {

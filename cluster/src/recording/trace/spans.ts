@@ -8,6 +8,7 @@ import { roundingMs } from '../clock-alignment.ts'
 import { idOf } from '../ids.ts'
 import { groupOf, isRequester, nodeOf, replicaType, serviceOf } from '../names.ts'
 import type { Recording } from '../recording.ts'
+import { gatewayService, requestSpan, rpcAttributes } from '../request-span.ts'
 import type { Attributes, Span, SpanEvent } from '../span.ts'
 import type { CriticalPath, Segment } from './critical-path.ts'
 import type { RequestRecords } from './request-records.ts'
@@ -15,15 +16,6 @@ import { unknownReason } from './waits.ts'
 
 /** A trace has no more spans than this. */
 const mostSpans = 2_000
-const edge = 'gateway'
-/** The outcomes on the client socket that correspond to a 5xx status. */
-const failures: ReadonlySet<string> = new Set([
-  'unavailable',
-  'unknown',
-  'outcome-unknown',
-  'overloaded',
-  'internal-error',
-])
 /** This many consecutive waits of one kind share a span. */
 const minFoldedWaits = 4
 
@@ -36,15 +28,20 @@ interface CallEnd {
 type Draft = Pick<Span, 'name' | 'service' | 'node' | 'startMs' | 'endMs' | 'isCritical'> &
   Partial<Pick<Span, 'kind' | 'parentId' | 'attributes' | 'events' | 'error'>>
 
-const called: Readonly<Record<string, string>> = { submit: 'submit to', readKeys: 'read', scanKeys: 'scan' }
-/** What a group does for each kind of question. */
-const served: Readonly<Record<string, string>> = {
-  readKeys: 'read',
-  scanKeys: 'scan',
-  submit: 'coordinate',
-  lookup: 'lookup',
-  prepare: 'vote',
-  finish: 'finish',
+/** For each message that calls a replica: the names of the client's span and the server's, and the server's role (TR15). */
+const operations: Readonly<Record<string, readonly [client: string, server: string, role: string]>> = {
+  readKeys: ['read', 'read', 'shard'],
+  scanKeys: ['scan', 'scan', 'shard'],
+  'replica.read': ['read locally', 'follower read', 'learner'],
+  submit: ['submit to', 'coordinate', 'coordinator'],
+  lookup: ['lookup', 'lookup', 'coordinator'],
+  prepare: ['prepare', 'vote', 'shard'],
+  readShare: ['read', 'read', 'shard'],
+  finish: ['finish', 'finish', 'shard'],
+  askCounter: ['read version', 'read version', 'quorum replica'],
+  query: ['read', 'read', 'quorum replica'],
+  queryRange: ['scan', 'scan', 'quorum replica'],
+  store: ['write', 'write', 'quorum replica'],
 }
 
 export class SpanMaker {
@@ -76,7 +73,7 @@ export class SpanMaker {
     const { root, beganMs: startMs, endedMs: endMs, transactions } = this.#story
     const [transaction] = transactions
     const common = {
-      service: edge,
+      service: gatewayService,
       node: root.node,
       kind: 'server' as const,
       startMs,
@@ -86,28 +83,9 @@ export class SpanMaker {
     }
     const about: Attributes = transaction === undefined ? {} : { 'synod.transaction': transaction }
     if (root.kind === 'handled') return this.#begin({ ...common, name: nameOf(root), attributes: about })
-    const { route, path, status, client, tokenName, outcome, parentId } = root
-    const hasFailed = status === 0 ? failures.has(outcome) : status >= 500
-    return this.#begin({
-      ...common,
-      name: route,
-      ...(parentId !== undefined && { parentId }),
-      ...(hasFailed && { error: outcome }),
-      attributes: {
-        ...(status > 0 && {
-          'http.request.method': route.slice(0, route.indexOf(' ')),
-          'http.route': route.slice(route.indexOf(' ') + 1),
-          'http.response.status_code': status,
-        }),
-        'url.path': path,
-        ...(client !== '' && { 'user_agent.name': client }),
-        ...(tokenName !== undefined && { 'synod.token.name': tokenName }),
-        'server.address': root.node,
-        'synod.outcome': outcome,
-        ...(hasFailed && { 'error.type': outcome, 'synod.cause': this.#cause() }),
-        ...about,
-      },
-    })
+    const span = requestSpan(root)
+    const cause = span.error === undefined ? {} : { 'synod.cause': this.#cause() }
+    return this.#begin({ ...span, ...common, attributes: { ...span.attributes, ...cause, ...about } })
   }
 
   /** The recorded reason for the request's last wait. */
@@ -130,7 +108,9 @@ export class SpanMaker {
     const { endMs, isEndKnown, interruption } = this.#endOf(call)
     const failure = failureOf(call, isEndKnown, interruption)
     const isCritical = [asked, answered].some(one => one?.handledBy && this.#path.events.has(one.handledBy))
+    const [clientName, serverName, role] = operations[asked.type] ?? [asked.type, asked.type, 'shard']
     const attributes = {
+      ...rpcAttributes(asked.type),
       'server.address': nodeOf(asked.to),
       'synod.group': group,
       ...(answered && { 'synod.answer': answered.type }),
@@ -138,8 +118,8 @@ export class SpanMaker {
     const key = `${asked.type} ${asked.from} ${asked.to} ${repeats}`
     const sentMs = folded?.fromMs ?? asked.sentMs
     const client = this.#add(`call ${key}`, {
-      name: `${called[asked.type] ?? asked.type} ${group}${repeats === 0 ? '' : ' again'}`,
-      service: isRequester(asked.from) ? edge : serviceOf(groupOf(asked.from)),
+      name: `${clientName} ${group}${repeats === 0 ? '' : ' again'}`,
+      service: isRequester(asked.from) ? gatewayService : serviceOf(groupOf(asked.from)),
       node: nodeOf(asked.from),
       kind: 'client',
       ...this.#parentOf(asked.from, sentMs),
@@ -161,7 +141,7 @@ export class SpanMaker {
     const startMs = this.#recording.at(handledBy)
     const respondedMs = answered?.process === undefined ? undefined : answered.sentMs
     const server = this.#add(`serve ${key}`, {
-      name: served[asked.type] ?? asked.type,
+      name: serverName,
       service: serviceOf(group),
       node: handledBy.node,
       kind: 'server',
@@ -169,7 +149,7 @@ export class SpanMaker {
       startMs,
       endMs: respondedMs === undefined ? this.#lastWorkMs(handledBy, endMs) : Math.max(startMs, respondedMs),
       isCritical,
-      attributes: { ...attributes, ...unknownEnds(false, respondedMs === undefined) },
+      attributes: { ...attributes, 'synod.role': role, ...unknownEnds(false, respondedMs === undefined) },
     })
     const working = this.#working.get(asked.to)
     if (working === undefined) this.#working.set(asked.to, [server])
@@ -242,6 +222,7 @@ export class SpanMaker {
       ...(term !== undefined && { 'synod.term': term }),
     }
     const key = `slot ${group} ${slot} ${transaction}`
+    const [leader, voter] = choice.isViewstamped ? ['primary', 'backup'] : ['proposer', 'acceptor']
     const proposal: Draft = {
       name: `${this.#decides(step, group) ? 'decide: ' : ''}replicate slot ${slot}`,
       service,
@@ -250,7 +231,11 @@ export class SpanMaker {
       startMs: Math.max(beganMs, fromMs),
       endMs,
       isCritical,
-      attributes: { ...attributes, ...unknownEnds(isStartUnknown, recovery !== undefined) },
+      attributes: {
+        ...attributes,
+        'synod.role': leader,
+        ...unknownEnds(isStartUnknown, recovery !== undefined),
+      },
     }
     const parentId = endMs < fromMs ? this.#rootId : this.#add(key, proposal).spanId
     if (recovery !== undefined) {
@@ -262,7 +247,7 @@ export class SpanMaker {
         startMs: Math.max(recovery.fromMs, fromMs),
         endMs: doneMs,
         isCritical,
-        attributes,
+        attributes: { ...attributes, 'synod.role': leader },
       })
     }
     for (const disk of disks) {
@@ -275,9 +260,26 @@ export class SpanMaker {
         startMs: Math.max(disk.fromMs, fromMs),
         endMs: disk.toMs,
         isCritical: disk.isCritical,
-        attributes: { 'synod.group': group, 'synod.slot': slot, 'synod.rows': disk.rows },
+        attributes: {
+          'synod.group': group,
+          'synod.slot': slot,
+          'synod.rows': disk.rows,
+          'synod.role': choice.isViewstamped && disk.node === node ? leader : voter,
+        },
       })
     }
+    const { appliedMs, learner } = choice
+    if (appliedMs < fromMs) return
+    this.#add(`apply ${key}`, {
+      name: `apply slot ${slot}`,
+      service,
+      node: learner.node,
+      ...this.#parentOf(`${learner.node}/${replicaType}/${group}`, appliedMs),
+      startMs: appliedMs,
+      endMs: learner.doneMs,
+      isCritical,
+      attributes: { 'synod.group': group, 'synod.slot': slot, 'synod.step': step, 'synod.role': 'learner' },
+    })
   }
 
   /** The coordinator's log decides about the shares of other groups. */
@@ -317,7 +319,7 @@ export class SpanMaker {
     const isInferred = !this.#story.events.some(event => event.node === node)
     this.#add(`wait ${number}`, {
       name: `wait for ${why}`,
-      service: isRequester(actor) ? edge : serviceOf(groupOf(actor)),
+      service: isRequester(actor) ? gatewayService : serviceOf(groupOf(actor)),
       node,
       ...this.#parentOf(actor, fromMs),
       startMs: fromMs,

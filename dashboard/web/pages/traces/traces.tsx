@@ -97,10 +97,9 @@ export function Traces(): ReactNode {
             <Button onClick={() => choose({ about: undefined, type: undefined })}>Show all keys</Button>
           </span>
         )}
-        <span className="text-ink2">
-          {news.value && `${counted(news.value.found, 'request')}; slow and failed requests bypass sampling`}
-        </span>
+        <span className="text-ink2">{news.value && counted(news.value.found, 'request')}</span>
       </div>
+      <Losses />
       <div className="grid grid-cols-1 gap-x-11 gap-y-6 min-[1100px]:grid-cols-[464px_minmax(0,1fr)]">
         <div className="relative min-w-0 overflow-x-auto">
           <ViewBoundary news={news} reading="Loading requests" lines={14}>
@@ -120,5 +119,27 @@ export function Traces(): ReactNode {
       </div>
       <RequestDots chosen={shown} rows={rows} />
     </div>
+  )
+}
+
+/** Renders nothing while every request has its complete trace. */
+function Losses(): ReactNode {
+  const { value } = useView('traceLosses', {})
+  if (value === undefined) return null
+  const losses: readonly (readonly [count: number, noun: string, text: string])[] = [
+    ...Object.entries(value.incomplete).map(
+      ([why, count]) => [count, 'incomplete trace', `(${why})`] as const,
+    ),
+    [value.lostSpans, 'span', 'that the OTLP backend did not get or rejected'],
+    [value.missedBlocks, 'block', 'of requests overwritten before tracing'],
+    [value.unstored, 'request', 'above the rate at which the built-in store keeps all traces'],
+    [value.dropped, 'failed or sampled request', 'not stored'],
+  ]
+  const parts = losses.flatMap(([count, noun, text]) => (count > 0 ? `${counted(count, noun)} ${text}` : []))
+  if (parts.length === 0) return null
+  return (
+    <p role="status" aria-label="Trace losses" className="pb-2 text-ink2">
+      Since the dashboard started: {parts.join('; ')}.
+    </p>
   )
 }

@@ -25,6 +25,7 @@ export interface BlockOptions {
 
 /** A block ends after this time, because `at` counts microseconds in 32 bits. */
 const longestMs = 30 * 60_000
+const maxClockDriftMs = 20
 const mostAt = 2 ** 31 - 1
 
 export class BlockWriter {
@@ -123,6 +124,12 @@ export class BlockWriter {
   /** Begins a new block if this one is too old for the time of another record. */
   renew(): void {
     if (this.#options.clock.monotonicMs() - this.beganMs > longestMs) this.#next()
+  }
+
+  /** [RC19] Starts a new block if the wall clock was set, or the machine was suspended, since this one began. */
+  followWallClock(): void {
+    const recordedMs = this.#doubles[header.wallMs / 2] as number
+    if (Math.abs(this.#options.clock.wallMs(this.beganMs) - recordedMs) > maxClockDriftMs) this.#next()
   }
 
   /** Starts a new block without writing this one. The padding of later records must not reveal its bytes. */

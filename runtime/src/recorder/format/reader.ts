@@ -2,7 +2,7 @@
 import type { Json } from '../../actor.ts'
 import type { Position } from '../excerpt.ts'
 import { flags, header, joined, kinds, magic, mostOfRun, version } from './layout.ts'
-import type { Block, Handled, RecordingEntry, Replied, Requested, Subject, Within } from './records.ts'
+import type { Block, Handled, Noted, RecordingEntry, Replied, Requested, Subject, Within } from './records.ts'
 import { causeIn } from './runs.ts'
 
 export class RecordingError extends Error {
@@ -119,6 +119,16 @@ export class BlockReader implements Block {
       this.#at = at
       this.#index = 0
       yield this.#request(common, flag, end)
+    }
+  }
+
+  /** Only the notes, like `requests`. */
+  *notes(): Iterable<Noted> {
+    const common = { node: this.node, process: this.process }
+    for (const [at, kind, flag, end] of this.#records()) {
+      if (kind !== kinds.note) continue
+      this.#at = at
+      yield this.#rarer(common, kind, flag, end) as Noted
     }
   }
 
