@@ -28,6 +28,7 @@ import { workloads } from './service/workloads.ts'
 import { benchSimulation } from './simulation.ts'
 import { benchSize, defaultActors, sizeParts, sizeSeconds } from './size/size.ts'
 import { benchTell } from './tell.ts'
+import { benchTraceExport } from './trace-export.ts'
 import { benchTracing } from './tracing.ts'
 import { benchWorkflows, workflowDefaults, workflowParts } from './workflows/workflows.ts'
 
@@ -44,6 +45,7 @@ const benches: Readonly<Record<string, Bench>> = {
   recorder: { run: benchRecorder, seconds: 40 },
   dashboard: { run: benchDashboard, seconds: 40 },
   tracing: { run: benchTracing },
+  'trace-export': { run: benchTraceExport, seconds: 10 },
   put: { run: benchPut },
   app: { run: benchApp },
   service: { run: benchService, seconds: serviceSeconds },

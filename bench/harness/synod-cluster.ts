@@ -40,6 +40,8 @@ export interface SynodOptions {
   readonly restore?: string
   /** The heap limit of every process. */
   readonly heapMb?: number
+  /** More environment variables for every process. */
+  readonly env?: Readonly<Record<string, string>>
   /** For each command, including the start. */
   readonly timeoutMs?: number
 }
@@ -57,7 +59,11 @@ export async function startSynod(options: SynodOptions = {}): Promise<SynodClust
     heapMb,
     timeoutMs = 180_000,
   } = options
-  const env = { ...process.env, ...(heapMb && { NODE_OPTIONS: `--max-old-space-size=${heapMb}` }) }
+  const env = {
+    ...process.env,
+    ...options.env,
+    ...(heapMb && { NODE_OPTIONS: `--max-old-space-size=${heapMb}` }),
+  }
   const data = given ?? scratchFolder('synod')
   const port = String(await freePorts(mostPorts))
   const call = (verb: string, ...args: readonly string[]) =>
