@@ -81,6 +81,7 @@ test('[CT2] Jaeger shows the failover in a checkout whose coordinator is killed'
   await page.goto(`${jaeger.ui}/trace/${traceId}`)
   await expectCleanTrace(page, trace)
   await page.getByText('Logs', { exact: true }).click()
-  await expect(page.locator('.detail-row')).toContainText('node exited')
+  // On a busy machine, the peers can elect a leader before the killed process has closed its sockets.
+  await expect(page.locator('.detail-row')).toContainText(/node exited|n1 did not respond/)
   await expect(page.locator('.detail-row')).toContainText('leader elected')
 })
