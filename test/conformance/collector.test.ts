@@ -1,5 +1,5 @@
 /** The collector against the real recordings of nodes that only respond to requests. */
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -23,7 +23,7 @@ async function node() {
   const server = createServer((request, response) => {
     const query = new URL(request.url ?? '', 'http://node').searchParams
     const [sequence = 0, words = 0] = query.get('after')?.split(':').map(Number) ?? []
-    const after = query.has('after') ? { sequence, words } : undefined
+    const after = query.has('after') ? { sequence, words, beganAt: Number(query.get('began')) } : undefined
     const [from, to] = [Number(query.get('from') ?? 0), Number(query.get('to') ?? Number.MAX_SAFE_INTEGER)]
     if (!state.isUp) response.writeHead(503).end()
     else
@@ -41,14 +41,15 @@ async function node() {
     for (const last = state.count + count; state.count < last; ) {
       const id = ++state.count
       const ids = { trace: [0, 0, 0, id], span: [0, id], parent: undefined, isSampled: false }
-      const http = { route: 'GET /a', path: `/${id}`, client, status: 200, outcome: 'ok' }
+      const http = { route: 'GET /kv/:keyspace', path: `/${id}`, client, status: 200, outcome: 'ok' }
       const event = state.recordings.recorder.number()
       state.recordings.ended({ ...ids, ...http, event, beganMs: endedMs, endedMs, transaction: undefined })
     }
   }
-  const restart = () => {
+  const restart = (losesFolder = false) => {
     state.recordings.stop()
     state.recordings.close()
+    if (losesFolder) for (const file of readdirSync(folder)) rmSync(join(folder, file))
     state.recordings = open()
   }
   return {
@@ -94,6 +95,25 @@ test.each([1, 2, 3, 4, 5])(
   },
 )
 
+test('[CT3, CT7] a node is followed into a new folder, and a purge counts as a gap', async () => {
+  const { state, respond, restart, url } = await node()
+  const options = { id: 'n1', url, launcher: undefined, dashboard: '', token: () => '', fromMs: 0 }
+  const reader = new NodeRecordings({ ...options, progress: undefined })
+  const read = async (count: number) => {
+    respond(count)
+    const paths: string[] = []
+    while (paths.at(-1) !== `/${state.count}`)
+      for (const { path } of await reader.newRequests()) paths.push(path)
+    return paths.length
+  }
+  await read(20)
+  restart(true)
+  expect([await read(30), reader.missedBlocks]).toEqual([30, 0])
+  respond(2)
+  await state.recordings.purge()
+  expect([await read(3), reader.missedBlocks]).toEqual([3, 1])
+})
+
 async function collectAll(url: string, isExported: (request: Requested) => boolean) {
   const [stored, exported]: [Span[], Span[]] = [[], []]
   const collector = new Collector({
@@ -103,7 +123,7 @@ async function collectAll(url: string, isExported: (request: Requested) => boole
     launcher: undefined,
     resume: { fromMs: 0, nodes: {} },
     isExported,
-    isStored: () => true,
+    isStored: ({ spanId }) => stored.some(span => span.spanId === spanId),
     store: traces => stored.push(...traces.flat()),
     export: traces => exported.push(...traces.flat()),
     done: () => undefined,
@@ -132,7 +152,7 @@ test('[CT4, CT7] above the rate, each exported request has its root, marked and 
   const { burst, perSecondAbove } = traceLimits.exported
   expect(new Set(exported.map(({ traceId }) => traceId)).size).toBe(5_000)
   expect(marked).toHaveLength(5_000 - burst - perSecondAbove)
-  expect(marked[0]?.attributes).toMatchObject({ 'synod.complete': false, 'http.route': '/a' })
+  expect(marked[0]?.attributes).toMatchObject({ 'synod.complete': false, 'http.route': '/kv/:keyspace' })
   expect(stored).toHaveLength(traceLimits.stored.burst)
   expect(figures).toMatchObject({
     incomplete: { 'rate limit': marked.length },

@@ -122,6 +122,18 @@ test('[CT11] a store that does not answer harms nothing, and the status names it
   await until('the trouble is over', async () => !(await cluster.cli('status')).stdout.includes(trouble))
 })
 
+test('[CT3] traces that wait for the backend survive the death of the dashboard', async () => {
+  other.broken = (_, response) => response.writeHead(503).end()
+  const traceId = await checkout()
+  await traceAt(cluster.dashboard, traceId)
+  // By then, the round of the first one has ended.
+  await traceAt(cluster.dashboard, await checkout())
+  process.kill(readRunning(cluster.data)?.dashboardProcess?.pid as number, 'SIGKILL')
+  other.broken = undefined
+  expect(servicesOf(await traceAt(other.url, traceId))).toEqual(allServices)
+  expect(servicesOf(await traceAt(cluster.dashboard, traceId))).toEqual(allServices)
+})
+
 test('[CT13] the status has the reason of a store that rejects spans, and the metrics their number', async () => {
   const partialSuccess = { rejectedSpans: '1', errorMessage: 'the tenant is unknown' }
   other.broken = (_, response) =>

@@ -10,6 +10,8 @@ export class RecordingReader {
   readonly id: string
   /** Blocks that were replaced before they were read. */
   missedBlocks = 0
+  /** Whether the first URL responded to the last read. */
+  isFirstUrlUp = true
   readonly #urls: readonly string[]
   readonly #adminToken: NodeToken
   readonly #isSampled: boolean
@@ -33,7 +35,10 @@ export class RecordingReader {
   async read(fromMs: number, toMs?: number): Promise<readonly BlockReader[] | undefined> {
     const query: Record<string, string> = {}
     if (this.#last === undefined || this.#isSampled) query.from = String(Math.floor(fromMs))
-    if (this.#last !== undefined) query.after = `${this.#last.end.sequence}:${this.#last.end.words}`
+    if (this.#last !== undefined) {
+      const { sequence, words, beganAt } = this.#last.end
+      Object.assign(query, { after: `${sequence}:${words}`, began: String(beganAt) })
+    }
     if (toMs !== undefined) query.to = String(Math.ceil(toMs))
     const bytes = await this.#ask(query)
     if (bytes === undefined) return undefined
@@ -52,12 +57,17 @@ export class RecordingReader {
       for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value)
       try {
         const answer = await sendRequest(url, { token: this.#adminToken(), timeoutMs: answerWithinMs })
-        if (answer.ok) return new Uint8Array(await answer.arrayBuffer())
+        if (answer.ok) {
+          const bytes = new Uint8Array(await answer.arrayBuffer())
+          this.isFirstUrlUp = address === this.#urls[0]
+          return bytes
+        }
         await answer.body?.cancel()
       } catch {
         // The node is down, or ended in the middle of its answer. Its part stays unread until somebody answers.
       }
     }
+    this.isFirstUrlUp = false
     return undefined
   }
 }

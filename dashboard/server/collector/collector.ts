@@ -67,7 +67,7 @@ const maxComplaints = 20
 
 export class Collector {
   readonly #options: CollectorOptions
-  readonly #nodes: NodeRecordings[] = []
+  #nodes: readonly NodeRecordings[] = []
   readonly #budget = new TraceBudget()
   readonly #choice = new Choice()
   readonly #builder: TraceBuilder
@@ -143,9 +143,11 @@ export class Collector {
   async #meetNodes(): Promise<void> {
     const { nodes, url: dashboard, adminToken: token, launcher, resume } = this.#options
     for (const { id, url } of await nodes()) {
-      if (this.#nodes.some(node => node.id === id)) continue
-      const start = { progress: resume.nodes[id], fromMs: resume.fromMs }
-      this.#nodes.push(new NodeRecordings({ id, url, launcher, dashboard, token, ...start }))
+      const known = this.#nodes.find(node => node.id === id)
+      if (known?.url === url) continue
+      const start = { progress: known?.progress ?? resume.nodes[id], fromMs: resume.fromMs }
+      const node = new NodeRecordings({ id, url, launcher, dashboard, token, ...start })
+      this.#nodes = [...this.#nodes.filter(other => other !== known), node]
     }
   }
 
@@ -169,9 +171,11 @@ export class Collector {
     for (const request of inOrderOfEnds(lists)) {
       if (isPoll(request)) continue
       const isExported = this.#options.isExported(request)
-      const isStored = this.#budget.canStore(request)
+      const canStore = this.#budget.canStore(request)
+      // After a restart, the requests whose export was pending are read again.
+      const isStored = canStore && !this.#options.isStored(request)
       const isWhole = isExported && this.#budget.canExportWhole(request)
-      if (!isStored) this.#unstored++
+      if (!canStore) this.#unstored++
       if (isStored || isWhole) {
         if (isFull(batch, request)) await this.#trace(batch.splice(0), false)
         batch.push({ request, isStored, isExported })
@@ -243,8 +247,9 @@ export class Collector {
   }
 }
 
-function isPoll({ client }: Requested): boolean {
-  return client === dashboardClient
+/** Any client can send this user agent, so it hides only scans. */
+function isPoll({ client, route }: Requested): boolean {
+  return client === dashboardClient && route === 'GET /kv/:keyspace'
 }
 
 function isFull(batch: readonly Wanted[], next: Requested): boolean {

@@ -31,6 +31,8 @@ type Wait = (ms: number) => Promise<unknown>
 interface QueuedTrace {
   readonly json: Buffer
   readonly spans: number
+  /** See `afterQueued`. */
+  onReleased?: () => void
 }
 
 export class SpanExport {
@@ -42,6 +44,8 @@ export class SpanExport {
   readonly #counts = { sent: 0, rejected: 0, lost: 0, waiting: 0 }
   /** Includes the batch in flight. */
   #bytes = 0
+  /** The newest trace, until it is sent or lost. */
+  #newest: QueuedTrace | undefined
   #draining: Promise<void> | undefined
   /** The last reported problem, without the backend's message, which may differ each time. */
   #problem: string | undefined
@@ -61,7 +65,8 @@ export class SpanExport {
     for (const trace of traces) {
       if (trace.length === 0) continue
       const json = Buffer.from(JSON.stringify(trace))
-      this.#queue.push({ json, spans: trace.length })
+      this.#newest = { json, spans: trace.length }
+      this.#queue.push(this.#newest)
       this.#bytes += json.length
       this.#counts.waiting += trace.length
     }
@@ -69,6 +74,12 @@ export class SpanExport {
       this.#counts.lost += this.#release(this.#queue.splice(0, 1))
     }
     if (this.#queue.length > 0) this.#draining ??= this.#drain()
+  }
+
+  /** Calls `done` when the traces that are queued now are sent or lost. It replaces a `done` that waits for the same ones. */
+  afterQueued(done: () => void): void {
+    if (this.#newest === undefined) done()
+    else this.#newest.onReleased = done
   }
 
   /** Resolves when the queue is empty. */
@@ -113,6 +124,8 @@ export class SpanExport {
     for (const trace of traces) {
       this.#bytes -= trace.json.length
       spans += trace.spans
+      if (trace === this.#newest) this.#newest = undefined
+      trace.onReleased?.()
     }
     this.#counts.waiting -= spans
     return spans

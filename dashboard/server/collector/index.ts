@@ -54,7 +54,11 @@ export function collect(options: CollectingOptions): Collecting {
     isStored: request => isStored(store, request),
     store: traces => store.add(sdk.toOtlp(traces.flat())),
     export: traces => exported?.add(traces),
-    done: positions => progress.write(positions),
+    done(positions) {
+      // The queue is in memory, so a new process must read the requests in it again.
+      if (exported === undefined) progress.write(positions)
+      else exported.afterQueued(() => progress.write(positions))
+    },
   })
   collector.start()
   return { collector, exported, isExported, stop: () => collector.stop().then(() => exported?.whenIdle()) }

@@ -32,6 +32,7 @@ const pollTimeoutMs = 500
 
 export class NodeRecordings {
   readonly id: string
+  readonly url: string
   /** Includes the requests that the iterators of `newRequests` have yielded. */
   progress: Progress | undefined
   readonly #options: NodeRecordingsOptions
@@ -43,13 +44,14 @@ export class NodeRecordings {
 
   constructor(options: NodeRecordingsOptions) {
     this.id = options.id
+    this.url = options.url
     this.progress = options.progress
     this.#options = options
     this.#requests = this.#reader({ file: 'requests', dashboard: options.dashboard })
     this.#archive = this.#reader({ file: 'kept' })
   }
 
-  /** Blocks that were overwritten before they were read. */
+  /** Blocks that were overwritten or purged before they were read. */
   get missedBlocks(): number {
     return this.#requests.missedBlocks
   }
@@ -69,6 +71,9 @@ export class NodeRecordings {
     if (blocks === undefined) return []
     const isFirst = !this.#hasRead
     this.#hasRead = true
+    // The block at which the previous process stopped has been overwritten since.
+    if (isFirst && progress !== undefined && (blocks[0]?.beganMs ?? 0) > progress.blockMs)
+      this.#requests.missedBlocks++
     return this.#requestsIn(blocks, isFirst)
   }
 
@@ -85,6 +90,7 @@ export class NodeRecordings {
 
   /** A request to a paused node would wait for its whole timeout. */
   get #isHung(): boolean {
+    if (!this.#requests.isFirstUrlUp) return true
     return this.#poll !== undefined && performance.now() - this.#pollBeganMs >= pollTimeoutMs
   }
 

@@ -53,6 +53,25 @@ export class TraceBuilder {
   /** Yields one trace for each request, in their order. `isArchived`: the nodes have archived all of them. */
   async *build(requests: readonly Requested[], isArchived: boolean): AsyncIterable<CollectedTrace> {
     const pause = createYielder()
+    const { recording, fetched } = await this.#read(requests, isArchived, pause).catch(error => {
+      // A restarted process would fail at the same records.
+      this.#ports.onError('cannot decode the recordings', error)
+      return { recording: undefined, fetched: undefined }
+    })
+    if (recording === undefined) return yield* requests.map(request => rootOnly(request, 'internal error'))
+    const roots = new Map(recording.requests.map(root => [`${root.process} ${root.event}`, root]))
+    for (const request of requests) {
+      const root = roots.get(`${request.process} ${request.event}`)
+      yield root === undefined ? rootOnly(request, 'records missing') : this.#trace(recording, root, fetched)
+      await pause()
+    }
+  }
+
+  async #read(
+    requests: readonly Requested[],
+    isArchived: boolean,
+    pause: () => Promise<void>,
+  ): Promise<{ recording: Recording; fetched: Fetched }> {
     const [fetched, events] = await Promise.all([
       this.#fetchAligned(requests, isArchived),
       this.#ports.launcherEvents({
@@ -61,13 +80,7 @@ export class TraceBuilder {
       }),
     ])
     const selected = await selectTraces(fetched.blocks, requests, pause)
-    const recording = await Recording.inSteps(entriesOf(selected, events), this.#clocks, pause)
-    const roots = new Map(recording.requests.map(root => [`${root.process} ${root.event}`, root]))
-    for (const request of requests) {
-      const root = roots.get(`${request.process} ${request.event}`)
-      yield root === undefined ? rootOnly(request, 'records missing') : this.#trace(recording, root, fetched)
-      await pause()
-    }
+    return { recording: await Recording.inSteps(entriesOf(selected, events), this.#clocks, pause), fetched }
   }
 
   #trace(recording: Recording, request: Requested, { completeFromMs }: Fetched): CollectedTrace {
@@ -81,7 +94,6 @@ export class TraceBuilder {
         isOverwritten || !hasAllNodes ? 'records missing' : left > 0 ? 'too large' : undefined
       return marked(request, spans, { 'synod.explanation': explanation }, incomplete)
     } catch (error) {
-      // A restarted process would fail at the same request.
       this.#ports.onError(`cannot build a trace for ${request.path}`, error)
       return rootOnly(request, 'internal error')
     }

@@ -1,11 +1,13 @@
 /** Reads the part of a recording that overlaps a time. */
 import { header, kinds } from './format/layout.ts'
-import type { RingFile } from './ring-file.ts'
+import type { BlockSpan, RingFile } from './ring-file.ts'
 
 /** How far a reader has read: the records before this word of this block. */
 export interface Position {
   readonly sequence: number
   readonly words: number
+  /** The block's wall clock, in whole milliseconds. A node with a new folder uses the same sequence numbers again. */
+  readonly beganAt?: number
 }
 
 /**
@@ -19,8 +21,7 @@ export function* excerpt(
   after?: Position,
 ): Iterable<Uint8Array> {
   const spans = file.spans()
-  // A position beyond the end is one of an earlier file.
-  const isKnown = after !== undefined && after.sequence <= (spans.at(-1)?.sequence ?? 0)
+  const isKnown = after !== undefined && isPositionIn(spans, after)
   for (const { sequence, beganAt, endedAt } of spans) {
     if (endedAt < fromMs || beganAt > toMs || (isKnown && sequence < after.sequence)) continue
     const bytes = file.read(sequence)
@@ -29,6 +30,13 @@ export function* excerpt(
     if (!isKnown || sequence !== after.sequence) yield block
     else if (block.length > after.words * 4) yield withoutStart(block, after.words)
   }
+}
+
+/** False for a position in an earlier file. */
+function isPositionIn(spans: readonly BlockSpan[], { sequence, beganAt }: Position): boolean {
+  const span = spans.find(one => one.sequence >= sequence)
+  if (span === undefined) return false
+  return span.sequence > sequence || beganAt === undefined || beganAt === Math.floor(span.beganAt)
 }
 
 /** [RC17] Removes the records outside this time from whole blocks. Notes stay, because they explain later events. */

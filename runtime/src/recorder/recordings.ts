@@ -148,6 +148,8 @@ export class Recordings {
     this.recorder.changes?.clear()
     this.keeper.dropCachedBlocks()
     for (const block of [this.#detail, this.#requests, this.#kept, this.#values]) block.discard()
+    // The gap in the sequence numbers shows a reader that it may have missed requests.
+    this.#requests.discard()
     const files = Object.values(this.files)
     for (const file of files) file.clear()
     await Promise.all(files.map(file => file.sync()))

@@ -87,6 +87,7 @@ test('[RC13] a position of another file leaves out nothing', () => {
   const { file, record } = open(temporary())
   record('first')
   expect([...excerpt(file, 0, Date.now(), { sequence: 9, words: 50 })]).toHaveLength(1)
+  expect([...excerpt(file, 0, Date.now(), { sequence: 1, words: 5_000, beganAt: -1 })]).toHaveLength(1)
   file.close()
 })
 

@@ -35,8 +35,8 @@ export function sendRecording(c: Context, recordings: RecordingSource): Response
 }
 
 /**
- * Query: `from` and `to` in Unix milliseconds (default: everything). `after` omits the records that the caller has (RC13).
- * Without it, `trim=true` omits those outside the time (RC17).
+ * Query: `from` and `to` in Unix milliseconds (default: everything). `after` and `began` omit the records that the caller has
+ * (RC13). Without them, `trim=true` omits those outside the time (RC17).
  */
 export function sendExcerpt(
   c: Context,
@@ -44,7 +44,9 @@ export function sendExcerpt(
 ): Response {
   const fromMs = wholeOr(c.req.query('from'), 0)
   const toMs = wholeOr(c.req.query('to'), Number.MAX_SAFE_INTEGER)
-  const after = positionOf(c.req.query('after'))
+  const position = positionOf(c.req.query('after'))
+  const began = c.req.query('began')
+  const after = position && began !== undefined ? { ...position, beganAt: wholeOr(began, 0) } : position
   const blocks = read(fromMs, toMs, after)
   const isTrimmed = after === undefined && c.req.query('trim') === 'true'
   return sendBlocks(isTrimmed ? trimBlocks(blocks, fromMs, toMs) : blocks)

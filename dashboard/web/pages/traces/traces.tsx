@@ -131,7 +131,7 @@ function Losses(): ReactNode {
       ([why, count]) => [count, 'incomplete trace', `(${why})`] as const,
     ),
     [value.lostSpans, 'span', 'that the OTLP backend did not get or rejected'],
-    [value.missedBlocks, 'block', 'of requests overwritten before tracing'],
+    [value.missedBlocks, 'block', 'of requests overwritten or erased before tracing'],
     [value.unstored, 'request', 'above the rate at which the built-in store keeps all traces'],
     [value.dropped, 'failed or sampled request', 'not stored'],
   ]

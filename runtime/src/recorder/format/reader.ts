@@ -64,7 +64,8 @@ export class BlockReader implements Block {
     this.#words = this.#length()
     this.bytes = this.#words * 4
     const left = this.#word(header.left)
-    this.end = { sequence: this.sequence, words: left + this.#words }
+    const wallMs = this.#view.getFloat64(header.wallMs * 4, true)
+    this.end = { sequence: this.sequence, words: left + this.#words, beganAt: Math.floor(wallMs) }
     const start = left > 0 && last?.sequence === this.sequence ? last : undefined
     this.#texts = start === undefined ? new Map([[0, '']]) : start.#texts
     const { about, records } = this.#readTexts()
@@ -73,7 +74,7 @@ export class BlockReader implements Block {
     this.node = String(this.about.node ?? '')
     this.process = String(this.about.process ?? '')
     const { clockErrorMs = 0 } = this.about
-    this.beganMs = this.#view.getFloat64(header.wallMs * 4, true) - Number(clockErrorMs)
+    this.beganMs = wallMs - Number(clockErrorMs)
   }
 
   /** The block itself. */
