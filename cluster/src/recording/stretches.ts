@@ -13,26 +13,35 @@ export interface Stretch {
 const leastFoldMs = 50
 const mostFolds = 3
 
-/** `moments`: the begins and ends of everything on the axis, in any order. They fill the whole width. */
+/**
+ * `moments`: the begins and ends of everything on the axis, in any order. They fill the whole width. Without a
+ * `foldWidth`, each fold is as wide as all unfolded time together, so that a bar across a fold is never drawn shorter than
+ * one beside it.
+ */
 export function stretchesOf(
   moments: readonly number[],
   width: number,
-  foldWidth: number,
+  foldWidth?: number,
 ): readonly Stretch[] {
   const sorted = [...new Set(moments)].sort((one, other) => one - other)
   const gaps = sorted.slice(1).map((toMs, index) => ({ fromMs: sorted[index] ?? toMs, toMs }))
   const length = ({ fromMs, toMs }: { fromMs: number; toMs: number }) => toMs - fromMs
   const total = gaps.reduce((sum, gap) => sum + length(gap), 0)
-  const long = new Set(
-    gaps
-      .filter(gap => length(gap) > leastFoldMs && length(gap) > total / 20)
-      .sort((one, other) => length(other) - length(one))
-      .slice(0, mostFolds),
-  )
-  const silentMs = [...long].reduce((sum, gap) => sum + length(gap), 0)
+  const long = gaps
+    .filter(gap => length(gap) > leastFoldMs && length(gap) > total / 20)
+    .sort((one, other) => length(other) - length(one))
+    .slice(0, mostFolds)
+  const silentMs = () => long.reduce((sum, gap) => sum + length(gap), 0)
+  // A wide fold must not stretch its time.
+  while (foldWidth === undefined && long.some(gap => length(gap) < total - silentMs())) long.pop()
   // A fold hides how long things took, so it must give the others much more room.
-  const folds: ReadonlySet<unknown> = silentMs > total * 0.6 ? long : new Set()
-  const folded = Math.min(foldWidth, Math.floor(width / 2 / Math.max(1, folds.size)))
+  const folds: ReadonlySet<unknown> = new Set(
+    silentMs() > total * 0.6 && long.length < gaps.length ? long : [],
+  )
+  const folded =
+    foldWidth === undefined
+      ? width / (folds.size + 1)
+      : Math.min(foldWidth, Math.floor(width / 2 / Math.max(1, folds.size)))
   const busyMs = gaps.reduce((sum, gap) => sum + (folds.has(gap) ? 0 : length(gap)), 0)
   const scale = busyMs === 0 ? 0 : (width - folded * folds.size) / busyMs
   const stretches: Stretch[] = []

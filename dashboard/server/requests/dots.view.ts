@@ -1,12 +1,15 @@
 /** Every request of some time as a dot: when it arrived, and how long it took. */
 import { z } from 'zod'
 import { Unreadable, view } from '../views/view.ts'
+import { isServerError } from './server-error.ts'
 import { thinned } from './thinned.ts'
 
 export interface DotsView {
   /** Unix milliseconds, rounded to 10. */
   readonly atMs: readonly number[]
   readonly tookMs: readonly number[]
+  /** The indexes of the requests that the cluster failed to serve. A 4xx response does not count. */
+  readonly failed: readonly number[]
   /** How many requests a dot stands for. The slow ones are always all there. */
   readonly oneIn: number
 }
@@ -26,10 +29,13 @@ export const dots = view({
     const known = await followed.between(toMs - lastMs, toMs)
     if (known === undefined)
       throw new Unreadable(404, 'Individual requests are no longer available for this range.')
-    const { requests, oneIn } = thinned(known)
+    const { requests, oneIn } = thinned(
+      known.map(one => ({ atMs: one.atMs, tookMs: one.tookMs, hasFailed: isServerError(one) })),
+    )
     return {
       atMs: requests.map(({ atMs }) => Math.round(atMs / 10) * 10),
       tookMs: requests.map(({ tookMs }) => Number(tookMs.toPrecision(3))),
+      failed: requests.flatMap(({ hasFailed }, index) => (hasFailed ? [index] : [])),
       oneIn,
     }
   },

@@ -3,6 +3,7 @@ import { outcomeOf } from '@synod/cluster/cli'
 import { z } from 'zod'
 import { nameOfRequest } from '../../shared/request-names.ts'
 import { view } from '../views/view.ts'
+import { isServerError } from './server-error.ts'
 
 export interface RequestRow {
   readonly trace: string
@@ -11,6 +12,8 @@ export interface RequestRow {
   /** `ok`, `503 unavailable`. */
   readonly ended: string
   readonly hasFailed: boolean
+  /** Present if the cluster failed to serve it. */
+  readonly isServerError?: true
   readonly atMs: number
   readonly tookMs: number
 }
@@ -59,7 +62,12 @@ export const requests = view({
       const row = { trace: traceId, title: nameOfRequest(request), node, hasFailed, atMs: Math.round(atMs) }
       return [
         spanId,
-        { ...row, ended: hasFailed ? outcomeOf(request) : 'ok', tookMs: Math.round(tookMs * 10) / 10 },
+        {
+          ...row,
+          ...(isServerError(request) && { isServerError: true }),
+          ended: hasFailed ? outcomeOf(request) : 'ok',
+          tookMs: Math.round(tookMs * 10) / 10,
+        },
       ]
     })
     const matches = rows.filter(

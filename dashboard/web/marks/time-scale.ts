@@ -24,9 +24,9 @@ export interface Tick {
   readonly isNamed: boolean
 }
 
-/** `moments`: the begins and ends of everything in the picture. */
-export function timeScale(moments: readonly number[], width: number): TimeScale {
-  const stretches = stretchesOf(moments, width, foldWidth)
+/** `moments`: the begins and ends of everything in the picture. `hasBars`: bars cross the folds, so these are wide. */
+export function timeScale(moments: readonly number[], width: number, hasBars = false): TimeScale {
+  const stretches = stretchesOf(moments, width, hasBars ? undefined : foldWidth)
   const fromMs = stretches[0]?.fromMs ?? 0
   const toMs = stretches.at(-1)?.toMs ?? fromMs
   const folds = stretches.filter(({ isFolded }) => isFolded)
@@ -46,7 +46,10 @@ function ticksOf({ fromMs, toMs, width, folds, xOf }: Omit<TimeScale, 'timeAt' |
   const foldedMs = folds.reduce((sum, fold) => sum + fold.toMs - fold.fromMs, 0)
   const windowMs = toMs - fromMs - foldedMs
   if (windowMs <= 0 || width <= 0) return []
-  const named = stepOf({ windowMs, width: width - folds.length * foldWidth }, labelWidth)
+  const named = stepOf(
+    { windowMs, width: folds.reduce((rest, fold) => rest - fold.width, width) },
+    labelWidth,
+  )
   const step = named / ticksPerLabel
   const isNamed = (atMs: number) => Math.abs(atMs / named - Math.round(atMs / named)) < 1e-6
   const parts = [{ toMs: fromMs }, ...folds, { fromMs: toMs }]

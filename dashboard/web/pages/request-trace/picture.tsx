@@ -26,7 +26,7 @@ export function Picture({ trace }: { readonly trace: RequestTrace }): ReactNode 
   const [ref, { width }] = useSize()
   const [hint, setHint] = useState<HoveredMessage>()
   const plot = width - gutter
-  const scale = useMemo(() => timeScale(timestampsOf(trace), Math.max(1, plot)), [trace, plot])
+  const scale = useMemo(() => timeScale(timestampsOf(trace), Math.max(1, plot), true), [trace, plot])
   const outcome = outcomeOf(trace)
   const hasRoom = (x: number) =>
     outcome === undefined || Math.abs(x - scale.xOf(outcome.atMs)) > cursorClearance

@@ -14,6 +14,8 @@ const lines = [
 ]
 /** As people notice it. */
 const slowMs = 100
+/** Red and amber are hard to tell apart for some readers, so a failure also has its own shape. */
+const cross = 'm-3 -3l6 6m0 -6l-6 6'
 
 /** Each power of ten has the same height. */
 const yOf = (ms: number) => {
@@ -35,17 +37,19 @@ export function RequestDots({ rows, chosen }: Props): ReactNode {
   return (
     <TimelineRow height={height} aside={<Scale oneIn={value?.oneIn ?? 1} problem={problem} />}>
       {x => {
-        const path = (isSlow: boolean) =>
-          value?.atMs
-            .map((atMs, place) => {
-              const tookMs = value.tookMs[place] ?? 0
-              return tookMs >= slowMs === isSlow ? `M${x(atMs).toFixed(1)} ${yOf(tookMs).toFixed(1)}h0` : ''
-            })
-            .join('')
+        const failed = new Set(value?.failed)
+        const dots = (value?.atMs ?? []).map((atMs, index) => {
+          const tookMs = value?.tookMs[index] ?? 0
+          const kind = failed.has(index) ? 'failed' : tookMs >= slowMs ? 'slow' : 'fast'
+          return { kind, at: `M${x(atMs).toFixed(1)} ${yOf(tookMs).toFixed(1)}` }
+        })
+        const path = (wanted: string, shape = 'h0'): string =>
+          dots.flatMap(({ kind, at }) => (kind === wanted ? [at + shape] : [])).join('')
         return (
           <g strokeLinecap="round" fill="none">
-            <path d={path(false)} stroke="var(--rule2)" strokeWidth="3" />
-            <path d={path(true)} stroke="var(--warn)" strokeWidth="4.5" />
+            <path d={path('fast')} stroke="var(--rule2)" strokeWidth="3" />
+            <path d={path('slow')} stroke="var(--warn)" strokeWidth="4.5" />
+            <path d={path('failed', cross)} stroke="var(--bad)" strokeWidth="1.5" />
             {marked !== undefined && (
               <circle
                 cx={x(marked.atMs)}

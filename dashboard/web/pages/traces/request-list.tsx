@@ -23,7 +23,7 @@ const columns: readonly Column<Row>[] = [
   {
     head: 'request',
     cell: ({ title, others }) => (
-      <span className="flex w-54 gap-2 max-[480px]:w-30">
+      <span className="flex gap-2">
         <span className="truncate" title={title}>
           {title}
         </span>
@@ -31,6 +31,7 @@ const columns: readonly Column<Row>[] = [
       </span>
     ),
     by: ({ title }) => title,
+    className: 'w-full min-w-24 max-w-0',
   },
   {
     head: 'node',
@@ -40,8 +41,10 @@ const columns: readonly Column<Row>[] = [
   },
   {
     head: 'result',
-    cell: ({ ended, hasFailed }) => (
-      <span className={`block w-16 truncate ${hasFailed ? '' : 'text-ink2'}`} title={ended}>
+    cell: ({ ended, hasFailed, isServerError }) => (
+      <span
+        className={`block min-w-16 leading-4 min-[480px]:whitespace-nowrap ${isServerError ? 'text-bad' : hasFailed ? '' : 'text-ink2'}`}
+      >
         {ended}
       </span>
     ),

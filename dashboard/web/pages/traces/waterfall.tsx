@@ -104,7 +104,7 @@ function Lines({ trace: { lines, startMs, endMs, more } }: { readonly trace: Tra
   const plot = Math.max(1, width - names - ends)
   const scale = useMemo(() => {
     const moments = lines.flatMap(line => [line.startMs - startMs, line.endMs - startMs])
-    return timeScale([0, endMs - startMs, ...moments], plot)
+    return timeScale([0, endMs - startMs, ...moments], plot, true)
   }, [lines, startMs, endMs, plot])
   return (
     <div ref={measure} className="mt-2 min-w-[480px] overflow-hidden">
@@ -179,13 +179,11 @@ function Line({ line, startMs, scale }: LineProps): ReactNode {
           opacity={isCritical ? 1 : 0.4}
         />
         {scale.folds.map(fold => (
-          <rect
+          <path
             key={fold.fromMs}
-            x={fold.at + 6}
-            y="0"
-            width={Math.max(0, fold.width - 12)}
-            height="24"
-            fill="var(--paper)"
+            d={`M${fold.at + fold.width / 2 - 5} 19l5 -13m0 13l5 -13`}
+            stroke="var(--paper)"
+            strokeWidth="2"
           />
         ))}
         {error !== undefined && (
