@@ -27,7 +27,7 @@ test('[OV33] a leader with a slow disk is named, and hands over', async ({ clust
     await checkAppearance(page, 'slow-disk')
     expect(await cluster.run('status')).toContain('n2 has a slow disk.')
     expect(await cluster.run('events')).toMatch(
-      /injected fault.*n[13] leads orders\.0, ballot \d+: n2 transferred leadership/s,
+      /injected fault.*n[13] leads orders\.0, ballot \d+\.n[13]: n2 transferred leadership/s,
     )
 
     await page.getByRole('button', { name: 'Clear disk delay' }).first().click()

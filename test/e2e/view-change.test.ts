@@ -20,5 +20,5 @@ test('the timeline shows the view change after a primary is killed', async ({ cl
   await page.screenshot({ path: test.info().outputPath('timeline.png'), fullPage: true })
   expect(await cluster.run('groups')).toMatch(/^orders\.0 +\w+ +view \d+ /m)
   await page.goto('/groups/orders.0')
-  await expect(page.getByTitle(/^view \d+, n[13]$/).first()).toBeVisible()
+  await expect(page.getByTitle(/^Proposed by n[13] in view \d+$/).first()).toBeVisible()
 })

@@ -153,7 +153,7 @@ export async function untilHealthy(
       const { backup: _backup, alerts: _alerts, proof: _proof, verdict, ...availability } = overview
       return (
         verdict.level === 'fine' ||
-        healthStatusOf(withoutReadReplicas(availability, restarted)).level === 'fine'
+        healthStatusOf(withoutDelays(withoutReadReplicas(availability, restarted))).level === 'fine'
       )
     },
     folder,
@@ -164,6 +164,12 @@ export async function untilHealthy(
 function withoutReadReplicas(overview: HealthInput, except: string | undefined): HealthInput {
   const nodes = Object.entries(overview.nodes).filter(([id, node]) => id === except || !node.readReplica)
   return { ...overview, nodes: Object.fromEntries(nodes) }
+}
+
+/** Slow links and injected faults do not block a restart, as long as every node takes part and none lags. */
+function withoutDelays(overview: HealthInput): HealthInput {
+  const links = Object.entries(overview.links).map(([name, { isDelayed: _, ...link }]) => [name, link])
+  return { ...overview, faults: {}, links: Object.fromEntries(links) }
 }
 
 /** [LV11] The timeout restarts while a node converts the data in `folder`. */

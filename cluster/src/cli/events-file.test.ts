@@ -18,7 +18,7 @@ test('events of a saved recording, the newest ones, and of one node', async () =
   const last = await cluster('events', '--file', file, '--limit', '2', '--node', 'n1')
   expect(last).toMatchObject({ code: 0, err: '' })
   expect(last.out).toMatch(
-    /^\S+ {2}n1 leads kv\.0, ballot 2: the group had no leader\n\S+ {2}n1 leads kv\.0, ballot 3: the group had no leader\n$/,
+    /^\S+ {2}n1 leads kv\.0, ballot 2\.n1: the group had no leader\n\S+ {2}n1 leads kv\.0, ballot 3\.n1: the group had no leader\n$/,
   )
   expect(await cluster('events', '--file', file, '--node', 'n2')).toMatchObject({ code: 0, out: '' })
   expect(await cluster('events', '--file', file, '--follow')).toMatchObject({

@@ -4,6 +4,7 @@ import type { FaultOrder } from '../launcher/faults/fault-requests.ts'
 import type { NodeStatus } from '../launcher/node-process.ts'
 import { nodeNow, toldBy } from '../node/status/node-status.fixture.ts'
 import { type ClusterAnswers, overviewOf } from './assemble.ts'
+import { isDown } from './majority.ts'
 
 const [n1, n2, n3] = [nodeNow('n1'), nodeNow('n2'), nodeNow('n3')]
 
@@ -174,4 +175,71 @@ test('[OV3] a group whose members name a leader that does not lead is not health
   const before = overviewOf(told)
   expect(before.verdict.trouble).toBe('electing')
   expect(overviewOf({ ...told, before, atMs: told.atMs + 1_001 }).verdict.level).toBe('bad')
+})
+
+const everyMessage = { probability: 1, seed: 1 }
+const withFaults = (...orders: FaultOrder[]) => overviewOf(toldBy({ n1, n2, n3 }, launcher({}, ...orders)))
+
+test('[OV37] the round trip of a link includes the delay of each direction, and the status names the fault', () => {
+  const { links, verdict } = withFaults(
+    { kind: 'delay', ...everyMessage, delayMs: 200, jitterMs: 0 },
+    { kind: 'reorder', ...everyMessage, to: 'n3', delayMs: 50 },
+  )
+  expect(links).toMatchObject({ 'n1-n2': { rttMs: 400.5, isDelayed: true }, 'n2-n3': { rttMs: 425.5 } })
+  expect(verdict).toMatchObject({ level: 'warn', headline: 'Messages are delayed.' })
+  expect(verdict.reason).toContain('messages are delayed by 200 ms')
+})
+
+test('[OV37] a link shows its loss, and a fault on one message type apart from its figures', () => {
+  const { links, verdict } = withFaults(
+    { kind: 'drop', ...everyMessage, from: 'n1', to: 'n2', probability: 0.25 },
+    { kind: 'drop', ...everyMessage, to: 'n3', messageType: 'accept' },
+  )
+  expect(links['n1-n2']).toMatchObject({ rttMs: 0.5, loss: { n2: 0.25 } })
+  expect(links['n1-n3']).toMatchObject({ rttMs: 0.5, faultyTypes: ['accept'] })
+  expect(links['n1-n3']).not.toHaveProperty('loss')
+  expect(verdict.headline).toBe('Messages are lost.')
+})
+
+test('[OV22, OV37] a node that loses every message is isolated, and no relay replaces a link that only drops', () => {
+  const { nodes, links, verdict } = withFaults({ kind: 'drop', ...everyMessage, to: 'n3' })
+  expect(nodes.n3?.hears).toBe(0)
+  expect(links['n1-n3']).not.toHaveProperty('rttMs')
+  expect(verdict).toMatchObject({ headline: 'n3 is isolated.', also: ['Messages are lost.'] })
+  expect(withFaults({ kind: 'drop', ...everyMessage, from: 'n1', to: 'n3' }).verdict.reason).toContain(
+    'n3 serves no requests',
+  )
+})
+
+test('[OV37] a rule that was sent directly to a node counts once, and offers no remedy', () => {
+  const rule = { id: '0', action: 'delay', delayMs: 200, jitterMs: 0, ...everyMessage } as const
+  const nodes = { n1, n2: nodeNow('n2', { now: { faults: [rule, { ...rule, id: 'other', to: 'n1' }] } }), n3 }
+  const { links, faults, verdict } = overviewOf(toldBy(nodes))
+  expect(Object.keys(faults)).toEqual(['0 on n2'])
+  expect(links).toMatchObject({ 'n1-n2': { rttMs: 200.5 }, 'n1-n3': { rttMs: 0.5 } })
+  expect(verdict).toMatchObject({ headline: 'Messages are delayed.', wayOut: [] })
+  const order = { kind: 'delay', ...everyMessage, to: 'n2', delayMs: 200, jitterMs: 0 } as const
+  expect(overviewOf(toldBy(nodes, launcher({}, order))).links['n1-n2']?.rttMs).toBe(200.5)
+})
+
+test('[OV38] a link is slow if both ends have measured unusually long round trips for three seconds', () => {
+  const headline = (...slowForMs: number[]) => {
+    const end = (id: string, peer: string, index: number) =>
+      nodeNow(id, { now: { links: { [peer]: { rttMs: 300, slowForMs: slowForMs[index] ?? 0 } } } })
+    return overviewOf(toldBy({ n1: end('n1', 'n2', 0), n2: end('n2', 'n1', 1), n3 })).verdict.headline
+  }
+  expect([headline(), headline(3_000, 100), headline(3_000, 3_000)]).toEqual([
+    'Healthy.',
+    'Healthy.',
+    'Messages are delayed.',
+  ])
+})
+
+test('[OV39] a node is down unless it starts, responds, or is heard by a node that responds', () => {
+  const lost = (id: string) => nodeNow(id, { now: { links: { n1: { silentForMs: 10 } } } })
+  expect(isDown(overviewOf(toldBy({ n1: undefined, n2, n3 })), 'n1')).toBe(false)
+  expect(isDown(overviewOf(toldBy({ n1: undefined, n2: lost('n2'), n3: lost('n3') })), 'n1')).toBe(true)
+  expect(isDown(overviewOf(toldBy({ n1: undefined, n2, n3 }, launcher({ n1: 'starting' }))), 'n1')).toBe(
+    false,
+  )
 })

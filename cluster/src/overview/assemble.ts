@@ -1,23 +1,15 @@
 /** From the answers of the nodes and of their launcher to one overview. Pure. */
 import type { ClusterView } from '../launcher/http.ts'
 import type { NodeStatusReport } from '../node/status/node-status.ts'
+import { faultsOf } from './faults.ts'
 import { clientsOf, figuresOf, perSecond, requestsOf, waitOf } from './figures.ts'
 import { groupsOf } from './groups.ts'
 import { alertsOf, backupOf } from './health/alerts.ts'
-import { undoOf } from './health/remedies.ts'
 import { slownessOf } from './health/slow.ts'
 import { healthStatusOf } from './health/status.ts'
 import { proofOf } from './health/violations.ts'
 import { linksOf } from './links.ts'
-import type {
-  ChecksView,
-  FaultView,
-  HealthInput,
-  LinkView,
-  NodeState,
-  NodeView,
-  Overview,
-} from './overview.ts'
+import type { ChecksView, HealthInput, LinkView, NodeState, NodeView, Overview } from './overview.ts'
 import { progressOf } from './progress.ts'
 import { replicaSetsOf } from './replica-sets.ts'
 import { unlistedOf } from './unlisted.ts'
@@ -49,7 +41,8 @@ export function overviewOf(told: ClusterAnswers): Overview {
   const { atMs, launcher, proof, before } = told
   const answers = told.nodes.flatMap(({ now }) => (now === undefined ? [] : [now]))
   const states = Object.fromEntries(told.nodes.map((node, place) => [node.id, stateOf(told, node, place)]))
-  const links = linksOf(told, states)
+  const faults = faultsOf(told)
+  const links = linksOf(told, states, faults)
   const groups = groupsOf(told, states, answers)
   const nodes = Object.fromEntries(
     Object.entries(states).map(([id, node]) => {
@@ -66,7 +59,7 @@ export function overviewOf(told: ClusterAnswers): Overview {
     groups,
     ...(replicaSets && { replicaSets }),
     links,
-    faults: faultsOf(told),
+    faults,
     faultsAllowed: launcher?.faultsAllowed ?? answers.some(({ faultsAllowed }) => faultsAllowed),
     figures: figuresOf(answers, groups),
     ...proofOf(answers, proof),
@@ -189,15 +182,8 @@ function silentSince(id: string, nodes: readonly NodeTold[], atMs: number): numb
 }
 
 function heardBy(id: string, links: Readonly<Record<string, LinkView>>): number {
-  return Object.values(links).filter(({ between, cut, silent }) => {
-    if (!between.includes(id) || silent === true) return false
+  return Object.values(links).filter(({ between, cut, silent, loss }) => {
+    if (!between.includes(id) || silent === true || loss?.[id] === 1) return false
     return cut === undefined || (cut !== 'both' && between[cut === 'first' ? 0 : 1] !== id)
   }).length
-}
-
-function faultsOf({ launcher }: ClusterAnswers): Record<string, FaultView> {
-  const faults = (launcher?.faults ?? []).map(({ id, text, order, sinceMs }): [string, FaultView] => {
-    return [id, { text, kind: order.kind, order, sinceMs, undo: undoOf(id, order) }]
-  })
-  return Object.fromEntries(faults)
 }

@@ -1,6 +1,6 @@
 /** What the clients of each node get (SPEC.md, OV22 and OV23). */
 import { listed } from '../text/format.ts'
-import { areLinked, inPlace, takesPart } from './majority.ts'
+import { areConnected, areLinked, inPlace, takesPart } from './majority.ts'
 import type { ClientsView, HealthInput } from './overview.ts'
 
 /** The groups whose leader this node does not reach, and those without a leader. */
@@ -13,7 +13,8 @@ function unserved(overview: HealthInput, node: string): readonly string[] {
 
 /** Also over a third node that hears both (actors/src/relay/SPEC.md). */
 function reaches(overview: HealthInput, one: string, other: string): boolean {
-  if (areLinked(overview, one, other)) return true
+  // A node uses no relay while it receives heartbeats.
+  if (areConnected(overview, one, other)) return areLinked(overview, one, other)
   return Object.keys(overview.nodes).some(between => {
     if (between === one || between === other || !takesPart(overview, between)) return false
     return areLinked(overview, one, between) && areLinked(overview, between, other)

@@ -73,7 +73,9 @@ function groupOf(
 /** Only a node that says so itself. An old leader that is cut off says so for a while, and has the lower ballot. */
 function leaderAmong(members: readonly Member[]): Member | undefined {
   const number = ({ ballot }: Member) => Number.parseInt(ballot, 10) || 0
-  return members.filter(({ role }) => role === 'leader').sort((one, other) => number(other) - number(one))[0]
+  return members
+    .filter(({ role }) => role === 'leader')
+    .sort((one, other) => number(other) - number(one) || (other.node > one.node ? 1 : -1))[0]
 }
 
 /** A leader that its followers hear, while it is too busy to answer us. */

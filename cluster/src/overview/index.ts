@@ -9,11 +9,12 @@ export {
 } from '../node/status/node-status.ts'
 export { faultText, faultText as faultWords } from '../recording/event-log/fault-text.ts'
 export { faultLine } from './fault-line.ts'
+export { blocks } from './faults.ts'
 export { type DebouncedStatus as Steady, debounceStatus as steady } from './health/debounce.ts'
 export { undoOf } from './health/remedies.ts'
 export { isSlow } from './health/slow.ts'
 export { healthStatusOf as verdictOf } from './health/status.ts'
-export { isAside, takesPart } from './majority.ts'
+export { isAside, isDown, takesPart } from './majority.ts'
 export type {
   ChecksView,
   ChecksView as ProofView,
@@ -25,7 +26,7 @@ export type {
   Remedy as WayOut,
 } from './overview.ts'
 export * from './overview.ts'
-export { linesAfterMs, linesBeforeMs, overviewAt } from './past.ts'
+export { linesAfterMs, linesBeforeMs, orderOfRecorded, overviewAt } from './past.ts'
 export { readReplicaText } from './read-replicas.ts'
 export { canRead, canWrite, sumOfVotes } from './replica-sets.ts'
 export { hasShop, isApplication } from './services.ts'

@@ -1,38 +1,55 @@
 /** Each pair of nodes: what passes between them, and whether they hear each other. */
 
+import type { FaultOrder } from '../launcher/faults/fault-requests.ts'
 import type { NodeStatusReport } from '../node/status/node-status.ts'
 import type { ClusterAnswers } from './assemble.ts'
+import { type ActiveFaults, blocks, impairmentOf } from './faults.ts'
 import { linkFigures, perSecond } from './figures.ts'
 import type { LinkView, NodeView } from './overview.ts'
 
 type Nodes = Readonly<Record<string, NodeView>>
 type Pair = readonly [string, string]
+type Ends = readonly (NodeStatusReport | undefined)[]
 
-export function linksOf(told: ClusterAnswers, nodes: Nodes): Record<string, LinkView> {
+/** [OV38] A round trip is measured at least once a second, so this takes several slow ones in a row. */
+const minSlowMs = 3_000
+
+export function linksOf(told: ClusterAnswers, nodes: Nodes, faults: ActiveFaults): Record<string, LinkView> {
   const ids = told.nodes.map(({ id }) => id)
   const pairs = ids.flatMap((one, at) => ids.slice(at + 1).map((other): Pair => [one, other]))
-  return Object.fromEntries(pairs.map(pair => [pair.join('-'), linkOf(told, nodes, pair)]))
+  return Object.fromEntries(pairs.map(pair => [pair.join('-'), linkOf(told, nodes, faults, pair)]))
 }
 
-function linkOf(told: ClusterAnswers, nodes: Nodes, between: Pair): LinkView {
-  const [one, other] = between
-  const [first, second] = between.map(id => told.nodes.find(node => node.id === id)?.now)
-  const trouble = cutOf(told, between) ?? silenceOf(told, nodes, between, [first, second])
-  const times = [first?.links[other]?.rttMs, second?.links[one]?.rttMs].filter(time => time !== undefined)
+function linkOf(told: ClusterAnswers, nodes: Nodes, faults: ActiveFaults, between: Pair): LinkView {
+  const ends = between.map(id => told.nodes.find(node => node.id === id)?.now)
+  const orders = Object.values(faults).map(({ order }) => order)
+  const state =
+    cutOf(faults, between) ?? silenceOf(told, nodes, between, ends) ?? qualityOf(orders, between, ends)
+  return { between, ...messages(between, ends, state), ...state }
+}
+
+type Quality = Pick<LinkView, 'rttMs' | 'isDelayed' | 'loss' | 'faultyTypes'>
+
+/** [OV37] For a link whose heartbeats arrive. */
+function qualityOf(orders: readonly FaultOrder[], [one, other]: Pair, [first, second]: Ends): Quality {
+  const [forth, back] = [impairmentOf(orders, one, other), impairmentOf(orders, other, one)]
+  const reports = [first?.links[other], second?.links[one]].filter(report => report !== undefined)
+  const times = reports.flatMap(({ rttMs }) => rttMs ?? [])
+  const injectedMs = forth.delayMs + back.delayMs
+  const hasRoundTrip = times.length > 0 && forth.loss < 1 && back.loss < 1
+  const isSlow = reports.length > 0 && reports.every(({ slowForMs = 0 }) => slowForMs >= minSlowMs)
+  const loss = { ...(back.loss > 0 && { [one]: back.loss }), ...(forth.loss > 0 && { [other]: forth.loss }) }
+  const faultyTypes = [...new Set([...forth.messageTypes, ...back.messageTypes])]
   return {
-    between,
-    ...(trouble === undefined && times.length > 0 ? { rttMs: Math.min(...times) } : {}),
-    ...messages(between, [first, second], trouble),
-    ...trouble,
+    ...(hasRoundTrip && { rttMs: Math.min(...times) + injectedMs }),
+    ...((injectedMs > 0 || isSlow) && { isDelayed: true }),
+    ...(forth.loss + back.loss > 0 && { loss }),
+    ...(faultyTypes.length > 0 && { faultyTypes }),
   }
 }
 
 /** What both ends have sent and the other end hears. If only one answers, also what it has received. */
-function messages(
-  [one, other]: Pair,
-  [first, second]: readonly (NodeStatusReport | undefined)[],
-  { cut, silent }: Partial<LinkView> = {},
-) {
+function messages([one, other]: Pair, [first, second]: Ends, { cut, silent, loss = {} }: Partial<LinkView>) {
   const groups: Record<string, number> = {}
   let messagesPerSecond = 0
   if (cut === 'both' || silent === true) return { messagesPerSecond, groups }
@@ -41,39 +58,35 @@ function messages(
     cut !== 'first' && second !== undefined && { node: second, peer: one },
   ]
   const isAlone = first === undefined || second === undefined
+  const delivered = (count: number, receiver: string): number => count * (1 - (loss[receiver] ?? 0))
   for (const { node, peer } of ends.filter(end => end !== false)) {
     const { sent = 0, received = 0, groups: parts = {} } = linkFigures(node, peer)
-    messagesPerSecond += perSecond(node, isAlone ? sent + received : sent)
+    messagesPerSecond += perSecond(
+      node,
+      delivered(sent, peer) + (isAlone ? delivered(received, node.node) : 0),
+    )
     for (const [group, count] of Object.entries(parts))
-      groups[group] = (groups[group] ?? 0) + perSecond(node, count)
+      groups[group] = (groups[group] ?? 0) + perSecond(node, delivered(count, peer))
   }
   return { messagesPerSecond, groups }
 }
 
-type Cut = Pick<LinkView, 'cut' | 'sinceMs'>
-
-function cutOf({ launcher }: ClusterAnswers, [first, second]: Pair): Cut | undefined {
-  const deaf = new Set<string>()
-  let sinceMs = Number.POSITIVE_INFINITY
-  for (const { order, sinceMs: beganMs } of launcher?.faults ?? []) {
-    if (order.kind !== 'partition') continue
-    const sideOf = (id: string) => order.sides.findIndex(side => side.includes(id))
-    const [one, other] = [sideOf(first), sideOf(second)]
-    if (one < 0 || other < 0 || one === other) continue
-    // One way: the others do not hear the first side.
-    if (!order.oneWay || other === 0) deaf.add(first)
-    if (!order.oneWay || one === 0) deaf.add(second)
-    if (deaf.size > 0) sinceMs = Math.min(sinceMs, beganMs)
+function cutOf(faults: ActiveFaults, [first, second]: Pair): Pick<LinkView, 'cut' | 'sinceMs'> | undefined {
+  const partitions = Object.values(faults).filter(({ kind }) => kind === 'partition')
+  const toFirst = partitions.filter(({ order }) => blocks(order, second, first))
+  const toSecond = partitions.filter(({ order }) => blocks(order, first, second))
+  if (toFirst.length + toSecond.length === 0) return undefined
+  return {
+    cut: toFirst.length === 0 ? 'second' : toSecond.length === 0 ? 'first' : 'both',
+    sinceMs: Math.min(...[...toFirst, ...toSecond].map(({ sinceMs }) => sinceMs)),
   }
-  if (deaf.size === 0) return undefined
-  return { cut: deaf.size === 2 ? 'both' : deaf.has(first) ? 'first' : 'second', sinceMs }
 }
 
 function silenceOf(
   { atMs, before }: ClusterAnswers,
   nodes: Nodes,
   [one, other]: Pair,
-  [first, second]: readonly (NodeStatusReport | undefined)[],
+  [first, second]: Ends,
 ): Pick<LinkView, 'silent' | 'sinceMs'> | undefined {
   const stopped = [nodes[one], nodes[other]].filter(
     node => node?.state !== 'ready' && node?.state !== 'silent',

@@ -9,7 +9,13 @@ export function linkName(nodes: Overview['nodes'], one: string, other: string): 
 }
 
 /** Whether messages arrive in both directions, as far as anybody knows. */
-export function areLinked({ nodes, links }: Seen, one: string, other: string): boolean {
+export function areLinked(seen: Seen, one: string, other: string): boolean {
+  const { loss = {} } = seen.links[linkName(seen.nodes, one, other)] ?? {}
+  return areConnected(seen, one, other) && !Object.values(loss).includes(1)
+}
+
+/** Whether heartbeats arrive in both directions. They also do if a fault drops every message. */
+export function areConnected({ nodes, links }: Seen, one: string, other: string): boolean {
   const link = links[linkName(nodes, one, other)]
   return link?.cut === undefined && link?.silent === undefined
 }
@@ -19,8 +25,13 @@ export function takesPart(seen: Seen, id: string): boolean {
   const state = seen.nodes[id]?.state
   if (state !== 'silent') return state === 'ready'
   return Object.keys(seen.nodes).some(
-    other => other !== id && seen.nodes[other]?.state === 'ready' && areLinked(seen, id, other),
+    other => other !== id && seen.nodes[other]?.state === 'ready' && areConnected(seen, id, other),
   )
+}
+
+/** [OV39] The map, the timeline and the incidents all decide by this whether a node is down now. */
+export function isDown(seen: Seen, id: string): boolean {
+  return seen.nodes[id]?.state !== 'starting' && !takesPart(seen, id)
 }
 
 /** Whether its absence is no trouble: it starts for the first time, or has left and is stopped. */

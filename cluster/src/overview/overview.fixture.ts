@@ -1,5 +1,6 @@
 /** Overviews to judge: a cluster that is fine, and what can be wrong with it. */
-import { describeFault, type FaultOrder } from '../launcher/faults/fault-requests.ts'
+import { describeFault } from '../launcher/faults/describe-fault.ts'
+import type { FaultOrder } from '../launcher/faults/fault-requests.ts'
 import type { ReplicaSetView, ReplicaView } from '../node/status/node-status.ts'
 import { undoOf } from './health/remedies.ts'
 import { linkName } from './majority.ts'

@@ -137,9 +137,15 @@ export interface GroupView {
 
 export interface LinkView {
   readonly between: readonly [string, string]
-  /** Absent while no end hears the other. */
+  /** The round trip of a message, including injected delays. Absent while no round trip is possible. */
   readonly rttMs?: number
-  /** In both directions together. */
+  /** A fault delays messages, or round trips have been much longer than usual for some seconds. */
+  readonly isDelayed?: true
+  /** By receiver: the share of its messages that faults drop. Absent if there is no such fault. */
+  readonly loss?: Readonly<Record<string, number>>
+  /** The message types that have faults of their own, which the figures do not include. */
+  readonly faultyTypes?: readonly string[]
+  /** Delivered messages, in both directions together. */
   readonly messagesPerSecond: number
   /** The part of each group. */
   readonly groups: Readonly<Record<string, number>>
@@ -157,6 +163,7 @@ export interface FaultView {
   readonly kind: string
   readonly order: FaultOrderInput
   readonly sinceMs: number
+  /** Absent in the past, and for a rule that was sent directly to a node. */
   readonly undo?: Remedy
 }
 

@@ -29,7 +29,7 @@ function seenAt(atMs: number, ...notes: readonly (readonly EventLogNote[])[]) {
   const judged = overviewWith(3, down('n3'))
   const present = { ...judged, verdict: healthStatusOf(judged) }
   const near = all.filter(line => line.atMs > beganMs + atMs - 12_000 && line.atMs < beganMs + atMs + 2_000)
-  return overviewAt({ present, past: clusterHistoryOf(all), lines: near }, beganMs + atMs)
+  return overviewAt({ present, past: clusterHistoryOf(all), disconnections: [], lines: near }, beganMs + atMs)
 }
 
 test('[OV17] a past moment shows who led and what was done then, and says what is unknown', () => {
@@ -66,7 +66,8 @@ test('[OV17] its verdict is the one of then, and offers no way out', () => {
   expect(seen?.verdict).toMatchObject({
     headline: 'The cluster is unavailable.',
     reason: 'n1 was killed and n3 is isolated, so no two of the three nodes can reach each other.',
-    requests: 'Committed data is not affected. Requests are rejected with 503 and have no effect.',
+    requests:
+      'Committed data is not affected. Requests fail. A 503 means that nothing was applied. After a 504 or no response, the outcome is unknown: check before you retry.',
     wayOut: [],
   })
   expect(seen?.nodes.n1).toMatchObject({ state: 'killed', sinceMs: beganMs + 3_100 })

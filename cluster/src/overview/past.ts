@@ -4,9 +4,10 @@
  */
 import type { FaultOrder } from '../launcher/faults/fault-requests.ts'
 import { type DelayFigures, longDelays } from '../node/status/health-rules.ts'
-import type { MemberStatusReport, NodeStatusReport } from '../node/status/node-status.ts'
-import type { ClusterHistory, Downtime, EventLogNote, Leadership } from '../recording/index.ts'
+import type { FaultRuleReport, MemberStatusReport, NodeStatusReport } from '../node/status/node-status.ts'
+import type { ClusterHistory, Downtime, EventLogNote, Fault, Leadership } from '../recording/index.ts'
 import { type ClusterAnswers, type NodeTold, overviewOf } from './assemble.ts'
+import { orderOf } from './faults.ts'
 import { healthStatusOf } from './health/status.ts'
 import { inPlace } from './majority.ts'
 import type { Overview } from './overview.ts'
@@ -15,10 +16,18 @@ export interface Recorded {
   /** It knows the nodes and the groups. */
   readonly present: Overview
   readonly past: ClusterHistory
+  /** The periods in which two running nodes could not communicate. */
+  readonly disconnections: readonly Disconnection[]
   /** The lines of the nodes' tapes from `linesBeforeMs` before the moment to `linesAfterMs` after it, in order. */
   readonly lines: readonly EventLogNote[]
   /** The tapes have no lines, as those of a simulation: a node runs unless it is known to be down. */
   readonly isLineless?: boolean
+}
+
+interface Disconnection {
+  readonly pair: readonly string[]
+  readonly fromMs: number
+  readonly toMs: number
 }
 
 /** Every tenth line is complete. */
@@ -42,15 +51,16 @@ export function overviewAt({ present: now, ...others }: Recorded, atMs: number):
   const launcher = {
     ...present,
     nodes: nodes.map(node => processAt(node, downs)),
-    faults: faultsAt(past, atMs),
+    faults: faultsAt(past, Object.keys(present.nodes), atMs),
   }
   const overview = overviewOf({ atMs, nodes, launcher })
+  // The remedy for a past problem is of no use now.
+  const faults = mapped(overview.faults, ({ undo, ...fault }) => fault)
   return {
     ...overview,
     groups: mapped(overview.groups, ({ chosen, ...group }) => group),
-    faults: mapped(overview.faults, ({ undo, ...fault }) => fault),
-    // A way out of a trouble of then is of no use now.
-    verdict: healthStatusOf({ ...overview, faults: {} }),
+    faults,
+    verdict: healthStatusOf({ ...overview, faults }),
     unknown,
   }
 }
@@ -79,30 +89,43 @@ type Launcher = NonNullable<ClusterAnswers['launcher']>
 
 function processAt({ id, url }: NodeTold, downs: readonly Downtime[]): Launcher['nodes'][number] {
   const down = downs.find(({ node }) => node === id)
-  const state = down === undefined ? 'ready' : down.kind === 'died' ? 'stopped' : down.kind
+  // A node without a report is silent, unless its launcher knows more.
+  const state =
+    down === undefined || down.kind === 'unreachable' ? 'ready' : down.kind === 'died' ? 'stopped' : down.kind
   const since = down === undefined ? {} : { sinceMs: Math.round(down.fromMs) }
   return { id, url, state, pid: null, restarts: 0, detail: '', ...since }
 }
 
-function faultsAt({ faults }: ClusterHistory, atMs: number): Launcher['faults'] {
-  return faults.filter(isAt(atMs)).map(({ text, fromMs, order }) => {
-    // The launcher notes the end of a process, and not the order for it.
-    const [kind, node] = text.split(' ')
-    const ordered = (order.kind === undefined ? { kind, node } : order) as unknown as FaultOrder
-    return { id: String(order.id ?? text), text, order: ordered, sinceMs: Math.round(fromMs) }
+function faultsAt({ faults }: ClusterHistory, nodes: readonly string[], atMs: number): Launcher['faults'] {
+  return faults.filter(isAt(atMs)).flatMap(fault => {
+    const { text, fromMs } = fault
+    const order = orderOfRecorded(fault, nodes)
+    const id = [fault.order.id ?? text, ...(fault.node === undefined ? [] : [fault.node])].join(' on ')
+    return order === undefined ? [] : [{ id, text, order, sinceMs: Math.round(fromMs) }]
   })
 }
 
+/** Undefined for a node's rule that does nothing yet, or nothing on that node. */
+export function orderOfRecorded(
+  { text, order, node }: Fault,
+  nodes: readonly string[],
+): FaultOrder | undefined {
+  if (order.kind !== undefined) return order as unknown as FaultOrder
+  if (node !== undefined)
+    return order.action === 'crash' ? undefined : orderOf(order as unknown as FaultRuleReport, node, nodes)
+  // The launcher notes the end of a process, and not the order for it.
+  const [kind, subject] = text.split(' ')
+  return { kind, node: subject } as FaultOrder
+}
+
 /** What the node would have told. Undefined if it told nothing in that second. */
-function nodeAt(
-  { present, past, lines, isLineless }: Recorded,
-  id: string,
-  atMs: number,
-): NodeStatusReport | undefined {
+function nodeAt(recorded: Recorded, id: string, atMs: number): NodeStatusReport | undefined {
+  const { present, past, lines, isLineless } = recorded
   const own = lines.filter(({ node }) => node === id)
   const next = own.find(line => line.name === 'second' && line.atMs >= atMs)
-  const isDown = past.downs.some(down => down.node === id && isAt(atMs)(down))
-  if (next === undefined && (isLineless !== true || isDown)) return undefined
+  const down = past.downs.find(one => one.node === id && isAt(atMs)(one))
+  if (down?.kind === 'unreachable' || (next === undefined && (isLineless !== true || down !== undefined)))
+    return undefined
   const lineMs = next?.atMs ?? atMs
   const second = sectionsOf(own.filter(({ atMs }) => atMs >= lineMs && atMs < lineMs + sameLineMs))
   const before = own.filter(line => line.atMs <= lineMs)
@@ -119,7 +142,7 @@ function nodeAt(
     readReplicas: Object.keys(present.nodes).filter(node => present.nodes[node]?.readReplica),
     groups,
     replicaSets: setsIn(present),
-    links: linksIn(before),
+    links: linksAt(recorded, id, atMs),
     second,
     ...slowIn(before, atMs),
   }
@@ -183,10 +206,16 @@ function lastEnd(leads: readonly Leadership[], atMs: number): number {
   return leads.length === 0 ? atMs : Math.max(...leads.map(({ toMs = atMs }) => toMs))
 }
 
-function linksIn(lines: readonly EventLogNote[]): NodeStatusReport['links'] {
-  const told = lines.findLast(({ attributes }) => attributes.links !== undefined)?.attributes.links
-  const links = (told ?? {}) as Readonly<Record<string, { readonly down?: true }>>
-  return mapped(links, ({ down }) => (down === true ? { silentForMs: 0 } : {}))
+function linksAt({ past, disconnections }: Recorded, id: string, atMs: number): NodeStatusReport['links'] {
+  const lost = [
+    ...past.downs.map(down => ({ ...down, pair: [id, down.node] })),
+    ...disconnections.filter(({ pair }) => pair.includes(id)),
+  ].filter(isAt(atMs))
+  return Object.fromEntries(
+    lost.flatMap(({ pair, fromMs }) =>
+      pair.filter(peer => peer !== id).map(peer => [peer, { silentForMs: Math.round(atMs - fromMs) }]),
+    ),
+  )
 }
 
 /** For how long a delay had been long, as far as the lines reach. */

@@ -12,7 +12,7 @@ export {
   downtimeKindOf as downKindOf,
 } from './event-log/downtime.ts'
 export { type ClusterEvent, clusterEvents } from './event-log/events.ts'
-export type { Fault, Isolation, Isolation as Cut } from './event-log/faults.ts'
+export type { Fault } from './event-log/faults.ts'
 export {
   type ClusterHistory,
   type ClusterHistory as Past,

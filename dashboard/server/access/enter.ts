@@ -54,6 +54,7 @@ function cookieFor(adminToken: string, link: string, isSecure: boolean): string 
 export function closedPage(why: string, port: number, next = ''): string {
   const body = html`<h1>${why}</h1>
 <p>On the cluster host, run <code>${clusterLine('link', '--url', String(port))}</code> and open the sign-in link that it prints.</p>
+<p>A script needs a token instead: <code>${clusterLine('token', '--url', String(port))}</code></p>
 <p>Already signed in? <a href="${next}">Continue</a></p>`
   return String(pageOf('Sign-in required', body))
 }

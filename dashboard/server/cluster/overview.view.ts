@@ -1,6 +1,8 @@
 /** The state of the cluster in one value, now or at a past moment: every page shows a part of it. */
 import { linesAfterMs, linesBeforeMs, type Overview, overviewAt } from '@synod/cluster/overview'
 import { z } from 'zod'
+import { availabilityOf } from '../availability/availability.ts'
+import { gatherEvidence } from '../availability/evidence.ts'
 import { type Sources, Unreadable, view } from '../views/view.ts'
 
 /** Until then, a tape may still tell more of a moment. */
@@ -29,13 +31,14 @@ export const overview = view({
 async function readPast({ cluster, eventLogs }: Sources, atMs: number): Promise<Overview> {
   const present = await cluster.overview()
   const nodes = Object.entries(present.nodes).map(([id, { url }]) => ({ id, url }))
-  const [past, lines] = await Promise.all([
-    eventLogs.poll(nodes),
+  const [evidence, lines] = await Promise.all([
+    gatherEvidence(present, { cluster, eventLogs }),
     eventLogs.notesBetween(nodes, atMs - linesBeforeMs, atMs + linesAfterMs),
   ])
   if (!eventLogs.isLoaded) throw new Unreadable(503, 'the recordings are still loading')
   const isLineless = cluster.saved?.isLineless ?? false
-  const found = overviewAt({ present, past, lines, isLineless }, atMs)
+  const { history, links } = availabilityOf(evidence)
+  const found = overviewAt({ present, past: history, disconnections: links, lines, isLineless }, atMs)
   if (found === undefined) throw new Unreadable(404, 'no recording covers this time')
   return found
 }

@@ -7,10 +7,11 @@ import {
   EventLogCache,
   type EventLogNote,
   eventLogNotes,
+  type Fault,
 } from '@synod/cluster/recording'
+import { NodeActivity } from '../availability/activity.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { RecordingReader } from '../cluster/recording-reader.ts'
-import { NodeActivity } from '../incidents/activity.ts'
 import { ResourceHistory } from '../nodes/history.ts'
 import { createYielder } from '../traces/yield.ts'
 import { Chunks } from './chunks.ts'
@@ -114,7 +115,14 @@ export class EventLogs {
     } finally {
       followed.reading = undefined
       followed.wasRead = true
-      if (hasChanged) this.#past = clusterHistoryOf(this.#cache.notes())
+      const { nowMs } = this.#cluster
+      if (hasChanged || this.#past.faults.some(fault => hasExpired(fault, nowMs)))
+        this.#past = clusterHistoryOf(this.#cache.notes(), nowMs)
     }
   }
+}
+
+/** [AV5] No process logs the expiry of a fault, so the history changes without a new note. */
+function hasExpired({ fromMs, toMs, order: { durationMs } }: Fault, nowMs: number): boolean {
+  return toMs === undefined && typeof durationMs === 'number' && fromMs + durationMs <= nowMs
 }

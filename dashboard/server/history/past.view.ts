@@ -2,13 +2,18 @@
  * The view `past`: the history of leadership, downtime, faults, metrics and events, from the event logs. A live page
  * passes its window width (`win`), others a range. All times are Unix milliseconds.
  */
-import { type Downtime, type Fault, type Isolation, isView, type Leadership } from '@synod/cluster/recording'
+import { type Downtime, type Fault, isView, type Leadership } from '@synod/cluster/recording'
 import { z } from 'zod'
+import { availabilityOf } from '../availability/availability.ts'
+import { gatherEvidence } from '../availability/evidence.ts'
+import { openPeriodOf } from '../availability/periods.ts'
 import { isOutage } from '../incidents/incident.ts'
 import { type IncidentSummary, summaryOf } from '../incidents/incidents.view.ts'
 import { Unreadable, view } from '../views/view.ts'
 import { type Chunk, chunkSteps, stepFor } from './chunks.ts'
 import { type EventView, eventKinds, eventsOf, matches } from './events.ts'
+
+type OpenPeriod = ReturnType<typeof openPeriodOf>
 
 export interface PastView {
   /** By the cluster's clock. */
@@ -21,7 +26,10 @@ export interface PastView {
   readonly replicaSets?: PastView['groups']
   readonly leads: Readonly<Record<string, Leadership>>
   readonly downs: Readonly<Record<string, Downtime>>
-  readonly cuts: Readonly<Record<string, Isolation>>
+  /** When nodes were isolated. */
+  readonly cuts: Readonly<Record<string, OpenPeriod & { readonly node: string }>>
+  /** When groups had no leader or no quorum. */
+  readonly unavailable: Readonly<Record<string, OpenPeriod & { readonly group: string }>>
   readonly faults: Readonly<Record<string, Omit<Fault, 'order'>>>
   readonly events: Readonly<Record<string, EventView>>
   /** How many earlier events of the range were omitted. */
@@ -56,8 +64,14 @@ export const past = view({
     const fromMs = from ?? toMs - win
     if (toMs <= fromMs) throw new Unreadable(400, '`from` must be before `to`')
     if (toMs - fromMs > maxRangeMs) throw new Unreadable(400, 'the range must not exceed 36 hours')
-    const { nodes, groups, replicaSets } = await cluster.overview()
-    const history = await eventLogs.poll(Object.entries(nodes).map(([id, { url }]) => ({ id, url })))
+    const overview = await cluster.overview()
+    const { nodes, groups, replicaSets } = overview
+    const availability = availabilityOf(await gatherEvidence(overview, { cluster, eventLogs }))
+    const { history } = availability
+    const cuts = availability.isolations.map(({ node, ...period }) => ({ node, ...openPeriodOf(period) }))
+    const unavailable = [...availability.outages].flatMap(([group, periods]) =>
+      periods.map(period => ({ group, ...openPeriodOf(period) })),
+    )
     const stepMs = stepFor(toMs - fromMs)
     const within = <Entry extends { readonly fromMs: number; readonly toMs?: number }>(
       entries: readonly Entry[],
@@ -87,10 +101,14 @@ export const past = view({
       }),
       leads: byId(within(history.leads.filter(isNode)), ({ group }) => group),
       downs: byId(within(history.downs.filter(isNode)), ({ node }) => node),
-      cuts: byId(within(history.cuts.filter(isNode)), ({ node }) => node),
+      cuts: byId(within(cuts), ({ node }) => node),
+      unavailable: byId(
+        within(unavailable.sort((one, other) => one.fromMs - other.fromMs)),
+        ({ group }) => group,
+      ),
       faults: byId(
         within(history.faults).map(({ order, ...fault }) => fault),
-        ({ text }) => text,
+        ({ text, node }) => (node === undefined ? text : `${text} on ${node}`),
       ),
       events: eventsOf(events.slice(-maxEvents)),
       ...(events.length > maxEvents && { omittedEvents: events.length - maxEvents }),

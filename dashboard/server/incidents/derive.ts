@@ -1,17 +1,12 @@
 /** Groups symptoms into incidents, and describes each from the records (SPEC.md, IC1, IC3 and IC4). */
 import { type ClusterEvent, downtimeKindOf } from '@synod/cluster/recording'
-import { eventsOf } from '../history/events.ts'
 import {
+  type Availability,
+  availabilityOf,
   configurations,
   type Disconnection,
-  disconnections,
-  type Evidence,
-  groupOutages,
-  type Nodes,
-  nodeAvailability,
-} from './availability.ts'
-import { retention } from './history.ts'
-import { abridged, countsBy, type Entry, type Incident, minOutageMs, quietMs } from './incident.ts'
+} from '../availability/availability.ts'
+import type { Evidence } from '../availability/evidence.ts'
 import {
   forever,
   intersect,
@@ -22,7 +17,10 @@ import {
   periodOf,
   subtract,
   union,
-} from './periods.ts'
+} from '../availability/periods.ts'
+import { eventsOf } from '../history/events.ts'
+import { retention } from './history.ts'
+import { abridged, countsBy, type Entry, type Incident, minOutageMs, quietMs } from './incident.ts'
 import { crashesOf, isPlannedShutdown } from './shutdowns.ts'
 
 /** Counters are written once a second, and clocks differ slightly. */
@@ -37,23 +35,19 @@ const errors: ReadonlySet<string> = new Set([
   'state file corrupt',
 ])
 
-interface Symptoms {
-  readonly nodes: Nodes
-  readonly links: readonly Disconnection[]
-  readonly outages: ReadonlyMap<string, readonly Period[]>
+interface Symptoms extends Availability {
   readonly shutdowns: readonly Period[]
 }
 
 /** Oldest first. To limit the work of a poll, it omits those that are final in `stored` or would not be retained. */
 export function deriveIncidents(evidence: Evidence, stored: readonly Incident[] = []): Incident[] {
-  const { past, activity, groups, nowMs, horizonMs } = evidence
-  const nodes = nodeAvailability(evidence)
-  const links = disconnections(nodes, evidence)
-  const outages = new Map(Object.keys(groups).map(group => [group, groupOutages(group, nodes, evidence)]))
+  const { past, activity, nowMs, horizonMs } = evidence
+  const availability = availabilityOf(evidence)
+  const { nodes, links, isolations, outages } = availability
   const symptoms = [
     ...[...nodes.values()].flatMap(({ failed, silent }) => [...failed, ...silent]),
     ...links,
-    ...past.cuts.map(periodOf),
+    ...isolations,
     ...[...outages.values()].flat().filter(period => lengthOf([period], nowMs) >= minOutageMs),
     ...[...activity.values()].flatMap(({ failures }) =>
       failures
@@ -67,7 +61,7 @@ export function deriveIncidents(evidence: Evidence, stored: readonly Incident[] 
   const shutdowns = intersect(unavailable, [started]).filter(
     period =>
       lengthOf([period], nowMs) >= minOutageMs &&
-      isPlannedShutdown(period, nodes, evidence) &&
+      isPlannedShutdown(period, availability, evidence) &&
       !past.events.some(event => errors.has(event.name) && isWithin(event, period)),
   )
   return separate(intersect(symptoms, [started]), shutdowns, crashesOf(nodes, evidence))
@@ -76,7 +70,7 @@ export function deriveIncidents(evidence: Evidence, stored: readonly Incident[] 
         all.length - index <= retention.maxIncidents || unavailable.some(one => overlaps(one, period)),
     )
     .filter(period => !final.some(({ fromMs, toMs }) => fromMs <= period.fromMs && period.toMs <= toMs))
-    .map(period => describe(period, { nodes, links, outages, shutdowns }, evidence))
+    .map(period => describe(period, { ...availability, shutdowns }, evidence))
 }
 
 /** The periods of the incidents, oldest first. A planned shutdown is never part of another incident. */
@@ -147,13 +141,13 @@ function describe(period: Period, symptoms: Symptoms, evidence: Evidence): Incid
 
 function affectedGroups(
   period: Period,
-  { nodes, links, outages }: Symptoms,
+  { nodes, links, isolations, outages }: Symptoms,
   evidence: Evidence,
 ): Record<string, number> {
   const during = (other: Period): boolean => overlaps(period, other)
   const isImpaired = (members: readonly string[]): boolean =>
     members.some(id => nodes.get(id)?.down.some(during)) ||
-    evidence.past.cuts.some(cut => members.includes(cut.node) && during(periodOf(cut))) ||
+    isolations.some(one => members.includes(one.node) && during(one)) ||
     links.some(link => during(link) && link.pair.every(id => members.includes(id)))
   return Object.fromEntries(
     [...outages].flatMap(([group, periods]) => {

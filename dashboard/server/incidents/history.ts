@@ -1,7 +1,7 @@
 /** Merges newly derived incidents into the stored ones, and applies retention (SPEC.md, IC6 and IC7). */
-import type { Evidence } from './availability.ts'
+import type { Evidence } from '../availability/evidence.ts'
+import { forever, longestOf, overlaps, type Period } from '../availability/periods.ts'
 import { abridged, countsBy, type Entry, type Incident, isOutage } from './incident.ts'
-import { forever, longestOf, overlaps, type Period } from './periods.ts'
 
 export const retention = { maxIncidents: 200, days: 30 } as const
 

@@ -1,68 +1,24 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { clusterHistoryOf, EventLogCache, type EventLogNote } from '@synod/cluster/recording'
 import { expect, onTestFinished, test } from 'vitest'
-import { NodeActivity } from './activity.ts'
-import type { Evidence } from './availability.ts'
+import {
+  evidenceOf,
+  healthy,
+  ids,
+  launcher,
+  leads,
+  note,
+  restarts,
+  runs,
+} from '../availability/evidence.fixture.ts'
+import type { Evidence } from '../availability/evidence.ts'
 import { deriveIncidents } from './derive.ts'
 import { updateHistory } from './history.ts'
 import type { Incident } from './incident.ts'
 import { summaryOf } from './incidents.view.ts'
 import { IncidentStore } from './store.ts'
 
-type Attributes = EventLogNote['attributes']
-const ids = ['n1', 'n2', 'n3']
-
-/** Times are in seconds. `n1b` is a later process of `n1`. */
-function note(process: string, at: number, name: string, attributes: Attributes = {}): EventLogNote {
-  return {
-    id: `${process} ${at} ${name}`,
-    node: process.slice(0, 2),
-    process,
-    actor: '',
-    atMs: at * 1_000,
-    name,
-    attributes,
-  }
-}
-const launcher = (actor: string, at: number, name: string, attributes = {}) => ({
-  ...note('', at, name, attributes),
-  actor,
-})
-const runs = (process: string, from: number, to: number, attributes: Attributes = {}) =>
-  Array.from({ length: to - from + 1 }, (_, index) => note(process, from + index, 'second', attributes))
-const leads = (process: string, at: number) => note(process, at, 'leads', { group: 'kv.0', ballot: at })
-const restarts = (id: string, at: number) => [
-  note(`${id}b`, at, 'takes part'),
-  ...runs(`${id}b`, at + 1, 100),
-]
-const healthy = (...nodes: string[]) => nodes.flatMap(id => runs(id, 1, 100))
-
-function evidenceOf(
-  parts: readonly (EventLogNote | EventLogNote[])[],
-  changes: Partial<Evidence> = {},
-): Evidence {
-  const { nowMs = 100_000 } = changes
-  const notes = [leads('n1', 2), ...parts.flat()]
-    .filter(({ atMs }) => atMs <= nowMs)
-    .sort((one, other) => one.atMs - other.atMs)
-  const memory = new EventLogCache()
-  memory.take(notes)
-  const activity = new Map(ids.map(id => [id, new NodeActivity()]))
-  // A log may be read twice.
-  for (const one of [...notes, ...notes]) activity.get(one.node)?.take(one)
-  const nodes = { n1: true, n2: true, n3: true }
-  return {
-    nowMs,
-    past: clusterHistoryOf(memory.notes()),
-    horizonMs: 0,
-    activity,
-    groups: { 'kv.0': ids },
-    nodes,
-    ...changes,
-  }
-}
 const derive = (...args: Parameters<typeof evidenceOf>) => deriveIncidents(evidenceOf(...args))
 const update = (stored: readonly Incident[], evidence: Evidence) =>
   updateHistory(stored, deriveIncidents(evidence, stored), evidence)
@@ -179,11 +135,11 @@ test('[IC1] the incident of a dead node ends when it is decommissioned', () => {
 test('[IC2] a power failure and a stall of all nodes are outages, although no node recorded their start', () => {
   const before = ids.flatMap(id => runs(id, 1, 20))
   expect(derive([before, ...ids.map(id => restarts(id, 50)), leads('n2b', 51)])).toMatchObject([
-    { fromMs: 20_000, totalOutageMs: 31_000, causes: causes(...ids.map(id => `${id} exited unexpectedly`)) },
+    { fromMs: 21_000, totalOutageMs: 30_000, causes: causes(...ids.map(id => `${id} exited unexpectedly`)) },
   ])
   const resumed = ids.flatMap(id => [note(id, 50, 'second', { node: { ms: 30_000 } }), ...runs(id, 51, 100)])
   expect(derive([before, resumed])).toMatchObject([
-    { totalOutageMs: 30_000, causes: causes(...ids.map(id => `${id} stalled`)) },
+    { totalOutageMs: 29_000, causes: causes(...ids.map(id => `${id} stalled`)) },
   ])
 })
 

@@ -7,6 +7,8 @@ import { type Incident, isOutage, minOutageMs, quietMs, totalOf } from './incide
 
 export interface IncidentSummary {
   readonly fromMs: number
+  /** When its longest outage began, which may be long after its first symptom. */
+  readonly outageFromMs?: number
   readonly title: string
   /** The first recorded one. */
   readonly cause: string
@@ -48,6 +50,7 @@ export function summaryOf(incident: Incident): IncidentSummary {
   const more = causes.length > 1 ? `, and ${causes.length - 1} more` : ''
   return {
     fromMs,
+    ...(incident.longestOutage && { outageFromMs: incident.longestOutage.fromMs }),
     title: titleOf(incident),
     cause: `${causes[0]?.text ?? 'Cause unknown'}${more}`,
     isOutage: isOutage(incident),

@@ -3,11 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { outcomeOf } from '@synod/cluster/cli'
 import { ClusterObserver, type DashboardSettings } from '@synod/cluster/edge'
 import { nameOfRequest } from '../../shared/request-names.ts'
+import { type Evidence, gatherEvidence } from '../availability/evidence.ts'
 import { getJson } from '../cluster/ask-node.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { recordedBy } from '../cluster/recorded.ts'
 import type { EventLogs } from '../history/event-logs.ts'
-import type { Evidence } from './availability.ts'
+import { isServerError } from '../requests/server-error.ts'
 import { deriveIncidents } from './derive.ts'
 import { updateHistory } from './history.ts'
 import { type Incident, totalOf } from './incident.ts'
@@ -67,24 +68,11 @@ export class IncidentMonitor {
   }
 
   async #gather(observer: ClusterObserver): Promise<Evidence> {
-    const overview = await observer.look()
-    const groups = Object.entries(overview.groups).map(([id, { members }]) => [id, members])
-    if (groups.length > 0) this.#groups = Object.fromEntries(groups)
+    const sources = { cluster: this.#cluster, eventLogs: this.#eventLogs }
+    const evidence = await gatherEvidence(await observer.look(), sources, 'readAll')
+    if (Object.keys(evidence.groups).length > 0) this.#groups = evidence.groups
     if (Object.keys(this.#groups).length === 0) throw new Error('no node has responded yet')
-    const nodes = Object.entries(overview.nodes)
-    const members = nodes.filter(([, { change }]) => change !== 'left')
-    const { nowMs, saved } = this.#cluster
-    const past = await this.#eventLogs.readAll(nodes.map(([id, { url }]) => ({ id, url })))
-    return {
-      nowMs,
-      past,
-      horizonMs: this.#eventLogs.horizonMs,
-      activity: this.#eventLogs.activity,
-      groups: this.#groups,
-      nodes: Object.fromEntries(
-        members.map(([id, { state }]) => [id, saved !== undefined || state === 'ready']),
-      ),
-    }
+    return { ...evidence, groups: this.#groups }
   }
 
   /** The trace store outlives the nodes' request logs, so some IDs are saved. One search per poll limits the load. */
@@ -103,7 +91,7 @@ export class IncidentMonitor {
       limit: 200,
     })
     const traces = requests
-      .filter(({ status, outcome }) => status >= 500 || (status === 0 && outcome !== 'refused'))
+      .filter(isServerError)
       .sort((one, other) => Number(other.kept) - Number(one.kept))
       .slice(0, maxTraces)
       .map(request => ({

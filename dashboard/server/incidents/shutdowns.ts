@@ -1,13 +1,18 @@
 /** Finds the periods in which an operator had shut the whole cluster down (SPEC.md, IC11). */
-import type { Evidence, Nodes } from './availability.ts'
+import type { Availability, Nodes } from '../availability/availability.ts'
+import type { Evidence } from '../availability/evidence.ts'
+import { intersect, lengthOf, overlaps, type Period, periodOf, subtract } from '../availability/periods.ts'
 import { quietMs } from './incident.ts'
-import { intersect, lengthOf, overlaps, type Period, periodOf, subtract } from './periods.ts'
 
 /** A cluster that takes longer to recover from a planned shutdown has an outage. */
 const maxRestartMs = 60_000
 
 /** `period`: an uninterrupted period in which at least one group was unavailable. */
-export function isPlannedShutdown(period: Period, nodes: Nodes, { past, nowMs }: Evidence): boolean {
+export function isPlannedShutdown(
+  period: Period,
+  { nodes, isolations }: Availability,
+  { past, nowMs }: Evidence,
+): boolean {
   const startsWithin = ({ fromMs }: Period): boolean => fromMs >= period.fromMs && fromMs < period.toMs
   if (crashesOf(nodes, { past }).some(startsWithin)) return false
   const members = [...nodes].filter(([, { member }]) => overlaps(period, member))
@@ -23,7 +28,7 @@ export function isPlannedShutdown(period: Period, nodes: Nodes, { past, nowMs }:
   const [first] = stopped
   if (first === undefined || first.fromMs - period.fromMs > quietMs) return false
   // A stall or a partition may have caused the outage shortly before the operator reacted.
-  const failures = [...members.flatMap(([, { failed }]) => failed), ...past.cuts.map(periodOf)]
+  const failures = [...members.flatMap(([, { failed }]) => failed), ...isolations]
   if (failures.some(failure => startsWithin(failure) && failure.fromMs < first.fromMs)) return false
   return subtract([period], stopped).every(rest => lengthOf([rest], nowMs) <= maxRestartMs)
 }

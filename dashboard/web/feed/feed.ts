@@ -3,6 +3,7 @@
  * made again, and a gap in the numbers is healed by a whole value.
  */
 import { patched, type Value } from '../../shared/merge-patch.ts'
+import { checkSignIn } from './sign-in.ts'
 
 export interface Seen<Kind> {
   readonly value?: Kind
@@ -102,6 +103,7 @@ export class FeedClient {
     }
     socket.onmessage = ({ data }) => this.#hear(JSON.parse(String(data)) as Partial<News>)
     socket.onclose = () => {
+      checkSignIn()
       setTimeout(() => this.#connect(), this.#retryMs)
       this.#retryMs = Math.min(2 * this.#retryMs, longestRetryMs)
     }

@@ -3,6 +3,7 @@ import { createContext, useCallback, useContext, useSyncExternalStore } from 're
 import type { QueryOf, ValueOf, ViewName } from '../../server/views/index.ts'
 import { FeedClient, type Seen } from './feed.ts'
 import { addressOf } from './root.ts'
+import { leaveIfSignedOut } from './sign-in.ts'
 
 export { FeedClient }
 
@@ -68,6 +69,7 @@ export async function act<Answer>(method: 'POST' | 'DELETE', path: string, body?
 }
 
 async function answerOf<Answer>(answer: Response): Promise<Answer> {
+  leaveIfSignedOut(answer)
   const text = await answer.text()
   if (answer.ok) return (text === '' ? undefined : JSON.parse(text)) as Answer
   throw new RefusedRequest(detailIn(text) ?? `the server returned HTTP ${answer.status}`)

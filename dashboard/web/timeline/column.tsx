@@ -35,6 +35,7 @@ export function Column({ past, layout, rows, atMs }: Props): ReactNode {
       {Object.entries(layout.lanes).map(([node, { y, height }]) => (
         <div
           key={node}
+          data-lane={node}
           className="absolute right-6 left-3 flex items-center gap-2 overflow-hidden whitespace-nowrap font-semibold text-[12px]"
           style={{ top: y, height }}
         >

@@ -14,6 +14,8 @@ interface Props {
   readonly rows: readonly RowName[]
 }
 
+const outageMs = 1_000
+
 export function Marks({ layout, rows }: Props): ReactNode {
   const { axis, past, nowMs, edgeMs } = useTimeline()
   if (past === undefined) return null
@@ -54,6 +56,8 @@ export function Marks({ layout, rows }: Props): ReactNode {
           d={`M${drawing.xOf(from.atMs)} ${layout.lanes[from.node]?.lines[group]}L${drawing.xOf(to.atMs)} ${layout.lanes[to.node]?.lines[group]}`}
           stroke={lookOf(past.groups[group]?.place ?? 0).colour}
           strokeWidth="1.25"
+          // An unbroken line would look like a leader during an outage.
+          strokeDasharray={to.atMs - from.atMs >= outageMs ? '1 4' : undefined}
         />
       ))}
       <CutMarks {...drawing} layout={layout} />
@@ -98,9 +102,13 @@ interface FaultProps extends MarkProps {
 }
 
 function FaultMarks({ past, layout, drawn, xOf, endX }: FaultProps): ReactNode {
-  let free = Number.NEGATIVE_INFINITY
-  const faults = Object.values(past.faults).sort((one, other) => one.fromMs - other.fromMs)
-  return faults.map(({ text, fromMs, toMs }) => {
+  const labels: { readonly left: number; readonly right: number }[] = []
+  // Active faults get their labels first, and then the newest.
+  const faults = Object.entries(past.faults).sort(
+    ([, one], [, other]) =>
+      Number(other.toMs === undefined) - Number(one.toMs === undefined) || other.fromMs - one.fromMs,
+  )
+  const marks = faults.map(([id, { text, fromMs, toMs }]) => {
     const isNow = toMs === undefined
     const from = xOf(Math.max(fromMs, drawn.fromMs))
     const to = xOf(toMs ?? drawn.toMs)
@@ -108,11 +116,10 @@ function FaultMarks({ past, layout, drawn, xOf, endX }: FaultProps): ReactNode {
     // Overlapping labels are omitted; the event history still lists their faults.
     const width = label.length * letterWidth + 8
     const left = Math.min(from, endX - width)
-    const fits = left >= free
-    if (fits) free = left + width
+    const fits = labels.every(other => left >= other.right || left + width <= other.left)
+    if (fits) labels.push({ left, right: left + width })
     return (
-      <g key={`${text} ${fromMs}`}>
-        {isNow && <rect x={from} y="0" width={to - from} height={layout.axisY} fill="var(--badwash)" />}
+      <g key={id}>
         <path
           d={`M${from} ${barY}H${Math.max(to, from + 2)}`}
           stroke={isNow ? 'var(--bad)' : 'var(--ink3)'}
@@ -138,6 +145,16 @@ function FaultMarks({ past, layout, drawn, xOf, endX }: FaultProps): ReactNode {
       </g>
     )
   })
+  const oldest = faults.findLast(([, { toMs }]) => toMs === undefined)?.[1]
+  if (oldest === undefined) return marks
+  // The background is opaque, so it is drawn once, below all labels.
+  const x = xOf(Math.max(oldest.fromMs, drawn.fromMs))
+  return (
+    <>
+      <rect x={x} y="0" width={xOf(drawn.toMs) - x} height={layout.axisY} fill="var(--badwash)" />
+      {marks}
+    </>
+  )
 }
 
 interface RowProps extends Drawing {

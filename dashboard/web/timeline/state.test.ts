@@ -18,6 +18,8 @@ const past = {
     e: lead('stock.0', 'n1', 500),
   },
   downs: { n1: { node: 'n1', kind: 'killed', fromMs: 100, toMs: 400 } },
+  groups: { 'stock.0': { members: ['n1', 'n2'] } },
+  unavailable: { a: { group: 'stock.0', fromMs: 300, toMs: 500 } },
   cuts: { n3: { node: 'n3', fromMs: 150, toMs: 450 } },
 } as unknown as PastView
 
@@ -26,7 +28,7 @@ test.each([
   [150, 'n1', 'killed', []],
   [250, 'n3', 'isolated', []],
   [250, 'n2', '', ['stock.0', 'kv.0']],
-  [350, 'n2', 'no quorum', []],
+  [350, 'n2', 'no leader', []],
   [480, 'n3', 'follower', []],
   [480, 'n4', 'read replica', []],
   [600, 'n1', '', ['stock.0']],

@@ -19,10 +19,12 @@ const downLabels = {
   stopped: 'stopped',
   died: 'exited',
   starting: 'starting',
+  unreachable: 'down',
 } as const
 const orderly: ReadonlySet<string> = new Set(['stopped', 'starting'])
 
-export function nodeLabelAt({ nodes, leads, downs, cuts }: PastView, node: string, atMs: number): NodeLabel {
+export function nodeLabelAt(past: PastView, node: string, atMs: number): NodeLabel {
+  const { nodes, groups, leads, downs, cuts, unavailable } = past
   const own = Object.values(leads).filter(lead => lead.node === node)
   const led = own.filter(lead => contains(lead, atMs)).map(({ group }) => group)
   const down = Object.values(downs).find(one => one.node === node && contains(one, atMs))
@@ -31,17 +33,9 @@ export function nodeLabelAt({ nodes, leads, downs, cuts }: PastView, node: strin
     return { word: 'isolated', isBad: true, leads: led }
   }
   if (led.length > 0) return { word: '', isBad: false, leads: led }
-  const gaveUp = own.some(({ group, end, toMs = 0 }) => {
-    return end === 'no majority' && toMs <= atMs && !isLed(leads, group, toMs, atMs)
-  })
-  return gaveUp
-    ? { word: 'no quorum', isBad: true, leads: [] }
-    : { word: nodes[node]?.isReadReplica ? 'read replica' : 'follower', isBad: false, leads: [] }
-}
-
-/** Whether the group got a leader in this range. */
-function isLed(leads: PastView['leads'], group: string, fromMs: number, toMs: number): boolean {
-  return Object.values(leads).some(
-    lead => lead.group === group && lead.fromMs >= fromMs && lead.fromMs <= toMs,
+  const isUnavailable = Object.values(unavailable).some(
+    outage => contains(outage, atMs) && groups[outage.group]?.members.includes(node),
   )
+  if (isUnavailable) return { word: 'no leader', isBad: true, leads: [] }
+  return { word: nodes[node]?.isReadReplica ? 'read replica' : 'follower', isBad: false, leads: [] }
 }

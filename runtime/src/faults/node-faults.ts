@@ -47,6 +47,13 @@ export class NodeFaults {
     return [...this.messages.rules(), ...this.disk.rules(), ...this.crashes.rules()]
   }
 
+  /** Without the rules that have expired. */
+  activeRules(nowMs: number): readonly NodeFaultRule[] {
+    return this.rules().filter(
+      rule => rule.action === 'crash' || rule.endsAt === undefined || nowMs < rule.endsAt,
+    )
+  }
+
   /** Each part knows which of its rules are valid, so they are tried on parts that nobody uses. */
   static #check(rules: readonly NodeFaultRule[]): void {
     const trial = new NodeFaults(() => undefined)

@@ -2,7 +2,8 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import type { FaultRequest } from '../../node/admin/faults.ts'
 import type { NodeProcess, NodeState } from '../node-process.ts'
-import { describeFault, type FaultOrderInput, faultSchema } from './fault-requests.ts'
+import { describeFault } from './describe-fault.ts'
+import { type FaultOrderInput, faultSchema } from './fault-requests.ts'
 import { Faults } from './faults.ts'
 
 beforeEach(() => void vi.useFakeTimers())

@@ -5,7 +5,8 @@
 import type { FaultRequest } from '../../node/admin/faults.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import type { NodeProcess, Note } from '../node-process.ts'
-import { describeFault, type FaultOrder } from './fault-requests.ts'
+import { describeFault } from './describe-fault.ts'
+import type { FaultOrder } from './fault-requests.ts'
 import { defined, known, type Names, type Placed, placedRules, type RuleOrder } from './placed-rules.ts'
 
 export interface ActiveFault {

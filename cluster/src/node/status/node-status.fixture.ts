@@ -31,6 +31,7 @@ export function nodeNow(node: string, { member = {}, now = {} }: Changes = {}): 
     node,
     ready: true,
     faultsAllowed: true,
+    faults: [],
     nodes: ids.map(id => ({ id, url: urlOf(id) })),
     groups: [{ group: 'kv.0', members: ids, member: own }],
     links: Object.fromEntries(ids.filter(id => id !== node).map(id => [id, { rttMs: 0.5 }])),

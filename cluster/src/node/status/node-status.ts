@@ -24,6 +24,8 @@ export interface NodeStatusReport {
   /** Why it is not ready, with the remedy. */
   readonly waits?: { readonly why: string; readonly hasLostData: boolean; readonly isFenced?: true }
   readonly faultsAllowed: boolean
+  /** Absent unless faults are allowed, and before 0.7.0. */
+  readonly faults?: readonly FaultRuleReport[]
   /** Absent without TLS. */
   readonly tls?: TlsStatus | undefined
   readonly nodes: readonly KnownNode[]
@@ -126,6 +128,21 @@ export interface LinkStatusReport {
   readonly rttMs?: number
   /** For how long the peer has not been heard. */
   readonly silentForMs?: number
+  /** For how long round trips have been much longer than usual. Absent before 0.7.0. */
+  readonly slowForMs?: number
+}
+
+/** An active rule of `/admin/faults`, other than a crash point. */
+export interface FaultRuleReport {
+  readonly id: string
+  readonly action: 'drop' | 'delay' | 'duplicate' | 'reorder' | 'cut' | 'slow-disk'
+  readonly from?: string
+  readonly to?: string
+  readonly messageType?: string
+  readonly probability?: number
+  readonly delayMs: number
+  readonly jitterMs: number
+  readonly seed: number
 }
 
 export interface ReplicaSetView {

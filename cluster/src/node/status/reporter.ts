@@ -10,6 +10,7 @@ import { release } from '../../config/release.ts'
 import { longDelays } from './health-rules.ts'
 import { moveProgress } from './move-progress.ts'
 import type {
+  FaultRuleReport,
   GroupStatusReport,
   LinkStatusReport,
   MemberStatusReport,
@@ -19,6 +20,7 @@ import type {
 import type { Readiness } from './readiness.ts'
 import { replicaSetStatuses } from './replica-sets.ts'
 import type { SecondStats } from './second-stats.ts'
+import { UsualRoundTrip } from './usual-round-trip.ts'
 
 export interface StatusSources extends Pick<NodeStatusReport, 'cluster'> {
   readonly nodes: () => NodeStatusReport['nodes']
@@ -42,6 +44,8 @@ export class StatusReporter {
   readonly #since = new Map<string, number>()
   /** Group → the slot that its member here has yet to apply. */
   readonly #awaitedSlots = new Map<string, number>()
+  /** By peer. */
+  readonly #roundTrips = new Map<string, UsualRoundTrip>()
 
   constructor(node: RunningNode, readiness: Pick<Readiness, 'waits'>, sources: StatusSources) {
     this.#node = node
@@ -92,6 +96,7 @@ export class StatusReporter {
       ready: waits === undefined,
       ...(waits && { waits }),
       faultsAllowed: this.#node.faults !== undefined,
+      ...(this.#node.faults && { faults: this.#faults() }),
       nodes: nodes(),
       ...(readReplicas.length > 0 && { readReplicas }),
       ...(plan && { plan }),
@@ -152,10 +157,23 @@ export class StatusReporter {
 
   #link({ peer, reachable, rttMs }: LinkStatus): LinkStatusReport {
     const silentForMs = this.#forMs(`link ${peer}`, !reachable)
+    const usual = this.#roundTrips.get(peer) ?? new UsualRoundTrip()
+    this.#roundTrips.set(peer, usual)
+    const isSlow = reachable && rttMs !== undefined && usual.isSlow(rttMs, performance.now())
+    const slowForMs = this.#forMs(`round trip ${peer}`, isSlow)
     return {
       ...(rttMs === undefined ? {} : { rttMs: Math.round(rttMs * 100) / 100 }),
       ...(silentForMs === undefined ? {} : { silentForMs }),
+      ...(slowForMs === undefined ? {} : { slowForMs }),
     }
+  }
+
+  #faults(): FaultRuleReport[] {
+    return (this.#node.faults?.activeRules(performance.now()) ?? []).flatMap(rule => {
+      if (rule.action === 'crash') return []
+      const { endsAt: _, ...reported } = rule
+      return [reported]
+    })
   }
 
   /** For how long a condition has held. */

@@ -163,7 +163,7 @@ export class StatsSampler {
   }
 
   #faults(): Record<string, Json> {
-    const rules = this.#node.faults?.rules() ?? []
+    const rules = this.#node.faults?.activeRules(performance.now()) ?? []
     return Object.fromEntries(rules.map(({ id, action }) => [id, action]))
   }
 }

@@ -2,6 +2,7 @@
 import { have, listed } from '../../text/format.ts'
 import { inPlace } from '../majority.ts'
 import type { HealthInput, HealthStatus } from '../overview.ts'
+import { failureOutcomes } from './outcomes.ts'
 
 export function fenced({ nodes }: HealthInput): HealthStatus | undefined {
   const affected = inPlace(nodes).filter(([, { isFenced }]) => isFenced)
@@ -12,7 +13,7 @@ export function fenced({ nodes }: HealthInput): HealthStatus | undefined {
     level: 'bad',
     headline: `${names} ${have(affected.length)} stopped serving requests.`,
     reason: [...new Set(affected.map(([, { detail = '' }]) => `Cause: ${detail}.`))].join(' '),
-    requests: `Requests to ${names} are rejected with 503 and have no effect.`,
+    requests: `Requests to ${names} fail. ${failureOutcomes}`,
     wayOut: [],
   }
 }

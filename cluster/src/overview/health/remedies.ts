@@ -46,7 +46,7 @@ export function remediesFor(
   overview: HealthInput,
   isResolved: (after: HealthInput) => boolean,
 ): readonly Remedy[] {
-  const undone = Object.values(overview.faults).map(({ undo }) => undo ?? resetAll)
+  const undone = Object.values(overview.faults).flatMap(({ undo }) => undo ?? [])
   const distinct = [...new Map(undone.map(remedy => [remedy.command, remedy])).values()]
   const sufficient = distinct.filter(remedy => remedy !== resetAll && isResolved(after(overview, remedy)))
   if (sufficient.length > 0) return sufficient

@@ -8,6 +8,7 @@ import {
   overviewWith,
   partition,
   proved,
+  replicaSet,
   silent,
 } from '../overview.fixture.ts'
 import type { ChecksView, HealthInput } from '../overview.ts'
@@ -52,7 +53,7 @@ test('[OV2, OV7] without any majority nothing is served, and either remedy is en
     headline: 'The cluster is unavailable.',
     reason: 'n1 was killed and n3 is isolated, so no two of the three nodes can reach each other.',
     requests:
-      'Committed data is not affected. Requests are rejected with 503 and have no effect. Either action restores service:',
+      'Committed data is not affected. Requests fail. A 503 means that nothing was applied. After a 504 or no response, the outcome is unknown: check before you retry. Either action restores service:',
   })
   expect(verdict.wayOut).toEqual([
     { words: 'Heal the partition', command: 'cluster fault heal', order: { kind: 'heal' } },
@@ -84,7 +85,7 @@ test('[OV20] nodes that lost their data are missing, and their folders are the r
     headline: 'The cluster is unavailable.',
     reason: 'n1 and n2 have lost their data, so one of three nodes is available, but a quorum requires two.',
     requests:
-      'Stop n1 and n2, check that their disks are mounted, and put their original data folders back. A majority of intact nodes is enough. If the data is permanently lost, restore a new cluster from a backup of a surviving node (synod backup --from FOLDER FILE). Requests are rejected with 503 and have no effect.',
+      'Stop n1 and n2, check that their disks are mounted, and put their original data folders back. A majority of intact nodes is enough. If the data is permanently lost, restore a new cluster from a backup of a surviving node (synod backup --from FOLDER FILE). Requests fail. A 503 means that nothing was applied. After a 504 or no response, the outcome is unknown: check before you retry.',
   })
 })
 
@@ -145,7 +146,8 @@ test('[OV21] a cluster that refuses to store more is not fine', () => {
     level: 'bad',
     headline: 'Storage is full.',
     reason: `The d${full.slice(5)}.`,
-    requests: 'Writes that add data are rejected with 507 and have no effect. Other requests are served.',
+    requests:
+      'Writes that add data are rejected with 507, which means that nothing was applied. Other requests are served.',
     wayOut: [],
   })
 })
@@ -243,7 +245,7 @@ test('[OV23] clients that were refused or wait are counted before anything is fi
   expect(healthStatusOf(overviewWith(3, late)).headline).toBe('Some requests are delayed.')
   const unknown = healthStatusOf(overviewWith(3, node('n2', { clients: { unknown: 2 } })))
   expect(unknown.headline).toBe('Some requests have an unknown outcome.')
-  expect(unknown.requests).toContain('A request with an unknown outcome may have been applied')
+  expect(unknown.requests).toContain('the outcome is unknown')
   expect(healthStatusOf(overviewWith(3, node('n2', { clients: { served: 5 } }))).trouble).toBe('none')
 })
 
@@ -299,4 +301,17 @@ test('[OV8] of several troubles, the worst gives the headline', () => {
 test('a read replica that is down is distinguished from a voter', () => {
   const nodes = { n1: { place: 0, state: 'killed' }, n4: { place: 3, state: 'killed', readReplica: {} } }
   expect(missing({ nodes, links: {} } as never)).toBe('n1 and n4 (read replica) were killed')
+})
+
+test.for([
+  ['unavailable', [down('n1'), down('n2')]],
+  ['leaderless', [leaderless('kv.0', 0)]],
+  ['voteless', [down('n1'), replicaSet('presence.0', { read: 1, write: 3 })]],
+  ['cutOff', [partition(['n1', 'n2'], ['n3'])]],
+  ['fenced', [node('n1', { isFenced: true })]],
+  ['refusing', [node('n1', { clients: { late: 1 } })]],
+] as const)('[OV36] %s warns that the outcome of a failed request can be unknown', ([trouble, changes]) => {
+  const status = healthStatusOf(overviewWith(3, ...changes))
+  expect(status).toMatchObject({ trouble, requests: expect.stringContaining('the outcome is unknown') })
+  expect(status.requests).not.toContain('no effect')
 })

@@ -10,7 +10,9 @@ import { canRead, canWrite, spareIn, sumOfVotes, votesFor } from '../replica-set
 import { unlistedMembers } from '../unlisted.ts'
 import { alertStatuses, failingBackups, unreachableNodes } from './alerts.ts'
 import { fenced } from './fenced.ts'
+import { delayedCommits, impairments, messageLoss } from './impairments.ts'
 import { downNodes, missing, separationOf } from './missing.ts'
+import { failureOutcomes } from './outcomes.ts'
 import { remediesFor } from './remedies.ts'
 import { slowNode, slowNodes } from './slow.ts'
 import { violated } from './violations.ts'
@@ -29,6 +31,7 @@ export function healthStatusOf(all: HealthInput): HealthStatus {
     const independent: (Pick<HealthStatus, 'headline'> | undefined)[] = [
       full(overview),
       failingBackups(overview),
+      ...impairments(overview),
       // The reason of `refusing` names the first slow node.
       ...slowNodes(overview).slice(rule === refusing ? 1 : 0),
       ...alertStatuses(overview),
@@ -85,7 +88,7 @@ const unavailable: Rule = overview => {
       withQuorum > 0
         ? 'No group has a leader, although a majority of the nodes is connected.'
         : outageReason(overview),
-    requests: `${dataLossText(overview)}Requests are rejected with 503 and have no effect.${enough}`,
+    requests: `${dataLossText(overview)}Requests fail. ${failureOutcomes}${enough}`,
     wayOut,
     ...since(groups.map(group => group.leaderlessSinceMs)),
   }
@@ -163,7 +166,7 @@ const leaderless: Rule = overview => {
     level: 'bad',
     headline: `${who} ${have(names.length)} no leader.`,
     reason: leaderlessReason(overview, first[1]),
-    requests: `${dataLossText(overview)}Requests that need ${listed(names)} are rejected with 503 and have no effect. Other requests are served.`,
+    requests: `${dataLossText(overview)}Requests that need ${listed(names)} fail; others are served. ${failureOutcomes}`,
     wayOut: remediesFor(overview, isResolved),
     ...since(without.map(([, group]) => group.leaderlessSinceMs)),
   }
@@ -210,7 +213,7 @@ const voteless: Rule = overview => {
     level: 'bad',
     headline: `${names} cannot be ${isRead ? 'written' : 'read or written'}.`,
     reason: votelessReason(overview, first[1]),
-    requests: `${isRead ? 'Writes to' : 'Requests for'} ${names} wait for a quorum and then fail. ${others}`,
+    requests: `${isRead ? 'Writes to' : 'Requests for'} ${names} wait for a quorum and then fail. ${others} ${failureOutcomes}`,
     wayOut: remediesFor(overview, after => without.every(([, set]) => canWrite(after, set))),
     ...since(downNodes(overview).map(([, { sinceMs }]) => sinceMs)),
   }
@@ -233,7 +236,8 @@ const full: Rule = ({ full }) =>
         level: 'bad',
         headline: 'Storage is full.',
         reason: capitalized(`${full}.`),
-        requests: 'Writes that add data are rejected with 507 and have no effect. Other requests are served.',
+        requests:
+          'Writes that add data are rejected with 507, which means that nothing was applied. Other requests are served.',
         wayOut: [],
       }
 
@@ -304,8 +308,10 @@ const cutOff: Rule = overview => {
       : 'Some nodes cannot reach each other'
   const wayOut = remediesFor(overview, after => missing(after) === '')
   const network =
-    wayOut.length > 0 ? '' : ' Check the network between the nodes. They reconnect automatically.'
-  const isWhole = cutOff.length === 0 && !isPartial(overview)
+    Object.keys(overview.faults).length > 0
+      ? ''
+      : ' Check the network between the nodes. They reconnect automatically.'
+  const isWhole = cutOff.length === 0 && !isPartial(overview) && messageLoss(overview) === undefined
   return {
     trouble: 'cutOff',
     level: 'warn',
@@ -313,7 +319,7 @@ const cutOff: Rule = overview => {
     reason: isWhole ? toleranceText(overview) : `${whatNodesServe(overview)}.`,
     requests: isWhole
       ? `All requests are served: other nodes relay them, which adds latency.${network}`
-      : `Other requests time out with 503 and have no effect. ${toleranceText(overview)}${network}`,
+      : `Other requests fail. ${failureOutcomes} ${toleranceText(overview)}${network}`,
     wayOut,
     ...since(Object.values(overview.links).map(({ sinceMs }) => sinceMs)),
   }
@@ -358,9 +364,7 @@ const refusing: Rule = overview => {
         ? 'Some requests have an unknown outcome.'
         : 'Some requests are delayed.',
     reason: `Requests in the last second on ${missed}.${slower === undefined ? '' : ` ${slower.headline}`}`,
-    requests: `Other requests are served. Rejected requests had no effect and are safe to retry.${
-      isUnknown ? ' A request with an unknown outcome may have been applied: check before you retry it.' : ''
-    }`,
+    requests: `Other requests are served. ${failureOutcomes}`,
     wayOut: remediesFor(overview, () => false),
   }
 }
@@ -405,10 +409,13 @@ const rules: readonly Rule[] = [
   inDoubt,
   down,
   cutOff,
+  messageLoss,
   refusing,
   failingBackups,
   electing,
   slow,
+  overview => impairments(overview)[0],
+  delayedCommits,
   unreachableNodes,
   overview => alertStatuses(overview)[0],
   unlistedMembers,

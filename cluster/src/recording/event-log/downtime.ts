@@ -1,8 +1,11 @@
 /** Derives the periods in which nodes were down. */
 import { type EventLogNote, type Open, subjectNode } from './notes.ts'
 
-/** `killed`: by an injected fault. `died`: crashed. `paused`: suspended or stalled. `starting`: not ready yet. */
-export type DowntimeKind = 'killed' | 'paused' | 'stopped' | 'died' | 'starting'
+/**
+ * `killed`: by an injected fault. `died`: crashed. `paused`: suspended or stalled. `starting`: not ready yet.
+ * `unreachable`: no record explains its absence, so only a reader that also polls the nodes can add this kind.
+ */
+export type DowntimeKind = 'killed' | 'paused' | 'stopped' | 'died' | 'starting' | 'unreachable'
 
 export interface Downtime {
   readonly node: string

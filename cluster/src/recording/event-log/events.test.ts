@@ -16,7 +16,7 @@ const silence = { group: 'orders.0', ballot: '3.n3.1-a', why: 'silence', from: '
 
 test('[EV1] an election names its cause', () => {
   expect(reported([0, 'n3', 'leads', silence])).toEqual([
-    'n3 leads orders.0, ballot 3: n1 did not respond for 2.6 s',
+    'n3 leads orders.0, ballot 3.n3: n1 did not respond for 2.6 s',
   ])
 })
 
@@ -33,7 +33,7 @@ test('[EV2] a killed node explains its links and the election', () => {
     ),
   ).toEqual([
     'n1 exited: killed by a fault',
-    'n3 leads orders.0, ballot 3: n1 had exited',
+    'n3 leads orders.0, ballot 3.n3: n1 had exited',
     'n1 is ready, 0.90 s after starting',
   ])
 })
@@ -131,7 +131,7 @@ test('[EV3] a process that vanished is missed when the next one begins, and one 
   })
   expect(clusterEvents(notes).map(({ atMs, text }) => [atMs, text])).toEqual([
     [0, 'n1 is an active member'],
-    [5_000, 'n1 exited unexpectedly'],
+    [6_000, 'n1 exited unexpectedly'],
     [90_000, 'n1 is an active member'],
     [95_000, 'n1 is shutting down'],
     [99_000, 'n1 lost its durable state'],
@@ -175,7 +175,7 @@ test('[EV1] a node that stood still says so, unless a fault had paused it', () =
   const line: Line = [20_000, 'n1', 'second', { node: { ms: 12_000 } }]
   const silent: Line = [13_100, 'n2', 'link down', { peer: 'n1', link: 5, why: 'silent for 5000 ms' }]
   expect(reported(silent, line)).toEqual([
-    'n1 stalled for 12.0 s: the process was suspended, or its host was overloaded',
+    'n1 stalled for 11.0 s: the process was suspended, or its host was overloaded',
   ])
   expect(reported([8_100, '', 'paused', { why: 'by a fault' }, 'n1'], silent, line)).toEqual([
     'n1 is paused: injected fault',

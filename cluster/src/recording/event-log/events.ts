@@ -43,8 +43,8 @@ const hidden: ReadonlySet<string> = new Set([
 ])
 
 /** `logged` must be sorted by time. */
-export function clusterEvents(logged: readonly EventLogNote[]): ClusterEvent[] {
-  const notes = withImplied(logged)
+export function clusterEvents(logged: readonly EventLogNote[], nowMs?: number): ClusterEvent[] {
+  const notes = withImplied(logged, nowMs)
   const filter = new EventFilter(notes)
   const reported = notes.map(note => filter.report(note)).filter(note => note !== undefined)
   return mergeGroups(reported).map(note => ({

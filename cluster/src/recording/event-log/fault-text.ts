@@ -27,7 +27,7 @@ export function faultText(fault: FaultRequest, isOver: boolean): string {
   const percent = typeof fault.probability === 'number' ? Math.round(fault.probability * 100) : 100
   const which = `${percent < 100 ? `${percent}% of ` : ''}${type}${ends}`
   if (isOver) return `${which} are no longer ${action}`
-  const by = fault.kind === 'delay' && fault.delayMs !== undefined ? ` by ${delayRange(fault)} ms` : ''
+  const by = action === 'delayed' && fault.delayMs !== undefined ? ` by ${delayRange(fault)} ms` : ''
   return `${which} are ${action}${by}${lasting}`
 }
 

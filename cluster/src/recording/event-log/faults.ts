@@ -1,6 +1,6 @@
-/** Derives the periods of injected faults, and of the isolation that partitions cause. */
-import type { Json } from '@synod/runtime/protocol'
+/** Derives the periods of injected faults. */
 import { killedByFault } from './downtime.ts'
+import { faultText } from './fault-text.ts'
 import type { EventLogNote, Open } from './notes.ts'
 
 export interface Fault {
@@ -11,11 +11,13 @@ export interface Fault {
   readonly toMs?: number
   /** The fault request. */
   readonly order: EventLogNote['attributes']
+  /** Present for a rule that was sent directly to this node. */
+  readonly node?: string
 }
 
 /** `notes`: the result of `withImplied`. */
 export function faultsOf(notes: readonly EventLogNote[]): Fault[] {
-  const faults = new FaultTracker()
+  const faults = new FaultTracker(notes)
   for (const note of notes) faults.add(note)
   return faults.all
 }
@@ -23,7 +25,13 @@ export function faultsOf(notes: readonly EventLogNote[]): Fault[] {
 class FaultTracker {
   readonly all: Open<Fault>[] = []
   readonly #active = new Map<string, Open<Fault>>()
+  /** The IDs of the launcher's faults. */
+  readonly #launched: ReadonlySet<string>
   #launcher: EventLogNote | undefined
+
+  constructor(notes: readonly EventLogNote[]) {
+    this.#launched = new Set(notes.filter(({ node, name }) => node === '' && name === 'fault').map(idOf))
+  }
 
   add(note: EventLogNote): void {
     const { node, process, actor, name, atMs, attributes } = note
@@ -31,8 +39,10 @@ class FaultTracker {
       if (this.#launcher !== undefined && this.#launcher.process !== process) this.#endAll()
       this.#launcher = note
     }
+    if (name === 'vanished' || name === 'stops' || name === 'fails') this.#endRules(node, atMs)
+    else if (node === '' && name === 'ended') this.#endRules(actor, atMs)
     if (name === 'fault') this.#inject(note)
-    else if (name === 'fault over') this.#end(idOf(note), atMs)
+    else if (name === 'fault over') this.#end(this.#keyOf(note), atMs)
     else if (name === 'paused') this.#start(`process ${actor}`, `pause ${actor}`, note)
     else if (name === 'ended' && attributes.why === killedByFault) {
       this.#end(`process ${actor}`, atMs)
@@ -40,19 +50,32 @@ class FaultTracker {
     } else if (name === 'starts' || name === 'resumed') this.#end(`process ${actor}`, atMs)
   }
 
-  /** The launcher logs a fault, and each node logs its part. Without a launcher, the first part stands for it. */
-  #inject(note: EventLogNote): void {
+  /** The launcher logs a fault, and each node logs its part. Any other rule of a node is a fault of its own. */
+  #keyOf(note: EventLogNote): string {
     const id = idOf(note)
-    const text = String(note.attributes.text ?? id)
-    const known = this.#active.get(id)
-    if (known === undefined) this.#start(id, text, note)
-    else if (note.node === '') Object.assign(known, { text, order: note.attributes })
+    return note.node === '' || this.#launched.has(id) ? id : `${note.attributes.id} on ${note.node}`
   }
 
-  #start(id: string, text: string, { atMs, attributes }: EventLogNote): void {
+  #inject(note: EventLogNote): void {
+    const { node, atMs, attributes } = note
+    if (node !== '' && this.#launched.has(idOf(note))) return
+    const key = this.#keyOf(note)
+    // A rule replaces one with the same ID.
+    this.#end(key, atMs)
+    const fault = this.#start(key, String(attributes.text ?? faultText(attributes, false)), note)
+    if (node !== '') fault.node = node
+  }
+
+  #start(id: string, text: string, { atMs, attributes }: EventLogNote): Open<Fault> {
     const fault: Open<Fault> = { text, fromMs: atMs, order: attributes }
     this.all.push(fault)
     this.#active.set(id, fault)
+    return fault
+  }
+
+  /** A node keeps its rules only in memory. */
+  #endRules(node: string, atMs: number): void {
+    for (const [key, fault] of this.#active) if (fault.node === node) this.#end(key, atMs)
   }
 
   #end(id: string, atMs: number): void {
@@ -70,42 +93,4 @@ class FaultTracker {
 /** `partition-1/n1-n2` is a part of `partition-1`. */
 function idOf({ attributes }: EventLogNote): string {
   return String(attributes.id).replace(/\/.*/, '')
-}
-
-export interface Isolation {
-  readonly node: string
-  readonly fromMs: number
-  /** Absent while the node is isolated. */
-  readonly toMs?: number
-}
-
-/** The periods in which partitions kept a node from receiving from a majority. */
-export function isolationsOf(faults: readonly Fault[], nodes: readonly string[]): Isolation[] {
-  const partitions = faults.filter(({ order }) => Array.isArray(order.sides))
-  const times = partitions.flatMap(({ fromMs, toMs }) => (toMs === undefined ? [fromMs] : [fromMs, toMs]))
-  const steps = [...new Set(times)].sort((one, other) => one - other)
-  return nodes.flatMap(node => {
-    const isolations: Open<Isolation>[] = []
-    let isIsolated = false
-    for (const atMs of steps) {
-      const active = partitions.filter(({ fromMs, toMs = Number.POSITIVE_INFINITY }) => {
-        return fromMs <= atMs && atMs < toMs
-      })
-      const blocked = new Set(active.flatMap(({ order }) => blockedSenders(node, order)))
-      const last = isolations.at(-1)
-      const wasIsolated = isIsolated
-      isIsolated = 2 * (nodes.length - blocked.size) <= nodes.length
-      if (isIsolated && !wasIsolated) isolations.push({ node, fromMs: atMs })
-      else if (!isIsolated && wasIsolated && last !== undefined) last.toMs = atMs
-    }
-    return isolations
-  })
-}
-
-/** The nodes from which `node` cannot receive. A one-way partition blocks only the messages of its first side. */
-function blockedSenders(node: string, { sides, oneWay }: Fault['order']): Json[] {
-  const all = (sides as readonly (readonly Json[])[]).map(side => [...side])
-  const own = all.findIndex(side => side.includes(node))
-  if (own < 0 || (oneWay === true && own === 0)) return []
-  return oneWay === true ? (all[0] ?? []) : all.filter((_, at) => at !== own).flat()
 }

@@ -50,7 +50,7 @@ test('leads end when another begins, when they are lost, and with their process,
     tape('n1', 'c', [[9_500, 'leads', lead('4.n1.1-a')]]),
   ])
   expect(leads.map(({ node, fromMs, toMs, end }) => [node, fromMs, toMs, end])).toEqual([
-    ['n1', 1_000, 1_000, 'died'],
+    ['n1', 1_000, 4_400, 'died'],
     ['n2', 5_000, 7_000, 'no majority'],
     ['n2', 8_000, 9_000, 'died'],
     ['n1', 9_500, undefined, undefined],
@@ -120,10 +120,10 @@ test('a node is down until it takes part again, with the cause', () => {
   ])
 })
 
-test('faults last until they are over, and cut off whom they leave without a majority', () => {
+test('faults last until they are over', () => {
   const first = { id: 'partition-1', text: 'partition n1|n3', sides: [['n1'], ['n3']] }
   const second = { id: 'partition-2', text: 'partition n2|n3', sides: [['n2'], ['n3']] }
-  const { faults, cuts } = readPast([
+  const { faults } = readPast([
     ...['n1', 'n2', 'n3'].map(node => tape(node, `of ${node}`, [[500, 'takes part', { memory: 'first' }]])),
     tape('', 'launcher', [
       [1_000, 'fault', first, 'fault'],
@@ -139,16 +139,6 @@ test('faults last until they are over, and cut off whom they leave without a maj
     ['partition n2|n3', 2_000, 3_500],
     ['kill n1', 3_500, 3_500],
   ])
-  expect(cuts).toEqual([{ node: 'n3', fromMs: 2_000, toMs: 3_000 }])
-})
-
-test('a node stays cut off while its partition lasts', () => {
-  const sides = [['n1', 'n2'], ['n3']]
-  const { cuts } = readPast([
-    ...['n1', 'n2', 'n3'].map(node => tape(node, `of ${node}`, [[500, 'takes part', { memory: 'first' }]])),
-    tape('', 'launcher', [[1_000, 'fault', { id: 'partition-1', text: 'partition', sides }, 'fault']]),
-  ])
-  expect(cuts).toStrictEqual([{ node: 'n3', fromMs: 1_000 }])
 })
 
 test('a reader that follows the event logs in parts knows the same as one that reads them at once', () => {
@@ -169,7 +159,7 @@ test('a reader that follows the event logs in parts knows the same as one that r
     events: events.map(({ id, ...event }) => event),
   })
   const all = readPast(parts)
-  expect(all.downs).toEqual([{ node: 'n1', kind: 'died', fromMs: 3_000, toMs: 9_000 }])
+  expect(all.downs).toEqual([{ node: 'n1', kind: 'died', fromMs: 4_000, toMs: 9_000 }])
   expect(anonymous(clusterHistoryOf(memory.notes()))).toEqual(anonymous(all))
 })
 

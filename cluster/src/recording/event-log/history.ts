@@ -1,7 +1,7 @@
 /** Builds the history of a cluster from the event logs of its nodes and its launcher. */
 import { type Downtime, downtimesOf } from './downtime.ts'
 import { type ClusterEvent, clusterEvents } from './events.ts'
-import { type Fault, faultsOf, type Isolation, isolationsOf } from './faults.ts'
+import { type Fault, faultsOf } from './faults.ts'
 import { withImplied } from './implied.ts'
 import { type Leadership, leadershipsOf } from './leadership.ts'
 import type { EventLogNote } from './notes.ts'
@@ -10,7 +10,6 @@ import type { EventLogNote } from './notes.ts'
 export interface ClusterHistory {
   readonly leads: readonly Leadership[]
   readonly downs: readonly Downtime[]
-  readonly cuts: readonly Isolation[]
   readonly faults: readonly Fault[]
   readonly events: readonly ClusterEvent[]
   readonly members: readonly Reconfiguration[]
@@ -23,17 +22,14 @@ export interface Reconfiguration {
   readonly members: readonly string[]
 }
 
-/** `logged` must be sorted by time, as `eventLogNotes` and `EventLogCache` return it. */
-export function clusterHistoryOf(logged: readonly EventLogNote[]): ClusterHistory {
-  const notes = withImplied(logged)
-  const nodes = [...new Set(logged.map(({ node }) => node))].filter(node => node !== '')
-  const faults = faultsOf(notes)
+/** `logged` must be sorted by time, as `eventLogNotes` and `EventLogCache` return it. Faults expire up to `nowMs`. */
+export function clusterHistoryOf(logged: readonly EventLogNote[], nowMs?: number): ClusterHistory {
+  const notes = withImplied(logged, nowMs)
   return {
     leads: leadershipsOf(notes),
     downs: downtimesOf(notes),
-    cuts: isolationsOf(faults, nodes),
-    faults,
-    events: clusterEvents(logged),
+    faults: faultsOf(notes),
+    events: clusterEvents(logged, nowMs),
     members: logged.filter(({ name }) => name === 'other members').map(reconfigurationOf),
   }
 }

@@ -8,15 +8,21 @@ const exitNotes: ReadonlySet<string> = new Set(['stops', 'fails'])
 const slackMs = 2_000
 /** A busy machine often delays a sample by a second. */
 const minStallMs = 3_000
+const sampleEveryMs = 1_000
+/** Peers notice a failure within this time. */
+const maxDetectionMs = 10_000
 
 /** `logged` and the result are sorted by time. */
-export function withImplied(logged: readonly EventLogNote[]): EventLogNote[] {
+export function withImplied(
+  logged: readonly EventLogNote[],
+  nowMs = logged.at(-1)?.atMs ?? 0,
+): EventLogNote[] {
   const notes = logged.map((note, at) => {
     return note.node === '' && note.name === 'ended'
       ? { ...note, atMs: exitTime(note, logged.slice(0, at)) }
       : note
   })
-  return [...notes, ...unloggedExits(notes), ...stalls(notes), ...expiredFaults(notes)].sort(
+  return [...withExpiries(notes, nowMs), ...unloggedExits(notes), ...stalls(notes)].sort(
     (one, other) => one.atMs - other.atMs,
   )
 }
@@ -36,6 +42,21 @@ function noticedMs({ name, atMs, attributes }: EventLogNote, ended: string): rea
   return name === 'link down' && attributes.peer === ended && wasClosedByPeer(attributes) ? [atMs] : []
 }
 
+/**
+ * [EV5] When a node failed, if its last sign of life is from `aliveMs`, and it was back at `backMs`. The time between
+ * two samples does not count as downtime unless a peer's record shows that it was.
+ */
+function failureTime(notes: readonly EventLogNote[], node: string, aliveMs: number, backMs: number): number {
+  const untilMs = Math.min(backMs, aliveMs + maxDetectionMs)
+  const noticed = notes.flatMap(note => {
+    const { name, atMs, attributes } = note
+    if (atMs < aliveMs || atMs > untilMs) return []
+    const isElection = name === 'leads' && attributes.why === 'silence' && attributes.from === node
+    return isElection ? [Math.max(aliveMs, atMs - Number(attributes.silentMs ?? 0))] : noticedMs(note, node)
+  })
+  return noticed[0] ?? Math.min(aliveMs + sampleEveryMs, (aliveMs + backMs) / 2)
+}
+
 function unloggedExits(notes: readonly EventLogNote[]): EventLogNote[] {
   const last = new Map<string, EventLogNote>()
   const exited = new Set<string>()
@@ -51,8 +72,9 @@ function unloggedExits(notes: readonly EventLogNote[]): EventLogNote[] {
     const isLogged = ends.some(end => {
       return end.actor === node && end.atMs > before.atMs - slackMs && end.atMs < atMs
     })
-    if (!isLogged)
-      found.push({ ...before, id: `${before.id}/end`, actor: node, name: 'vanished', attributes: {} })
+    if (isLogged) continue
+    const exit = { id: `${before.id}/end`, actor: node, name: 'vanished', attributes: {} }
+    found.push({ ...before, ...exit, atMs: failureTime(notes, node, before.atMs, atMs) })
   }
   return found
 }
@@ -63,25 +85,35 @@ function stalls(notes: readonly EventLogNote[]): EventLogNote[] {
   return notes.flatMap(note => {
     const ms = note.name === 'second' ? Number((note.attributes.node as { ms?: number } | undefined)?.ms) : 0
     if (!(ms > minStallMs)) return []
-    const atMs = note.atMs - ms
+    const aliveMs = note.atMs - ms
     const isLogged = pauses.some(({ actor, atMs: pausedAt }) => {
-      return actor === note.node && pausedAt > atMs - slackMs && pausedAt < note.atMs
+      return actor === note.node && pausedAt > aliveMs - slackMs && pausedAt < note.atMs
     })
-    const stall = { id: `${note.id}/still`, actor: note.node, name: 'stood still', attributes: { ms } }
-    return isLogged ? [] : [{ ...note, ...stall, atMs }]
+    if (isLogged) return []
+    const atMs = failureTime(notes, note.node, aliveMs, note.atMs)
+    const attributes = { ms: note.atMs - atMs }
+    return [{ ...note, id: `${note.id}/still`, actor: note.node, name: 'stood still', atMs, attributes }]
   })
 }
 
-function expiredFaults(notes: readonly EventLogNote[]): EventLogNote[] {
-  const nowMs = notes.at(-1)?.atMs ?? 0
-  const over = notes.filter(({ name }) => name === 'fault over')
-  return notes.flatMap(note => {
-    const { id, durationMs } = note.attributes
-    if (note.name !== 'fault' || typeof durationMs !== 'number') return []
-    const atMs = note.atMs + durationMs
-    const isEnded = over.some(end => {
-      return end.attributes.id === id && end.process === note.process && end.atMs > note.atMs
-    })
-    return isEnded || atMs > nowMs ? [] : [{ ...note, id: `${note.id}/over`, atMs, name: 'fault over' }]
+/** Adds the expiry of each fault, and omits the later removal of a fault that had expired. */
+function withExpiries(notes: readonly EventLogNote[], nowMs: number): EventLogNote[] {
+  const pending = new Map<string, EventLogNote>()
+  const all = notes.flatMap(note => {
+    const { name, process, atMs, attributes } = note
+    if (name !== 'fault' && name !== 'fault over') return [note]
+    const key = `${process} ${attributes.id}`
+    const expiry = pending.get(key)
+    pending.delete(key)
+    if (name === 'fault' && typeof attributes.durationMs === 'number')
+      pending.set(key, {
+        ...note,
+        id: `${note.id}/over`,
+        atMs: atMs + attributes.durationMs,
+        name: 'fault over',
+      })
+    if (expiry === undefined || expiry.atMs > atMs) return [note]
+    return name === 'fault' ? [expiry, note] : [expiry]
   })
+  return [...all, ...[...pending.values()].filter(({ atMs }) => atMs <= nowMs)]
 }

@@ -67,7 +67,7 @@ export function statsIn({ requests, node, groups }: EventLogNote['attributes']):
   const { waitMs = 0, overloaded = 0 } = (node ?? {}) as Partial<Record<'waitMs' | 'overloaded', number>>
   const doubts = Object.values((groups ?? {}) as Readonly<Record<string, { readonly inDoubt?: number }>>)
   return {
-    requests: sum(kinds.map(kind => total(kind))),
+    requests: sum(kinds.map(kind => total(kind))) + overloaded,
     checkouts: checkout?.ok ?? 0,
     refused: sum(kinds.map(({ unavailable = 0 }) => unavailable)) + overloaded,
     p99Ms: checkout?.p99Ms ?? 0,

@@ -1,4 +1,5 @@
 /** Who led the group in the time that the score shows, up to the moment of the page; the newest first. */
+import { termLabel } from '@synod/cluster/recording'
 import type { ReactNode } from 'react'
 import type { PastView } from '../../../server/history/past.view.ts'
 import { lookOf } from '../../components/groups.tsx'
@@ -29,17 +30,18 @@ export function Leaders({ group }: { readonly group: string }): ReactNode {
               <span className="absolute top-5 bottom-0 left-[8.5px] w-0.5" style={{ background: colour }} />
             )}
             <span
-              className="flex size-[19px] shrink-0 items-center justify-center rounded-full border-2 font-semibold text-label"
+              className="m-[3px] size-[13px] shrink-0 rounded-full border-2"
               style={{
                 borderColor: colour,
-                ...(toMs >= shownMs ? { background: colour, color: 'var(--paper)' } : { color: colour }),
+                ...(toMs >= shownMs && { background: colour }),
               }}
-            >
-              {Number.parseInt(ballot ?? '', 10) || ''}
-            </span>
+            />
             <span>
               <span className="font-semibold">{node}</span>{' '}
-              <span className="text-ink2">{timeOfDay(fromMs)}</span>
+              <span className="text-ink2">
+                {timeOfDay(fromMs)}
+                {ballot !== undefined && `, ${termLabel(ballot)}`}
+              </span>
               <span className="block text-ink2">{past && whyOf(past, group, fromMs)}</span>
             </span>
           </li>
@@ -50,7 +52,8 @@ export function Leaders({ group }: { readonly group: string }): ReactNode {
 }
 
 function whyOf({ events }: PastView, group: string, fromMs: number): string | undefined {
-  return Object.values(events).find(({ mark, groups, atMs }) => {
-    return mark === 'leads' && groups?.includes(group) === true && Math.abs(atMs - fromMs) < sameMs
-  })?.why
+  const distance = ({ atMs }: { readonly atMs: number }): number => Math.abs(atMs - fromMs)
+  return Object.values(events)
+    .filter(event => event.mark === 'leads' && event.groups?.includes(group) && distance(event) < sameMs)
+    .sort((one, other) => distance(one) - distance(other))[0]?.why
 }

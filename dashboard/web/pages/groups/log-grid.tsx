@@ -126,17 +126,17 @@ function Ballots({ log, slots }: BallotProps): ReactNode {
     else runs.push({ ballot, from: index, to: index })
   }
   return runs.map(({ ballot, from, to }, place) => {
-    const [number, node] = ballot.split('.')
+    const [round, node] = ballot.split('.')
     const isNow = place === runs.length - 1
     return (
       <span
         key={`${ballot} ${from}`}
-        title={`${termLabel(ballot)}, ${node}`}
+        title={`Proposed by ${node} in ${termLabel(ballot)}`}
         className={`truncate border-b pb-0.5 text-label ${isNow ? 'border-ink font-semibold' : 'border-edge text-ink2'}`}
         style={{ gridRow: 1, gridColumn: `${from + 2} / ${to + 3}` }}
       >
         {/* There is no room for more above a single slot. */}
-        {to - from < 2 ? number : `${termLabel(ballot)}, ${node} ${isNow ? 'is leader' : 'was leader'}`}
+        {to - from < 2 ? `${round}.${node}` : `${termLabel(ballot)}, led by ${node}`}
       </span>
     )
   })

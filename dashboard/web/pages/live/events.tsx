@@ -119,7 +119,7 @@ function Outages({ outages = {} }: { readonly outages: PastView['outages'] }): R
   const all = Object.values(outages).sort((one, other) => other.fromMs - one.fromMs)
   return (
     <>
-      {all.slice(0, maxOutages).map(({ fromMs, title, cause, isOngoing }) => (
+      {all.slice(0, maxOutages).map(({ fromMs, outageFromMs = fromMs, title, cause, isOngoing }) => (
         <Link
           key={fromMs}
           to="/incidents"
@@ -127,7 +127,7 @@ function Outages({ outages = {} }: { readonly outages: PastView['outages'] }): R
           title={cause}
           className="flex items-center gap-3 border-rule border-b py-1 hover:bg-wash"
         >
-          <span className="w-14 shrink-0 text-ink2">{timeOfDay(fromMs)}</span>
+          <span className="w-14 shrink-0 text-ink2">{timeOfDay(outageFromMs)}</span>
           <Sign level="bad" />
           <span className="font-semibold underline underline-offset-2">{title}</span>
           <span className="ml-auto text-ink2">{isOngoing ? 'ongoing' : 'resolved'}</span>

@@ -38,9 +38,10 @@ export function Live(): ReactNode {
     <TryIt overview={overview} order={order} ordered={follow} />
   )
   return (
-    <div className="grid min-h-full grid-cols-1 gap-x-16 px-6 min-[1210px]:grid-rows-[auto_minmax(0,1fr)] min-[1210px]:grid-cols-[minmax(0,1fr)_416px]">
+    <div className="grid min-h-full grid-cols-1 gap-x-16 px-6 min-[1210px]:grid-rows-[auto_auto_minmax(0,1fr)] min-[1210px]:grid-cols-[minmax(0,1fr)_416px]">
       <VerdictHead overview={overview} />
-      <div className="pt-4 pb-4 min-[1210px]:pb-2">
+      {/* This and the map share the middle row, so that a long remedy does not push the map down. */}
+      <div className="pt-4 pb-4 min-[1210px]:row-span-2 min-[1210px]:pb-2">
         {silence !== undefined && commandLine?.canStart === true ? (
           <StartAgain overview={overview} />
         ) : verdict.level === 'fine' ? (
@@ -50,7 +51,7 @@ export function Live(): ReactNode {
         )}
       </div>
       <div
-        className={`relative flex min-h-[380px] flex-col min-[1210px]:min-h-[348px] pt-2 pb-3 ${silence === undefined ? '' : 'opacity-60'}`}
+        className={`relative flex min-h-[380px] flex-col min-[1210px]:row-span-2 min-[1210px]:min-h-[348px] pt-2 pb-3 ${silence === undefined ? '' : 'opacity-60'}`}
       >
         <MapOrMatrix overview={overview} order={order} />
         {Object.keys(overview.nodes).length > maxDetailedNodes ? (

@@ -1,5 +1,5 @@
 /** The page of one node: its process, history, replicas, links and log, and finally fault injection. */
-import type { NodeView, Overview } from '@synod/cluster/overview'
+import type { Overview } from '@synod/cluster/overview'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { NodeLog } from '../../../server/nodes/monitor.ts'
@@ -14,7 +14,7 @@ import { useWhyNoFault } from '../../feed/access.ts'
 import { useView } from '../../feed/index.ts'
 import { useTimeSelection } from '../../time-selection/selection.ts'
 import { nodeItems } from '../live/map/items.ts'
-import { Condition, othersIn } from '../live/map/node-box.tsx'
+import { Condition } from '../live/map/node-box.tsx'
 import { Activities } from './activities.tsx'
 import { bytesText, dateTimeText, percentText, unknown, uptimeText } from './format.ts'
 import { History } from './history.tsx'
@@ -30,7 +30,7 @@ export function NodePage(props: NodeProps): ReactNode {
       <section aria-label="Process">
         <div className="flex flex-wrap items-baseline gap-x-4 wrap-anywhere">
           <h1 className="text-title">Node {id}</h1>
-          <NodeState node={node} overview={overview} />
+          <NodeState id={id} overview={overview} />
           <span className="font-code text-ink2">{node.url}</span>
           <Link
             to="/actors/{-$node}/{-$type}/{-$name}"
@@ -67,14 +67,8 @@ export function NodePage(props: NodeProps): ReactNode {
   )
 }
 
-export function NodeState({
-  node,
-  overview,
-}: {
-  readonly node: NodeView
-  readonly overview: Overview
-}): ReactNode {
-  return <Condition node={node} others={othersIn(overview)} healthy={<span>ready</span>} />
+export function NodeState({ id, overview }: { readonly id: string; readonly overview: Overview }): ReactNode {
+  return <Condition overview={overview} id={id} healthy={<span>ready</span>} />
 }
 
 function Summary({ process }: { readonly process: NodeProcess }): ReactNode {

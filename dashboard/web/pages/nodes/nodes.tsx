@@ -55,7 +55,7 @@ function NodeList({ overview }: { readonly overview: Overview }): ReactNode {
   const news = useView('nodes')
   const columns: readonly Column<Row>[] = [
     { head: 'Node', cell: ({ id }) => <NodeLink node={id} /> },
-    { head: 'State', cell: ({ node }) => <NodeState node={node} overview={overview} /> },
+    { head: 'State', cell: ({ id }) => <NodeState id={id} overview={overview} /> },
     ...(Object.values(overview.nodes).some(node => node.readReplica) ? [roleColumn] : []),
     { head: 'Version', cell: row => row.release ?? unknown, className: wideOnly },
     { head: 'Uptime', cell: row => uptimeText(row.uptimeMs), align: 'right', className: wideOnly },

@@ -1,12 +1,8 @@
 /** What can be done to a node or a link: the items of their menus. */
-import type { FaultOrderInput, LinkView, NodeView, Overview } from '@synod/cluster/overview'
+import { type FaultOrderInput, isDown, type LinkView, type Overview } from '@synod/cluster/overview'
 import { useNavigate } from '@tanstack/react-router'
 import type { Item } from '../../../components/menu.tsx'
 import { act } from '../../../feed/index.ts'
-
-/** A node that others hear works, although it does not answer this page. */
-export const isDown = ({ state, hears }: NodeView) =>
-  !['ready', 'starting'].includes(state) && !(state === 'silent' && hears > 0)
 
 /** Enough for a leader to hand over. */
 const slowDiskMs = 200
@@ -21,12 +17,12 @@ export function useDetailsItem(): (node: string) => Item {
 }
 
 /** The most disruptive fault is last. */
-export function nodeItems({ nodes }: Overview, node: string): readonly Item[] {
-  const view = nodes[node]
+export function nodeItems(overview: Overview, node: string): readonly Item[] {
+  const view = overview.nodes[node]
   const kill = item('Kill', { kind: 'kill', node })
   const restart = item('Restart', { kind: 'restart', node })
   if (view?.state === 'paused') return [item('Resume', { kind: 'resume', node }), kill]
-  if (view === undefined || isDown(view)) return [restart]
+  if (isDown(overview, node)) return [restart]
   const slow = item(`Add ${slowDiskMs} ms of disk latency`, { kind: 'slow-disk', node, delayMs: slowDiskMs })
   return [slow, item('Pause', { kind: 'pause', node }), restart, kill]
 }

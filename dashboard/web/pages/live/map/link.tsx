@@ -152,15 +152,40 @@ function shift({ x, y }: Point): string {
   return `${part(Math.abs(x) < 0.3 ? 0 : Math.sign(x))}, ${part(Math.abs(y) < 0.3 ? 0 : Math.sign(y))}`
 }
 
+const jumpMs = 10
+
 function Rates({ link, isWide }: { readonly link: LinkView; readonly isWide: boolean }): ReactNode {
-  const rttMs = useSmoothed(link.rttMs ?? 0)
+  const smoothedMs = useSmoothed(link.rttMs ?? 0)
+  // An average would show round trips that no message had, for seconds after a delay starts or ends.
+  const rttMs = Math.abs(smoothedMs - (link.rttMs ?? 0)) > jumpMs ? (link.rttMs ?? 0) : smoothedMs
+  const impairment = impairmentText(link)
   const messages = useSmoothed(link.messagesPerSecond)
   return (
     <>
-      {link.rttMs !== undefined && <span className="font-semibold">{durationText(rttMs)}</span>}
-      <span className={`text-ink2 ${isWide ? 'ml-2' : 'block'}`}>{digits(messages)} msg/s</span>
+      {link.rttMs !== undefined && (
+        <span className={`font-semibold ${link.isDelayed ? 'text-warntext' : ''}`}>
+          {durationText(rttMs)}
+        </span>
+      )}
+      <span className={`text-ink2 ${isWide || impairment !== '' ? 'ml-2' : 'block'}`}>
+        {digits(messages)} msg/s
+      </span>
+      {impairment !== '' && (
+        <span className={`block font-semibold ${link.loss ? 'text-bad' : 'text-warntext'}`}>
+          {impairment}
+        </span>
+      )}
     </>
   )
+}
+
+/** `30% lost toward n3`. Empty if no fault drops messages, or affects only some types. */
+export function impairmentText({ loss = {}, faultyTypes = [] }: LinkView): string {
+  const byShare = Map.groupBy(Object.entries(loss), ([, share]) => Number((share * 100).toPrecision(3)))
+  const losses = [...byShare].map(([percent, receivers]) =>
+    receivers.length === 2 ? `${percent}% lost` : `${percent}% lost toward ${receivers[0]?.[0]}`,
+  )
+  return [...losses, ...faultyTypes.map(type => `fault on ${type}`)].join(', ')
 }
 
 export function Trouble({ link, atMs }: { readonly link: LinkView; readonly atMs: number }): ReactNode {

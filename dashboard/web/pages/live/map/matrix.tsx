@@ -5,7 +5,8 @@ import { Menu } from '../../../components/menu.tsx'
 import { durationText } from '../../../components/numbers.ts'
 import { useWhyNoFault } from '../../../feed/access.ts'
 import { linkItems, nodeItems, useDetailsItem } from './items.ts'
-import { Condition, othersIn } from './node-box.tsx'
+import { impairmentText } from './link.tsx'
+import { Condition } from './node-box.tsx'
 
 interface Props {
   readonly overview: Overview
@@ -42,7 +43,7 @@ export function Matrix({ overview }: Props): ReactNode {
                   className="flex h-6 w-full items-center gap-3 hover:bg-wash"
                 >
                   <span className="font-semibold">{id}</span>
-                  <Condition node={node} others={othersIn(overview)} />
+                  <Condition overview={overview} id={id} />
                 </Menu>
               </th>
               {nodes.map(([other]) => (
@@ -63,14 +64,16 @@ function Cell({ overview, ends }: Props & { readonly ends: readonly [string, str
   const link = Object.values(overview.links).find(({ between }) => ends.every(end => between.includes(end)))
   if (ends[0] === ends[1] || link === undefined) return null
   const { cut, silent, rttMs } = link
-  const words =
-    cut !== undefined ? 'cut' : silent || rttMs === undefined ? 'no response' : durationText(rttMs)
+  const impairment = impairmentText(link)
+  const figures = [rttMs === undefined ? '' : durationText(rttMs), impairment].filter(Boolean).join(', ')
+  const words = cut !== undefined ? 'cut' : silent || figures === '' ? 'no response' : figures
+  const isImpaired = impairment !== '' || link.isDelayed
   return (
     <Menu
       label={`Link between ${ends.join(' and ')}: ${words}`}
       items={linkItems(link)}
       why={why}
-      className={`h-6 px-1 hover:bg-wash ${cut === undefined ? '' : 'font-semibold text-bad'}`}
+      className={`h-6 whitespace-nowrap px-1 hover:bg-wash ${cut !== undefined ? 'font-semibold text-bad' : isImpaired ? 'text-warntext' : ''}`}
     >
       {words}
     </Menu>

@@ -1,5 +1,5 @@
 /** A node: its state, and the groups that it leads or follows. Its menu opens its page, or injects a fault. */
-import { isAside, type NodeView, type Overview } from '@synod/cluster/overview'
+import { isAside, isDown, type NodeView, type Overview } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
 import { GroupDot, type Role } from '../../../components/groups.tsx'
 import { Menu } from '../../../components/menu.tsx'
@@ -7,10 +7,10 @@ import { counted, digits, durationText } from '../../../components/numbers.ts'
 import { useWhyNoFault } from '../../../feed/access.ts'
 import { useSmoothed } from '../../../hooks/smoothed.ts'
 import { compactSize, type Point, type Size } from './geometry.ts'
-import { isDown, nodeItems, useDetailsItem } from './items.ts'
+import { nodeItems, useDetailsItem } from './items.ts'
 
 /** Room for `directory` and `no leader`. */
-const width = 156
+const width = 168
 const mostGroups = 5
 
 /** `isSmall`: only the groups that the node leads are listed. */
@@ -33,6 +33,7 @@ export function NodeBox({ overview, id, at, size, isSmall }: Props): ReactNode {
   const why = useWhyNoFault(overview.faultsAllowed)
   const node = overview.nodes[id]
   if (node === undefined) return null
+  const down = isDown(overview, id)
   return (
     <Menu
       label={`Node ${id}, ${node.state}`}
@@ -41,15 +42,15 @@ export function NodeBox({ overview, id, at, size, isSmall }: Props): ReactNode {
       why={why}
       style={{ left: at.x - size.width / 2, top: at.y - size.height / 2, ...size }}
       className={`absolute flex flex-col rounded-node border-[1.5px] bg-paper text-left hover:bg-wash ${
-        isAside(node) ? 'border-ink3 border-dashed' : isDown(node) ? 'border-bad border-dashed' : 'border-ink'
+        isAside(node) ? 'border-ink3 border-dashed' : down ? 'border-bad border-dashed' : 'border-ink'
       }`}
     >
       <span className="flex w-full flex-wrap items-baseline justify-between gap-x-1 whitespace-nowrap px-2.5 pt-1.5">
         <span className="truncate font-semibold text-figure">{id}</span>
-        <Condition node={node} others={othersIn(overview)} {...(!isSmall && { healthy: null })} />
+        <Condition overview={overview} id={id} {...(!isSmall && { healthy: null })} />
       </span>
-      {isDown(node) ? (
-        <Down node={node} atMs={overview.atMs} isSmall={isSmall} />
+      {down ? (
+        <Down node={node} overview={overview} isSmall={isSmall} />
       ) : node.readReplica ? (
         <>
           <span className="px-2.5 text-ink2 leading-4">
@@ -75,7 +76,7 @@ export function NodeBox({ overview, id, at, size, isSmall }: Props): ReactNode {
 }
 
 /** How many others a node should hear. */
-export function othersIn({ nodes }: Overview): number {
+function othersIn({ nodes }: Overview): number {
   return Object.values(nodes).filter(node => !isAside(node)).length - 1
 }
 
@@ -83,25 +84,28 @@ const changes = { joins: 'joining', leaves: 'draining', left: 'removed' } as con
 const slowLabels = { disk: 'slow disk', 'event loop': 'slow loop' } as const
 
 interface ConditionProps {
-  readonly node: NodeView
-  readonly others: number
+  readonly overview: Overview
+  readonly id: string
   /** Shown if nothing is wrong. Default: the request rate. */
   readonly healthy?: ReactNode
 }
 
 /** The worst that is true of the node. */
-export function Condition({
-  node,
-  others,
-  healthy = <Clients node={node} isShort />,
-}: ConditionProps): ReactNode {
+export function Condition({ overview, id, healthy }: ConditionProps): ReactNode {
+  const node = overview.nodes[id]
+  if (node === undefined) return null
+  const others = othersIn(overview)
   const { state, hears, slowSinceMs, slowCause, slowReason, behindSinceMs, change } = node
   if (change !== undefined && (isAside(node) || state === 'ready'))
     return <span className="text-ink2">{changes[change]}</span>
-  if (isDown(node)) return <span className="text-bad">{state}</span>
   if (state !== 'ready')
-    return <span className="text-warntext">{state === 'silent' ? 'no response' : state}</span>
-  if (others > 0 && hears === 0) return <span className="text-bad">isolated</span>
+    return (
+      <span className={isDown(overview, id) ? 'text-bad' : 'text-warntext'}>
+        {state === 'silent' ? 'no response' : state}
+      </span>
+    )
+  const hasRunningPeer = Object.keys(overview.nodes).some(other => other !== id && !isDown(overview, other))
+  if (others > 0 && hears === 0 && hasRunningPeer) return <span className="text-bad">isolated</span>
   if (hears < others)
     return (
       <span
@@ -116,10 +120,10 @@ export function Condition({
       </span>
     )
   if (behindSinceMs !== undefined) return <span className="text-warntext">lagging</span>
-  return healthy
+  return healthy === undefined ? <Clients node={node} isShort /> : healthy
 }
 
-/** What its clients got in the last second. `isShort`: only the worst. */
+/** What its clients got in the last second: the two worst figures, or one if `isShort`. The tooltip has all. */
 function Clients({
   node,
   isShort = false,
@@ -145,15 +149,19 @@ function Clients({
   ].filter(part => part !== false)
   if (isShort) return parts[0]
   return (
-    <span className="mt-auto flex justify-between px-2.5 pb-1 text-ink2" title={whyRefused(node)}>
-      {parts.toReversed()}
+    <span
+      className="mt-auto flex justify-between gap-1 overflow-hidden whitespace-nowrap px-2.5 pb-1 text-ink2"
+      title={whyRefused(node)}
+    >
+      {parts.slice(0, 2).toReversed()}
     </span>
   )
 }
 
 function whyRefused({ clients = {} }: NodeView): string {
-  const { overloaded = 0, unavailable = 0, unknown = 0, late = 0 } = clients
+  const { served = 0, overloaded = 0, unavailable = 0, unknown = 0, late = 0 } = clients
   return [
+    `${served}/s served`,
     ...(overloaded > 0 ? [`${overloaded}/s rejected: overloaded (503)`] : []),
     ...(unavailable > 0
       ? [`${unavailable}/s rejected: no leader, no quorum or no free space (503, 507)`]
@@ -165,16 +173,18 @@ function whyRefused({ clients = {} }: NodeView): string {
 
 function Down({
   node: { sinceMs, state },
-  atMs,
+  overview: { atMs, nodes },
   isSmall,
 }: {
   readonly node: NodeView
-  readonly atMs: number
+  readonly overview: Overview
   readonly isSmall: boolean
 }): ReactNode {
   const seconds = sinceMs === undefined ? undefined : Math.floor((atMs - sinceMs) / 1_000)
   const since = seconds === undefined ? '' : ` for ${durationText(Math.max(0, seconds) * 1_000)}`
-  const words = `${state === 'paused' ? 'paused' : 'down'}${since}`
+  // [OV24] If no node responds, the dashboard may be the one that is cut off.
+  const isUnconfirmed = state === 'silent' && !Object.values(nodes).some(other => other.state === 'ready')
+  const words = `${state === 'paused' ? 'paused' : isUnconfirmed ? 'silent' : 'down'}${since}`
   if (isSmall) return <span className="px-2.5">{words}</span>
   return (
     <span className="hatched m-1.5 flex flex-1 items-center justify-center">

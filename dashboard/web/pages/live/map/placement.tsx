@@ -1,9 +1,8 @@
 /** Which nodes replicate each group, and which shards the group stores. A compact map has no room for this. */
-import type { Overview } from '@synod/cluster/overview'
+import { isDown, type Overview } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
 import { GroupDot } from '../../../components/groups.tsx'
 import { GroupLink, ShardsOf } from '../../nodes/group-cells.tsx'
-import { isDown } from './items.ts'
 import { partsOf } from './node-box.tsx'
 
 const roleNames = { leads: 'leader', follows: 'follower', votes: 'voter' } as const
@@ -11,7 +10,7 @@ const roleNames = { leads: 'leader', follows: 'follower', votes: 'voter' } as co
 export function Placement({ overview }: { readonly overview: Overview }): ReactNode {
   const nodes = Object.entries(overview.nodes)
     .toSorted(([, one], [, other]) => one.place - other.place)
-    .map(([id, node]) => ({ id, down: isDown(node), parts: partsOf(overview, id) }))
+    .map(([id]) => ({ id, down: isDown(overview, id), parts: partsOf(overview, id) }))
   return (
     <div className="min-w-0 grow basis-80 overflow-x-auto">
       <table aria-label="Replica placement" className="w-full text-left">

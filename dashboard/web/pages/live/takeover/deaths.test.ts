@@ -34,6 +34,15 @@ test('all groups of a dead node are one takeover, and a lead that was handed ove
   expect([from < 5_000, to > 5_024, to - from]).toEqual([true, true, 100])
 })
 
+test('a failover names the candidate that kept the leadership', () => {
+  const leads = {
+    a: lead('orders.0', 'n1', 0, died),
+    b: { ...lead('orders.0', 'n2', 5_015, { toMs: 5_020, end: 'moved' }), ballot: '2.n2.1-a' },
+    c: { ...lead('orders.0', 'n3', 5_024), ballot: '2.n3.1-a' },
+  }
+  expect(deathsIn({ leads, groups }).map(deathWords)).toEqual(['n1 failed. Failover to n3 took 24 ms.'])
+})
+
 test('nothing counts as not lost before it was proved', () => {
   const refused = [0, 0, 0, 0, 0, 3, 0, 9]
   const past = { chunks: { 0: { refused } }, chunkSteps: 32, stepMs: 1_000 } as never
@@ -45,7 +54,7 @@ test('nothing counts as not lost before it was proved', () => {
   expect(cost(5_010)).toBe(cost(undefined))
   expect(cost(20_000)).toBe('0 orders lost, 3 requests failed.')
   expect(cost(20_000, 2)).toBe('0 orders lost, 5 requests failed.')
-  expect(cost(20_000, 0, 1_000)).toBe('0 orders lost, no requests failed.')
+  expect(cost(20_000, 0, 1_000)).toBe('0 orders lost, no requests in progress failed.')
   // The recording of the dead node is gone.
   expect(cost(20_000, undefined, 1_000)).toBe('0 orders lost.')
 })

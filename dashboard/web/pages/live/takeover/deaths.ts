@@ -20,7 +20,10 @@ const togetherMs = 2_000
 /** The newest last. */
 export function deathsIn(past: Pick<PastView, 'leads' | 'groups'>): readonly Death[] {
   const found: Death[] = []
-  for (const { node, from, fromMs, toMs, groups, isDeath } of takeOversIn(past)) {
+  for (const { node, from, fromMs, toMs, groups, isDeath } of takeOversIn({
+    ...past,
+    leads: winners(past.leads),
+  })) {
     if (!isDeath) continue
     const last = found.at(-1)
     const own: Death = { node: from, heirs: [node], groups, fromMs, toMs }
@@ -36,6 +39,19 @@ export function deathsIn(past: Pick<PastView, 'leads' | 'groups'>): readonly Dea
     }
   }
   return found
+}
+
+/** Two candidates can win the same round in quick succession. The failover ends with the second one. */
+function winners(leads: PastView['leads']): PastView['leads'] {
+  const all = Object.entries(leads)
+  const round = (ballot = ''): number => Number.parseInt(ballot, 10)
+  const kept = all.filter(([, lead]) =>
+    all.every(([, next]) => {
+      const isRival = next.group === lead.group && round(next.ballot) === round(lead.ballot)
+      return !isRival || next.fromMs <= lead.fromMs || next.fromMs > lead.fromMs + togetherMs
+    }),
+  )
+  return Object.fromEntries(kept)
 }
 
 /** `n1 failed. Failover to n2 took 15 ms.` */
@@ -64,7 +80,11 @@ export function costWords(
   const isProved = (proof?.atMs ?? 0) > toMs && proof?.violatedMs === undefined
   const count = refused + (unanswered ?? 0)
   const asked =
-    count > 0 ? `${counted(count, 'request')} failed` : unanswered === 0 ? 'no requests failed' : undefined
+    count > 0
+      ? `${counted(count, 'request')} failed`
+      : unanswered === 0
+        ? 'no requests in progress failed'
+        : undefined
   const lost = isShop ? '0 orders lost' : 'No data lost'
   if (isProved) return `${asked === undefined ? lost : `${lost}, ${asked}`}.`
   const first = asked === undefined ? '' : `${asked.replace('no', 'No')}. `

@@ -16,6 +16,11 @@ export function periodOf({
   return { fromMs, toMs }
 }
 
+/** The inverse of `periodOf`, because JSON has no infinity. */
+export function openPeriodOf({ fromMs, toMs }: Period): { readonly fromMs: number; readonly toMs?: number } {
+  return toMs === forever ? { fromMs } : { fromMs, toMs }
+}
+
 export function overlaps(one: Period, other: Period): boolean {
   return one.fromMs < other.toMs && other.fromMs < one.toMs
 }

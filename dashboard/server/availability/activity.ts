@@ -1,6 +1,6 @@
 /** Condenses one node's per-second records: when it ran, which peers it could not reach, and which requests failed. */
 import type { EventLogNote } from '@synod/cluster/recording'
-import { countsBy, type FailureCounts, totalOf } from './incident.ts'
+import { countsBy, type FailureCounts, totalOf } from '../incidents/incident.ts'
 
 /** A node writes a record every second. A busy machine may delay it up to this. */
 export const maxRecordGapMs = 3_000

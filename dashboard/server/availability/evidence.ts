@@ -1,0 +1,42 @@
+/** What is known about availability: the event logs for the past, and the overview for the present. */
+import { isDown, type Overview } from '@synod/cluster/overview'
+import type { ClusterHistory } from '@synod/cluster/recording'
+import type { Cluster } from '../cluster/cluster.ts'
+import type { EventLogs } from '../history/event-logs.ts'
+import type { NodeActivity } from './activity.ts'
+
+export interface Evidence {
+  /** The logs were read after this time. */
+  readonly nowMs: number
+  readonly past: ClusterHistory
+  /** Earlier events have been dropped from `past`. */
+  readonly horizonMs: number
+  readonly activity: ReadonlyMap<string, NodeActivity>
+  /** The current members of each group. */
+  readonly groups: Readonly<Record<string, readonly string[]>>
+  /** The current nodes, without decommissioned ones, and whether each is up according to the overview. */
+  readonly nodes: Readonly<Record<string, boolean>>
+  /** The logs have no per-second samples, as those of a simulation, so a gap in them means nothing. */
+  readonly isLineless?: boolean
+}
+
+/** `read`: `readAll` waits for a node that hangs, and `poll` does not. */
+export async function gatherEvidence(
+  overview: Overview,
+  { cluster, eventLogs }: { readonly cluster: Cluster; readonly eventLogs: EventLogs },
+  read: 'poll' | 'readAll' = 'poll',
+): Promise<Evidence> {
+  const { nowMs, saved } = cluster
+  const nodes = Object.entries(overview.nodes)
+  const past = await eventLogs[read](nodes.map(([id, { url }]) => ({ id, url })))
+  const members = nodes.filter(([, { change }]) => change !== 'left')
+  return {
+    nowMs,
+    past,
+    horizonMs: eventLogs.horizonMs,
+    activity: eventLogs.activity,
+    groups: Object.fromEntries(Object.entries(overview.groups).map(([id, { members }]) => [id, members])),
+    nodes: Object.fromEntries(members.map(([id]) => [id, saved !== undefined || !isDown(overview, id)])),
+    isLineless: saved?.isLineless ?? false,
+  }
+}
