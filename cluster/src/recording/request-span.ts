@@ -11,10 +11,12 @@ const failures: ReadonlySet<string> = new Set([
   'unknown',
   'outcome-unknown',
   'overloaded',
+  'insufficient-storage',
   'internal-error',
 ])
 
-export function isServerError({ status, outcome }: Requested): boolean {
+/** Whether the cluster failed to serve the request, unlike one that it rejected as invalid. */
+export function isServerError({ status, outcome }: Pick<Requested, 'status' | 'outcome'>): boolean {
   return status === 0 ? failures.has(outcome) : status >= 500
 }
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { availabilityOf } from './availability.ts'
 import { evidenceOf, healthy, ids, launcher, leads, note, restarts, runs } from './evidence.fixture.ts'
+import { isKnownDown } from './evidence.ts'
 import { forever, lengthOf } from './periods.ts'
 
 const derive = (...args: Parameters<typeof evidenceOf>) => availabilityOf(evidenceOf(...args))
@@ -69,4 +70,15 @@ test('[AV5] a fault ends without a later record, and a rule ends with its node',
   expect(derive([runs('n3', 1, 20), rule, restarts('n3', 50)]).history.faults).toMatchObject([
     { node: 'n3', text: 'messages are dropped', toMs: 21_000 },
   ])
+})
+
+test('[AV6] nodes that only the dashboard cannot reach are not down', () => {
+  const isN1Down = (n1: object, n2: object) =>
+    isKnownDown({ nodes: { n1, n2 }, links: { 'n1-n2': { silent: true } } } as never, 'n1')
+  const silent = { state: 'silent' }
+  expect(isN1Down(silent, silent)).toBe(false)
+  expect(isN1Down({ ...silent, rejects: 'connection' }, silent)).toBe(true)
+  expect(isN1Down({ state: 'killed' }, silent)).toBe(true)
+  expect(isN1Down({ ...silent, place: 0 }, { state: 'ready', place: 1 })).toBe(true)
+  expect(outageMs(derive(ids.map(id => runs(id, 1, 50))))).toBe(0)
 })

@@ -36,7 +36,14 @@ export async function gatherEvidence(
     horizonMs: eventLogs.horizonMs,
     activity: eventLogs.activity,
     groups: Object.fromEntries(Object.entries(overview.groups).map(([id, { members }]) => [id, members])),
-    nodes: Object.fromEntries(members.map(([id]) => [id, saved !== undefined || !isDown(overview, id)])),
+    nodes: Object.fromEntries(members.map(([id]) => [id, saved !== undefined || !isKnownDown(overview, id)])),
     isLineless: saved?.isLineless ?? false,
   }
+}
+
+/** [AV6] If no node responds, the dashboard may be the one that is cut off. A refused connection is evidence, and a timeout is not. */
+export function isKnownDown(overview: Pick<Overview, 'nodes' | 'links'>, id: string): boolean {
+  const { state, rejects } = overview.nodes[id] ?? {}
+  const hasWitness = Object.values(overview.nodes).some(node => node.state === 'ready')
+  return isDown(overview, id) && (state !== 'silent' || hasWitness || rejects === 'connection')
 }

@@ -31,7 +31,8 @@ export class ProgressFile {
 
   write(nodes: Readonly<Record<string, Progress>>): void {
     const untilMs = Date.now()
-    if (isDeepStrictEqual(nodes, this.#written.nodes) && Math.abs(untilMs - this.#written.atMs) < rewriteMs) return
+    if (isDeepStrictEqual(nodes, this.#written.nodes) && Math.abs(untilMs - this.#written.atMs) < rewriteMs)
+      return
     this.#written = { nodes, atMs: untilMs }
     try {
       writeFileSync(`${this.#path}.0`, JSON.stringify({ untilMs, nodes }), { mode: 0o600 })

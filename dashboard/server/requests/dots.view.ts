@@ -1,7 +1,8 @@
 /** Every request of some time as a dot: when it arrived, and how long it took. */
+
+import { isServerError } from '@synod/cluster/recording'
 import { z } from 'zod'
 import { Unreadable, view } from '../views/view.ts'
-import { isServerError } from './server-error.ts'
 import { thinned } from './thinned.ts'
 
 export interface DotsView {

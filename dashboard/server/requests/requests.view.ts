@@ -1,9 +1,9 @@
 /** The requests of some time, the longest first. */
 import { outcomeOf } from '@synod/cluster/cli'
+import { isServerError } from '@synod/cluster/recording'
 import { z } from 'zod'
 import { nameOfRequest } from '../../shared/request-names.ts'
 import { view } from '../views/view.ts'
-import { isServerError } from './server-error.ts'
 
 export interface RequestRow {
   readonly trace: string
