@@ -73,6 +73,7 @@ test.each([1, 2, 3, 4, 5])(
         launcher: undefined,
         dashboard: '',
         token: () => '',
+        onError: expect.unreachable,
         progress,
         fromMs: 0,
       })
@@ -95,9 +96,17 @@ test.each([1, 2, 3, 4, 5])(
   },
 )
 
-test('[CT3, CT7] a node is followed into a new folder, and a purge counts as a gap', async () => {
+test('[CT3, CT7] a node is followed into a new folder, which like a purge counts as a gap', async () => {
   const { state, respond, restart, url } = await node()
-  const options = { id: 'n1', url, launcher: undefined, dashboard: '', token: () => '', fromMs: 0 }
+  const options = {
+    id: 'n1',
+    url,
+    launcher: undefined,
+    dashboard: '',
+    token: () => '',
+    fromMs: 0,
+    onError: expect.unreachable,
+  }
   const reader = new NodeRecordings({ ...options, progress: undefined })
   const read = async (count: number) => {
     respond(count)
@@ -108,10 +117,10 @@ test('[CT3, CT7] a node is followed into a new folder, and a purge counts as a g
   }
   await read(20)
   restart(true)
-  expect([await read(30), reader.missedBlocks]).toEqual([30, 0])
+  expect([await read(30), reader.missedBlocks]).toEqual([30, 1])
   respond(2)
   await state.recordings.purge()
-  expect([await read(3), reader.missedBlocks]).toEqual([3, 1])
+  expect([await read(3), reader.missedBlocks]).toEqual([3, 2])
 })
 
 async function collectAll(url: string, isExported: (request: Requested) => boolean) {

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { availabilityOf } from './availability.ts'
 import { evidenceOf, healthy, ids, launcher, leads, note, restarts, runs } from './evidence.fixture.ts'
-import { isKnownDown } from './evidence.ts'
 import { forever, lengthOf } from './periods.ts'
 
 const derive = (...args: Parameters<typeof evidenceOf>) => availabilityOf(evidenceOf(...args))
@@ -72,13 +71,17 @@ test('[AV5] a fault ends without a later record, and a rule ends with its node',
   ])
 })
 
-test('[AV6] nodes that only the dashboard cannot reach are not down', () => {
-  const isN1Down = (n1: object, n2: object) =>
-    isKnownDown({ nodes: { n1, n2 }, links: { 'n1-n2': { silent: true } } } as never, 'n1')
-  const silent = { state: 'silent' }
-  expect(isN1Down(silent, silent)).toBe(false)
-  expect(isN1Down({ ...silent, rejects: 'connection' }, silent)).toBe(true)
-  expect(isN1Down({ state: 'killed' }, silent)).toBe(true)
-  expect(isN1Down({ ...silent, place: 0 }, { state: 'ready', place: 1 })).toBe(true)
-  expect(outageMs(derive(ids.map(id => runs(id, 1, 50))))).toBe(0)
+test('[AV6] silence is no outage, but it does not end one that a peer has reported', () => {
+  const silence = { nodes: { n1: false, n2: false, n3: false }, unconfirmed: ids }
+  expect(
+    outageMs(
+      derive(
+        ids.map(id => runs(id, 1, 50)),
+        silence,
+      ),
+    ),
+  ).toBe(0)
+  const reports = ['n1', 'n2'].map(peer => note('n3', 30.5, 'link down', { peer, byPeer: true }))
+  const { outages } = derive([runs('n1', 1, 30), runs('n2', 1, 30), runs('n3', 1, 50), reports], silence)
+  expect(outages.get('kv.0')).toEqual([{ fromMs: 30_500, toMs: forever }])
 })

@@ -68,8 +68,10 @@ function nodeAvailability(id: string, evidence: Evidence): NodeAvailability {
   const member = membershipOf(id, evidence)
   const running = activity.get(id)?.running ?? []
   const lastMs = running.at(-1)?.toMs ?? -forever
+  const missed = [...activity.keys()].flatMap(peer => unreachable(peer, id, evidence))
+  const isConfirmed = !evidence.unconfirmed?.includes(id) || missed.some(({ toMs }) => toMs > lastMs)
   // A later record shows that the node has returned since the overview was taken.
-  const isDown = nodes[id] === false && lastMs <= nowMs
+  const isDown = nodes[id] === false && isConfirmed && lastMs <= nowMs
   const recorded = isLineless ? [member] : running.map(run => (isDown ? { ...run } : extended(run, nowMs)))
   const downs = past.downs.filter(({ node }) => node === id)
   const known = union(downs.map(periodOf))
@@ -78,7 +80,6 @@ function nodeAvailability(id: string, evidence: Evidence): NodeAvailability {
     const first = failures.find(down => down.fromMs >= fromMs && down.fromMs < toMs)
     return first === undefined ? [] : [{ fromMs: first.fromMs, toMs }]
   })
-  const missed = [...activity.keys()].flatMap(peer => unreachable(peer, id, evidence))
   if (isDown) {
     const noticed = missed.filter(({ toMs }) => toMs > lastMs).map(({ fromMs }) => fromMs)
     // Without any record of the node, its peers' earlier reports may be about an earlier failure.

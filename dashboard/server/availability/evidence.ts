@@ -16,6 +16,8 @@ export interface Evidence {
   readonly groups: Readonly<Record<string, readonly string[]>>
   /** The current nodes, without decommissioned ones, and whether each is up according to the overview. */
   readonly nodes: Readonly<Record<string, boolean>>
+  /** The nodes that are down only as far as the dashboard can tell. */
+  readonly unconfirmed?: readonly string[]
   /** The logs have no per-second samples, as those of a simulation, so a gap in them means nothing. */
   readonly isLineless?: boolean
 }
@@ -36,14 +38,14 @@ export async function gatherEvidence(
     horizonMs: eventLogs.horizonMs,
     activity: eventLogs.activity,
     groups: Object.fromEntries(Object.entries(overview.groups).map(([id, { members }]) => [id, members])),
-    nodes: Object.fromEntries(members.map(([id]) => [id, saved !== undefined || !isKnownDown(overview, id)])),
+    nodes: Object.fromEntries(members.map(([id]) => [id, saved !== undefined || !isDown(overview, id)])),
+    unconfirmed: unconfirmedIn(overview),
     isLineless: saved?.isLineless ?? false,
   }
 }
 
 /** [AV6] If no node responds, the dashboard may be the one that is cut off. A refused connection is evidence, and a timeout is not. */
-export function isKnownDown(overview: Pick<Overview, 'nodes' | 'links'>, id: string): boolean {
-  const { state, rejects } = overview.nodes[id] ?? {}
-  const hasWitness = Object.values(overview.nodes).some(node => node.state === 'ready')
-  return isDown(overview, id) && (state !== 'silent' || hasWitness || rejects === 'connection')
+function unconfirmedIn({ nodes }: Overview): string[] {
+  if (Object.values(nodes).some(({ state }) => state === 'ready')) return []
+  return Object.keys(nodes).filter(id => nodes[id]?.state === 'silent' && nodes[id].rejects !== 'connection')
 }

@@ -12,7 +12,7 @@ export class RecordingReader {
   missedBlocks = 0
   /** Whether the first URL responded to the last read. */
   isFirstUrlUp = true
-  readonly #urls: readonly string[]
+  urls: readonly string[]
   readonly #adminToken: NodeToken
   readonly #isSampled: boolean
   #last: BlockReader | undefined
@@ -23,7 +23,7 @@ export class RecordingReader {
    */
   constructor(id: string, urls: readonly string[], adminToken: NodeToken, isSampled = false) {
     this.id = id
-    this.#urls = urls
+    this.urls = urls
     this.#adminToken = adminToken
     this.#isSampled = isSampled
   }
@@ -52,14 +52,14 @@ export class RecordingReader {
   }
 
   async #ask(query: Readonly<Record<string, string>>): Promise<Uint8Array | undefined> {
-    for (const address of this.#urls) {
+    for (const address of this.urls) {
       const url = new URL(address)
       for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value)
       try {
         const answer = await sendRequest(url, { token: this.#adminToken(), timeoutMs: answerWithinMs })
         if (answer.ok) {
           const bytes = new Uint8Array(await answer.arrayBuffer())
-          this.isFirstUrlUp = address === this.#urls[0]
+          this.isFirstUrlUp = address === this.urls[0]
           return bytes
         }
         await answer.body?.cancel()

@@ -67,7 +67,7 @@ const maxComplaints = 20
 
 export class Collector {
   readonly #options: CollectorOptions
-  #nodes: readonly NodeRecordings[] = []
+  readonly #nodes: NodeRecordings[] = []
   readonly #budget = new TraceBudget()
   readonly #choice = new Choice()
   readonly #builder: TraceBuilder
@@ -76,6 +76,7 @@ export class Collector {
     IncompleteReason,
     number
   >
+  readonly #startedMs = Date.now()
   readonly #stop = new AbortController()
   #running: Promise<void> | undefined
   #made = 0
@@ -144,10 +145,11 @@ export class Collector {
     const { nodes, url: dashboard, adminToken: token, launcher, resume } = this.#options
     for (const { id, url } of await nodes()) {
       const known = this.#nodes.find(node => node.id === id)
-      if (known?.url === url) continue
-      const start = { progress: known?.progress ?? resume.nodes[id], fromMs: resume.fromMs }
-      const node = new NodeRecordings({ id, url, launcher, dashboard, token, ...start })
-      this.#nodes = [...this.#nodes.filter(other => other !== known), node]
+      known?.moveTo(url)
+      if (known !== undefined) continue
+      const start = { progress: resume.nodes[id], fromMs: resume.fromMs }
+      const onError = (what: string, error: unknown): void => this.#complain(what, error)
+      this.#nodes.push(new NodeRecordings({ id, url, launcher, dashboard, token, onError, ...start }))
     }
   }
 
@@ -173,7 +175,7 @@ export class Collector {
       const isExported = this.#options.isExported(request)
       const canStore = this.#budget.canStore(request)
       // After a restart, the requests whose export was pending are read again.
-      const isStored = canStore && !this.#options.isStored(request)
+      const isStored = canStore && (endOf(request) > this.#startedMs || !this.#options.isStored(request))
       const isWhole = isExported && this.#budget.canExportWhole(request)
       if (!canStore) this.#unstored++
       if (isStored || isWhole) {

@@ -55,9 +55,10 @@ export function collect(options: CollectingOptions): Collecting {
     store: traces => store.add(sdk.toOtlp(traces.flat())),
     export: traces => exported?.add(traces),
     done(positions) {
+      const untilMs = Date.now()
       // The queue is in memory, so a new process must read the requests in it again.
-      if (exported === undefined) progress.write(positions)
-      else exported.afterQueued(() => progress.write(positions))
+      if (exported === undefined) progress.write(positions, untilMs)
+      else exported.afterQueued(() => progress.write(positions, untilMs))
     },
   })
   collector.start()

@@ -20,6 +20,7 @@ export interface NodeRecordingsOptions {
   /** Of an earlier process. Without it, reading starts at `fromMs`. */
   readonly progress: Progress | undefined
   readonly fromMs: number
+  readonly onError: (what: string, error: unknown) => void
 }
 
 export interface TimeRange {
@@ -32,23 +33,29 @@ const pollTimeoutMs = 500
 
 export class NodeRecordings {
   readonly id: string
-  readonly url: string
   /** Includes the requests that the iterators of `newRequests` have yielded. */
   progress: Progress | undefined
-  readonly #options: NodeRecordingsOptions
+  #options: NodeRecordingsOptions
   readonly #requests: RecordingReader
   readonly #archive: RecordingReader
   #poll: Promise<readonly BlockReader[] | undefined> | undefined
   #pollBeganMs = 0
-  #hasRead = false
+  /** Of the last block that was read. */
+  #sequence = Number.POSITIVE_INFINITY
 
   constructor(options: NodeRecordingsOptions) {
     this.id = options.id
-    this.url = options.url
     this.progress = options.progress
     this.#options = options
-    this.#requests = this.#reader({ file: 'requests', dashboard: options.dashboard })
-    this.#archive = this.#reader({ file: 'kept' })
+    this.#requests = new RecordingReader(options.id, [], options.token)
+    this.#archive = new RecordingReader(options.id, [], options.token)
+    this.moveTo(options.url)
+  }
+
+  moveTo(url: string): void {
+    this.#options = { ...this.#options, url }
+    this.#requests.urls = this.#urls({ file: 'requests', dashboard: this.#options.dashboard })
+    this.#archive.urls = this.#urls({ file: 'kept' })
   }
 
   /** Blocks that were overwritten or purged before they were read. */
@@ -68,13 +75,15 @@ export class NodeRecordings {
     })
     if (blocks === 'late') return []
     this.#poll = undefined
-    if (blocks === undefined) return []
-    const isFirst = !this.#hasRead
-    this.#hasRead = true
-    // The block at which the previous process stopped has been overwritten since.
-    if (isFirst && progress !== undefined && (blocks[0]?.beganMs ?? 0) > progress.blockMs)
+    const [first] = blocks ?? []
+    if (blocks === undefined || first === undefined) return []
+    // At first, and after the node's file was replaced, blocks may repeat what was read before.
+    const isRestart = isWhole(first) && first.sequence <= this.#sequence
+    this.#sequence = blocks.at(-1)?.sequence ?? 0
+    // The block at which reading stopped is gone.
+    if (isRestart && this.progress !== undefined && first.beganMs > this.progress.blockMs)
       this.#requests.missedBlocks++
-    return this.#requestsIn(blocks, isFirst)
+    return this.#requestsIn(blocks, isRestart)
   }
 
   /** The requests whose traces the node has archived since the last call. */
@@ -85,7 +94,8 @@ export class NodeRecordings {
 
   /** Undefined if neither the node nor its launcher responds. */
   records(file: 'detail' | 'kept', { fromMs, toMs }: TimeRange): Promise<readonly BlockReader[] | undefined> {
-    return this.#reader({ file, trim: 'true' }, this.#isHung).read(fromMs, toMs)
+    const urls = this.#urls({ file, trim: 'true' }).slice(this.#isHung ? 1 : 0)
+    return new RecordingReader(this.id, urls, this.#options.token).read(fromMs, toMs)
   }
 
   /** A request to a paused node would wait for its whole timeout. */
@@ -94,28 +104,39 @@ export class NodeRecordings {
     return this.#poll !== undefined && performance.now() - this.#pollBeganMs >= pollTimeoutMs
   }
 
-  *#requestsIn(blocks: readonly BlockReader[], isFirst: boolean): Iterable<Requested> {
-    const resumed = isFirst ? this.#options.progress : undefined
-    const fromMs = isFirst && resumed === undefined ? this.#options.fromMs : 0
+  *#requestsIn(blocks: readonly BlockReader[], isRestart: boolean): Iterable<Requested> {
+    const resumed = isRestart ? this.progress : undefined
+    const fromMs = isRestart && resumed === undefined ? this.#options.fromMs : 0
     for (const block of blocks) {
       const blockMs = block.beganMs
       if (resumed !== undefined && blockMs < resumed.blockMs) continue
       const known = this.progress?.blockMs === blockMs ? this.progress.requests : 0
-      // Only the first read repeats the start of a block.
-      let requests = isFirst ? 0 : known
-      for (const request of block.requests()) {
-        if (++requests <= known) continue
-        this.progress = { blockMs, requests }
-        if (request.atMs + request.tookMs >= fromMs) yield request
+      let requests = isWhole(block) ? 0 : known
+      try {
+        for (const request of block.requests()) {
+          if (++requests <= known) continue
+          this.progress = { blockMs, requests }
+          if (request.atMs + request.tookMs >= fromMs) yield request
+        }
+      } catch (error) {
+        // A power loss can leave a corrupt block, at which every restart would fail again.
+        this.#requests.missedBlocks++
+        this.#options.onError(`cannot decode the requests of ${this.id}`, error)
       }
     }
   }
 
-  #reader(query: Readonly<Record<string, string>>, skipsNode = false): RecordingReader {
-    const { id, url, launcher, token } = this.#options
+  /** The node's own URL is first. */
+  #urls(query: Readonly<Record<string, string>>): string[] {
+    const { id, url, launcher } = this.#options
     const search = new URLSearchParams(query)
-    const urls = skipsNode ? [] : [`${url}/admin/recording?${search}`]
+    const urls = [`${url}/admin/recording?${search}`]
     if (launcher !== undefined) urls.push(`${launcher}/api/recording?${search}&node=${id}`)
-    return new RecordingReader(id, urls, token)
+    return urls
   }
+}
+
+/** False if it has only the records that were added since the last read. */
+function isWhole({ end, bytes }: BlockReader): boolean {
+  return end.words * 4 === bytes
 }

@@ -29,8 +29,7 @@ export class ProgressFile {
     this.resume = { fromMs: Math.max(untilMs - firstLookBackMs, nowMs - maxLookBackMs), nodes }
   }
 
-  write(nodes: Readonly<Record<string, Progress>>): void {
-    const untilMs = Date.now()
+  write(nodes: Readonly<Record<string, Progress>>, untilMs: number): void {
     if (isDeepStrictEqual(nodes, this.#written.nodes) && Math.abs(untilMs - this.#written.atMs) < rewriteMs)
       return
     this.#written = { nodes, atMs: untilMs }
