@@ -59,12 +59,16 @@ export class ShapeReader {
     if (type.isTypeReference() && type.getTarget().isTupleType()) return this.#tuple(type)
     if (type.objectFlags & ObjectFlags.Mapped) return this.#computed(type)
     const symbol = type.getSymbol()
-    if (symbol === undefined || !isNamedType(symbol) || !isExternal(symbol)) return this.#object(type)
-    return {
-      kind: 'external',
-      name: symbol.name,
-      typeArguments: type.isTypeReference() ? this.#typeArguments(type) : [],
+    if (symbol === undefined || !isExternal(symbol)) return this.#object(type)
+    if (isNamedType(symbol)) {
+      const typeArguments = type.isTypeReference() ? this.#typeArguments(type) : []
+      return { kind: 'external', name: symbol.name, typeArguments }
     }
+    // A dependency's members can refer to packages that are not installed: `BetterAuthOptions` imports `bun:sqlite`.
+    const alias = type.getAliasSymbol()
+    if (alias === undefined || !isExternal(alias)) return this.#object(type)
+    const typeArguments = type.getAliasTypeArguments().map(argument => this.read(argument))
+    return { kind: 'external', name: alias.name, typeArguments }
   }
 
   /** A mapped type or an intersection has no members while they depend on a type parameter. */

@@ -22,7 +22,7 @@ export interface Generic {
   readonly constraint: Shape
 }
 
-/** A class or interface of the standard library or of a dependency. */
+/** A class, an interface or a named object type of the standard library or of a dependency. */
 export interface External {
   readonly kind: 'external'
   readonly name: string
