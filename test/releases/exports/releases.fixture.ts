@@ -9,7 +9,7 @@ import { readExports } from './read-exports.ts'
 import type { Exports, ObjectShape, Property } from './shape.ts'
 
 /** Oldest first. Each has a program in usage/. */
-const releases = ['cdf0ece', 'f3f364cc', 'd7cd9f5c', '686c67cb', '6d6827d0', '6908c58a'] as const
+const releases = ['cdf0ece', 'f3f364cc', 'd7cd9f5c', '686c67cb', '6d6827d0', '6908c58a', '759e6106'] as const
 export type Release = (typeof releases)[number]
 /** From this release on, wrappers and mocks of the exported types must keep compiling. */
 const firstImplemented: Release = '6908c58a'
