@@ -1,6 +1,9 @@
 /** What the clients of a released program knew when it was killed. It is packed with the folder that they wrote. */
+import type { Constraint } from '@synod/cluster/app'
 import type { JobName } from './depot.ts'
 import type { WrittenJob } from './depot-jobs.ts'
+import type { WrittenRuns } from './forum-runs.ts'
+import type { WrittenUsers } from './forum-users.ts'
 import type { ExternalCall } from './provider.ts'
 import type { StudioSettings } from './studio.ts'
 import type { WrittenFilm } from './studio-films.ts'
@@ -143,6 +146,13 @@ export interface ConfirmedByDepot {
   readonly pallet: JobName
   /** The run of `writeSchedules`. */
   readonly scheduled: JobName
+}
+
+export interface ConfirmedByForum {
+  /** Including those of Better Auth. */
+  readonly constraints: readonly Constraint[]
+  readonly runs: readonly WrittenRuns[]
+  readonly users: WrittenUsers
 }
 
 /** write-bucket.ts describes the timelines and their restore points. */

@@ -8,12 +8,14 @@ import { clusterHolds, expectWritable, startCluster } from './cluster.fixture.ts
 import {
   type ConfirmedByCluster,
   type ConfirmedByDepot,
+  type ConfirmedByForum,
   type ConfirmedByOffice,
   type ConfirmedByStudio,
   type ConfirmedByWarehouse,
   routesOf,
 } from './confirmed.ts'
 import { expectCreditedOnce, expectDepotResumes, startDepot } from './depot.fixture.ts'
+import { expectForumResumes, expectHandleTaken, startForum } from './forum.fixture.ts'
 import { expectPurchased, purchase, startOffices, stateOf } from './office.fixture.ts'
 import { addedKeyspace, movedKey } from './reconfigure.ts'
 import { checkpointed, logOnly } from './stored-files.ts'
@@ -97,6 +99,17 @@ export function testFolders(named: (kind: string) => string[]): void {
     await expectDepotResumes(depot, confirmed)
     await depot.app.verified()
   })
+
+  test.each(named('forum'))(
+    'three members keep the constraints, versions, runs and users of %s',
+    async name => {
+      const { data, confirmed } = await opened<ConfirmedByForum>(name)
+      const forum = await startForum(data, 3, { replicas: 3 })
+      await expectHandleTaken(forum.app, logOnly)
+      await expectForumResumes(forum, confirmed)
+      await forum.app.verified()
+    },
+  )
 }
 
 /** In how many stores the commands about a transaction are. They are read as bytes, so that opening changes nothing. */

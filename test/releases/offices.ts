@@ -1,4 +1,4 @@
-/** Starts the processes of the ticket office, the warehouse, the club, the studio or the depot, and calls them. */
+/** Starts the processes of the ticket office, the warehouse, the club, the studio, the depot or the forum, and calls them. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { copyFileSync, mkdirSync, symlinkSync } from 'node:fs'
@@ -10,6 +10,7 @@ import { cli, until } from '../processes/cluster.fixture.ts'
 import type { ClubSettings } from './club.ts'
 import { noKeepAlive } from './confirmed.ts'
 import type { DepotSettings } from './depot.ts'
+import type { ForumSettings } from './forum.ts'
 import type { Start } from './office.ts'
 import type { StudioSettings } from './studio.ts'
 import type { WarehouseSettings } from './warehouse.ts'
@@ -19,8 +20,9 @@ export const warehouseToday = join(import.meta.dirname, 'warehouse.ts')
 export const clubToday = join(import.meta.dirname, 'club.ts')
 export const studioToday = join(import.meta.dirname, 'studio.ts')
 export const depotToday = join(import.meta.dirname, 'depot.ts')
+export const forumToday = join(import.meta.dirname, 'forum.ts')
 
-type Settings = WarehouseSettings | ClubSettings | StudioSettings | DepotSettings
+type Settings = WarehouseSettings | ClubSettings | StudioSettings | DepotSettings | ForumSettings
 
 /** The program with the library of a release, from its sources. */
 export function officeOf(source: string, file: string = officeToday): string {
@@ -68,15 +70,14 @@ export class Offices {
         deadlineMs,
         ...this.#settings,
       }
-      const child = spawn(
-        process.execPath,
-        [...applicationFlags, this.#programOf(name), JSON.stringify(start)],
-        {
-          stdio: 'inherit',
-          // Most of a start is spent on compiling the library.
-          env: { NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache'), ...process.env },
-        },
-      )
+      const program = this.#programOf(name)
+      // The test build lacks the forum's entry points, which would load a second copy of the library.
+      const build = program === forumToday && { SYNOD_TEST_BUILD: '' }
+      const child = spawn(process.execPath, [...applicationFlags, program, JSON.stringify(start)], {
+        stdio: 'inherit',
+        // Most of a start is spent on compiling the library.
+        env: { NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache'), ...process.env, ...build },
+      })
       this.#running.set(name, child)
     }
     for (const name of started) {

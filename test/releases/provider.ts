@@ -1,4 +1,4 @@
-/** A mock of the external service that warehouse.ts, club.ts, studio.ts and depot.ts call. It records every call. */
+/** A mock of the external service that the applications of the fixtures call. It records every call. */
 import { once } from 'node:events'
 import { createServer, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'

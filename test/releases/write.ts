@@ -13,6 +13,7 @@ import { writeBucket } from './write-bucket.ts'
 import { writeClub } from './write-club.ts'
 import { writeCluster } from './write-cluster.ts'
 import { writeDepot } from './write-depot.ts'
+import { writeForum } from './write-forum.ts'
 import { writeOffice } from './write-office.ts'
 import { writeStudio } from './write-studio.ts'
 import { writeWarehouse } from './write-warehouse.ts'
@@ -20,7 +21,7 @@ import { writeWarehouse } from './write-warehouse.ts'
 /** Some moments cannot be forced: an election may come in between. */
 const mostTries = 5
 
-type Kind = 'cluster' | 'office' | 'warehouse' | 'backup' | 'club' | 'studio' | 'bucket' | 'depot'
+type Kind = 'cluster' | 'office' | 'warehouse' | 'backup' | 'club' | 'studio' | 'bucket' | 'depot' | 'forum'
 interface Features {
   readonly kinds: readonly Kind[]
   readonly quorums: string | undefined
@@ -28,7 +29,7 @@ interface Features {
   readonly hasVersion3: boolean
 }
 const current: Features = {
-  kinds: ['cluster', 'warehouse', 'backup', 'club', 'studio', 'bucket', 'depot'],
+  kinds: ['cluster', 'warehouse', 'backup', 'club', 'studio', 'bucket', 'depot', 'forum'],
   quorums: 'presence',
   canReconfigure: true,
   hasVersion3: true,
@@ -39,6 +40,7 @@ const earlier: Readonly<Record<string, Features>> = {
   d7cd9f5c: { ...current, kinds: ['cluster', 'office', 'warehouse', 'backup'], hasVersion3: false },
   '686c67cb': { ...current, kinds: ['cluster', 'warehouse', 'backup', 'club'] },
   '6d6827d0': { ...current, kinds: ['cluster', 'warehouse', 'backup', 'club', 'studio', 'bucket'] },
+  '6908c58a': { ...current, kinds: ['cluster', 'warehouse', 'backup', 'club', 'studio', 'bucket', 'depot'] },
 }
 
 const [commit, ...selected] = process.argv.slice(2)
@@ -60,6 +62,7 @@ const writers: Readonly<Record<Kind, (data: string) => Promise<unknown>>> = {
   studio: data => writeStudio(source, data),
   bucket: data => writeBucket(source, data),
   depot: data => writeDepot(source, data),
+  forum: data => writeForum(source, data),
 }
 for (const kind of kinds)
   if (selected.length === 0 || selected.includes(kind)) await write(kind, writers[kind])
