@@ -8,6 +8,7 @@ const longest = [
     'delivery',
     'chaos',
     'stories',
+    'programs-759e6106',
     'programs-6908c58a',
     'programs-6d6827d0',
     'programs-686c67cb',

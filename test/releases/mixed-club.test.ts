@@ -17,7 +17,7 @@ import { sagaCases, writeSagas, writeWallets } from './club-data.ts'
 import { clubToday, type Offices, officeOf } from './offices.ts'
 import { checkOut, releases } from './released.ts'
 
-test.each(['686c67cb', '6d6827d0', '6908c58a'] as const)(
+test.each(['686c67cb', '6d6827d0', '6908c58a', '759e6106'] as const)(
   '[LV1, LV2] an application survives a rolling upgrade from %s, a rollback, and finalization',
   async commit => {
     const source = await checkOut(commit)

@@ -7,7 +7,7 @@ import { Offices, officeOf, warehouseToday } from './offices.ts'
 import { Orders, PaymentService } from './orders.fixture.ts'
 import { checkOut } from './released.ts'
 
-test.each(['d7cd9f5c', '686c67cb', '6d6827d0', '6908c58a'])(
+test.each(['d7cd9f5c', '686c67cb', '6d6827d0', '6908c58a', '759e6106'])(
   '[SG17] sagas and `once` survive a rolling upgrade from %s, a rollback, and finalization',
   async commit => {
     const source = await checkOut(commit)

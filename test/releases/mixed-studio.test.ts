@@ -9,7 +9,7 @@ import { expectBlockedJobsRun, expectFilmsFinish, expectOutboxDrains, startStudi
 import { blockedFilms, idleFilms, type Studio, untilState, writeFilms } from './studio-films.ts'
 import { job, writeBlockedJobs, writeOutbox } from './studio-jobs.ts'
 
-test.each(['6d6827d0', '6908c58a'] as const)(
+test.each(['6d6827d0', '6908c58a', '759e6106'] as const)(
   '[LV1, LV2] workflows and queues survive a rolling upgrade from %s, a rollback, and finalization',
   async commit => {
     const source = await checkOut(commit)

@@ -247,7 +247,7 @@ describe('from d7cd9f5c', () => {
   })
 })
 
-describe.each(['686c67cb', '6d6827d0', '6908c58a'] as const)('from %s', commit => {
+describe.each(['686c67cb', '6d6827d0', '6908c58a', '759e6106'] as const)('from %s', commit => {
   const { version } = releases[commit]
   testMixedCluster(commit, 401, { stock: { replication: 'vr' } })
 

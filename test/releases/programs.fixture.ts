@@ -204,6 +204,7 @@ export function testPrograms(commit: ReleasedCommit, replaced: readonly string[]
         ...(isBefore030 ? [] : ['examples/billing/']),
         ...(clusterVersion < 4 ? [] : ['examples/agent/', 'examples/workflows/']),
         ...(clusterVersion < 5 ? [] : ['examples/auction/']),
+        ...(clusterVersion < 6 ? [] : ['examples/conduit/']),
       )
     })
   }
@@ -236,6 +237,8 @@ function here(line: string, order: string): string {
   if (line === 'promote n4') return 'promote n5'
   // The default layout has one group for orders.
   if (line.startsWith('move orders.0 ')) return line.replace('orders.2', 'new')
+  // The example that saves `app.db` needs an application, so this one queries the cluster instead.
+  if (line.startsWith('sql ')) return line.replace('key, email from users" app.db', 'key from kv"')
   if (line.includes('--anonymous')) return line.replace('slow.rec', 'without-keys.rec')
   return line.replace(' --follow', '')
 }

@@ -21,6 +21,7 @@ const commits = {
   '0.3.0': '686c67cb',
   '0.4.0': '6d6827d0',
   '0.5.0': '6908c58a',
+  '0.6.0': '759e6106',
 } as const
 type Release = keyof typeof commits | 'current'
 
@@ -57,6 +58,7 @@ async function backupBy(release: Release, ...where: readonly string[]): Promise<
 const creators = [
   [4, '0.4.0'],
   [5, '0.5.0'],
+  [6, '0.6.0'],
   [newestClusterVersion, 'current'],
 ] as const
 
@@ -91,9 +93,12 @@ describe.each(creators)('a cluster of version %i', (version, creator) => {
   })
   afterAll(() => cluster.stop())
 
-  test.each(['0.3.0', '0.4.0', '0.5.0'] as const)('[BU96] the CLI of %s exports every row', async release => {
-    expect(await exported(release, ...where)).toEqual(rows)
-  })
+  test.each(['0.3.0', '0.4.0', '0.5.0', '0.6.0'] as const)(
+    '[BU96] the CLI of %s exports every row',
+    async release => {
+      expect(await exported(release, ...where)).toEqual(rows)
+    },
+  )
 
   test('[BU96] a caller that announces the cluster version gets blocks', async () => {
     expect(readFileSync(await backupBy('current', ...where)).includes('hasBlocks')).toBe(true)
@@ -105,6 +110,7 @@ describe.each(creators)('a cluster of version %i', (version, creator) => {
     ['0.3.0', 3],
     ['0.4.0', 4],
     ['0.5.0', 5],
+    ['0.6.0', 6],
   ] as const)(
     '[BU97] [BU98] %s verifies its backup, and restores it only if it knows the version',
     async (release, known) => {
@@ -130,7 +136,7 @@ describe.each(creators)('a cluster of version %i', (version, creator) => {
     }
     const writing = write()
     try {
-      for (const release of ['0.2.0', '0.3.0', '0.4.0', '0.5.0'] as const)
+      for (const release of ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'] as const)
         await outputOf(run(release, 'verify', ...where))
     } finally {
       isWriting = false
@@ -176,7 +182,8 @@ test.each(creators)(
     const where = ['--url', `http://127.0.0.1:${port}/_synod`]
     const rows = await exported('current', ...where)
     expect(rows.length).toBeGreaterThanOrEqual(3)
-    for (const release of ['0.4.0', '0.5.0'] as const) expect(await exported(release, ...where)).toEqual(rows)
+    for (const release of ['0.4.0', '0.5.0', '0.6.0'] as const)
+      expect(await exported(release, ...where)).toEqual(rows)
     // Release 0.3.0 does not recognize the rows of workflows and queues as internal.
     expect(await exported('0.3.0', ...where)).toEqual(expect.arrayContaining([...rows]))
 

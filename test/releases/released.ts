@@ -1,6 +1,15 @@
 /** The programs of a released commit, taken from the history of this repository. */
 import { execFile } from 'node:child_process'
-import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { homedir, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -110,7 +119,12 @@ export function examplesWithToday(source: string, folder: string): string {
   }
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
   // Through the link, like relative imports: the compiler treats two paths to one file as unrelated types.
-  const compilerOptions = { paths: { synod: ['./cluster/src/app/index.ts'] } }
+  const { exports } = JSON.parse(readFileSync(join(root, 'cluster/src/app/package.json'), 'utf8'))
+  const paths = Object.entries<string>(exports).map(([subpath, file]) => [
+    join('synod', subpath),
+    [`./${join('cluster/src/app', file)}`],
+  ])
+  const compilerOptions = { paths: Object.fromEntries(paths) }
   const settings = { extends: join(root, 'tsconfig.json'), compilerOptions, include: ['*/examples/**/*.ts'] }
   // It has a project of its own.
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ ...settings, exclude: ['**/new-app'] }))

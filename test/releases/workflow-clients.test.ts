@@ -1,4 +1,4 @@
-/** Clients and the CLI of 0.4.0 and 0.5.0 with an application at the newest cluster version. */
+/** Clients and the CLI of releases since 0.4.0 with an application at the newest cluster version. */
 import { rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
@@ -55,6 +55,8 @@ test.each([
   ['worker', '6d6827d0'],
   ['caller', '6908c58a'],
   ['worker', '6908c58a'],
+  ['caller', '759e6106'],
+  ['worker', '759e6106'],
 ])('a %s and the CLI of %s run workflows on a finalized cluster', async (role, commit) => {
   const { source, released, url } = await startFinalized(commit)
   const command = (...args: string[]): Promise<string> =>

@@ -1,0 +1,3 @@
+import { testPrograms } from './programs.fixture.ts'
+
+testPrograms('759e6106', [])
