@@ -17,7 +17,7 @@ export interface Recorded {
   readonly present: Overview
   readonly past: ClusterHistory
   /** The periods in which two running nodes could not communicate. */
-  readonly disconnections: readonly Disconnection[]
+  readonly disconnections?: readonly Disconnection[]
   /** The lines of the nodes' tapes from `linesBeforeMs` before the moment to `linesAfterMs` after it, in order. */
   readonly lines: readonly EventLogNote[]
   /** The tapes have no lines, as those of a simulation: a node runs unless it is known to be down. */
@@ -206,7 +206,11 @@ function lastEnd(leads: readonly Leadership[], atMs: number): number {
   return leads.length === 0 ? atMs : Math.max(...leads.map(({ toMs = atMs }) => toMs))
 }
 
-function linksAt({ past, disconnections }: Recorded, id: string, atMs: number): NodeStatusReport['links'] {
+function linksAt(
+  { past, disconnections = [] }: Recorded,
+  id: string,
+  atMs: number,
+): NodeStatusReport['links'] {
   const lost = [
     ...past.downs.map(down => ({ ...down, pair: [id, down.node] })),
     ...disconnections.filter(({ pair }) => pair.includes(id)),

@@ -5,6 +5,7 @@ export type { Change } from './changes.ts'
 export type { Choice, Disk } from './choices.ts'
 export { ClockAlignment as Timeline, type Clocks } from './clock-alignment.ts'
 export { EventLogCache, EventLogCache as TapeMemory } from './event-log/cache.ts'
+export type { Isolation, Isolation as Cut } from './event-log/compat/isolations.ts'
 export {
   type Downtime,
   type Downtime as Down,
