@@ -11,8 +11,8 @@ export interface RateLimit {
 
 export const traceLimits = {
   /** Exported requests that failed, or whose callers sampled them. A flood of the others leaves these complete. */
-  wanted: { perSecond: 300, burst: 3_000, perSecondAbove: 200 },
-  exported: { perSecond: 300, burst: 3_000, perSecondAbove: 20 },
+  wanted: { perSecond: 300, burst: 1_000, perSecondAbove: 200 },
+  exported: { perSecond: 300, burst: 1_000, perSecondAbove: 20 },
   /** Storing a trace costs as much as building it. Above this rate, the store gets the requests that the nodes have archived. */
   stored: { perSecond: 100, burst: 300, perSecondAbove: 0 },
 } as const satisfies Record<string, RateLimit>
