@@ -29,6 +29,7 @@ test('[JB15, JB17] a worker and a producer of 0.5.0 share debounce IDs with the 
     })
     const Flow = workflow({
       type: 'reviews',
+      ...(workflow === current.workflow && { exclusiveDebounce: true }),
       run: (ctx, args: { n: number }) => ctx.step('send', () => attempt(args), { backoff }),
     })
     const app = await connect({

@@ -49,8 +49,8 @@ test('[AP200] a definition equals that of synod with the single options', () => 
   expect(strict.actor(counter)).toEqual(
     synod.actor({ ...counter, alwaysStore: true, explicitRanges: true, completeResults: true }),
   )
-  const exclusive = { type: 'a', exclusiveAttempts: true }
-  const { specs } = synod.job({ ...exclusive, run, maxAttempts: 20 })
+  const exclusive = { type: 'a', exclusiveAttempts: true, exclusiveDebounce: true }
+  const { specs } = synod.job({ type: 'a', run, maxAttempts: 20 })
   expect(strict.job({ type: 'a', run })).toMatchObject({ ...exclusive, specs })
   const steps = { first: { call: run } }
   expect(strict.saga({ type: 'a', steps })).toEqual(synod.saga({ ...exclusive, steps }))

@@ -59,13 +59,15 @@ export const actor: typeof synod.actor = (definition: object) => ({
 export const job: typeof synod.job = definition =>
   synod.job(withDefaults(definition, { maxAttempts: 20, exclusiveAttempts: true }))
 
-/** Defines a saga type, as in `synod`. Default: `exclusiveAttempts: true`. */
+/** Defines a saga type, as in `synod`. Defaults: `exclusiveAttempts: true` and `exclusiveDebounce: true`. */
 export const saga: typeof synod.saga = definition =>
-  synod.saga(withDefaults(definition, { exclusiveAttempts: true }))
+  synod.saga(withDefaults(definition, { exclusiveAttempts: true, exclusiveDebounce: true }))
 
-/** Defines a workflow type, as in `synod`. Defaults: `unwindOnCancel: true` and `exclusiveAttempts: true`. */
+/** Defines a workflow type, as in `synod`. Defaults: `unwindOnCancel: true`, `exclusiveAttempts: true` and `exclusiveDebounce: true`. */
 export const workflow: typeof synod.workflow = definition =>
-  synod.workflow(withDefaults(definition, { unwindOnCancel: true, exclusiveAttempts: true }))
+  synod.workflow(
+    withDefaults(definition, { unwindOnCancel: true, exclusiveAttempts: true, exclusiveDebounce: true }),
+  )
 
 /** Defines a live query, as in `synod`. Default: `alwaysConsistent: true`. */
 export const query: StrictQuery = definition =>

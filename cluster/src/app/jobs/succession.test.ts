@@ -1,14 +1,17 @@
 import { expect, test, vi } from 'vitest'
 import { job } from '../model/jobs/definition.ts'
-import { handoverLimits } from '../model/jobs/handover.ts'
+import { failingStepOf, handoverLimits } from '../model/jobs/handover.ts'
 import { queue } from '../model/queues/definition.ts'
 import { saga } from '../model/sagas/definition.ts'
 import { ResultUnavailable, RetryAfter, Undone } from '../model/sagas/errors.ts'
+import { noEffects, startSaga } from '../model/sagas/transitions.ts'
 import { Ledger } from '../sagas/sagas.fixture.ts'
 import { decline, flow, overrideLimits, range, withCluster } from '../workflows/workflows.fixture.ts'
 import { kinds, typeWith } from './succession.fixture.ts'
 
+const Paused = queue({ name: 'paused', concurrency: 1 })
 const debounce = { debounce: 'a' }
+const exclusive = <Type extends object>(type: Type): Type => ({ ...type, exclusiveDebounce: true })
 const reject = (): Promise<never> => Promise.reject(new Error('503'))
 
 test.each([...kinds.map(kind => [kind, 'debounce'] as const), ['job', 'dedupe'] as const])(
@@ -45,6 +48,101 @@ test('[JB15] with dedupe, a workflow does not wait for the previous run', () =>
     expect(await (await cluster.app.start(Flow, { n: 1 }, { dedupe: 'a' })).result()).toBe(1)
   }))
 
+test.each(['saga', 'workflow'] as const)(
+  '[JB15] without exclusiveDebounce, the runs of a %s are independent',
+  kind =>
+    withCluster(async cluster => {
+      let isDown = true
+      const Type = typeWith(kind, n => (n === 0 && isDown ? reject() : n), undefined, false)
+      cluster.deploy(Type)
+      const first = await cluster.app.start(Type, { n: 0 }, debounce)
+      await cluster.sleep(300)
+      await (await cluster.app.start(Type, { n: 1 }, debounce)).result()
+      expect((await first.status())?.phase).toBe('retrying')
+      await first.cancel()
+      await cluster.settles('compensated', first.key)
+      isDown = false
+      await cluster.app.sagas.restart(Type, first.key)
+      await cluster.settles('completed', first.key)
+    }),
+)
+
+test.each(['waiting', 'cancelled'])(
+  '[JB15] a request without exclusiveDebounce releases a %s successor',
+  phase =>
+    withCluster(async cluster => {
+      const Flow = flow(async (ctx, { n }: { n: number }) => n || ctx.receive('go'))
+      const Exclusive = exclusive(Flow)
+      cluster.deploy(Exclusive)
+      await cluster.settles('waiting', (await cluster.app.start(Exclusive, { n: 0 }, debounce)).key)
+      const { key } = await cluster.app.start(Exclusive, { n: 1 }, debounce)
+      cluster.deploy(Flow)
+      await cluster.sleep(6_000)
+      expect((await cluster.status(key))?.phase).toBe('delayed')
+      if (phase === 'cancelled') await cluster.app.sagas.cancel(Flow, key)
+      expect(await (await cluster.app.start(Flow, { n: 2 }, debounce)).result()).toBe(2)
+      await cluster.sleep(500)
+      if (phase === 'cancelled') await cluster.app.sagas.restart(Flow, key)
+      await cluster.settles('completed', key)
+    }),
+)
+
+test.each(
+  kinds.flatMap(kind =>
+    ['polls', 'polls, and fails now and then', 'loses its worker'].map(how => [kind, how] as const),
+  ),
+)('[JB21] a %s that %s is not superseded', (kind, how) =>
+  withCluster(async cluster => {
+    overrideLimits(handoverLimits, { failingMs: 1_000 })
+    let attempts = 0
+    const Type = typeWith(
+      kind,
+      async n => {
+        if (n > 0 || ++attempts > (how === 'loses its worker' ? 2 : 8)) return n
+        if (how === 'loses its worker') return cluster.sleep(60_000)
+        if (how !== 'polls' && attempts % 4 === 0) return reject()
+        throw new RetryAfter(1_500)
+      },
+      how === 'loses its worker' ? Paused : undefined,
+    )
+    cluster.deploy(Type)
+    const first = await cluster.app.start(Type, { n: 0 }, debounce)
+    await cluster.until(() => attempts)
+    const second = await cluster.app.start(Type, { n: 1 }, debounce)
+    for (const lost of how === 'loses its worker' ? [1, 2] : []) {
+      await cluster.until(() => attempts === lost)
+      // The paused queue keeps the run idle after its lease has expired.
+      await cluster.app.queues.pause(Paused)
+      cluster.restart()
+      await cluster.sleep(8_000)
+      await cluster.app.queues.resume(Paused)
+    }
+    await cluster.settles('completed', second.key)
+    expect((await cluster.status(first.key))?.state).toBe('completed')
+  }),
+)
+
+test('[JB21] a job that keeps exceeding its timeout is superseded', () =>
+  withCluster(async cluster => {
+    overrideLimits(handoverLimits, { failingMs: 1_000 })
+    const Job = job({
+      type: 'runs',
+      timeoutMs: 100,
+      run: ({ n }: { n: number }) => n || cluster.sleep(200).then(reject),
+    })
+    cluster.deploy(Job)
+    const first = await cluster.app.start(Job, { n: 0 }, debounce)
+    await cluster.sleep(500)
+    await cluster.app.start(Job, { n: 1 }, debounce)
+    expect(await first.result()).toBe(1)
+  }))
+
+test('[JB21] an error that an earlier release has stored is a failure', () => {
+  const journal = startSaga({ args: {}, definition: typeWith('job', reject).specs }, noEffects)
+  Object.assign(journal.steps[0] as object, { error: '503', times: [10, 20] })
+  expect(failingStepOf(journal, 99)).toEqual({ id: 'run 0 forward', sinceMs: 20, isIdle: true })
+})
+
 test('[JB15] a waiting successor has no ticket, so other runs of its queue key pass it', () =>
   withCluster(async cluster => {
     const applied: number[] = []
@@ -75,11 +173,13 @@ test.each(['job', 'workflow'])('[JB15] a %s can request its own ID', kind =>
         events.push(`${n}`)
       },
     })
-    const Flow = flow(async (ctx, { n }: { n: number }): Promise<void> => {
-      if (n < 2) await ctx.transaction('again', tx => tx.start(Flow, { n: n + 1 }, debounce))
-      await ctx.sleep(300 - 100 * n)
-      await ctx.step('end', () => events.push(`${n}`))
-    })
+    const Flow = exclusive(
+      flow(async (ctx, { n }: { n: number }): Promise<void> => {
+        if (n < 2) await ctx.transaction('again', tx => tx.start(Flow, { n: n + 1 }, debounce))
+        await ctx.sleep(300 - 100 * n)
+        await ctx.step('end', () => events.push(`${n}`))
+      }),
+    )
     cluster.deploy(Job, Flow)
     await cluster.app.start(kind === 'job' ? Job : Flow, { n: 0 }, debounce)
     await cluster.until(() => events.length === 3)
@@ -180,7 +280,9 @@ test.each([
       n > 0 ? n : how === 'fails' ? reject() : Promise.reject(new ResultUnavailable('parked'))
     const Child = typeWith(kind === 'parent' ? 'job' : kind, work)
     const Type =
-      kind === 'parent' ? flow((ctx, args: { n: number }) => ctx.child('child', Child, args)) : Child
+      kind === 'parent'
+        ? exclusive(flow((ctx, args: { n: number }) => ctx.child('child', Child, args)))
+        : Child
     cluster.deploy(...new Set([Type, Child]))
     const first = await cluster.app.start(Type, { n: 0 }, debounce)
     await cluster.sleep(500)
@@ -211,6 +313,7 @@ test('[JB17] a superseded saga is compensated first, and is parked if that keeps
     overrideLimits(handoverLimits, { failingMs: 500, uncancellableMs: 3_000 })
     const Saga = saga({
       type: 'runs',
+      exclusiveDebounce: true,
       steps: {
         book: {
           change: (tx, { n }: { n: number }) => tx.get(Ledger, 'a').append(`${n}`),

@@ -265,7 +265,10 @@ export class Attempts {
     // Like a shutdown, full storage uses no attempt, unless the call may happen at most once (BW5).
     if (!isAtMostOnce(attempt) && failureKind(error) === 'error' && isCausedByFullStorage(error))
       return { ...this.failed(attempt, 'interrupted', abortReason ?? error), needsSpace: true }
-    return this.failed(attempt, failureKind(error), abortReason ?? error)
+    return {
+      ...this.failed(attempt, failureKind(error), abortReason ?? error),
+      ...(abortReason && { isFailure: false }),
+    }
   }
 
   failed({ task, step, options }: Attempt, kind: Failed['kind'], error: unknown): Failed {
@@ -280,7 +283,8 @@ export class Attempts {
       if (step.error !== failed.message) this.warn(`${what} failed: ${failed.message}`, stack)
     }
     const earlier = ((isForward ? step.failures : step.undoFailures) ?? 0) + (step.interruptions ?? 0)
-    return { ...failed, stack, backoffMs: backoffMs(options, earlier, this.ports.environment.random()) }
+    const delayMs = backoffMs(options, earlier, this.ports.environment.random())
+    return { ...failed, stack, backoffMs: delayMs, isFailure: kind !== 'interrupted' }
   }
 
   warn(text: string, stack?: string): void {

@@ -76,8 +76,8 @@ export async function checkDedupeId(
   const { type } = state.run
   const { key, after, failing: known } = state.waiting
   const [active, successor] = await Promise.all([after, key].map(one => read(tx, store, { type, key: one })))
-  const send = (to: string, journal: StoredJournal | undefined, ...events: SagaEvent[]): Promise<unknown> =>
-    store.apply({ type, key: to }, { id: journal?.id ?? '', events }, tx)
+  const sendToActive = (...events: SagaEvent[]): Promise<unknown> =>
+    store.apply({ type, key: after }, { id: active?.id ?? '', events }, tx)
   const wallMs = store.wallMs({ type, key })
   assert(wallMs !== undefined, 'a process knows the clock of a row that it has read')
   const found = active && (await failingStepIn(tx, store, after, active, wallMs))
@@ -85,8 +85,7 @@ export async function checkDedupeId(
   const handover = decideHandover(active, successor, failing, wallMs)
   switch (handover.action) {
     case 'release':
-      if (successor !== undefined) await send(key, successor, { type: 'succession', change: 'released' })
-      await row.set({ run: state.run })
+      await release(tx, store, rowKey, state.run, state.waiting)
       return undefined
     case 'wait':
       await row.wait({
@@ -96,14 +95,29 @@ export async function checkDedupeId(
       return undefined
     case 'park': {
       const message = `it kept failing, and the newer run ${key} has started instead`
-      await send(after, active, { type: 'succession', change: 'parked', message })
+      await sendToActive({ type: 'succession', change: 'parked', message })
       return undefined
     }
     case 'supersede':
     case 'force':
-      await send(after, active, ...supersession(key, handover.action === 'force'))
+      await sendToActive(...supersession(key, handover.action === 'force'))
       return `${type} ${after} was cancelled, because it kept failing while the newer run ${key} waited`
   }
+}
+
+/** Lets the successor start, and leaves the ID with only its latest run. */
+export async function release(
+  tx: Transaction,
+  store: JournalStore,
+  rowKey: string,
+  run: SagaName,
+  { key }: WaitingRun,
+): Promise<void> {
+  const name = { type: run.type, key }
+  const id = (await read(tx, store, name))?.id
+  if (id !== undefined)
+    await store.apply(name, { id, events: [{ type: 'succession', change: 'released' }] }, tx)
+  await tx.get(dedupeActor, rowKey).set({ run })
 }
 
 function supersession(by: string, force = false): SagaEvent[] {

@@ -38,7 +38,7 @@ import type { QueueStore } from '../queues/queue-store.ts'
 import { type VersionWait, versionWait } from '../store/version-gate.ts'
 import type { SagaCommands, SagaTarget } from '../transactions/drafts.ts'
 import type { AwaitingCaller } from './caller-contexts.ts'
-import { dedupeKey, follow, latestRunOf, maxDedupeIdLength } from './dedupe.ts'
+import { dedupeKey, follow, latestRunOf, maxDedupeIdLength, release } from './dedupe.ts'
 import { DeferredStart, type StartPorts } from './deferred-start.ts'
 import type { Assignment, SagaEngine } from './engine.ts'
 import { maxDeferralMs } from './journal-client.ts'
@@ -238,18 +238,22 @@ export class SagaRequests implements SagaCommands {
       async write() {
         const latest = await latestRunOf(tx, store, name)
         const { joinableKey } = latest
+        // A saga or workflow can wait for days, so its successor waits only if the definition asks for that.
+        const isOrdered = debounce === undefined ? saga.specs[0]?.isJob : saga.exclusiveDebounce
         if (joinableKey === undefined) {
-          // A saga or workflow can wait for days, and `dedupe` has never made the next request wait for that.
-          const isOrdered = store.supportsIsolatedRuns() && (debounce !== undefined || saga.specs[0]?.isJob)
-          const waiting = isOrdered
-            ? await follow(tx, store, latest, key, debounce === undefined ? 'dedupe' : 'debounce')
-            : undefined
+          const waiting =
+            isOrdered && store.supportsIsolatedRuns()
+              ? await follow(tx, store, latest, key, debounce === undefined ? 'dedupe' : 'debounce')
+              : undefined
           await startAs(key, { ...start, maxWaitMs, predecessor: waiting?.after }, 'wait')
           await tx.get(dedupeActor, name).set({ run: { type, key }, waiting })
         } else if (debounce !== undefined) {
           const replacement = checkedStart(saga, joinableKey, start.args as object, timing, priority)
           await startAs(joinableKey, { ...replacement, maxWaitMs }, 'replace')
         }
+        // Code with the option, or of 0.6.0, has left a successor waiting.
+        if (!isOrdered && debounce !== undefined && latest.state.waiting !== undefined)
+          await release(tx, store, name, { type, key: joinableKey ?? key }, latest.state.waiting)
         return joinableKey ?? key
       },
     })

@@ -300,12 +300,37 @@ test('[SG51] other code cannot repeat the key of a step, during its run or after
     // A step that has lost its async context makes such a call.
     expect(await repeat()).toBe('first')
     await cluster.settles('completed')
-    await expect(repeat()).rejects.toThrow(ResultExpired)
+    expect(await repeat()).toBe('first')
     await expect(cluster.app.once(uuid, credit('again'))).rejects.toThrow(
       'only the step that has committed it',
     )
     expect(await cluster.ledger()).toEqual(['first', 'second'])
   }))
+
+test.each(['job', 'workflow'].flatMap(kind => [[kind, 10] as const, [kind, 100_000] as const]))(
+  '[SG51] other code gets the result for the key of a %s (%d bytes), until its tenant is erased',
+  (kind, length) =>
+    withCluster(async cluster => {
+      const result = 'secret'.padEnd(length)
+      let stepKey = ''
+      const run = async ({ key }: { key: string }): Promise<void> => {
+        stepKey = key
+        await cluster.app.once(key, credit('first', result))
+      }
+      cluster.deploy(
+        kind === 'job'
+          ? job({ type: 'flows', run: (_args, context) => run(context) })
+          : flow(ctx => ctx.step('one', run)),
+      )
+      await cluster.run('müller%20/7')
+      const repeat = () => cluster.connect({ worker: false }).once(stepKey, credit('again'))
+      expect(await repeat()).toBe(result)
+      await cluster.app.erase('müller%20/')
+      await expect(repeat()).rejects.toThrow(ResultExpired)
+      expect(JSON.stringify(rows(cluster))).not.toMatch(/secret|ller/)
+      expect(await cluster.ledger()).toEqual(['first'])
+    }),
+)
 
 test('[SG51] the late attempt of a deleted run does not use the record of a newer run with its key', () =>
   withCluster(async cluster => {

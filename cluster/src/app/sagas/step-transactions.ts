@@ -5,7 +5,7 @@ import { rangeError, usageError } from '@synod/runtime/protocol'
 import { DefiniteError, Unavailable } from '../../client/errors.ts'
 import type { CallPacer } from '../calls/call-pacer.ts'
 import { markRecordedWithRun } from '../model/erasure/tombstones.ts'
-import { type OnceActor, runOnce } from '../model/idempotency/once.ts'
+import { type OnceActor, runOnce, stepResultKey } from '../model/idempotency/once.ts'
 import { ResultExpired, resultExpired } from '../model/idempotency/records.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import type { Fence } from '../model/sagas/events.ts'
@@ -217,8 +217,7 @@ export class StepTransactions {
     const { client, step } = attempt
     const id = uniqueKeyOf(client.journal.id, key)
     const withoutResult = { step: step.name, id, hasExternalResult: true } as const
-    // It starts with the tenant of the run, so that `erase` finds it.
-    const externalKey = `${attempt.run.key.split('/', 1)[0]?.slice(0, maxTenantLength)}/${id}`
+    const externalKey = stepResultKey(attempt.run.key, id)
     let record = findTransaction(client.journal, id)
     if (record === undefined) {
       // A job implies cluster version 5, so this process has yet to learn the version.
@@ -236,11 +235,13 @@ export class StepTransactions {
       }
       record = await this.#commit(attempt, 'once', id, adopt, async (value, journal, tx) => {
         const result = requireStorable(value, `the result for the key ${key}`)
-        await markRecordedWithRun(tx, records, key)
+        // Other callers can derive the tenant from the readable key, but not from the UUID.
+        const resultAt = key === attempt.key ? { id, isEncoded: journal.workflow !== undefined } : undefined
+        await markRecordedWithRun(tx, records, key, resultAt)
         const whole = { step: step.name, id, result }
-        if (fits(journal, whole, transactionRecordLimits.onceResultBytes)) return whole
-        await tx.get(records, externalKey).record(result)
-        return withoutResult
+        const isInline = fits(journal, whole, transactionRecordLimits.onceResultBytes)
+        if (resultAt !== undefined || !isInline) await tx.get(records, externalKey).record(result)
+        return isInline ? whole : withoutResult
       })
     }
     if (!record.hasExternalResult) return copyValue(record.result) as Result
@@ -285,9 +286,6 @@ export class StepTransactions {
     return copyValue(findTransaction(journal, id)) as RecordedTransaction
   }
 }
-
-/** It leaves space in a key for an ID. */
-const maxTenantLength = 800
 
 function fits(journal: StoredJournal, record: RecordedTransaction, maxBytes: number): boolean {
   const bytes = recordBytesWith(journal, record)

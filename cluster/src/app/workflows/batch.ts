@@ -199,7 +199,13 @@ export class Batch {
 
   /** Like `close`, but the function sees the entry only if it is delivered later. */
   record(
-    { isRunning: _running, backoffMs: _backoff, error: _error, ...operation }: Operation,
+    {
+      isRunning: _running,
+      backoffMs: _backoff,
+      error: _error,
+      failingSinceMs: _since,
+      ...operation
+    }: Operation,
     result: Result,
   ): HistoryEntry {
     endAttempt(operation, this.#nowMs)

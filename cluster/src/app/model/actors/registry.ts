@@ -117,7 +117,9 @@ function shapeOf(defined: Defined): Shape {
 }
 
 function sourceOf(defined: Defined): string {
-  const code = isActor(defined) ? { ...defined.definition, schema: undefined } : defined.steps
+  const code = isActor(defined)
+    ? { ...defined.definition, schema: undefined }
+    : { ...defined, argsSchema: undefined, workflow: undefined }
   return JSON.stringify([shapeOf(defined).fields, code], (_, part) => {
     if (typeof part !== 'function') return part
     const { target, ...markers } = declarationOf(part)

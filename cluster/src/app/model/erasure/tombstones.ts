@@ -7,7 +7,7 @@ import { defaultSessionLimits, type Operation, placement } from '@synod/actors'
 import { type Actor, actor } from '../actors/definition.ts'
 import { actorIn, checkKey, keyspace, rowKey } from '../actors/keys.ts'
 import type { OnceActor, OnceRecord } from '../idempotency/once.ts'
-import { onceType, replaceState, resultExpired } from '../idempotency/records.ts'
+import { onceType, replaceState } from '../idempotency/records.ts'
 import type { JournalActor } from '../sagas/journal-actor.ts'
 import { timerNames } from '../sagas/journal-format.ts'
 import type { Transaction } from '../transaction.ts'
@@ -62,25 +62,25 @@ export async function markRecordedWithRun(
   tx: Pick<Transaction, 'get'>,
   records: OnceActor,
   key: string,
+  resultAt: OnceRecord['resultAt'],
 ): Promise<void> {
   // A key without a tombstone is the UUID of a step, which no other run uses.
   const record = tx.get(records, tombstoneKey(onceType, key) ?? key)
   await record.admit()
-  await record.markRecordedWithRun()
+  await record.markRecordedWithRun(resultAt)
 }
 
-/** Throws `KeyErased`, or `ResultExpired` if a run has the record of the key. The commit of `tx` validates the check. */
+/** Throws `KeyErased`. Resolves to the marker of `markRecordedWithRun`, if any. The commit of `tx` validates the check. */
 export async function requireNotErased(
   tx: Pick<Transaction, 'get'>,
   type: string,
   key: string,
-): Promise<void> {
+): Promise<OnceRecord | undefined> {
   checkKey(type, key)
   const tombstone = tombstoneKey(type, key)
   const definition = type === onceType ? Tombstone : SagaTombstone
-  const found = tombstone && (await tx.get(definition, tombstone).read())
-  if (!found) return
-  if (found.isRecordedWithRun) throw resultExpired(key, found)
+  const found = tombstone === undefined ? undefined : await tx.get(definition, tombstone).read()
+  if (found === undefined || found.isRecordedWithRun) return found
   throw new KeyErased(
     `the key ${key} was used before its tenant was erased, so its work was not run again: use another key for new work`,
   )

@@ -16,6 +16,8 @@ export interface OnceRecord {
   readonly result?: Json | undefined
   /** The journal of a run has the record of the key (SG51). */
   readonly isRecordedWithRun?: true
+  /** Locates the result for other callers, without naming the tenant. A workflow URI-encodes the key of its run. */
+  readonly resultAt?: { readonly id: string; readonly isEncoded: boolean } | undefined
 }
 
 export type OnceActor = Actor<{
@@ -23,7 +25,7 @@ export type OnceActor = Actor<{
   admit(state: object): OnceRecord | undefined
   read(state: object): OnceRecord | undefined
   record(state: object, result: Json | undefined): void
-  markRecordedWithRun(state: object): void
+  markRecordedWithRun(state: object, resultAt: OnceRecord['resultAt']): void
   expireIn(state: object, retentionMs: number): void
   expireResult(state: object): void
 }>
@@ -52,8 +54,8 @@ export function onceActor(settings: RecordSettings): OnceActor {
         replaceState(state, fields)
         timer(timerNames.expire, settings.retentionMs)
       },
-      markRecordedWithRun(state, _, { timer }: Context): void {
-        replaceState(state, { isExpired: true, isRecordedWithRun: true })
+      markRecordedWithRun(state, resultAt: OnceRecord['resultAt'], { timer }: Context): void {
+        replaceState(state, { isExpired: true, isRecordedWithRun: true, resultAt })
         timer(timerNames.expire, settings.retentionMs)
       },
       expireIn: (_state, retentionMs: number, { timer }: Context): void =>
@@ -66,6 +68,11 @@ export function onceActor(settings: RecordSettings): OnceActor {
   return { type: onceType, definition, isInternal: true }
 }
 
+/** It starts with the tenant of the run, so that `erase` finds it. The limit leaves space for the ID. */
+export function stepResultKey(runKey: string, id: string): string {
+  return `${runKey.split('/', 1)[0]?.slice(0, 800)}/${id}`
+}
+
 /** `retentionMs` replaces the retention of the application. */
 export async function runOnce<Result>(
   tx: ExtendedTransaction,
@@ -76,7 +83,15 @@ export async function runOnce<Result>(
 ): Promise<Result> {
   checkKey(onceType, key, 'an idempotency key')
   const record = tx.get(records, key)
-  const [, earlier] = await Promise.all([requireNotErased(tx, onceType, key), record.admit()])
+  const [marker, own] = await Promise.all([requireNotErased(tx, onceType, key), record.admit()])
+  let earlier = marker ?? own
+  if (marker?.resultAt !== undefined) {
+    const { id, isEncoded } = marker.resultAt
+    // The key of a step has the form `type/tenant/…`.
+    const [, tenant = ''] = key.split('/', 2)
+    const resultKey = stepResultKey(isEncoded ? decodeURI(tenant) : tenant, id)
+    earlier = (await tx.get(records, resultKey).read()) ?? marker
+  }
   if (earlier?.isExpired === true) throw resultExpired(key, earlier)
   if (earlier !== undefined) return earlier.result as Result
   const result = await body(tx)

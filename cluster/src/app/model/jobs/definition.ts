@@ -7,7 +7,7 @@ import {
   checkedRetention,
   checkWork,
   type ExtendedStepContext,
-  isExclusive,
+  exclusivityOf,
   type ResultsOf,
   type RunInput,
   type RunOptions,
@@ -49,7 +49,7 @@ export interface ExtendedJobContext extends JobContext, ExtendedStepContext {
 
 /** The argument of `job`. */
 export interface JobDefinition<Args = never, Result = unknown, Input = unknown, Context = JobContext>
-  extends Omit<SagaDefinition, 'steps'>,
+  extends Omit<SagaDefinition, 'steps' | 'exclusiveDebounce'>,
     StepOptions {
   /** A synchronous Standard Schema. A start with other arguments throws `Invalid`, and `run` receives the schema's output. */
   readonly args?: ArgsSchema<Input, Args> | undefined
@@ -72,7 +72,7 @@ export interface StartOptions extends RunOptions {
   readonly priority?: number | undefined
   /** Instead of `key`: if a run with this ID is still waiting for its first attempt, the result is that run. A job also waits for the previous run with this ID. */
   readonly dedupe?: string | undefined
-  /** Like `dedupe`, but the waiting run takes the new arguments and options, and its delay starts again. Sagas and workflows wait for the previous run too. */
+  /** Like `dedupe`, but the waiting run takes the new arguments and options, and its delay starts again. With `exclusiveDebounce`, sagas and workflows wait for the previous run too. */
   readonly debounce?: string | undefined
   /** With `debounce`: the run is due at most this long after this request, however many others follow. Default: no limit. */
   readonly maxWaitMs?: number | undefined
@@ -177,8 +177,13 @@ export function job<Args extends object, Result = unknown, Input = unknown>(
     type,
     onFailure,
     retention: checkedRetention(where, retention),
-    exclusiveAttempts: isExclusive(where, { exclusiveAttempts }),
+    ...exclusivityOf(where, { exclusiveAttempts, exclusiveDebounce: true }),
     steps: { run: { ...options, call } } as never,
   })
-  return { ...defined, argsSchema, specs: defined.specs.map(spec => ({ ...spec, isJob: true })) } as never
+  return {
+    ...defined,
+    run,
+    argsSchema,
+    specs: defined.specs.map(spec => ({ ...spec, isJob: true })),
+  } as never
 }

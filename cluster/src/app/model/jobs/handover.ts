@@ -1,12 +1,6 @@
 /** Decides when the active run of a deduplication ID gives way to its successor (../../jobs/SPEC.md, JB16 and JB17). Pure. */
-import {
-  irreversibleCall,
-  isTerminal,
-  type Journal,
-  outstanding,
-  type StepRecord,
-  sagaState,
-} from '../sagas/journal.ts'
+import { irreversibleCall, isTerminal, type Journal, outstanding, sagaState } from '../sagas/journal.ts'
+import { isFailing } from '../sagas/step-transitions.ts'
 import { hasEnded } from '../sagas/succession.ts'
 import { isCompleted } from '../workflows/state.ts'
 
@@ -19,7 +13,7 @@ export const handoverLimits = {
 
 /** A step that keeps failing, or is parked. */
 export interface Failing {
-  /** Changes when the run makes progress, or begins its compensation. */
+  /** Changes when the run makes progress, stops failing, or begins its compensation. */
   readonly id: string
   /** In Unix milliseconds. */
   readonly sinceMs: number
@@ -35,16 +29,17 @@ export type Handover =
   /** `untilMs`: when the decision changes even if the journals do not. */
   | { readonly action: 'wait'; readonly untilMs?: number }
 
-/** The step has kept its error since the first of its consecutive failures. */
 export function failingStepOf(journal: Journal, wallMs: number): FailingStep | undefined {
   const { workflow, failure, lease } = journal
   const operations = workflow?.open.filter(one => !isCompleted(one)) ?? []
-  const step = [...outstanding(journal), ...operations].find(({ error }: StepRecord) => error !== undefined)
+  const step = [...outstanding(journal), ...operations].find(isFailing)
   if (step === undefined) return undefined
   const isForward = failure === null && workflow?.cancellation === undefined
+  // For an error that an earlier release has stored, the oldest recorded attempt counts.
+  const { failingSinceMs = step.times?.[1] } = step
   return {
-    id: `${step.name} ${workflow?.epoch ?? 0} ${isForward ? 'forward' : 'backward'}`,
-    sinceMs: (isForward ? step.times?.[1] : undefined) ?? wallMs,
+    id: `${step.name} ${workflow?.epoch ?? 0} ${isForward ? 'forward' : 'backward'}${step.failingSinceMs ?? ''}`,
+    sinceMs: (isForward ? failingSinceMs : undefined) ?? wallMs,
     isIdle: lease === null || step.backoffMs !== undefined || step.parked !== undefined,
   }
 }

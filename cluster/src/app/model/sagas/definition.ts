@@ -264,6 +264,8 @@ export interface SagaDefinition<Of extends Steps = Steps> {
   readonly retention?: RunRetention | undefined
   /** The retry of a call that ignores its timeout waits until that call returns or its worker is lost. Default: false; true in `synod/strict`. */
   readonly exclusiveAttempts?: boolean | undefined
+  /** A run that `debounce` starts waits until the previous run with its ID has ended. Default: false; true in `synod/strict`. */
+  readonly exclusiveDebounce?: boolean | undefined
 }
 
 declare const steps: unique symbol
@@ -285,6 +287,10 @@ export interface Saga<Of extends Steps = Steps> {
   readonly retention?: RunRetention | undefined
   /** @internal */
   readonly exclusiveAttempts?: boolean | undefined
+  /** @internal */
+  readonly exclusiveDebounce?: boolean | undefined
+  /** The function of a job. Its step has only a wrapper, whose source is the same for all jobs (AP90). @internal */
+  readonly run?: unknown
   /** For the compiler only. */
   readonly [steps]?: Of
 }
@@ -323,13 +329,7 @@ export function saga<const Of extends Steps>(
     throw usageError(`saga ${type}: onFailure is not a function`)
   }
   const { retention } = definition
-  const defined = {
-    type,
-    steps,
-    specs,
-    onFailure,
-    exclusiveAttempts: isExclusive(`saga ${type}`, definition),
-  }
+  const defined = { type, steps, specs, onFailure, ...exclusivityOf(`saga ${type}`, definition) }
   if ((retention?.completedMs ?? retention?.failedMs) !== undefined)
     return { ...defined, retention: checkedRetention(`saga ${type}`, retention) }
   // Earlier releases ignored this name.
@@ -341,13 +341,14 @@ export function saga<const Of extends Steps>(
   return defined
 }
 
-/** Validates the option `exclusiveAttempts`. @internal */
-export function isExclusive(
-  where: string,
-  { exclusiveAttempts = false }: Pick<SagaDefinition, 'exclusiveAttempts'>,
-): boolean {
-  if (typeof exclusiveAttempts === 'boolean') return exclusiveAttempts
-  throw usageError(`${where}: exclusiveAttempts must be true or false`)
+type Exclusivity = Pick<SagaDefinition, 'exclusiveAttempts' | 'exclusiveDebounce'>
+
+/** Validates these options, and fills in their defaults. @internal */
+export function exclusivityOf(where: string, given: Exclusivity): Exclusivity {
+  const { exclusiveAttempts = false, exclusiveDebounce = false } = given
+  for (const [name, value] of Object.entries({ exclusiveAttempts, exclusiveDebounce }))
+    if (typeof value !== 'boolean') throw usageError(`${where}: ${name} must be true or false`)
+  return { exclusiveAttempts, exclusiveDebounce }
 }
 
 /** Returns a copy. @internal */

@@ -51,6 +51,8 @@ export interface Failed {
   readonly message: string
   readonly stack?: string | undefined
   readonly backoffMs: number
+  /** The function has thrown an error of its own, or has exceeded its timeout (JB21). */
+  readonly isFailure?: boolean | undefined
   /** [SG40] */
   readonly isShutdown?: boolean | undefined
   /** The service has rejected the call because of its rate limit, so it does not count as an attempt (QU13). */

@@ -100,6 +100,8 @@ export interface StepRecord extends StepSpec {
   crashes?: number | undefined
   /** The last error. */
   error?: string | undefined
+  /** The time of the first of its consecutive failures, or null if `error` is not a failure (JB21). 0.6.0 does not set it. */
+  failingSinceMs?: number | null | undefined
   /** Set while the step waits for its retry. */
   backoffMs?: number | undefined
   parked?: ParkCause | undefined

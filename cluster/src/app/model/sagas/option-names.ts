@@ -19,7 +19,14 @@ const workSynonyms = {
 
 export const checkSagaOptions: OptionCheck = warnOnUnknownOptions<SagaDefinition>(
   'saga',
-  { type: true, steps: true, onFailure: true, retention: true, exclusiveAttempts: true },
+  {
+    type: true,
+    steps: true,
+    onFailure: true,
+    retention: true,
+    exclusiveAttempts: true,
+    exclusiveDebounce: true,
+  },
   { onError: 'onFailure' },
 )
 

@@ -143,6 +143,7 @@ const progressFields = [
   'failures',
   'undoFailures',
   'timeouts',
+  'failingSinceMs',
   'isEvaluated',
   'queuedAt',
   'slot',

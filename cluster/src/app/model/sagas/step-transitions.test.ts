@@ -9,6 +9,12 @@ test.each([
 ])('[SG4, BW5] after its first claim and a postponed %s (%s), a step is %s', (_, isForward, state) => {
   const step = { name: 'charge', kind: 'call', state: 'pending', maxAttempts: 1 } as StepRecord
   markInDoubt(step)
-  countFailure(step, { isPostponed: true, needsSpace: true, isThrottled: true } as Failed, isForward, 1)
+  countFailure(
+    step,
+    { isPostponed: true, needsSpace: true, isThrottled: true } as Failed,
+    isForward,
+    1,
+    undefined,
+  )
   expect(step.state).toBe(state)
 })

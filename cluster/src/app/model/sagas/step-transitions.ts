@@ -65,6 +65,7 @@ export function conclude(step: StepRecord, state: StepRecord['state']): void {
 export function clearErrors(step: StepRecord): void {
   for (const field of [
     'error',
+    'failingSinceMs',
     'backoffMs',
     'parked',
     'crashes',
@@ -119,13 +120,22 @@ export function endUndo(step: StepRecord, wallMs: number | undefined): void {
     step.undoTimes = [...step.undoTimes, wallMs]
 }
 
+/** A poll, a shutdown and a lost worker also leave an error, but they do not show that the step fails (JB21). */
+export function isFailing({ error, parked, crashes, failingSinceMs }: StepRecord): boolean {
+  return parked !== undefined || (error !== undefined && crashes === undefined && failingSinceMs !== null)
+}
+
 /** [SG4, SG7, SG40] `attempt` identifies it if it was abandoned. */
 export function countFailure(
   step: StepRecord,
-  { kind, isShutdown, isThrottled, needsSpace, isPostponed }: Failed,
+  { kind, isFailure, isShutdown, isThrottled, needsSpace, isPostponed }: Failed,
   isForward: boolean,
   attempt: number,
+  wallMs: number | undefined,
 ): void {
+  // The date outlasts a lost worker, and an earlier release that clears the error.
+  const sinceMs = isFailing(step) ? step.failingSinceMs : undefined
+  step.failingSinceMs = isFailure && !isShutdown ? (sinceMs ?? wallMs) : null
   const isFree =
     kind === 'interrupted' || (isShutdown && (isForward ? step.maxAttempts : step.maxUndoAttempts) !== 1)
   if (!isThrottled) increment(step, isFree ? 'interruptions' : isForward ? 'failures' : 'undoFailures')

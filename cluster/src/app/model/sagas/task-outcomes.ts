@@ -49,7 +49,7 @@ export function onOutcome(journal: Journal, lease: Lease, outcome: TaskOutcome, 
       break
     case 'failed':
       recordStack(journal, outcome.stack)
-      for (const one of steps) onFailed(journal, one, outcome, endsTask && task.type === 'execute')
+      for (const one of steps) onFailed(journal, one, outcome, endsTask && task.type === 'execute', out)
       break
     case 'compensated':
       for (const one of steps) onCompensated(journal, one, endsTask && lease.isProvisional === true)
@@ -108,10 +108,16 @@ function onSucceeded(
   else fail(journal, step, 'invalidResult', resultError)
 }
 
-function onFailed(journal: Journal, step: StepRecord, failed: Failed, isForward: boolean): void {
+function onFailed(
+  journal: Journal,
+  step: StepRecord,
+  failed: Failed,
+  isForward: boolean,
+  out: SagaEffects,
+): void {
   const { kind, message, backoffMs } = failed
   if (!outstanding(journal).includes(step)) return
-  countFailure(step, failed, isForward, journal.attempt)
+  countFailure(step, failed, isForward, journal.attempt, out.wallMs)
   // With `byKey`, the errors of the call do not delay its compensation.
   if (isForward && actionFor(journal, step) === 'compensate') return
   Object.assign(step, { error: message, backoffMs })

@@ -17,7 +17,7 @@ import type {
   StepOptions,
   Steps,
 } from '../sagas/definition.ts'
-import { checkedRetention, isExclusive } from '../sagas/definition.ts'
+import { checkedRetention, exclusivityOf } from '../sagas/definition.ts'
 import type { ExtendedTransaction, Transaction } from '../transaction.ts'
 import type { MustReturnStorableData } from '../values/storable.ts'
 import { bodyName } from './state.ts'
@@ -253,6 +253,7 @@ export function workflow<
     'onFailure',
     'retention',
     'exclusiveAttempts',
+    'exclusiveDebounce',
   ])
   if (!Array.isArray(queues) || !queues.every(isQueue))
     throw usageError(`${where}: queues must be an array of results of queue()`)
@@ -278,7 +279,7 @@ export function workflow<
     specs: [{ name: bodyName, kind: 'workflow', version, ...(unwindOnCancel && { unwindOnCancel }) }],
     onFailure,
     retention: checkedRetention(where, definition.retention),
-    exclusiveAttempts: isExclusive(where, definition),
+    ...exclusivityOf(where, definition),
     workflow: { version, run: argsSchema === undefined ? run : parseAndRun, signals, queues },
   }
   return defined as never

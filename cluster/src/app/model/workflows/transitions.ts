@@ -171,7 +171,7 @@ function onOpen(journal: WorkflowJournal, operation: Operation, nowMs: number, o
 function onAttemptFailed(journal: WorkflowJournal, failed: Failed, nowMs: number): void {
   const operation = operationNamed(journal.workflow, failed.steps[0])
   stop(operation, nowMs)
-  countFailure(operation, failed, true, operation.starts ?? 0)
+  countFailure(operation, failed, true, operation.starts ?? 0, nowMs)
   operation.error = shortened(failed.message)
   if (failed.backoffMs > 0)
     Object.assign(operation, { backoffMs: failed.backoffMs, atMs: nowMs + failed.backoffMs })
@@ -345,6 +345,7 @@ export function revokeOperations({ workflow }: Journal, out: SagaEffects): void 
     stop(operation, out.wallMs)
     increment(operation, 'failures')
     operation.error = 'its process crashed or stopped responding'
+    operation.failingSinceMs = null
   }
 }
 
