@@ -316,11 +316,12 @@ export class Connection {
     this.#flushing = true
     setImmediate(() => {
       this.#flushing = false
-      this.#flush()
+      this.flush()
     })
   }
 
-  #flush(): void {
+  /** Sends the queued requests now. */
+  flush(): void {
     const socket = this.#socket
     if (socket?.readyState !== WebSocket.OPEN || socket.bufferedAmount > frameBytes) return
     const now = performance.now()

@@ -37,6 +37,12 @@ export class TurnLoop {
     this.#kernel = undefined
   }
 
+  runNow(): void {
+    if (this.#immediate === undefined) return
+    clearImmediate(this.#immediate)
+    this.#turn()
+  }
+
   /** The kernel's `wake` port: there is work, or a nearer timer. */
   readonly wake = (): void => {
     if (this.#kernel === undefined || this.#immediate !== undefined) return

@@ -155,6 +155,10 @@ export class ProductionNode implements RunningNode {
     } else kernel.ask(to, message, timeoutMs, done, trace)
   }
 
+  runTurn(): void {
+    this.#loop.runNow()
+  }
+
   disconnect(): Promise<void> {
     this.#disconnection ??= this.#mesh.stop()
     return this.#disconnection

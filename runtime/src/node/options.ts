@@ -131,6 +131,8 @@ export interface RunningNode {
     done: (answer: Answer) => void,
     trace?: string,
   ): void
+  /** Runs the next turn now if one is due, for a caller that keeps the event loop from turning. Not within a turn. */
+  runTurn(): void
   /** The message is lost if the node is not ready. */
   tell(to: Address, message: unknown, trace?: string): void
   /** Notes an event that concerns no actor, as actors note theirs. */

@@ -393,14 +393,14 @@ const turnRules = {
   'SG8 a crash loop ends': storeRule(store => check(store.violation !== 'crashLoop', store)),
   'SG14 failures are reported': storeRule(({ journal, unreported, lostReports }) =>
     check(
-      unreported.length === 0 || journal.reportAttemptsLeft > 0 || lostReports >= sagaLimits.maxCrashes,
+      unreported.length === 0 || journal.reportAttemptsLeft > 0 || lostReports >= sagaLimits.maxReports,
       unreported,
     ),
   ),
   'ER3 a journal that may be deleted owes nothing': storeRule(({ journal, unreported, lostReports }) =>
     check(
       !isDeletable(journal) ||
-        (isTerminal(journal) && (unreported.length === 0 || lostReports >= sagaLimits.maxCrashes)),
+        (isTerminal(journal) && (unreported.length === 0 || lostReports >= sagaLimits.maxReports)),
       journal,
     ),
   ),

@@ -56,6 +56,7 @@ import type { Replica } from '../replica/replicas.ts'
 import { SagaEngine } from '../sagas/engine.ts'
 import { JournalStore } from '../sagas/journal-store.ts'
 import { LeasedJobs } from '../sagas/leased-jobs.ts'
+import { renewLeases } from '../sagas/overdue-leases.ts'
 import { SagaRequests } from '../sagas/requests.ts'
 import { StepTransactions } from '../sagas/step-transactions.ts'
 import type { WorkerOptions } from '../sagas/worker-options.ts'
@@ -80,8 +81,8 @@ import { runStartupCheck } from './startup-check.ts'
 export interface ApplicationPorts extends WorkerOptions {
   /** [WF4] */
   readonly verifiesReplay?: boolean | undefined
-  /** Whether steps can block the event loop (SG54); by default they can. */
-  readonly isPaced?: boolean | undefined
+  /** [SG54] Writes the queued requests to the network without waiting for the event loop. */
+  readonly flush?: (() => void) | undefined
   readonly actors: readonly Actor[]
   readonly sagas?: readonly Saga[] | undefined
   readonly sessionNodes: readonly SessionNode[]
@@ -219,10 +220,12 @@ export class Wiring {
     const send = async (dropped: DropReport): Promise<object | undefined> =>
       groups.remoteClient?.round(groups.all[0], { type: 'work', types: [], limit: 0, dropped })
     this.drops = new DropRecorder({ log, environment, send: access && send })
+    const renewing = new Set<string>()
     const barriers = new Barriers(node, environment)
     this.#responder = {
       barriers,
       onWorkerWanted: (group, type) => background.onWorkerWanted(group, type),
+      renew: renewals => renewLeases(journals, renewals, renewing),
       drops: this.drops,
       environment,
       actors: this.registry.actors,
@@ -340,7 +343,12 @@ export class Wiring {
     this.engine = new SagaEngine(registry, {
       transactions: this.stepTransactions,
       pacer: this.pacer,
-      isPaced: ports.isPaced ?? true,
+      sendRenewals: renewals => {
+        if (!journals.supportsDelegatedRenewals()) return false
+        this.remote.notify(groups.all[0], { type: 'work', types: [], limit: 0, renewals })
+        ports.flush?.()
+        return true
+      },
       isNodeFenced: () => this.fence.reason !== undefined,
       expectsHandover: ports.expectsHandover,
       queues: this.queues,

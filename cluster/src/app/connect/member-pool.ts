@@ -26,6 +26,8 @@ export interface Link {
     span?: CallSpan,
     maxWaitMs?: number,
   ): Promise<MemberResponse>
+  /** Sends the queued requests without waiting for the event loop. */
+  flush?(): void
   close(): void
 }
 
@@ -169,6 +171,10 @@ export class MemberPool {
     if (direct !== undefined) return direct
     const healthy = this.#healthy(group)
     return healthy[Math.floor(this.#ports.environment.random() * healthy.length)]
+  }
+
+  flush(): void {
+    for (const { link } of this.#connected()) link.flush?.()
   }
 
   /** [CN13, CN32] Whether a member is silent or outdated, while another replica of the group is not. */

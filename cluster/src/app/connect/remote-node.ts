@@ -32,6 +32,7 @@ type ClientPorts = Pick<
   | 'access'
   | 'expectsHandover'
   | 'clockReading'
+  | 'flush'
 >
 
 /** [CN1] The ports of an application that has no replica of any group. */
@@ -52,6 +53,7 @@ export function clientPorts(pool: MemberPool, info: MemberInfo, environment: Env
     level: () => Math.max(info.level, pool.level),
     clusterId: () => (pool.latest ?? info).clusterId,
     access: () => pool.access,
+    flush: () => pool.flush(),
     clockReading: group => pool.clockReading(group),
     expectsHandover: () => pool.latest?.expectsHandover === true,
   }

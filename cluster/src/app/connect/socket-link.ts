@@ -59,6 +59,10 @@ export class SocketLink implements Link {
     })
   }
 
+  flush(): void {
+    this.#connection.flush()
+  }
+
   close(): void {
     if (this.isClosed) return
     this.isClosed = true

@@ -120,7 +120,6 @@ async function play(seed: number): Promise<void> {
       const worker: FallibleWorker = new FallibleWorker(environment, life =>
         (members[0] as Process).connect(members, life, () => false, {
           sagas: define(() => worker),
-          isPaced: true,
         }),
       )
       return worker

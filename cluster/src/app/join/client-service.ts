@@ -52,6 +52,17 @@ const requestSchema = z.discriminatedUnion('type', [
             .max(100_000)
             .optional(),
           worker: z.string().max(256).optional(),
+          renewals: z
+            .array(
+              z.object({
+                type: z.string(),
+                key: z.string(),
+                id: z.string(),
+                owner: z.string(),
+                attempt: z.int(),
+              }),
+            )
+            .optional(),
         }),
       }),
     ]),

@@ -230,6 +230,7 @@ export class Member {
       capacityError,
       budget,
       started,
+      flush: () => running.runTurn(),
       sessionNodes: [{ session: address(node, 'session', 'main'), ask, fence }],
       environment: this.#timers.environment,
       isPartial: options.replicas !== undefined,

@@ -152,7 +152,7 @@ test('[QU16] a worker that leaves with an open poll costs no job an attempt', ()
     { worker: false },
   ))
 
-test('[QU17] a crash before the claim is in the journal counts an attempt', () =>
+test('[QU17] a crash before the claim is in the journal is recorded, and uses no attempt', () =>
   withCluster(async cluster => {
     const run = vi
       .fn<Run>((_, { attempt }) => attempt)
@@ -163,7 +163,8 @@ test('[QU17] a crash before the claim is in the journal counts an attempt', () =
     cluster.deploy(mails(run))
     void cluster.start()
     await cluster.until(() => run.mock.calls.length === 2)
-    expect(await cluster.run()).toBe(2)
+    expect(await cluster.run()).toBe(1)
+    expect((await cluster.status())?.steps[0]?.attempts).toHaveLength(2)
   }))
 
 test('[QU18] status, drain and cancel treat a leased job as running', () =>

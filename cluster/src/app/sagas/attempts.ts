@@ -34,7 +34,6 @@ import { Invocation } from './invocation.ts'
 import type { JournalClient } from './journal-client.ts'
 import type { SagaName } from './journal-store.ts'
 import type { Planner } from './planner.ts'
-import { attemptsLeftOf } from './quarantine.ts'
 import { RunningAttempt, type StepTransactions } from './step-transactions.ts'
 
 export interface AttemptPorts {
@@ -56,6 +55,8 @@ export interface AttemptPorts {
   /** Records a call in the node's traces. */
   traced<Result>(name: string, span: CallSpan | undefined, run: () => Promise<Result>): Promise<Result>
   startSpan(task: Task): CallSpan | undefined
+  /** [SG54] The event loop may not turn before the next call continues. */
+  afterCall(): void
   count(event: 'completed' | 'failedAttempt'): void
   onError(error: unknown): void
 }
@@ -129,6 +130,7 @@ export class Attempts {
             transactions.during(running, () => run(this.#contextFor(attempt, running, signal, onProgress))),
           ),
     )
+    void call.ended.then(this.ports.afterCall)
     const timedOut = `it timed out after ${timeoutMs} ms`
     while (call.end === undefined) {
       const nowMs = environment.nowMs()
@@ -295,6 +297,12 @@ export class Attempts {
       ...(stack && { stack }),
     })
   }
+}
+
+/** Including the current one. */
+function attemptsLeftOf(step: StepRecord, isForward: boolean): number {
+  const max = (isForward ? step.maxAttempts : step.maxUndoAttempts) ?? Number.POSITIVE_INFINITY
+  return max - ((isForward ? step.failures : step.undoFailures) ?? 0)
 }
 
 function isAtMostOnce({ task, step }: Attempt): boolean {

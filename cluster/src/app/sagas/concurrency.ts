@@ -7,7 +7,6 @@ import type { Environment } from '../model/environment.ts'
 import { type Saga, workOf } from '../model/sagas/definition.ts'
 import type { StepSpec, Task } from '../model/sagas/journal.ts'
 import { laneName } from '../model/sagas/lanes.ts'
-import { StartPacer } from './start-pacer.ts'
 
 export interface Pool {
   readonly name: string
@@ -24,7 +23,6 @@ export interface SlotHolder {
 }
 
 interface Slots {
-  readonly name: string
   readonly isWeightless: boolean
   size: number
   /** Its weights are heap bytes. */
@@ -50,15 +48,8 @@ export class ConcurrencyLimiter {
   readonly #listeners = new Set<() => void>()
   readonly #allowance: HeapAllowance
   readonly #overcommit: Overcommit
-  readonly #pacer: StartPacer | undefined
 
-  /** `isPaced`: whether steps can block the event loop. In virtual time they cannot. */
-  constructor(
-    allowance: HeapAllowance,
-    environment: Pick<Environment, 'nowMs' | 'schedule'>,
-    isPaced = false,
-  ) {
-    this.#pacer = isPaced ? new StartPacer(environment, () => this.#onPaceChanged()) : undefined
+  constructor(allowance: HeapAllowance, environment: Pick<Environment, 'nowMs' | 'schedule'>) {
     this.#overcommit = new Overcommit(environment, bytes => this.#admitMore(bytes))
     this.#allowance = allowance
   }
@@ -66,19 +57,13 @@ export class ConcurrencyLimiter {
   /** [BW2] Large sagas that wait for memory leave the other slots to small ones. */
   freeSlots({ name, size }: Pool): number {
     const slots = this.#pools.get(name)
-    const free = Math.min(size - (slots?.holders.size ?? 0), this.#pacer?.allowance(name) ?? size)
-    return Math.max(0, free - (slots?.queue.size ?? 0))
+    return Math.max(0, size - (slots?.holders.size ?? 0) - (slots?.queue.size ?? 0))
   }
 
   /** For a saga that has not waited in its lane. */
   hasFreeSlot(pool: Pool): boolean {
     const slots = this.#pools.get(pool.name)
     return (slots?.holders.size ?? 0) < pool.size && !slots?.queue.size && !this.hasBacklog(pool)
-  }
-
-  /** Returns whether the pace of the pool allows a further job, whose start has yet to commit. */
-  reserveStart({ name }: Pool): boolean {
-    return this.#pacer?.reserve(name) ?? true
   }
 
   /** [SG43] */
@@ -104,22 +89,15 @@ export class ConcurrencyLimiter {
     return queue !== undefined && queue.size > queueLimits.sagas && queue.has(holder)
   }
 
-  /**
-   * Returns whether the holder has a slot. If not, it is queued until it is woken or calls `release`. Idempotent.
-   * `isAwaited`: a caller waits for the run, so it does not wait for the pace of the pool.
-   */
-  acquire(pool: Pool, holder: SlotHolder, isAwaited = false): boolean {
+  /** Returns whether the holder has a slot. If not, it is queued until it is woken or calls `release`. Idempotent. */
+  acquire(pool: Pool, holder: SlotHolder): boolean {
     const slots = this.#pools.get(pool.name) ?? this.#addPool(pool)
     const { holders, queue, semaphore } = slots
     slots.size = pool.size
     if (holders.has(holder)) return true
     const bytes = weightOf(slots, holder)
     // A small saga may overtake large ones that only wait for memory.
-    if (
-      (queue.size === 0 || bytes === 0) &&
-      (isAwaited || this.#isOnPace(slots)) &&
-      this.#mayStart(slots, bytes)
-    ) {
+    if ((queue.size === 0 || bytes === 0) && this.#mayStart(slots, bytes)) {
       semaphore.cancel(queue.get(holder))
       semaphore.acquire(bytes)
       this.#hold(slots, holder, bytes)
@@ -130,14 +108,13 @@ export class ConcurrencyLimiter {
   #addPool({ name, size, isWeightless = false }: Pool): Slots {
     const semaphore = new Semaphore<SlotHolder>({
       weightOf: holder => weightOf(slots, holder),
-      fits: bytes => this.#isOnPace(slots) && this.#mayStart(slots, bytes),
+      fits: bytes => this.#mayStart(slots, bytes),
       onAdmitted: (holder, bytes) => {
         this.#hold(slots, holder, bytes)
         holder.wake()
       },
     })
     const slots: Slots = {
-      name,
       isWeightless,
       size,
       semaphore,
@@ -183,7 +160,7 @@ export class ConcurrencyLimiter {
     const bytes = holders.get(holder)
     semaphore.cancel(queue.get(holder))
     queue.delete(holder)
-    if (holders.delete(holder) && !slots.isWeightless) this.#pacer?.end(name)
+    holders.delete(holder)
     if (bytes === undefined) semaphore.admit()
     else if (bytes === 0) semaphore.release(0)
     else
@@ -198,29 +175,16 @@ export class ConcurrencyLimiter {
   /** Divides overcommitted memory among the pools that wait for memory, and not for a slot (BW7). */
   #admitMore(bytes: number): boolean {
     const waiting = [...this.#pools.values()].filter(
-      slots => slots.queue.size > 0 && slots.holders.size < slots.size && this.#isOnPace(slots),
+      slots => slots.queue.size > 0 && slots.holders.size < slots.size,
     )
     for (const slots of waiting) {
       const { semaphore } = slots
       const targetBytes = semaphore.weight + bytes / waiting.length
       semaphore.admit(
-        next =>
-          semaphore.weight < targetBytes &&
-          this.#isOnPace(slots) &&
-          this.#mayStart(slots, next, this.#allowance.canOvercommit),
+        next => semaphore.weight < targetBytes && this.#mayStart(slots, next, this.#allowance.canOvercommit),
       )
     }
     return waiting.length > 0
-  }
-
-  #onPaceChanged(): void {
-    for (const { semaphore } of this.#pools.values()) semaphore.admit()
-    for (const listener of this.#listeners) listener()
-  }
-
-  /** The holders of a weightless pool have already run. */
-  #isOnPace({ name, isWeightless }: Slots): boolean {
-    return isWeightless || this.#pacer === undefined || this.#pacer.allowance(name) > 0
   }
 
   #fits({ semaphore }: Slots, bytes: number): boolean {
@@ -235,8 +199,7 @@ export class ConcurrencyLimiter {
     return false
   }
 
-  #hold({ name, isWeightless, queue, holders }: Slots, holder: SlotHolder, bytes: number): void {
-    if (!isWeightless) this.#pacer?.start(name)
+  #hold({ queue, holders }: Slots, holder: SlotHolder, bytes: number): void {
     if (bytes > 0) this.#allowance.add(bytes)
     queue.delete(holder)
     holders.set(holder, bytes)

@@ -29,6 +29,7 @@ import type { DeferredStart } from './deferred-start.ts'
 import { JournalClient } from './journal-client.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
 import { Outcomes } from './outcomes.ts'
+import { type OverdueLeasePorts, OverdueLeases } from './overdue-leases.ts'
 import { type Planner, stepListPlanner } from './planner.ts'
 import { Quarantine } from './quarantine.ts'
 import { firstTask, queuesOf } from './start-request.ts'
@@ -40,8 +41,7 @@ export interface SagaEnginePorts extends WorkerOptions {
   readonly store: JournalStore
   readonly transactions: StepTransactions
   readonly pacer: Pick<CallPacer, 'pause'>
-  /** Whether steps can block the event loop (SG54). */
-  readonly isPaced: boolean
+  readonly sendRenewals: OverdueLeasePorts['send']
   readonly environment: Environment
   readonly queues: Pick<QueueStore, 'publish' | 'hasRate'>
   throttle(queue: string, delayMs: number): Promise<void>
@@ -101,11 +101,12 @@ export class SagaEngine {
   readonly #registry: Registry
   readonly limiter: ConcurrencyLimiter
   readonly #quarantine: Quarantine
+  readonly #overdueLeases: OverdueLeases
   readonly #settings: Record<keyof WorkerOptions, number>
   /** By row. One worker per saga, so that a process never takes over its own running call. */
   readonly #workers = new Map<
     string,
-    { readonly worker: Worker; readonly ended: Promise<void>; next?: Assignment }
+    { readonly name: SagaName; readonly worker: Worker; readonly ended: Promise<void>; next?: Assignment }
   >()
   #shutdownMs = Number.POSITIVE_INFINITY
   #publishAtMs = Number.NEGATIVE_INFINITY
@@ -117,8 +118,16 @@ export class SagaEngine {
     this.#ports = ports
     this.#awaitVersion = versionWait(ports.environment)
     this.#settings = workerSettings(ports)
-    this.limiter = new ConcurrencyLimiter(ports.budget.sagas, ports.environment, ports.isPaced)
+    this.limiter = new ConcurrencyLimiter(ports.budget.sagas, ports.environment)
     this.#quarantine = new Quarantine(ports.environment)
+    this.#overdueLeases = new OverdueLeases({
+      environment: ports.environment,
+      log: ports.log,
+      leaseMs: this.#settings.leaseMs,
+      workers: () =>
+        Array.from(this.#workers.values(), ({ name, worker }) => ({ name, client: worker.client })),
+      send: ports.sendRenewals,
+    })
     this.outcomes = new Outcomes(ports.store, ports.environment)
     for (const type of registry.sagas.keys()) this.#countersOf(type)
   }
@@ -203,8 +212,7 @@ export class SagaEngine {
 
   canRunFirstStep(saga: Saga): boolean {
     const task = firstTask(saga)
-    if (task === undefined || !this.canRun(saga, task)) return false
-    return !saga.specs[0]?.isJob || this.limiter.reserveStart(poolOf(saga, task))
+    return task !== undefined && this.canRun(saga, task)
   }
 
   canRun(saga: Saga, task: Task): boolean {
@@ -311,7 +319,7 @@ export class SagaEngine {
       transactions: this.#ports.transactions,
       pacer: this.#ports.pacer,
       isExclusive: saga.exclusiveAttempts === true,
-      isAwaited: isAwaited === true && !saga.specs[0]?.isJob,
+      afterCall: this.#overdueLeases.afterCall,
       supportsIsolatedRuns: () => store.supportsIsolatedRuns(),
       planner:
         saga.workflow === undefined
@@ -347,7 +355,7 @@ export class SagaEngine {
       this.#workers.delete(row)
       if (entry.next !== undefined && !client.isAheadOf(entry.next.journal)) this.assign(entry.next)
     })
-    this.#workers.set(row, { worker, ended })
+    this.#workers.set(row, { name, worker, ended })
   }
 
   /** Lets running calls end as at a shutdown, so that a handover does not repeat them. Returns a function that resumes. */

@@ -17,7 +17,14 @@ export class FallibleWorker {
   constructor(clock: Clock, start: (life: Mortal) => Application) {
     this.#clock = clock
     const hears = <Value>(promise: Promise<Value>): Promise<Value> => promise.finally(() => this.responsive())
-    this.app = start({ hears, sending: send => hears(this.responsive().then(send)) })
+    let flushed = Promise.withResolvers<void>()
+    const flush = (): void => {
+      if (!this.isDead) flushed.resolve()
+      flushed = Promise.withResolvers()
+    }
+    const sendable = (): Promise<void> =>
+      this.#stall === undefined ? this.responsive() : Promise.race([this.responsive(), flushed.promise])
+    this.app = start({ hears, flush, sending: send => hears(sendable().then(send)) })
   }
 
   /** Blocks that overlap run one after the other, and the process gets no timer or response until the last one has ended. */

@@ -36,77 +36,144 @@ test.each([
       })
       cluster.deploy(Job)
       cluster.restart({ worker: false })
-      const worker = cluster.startWorker({ isPaced: true })
+      const worker = cluster.startWorker()
+      await cluster.sleep(1_000)
       await startAll(cluster, Job, 14, producer === 'worker' ? worker.app : cluster.app)
       await cluster.until(async () => (await statesOf(cluster, 14)).every(state => state === 'completed'))
       expect(ran.sort((a, b) => a - b)).toEqual(range(14))
-      expect(worker.longestStallMs).toBeLessThanOrEqual(3_000)
+      expect(worker.longestStallMs).toBeGreaterThan(10_000)
+      expect(cluster.logs.join()).not.toContain('leaseMs')
     },
     { leaseMs: 10_000 },
   ),
 )
 
-test('[SG54] jobs that only wait reach their whole concurrency', () =>
+test('[SG54] a step that blocks for longer than its lease names the settings', () =>
   withCluster(async cluster => {
-    let running = 0
-    const Job = job({ type: 'calls', run: () => ++running && hang() })
+    const Job = job({ type: 'renders', run: () => worker.block(5_000) })
     cluster.deploy(Job)
     cluster.restart({ worker: false })
-    cluster.startWorker({ isPaced: true })
+    const worker = cluster.startWorker({ leaseMs: 3_000 })
+    await cluster.start()
+    await cluster.until(() =>
+      /renders a ended before .* concurrency, or raise leaseMs/.test(cluster.logs.join()),
+    )
+  }))
+
+test('[SG9] jobs start at once, up to their concurrency, beside one that blocks', () =>
+  withCluster(async cluster => {
+    let running = 0
+    const Job = job({
+      type: 'calls',
+      run: ({ n }: { n: number }) => (n < 0 ? worker.block(700) : ++running && hang()),
+    })
+    cluster.deploy(Job)
+    cluster.restart({ worker: false })
+    const worker = cluster.startWorker()
+    await cluster.run('blocks', { n: -1 })
     await startAll(cluster, Job, 60)
-    await cluster.sleep(3_000)
+    await cluster.sleep(500)
     expect(running).toBe(60)
   }))
 
-test.each([2, 3, undefined])(
-  '[SG8] a job that crashes its worker costs each other job one attempt (maxAttempts: %s)',
-  maxAttempts =>
-    withCluster(async cluster => {
-      const starts = range(8).map(() => 0)
-      const Job = job({
-        type: 'images',
-        queue: queue({ name: 'images', concurrency: 8 }),
-        maxAttempts,
-        async run({ n }: { n: number }) {
-          const own = worker
-          starts[n] = (starts[n] as number) + 1
-          await cluster.sleep(n === 3 ? 300 : 600)
-          if (n !== 3) return
-          own.kill()
-          worker = cluster.startWorker()
-        },
-      })
-      cluster.deploy(Job)
-      cluster.restart({ worker: false })
-      let worker = cluster.startWorker()
-      await startAll(cluster, Job, 8)
-      const expected = range(8).map(n => (n !== 3 ? 'completed' : maxAttempts ? 'compensated' : 'parked'))
-      await cluster.until(async () => String(await statesOf(cluster, 8)) === String(expected))
-      expect(starts).toEqual(range(8).map(n => (n === 3 ? (maxAttempts ?? 4) : 2)))
-    }),
+/** Kills the worker this often, each time when `count` attempts have started on it. Returns the last worker. */
+async function killWorkers(cluster: Cluster, kills: number, count: number, starts: () => number) {
+  for (const kill of range(kills)) {
+    const worker = cluster.startWorker()
+    await cluster.until(() => starts() >= (kill + 1) * count)
+    await cluster.sleep(500)
+    worker.kill()
+  }
+  return cluster.startWorker()
+}
+
+test.each([
+  ['job', undefined],
+  ['job', queue({ name: 'calls', concurrency: 8 })],
+  ['workflow', undefined],
+])('[SG8] two kills cost a %s neither an attempt nor its concurrency: %#', (kind, queued) =>
+  withCluster(async cluster => {
+    const attempts: number[] = []
+    const options = { queue: queued, maxAttempts: 2 }
+    const work = ({ attempt }: { attempt: number }) => attempts.push(attempt) && hang()
+    const Type =
+      kind === 'job'
+        ? job({ type: 'calls', ...options, run: (_, context) => work(context) })
+        : workflow({ type: 'calls', run: ctx => ctx.step('work', work, options) })
+    cluster.deploy(Type)
+    cluster.restart({ worker: false })
+    await startAll(cluster, Type, 8)
+    await killWorkers(cluster, 2, 8, () => attempts.length)
+    await cluster.until(() => attempts.length > 16)
+    await cluster.sleep(900)
+    expect(attempts).toEqual(range(24).map(() => 1))
+  }),
 )
 
-test('[SG8] the suspects of a failed machine share the quarantine as they wait', () =>
+test('[SG8] a job with one attempt is not repeated after a kill', () =>
   withCluster(async cluster => {
-    overrideLimits(quarantineLimits, { doublingMs: 2_000 })
-    const counts: number[] = []
-    let running = 0
+    let starts = 0
+    cluster.deploy(job({ type: 'calls', maxAttempts: 1, run: () => ++starts && hang() }))
+    cluster.restart({ worker: false })
+    await cluster.start()
+    await killWorkers(cluster, 1, 1, () => starts)
+    await cluster.settles('compensated')
+    expect(starts).toBe(1)
+  }))
+
+test.each([
+  ['job', 2, 'compensated'],
+  ['job', 5, 'parked'],
+  ['job', undefined, 'parked'],
+  ['workflow', 2, 'compensated'],
+  ['workflow', undefined, 'parked'],
+])('[SG8] a %s that crashes its worker ends alone (maxAttempts: %s)', (kind, maxAttempts, state) =>
+  withCluster(async cluster => {
+    let crashes = 0
+    const options = { queue: queue({ name: 'images', concurrency: 8 }), maxAttempts }
+    const work = async (n: number) => {
+      const own = worker
+      await cluster.sleep(n === 3 ? 1_500 : 2_500)
+      if (n !== 3 || own.isDead) return
+      crashes += 1
+      own.kill()
+      worker = cluster.startWorker()
+    }
+    const Type =
+      kind === 'job'
+        ? job({ type: 'images', ...options, run: ({ n }: { n: number }) => work(n) })
+        : workflow({
+            type: 'images',
+            run: (ctx, { n }: { n: number }) => ctx.step('work', () => work(n), options),
+          })
+    cluster.deploy(Type)
+    cluster.restart({ worker: false })
+    let worker = cluster.startWorker()
+    await startAll(cluster, Type, 8)
+    for (const count of range(6)) await cluster.until(() => crashes > count)
+    const expected = range(8).map(n => (n === 3 ? state : 'completed'))
+    await cluster.until(async () => String(await statesOf(cluster, 8)) === String(expected))
+    expect(crashes).toBe(6)
+  }),
+)
+
+test('[SG8] a suspect that waits for other suspects does not deadlock', () =>
+  withCluster(async cluster => {
+    let [starts, ended] = [0, 0]
     const Job = job({
-      type: 'exports',
-      run: (_, { attempt }) => {
-        running += attempt - 1
-        return hang()
+      type: 'parts',
+      async run({ n }: { n: number }) {
+        if (++starts <= 12) await hang()
+        if (n === 0) await cluster.until(() => ended === 3)
+        ended += 1
       },
     })
     cluster.deploy(Job)
     cluster.restart({ worker: false })
-    const first = cluster.startWorker()
-    await startAll(cluster, Job, 8)
-    await cluster.sleep(1_000)
-    first.kill()
-    cluster.startWorker()
-    await cluster.until(() => counts.push(running) && running === 8)
-    expect([...new Set(counts)].filter(count => [1, 2, 4, 8].includes(count))).toEqual([1, 2, 4, 8])
+    await startAll(cluster, Job, 4)
+    await killWorkers(cluster, 3, 4, () => starts)
+    await cluster.until(async () => (await statesOf(cluster, 4)).every(state => state === 'completed'))
+    expect(starts).toBe(16)
   }))
 
 test.each([undefined, 2_000])(
@@ -203,69 +270,48 @@ test('[SG55] the loss of an overdue attempt does not add to earlier crashes', ()
     }
     await cluster.until(() => starts === 3)
     const journal = await cluster.app.wiring.journals.read({ type: 'exports', key: 'a' })
-    expect(journal?.steps[0]).toMatchObject({ crashes: 1, timeouts: 1, failures: 2 })
+    expect(journal?.steps[0]).toMatchObject({ crashes: 1, timeouts: 1, failures: 1 })
   }))
 
-test.each([undefined, queue({ name: 'exports', concurrency: 20 })])(
-  '[SG8] waiting suspects are shown as retrying, and new jobs pass them: %#',
+test.each([undefined, queue({ name: 'exports', concurrency: 6 })])(
+  '[SG8] waiting suspects say why they wait, and new jobs pass them: %#',
   queued =>
     withCluster(async cluster => {
-      const Job = job({ type: 'exports', queue: queued, run: ({ n }: { n: number }) => (n < 0 ? n : hang()) })
+      overrideLimits(quarantineLimits, { gapsMs: [600_000] as never })
+      let starts = 0
+      const Job = job({
+        type: 'exports',
+        queue: queued,
+        run: ({ n }: { n: number }) => (n < 0 ? n : ++starts && hang()),
+      })
       cluster.deploy(Job)
       cluster.restart({ worker: false })
-      const first = cluster.startWorker()
-      await startAll(cluster, Job, 8)
+      await startAll(cluster, Job, 6)
+      await killWorkers(cluster, 3, 6, () => starts)
+      await cluster.until(() => starts > 18)
       await cluster.sleep(1_000)
-      first.kill()
-      cluster.startWorker({ isPaced: true })
-      await cluster.sleep(6_000)
-      const phases = await Promise.all(range(8).map(async n => (await cluster.status(`k${n}`))?.phase))
-      expect(new Set(phases)).toEqual(new Set(['retrying']))
-      const startedMs = cluster.nowMs()
-      expect(await cluster.run('new', { n: -1 })).toBe(-1)
-      expect(cluster.nowMs() - startedMs).toBeLessThan(3_000)
+      const statuses = await Promise.all(range(6).map(n => cluster.status(`k${n}`)))
+      expect(new Set(statuses.map(status => status?.phase))).toEqual(new Set(['retrying']))
+      expect(
+        statuses.filter(status => status?.waitingFor?.includes('3 times in a row, so it waits')),
+      ).toHaveLength(5)
+      expect([await cluster.run('new', { n: -1 }), starts]).toEqual([-1, 19])
     }),
 )
 
-test('[SG8] suspects that fill a queue leave slots to new jobs, and still share the quarantine in time', () =>
-  withCluster(async cluster => {
-    overrideLimits(quarantineLimits, { doublingMs: 8_000 })
-    let repeated = 0
-    const Job = job({
-      type: 'exports',
-      queue: queue({ name: 'exports', concurrency: 6 }),
-      run: ({ n }: { n: number }, { attempt }) => {
-        repeated += attempt - 1
-        return n < 0 ? n : hang()
-      },
-    })
-    cluster.deploy(Job)
-    cluster.restart({ worker: false })
-    const first = cluster.startWorker()
-    await startAll(cluster, Job, 6)
-    await cluster.sleep(1_000)
-    first.kill()
-    cluster.startWorker()
-    await cluster.until(() => repeated === 1)
-    await cluster.sleep(1_000)
-    expect([await cluster.run('new', { n: -1 }), repeated]).toEqual([-1, 1])
-    await cluster.until(() => repeated === 6)
-  }))
-
 test('[SG8] waiting suspects do not use up the rate of their queue', () =>
   withCluster(async cluster => {
+    overrideLimits(quarantineLimits, { gapsMs: [600_000] as never })
+    let starts = 0
     const Job = job({
       type: 'exports',
-      queue: queue({ name: 'exports', concurrency: 4, rate: { count: 7, perMs: 3_600_000 } }),
-      run: ({ n }: { n: number }, { attempt }) => (n < 0 ? n : attempt === 1 ? hang() : cluster.sleep(7_000)),
+      queue: queue({ name: 'exports', concurrency: 4, rate: { count: 13, perMs: 3_600_000 } }),
+      run: ({ n }: { n: number }) => (n < 0 ? n : ++starts <= 9 ? hang() : cluster.sleep(7_000)),
     })
     cluster.deploy(Job)
     cluster.restart({ worker: false })
-    const first = cluster.startWorker()
     await startAll(cluster, Job, 3)
-    await cluster.sleep(1_000)
-    first.kill()
-    cluster.startWorker()
+    await killWorkers(cluster, 3, 3, () => starts)
     await cluster.until(async () => (await statesOf(cluster, 3)).every(state => state === 'completed'))
     expect(await cluster.run('new', { n: -1 })).toBe(-1)
   }))

@@ -152,6 +152,10 @@ export class JournalClient {
     return Math.min(0.3 * this.#ports.leaseMs, maxRenewIntervalMs)
   }
 
+  get renewalDueMs(): number {
+    return this.#leaseFromMs + this.renewIntervalMs
+  }
+
   /** [SG6] The claim may have been acknowledged late, for example after a pause. */
   get isLeaseFresh(): boolean {
     if (this.#ports.isPaused?.()) return false

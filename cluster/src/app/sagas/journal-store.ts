@@ -78,6 +78,10 @@ export class JournalStore {
     return this.#ports.settings.supportsExtendedJournals()
   }
 
+  supportsDelegatedRenewals(): boolean {
+    return this.#ports.settings.supportsDelegatedRenewals()
+  }
+
   supportsIsolatedRuns(): boolean {
     return this.#ports.settings.supportsIsolatedRuns()
   }

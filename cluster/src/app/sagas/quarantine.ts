@@ -1,13 +1,8 @@
-/** [SG8] Lets the steps that have lost a worker run singly, so that the one which crashes its process takes no other with it. */
+/** [SG8] Starts the steps that keep losing their worker apart from each other, so that one which crashes its process ends up alone. */
 import type { Environment } from '../model/environment.ts'
-import { allSteps, type Journal, type StepRecord, sagaLimits, stepNamed } from '../model/sagas/journal.ts'
-
-/** `first`: it has lost one worker, and would survive the loss of another. `alone`: it must not risk that. */
-export type Suspicion = 'first' | 'alone'
+import { crashesOf, type Journal, sagaLimits, stepNamed } from '../model/sagas/journal.ts'
 
 export interface Suspect {
-  /** That of its journal. */
-  readonly id: string
   /** The lane in which it is ready. */
   lane: string
   /** False once a running step has made progress, as a workflow does under one lease. */
@@ -17,44 +12,27 @@ export interface Suspect {
 }
 
 export const quarantineLimits = {
-  /** A failed machine can leave thousands of suspects. Each time one has waited this long, it accepts twice the company. */
-  doublingMs: 30_000,
-  checkIntervalMs: 1_000,
+  /** After the third, fourth and fifth loss. A gap ends, so a suspect that waits for another cannot deadlock. */
+  gapsMs: [1_000, 30_000, 900_000],
+  checkIntervalMs: 250,
   /** How long a waiting suspect keeps its slot in a queue. */
   slotMs: 5_000,
-  /** Of suspects whose time of arrival is kept. */
-  arrivals: 10_000,
 }
 
-/** The suspicion of the task under the journal's lease, if any. */
-export function suspicionOf(journal: Journal): Suspicion | undefined {
+/** How long the task under the journal's lease and other suspects wait for each other. Undefined if it is no suspect. */
+export function gapMsOf(journal: Journal): number | undefined {
   const task = journal.lease?.task
   if (task === undefined || task.steps.length === 0 || task.type === 'evaluate') return undefined
-  const step = stepNamed(journal, task.steps[0])
-  const { crashes = 0 } = step
-  if (crashes === 0) return undefined
-  if (crashes >= sagaLimits.maxCrashes - 1) return 'alone'
-  const calls = step.kind === 'workflow' ? allSteps(journal) : [step]
-  const attemptsLeft = Math.min(...calls.map(call => attemptsLeftOf(call, task.type === 'execute')))
-  // Callers wait for other steps, and a crash costs those nothing until SG8 parks them.
-  if (attemptsLeft === Number.POSITIVE_INFINITY && !calls.some(({ isJob, queue }) => isJob || queue))
-    return undefined
-  return crashes === 1 && attemptsLeft > 1 ? 'first' : 'alone'
-}
-
-/** Including the current one. */
-export function attemptsLeftOf(step: StepRecord, isForward: boolean): number {
-  const max = (isForward ? step.maxAttempts : step.maxUndoAttempts) ?? Number.POSITIVE_INFINITY
-  return max - ((isForward ? step.failures : step.undoFailures) ?? 0)
+  const { gapsMs } = quarantineLimits
+  const losses = crashesOf(journal, stepNamed(journal, task.steps[0])) - sagaLimits.freeCrashes
+  return losses > 0 ? gapsMs[Math.min(losses, gapsMs.length) - 1] : undefined
 }
 
 export class Quarantine {
   readonly #environment: Pick<Environment, 'nowMs' | 'schedule'>
-  readonly #running = new Map<Suspect, Suspicion>()
-  /** In order of arrival. */
-  readonly #waiting = new Map<Suspect, { readonly suspicion: Suspicion; readonly sinceMs: number }>()
-  /** By ID, until the suspect starts. One that gives up its queue slot leaves, and its wait continues when it returns. */
-  readonly #arrivals = new Map<string, number>()
+  readonly #running = new Map<Suspect, { readonly gapMs: number; readonly sinceMs: number }>()
+  /** With their gaps, in order of arrival. */
+  readonly #waiting = new Map<Suspect, number>()
   #cancelCheck: (() => void) | undefined
 
   constructor(environment: Pick<Environment, 'nowMs' | 'schedule'>) {
@@ -72,12 +50,9 @@ export class Quarantine {
   }
 
   /** Returns whether the suspect may start. If not, it waits until it is woken or leaves. Idempotent. */
-  enter(suspect: Suspect, suspicion: Suspicion): boolean {
+  enter(suspect: Suspect, gapMs: number): boolean {
     if (!this.#running.has(suspect) && !this.#waiting.has(suspect)) {
-      if (this.#arrivals.size >= quarantineLimits.arrivals) this.#arrivals.clear()
-      const sinceMs = this.#arrivals.get(suspect.id) ?? this.#environment.nowMs()
-      this.#arrivals.set(suspect.id, sinceMs)
-      this.#waiting.set(suspect, { suspicion, sinceMs })
+      this.#waiting.set(suspect, gapMs)
       this.#admit()
     }
     return this.#running.has(suspect)
@@ -88,12 +63,13 @@ export class Quarantine {
   }
 
   #admit(): void {
+    const nowMs = this.#environment.nowMs()
     for (const suspect of this.#running.keys()) if (!suspect.isStillSuspect()) this.#running.delete(suspect)
-    for (const [suspect, { suspicion, sinceMs }] of this.#waiting) {
-      if (this.#running.size >= this.#capacityFor(suspicion, sinceMs)) break
+    for (const [suspect, gapMs] of this.#waiting) {
+      if ([...this.#running.values()].some(other => nowMs - other.sinceMs < Math.max(gapMs, other.gapMs)))
+        break
       this.#waiting.delete(suspect)
-      this.#arrivals.delete(suspect.id)
-      this.#running.set(suspect, suspicion)
+      this.#running.set(suspect, { gapMs, sinceMs: nowMs })
       suspect.wake()
     }
     if (this.#waiting.size > 0) {
@@ -105,11 +81,5 @@ export class Quarantine {
       this.#cancelCheck?.()
       this.#cancelCheck = undefined
     }
-  }
-
-  #capacityFor(suspicion: Suspicion, sinceMs: number): number {
-    // One that runs alone is the only entry, so it is the first.
-    if (suspicion === 'alone' || this.#running.values().next().value === 'alone') return 1
-    return 2 ** Math.floor((this.#environment.nowMs() - sinceMs) / quarantineLimits.doublingMs)
   }
 }

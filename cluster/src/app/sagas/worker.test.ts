@@ -138,7 +138,7 @@ test('[SG8] a step that crashes its process is parked, and the sagas beside it c
     service.deploy(stepsOf)
     for (const key of ['a', 'poison', 'b']) void service.run(key)
     await service.until(() => service.reports.length > 0)
-    expect(crashes).toBe(4)
+    expect(crashes).toBe(6)
     expect(await service.run('poison')).toMatchObject({ name: 'SagaParked', code: 'SYNOD_SAGA_PARKED' })
     for (const key of ['a', 'b']) await service.reaches('completed', key)
     isFixed = true

@@ -11,6 +11,7 @@ import { Fenced, messageOf, ResultUnavailable, stackOf } from '../model/sagas/er
 import { evaluate } from '../model/sagas/evaluation.ts'
 import type { Claim, Failed, Fence, SagaEvent, Succeeded, TaskOutcome } from '../model/sagas/events.ts'
 import {
+  crashesOf,
   isFinished,
   isRunnable,
   isSafeToRepeat,
@@ -42,14 +43,12 @@ import { type ConcurrencyLimiter, type Pool, poolOf, queueLimits } from './concu
 import { Invocation } from './invocation.ts'
 import type { JournalClient } from './journal-client.ts'
 import type { Planner } from './planner.ts'
-import { type Quarantine, quarantineLimits, type Suspect, type Suspicion, suspicionOf } from './quarantine.ts'
+import { gapMsOf, type Quarantine, quarantineLimits, type Suspect } from './quarantine.ts'
 
 export interface WorkerPorts extends AttemptPorts {
   readonly limiter: ConcurrencyLimiter
   readonly quarantine: Quarantine
   readonly planner: Planner
-  /** Whether a caller of `run` in this process waits for the run. */
-  readonly isAwaited: boolean
   claim(isLastResort: boolean): Claim
   hasRate(queue: string): Promise<boolean>
   /** [SG42] Whether a ready saga waits in its lane, and not in this process. */
@@ -63,7 +62,7 @@ export interface WorkerPorts extends AttemptPorts {
 /** A task needs these, in this order. The quarantine has its own queue, and the limiter has the others. */
 type Requirement =
   | Pool
-  | { readonly name: typeof quarantineName; readonly suspicion: Suspicion; readonly lane: string }
+  | { readonly name: typeof quarantineName; readonly gapMs: number; readonly lane: string }
 
 const quarantineName = 'quarantine'
 /** [BW8] For the results of one step and size class that are being committed. */
@@ -93,11 +92,10 @@ export class Worker {
     this.#ports = ports
     this.#attempts = new Attempts({ type: saga.type, key }, client, ports, () => this.#onOverdue())
     this.#suspect = {
-      id: client.journal.id,
       lane: '',
       // Until its claim commits, the journal may not show the crash.
       isStillSuspect: () =>
-        client.journal.isDue || client.journal.steps.some(({ crashes }) => crashes !== undefined),
+        client.journal.isDue || client.journal.steps.some(step => crashesOf(client.journal, step) > 0),
       wake: () => client.wake(),
     }
   }
@@ -466,17 +464,17 @@ export class Worker {
   #poolsFor(journal: Journal): Requirement[] {
     const task = journal.lease?.task
     if (task === undefined || task.steps.length === 0 || task.type === 'evaluate') return []
-    const [suspicion, pool] = [suspicionOf(journal), poolOf(this.#saga, task)]
-    return suspicion === undefined ? [pool] : [{ name: quarantineName, suspicion, lane: pool.name }, pool]
+    const [gapMs, pool] = [gapMsOf(journal), poolOf(this.#saga, task)]
+    return gapMs === undefined ? [pool] : [{ name: quarantineName, gapMs, lane: pool.name }, pool]
   }
 
   #acquire(pools: readonly Requirement[]): boolean {
-    const { limiter, quarantine, isAwaited } = this.#ports
+    const { limiter, quarantine } = this.#ports
     return pools.every(pool => {
       this.#pools.add(pool.name)
-      if ('size' in pool) return limiter.acquire(pool, this.client, isAwaited)
+      if ('size' in pool) return limiter.acquire(pool, this.client)
       this.#suspect.lane = pool.lane
-      return quarantine.enter(this.#suspect, pool.suspicion)
+      return quarantine.enter(this.#suspect, pool.gapMs)
     })
   }
 

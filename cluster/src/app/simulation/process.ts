@@ -37,7 +37,6 @@ export interface ProcessOptions
     | 'budget'
     | 'clusterId'
     | 'drainMs'
-    | 'isPaced'
     | 'leaseMs'
     | 'verifiesReplay'
     | 'idempotency'
@@ -147,7 +146,7 @@ export class Process {
       })
     }
     const pool = new MemberPool({ urls: members.map(({ node }) => node), environment, dial })
-    return new Application({ ...ports, ...clientPorts(pool, this.#info(), environment) })
+    return new Application({ ...ports, ...clientPorts(pool, this.#info(), environment), flush: life.flush })
   }
 
   #info(): MemberInfo {
@@ -183,7 +182,6 @@ export class Process {
     }
     return {
       verifiesReplay: true,
-      isPaced: false,
       ...this.#options,
       ...code,
       replicas: this.replicas,

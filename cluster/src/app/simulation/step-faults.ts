@@ -8,6 +8,8 @@ import type { Program } from './program.ts'
 export interface Mortal {
   hears<T>(promise: Promise<T>): Promise<T>
   sending<T>(send: () => Promise<T>): Promise<T>
+  /** Sends what `sending` holds back while the event loop is blocked. */
+  readonly flush?: () => void
 }
 
 interface Fault {
@@ -21,7 +23,7 @@ interface Fault {
 type Work = StepOptions & { readonly call?: unknown }
 
 const chances = { pauseInSeed: 0.4, slowInSeed: 0.15, atCall: 0.5, atChange: 0.05 } as const
-/** A pause costs every running call an attempt, and the cluster's faults may cost another. */
+/** A pause costs a call with one attempt that attempt, and the cluster's faults may cost another. */
 const minAttempts = 3
 
 /** The faults of one seed. There is at most one, so that they cannot add up to a crash loop (SG8). */

@@ -79,6 +79,17 @@ export interface WorkQuery {
   }
   /** From the leader of another group: the steps of this queue have changed there. */
   readonly changedQueue?: string
+  /** [SG54] From a worker whose event loop is blocked. Any member renews these leases. It is sent from cluster version 7. */
+  readonly renewals?: readonly Renewal[]
+}
+
+export interface Renewal {
+  readonly type: string
+  readonly key: string
+  /** Of the journal. */
+  readonly id: string
+  readonly owner: string
+  readonly attempt: number
 }
 
 export interface LaneCapacity {

@@ -88,6 +88,13 @@ export class RemoteClient {
     }
   }
 
+  /** Sends a query to two other members, in case one is down, and ignores their responses. */
+  notify(group: Group, query: AnyQuery): void {
+    const others = this.#order(group, 0).filter(member => member !== group.replica.node)
+    for (const member of others.slice(0, 2))
+      void this.#queryRemote(member, group, query, Number.NEGATIVE_INFINITY)
+  }
+
   /** Queries each member at most once. Returns the first acceptable response, or else the last one. */
   async round<Query extends AnyQuery>(
     group: Group,

@@ -3,12 +3,14 @@ import type { Request } from '@synod/runtime/protocol'
 import type { Log } from '../../../node/logging/log.ts'
 import type { DropReport } from '../../model/schedules/timer-pass.ts'
 import type { Group } from '../groups.ts'
+import type { Renewal } from './client-protocol.ts'
 import { type HandlerPorts, handleQuery } from './handlers.ts'
 import { type AnyQuery, type QueryCompletion, serverAddress } from './server.ts'
 
 export interface ResponderPorts extends HandlerPorts {
   readonly log: Log
   readonly drops?: { receive(report: DropReport): void }
+  readonly renew?: (renewals: readonly Renewal[]) => Promise<void>
   readonly onWorkerWanted?: (group: Group, type: string) => void
 }
 
@@ -36,6 +38,10 @@ async function responseTo(
 ): Promise<QueryCompletion['answer']> {
   const { feed, replica, offers } = group
   if (query.type === 'work' && query.wanted !== undefined) ports.onWorkerWanted?.(group, query.wanted)
+  if (query.type === 'work' && query.renewals !== undefined) {
+    await ports.renew?.(query.renewals)
+    return { items: [] }
+  }
   // Without `replicas`, `isHere` is true even before the replica has its rows.
   if (!feed.hasState || !replica.members.includes(replica.node)) return undefined
   if (query.type !== 'work') return await handleQuery(group, query, ports)

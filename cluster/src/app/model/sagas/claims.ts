@@ -6,6 +6,7 @@ import type { Claim, SagaEffects } from './events.ts'
 import {
   allSteps,
   copyJournal,
+  crashesOf,
   hasIncident,
   isTerminal,
   type Journal,
@@ -22,6 +23,7 @@ import { enforceMaxAttempts, resume, schedule } from './scheduling.ts'
 import {
   beginAttempt,
   beginUndo,
+  countLoss,
   endAttempt,
   endUndo,
   holdCompensations,
@@ -111,7 +113,7 @@ export function onRelease(journal: Journal, out: SagaEffects): boolean {
   return schedule(journal, out)
 }
 
-/** The lost attempt counts, and so does the crash, because the step may have caused it (SG8). */
+/** The crash is recorded, because the step may have caused it (SG8). */
 function revokeLease(
   journal: Journal,
   { task: { type, steps }, isProvisional }: Lease,
@@ -119,21 +121,25 @@ function revokeLease(
 ): void {
   journal.lease = null
   // An overdue attempt has left the quarantine, so another step may have caused the crash (SG55).
-  for (const step of allSteps(journal).filter(({ isOverdue }) => isOverdue)) {
+  const overdue = allSteps(journal).filter(({ isOverdue }) => isOverdue)
+  for (const step of overdue) {
     increment(step, 'timeouts')
-    for (const name of steps) delete stepNamed(journal, name).crashes
+    for (const one of [step, ...steps.map(name => stepNamed(journal, name))]) delete one.crashes
   }
-  revokeOperations(journal, out)
+  const hasOperationFailed = revokeOperations(journal, out)
   for (const name of steps) endAttempt(stepNamed(journal, name), out.wallMs)
   for (const name of steps) endUndo(stepNamed(journal, name), out.wallMs)
   if (type === 'report' && !isProvisional) journal.reportAttemptsLeft -= 1
   for (const step of outstanding(journal).filter(({ name }) => steps.includes(name))) {
-    const kind = type === 'execute' ? step.kind : step.undo
-    if (type === 'evaluate' || kind !== 'call') increment(step, 'interruptions')
-    else increment(step, type === 'execute' ? 'failures' : 'undoFailures')
-    step.error = 'its process crashed or stopped responding'
-    if (increment(step, 'crashes') >= sagaLimits.maxCrashes) {
-      park(journal, step, 'crashes', `${step.error} ${step.crashes} times in a row`)
-    }
+    const isCall = type !== 'evaluate' && (type === 'execute' ? step.kind : step.undo) === 'call'
+    const counter = type === 'execute' ? 'failures' : 'undoFailures'
+    const hasFailed = countLoss(step, isCall ? counter : undefined, overdue.includes(step))
+    const crashes = crashesOf(journal, step)
+    if (crashes < sagaLimits.maxCrashes) continue
+    // A retry of the workflow counts from the start.
+    for (const operation of journal.workflow?.open ?? []) delete operation.crashes
+    // A step without attempts fails as after an error. A workflow gets another lease to learn of such an operation.
+    if (!hasFailed && !hasOperationFailed)
+      park(journal, step, 'crashes', `${step.error} ${crashes} times in a row`)
   }
 }

@@ -6,8 +6,11 @@ import type { RecordedTransaction } from './step-transactions.ts'
 export const sagaLimits = {
   /** [SG6] */
   leaseMs: 10_000,
-  /** [SG8] */
-  maxCrashes: 4,
+  /** [SG8] A step may lose its worker this often in a row without any consequence. */
+  freeCrashes: 2,
+  maxCrashes: 6,
+  /** [SG14] */
+  maxReports: 4,
   /** [SG7] Each abandoned attempt may hold a connection. */
   maxAbandoned: 8,
   /** After this many, compensating changes run separately, because one of them may be the cause. */
@@ -360,6 +363,12 @@ export function pendingRollback(journal: Journal): StepRecord[] {
 
 export function isRunnable({ parked, backoffMs, isOverdue }: StepRecord): boolean {
   return parked === undefined && backoffMs === undefined && isOverdue === undefined
+}
+
+/** [SG8] The losses in a row. A workflow makes progress when its call returns to a queue, so its calls keep their own counts. */
+export function crashesOf({ workflow }: Journal, step: StepRecord): number {
+  const calls = workflow?.open.filter(({ state }) => state === 'inDoubt') ?? []
+  return Math.max(step.crashes ?? 0, ...calls.map(({ crashes = 0 }) => crashes))
 }
 
 /** [SG35] Whether losing the current attempt of a call would only repeat it. */

@@ -7,6 +7,7 @@ import {
   actionFor,
   allSteps,
   awaitsReporter,
+  crashesOf,
   isQueued,
   isTerminal,
   outstanding,
@@ -14,6 +15,7 @@ import {
   type SagaState,
   type StepRecord,
   type StepState,
+  sagaLimits,
   sagaState,
 } from './journal.ts'
 import type { StoredJournal } from './journal-format.ts'
@@ -168,6 +170,9 @@ export function waitingFor(journal: StoredJournal): string | undefined {
   if (journal.predecessor !== undefined && journal.failure === null)
     return `${step.name}: waiting for the earlier run ${journal.predecessor}`
   if (typeof journal.startAtMs === 'number') return `${step.name}: starts at ${dateText(journal.startAtMs)}`
+  const crashes = crashesOf(journal, step)
+  if (journal.isDue && step.parked === undefined && crashes > sagaLimits.freeCrashes)
+    return `${step.name}: its process was lost ${crashes} times in a row, so it waits to start apart from other such steps`
   const open = journal.workflow?.open.filter(one => !isCompleted(one)) ?? []
   const operation = open.find(({ error }) => error !== undefined) ?? open[0]
   if (operation !== undefined && step.error === undefined && !journal.isDue)

@@ -80,7 +80,8 @@ export function startStepSpan(
   // Span names must have few values, so they omit the occurrence of an operation.
   const name = journal.workflow === undefined ? spanName(type, task) : withoutInstance(spanName(type, task))
   const span = startSpan(name, options, parent.setValue(depthKey, root ? 1 : depth + 1))
-  if (attempt > 1) span?.retry(step?.crashes === undefined ? 'step_failed' : 'worker_lost')
+  if (step?.crashes !== undefined) span?.retry('worker_lost')
+  else if (attempt > 1) span?.retry('step_failed')
   return span
 }
 

@@ -23,7 +23,7 @@ export function fail(journal: Journal, step: StepRecord, cause: SagaFailure['cau
   closeWaits(journal)
   // [QU2]
   for (const one of allSteps(journal)) if (one.slot === 'admitted') delete one.slot
-  resetReport(journal, sagaLimits.maxCrashes)
+  resetReport(journal, sagaLimits.maxReports)
   delete step.backoffMs
   delete step.isUnconfirmed
   if (step.undo === undefined || actionFor(journal, step) === 'compensate') clearErrors(step)
@@ -48,7 +48,7 @@ export function park(journal: Journal, step: StepRecord, cause: ParkCause, messa
   // [QU2]
   for (const one of [step, ...(journal.workflow?.open ?? [])]) if (one.slot === 'admitted') delete one.slot
   Object.assign(step, { parked: cause, error: message })
-  resetReport(journal, sagaLimits.maxCrashes)
+  resetReport(journal, sagaLimits.maxReports)
 }
 
 export function resetReport(journal: Journal, attempts: number): void {
@@ -146,6 +146,28 @@ export function countFailure(
   if (needsSpace) step.needsSpace = true
   else delete step.needsSpace
   delete step.crashes
+}
+
+/**
+ * [SG8] Records that a step has lost its worker. `counter`: absent unless it is a call. Returns whether the step has no attempts
+ * left. Until the last loss, another step may be the cause, so a loss is as free as a shutdown.
+ */
+export function countLoss(
+  step: StepRecord,
+  counter?: 'failures' | 'undoFailures',
+  wasOverdue = false,
+): boolean {
+  const { freeCrashes, maxCrashes } = sagaLimits
+  const max = (counter === 'failures' ? step.maxAttempts : step.maxUndoAttempts) ?? Number.POSITIVE_INFINITY
+  step.error = 'its process crashed or stopped responding'
+  const isLast = increment(step, 'crashes') >= maxCrashes
+  if (counter === undefined || !(isLast || wasOverdue || max === 1)) {
+    increment(step, 'interruptions')
+    return false
+  }
+  const before = step[counter] ?? 0
+  step[counter] = Math.max(before + 1, Math.min(max, before + (isLast ? maxCrashes - freeCrashes : 1)))
+  return step[counter] >= max
 }
 
 export function enqueue(journal: Journal, step: StepRecord, out: SagaEffects): void {

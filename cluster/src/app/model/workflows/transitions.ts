@@ -6,10 +6,10 @@ import {
   clearErrors,
   conclude,
   countFailure,
+  countLoss,
   endAttempt,
   enqueue,
   fail,
-  increment,
   markInDoubt,
   park,
   recordStack,
@@ -339,14 +339,15 @@ export function onChildEnded(
   return true
 }
 
-/** [SG4] After a takeover. */
-export function revokeOperations({ workflow }: Journal, out: SagaEffects): void {
+/** [SG4] After a takeover. Returns whether an operation has no attempts left. */
+export function revokeOperations({ workflow }: Journal, out: SagaEffects): boolean {
+  let isAnyExhausted = false
   for (const operation of workflow?.open.filter(({ isRunning }) => isRunning) ?? []) {
+    if (countLoss(operation, 'failures', operation.isOverdue)) isAnyExhausted = true
     stop(operation, out.wallMs)
-    increment(operation, 'failures')
-    operation.error = 'its process crashed or stopped responding'
     operation.failingSinceMs = null
   }
+  return isAnyExhausted
 }
 
 /** [SG15] Returns whether a call was waiting for its retry. */

@@ -1,0 +1,46 @@
+/** A member or a `connect` worker for jobs that continue in the same turn of the event loop, and each block it for a second. */
+import { createServer } from 'node:http'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { connect, type JoinOptions, job, join } from '@synod/cluster/app'
+import { type Handlers, openChannel } from '../../contract/channel.ts'
+
+const isMemberWorker = process.argv[2] === 'members'
+let ends = 0
+const Render = job({
+  type: 'renders',
+  async run() {
+    await sleep(5)
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_000)
+    ends += 1
+  },
+})
+const common = { actors: [], sagas: [Render], deadlineMs: 120_000 }
+
+function serve(app: Pick<Awaited<ReturnType<typeof connect>>, 'startMany'>): void {
+  handlers.render = async (count: number) => {
+    const runs = await app.startMany(
+      Render,
+      Array.from({ length: count }, () => ({ args: {} })),
+    )
+    await Promise.all(runs.map(run => run.result()))
+  }
+}
+
+const handlers: Handlers = {
+  ends: () => ends,
+  async join(port: number, options: Omit<JoinOptions, 'actors'>): Promise<void> {
+    const server = createServer((_, response) => response.writeHead(404).end())
+    const app = await join({ ...options, ...common, worker: isMemberWorker, server })
+    server.listen(port, '127.0.0.1')
+    handlers.close = () => app.leave()
+    serve(app)
+    await app.ready
+  },
+  async work(urls: string[], token: string): Promise<void> {
+    const app = await connect({ urls, token, ...common })
+    handlers.close = () => app.close()
+    serve(app)
+  },
+}
+openChannel(process, handlers)
+process.on('disconnect', () => process.exit())
