@@ -100,6 +100,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/watch/recovery.test.ts',
   'cluster/src/app/workflows/children.test.ts',
   'cluster/src/app/workflows/large-args.test.ts',
+  'cluster/src/app/workflows/endless-loop.test.ts',
   'cluster/src/app/workflows/large-search.test.ts',
   'cluster/src/app/workflows/loops.test.ts',
   'cluster/src/app/workflows/random-programs.test.ts',

@@ -35,7 +35,7 @@ export const Booking = workflow({
         undo: (booking, step) => api.put(booking, 'cancelled', step),
       })
     const primary = book('primary')
-    const booking = await Promise.race([primary, ctx.sleep(5_000)]).catch(() => undefined)
+    const booking = await ctx.race([primary, ctx.sleep(5_000)]).catch(() => undefined)
     if (booking) return booking
     const [fallback] = await Promise.all([book('fallback'), ctx.undo(primary)])
     return fallback

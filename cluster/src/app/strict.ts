@@ -8,6 +8,7 @@ import { definingFile } from './model/actors/defining-file.ts'
 import type { ExtendedJobContext } from './model/jobs/definition.ts'
 import type { ExtendedStepContext } from './model/sagas/definition.ts'
 import type { ExtendedTransaction } from './model/transaction.ts'
+import type { RacingContext } from './model/workflows/definition.ts'
 import type { Simulate } from './simulation/simulate.ts'
 
 export type { ExtendedApplication as Application } from './application/application.ts'
@@ -41,7 +42,15 @@ export type WorkflowDefinition<
   Result = unknown,
   Schemas = Record<string, synod.Schema>,
   Input = unknown,
-> = synod.WorkflowDefinition<Args, Result, Schemas, Input, ExtendedStepContext, ExtendedTransaction>
+> = synod.WorkflowDefinition<
+  Args,
+  Result,
+  Schemas,
+  Input,
+  ExtendedStepContext,
+  ExtendedTransaction,
+  RacingContext
+>
 
 /** The options of `ctx.step`. */
 export type WorkflowStepOptions<Result> = synod.WorkflowStepOptions<Result, ExtendedStepContext>

@@ -238,7 +238,7 @@ export class Batch {
       this.#checkHistoryLimit()
       this.isThrottled = this.isForward && !this.#isEnding && !reserveCalls()
       if (this.#replay.decisions.size > 0) await this.#applyDecisions()
-      this.#withdrawReceives(({ name }) => this.#replay.hasLostRace(name))
+      this.#withdrawWaits(({ name }) => this.#replay.hasLostRace(name))
       this.#openRequested(mayStartChildren)
       if (this.#replay.sleeps.size > 0) this.#openSleeps()
     }
@@ -262,7 +262,7 @@ export class Batch {
     const isMissed = ({ state, accepts }: Operation): boolean =>
       state === 'timedOut' && this.view.signals?.some(({ name }) => accepts?.includes(name)) === true
     // Such a `receive` opens again, and then takes the signal.
-    if (this.#prefersSignals && this.#withdrawReceives(isMissed)) return
+    if (this.#prefersSignals && this.#withdrawWaits(isMissed)) return
     const signalled = this.#prefersSignals
       ? workflow.open.filter(({ received }) => received !== undefined)
       : []
@@ -285,7 +285,7 @@ export class Batch {
   }
 
   /** Returns whether it has removed any. Their signals return to the inbox. */
-  #withdrawReceives(applies: (operation: Operation) => boolean): boolean {
+  #withdrawWaits(applies: (operation: Operation) => boolean): boolean {
     const operations = this.view.workflow.open.filter(applies)
     for (const { name } of operations) this.add({ type: 'withdraw', name })
     return operations.length > 0
@@ -374,7 +374,9 @@ export class Batch {
     const open = new Map(
       this.view.workflow.open.flatMap(({ name, atMs = 0 }) => (sleeps.has(name) ? [[name, atMs]] : [])),
     )
-    for (const [name, atMs] of [...sleeps].filter(([id]) => !open.has(id)).sort((a, b) => a[1] - b[1])) {
+    for (const [name, atMs] of [...sleeps]
+      .filter(([id]) => !open.has(id) && !this.#replay.hasLostRace(id))
+      .sort((a, b) => a[1] - b[1])) {
       if (!this.isForward || this.isFull || this.#isEnding) return
       if (open.size >= workflowLimits.openOperations / (atMs < Math.min(...open.values()) ? 1 : 2)) return
       this.add({ type: 'open', operation: { name, kind: 'wait', state: 'waiting', atMs } })
@@ -384,9 +386,10 @@ export class Batch {
 
   #operationFor(name: string, request: Pending<'call' | 'wait' | 'child'>): Operation {
     if (request.kind === 'wait') {
-      const { accepts, delayMs, atMs, settle, requestedMs } = request
+      const { accepts, delayMs, atMs, settle, requestedMs, branch } = request
       // A `receive` that opens again must not restart its timeout.
-      const fromMs = this.#replay.promises.isAwaitedAgain(settle.promise) ? requestedMs : this.#nowMs
+      const fromMs =
+        branch || this.#replay.promises.isAwaitedAgain(settle.promise) ? requestedMs : this.#nowMs
       return {
         name,
         kind: 'wait',

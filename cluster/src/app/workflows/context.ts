@@ -15,6 +15,7 @@ import { copyValue } from '../model/values/value.ts'
 import type {
   EffectOptions,
   OperationOptions,
+  RacingContext,
   Workflow,
   WorkflowContext,
   WorkflowStepContext,
@@ -75,6 +76,9 @@ export interface ContextPorts {
   isCancelled(): boolean
   now(): number
   uuid(): string
+  race(entrants: readonly unknown[]): Promise<never>
+  /** Lets `ctx.race` accept a promise that `request` has not returned. */
+  onOperation(promise: Promise<unknown>): void
   continueAs(args: Json): void
 }
 
@@ -92,7 +96,7 @@ const stepOptions = [
 const maxAcceptedLength = 300
 
 export interface Context {
-  readonly ctx: WorkflowContext
+  readonly ctx: WorkflowContext & RacingContext
   /** The operations whose `ctx.undo` is in progress. It may still be waiting for their outcome. */
   readonly undoing: ReadonlySet<string>
 }
@@ -109,6 +113,7 @@ export function contextFor(ports: ContextPorts): Context {
     undoables.set(promise, () => {
       if (undone === undefined) undoing.add(name)
       undone ??= compensate(ports, name, operation, promise).finally(() => undoing.delete(name))
+      ports.onOperation(undone)
       return undone
     })
     return promise
@@ -126,7 +131,7 @@ export function contextFor(ports: ContextPorts): Context {
       )
     return `workflow ${saga.type}, ${method} ${name}`
   }
-  const ctx: WorkflowContext = {
+  const ctx: Context['ctx'] = {
     key: run.key,
     version,
     step(name, call, options = {}) {
@@ -170,6 +175,10 @@ export function contextFor(ports: ContextPorts): Context {
           'ctx.undo needs the promise of a ctx.step or ctx.transaction that has the option undo',
         )
       return start()
+    },
+    race(entrants) {
+      enter('race')
+      return ports.race(entrants)
     },
     sleep(until) {
       enter('sleep')

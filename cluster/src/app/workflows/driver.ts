@@ -27,7 +27,7 @@ import type { Drafts } from '../transactions/drafts.ts'
 import { Batch } from './batch.ts'
 import { requirePayload } from './context.ts'
 import type { WorkflowPlanner } from './planner.ts'
-import type { Pending, Run } from './replay.ts'
+import type { Pending, Replay, Run } from './replay.ts'
 import type { Loaded } from './replay-cache.ts'
 import { RunningCalls } from './running-calls.ts'
 
@@ -59,10 +59,9 @@ export class Driver {
   #problem: string | undefined
   #interruptions = 0
   #prefersSignals = false
-  /** The errors that the function has left unhandled under this lease. */
-  #unhandled: readonly unknown[] = []
+  /** Logged when the lease has ended, if its last batch is stored. */
+  #warnings: (readonly [message: string, stack?: string | undefined])[] = []
   readonly #firstPosition: number
-  #unstarted: readonly string[] = []
   #unfollow: (() => void) | undefined
 
   constructor(planner: WorkflowPlanner, scope: LeaseScope, ports: DriverPorts) {
@@ -91,20 +90,36 @@ export class Driver {
       await this.#calls.stop()
     }
     const { signals = [], workflow } = this.#run
-    if (this.#unstarted.length > 0 && workflow.writer === fence.attempt)
-      attempts.warn(
-        `it ended without awaiting ${this.#unstarted.length} steps, which never started; the first is ${this.#unstarted[0]}`,
-      )
-    if (this.#unhandled.length > 0 && workflow.writer === fence.attempt)
-      attempts.warn(
-        `the function has not handled ${this.#unhandled.length} errors of background tasks; the first is: ${messageOf(this.#unhandled[0])}`,
-        stackOf(this.#unhandled[0]),
-      )
+    if (workflow.writer !== fence.attempt) return
+    for (const [message, stack] of this.#warnings) attempts.warn(message, stack)
     // [WF8]
-    if (signals.length > 0 && workflow.writer === fence.attempt && bodyOf(this.#run).state === 'done')
+    if (signals.length > 0 && bodyOf(this.#run).state === 'done')
       attempts.warn(
         `it completed without receiving ${signals.length} signals, the first of which is ${signals[0]?.name}`,
       )
+  }
+
+  #collectWarnings({ unstartedSteps: steps }: Batch, { promises, wastedSignals }: Replay): void {
+    const errors = promises
+      .unhandledErrors(this.#firstPosition)
+      .filter(error => !(error instanceof Cancelled))
+    const wasted = [...wastedSignals].flatMap(([position, name]) =>
+      position >= this.#firstPosition ? name : [],
+    )
+    this.#warnings = []
+    if (steps.length > 0)
+      this.#warnings.push([
+        `it ended without awaiting ${steps.length} steps, which never started; the first is ${steps[0]}`,
+      ])
+    if (errors.length > 0)
+      this.#warnings.push([
+        `the function has not handled ${errors.length} errors of background tasks; the first is: ${messageOf(errors[0])}`,
+        stackOf(errors[0]),
+      ])
+    if (wasted.length > 0)
+      this.#warnings.push([
+        `branches that had already lost a race consumed ${wasted.length} signals; the first went to ${wasted[0]}. To withdraw such a branch, pass it to ctx.race as a function`,
+      ])
   }
 
   async #turn(before: Loaded): Promise<void> {
@@ -151,12 +166,7 @@ export class Driver {
     const loaded = this.#planner.extended(before, batch.entries)
     await this.#planner.verify(run, loaded)
     batch.conclude(this.#calls.isBusy(batch.view, loaded.replay), this.#scope.attempts.isLeaving)
-    if (batch.view.lease === null) {
-      this.#unstarted = batch.unstartedSteps
-      this.#unhandled = loaded.replay.promises
-        .unhandledErrors(this.#firstPosition)
-        .filter(error => !(error instanceof Cancelled))
-    }
+    if (batch.view.lease === null) this.#collectWarnings(batch, loaded.replay)
     // [QU6]
     for (const { name, queue } of batch.actions.length === 0 ? [] : batch.view.workflow.open) {
       const request = queue && (loaded.replay.pending.get(name) as Pending<'call'> | undefined)

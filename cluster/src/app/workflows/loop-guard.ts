@@ -3,89 +3,56 @@
  * activation would let other branches overtake this one, and so change the order of the replay.
  */
 import { usageError } from '@synod/runtime/protocol'
-import { oldLimitBytes, oldUsedBytes } from '../../node/capacity/heap-limit.ts'
 import type { Pacing } from '../budget/time-slices.ts'
 import { workflowLimits } from '../model/workflows/state.ts'
 
+/** For one activation. Each of these counts takes a few seconds at most, and fits in a heap of 256 MB. */
 export const loopLimits = {
-  /** The CPU time is read once for this many repetitions, so a long computation with few of them is never stopped. */
-  repetitionsPerCheck: 256,
-  cpuMs: 2_000,
-  /** Its promises are retained until the function blocks, and then take as much again. */
-  heapBytes: oldLimitBytes() / 6,
+  'calls of ctx.now()': 100_000_000,
+  'calls of ctx.uuid()': 2_000_000,
+  'calls on the application': 200_000,
+  promises: 4_000_000,
+  'repeated uses of a pending or failed promise': 200_000,
   /** No history can hold more, even that of a cleanup. */
-  requests: 2 * workflowLimits.historyEntries,
-  /** After the stop. A loop that does not await these calls gets an error next. */
-  substitutes: 1_000,
-} as const
+  operations: 2 * workflowLimits.historyEntries,
+}
+type Counter = keyof typeof loopLimits
 
-const endlessLoop =
-  'the function loops without waiting for a new operation. ctx.now() and finished operations do not change meanwhile: await ctx.sleep or a new step in the loop'
+/** After the stop. A loop that does not await these calls gets an error next. */
+const maxSubstitutes = 1_000
 
 export class LoopGuard implements Pacing {
   isStopped = false
+  /** Since the function last blocked. */
+  counts: Partial<Record<Counter, number>> = {}
   readonly #onStop: (message: string) => void
-  #repetitions = 0
-  #requests = 0
   #substitutes = 0
-  #firstCheck: { readonly cpuMs: number; readonly heapBytes: number } | undefined
 
   constructor(onStop: (message: string) => void) {
     this.#onStop = onStop
   }
 
-  onActivation(): void {
-    this.#repetitions = 0
-    this.#requests = 0
-    this.#firstCheck = undefined
-  }
-
-  /** The function has awaited a settled promise again. Returns whether it has often done so since it last blocked. */
-  onAwaitedAgain(): boolean {
-    this.#onRepetition()
-    return this.#repetitions > loopLimits.repetitionsPerCheck
-  }
-
-  #onRepetition(): void {
-    if (++this.#repetitions % loopLimits.repetitionsPerCheck !== 0) return
-    // CPU time also advances in a simulation, and not while the process is suspended.
-    const { user, system } = process.cpuUsage()
-    const now = { cpuMs: (user + system) / 1_000, heapBytes: oldUsedBytes() }
-    this.#firstCheck ??= now
-    const { cpuMs, heapBytes } = this.#firstCheck
-    const isTooLarge = now.heapBytes - heapBytes > loopLimits.heapBytes
-    if (isTooLarge || now.cpuMs - cpuMs >= loopLimits.cpuMs) this.#stop(endlessLoop)
-  }
-
-  /** Returns the promise that replaces the operation, if the function is stopped. */
-  onRequest(): Promise<never> | undefined {
-    if (++this.#requests > loopLimits.requests)
-      this.#stop(
-        `the function has requested more than ${loopLimits.requests} operations at once: await them in batches`,
-      )
-    return this.#substitute()
+  count(counter: Counter): void {
+    const count = (this.counts[counter] ?? 0) + 1
+    this.counts[counter] = count
+    if (count <= loopLimits[counter] || this.isStopped) return
+    this.isStopped = true
+    this.#onStop(
+      `the function loops without waiting for a new operation, and has exceeded ${count - 1} ${counter}: await ctx.sleep or a new step in the loop. Until then, ctx.now() and finished operations do not change`,
+    )
   }
 
   pause(): Promise<never> | undefined {
-    this.#onRepetition()
+    this.count('calls on the application')
     return this.isStopped ? new Promise(() => undefined) : undefined
   }
 
-  /** For the result of a synchronous method. An error would not stop a loop that catches it, but an `await` does. */
-  pass<Value>(value: Value): Value {
-    this.#onRepetition()
-    return (this.#substitute() ?? value) as Value
-  }
-
-  #substitute(): Promise<never> | undefined {
+  /** Counts a call, and replaces its result once the function is stopped. A loop could catch an error, but not an `await`. */
+  substitute(counter: Counter): Promise<never> | undefined {
+    this.count(counter)
     if (!this.isStopped) return undefined
-    if (++this.#substitutes > loopLimits.substitutes) throw usageError(endlessLoop)
+    if (++this.#substitutes > maxSubstitutes) throw usageError('the workflow was stopped in an endless loop')
     return new Promise(() => undefined)
-  }
-
-  #stop(message: string): void {
-    if (!this.isStopped) this.#onStop(message)
-    this.isStopped = true
   }
 }
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { sliceLimits } from '../budget/time-slices.ts'
-import type { WorkflowContext } from '../model/workflows/definition.ts'
+import type { ExtendedWorkflowContext as WorkflowContext } from '../model/workflows/definition.ts'
 import { Ledger } from '../sagas/sagas.fixture.ts'
 import { loopLimits } from './loop-guard.ts'
 import { book, flow, overrideLimits, range, withCluster } from './workflows.fixture.ts'
@@ -9,16 +9,20 @@ import { book, flow, overrideLimits, range, withCluster } from './workflows.fixt
 /** A loop that is never stopped reaches this number, and fails its test instead of blocking it. */
 const maxCalls = 20_000
 
+const lowerLimits = () =>
+  overrideLimits(loopLimits, Object.fromEntries(Object.keys(loopLimits).map(name => [name, 500])))
+
 test.each<[string, (ctx: WorkflowContext, booked: Promise<void>, app: Application) => unknown]>([
   ['a finished operation', (_, booked) => booked],
   ['the time', ctx => ctx.now()],
   ['a UUID', ctx => ctx.uuid()],
   ['a compensation', (ctx, booked) => ctx.undo(booked)],
   ['a decided race', (ctx, booked) => Promise.race([booked, ctx.sleep(1)])],
+  ['ctx.race', (ctx, booked) => ctx.race([booked, () => ctx.sleep(1)])],
   ['a call on the application', (_ctx, _booked, app) => app.read(Ledger, 'a')],
 ])('[WF24] a loop that awaits %s and catches all errors parks the run, until it is corrected', (_, call) =>
   withCluster(async cluster => {
-    overrideLimits(loopLimits, { cpuMs: 0 })
+    lowerLimits()
     let longest = 0
     const version = (count: number) =>
       flow(async ctx => {
@@ -41,11 +45,11 @@ test.each<[string, (ctx: WorkflowContext, booked: Promise<void>, app: Applicatio
 )
 
 test.each<[string, (ctx: WorkflowContext) => unknown]>([
-  ['loops without waiting', ctx => ctx.now()],
-  ['more than 100 operations', ctx => ctx.sleep(1)],
+  ['exceeded 500 calls of ctx.now()', ctx => ctx.now()],
+  ['exceeded 500 operations', ctx => ctx.sleep(1)],
 ])('[WF24] a synchronous loop parks the run: %s', (message, call) =>
   withCluster(async cluster => {
-    overrideLimits(loopLimits, { cpuMs: 0, requests: 100 })
+    overrideLimits(loopLimits, { 'calls of ctx.now()': 500, operations: 500 })
     let calls = 0
     cluster.deploy(
       flow(async ctx => {

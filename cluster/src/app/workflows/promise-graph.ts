@@ -4,12 +4,17 @@
  * the errors that nothing handles (WF19). The hooks are installed only while a function runs.
  */
 import { promiseHooks } from 'node:v8'
+import { inEmptyContext } from '../../client/async-context.ts'
 import { currentWorkflow } from '../calls/nested-calls.ts'
 import { failedStepsIn } from '../model/sagas/errors.ts'
 import { type Combinator, callingCombinator } from './call-stack.ts'
+import { isPureCallback } from './compat/pure-callbacks.ts'
 import { disconnect, type LoopGuard } from './loop-guard.ts'
 
 type AnyPromise = Promise<unknown>
+
+/** An activation releases its resolved promises in batches of this size, so that a long loop needs no more memory. */
+const batchSize = 10_000
 
 interface PromiseNode {
   /** The numbers of the activations in which it was created and resolved. */
@@ -20,13 +25,17 @@ interface PromiseNode {
   /** The promises to which its outcome only flows on: results of combinators, and of callbacks without side effects. */
   successors?: PromiseNode[]
   hasLostBefore?: true
-  isAwaited?: true
-  /** It is the promise of an operation that has succeeded. */
   isFulfilled?: true
   /** Whether the workflow's function has created it. Others may be shared with the rest of the process. */
   isOwn?: true
   /** The function that has created it. */
   combinator?: Combinator
+  /** For `ctx.race`: the promises that it derives from. The list is empty for an operation or a constant. */
+  sources?: PromiseNode[]
+  /** It is the result of `ctx.race`. */
+  isDeclared?: true
+  /** It is the result of a `then`, and a successor of its source. Only `ctx.race` withdraws a callback with effects. */
+  callback?: 'pure' | 'any'
   error?: unknown
   /** The operations whose errors have rejected it. */
   failedSteps?: readonly string[]
@@ -35,6 +44,8 @@ interface PromiseNode {
 export class PromiseGraph {
   /** Whether the function has called `Promise.allSettled`. */
   hasAllSettled = false
+  /** Whether the latest activation has completed a branch that had lost a race before. Set it to false to start watching. */
+  hasCompletedLoser: boolean | undefined
   readonly #guard: LoopGuard
   readonly #nodes = new WeakMap<AnyPromise, PromiseNode>()
   /** The errors that nothing has subscribed to, with the length of the history when each occurred. */
@@ -44,8 +55,6 @@ export class PromiseGraph {
   /** The rejected promises that a combinator awaits, with the length of the history at each rejection. */
   readonly #rejectedBranches = new Map<PromiseNode, number>()
   #resolved: AnyPromise[] = []
-  /** The promises of this activation that have no parent. A combinator creates its result just before it subscribes. */
-  #roots: PromiseNode[] = []
   #latest: { readonly promise: AnyPromise; readonly parent: PromiseNode | undefined } | undefined
   #activation = 0
   #position = 0
@@ -57,6 +66,8 @@ export class PromiseGraph {
   /** Call it from a microtask. Resolves when the function has blocked. */
   async activate(position: number, resume: () => void): Promise<void> {
     this.#position = position
+    this.hasCompletedLoser = undefined
+    this.#guard.counts = {}
     const blocked = untilBlocked()
     resume()
     await blocked
@@ -84,10 +95,10 @@ export class PromiseGraph {
     return this.#joinedFailures.values()
   }
 
-  /** Whether the outcome of a promise could only reach races that are already decided. */
-  hasLostRace(promise: AnyPromise): boolean {
+  /** Whether the outcome of a promise could only reach races that are already decided. `isDeclared`: those of `ctx.race`. */
+  hasLostRace(promise: AnyPromise, isDeclared = false): boolean {
     const node = this.#nodeOf(promise)
-    return hasLost(node, node.createdIn)
+    return hasLost(node, race => race.isDeclared ?? !(isDeclared || isPoll(race, node)))
   }
 
   /** Whether the function has awaited or raced a promise again, after it had lost a race. */
@@ -99,57 +110,100 @@ export class PromiseGraph {
 
   onInit(promise: AnyPromise, parent: AnyPromise | undefined, hook: typeof onInit): void {
     const input = parent && this.#nodeOf(parent)
-    this.#nodeOf(promise).isOwn = true
+    const node = this.#nodeOf(promise)
+    node.isOwn = true
+    this.#guard.count('promises')
     if (this.#guard.isStopped) {
       disconnect(promise)
       if (input?.isOwn) disconnect(parent as AnyPromise)
-    } else if (input?.isAwaited && input.resolvedIn !== undefined) {
-      // The rest takes a stack trace, which would make a long finite loop look endless. It concerns no fulfilled promise.
-      const isLoop = this.#guard.onAwaitedAgain()
-      if (isLoop && input.isFulfilled) return
     }
-    if (input !== undefined) input.isAwaited = true
-    // A combinator creates its result after its inputs. So the usual `await ctx.step()` needs no stack trace.
-    const combinator = input && parent !== this.#latest?.promise ? callingCombinator(hook) : undefined
-    const result = combinator && this.#roots.findLast(({ resolvedIn }) => resolvedIn === undefined)
+    const root =
+      input && this.#mayBeCombined(parent, input)
+        ? roots.findLast(one => one.resolvedIn === undefined)
+        : undefined
+    const combinator = root === undefined || root === input ? undefined : callingCombinator(hook)
     this.hasAllSettled ||= combinator === 'allSettled'
-    this.#latest = { promise, parent: result ? undefined : input }
-    if (input === undefined) return void this.#roots.push(this.#nodeOf(promise))
+    this.#latest = { promise, parent: combinator ? undefined : input }
+    if (input === undefined) return void roots.push(node)
     this.#unhandled.delete(input)
     if (input.successors?.slice(-1).some(isDeadEnd)) input.hasLostBefore = true
-    if (result === undefined) input.consumers += 1
-    else this.#link(input, Object.assign(result, { combinator }))
+    const derived = root && combinator ? Object.assign(root, { combinator }) : node
+    if (derived.sources === undefined) derived.sources = [input]
+    else derived.sources.push(input)
+    if (combinator) this.#link(input, derived)
+    else input.consumers += 1
   }
 
-  onFulfilled(operation: AnyPromise): void {
-    this.#nodeOf(operation).isFulfilled = true
+  /** Saves stack traces. A combinator creates its result after its inputs, except for those that wrap a constant. */
+  #mayBeCombined(promise: AnyPromise | undefined, { isFulfilled, resolvedIn }: PromiseNode): boolean {
+    const isLoop = (this.#guard.counts.promises ?? 0) > batchSize
+    return promise === this.#latest?.promise ? resolvedIn !== undefined && !isLoop : !(isFulfilled && isLoop)
+  }
+
+  onRequested(operation: AnyPromise): void {
+    this.#nodeOf(operation).sources = []
+  }
+
+  /** Makes the callbacks between a promise and its operations withdrawable. False if it has another source, such as an async function. */
+  traceToOperations(promise: AnyPromise): boolean {
+    const nodes = new Set([this.#nodeOf(promise)])
+    for (const node of nodes) {
+      for (const source of node.sources ?? []) nodes.add(source)
+      this.#linkCallback(node, 'any')
+    }
+    return [...nodes].every(({ sources }) => sources !== undefined)
+  }
+
+  /** `ctx.race` has subscribed to one of its inputs. */
+  onRaced(promise: AnyPromise, result: AnyPromise): void {
+    const input = this.#nodeOf(promise)
+    const race = Object.assign(this.#nodeOf(result), { combinator: 'race', isDeclared: true, sources: [] })
+    input.consumers -= 1
+    if (!input.isFulfilled) this.#link(input, race)
   }
 
   /** `derived` is the result of a `then` whose callback only converts the value. */
-  onMapped(promise: AnyPromise, derived: AnyPromise): void {
-    const input = this.#nodeOf(promise)
-    input.consumers -= 1
-    this.#link(input, this.#nodeOf(derived))
+  onMapped(derived: AnyPromise): void {
+    this.#linkCallback(this.#nodeOf(derived), 'pure')
+  }
+
+  #linkCallback(node: PromiseNode, callback: 'pure' | 'any'): void {
+    const source = node.sources?.[0]
+    if (source === undefined || node.combinator || node.callback || source.isFulfilled) return
+    node.callback = callback
+    source.consumers -= 1
+    this.#link(source, node)
   }
 
   onResolved(promise: AnyPromise): void {
     const node = this.#nodeOf(promise)
+    if (this.hasCompletedLoser === false)
+      this.hasCompletedLoser = hasLost(
+        node,
+        race => race.resolvedIn !== this.#activation && !isPoll(race, node),
+      )
     if (node.resolvedIn !== undefined) return
     node.resolvedIn = this.#activation
-    this.#resolved.push(promise)
-    // For `await 1`, V8 reports the enclosing function's promise as the parent of the wrapper, which is no consumer.
-    const parent = promise === this.#latest?.promise ? this.#latest.parent : undefined
+    if (this.#resolved.push(promise) === batchSize)
+      inEmptyContext(() => queueMicrotask(() => this.observeOutcomes()))
+    if (promise !== this.#latest?.promise) return
+    // It wraps a constant. For `await 1`, V8 reports the enclosing function's promise as its parent, which is no consumer.
+    node.sources = []
+    const { parent } = this.#latest
     if (parent !== undefined && parent.resolvedIn === undefined) parent.consumers -= 1
   }
 
   /** The function may await a rejected promise much later. Until then, the rejection must not end the process. */
-  onBlocked(): void {
+  observeOutcomes(): void {
     // A disconnected promise has no working `catch`.
     for (const promise of this.#resolved.splice(0)) {
       const node = this.#nodeOf(promise)
-      Promise.prototype.then.call(promise, undefined, error => this.#onRejected(node, error))
+      const onFulfilled = (): void => {
+        node.isFulfilled = true
+        node.sources &&= []
+      }
+      Promise.prototype.then.call(promise, onFulfilled, error => this.#onRejected(node, error))
     }
-    this.#roots = []
     this.#latest = undefined
   }
 
@@ -165,13 +219,17 @@ export class PromiseGraph {
   #link(input: PromiseNode, successor: PromiseNode): void {
     // A promise that a loop races again must not accumulate the earlier races.
     const { successors = [] } = input
+    if (successors.length > 0 || input.callback)
+      this.#guard.count('repeated uses of a pending or failed promise')
     while (successors.length > 0 && isDeadEnd(successors.at(-1) as PromiseNode)) successors.pop()
-    successors.push(successor)
-    input.successors = successors
+    // A literal takes a fraction of the memory of an array that has grown.
+    input.successors = successors.push(successor) === 1 ? [successor] : successors
     this.#join(input, successor)
   }
 
   #join({ failedSteps = [] }: PromiseNode, result: PromiseNode): void {
+    if (result.combinator === undefined || failedSteps.length === 0) return
+    if (!this.#joinedFailures.has(result)) this.#guard.count('repeated uses of a pending or failed promise')
     for (const step of failedSteps)
       this.#joinedFailures.set(result, (this.#joinedFailures.get(result) ?? new Set<string>()).add(step))
   }
@@ -190,20 +248,19 @@ function isDeadEnd({ combinator, resolvedIn }: PromiseNode): boolean {
   return (combinator === 'race' || combinator === 'any') && resolvedIn !== undefined
 }
 
-function hasLost({ consumers, successors }: PromiseNode, createdIn: number): boolean {
+/** Whether all paths from a promise end in decided races that `counts` accepts. */
+function hasLost({ consumers, successors }: PromiseNode, counts: (race: PromiseNode) => boolean): boolean {
   if (consumers > 0 || successors === undefined) return false
-  return successors.every(next => (isDeadEnd(next) ? !isPoll(next, createdIn) : hasLost(next, createdIn)))
+  return successors.every(next =>
+    isDeadEnd(next)
+      ? counts(next)
+      : hasLost(next, next.callback === 'any' ? race => race.isDeclared === true && counts(race) : counts),
+  )
 }
 
 /** `Promise.race([stop, undefined])` tests whether an older promise has settled, so that promise must remain able to. */
-function isPoll(race: PromiseNode, inputCreatedIn: number): boolean {
-  return race.resolvedIn === race.createdIn && race.createdIn > inputCreatedIn
-}
-
-/** An arrow function without assignments or calls, like `value => ({ type: 'signal', value })`. */
-function isPureMapping(callback: unknown): boolean {
-  const body = /^[\w$\s(){},:]*=>(.*)$/s.exec(String(callback))?.[1]
-  return body !== undefined && !/=|\+\+|--|\b(delete|new|throw)\b|[\w$)\]./]\s*[(`]/.test(body)
+function isPoll(race: PromiseNode, input: PromiseNode): boolean {
+  return race.resolvedIn === race.createdIn && race.createdIn > input.createdIn
 }
 
 /** Its `constructor` is still `Promise`, so `await` takes the same number of microtasks as for any other promise. */
@@ -213,8 +270,8 @@ const mappablePrototype: object = Object.setPrototypeOf(
     // biome-ignore lint/suspicious/noThenProperty: this object is the prototype of real promises.
     then(this: AnyPromise, ...callbacks: Parameters<AnyPromise['then']>): AnyPromise {
       const derived = Promise.prototype.then.apply(this, callbacks)
-      if (!isPureMapping(callbacks[0])) return derived
-      currentGraph()?.onMapped(this, derived)
+      if (!isPureCallback(callbacks[0])) return derived
+      currentGraph()?.onMapped(derived)
       return trackMappings(derived)
     },
   },
@@ -228,6 +285,9 @@ export function trackMappings<Value>(promise: Promise<Value>): Promise<Value> {
 
 /** The activations of one tick share the hooks. */
 let tick: { readonly graphs: Set<PromiseGraph>; readonly drained: Promise<void> } | undefined
+
+/** The promises without a parent that the running microtask has created. A combinator creates its result just before it subscribes. */
+let roots: PromiseNode[] = []
 
 function currentGraph(): PromiseGraph | undefined {
   const graph = (currentWorkflow() as { readonly promises: PromiseGraph } | undefined)?.promises
@@ -246,12 +306,16 @@ function untilBlocked(): Promise<void> {
   const { promise: drained, resolve } = Promise.withResolvers<void>()
   const stop = promiseHooks.createHook({
     init: onInit,
+    before: () => {
+      if (roots.length > 0) roots = []
+    },
     settled: promise => currentGraph()?.onResolved(promise),
   })
   const finish = (): void => {
     tick = undefined
+    roots = []
     stop()
-    for (const graph of graphs) graph.onBlocked()
+    for (const graph of graphs) graph.observeOutcomes()
     resolve()
   }
   // A tick that a microtask schedules runs after all microtasks.

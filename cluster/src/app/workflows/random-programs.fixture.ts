@@ -1,6 +1,7 @@
 /** Generates workflows as syntax trees, and interprets them. Each operation knows its own identity, which the engine does not. */
 import fc from 'fast-check'
-import { Impossible, type Workflow, type WorkflowContext, workflow } from '../index.ts'
+import { Impossible, type Workflow, workflow } from '../index.ts'
+import type { ExtendedWorkflowContext as WorkflowContext } from '../model/workflows/definition.ts'
 import { Ledger } from '../sagas/sagas.fixture.ts'
 
 export interface Leaf {
@@ -13,7 +14,7 @@ export interface Leaf {
 export type Node =
   | Leaf
   | {
-      readonly type: 'sequence' | 'all' | 'race' | 'finally' | 'rethrow' | 'fallback' | 'child'
+      readonly type: 'sequence' | 'all' | 'race' | 'ctx.race' | 'finally' | 'rethrow' | 'fallback' | 'child'
       readonly parts: readonly Node[]
     }
 
@@ -48,6 +49,7 @@ function nodes(depth: number): fc.Arbitrary<Node> {
       'all',
       'all',
       'race',
+      'ctx.race',
       'finally',
       'finally',
       'rethrow',
@@ -159,6 +161,8 @@ export function interpreter(
         return await Promise.all([...node.parts.keys()].map(part))
       case 'race':
         return await Promise.race([0, 1].map(part))
+      case 'ctx.race':
+        return await ctx.race([() => part(0), () => part(1)])
       case 'child':
         return await ctx.child(
           nameOf('child', path),

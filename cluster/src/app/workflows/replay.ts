@@ -36,6 +36,7 @@ import { FailureTracker, type Reaction } from './failure-tracker.ts'
 import { LoopGuard } from './loop-guard.ts'
 import { type Decision, OperationMatcher } from './operation-matcher.ts'
 import { PromiseGraph, trackMappings } from './promise-graph.ts'
+import { type Branch, currentBranch, isStopped, isWithdrawn, race } from './race.ts'
 import { ResultOrder } from './result-order.ts'
 
 export type Run = StoredJournal & WorkflowJournal
@@ -50,6 +51,7 @@ export type Pending<Kind = Request['kind']> = Extract<Request, { readonly kind: 
     readonly followsClockRead: boolean
     readonly settle: PromiseWithResolvers<unknown>
     readonly requestedAt: number
+    readonly branch: Branch | undefined
   }
 
 export type Ending =
@@ -91,6 +93,8 @@ export class Replay {
     this.park(message)
   })
   readonly promises: PromiseGraph = new PromiseGraph(this.pacing)
+  /** [WF18] The `receive` operations that have taken a signal for a decided race, by their position in the history. */
+  readonly wastedSignals = new Map<number, string>()
   /** The number of entries that it has seen. */
   position = 0
   ending: Ending | undefined
@@ -124,7 +128,7 @@ export class Replay {
   readonly #withheld: (readonly [HistoryEntry, Pending])[] = []
   #nowMs: number
   #undoing: ReadonlySet<string> = new Set()
-  /** The requests that never start, because they followed the function's return. */
+  /** The requests that never start, because they followed the function's return, or the loss of their branch. */
   readonly #ignored = new Set<string>()
   #hasReadClock = false
   #isActive = false
@@ -178,10 +182,13 @@ export class Replay {
         if (currentWorkflow() !== this) return this.#nowMs
         this.#enter('now')
         this.#hasReadClock = true
-        return this.pacing.pass(this.#nowMs)
+        return (this.pacing.substitute('calls of ctx.now()') ?? this.#nowMs) as number
       },
-      uuid: () => this.pacing.pass(uuidOf(`${id} ${epoch} ${uuids++}`)),
-      continueAs: next => this.#end({ type: 'continue', args: next }),
+      uuid: () =>
+        (this.pacing.substitute('calls of ctx.uuid()') ?? uuidOf(`${id} ${epoch} ${uuids++}`)) as string,
+      race: entrants => race(entrants, this.promises, this.pacing),
+      onOperation: promise => this.promises.onRequested(promise),
+      continueAs: next => void (isStopped(currentBranch()) || this.#end({ type: 'continue', args: next })),
     })
     this.#undoing = undoing
     try {
@@ -222,7 +229,7 @@ export class Replay {
   }
 
   #request(given: string, request: Request): { readonly name: string; readonly promise: Promise<never> } {
-    const stopped = this.pacing.onRequest()
+    const stopped = this.pacing.substitute('operations')
     if (stopped !== undefined) return { name: given, promise: stopped }
     const label = labelFor(given, request.id)
     const occurrence = (this.#occurrences.get(label) ?? 0) + 1
@@ -235,6 +242,7 @@ export class Replay {
       name,
       settle: Promise.withResolvers<unknown>(),
       requestedAt: this.position,
+      branch: currentBranch(),
       requestedMs: this.#nowMs,
       followsClockRead: this.#hasReadClock && this.#isChecked,
       // After `Promise.allSettled`, failures are data, so the same place may have another input (WF17).
@@ -243,9 +251,12 @@ export class Replay {
       handles: this.#handles,
       path: site?.path,
     }
-    this.#unsettled.set(name, pending)
+    this.promises.onRequested(pending.settle.promise)
+    const hasLost = request.cancellable !== false && isStopped(pending.branch)
+    if (!hasLost) this.#unsettled.set(name, pending)
     // The result would not reflect a further effect, and the run could repeat it after `continueAs`.
-    if (this.deferredEnding !== undefined && request.cancellable !== false) this.#ignored.add(name)
+    if (hasLost || (this.deferredEnding !== undefined && request.cancellable !== false))
+      this.#ignored.add(name)
     else this.#schedule(pending)
     return { name, promise: pending.settle.promise as Promise<never> }
   }
@@ -335,16 +346,17 @@ export class Replay {
     this.#matcher?.onShown(entry)
     this.#handles = thrown === undefined ? request.handles : name
     await this.#activate(() => {
+      if (received !== undefined) this.promises.hasCompletedLoser = false
       const value = copyValue(result)
       const error = thrown && new StepFailed(name, thrown, state !== 'rejected')
       if (error) this.#cleanup?.onError(error)
-      else this.promises.onFulfilled(request.settle.promise)
       if (error) request.settle.reject(error)
       else
         request.settle.resolve(
           request.kind === 'wait' && request.isNamed && received ? { name: received, value } : value,
         )
     })
+    if (this.promises.hasCompletedLoser) this.wastedSignals.set(this.position, name)
     if (this.#cleanup?.deferred.delete(name)) await this.#interrupt(this.#cleanup, this.#latestRequests)
   }
 
@@ -401,12 +413,16 @@ export class Replay {
     }
   }
 
-  /** Whether this is a `receive` that must not take a signal (WF18). */
+  /** Whether this is a `receive` that must not take a signal (WF18), or a sleep that must not end (WF25). */
   hasLostRace(name: string): boolean {
-    const request = this.receives.get(name)
+    const request = this.pending.get(name)
+    if (request?.kind !== 'wait') return false
+    const isSleep = request.accepts === undefined
     // The result is fixed while the run awaits its last cleanups, so a signal could no longer affect it.
-    const hasReturned = this.deferredEnding !== undefined
-    return request !== undefined && (hasReturned || this.promises.hasLostRace(request.settle.promise))
+    if (!isSleep && this.deferredEnding !== undefined) return true
+    return (
+      isWithdrawn(request.branch, this.promises) || this.promises.hasLostRace(request.settle.promise, isSleep)
+    )
   }
 
   /** [WF3] Call it at the end of the history. */
@@ -480,7 +496,6 @@ export class Replay {
     await undefined
     this.#isActive = true
     this.#latestRequests = []
-    this.pacing.onActivation()
     await this.promises.activate(this.position, () => asWorkflow(this, resume))
     this.#isActive = false
     this.#decide()
@@ -536,5 +551,12 @@ function describe(kind: Operation['kind'], id: string, detail: string | undefine
 
 function uuidOf(seed: string): string {
   const hex = createHash('sha256').update(seed).digest('hex')
-  return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-4${hex.slice(12, 15)}-8${hex.slice(15, 18)}-${hex.slice(18, 30)}`
+  // Unlike a template, `join` returns a flat string, which takes a fifth of the memory.
+  return [
+    hex.slice(0, 8),
+    hex.slice(8, 12),
+    `4${hex.slice(12, 15)}`,
+    `8${hex.slice(15, 18)}`,
+    hex.slice(18, 30),
+  ].join('-')
 }

@@ -156,7 +156,17 @@ export interface ExtendedWorkflowStepContext extends WorkflowStepContext, Extend
 
 /** The first parameter of a workflow. Later releases may add members. */
 export interface ExtendedWorkflowContext<Signals = Record<string, unknown>>
-  extends WorkflowContext<Signals, ExtendedStepContext, ExtendedTransaction> {}
+  extends WorkflowContext<Signals, ExtendedStepContext, ExtendedTransaction> {
+  /**
+   * Settles like the first of these operations or functions, and withdraws the others. A losing `receive` takes no signal, and a
+   * losing function starts no further operation. Steps, transactions and children that were already requested continue.
+   */
+  race<const Entrants extends readonly (Promise<unknown> | (() => unknown))[]>(
+    entrants: Entrants,
+  ): Promise<Outcome<Entrants[number]>>
+}
+export type RacingContext = Pick<ExtendedWorkflowContext, 'race'>
+type Outcome<Entrant> = Awaited<Entrant extends () => infer Result ? Result : Entrant>
 
 type SignalValues<Schemas, Side extends 'input' | 'output'> = {
   [Name in keyof Schemas]: SchemaType<Schemas[Name], Side>
@@ -170,6 +180,7 @@ export interface WorkflowDefinition<
   Input = unknown,
   Extension = unknown,
   Tx extends Transaction = Transaction,
+  Context = unknown,
 > extends Omit<SagaDefinition, 'steps'> {
   /** A synchronous, deterministic Standard Schema. A start with other arguments throws `Invalid`, and `run` receives the schema's output. */
   readonly args?: ArgsSchema<Input, Args> | undefined
@@ -184,7 +195,10 @@ export interface WorkflowDefinition<
   /** Lets `cancel`, deadlines and the failure of another branch throw `Cancelled` in the function, so that its `finally` blocks run. Default: false; true in `synod/strict`. */
   readonly unwindOnCancel?: boolean | undefined
   /** It is replayed, so it must be deterministic, and do all I/O in steps. */
-  run(ctx: WorkflowContext<SignalValues<Schemas, 'output'>, Extension, Tx>, args: Args): Promise<Result>
+  run(
+    ctx: WorkflowContext<SignalValues<Schemas, 'output'>, Extension, Tx> & Context,
+    args: Args,
+  ): Promise<Result>
 }
 
 export interface WorkflowStep<Args, Result, Signals> {
@@ -226,7 +240,15 @@ export function workflow<
   Schemas extends Record<string, Schema> = Record<string, Schema>,
   Input = unknown,
 >(
-  definition: WorkflowDefinition<Args, Result, Schemas, Input, ExtendedStepContext, ExtendedTransaction>,
+  definition: WorkflowDefinition<
+    Args,
+    Result,
+    Schemas,
+    Input,
+    ExtendedStepContext,
+    ExtendedTransaction,
+    RacingContext
+  >,
 ): Workflow<StartArgs<Args, Input>, Result, SignalValues<Schemas, 'input'>> {
   const {
     type,

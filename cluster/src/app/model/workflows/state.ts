@@ -166,7 +166,7 @@ export type Action =
   | { readonly type: 'emit'; readonly entry: StreamEntry; readonly bytes: number }
   /** [WF11] Removes the waits, and the calls that never started. */
   | { readonly type: 'drop' }
-  /** Removes a `receive` without an entry, so that it can open again. */
+  /** Removes a `receive` or a sleep without an entry, so that it can open again. */
   | { readonly type: 'withdraw'; readonly name: string }
   | { readonly type: 'stopOrdering' }
   | { readonly type: 'returned' }

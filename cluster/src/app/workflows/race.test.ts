@@ -1,0 +1,238 @@
+import { expect, expectTypeOf, test, vi } from 'vitest'
+import { workflow } from '../index.ts'
+import type { ExtendedWorkflowContext as Context } from '../model/workflows/definition.ts'
+import { isPureCallback } from './compat/pure-callbacks.ts'
+import { book, type Cluster, flow, flows, range, withCluster } from './workflows.fixture.ts'
+
+type Entrant = Promise<unknown> | (() => unknown)
+const identity = (value: unknown) => value
+const helper = async (ctx: Context) => identity(await ctx.receive('event'))
+
+/** Each takes the signal `event` if it wins. */
+const receivers: Record<string, (ctx: Context) => Entrant> = {
+  'a receive': ctx => ctx.receive('event'),
+  'a receive with a timeout': ctx => ctx.receive('event', { timeoutMs: 60_000 }),
+  'any callbacks': ctx =>
+    ctx
+      .receive('event')
+      .then(value => identity(value))
+      .catch(identity)
+      .finally(() => identity(1)),
+  'a combinator': ctx =>
+    Promise.all([ctx.receive('event').then(value => identity(value)), 1]).then(([value]) => identity(value)),
+  'a function': ctx => () => helper(ctx),
+  'a nested race': ctx => ctx.race([ctx.receive('event'), ctx.sleep(60_000)]),
+  'a nested race of functions': ctx => ctx.race([() => helper(ctx), () => ctx.sleep(60_000)]),
+  'a race in a function': ctx => () => ctx.race([() => helper(ctx), ctx.sleep(60_000)]),
+}
+
+/** Sends `event` after the race, and before the next `receive`. Resolves to what that one gets. */
+async function signalAfter(cluster: Cluster, race: (ctx: Context) => Promise<unknown>): Promise<unknown> {
+  const remind = vi.fn()
+  cluster.deploy(
+    flow(async ctx => {
+      await race(ctx)
+      await ctx.step('remind', remind)
+      await ctx.receive('go')
+      return (await ctx.receive('event', { timeoutMs: 100 })) ?? 'lost'
+    }),
+  )
+  await cluster.start()
+  await cluster.until(() => remind.mock.calls.length > 0)
+  await cluster.settles('waiting')
+  cluster.restart()
+  await cluster.signal('event', 'yes')
+  await cluster.settles('waiting')
+  await cluster.signal('go')
+  return cluster.run()
+}
+
+const warningsOf = (cluster: Cluster) => cluster.logs.filter(line => line.includes('lost a race'))
+
+test.each(Object.entries(receivers))('[WF25] ctx.race withdraws %s', (_, receiver) =>
+  withCluster(async cluster => {
+    expect(await signalAfter(cluster, ctx => ctx.race([receiver(ctx), ctx.sleep(10)]))).toBe('yes')
+    expect(warningsOf(cluster)).toEqual([])
+  }),
+)
+
+test('[WF25] a losing sleep never ends, a losing function stops, and requested effects continue', () =>
+  withCluster(async cluster => {
+    const calls: string[] = []
+    const Child = workflow({ type: 'children', run: ctx => ctx.sleep(300).then(() => 'child') })
+    cluster.deploy(
+      flow(async ctx => {
+        const slow = (name: string) =>
+          ctx.step(name, () => cluster.sleep(300).then(() => calls.push(name) && name))
+        const [step, child] = [slow('step'), ctx.child('child', Child, {})]
+        const winner = await ctx.race([
+          ctx.step('fast', () => 1),
+          step,
+          child,
+          ctx.sleep(300).then(() => book(ctx, 'escalated')),
+          async () => {
+            await slow('first')
+            void ctx.continueAs()
+            await ctx.undo(book(ctx, 'second'))
+          },
+        ])
+        await ctx.sleep(1_000)
+        return [winner, await step, await child]
+      }),
+      Child,
+    )
+    expect(await cluster.run()).toEqual([1, 'step', 'child'])
+    expect([calls.sort(), await cluster.ledger()]).toEqual([['first', 'step'], []])
+  }))
+
+test('[WF25] a loser that is raced again resumes with its original date', () =>
+  withCluster(async cluster => {
+    cluster.deploy(
+      flow(async ctx => {
+        const deadline = ctx.sleep(2_000).then(() => identity('deadline'))
+        const stop = ctx.receive('stop').then(value => identity(value))
+        for (;;) {
+          const outcome = await ctx.race([deadline, stop, ctx.sleep(200)])
+          if (outcome) return outcome
+          await ctx.sleep(200)
+        }
+      }),
+    )
+    await cluster.start('b')
+    await cluster.sleep(700)
+    await cluster.signal('stop', 'stopped', { key: 'b' })
+    expect([await cluster.run('a'), await cluster.run('b')]).toEqual(['deadline', 'stopped'])
+  }))
+
+test('[WF20, WF25] a cancellation lets every function of a race clean up', () =>
+  withCluster(async cluster => {
+    const run = (ctx: Context) =>
+      ctx.race(
+        range(2).map(id => async () => {
+          try {
+            await ctx.receive('event')
+          } finally {
+            for (const _ of range(2 * id)) await ctx.step('clean', clean)
+          }
+        }),
+      )
+    const clean = vi.fn()
+    cluster.deploy(workflow({ ...flows, unwindOnCancel: true, run }))
+    await cluster.start()
+    await cluster.settles('waiting')
+    await cluster.app.sagas.cancel(flows, 'a')
+    await cluster.settles('compensated')
+    expect(clean).toHaveBeenCalledTimes(2)
+  }))
+
+test.each<[string, (ctx: Context) => unknown[], string]>([
+  ['a running async function', ctx => [ctx.sleep(1), helper(ctx)], 'element 1 of ctx.race'],
+  ['one in a combinator', ctx => [Promise.all([helper(ctx)]).then(identity)], 'element 0 of ctx.race'],
+  ['a value', ctx => [ctx.receive('event'), false], 'element 1 of ctx.race'],
+  ['an empty array', () => [], 'at least one'],
+])('[WF25] ctx.race rejects %s', (_, entrants, message) =>
+  withCluster(async cluster => {
+    cluster.deploy(flow(ctx => ctx.race(entrants(ctx) as Entrant[])))
+    await cluster.start()
+    expect((await cluster.settles('parked')).waitingFor).toContain(message)
+  }),
+)
+
+test('[WF25] ctx.race accepts a compensation, and a combinator without operations', () =>
+  withCluster(async cluster => {
+    const typed = (ctx: Context) => ctx.race([ctx.step('a', () => 1), async () => ctx.uuid()])
+    expectTypeOf(typed).returns.toEqualTypeOf<Promise<number | string>>()
+    cluster.deploy(
+      flow(ctx =>
+        ctx.race([ctx.undo(book(ctx, 'a')), Promise.all([]), Promise.all([1]), Promise.resolve(1)]),
+      ),
+    )
+    await cluster.start()
+    await cluster.settles('completed')
+  }))
+
+test.each<[string, (ctx: Context) => Promise<unknown>, string]>([
+  ['a method call', ctx => ctx.receive('event').then(value => String(value).trim()), 'yes'],
+  ['a catch', ctx => ctx.receive('event').catch(identity), 'yes'],
+  ['an unknown call', ctx => ctx.receive('event').then(value => identity(value)), 'lost'],
+  ['an async function', helper, 'lost'],
+])('[WF18] a loser of Promise.race with %s takes no signal, or is reported once', (_, receiver, result) =>
+  withCluster(async cluster => {
+    expect(await signalAfter(cluster, ctx => Promise.race([receiver(ctx), ctx.sleep(10)]))).toBe(result)
+    expect(warningsOf(cluster)).toEqual(result === 'lost' ? [expect.stringContaining('event#1')] : [])
+  }),
+)
+
+test('[WF18] the inference for the callbacks of Promise.race is frozen', () => {
+  const pure = [
+    "a => ({ isApproved: a === 'yes', isLarge: a.size >= 3 })",
+    'a => JSON.parse(a.trim().replace(/\'/g, "")).items.join(", ")',
+    'function (a) { return { a } }',
+    'async ({ a }) => { const b = Number(a) /* x = 1 */; if (b) return (b) }',
+    // biome-ignore lint/suspicious/noTemplateCurlyInString: this is the source text of a callback.
+    'a => `got (${a.id})`',
+    "() => { throw new Error('a = b') }",
+    'String',
+  ]
+  const impure = [
+    'a => { stop = a }',
+    'a => { let b\n stop = a }',
+    "a => { a.replace(/'/g, \"\"); stop = 'yes' }",
+    'a => list.push(a)',
+    'a => room.join(a)',
+    'a => String(record(a))',
+    // biome-ignore lint/suspicious/noTemplateCurlyInString: this is the source text of a callback.
+    'a => `${record(a)}`',
+    'a => handler?.(a)',
+    'a => count++',
+    'a => (mask >>= a)',
+    'a => new Order(a)',
+    '(a => a).bind()',
+  ]
+  const isPure = (source: string) => isPureCallback(new Function(`return ${source}`)())
+  expect([...pure, ...impure].filter(isPure)).toEqual(pure)
+})
+
+test.each(range(4))('[WF1, WF8, WF25] random races lose no signal, despite crashes (seed %i)', seed =>
+  withCluster(
+    async cluster => {
+      const below = (limit: number) => Math.floor(cluster.random() * limit)
+      const kinds = Object.values(receivers)
+      type Round = { readonly receivers: number[]; readonly timeoutMs: number; readonly isStep: boolean }
+      const Flow = flow(async (ctx, { rounds }: { rounds: Round[] }) => {
+        const values: unknown[] = []
+        for (const { receivers, timeoutMs, isStep } of rounds) {
+          const timeout = isStep ? ctx.step('work', () => cluster.sleep(timeoutMs)) : ctx.sleep(timeoutMs)
+          values.push(await ctx.race([timeout, ...receivers.map(at => kinds[at]?.(ctx) as Entrant)]))
+          await ctx.sleep(timeoutMs)
+        }
+        await ctx.receive('end')
+        do values.push(await ctx.receive('event', { timeoutMs: 0 }))
+        while (values.at(-1) !== undefined)
+        return values.filter(value => value !== undefined)
+      })
+      cluster.deploy(Flow)
+      const client = cluster.connect({ worker: false })
+      const runs = range(6).map(async at => {
+        const key = `k${at}`
+        const rounds = range(6).map(() => ({
+          receivers: range(1 + below(3)).map(() => below(kinds.length)),
+          timeoutMs: below(300),
+          isStep: below(2) === 0,
+        }))
+        await cluster.start(key, { rounds }, client)
+        for (const value of range(6)) {
+          await cluster.sleep(below(900))
+          await client.transaction(tx => tx.signal(Flow, key, 'event', value))
+        }
+        await client.transaction(tx => tx.signal(Flow, key, 'end', true))
+        return { key, rounds }
+      })
+      for (const _ of range(2)) await cluster.sleep(below(2_000)).then(() => cluster.restart())
+      for (const { key, rounds } of await Promise.all(runs))
+        expect(await cluster.run(key, { rounds })).toEqual(range(6))
+    },
+    { verifiesReplay: true },
+    seed + 1,
+  ),
+)
