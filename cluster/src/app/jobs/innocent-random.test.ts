@@ -27,6 +27,7 @@ async function play(cluster: Cluster, seed: number): Promise<void> {
     return { id: `k${at}`, behaviour, waitMs: behaviour === 'slow' ? 15_000 : random.pick([5, 300, 2_000]) }
   })
   const ends: { readonly id: string; readonly worker: FallibleWorker }[] = []
+  const polled: string[] = []
   let worker: FallibleWorker
   const sleep = (own: FallibleWorker, ms: number) => cluster.sleep(ms).then(() => own.responsive())
   const Part = job({ type: 'parts', maxAttempts: 2, run: ({ waitMs }: Args) => sleep(worker, waitMs) })
@@ -34,9 +35,12 @@ async function play(cluster: Cluster, seed: number): Promise<void> {
     type: 'work',
     maxAttempts: polls + 1,
     ...(isQueued ? { queue: queue({ name: 'work', concurrency }) } : { concurrency }),
-    async run(args: Args, { attempt }) {
+    async run(args: Args) {
       const own = worker
-      if (args.behaviour === 'polls' && attempt <= polls) throw new RetryAfter(pollMs)
+      if (args.behaviour === 'polls' && polled.filter(id => id === args.id).length < polls) {
+        polled.push(args.id)
+        throw new RetryAfter(pollMs)
+      }
       await (args.behaviour === 'nested' ? own.app.run(Part, args.id, args) : sleep(own, args.waitMs))
       if (args.behaviour === 'computes') await own.block(blockMs)
       if (!own.isDead) ends.push({ id: args.id, worker: own })

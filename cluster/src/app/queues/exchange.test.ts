@@ -163,8 +163,8 @@ test('[QU17] a crash before the claim is in the journal is recorded, and uses no
     cluster.deploy(mails(run))
     void cluster.start()
     await cluster.until(() => run.mock.calls.length === 2)
-    expect(await cluster.run()).toBe(1)
-    expect((await cluster.status())?.steps[0]?.attempts).toHaveLength(2)
+    expect(await cluster.run()).toBe(2)
+    expect((await cluster.status())?.steps[0]?.failedAttempts).toBe(0)
   }))
 
 test('[QU18] status, drain and cancel treat a leased job as running', () =>

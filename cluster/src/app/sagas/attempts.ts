@@ -24,7 +24,14 @@ import {
   stackOf,
 } from '../model/sagas/errors.ts'
 import type { Failed, Fence } from '../model/sagas/events.ts'
-import { actionFor, nounOf, type StepRecord, sagaLimits, type Task } from '../model/sagas/journal.ts'
+import {
+  actionFor,
+  earlierAttempts,
+  nounOf,
+  type StepRecord,
+  sagaLimits,
+  type Task,
+} from '../model/sagas/journal.ts'
 import { isJsonResult } from '../model/sagas/results.ts'
 import { withoutInstance } from '../model/workflows/operation-ids.ts'
 import type { Operation } from '../model/workflows/state.ts'
@@ -173,7 +180,7 @@ export class Attempts {
     signal: AbortSignal,
     onProgress: () => void,
   ): ExtendedStepContext {
-    const attempt = 1 + ((task.type === 'execute' ? step.failures : step.undoFailures) ?? 0)
+    const attempt = 1 + earlierAttempts(step, task.type === 'execute')
     const context = { signal, attempt, idempotencyKey: running.uniqueKey }
     if (!step.isJob) return context
     const jobContext: Omit<ExtendedJobContext, 'key'> = {
@@ -284,7 +291,7 @@ export class Attempts {
       const what = `${isForward ? 'step' : 'the compensation of step'} ${step.name}`
       if (step.error !== failed.message) this.warn(`${what} failed: ${failed.message}`, stack)
     }
-    const earlier = ((isForward ? step.failures : step.undoFailures) ?? 0) + (step.interruptions ?? 0)
+    const earlier = earlierAttempts(step, isForward) + (step.interruptions ?? 0)
     const delayMs = backoffMs(options, earlier, this.ports.environment.random())
     return { ...failed, stack, backoffMs: delayMs, isFailure: kind !== 'interrupted' }
   }

@@ -106,7 +106,7 @@ test.each([
     await killWorkers(cluster, 2, 8, () => attempts.length)
     await cluster.until(() => attempts.length > 16)
     await cluster.sleep(900)
-    expect(attempts).toEqual(range(24).map(() => 1))
+    expect(attempts).toEqual(range(24).map(at => 1 + Math.floor(at / 8)))
   }),
 )
 

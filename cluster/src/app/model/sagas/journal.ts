@@ -92,6 +92,9 @@ export interface StepRecord extends StepSpec {
   isUnconfirmed?: true | undefined
   failures?: number | undefined
   undoFailures?: number | undefined
+  /** Attempts of a call that lost their worker, and do not count towards `maxAttempts` (SG8). They may have had an effect. */
+  losses?: number | undefined
+  undoLosses?: number | undefined
   timeouts?: number | undefined
   /** Attempts of a change that ended without an outcome. They have no effect, so they are not failures. */
   interruptions?: number | undefined
@@ -363,6 +366,13 @@ export function pendingRollback(journal: Journal): StepRecord[] {
 
 export function isRunnable({ parked, backoffMs, isOverdue }: StepRecord): boolean {
   return parked === undefined && backoffMs === undefined && isOverdue === undefined
+}
+
+/** The earlier attempts of a call or of its compensation that have failed, or lost their worker. */
+export function earlierAttempts(step: StepRecord, isForward: boolean): number {
+  return isForward
+    ? (step.failures ?? 0) + (step.losses ?? 0)
+    : (step.undoFailures ?? 0) + (step.undoLosses ?? 0)
 }
 
 /** [SG8] The losses in a row. A workflow makes progress when its call returns to a queue, so its calls keep their own counts. */

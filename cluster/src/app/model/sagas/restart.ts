@@ -142,6 +142,8 @@ const progressFields = [
   'resultError',
   'failures',
   'undoFailures',
+  'losses',
+  'undoLosses',
   'timeouts',
   'failingSinceMs',
   'isEvaluated',

@@ -12,7 +12,7 @@ import {
 } from '@opentelemetry/api'
 import { CallSpan, callerTrace, isTracing, linkTo, startSpan } from '../../../client/tracing.ts'
 import { withoutInstance } from '../workflows/operation-ids.ts'
-import { allSteps, type Task } from './journal.ts'
+import { allSteps, earlierAttempts, type Task } from './journal.ts'
 import type { StoredJournal, StoredTrace } from './journal-format.ts'
 
 /** The limit that W3C Trace Context recommends. */
@@ -64,8 +64,8 @@ export function startStepSpan(
   const start = journal.trace && spanContextOf(journal.trace)
   const parent = context ?? (start === undefined ? ROOT_CONTEXT : trace.setSpanContext(ROOT_CONTEXT, start))
   const step = allSteps(journal).find(({ name }) => name === task.steps[0])
-  const failures = (task.type === 'execute' ? step?.failures : step?.undoFailures) ?? 0
-  const attempt = 1 + failures + (step?.interruptions ?? 0)
+  const attempt =
+    step === undefined ? 1 : 1 + earlierAttempts(step, task.type === 'execute') + (step.interruptions ?? 0)
   const attributes = {
     ...common,
     'synod.saga.type': type,
@@ -80,8 +80,7 @@ export function startStepSpan(
   // Span names must have few values, so they omit the occurrence of an operation.
   const name = journal.workflow === undefined ? spanName(type, task) : withoutInstance(spanName(type, task))
   const span = startSpan(name, options, parent.setValue(depthKey, root ? 1 : depth + 1))
-  if (step?.crashes !== undefined) span?.retry('worker_lost')
-  else if (attempt > 1) span?.retry('step_failed')
+  if (attempt > 1) span?.retry(step?.crashes === undefined ? 'step_failed' : 'worker_lost')
   return span
 }
 

@@ -81,7 +81,14 @@ export function increment(step: StepRecord, counter: Counter): number {
   return step[counter]
 }
 
-type Counter = 'failures' | 'undoFailures' | 'timeouts' | 'interruptions' | 'crashes'
+type Counter =
+  | 'failures'
+  | 'undoFailures'
+  | 'losses'
+  | 'undoLosses'
+  | 'timeouts'
+  | 'interruptions'
+  | 'crashes'
 
 /** The start and end times of four attempts. */
 const maxTimes = 8
@@ -162,7 +169,10 @@ export function countLoss(
   step.error = 'its process crashed or stopped responding'
   const isLast = increment(step, 'crashes') >= maxCrashes
   if (counter === undefined || !(isLast || wasOverdue || max === 1)) {
-    increment(step, 'interruptions')
+    increment(
+      step,
+      counter === undefined ? 'interruptions' : counter === 'failures' ? 'losses' : 'undoLosses',
+    )
     return false
   }
   const before = step[counter] ?? 0
