@@ -21,11 +21,12 @@ afterAll(() => minio.stop())
 async function deployment() {
   const platform = new Platform(`${await minio.createBucket()}/app`)
   const port = await freeBasePort()
-  const urls = [0, 1].map(at => `http://127.0.0.1:${port + at}`)
+  const urlOf = (at: number): string => `http://127.0.0.1:${port + at}`
+  const urls = [0, 1].map(urlOf)
   const start = (at: number): Promise<Machine> =>
     platform.write(platform.launch({ secret, backup: { leaseMs: 10_000, handover: true } }, port + at))
   const tokens = async (at: number, method = 'GET', path = '') => {
-    const response = await fetch(`${urls[at]}/_synod/admin/tokens${path}`, {
+    const response = await fetch(`${urlOf(at)}/_synod/admin/tokens${path}`, {
       method,
       headers: { Authorization: `Bearer ${adminToken(secret)}` },
       body: JSON.stringify({ PUT: { write: ['app'] }, POST: { all: true } }[method]),
@@ -35,7 +36,7 @@ async function deployment() {
   return { platform, port, urls, start, tokens }
 }
 
-test('[CN34, TK16] a client continues through clean replacements, but not through a crash', async () => {
+test('[CN34, TK16] a client continues through replacements and a crash, but not through a recovery', async () => {
   const { platform, urls, start, tokens } = await deployment()
   const first = await start(0)
   const { token } = await tokens(0, 'PUT', '/web')
@@ -60,12 +61,50 @@ test('[CN34, TK16] a client continues through clean replacements, but not throug
   await Promise.all([...writers, watching])
 
   await platform.whenStored()
+  const at = new Date(await platform.storedUntilMs()).toISOString()
+  const stored = [...platform.expected]
+  minio.fault = ({ url }) => (url?.includes('app-head') ? undefined : 'reset')
+  expect([await watched.add(), await watched.add()]).toEqual([3, 4])
+  const updates = client.watch(Counter, 'watched')[Symbol.asyncIterator]()
+  await updates.next()
   await third.stop('SIGKILL')
+  minio.fault = undefined
+  const fourth = await start(1)
+  expect(await watched.add(), 'the crash has lost two writes').toBe(3)
+  while (!JSON.stringify((await updates.next()).value).includes('"count":3'));
+  await updates.return?.()
+
+  await fourth.stop()
+  platform.expected = stored
+  platform.options = { ...platform.options, at }
   await start(1)
   expect(await tokens(1, 'POST', '/enable')).toMatchObject({ enabled: [{ name: 'web' }] })
   await expect(watched.add()).rejects.toThrow(AccessDenied)
   await expect.poll(() => watched.add().catch(String)).toContain('another cluster')
 })
+
+test.for(['SIGTERM', 'SIGKILL'] as const)(
+  '[CN34, TK16] a client continues after a release that it never reached has ended with %s',
+  async signal => {
+    const { platform, urls, start, tokens } = await deployment()
+    const survivor = await start(0)
+    const { token } = await tokens(0, 'PUT', '/web')
+    await tokens(0, 'PUT', '/leaked')
+    const client = await connect({ urls, token, actors: [Counter], deadlineMs: 60_000 })
+    onTestFinished(() => client.close())
+    expect(await client.get(Counter, 'a').add()).toBe(1)
+    const release = await start(2)
+    await platform.whenStored()
+    minio.fault = ({ url }) => (signal === 'SIGKILL' && !url?.includes('app-head') ? 'reset' : undefined)
+    expect(await tokens(2, 'DELETE', '/leaked')).toMatchObject({ status: 200 })
+    await release.stop(signal)
+    minio.fault = undefined
+    await survivor.whenExited()
+    await start(0)
+    expect(await client.get(Counter, 'a').add()).toBe(2)
+    expect(await tokens(0)).toMatchObject({ tokens: [{ name: 'web' }] })
+  },
+)
 
 test('[CN35] the running steps of clients outlast a handover that takes longer than their lease', async () => {
   const { port, urls, start, tokens } = await deployment()
@@ -128,7 +167,7 @@ test('[CN35] the running steps of clients outlast a handover that takes longer t
   ])
 })
 
-test('[TK16] a revoked or disabled token is never enabled by a replacement', async () => {
+test('[TK16] a revoked token never returns with a replacement', async () => {
   const { platform, start, tokens } = await deployment()
   const first = await start(0)
   await tokens(0, 'PUT', '/leaked')
@@ -143,7 +182,7 @@ test('[TK16] a revoked or disabled token is never enabled by a replacement', asy
   await tokens(1, 'DELETE', '/old')
   await second.stop()
   await start(0)
-  expect(await tokens(0)).toMatchObject({ tokens: [{ name: 'web' }], disabled: [{ name: 'leaked' }] })
+  expect(await tokens(0)).toMatchObject({ tokens: [{ name: 'web' }], disabled: [] })
 })
 
 test('[TK16] a successor acknowledges a revocation only when its predecessor can no longer resume', async () => {
@@ -157,4 +196,15 @@ test('[TK16] a successor acknowledges a revocation only when its predecessor can
   minio.fault = undefined
   await platform.whenStored()
   expect(await tokens(1, 'DELETE', '/late')).toMatchObject({ status: 200 })
+})
+
+test('[TK16] a revocation that the head lacks is not acknowledged', async () => {
+  const { platform, start, tokens } = await deployment()
+  await start(0)
+  await tokens(0, 'PUT', '/leaked')
+  await platform.whenStored()
+  minio.fault = () => 'reset'
+  expect(await tokens(0, 'DELETE', '/leaked')).toMatchObject({ status: 504 })
+  minio.fault = undefined
+  await expect.poll(async () => (await platform.head()).tokens?.enabled).toEqual([])
 })

@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { brotliCompress, brotliDecompressSync, constants, crc32 } from 'node:zlib'
 import type { DisabledToken, ScanAnswer, ShardMap } from '@synod/actors'
 import { decode, encode, newestClusterVersion } from '@synod/runtime/protocol'
-import type { Takeover } from '../config/history.ts'
+import type { Lineage, Takeover } from '../config/history.ts'
 import type { KeyspaceSettings } from '../config/keyspaces.ts'
 import { FileFailure } from './file-failure.ts'
 import type { Salvage } from './salvage/report.ts'
@@ -54,6 +54,7 @@ export interface Timeline {
   /** When the restore took place. */
   readonly startedMs?: number
   readonly takeover?: Takeover
+  readonly lineage?: Lineage
 }
 
 export function timelineName(timeline: Timeline | undefined): string {
@@ -73,7 +74,7 @@ export interface SecuritySettings {
 export interface SavedTokens {
   readonly version: number
   readonly tokens: readonly DisabledToken[]
-  /** The names of those that stay enabled after a clean release (TK16). Only a writer with a lease records them. */
+  /** The names of those that may stay enabled after a takeover (TK16). Only a writer with a lease records them. */
   readonly enabled?: readonly string[]
 }
 

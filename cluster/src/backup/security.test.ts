@@ -2,7 +2,14 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Begin } from './format.ts'
-import { salvagedTokens, savedTokens, securityWarnings, withTokensOf } from './security.ts'
+import {
+  listedTokens,
+  salvagedTokens,
+  savedTokens,
+  securityWarnings,
+  withoutRevoked,
+  withTokensOf,
+} from './security.ts'
 
 const open = { tls: false, requireToken: false, accessToken: false, tokenNames: [] }
 const secured = { tls: true, requireToken: true, accessToken: true, tokenNames: ['web'] }
@@ -50,3 +57,20 @@ test('[TK8] backups and salvages keep disabled tokens, and omit signing keys and
   writeFileSync(`${folder}/tokens.json`, '{"table":')
   expect(salvagedTokens(folder, undefined)).toEqual({})
 })
+
+test.each([
+  { listed: 6, isComplete: false, names: ['kept', 'disabled'] },
+  { listed: 4, isComplete: false, names: ['kept', 'revoked', 'disabled'] },
+  { listed: undefined, isComplete: true, names: ['kept', 'revoked', 'disabled'] },
+  { listed: undefined, isComplete: false, names: undefined },
+])(
+  '[TK16] version 5 of the tokens and a head with version $listed (complete: $isComplete) keep $names',
+  given => {
+    const tokens = ['kept', 'revoked', 'disabled'].map(name => ({ name, hash: name, createdMs: 1 }))
+    const listed =
+      given.listed && listedTokens({ version: given.listed, tokens: tokens.slice(0, 1) } as never)
+    const saved = { tokens: { version: 5, tokens, enabled: ['kept', 'revoked'] } }
+    const kept = withoutRevoked(saved as never, { tokens: listed, isComplete: given.isComplete } as never)
+    expect(kept?.tokens?.tokens.map(({ name }) => name)).toEqual(given.names)
+  },
+)

@@ -6,6 +6,8 @@ import { type DisabledToken, type GroupCopy, type TokenTable, tokensKey } from '
 import { z } from 'zod'
 import { clusterLine } from '../config/command.ts'
 import type { Begin, Moment, SavedTokens, SecuritySettings, Timeline } from './format.ts'
+import { hashOf } from './head/folder-record.ts'
+import type { Head } from './head/record.ts'
 
 interface Configured {
   readonly tls?: unknown
@@ -31,6 +33,31 @@ export function savedTokens({ version, tokens, disabled = [] }: TokenTable, hasL
     tokens: [...tokens.map(({ signingKey: _, ...token }) => token), ...disabled],
     ...(hasLease && { enabled: tokens.map(({ name }) => name) }),
   }
+}
+
+/** Identifies a token in the head, which is not encrypted. A value that is registered again counts as another token. */
+function fingerprintOf({ hash, createdMs }: DisabledToken): string {
+  return hashOf([hash, createdMs])
+}
+
+export function listedTokens(table: TokenTable | undefined): Head['tokens'] {
+  return table && { version: table.version, enabled: table.tokens.map(fingerprintOf) }
+}
+
+/**
+ * [TK16] The header of the current point without the tokens that were revoked after it. `head` is the record that a seamless
+ * takeover has followed. Undefined if a revocation may have been lost.
+ */
+export function withoutRevoked(begin: Begin, { tokens: listed, isComplete }: Head): Begin | undefined {
+  const saved = begin.tokens
+  if (listed === undefined) return isComplete ? begin : undefined
+  // A segment that the head does not name yet can have a later table.
+  if (saved === undefined || saved.version > listed.version) return begin
+  const tokens = saved.tokens.filter(
+    token => !saved.enabled?.includes(token.name) || listed.enabled.includes(fingerprintOf(token)),
+  )
+  const enabled = saved.enabled?.filter(name => tokens.some(token => token.name === name))
+  return { ...begin, tokens: { ...saved, tokens, ...(enabled && { enabled }) } }
 }
 
 /** The header with the tokens of a restore point. A new leader may briefly record an outdated copy. */

@@ -10,6 +10,7 @@ export function newTimeline(begin: Begin, nowMs: number, takeover?: Takeover): R
   const stamp = new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, '')
   const parent = begin.timeline?.id ?? begin.clusterId ?? begin.map.id
   const origin = begin.timeline?.origin ?? begin.timeline?.parent
+  const { id: first = parent, generation = 0 } = begin.timeline?.lineage ?? {}
   return {
     id,
     name: `restore-${stamp}-${id.slice(0, 4)}`,
@@ -19,6 +20,8 @@ export function newTimeline(begin: Begin, nowMs: number, takeover?: Takeover): R
     restorePoint: begin.id,
     startedMs: nowMs,
     ...(takeover && { takeover }),
+    ...(takeover?.isSeamless &&
+      first !== undefined && { lineage: { id: first, generation: generation + 1 } }),
   }
 }
 

@@ -17,7 +17,7 @@ const takeoverSchema = z.object({
   silentSince: z.number().exactOptional(),
   /** The parent timeline was released with all its writes in the restored point, so retention may delete it. */
   hasWholeParent: z.literal(true).exactOptional(),
-  /** A single process with a lease continues a whole parent, so its tokens and clients stay valid (TK16, CN34). */
+  /** A single process with a lease continues the current point of another, so their clients stay valid (CN34). */
   isSeamless: z.literal(true).exactOptional(),
   /** The backup with the point that it follows had no later write up to this time (BU105). */
   idle: z.object({ file: z.string(), segments: z.number(), untilMs: z.number() }).exactOptional(),
@@ -25,6 +25,10 @@ const takeoverSchema = z.object({
   isDrill: z.literal(true).exactOptional(),
 })
 export type Takeover = Readonly<z.output<typeof takeoverSchema>>
+
+/** [CN34] The identity of an application: the ID of its first cluster, and the number of seamless takeovers since. */
+const lineageSchema = z.object({ id: z.string(), generation: z.number() })
+export type Lineage = Readonly<z.output<typeof lineageSchema>>
 
 /** Times are in Unix milliseconds. */
 export const timelineSchema = z.object({
@@ -39,6 +43,7 @@ export const timelineSchema = z.object({
   /** The time of the restore. */
   startedMs: z.number(),
   takeover: takeoverSchema.exactOptional(),
+  lineage: lineageSchema.exactOptional(),
 })
 export type RestoredTimeline = Readonly<z.output<typeof timelineSchema>>
 

@@ -25,8 +25,8 @@ export interface HostedNode extends Pick<Served, 'calls' | 'backups' | 'part' | 
   readonly fence: Fence
   /** Stores the last restore point of a shutdown. `why` is as for `stop`. */
   flushBackups(why: string): Promise<void>
-  /** The ID of the cluster whose clients may continue with this one (CN34). */
-  readonly predecessorId: () => string | undefined
+  /** Undefined if the cluster was never restored. */
+  readonly timeline: StartedActors['timeline']
   /** The latest that this node knows. */
   readonly map: () => ShardMap
   readonly capacityError: CapacityMonitor['capacityError']
@@ -140,10 +140,7 @@ async function startOnData(
     running,
     map,
     fence: actors.fence,
-    predecessorId() {
-      const timeline = actors.timeline()
-      return timeline?.takeover?.isSeamless && timeline.parent
-    },
+    timeline: () => actors.timeline(),
     calls,
     part,
     capacityError: capacity.capacityError,

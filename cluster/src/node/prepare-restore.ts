@@ -16,7 +16,7 @@ import {
 } from '../backup/restore.ts'
 import { logRestore, type RestoreReport, restoreReport } from '../backup/restore-report.ts'
 import type { Scratch } from '../backup/scratch.ts'
-import { securityWarnings } from '../backup/security.ts'
+import { securityWarnings, withoutRevoked } from '../backup/security.ts'
 import { newTimeline } from '../backup/timeline.ts'
 import { recipientsOf } from '../config/backup.ts'
 import type { NodeConfig } from '../config/config.ts'
@@ -124,7 +124,9 @@ async function stage(options: RestoreOptions, hasPeers: boolean): Promise<Staged
     const copies = backup ?? (await load(source))
     for (const warning of copies.warnings) log('warn', warning, {})
     const report = await restoreReport(copies, { ...restore, atMs: source.atMs }, plan.head)
-    const staged = await stageBackup(copies, scratch, map, restore.carried, takeover?.isSeamless)
+    const begin = takeover?.isSeamless && plan.head && withoutRevoked(copies.begin, plan.head)
+    const states = { ...copies, begin: begin ?? copies.begin }
+    const staged = await stageBackup(states, scratch, map, restore.carried, begin !== undefined)
     work.release('restore')
     const recipients = recipientsOf(config.backup?.encryption)
     const delta = isCurrentPoint ? builder.finish(source.path, staged, map, recipients) : undefined

@@ -42,7 +42,7 @@ import { Surveyor } from './shards/survey.ts'
 import type { ApplicationHandler } from './socket/client-socket.ts'
 import { serveClients } from './socket/socket.ts'
 import type { StartedActors } from './start-actors.ts'
-import { startBackups, tokenFenceOf } from './start-backups.ts'
+import { startBackups } from './start-backups.ts'
 import { HealthMonitor } from './status/health-monitor.ts'
 import { MismatchRecord } from './status/mismatch-record.ts'
 import type { KnownNode } from './status/node-status.ts'
@@ -282,7 +282,7 @@ export function serve(
     secret: () => rotation.status(),
     ...ports,
     tokens,
-    tokenFence: config.backup?.leaseMs === undefined ? undefined : tokenFenceOf(actors),
+    tokenFence: config.backup?.leaseMs === undefined ? undefined : fence,
     anchors: node.anchors,
     cluster,
     now: () => ({

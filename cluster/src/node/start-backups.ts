@@ -20,7 +20,7 @@ import { IsolatedFs } from '../backup/scheduled/isolated-fs.ts'
 import type { Owner } from '../backup/scheduled/retention.ts'
 import { tickMs } from '../backup/scheduled/schedule.ts'
 import { BackupScheduler, type BackupStatus } from '../backup/scheduled/scheduler.ts'
-import { savedTokens, securityOf } from '../backup/security.ts'
+import { listedTokens, savedTokens, securityOf } from '../backup/security.ts'
 import { BackupSource } from '../backup/source.ts'
 import { serverEncryption } from '../backup/storage/server-encryption.ts'
 import { isBucket, recipientsOf } from '../config/backup.ts'
@@ -142,7 +142,7 @@ export function startBackups(
   // Pods of different namespaces have the same host name, folder and node name.
   const peers = isBucket(backup.folder) ? config.members.map(({ host }) => host) : []
   const { writer, isDisconnected = () => false } =
-    prefix === undefined ? {} : attachWriter(prefix, config, actors, source, () => scheduler)
+    prefix === undefined ? {} : attachWriter(prefix, config, actors, source, () => scheduler, readTokens)
   const scheduler: BackupScheduler = new BackupScheduler(backup, {
     head: writer,
     delta() {
@@ -198,6 +198,7 @@ function attachWriter(
   actors: StartedActors,
   source: BackupSource,
   scheduler: () => BackupScheduler,
+  readTokens: () => TokenTable | undefined,
 ): { readonly writer: ActiveWriter; isDisconnected(): boolean } {
   const { running, level, fence, records } = actors
   // Its replica may still consider itself the leader, although the peers have elected another.
@@ -219,6 +220,7 @@ function attachWriter(
         atStart?.mayClaim === true || (running.ready() && supports(running.writtenLevel, 'backupHead')),
       isLeader: !hasPeers(actors) || (!isDisconnected && leadsDirectory(running)),
       mayRollBack: !supports(running.writtenLevel, 'provenHandovers'),
+      tokens: () => listedTokens(readTokens()),
     }
   }
   prefix.logCheck = new LogCheck(prefix.claim, () => source.cluster())
@@ -246,6 +248,9 @@ function attachWriter(
     () => prefix.claim.state !== 'stale',
   )
   fence.isRenewing = () => writer.isRenewing
+  // A full backup can take minutes, which clients must not wait for.
+  if (records.data.delta !== undefined) fence.whenCurrent = () => writer.whenCurrent()
+  fence.recordRevocations = timeoutMs => writer.recordRevocations(timeoutMs)
   fence.restartReason = () => writer.endReason
   running.whenReady
     .then(() => writer.start())
@@ -259,18 +264,6 @@ function attachWriter(
     prefix.options.log('warn', message, {})
   }
   return { writer, isDisconnected: () => isDisconnected }
-}
-
-/** Until a restored timeline is current, the previous process can resume, and it would not know of a revocation. */
-export function tokenFenceOf(actors: StartedActors): { readonly reason: string | undefined } {
-  return {
-    get reason() {
-      const timeline = actors.timeline()
-      const isPending =
-        timeline?.takeover?.isSeamless && actors.records.data.prefix?.claim.head.timeline === timeline.parent
-      return actors.fence.reason ?? (isPending ? 'it has not stored its first restore point' : undefined)
-    },
-  }
 }
 
 function hasPeers({ present, running }: StartedActors): boolean {

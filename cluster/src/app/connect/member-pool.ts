@@ -367,14 +367,16 @@ function problemWith(
   }
 }
 
-/** The client keeps its layout, so that must be unchanged (CN34). */
+/** [CN34] The client keeps its layout and its log positions, so the first must be unchanged, and the second must not go back. */
 function isSuccessor(next: MemberInfo, current: MemberInfo): boolean {
   const layoutOf = ({ groups }: MemberInfo): string =>
     JSON.stringify(groups.map(({ name, shards }) => [name, shards.map(({ from, to }) => [from, to])]))
+  const { id, generation } = current.lineage ?? { id: current.clusterId, generation: 0 }
+  const isLater =
+    next.lineage !== undefined && next.lineage.id === id && next.lineage.generation >= generation
+  const isOther = next.clusterId !== undefined && next.clusterId !== current.clusterId
   return (
-    next.clusterId !== undefined &&
-    next.predecessorId === current.clusterId &&
-    layoutOf(next) === layoutOf(current)
+    isOther && (isLater || next.predecessorId === current.clusterId) && layoutOf(next) === layoutOf(current)
   )
 }
 

@@ -232,6 +232,21 @@ test('[CN4] a commit is never repeated on another cluster', async () => {
   expect(end).toMatch('IndefiniteError')
 })
 
+test.each([
+  [{ id: 'first', generation: 4 }, 'committed'],
+  [{ id: 'first', generation: 2 }, 'committed'],
+  [{ id: 'first', generation: 1 }, 'IndefiniteError'],
+  [{ id: 'other', generation: 4 }, 'IndefiniteError'],
+  [undefined, 'IndefiniteError'],
+])('[CN34] a commit of generation 2 that meets the lineage %j ends as %s', async (lineage, expected) => {
+  const own = { ...info, lineage: { id: 'first', generation: 2 } }
+  const end = await commit(['a'], ({ type }, connection) => {
+    if (type === 'app.hello') return connection === 0 ? own : { ...info, clusterId: 'two', lineage }
+    return connection === 0 ? lost : committed
+  })
+  expect(end).toMatch(expected)
+})
+
 test('[CN6] [CN8] offers are bounded, back off, and are dropped when the clients have gone', async () => {
   const offers = new WorkOffers({ kept: () => ({ row: { state: {} } as never, version: 1 }) }, environment)
   const poll = async () => {

@@ -1,6 +1,7 @@
 /** The member's side of `connect`: responds to handshakes, and forwards queries to replicas. */
 import type { NodeId } from '@synod/runtime/protocol'
 import { z } from 'zod'
+import type { RestoredTimeline } from '../../config/history.ts'
 import { fencedRejection } from '../../node/gateway/fenced.ts'
 import { parse } from '../../node/gateway/parse.ts'
 import { hasPermission } from '../../node/gateway/permissions.ts'
@@ -19,7 +20,7 @@ export interface ClientServicePorts {
   readonly ask: SessionNode['ask']
   readonly fence?: SessionNode['fence']
   clusterId(): string | undefined
-  predecessorId?(): string | undefined
+  timeline?(): RestoredTimeline | undefined
   level(): number
   reachablePeers(): readonly NodeId[]
   clockOf?(group: string): GroupInfo['clock']
@@ -102,6 +103,7 @@ export class ClientService {
         type: 'denied',
         detail: `token ${token.name} lacks ${access} permission on keyspace ${keyspace}`,
       }
+    if (request.type === 'app.hello') await this.#ports.fence?.whenCurrent?.()
     // Half of the deadline remains for the request itself.
     const renewed = this.#ports.fence?.whenRenewed?.(
       'deadlineMs' in request ? request.deadlineMs / 2 : handshakeWaitMs,
@@ -152,12 +154,13 @@ export function memberInfo(ports: Omit<ClientServicePorts, 'ask'>, canWrite: boo
   })
   const all = new Set(groups.flatMap(({ members }) => members))
   const isIsolated = 2 * [node, ...ports.reachablePeers()].filter(one => all.has(one)).length <= all.size
-  const predecessorId = ports.predecessorId?.()
+  const { parent, takeover, lineage } = ports.timeline?.() ?? {}
   return {
     type: 'member',
     node,
     clusterId: clusterId(),
-    ...(predecessorId !== undefined && { predecessorId }),
+    ...(takeover?.isSeamless && parent !== undefined && { predecessorId: parent }),
+    ...(lineage && { lineage }),
     level: level(),
     groups,
     idempotency,

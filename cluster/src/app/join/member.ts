@@ -254,7 +254,7 @@ export class Member {
       node,
       ask,
       fence,
-      predecessorId: hosted.predecessorId,
+      timeline: hosted.timeline,
       clockOf: group => app.wiring.clockOf(group),
       idempotency: idempotencyLimits(idempotency),
       reachablePeers: () => running.links().flatMap(({ peer, reachable }) => (reachable ? [peer] : [])),

@@ -40,6 +40,9 @@ type Phase =
 const slowFlushMs = 3_000
 const releaseTimeoutMs = 5_000
 const offerPollMs = 250
+const firstPointPollMs = 20
+/** Less than the timeout of a client's handshake. */
+const firstPointWaitMs = 3_000
 const handedOverReason = 'this process has handed its data over to its replacement'
 
 export class ActiveWriter implements HeadPorts {
@@ -114,6 +117,40 @@ export class ActiveWriter implements HeadPorts {
     const isServing = ['serving', 'draining', 'offering'].includes(this.#phase.name)
     const mayHold = claim.state === 'hold' || claim.state === 'claim'
     return isServing && mayHold && error === undefined && this.#unconfirmedReason !== undefined
+  }
+
+  /** Whether the process that this one has replaced could still resume. */
+  get #isReversible(): boolean {
+    const { takeover, timeline } = this.#prefix.data() ?? {}
+    const { head, state } = this.#prefix.claim
+    return takeover?.isSeamless === true && state === 'hold' && head.timeline !== timeline
+  }
+
+  /** [CN34] The scheduler would take two ticks to store the first point. */
+  async whenCurrent(): Promise<void> {
+    const untilMs = monotonicMs() + firstPointWaitMs
+    while (this.#isReversible && monotonicMs() < untilMs) {
+      void this.#ports.scheduler().tick()
+      await sleep(firstPointPollMs)
+    }
+  }
+
+  /** [TK16] Resolves to whether the head lists no token that has been revoked. */
+  async recordRevocations(timeoutMs: number): Promise<boolean> {
+    const prefix = this.#prefix
+    if (!prefix.isExclusive || prefix.options.settings.leaseMs === undefined) return true
+    const timeout = sleep(timeoutMs, false, { ref: false })
+    // A step that was already running may have stored the earlier tokens.
+    while (await Promise.race([prefix.step().then(() => true), timeout])) {
+      const { head, state } = prefix.claim
+      if (state !== 'hold' || prefix.isClosed) return false
+      const { timeline, tokens } = prefix.data() ?? {}
+      const isOutdated =
+        head.timeline === timeline ? head.tokens?.version !== tokens?.()?.version : this.#isReversible
+      if (prefix.error === undefined && !isOutdated) return true
+      if (!(await Promise.race([sleep(offerPollMs, true), timeout]))) break
+    }
+    return false
   }
 
   mayWrite(): boolean {

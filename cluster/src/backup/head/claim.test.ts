@@ -267,6 +267,23 @@ test('[HD2] a full backup replaces a restore point only if it is ahead of it', a
   }
 })
 
+test('[TK16] the head lists the tokens of the current timeline, through a successor that stores nothing', async () => {
+  const settings = { leaseMs: 9_000 }
+  let tokens = { version: 1, enabled: ['kept', 'revoked'] }
+  const writer = await running({ tokens: () => tokens }, settings)
+  tokens = { version: 2, enabled: ['kept'] }
+  await writer.step()
+  for (const successor of [
+    start({ tokens: () => ({ version: 1, enabled: [] }) }, emptyRecord, settings),
+    start({}, emptyRecord, settings),
+  ]) {
+    await msUntilClaim(successor)
+    successor.restore()
+    await successor.step()
+    expect(successor.claim.head.tokens).toEqual(tokens)
+  }
+})
+
 test('[HD17] a node that can still be rolled back writes no record', async () => {
   expect([await start({ timeline: 'first', mayClaim: false }).step(), objects.size]).toEqual(['claim', 0])
 })

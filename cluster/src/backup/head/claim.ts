@@ -37,6 +37,8 @@ export interface LocalData {
   readonly isLeader: boolean
   readonly requests: readonly string[]
   readonly takeover: Takeover | undefined
+  /** Undefined until the node knows them. */
+  tokens?(): Head['tokens']
 }
 
 export interface ClaimPorts {
@@ -342,9 +344,20 @@ export class Claim {
   async #append(next: Head): Promise<boolean> {
     const { log, id, monotonicMs, wallMs } = this.#ports
     const sentAt = { monotonicMs: monotonicMs(), wallMs: wallMs() }
-    const isAppended = await log.append(next)
+    const isAppended = await log.append(this.#withTokens(next))
     if (isAppended && next.writer?.id === id) this.#renewedAt = sentAt
     return isAppended
+  }
+
+  /** [TK16] Only a single process with a lease is certain to record each revocation before it acknowledges it. */
+  #withTokens(next: Head): Head {
+    const { id, data, settings } = this.#ports
+    const { timeline, hasPeers, tokens } = data()
+    if (next.writer?.id !== id || timeline === undefined || next.timeline !== timeline) return next
+    return {
+      ...next,
+      tokens: hasPeers || settings.leaseMs === undefined ? undefined : (tokens?.() ?? next.tokens),
+    }
   }
 
   #candidate(): Candidate {

@@ -148,6 +148,7 @@ export function withPromotion(
     timeline,
     point: undefined,
     sharedBy: undefined,
+    tokens: undefined,
     mark: { writer: nonce, serial: 0 },
     successor: undefined,
     requests: [...new Set([...head.requests, ...requests])].slice(-maxRequestHashes),

@@ -112,6 +112,9 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
   if (isSide && prefix.isExclusive) throw prefix.activeWriterError()
   if (!isSide) reportOtherSecret(prefix, claim.predecessor)
   const hasWholeParent = !isNew && head.point !== undefined && (claim.predecessor ?? head).isComplete
+  // Without a lease, the previous folder may have served again during an outage, which the head does not show.
+  const followsLease = !isNew && head.point !== undefined && head.isLeased && !head.isReplicated
+  const isSeamless = followsLease && !hasPeers && settings.leaseMs !== undefined
   const idle = idleTimeOf(head)
   const takeover: Takeover = {
     prefix: hashOf(url),
@@ -119,11 +122,7 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
     ...(!isSide && { mark: head.mark }),
     ...(claim.activity === 'silent' && { silentSince: head.renewed }),
     ...(hasWholeParent && { hasWholeParent }),
-    // Without a lease, the released folder may have served again during an outage, which the head does not show.
-    ...(hasWholeParent &&
-      head.isLeased &&
-      !hasPeers &&
-      settings.leaseMs !== undefined && { isSeamless: true }),
+    ...(isSeamless && { isSeamless }),
     ...(idle && { idle }),
     ...(legacy && { legacyTimelines: legacy.formerTimelines() }),
   }

@@ -32,7 +32,9 @@ export interface TokenPorts {
   readonly level: VersionView
   readonly tokens: Pick<TokenService, 'local' | 'publish'>
   /** Set if a successor may keep the tokens of this node's last restore point enabled (TK16). */
-  readonly tokenFence?: { readonly reason: string | undefined } | undefined
+  readonly tokenFence?:
+    | { readonly reason: string | undefined; recordRevocations(timeoutMs: number): Promise<boolean> }
+    | undefined
 }
 
 export const maxTokens = 256
@@ -176,12 +178,13 @@ export async function createToken(
 }
 
 /** Throws `HttpProblem`. */
-export function revokeToken(name: string, ports: TokenPorts): Promise<Propagation> {
+export async function revokeToken(name: string, ports: TokenPorts): Promise<Propagation> {
+  const deadlineMs = performance.now() + changeTimeoutMs
   let target: DisabledToken | undefined
   // The token may be enabled, or registered again, between two attempts.
   const isOther = ({ hash, createdMs }: DisabledToken): boolean =>
     hash !== target?.hash || createdMs !== target.createdMs
-  return changeTokens(ports, performance.now() + changeTimeoutMs, current => {
+  const propagation = await changeTokens(ports, deadlineMs, current => {
     const all = allTokens(current)
     target ??= all.find(token => token.name === name)
     if (target === undefined)
@@ -189,6 +192,9 @@ export function revokeToken(name: string, ports: TokenPorts): Promise<Propagatio
     if (all.every(isOther)) return undefined
     return { tokens: current.tokens.filter(isOther), disabled: current.disabled.filter(isOther) }
   })
+  if ((await ports.tokenFence?.recordRevocations(Math.max(0, deadlineMs - performance.now()))) === false)
+    throw unconfirmed('it is not recorded in the backup bucket yet')
+  return propagation
 }
 
 /** [TK15] Throws `HttpProblem`. */
@@ -277,8 +283,12 @@ async function changeTokens(
 async function acknowledge(table: TokenTable, { tokens, tokenFence }: TokenPorts): Promise<Propagation> {
   const pendingNodes = await tokens.publish(table)
   const reason = tokenFence?.reason
-  if (reason === undefined) return { pendingNodes }
-  throw new HttpProblem(
+  if (reason !== undefined) throw unconfirmed(reason)
+  return { pendingNodes }
+}
+
+function unconfirmed(reason: string): HttpProblem {
+  return new HttpProblem(
     `the change applies on this node, but a replacement may lack it (${reason}); repeat it on the node that serves next`,
     504,
     'outcome-unknown',

@@ -4,6 +4,7 @@ import type { SessionRequest, Shard } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import type { CallResponse } from '../../../client/responses.ts'
 import type { Denied } from '../../../client/retry-decision.ts'
+import type { Lineage } from '../../../config/history.ts'
 import type { Change } from '../../model/actors/row.ts'
 import type { IdempotencyLimits } from '../../model/idempotency/records.ts'
 import type { QueueLease } from '../../model/queues/leases.ts'
@@ -29,8 +30,10 @@ export interface MemberInfo {
   readonly node: NodeId
   /** Undefined until the cluster has chosen it. */
   readonly clusterId: string | undefined
-  /** This cluster has every commit that the cluster with this ID has acknowledged, and its recorded outcome (CN34). */
+  /** The cluster whose current point this one continues (CN34). Release 0.6.0 has no `lineage`, and uses only this. */
   readonly predecessorId?: string
+  /** Absent for the first cluster of an application. */
+  readonly lineage?: Lineage
   /** The member is about to hand its data over, so workers must lengthen their leases (CN35). */
   readonly expectsHandover?: true
   /** The cluster version. */
