@@ -201,6 +201,22 @@ test('[HD22] the old process resumes if its replacement is killed before its fir
   await platform.write(old)
 })
 
+test('[HD29, HD30] the old process resumes before the restart of a broken release, which then waits', async () => {
+  const platform = await newPlatform()
+  const old = await platform.write(platform.launch())
+  await platform.whenStored()
+  expect(await platform.launch({ isBroken: true }).whenExited()).toBe(1)
+  const restarted = platform.launch({ isBroken: true })
+  await old.whenPrinted('has the claim on its backups again')
+  await restarted.whenPrinted('an earlier takeover has failed')
+  await platform.write(old)
+  expect(await restarted.whenExited()).toBe(1)
+  await until('the second failure is recorded', async () => (await platform.head()).backoff?.failures === 2)
+  await platform.write(old)
+  await old.stop()
+  await platform.write(platform.launch())
+})
+
 test('[HD27] a crashed folder stores and reports its unstored writes, and then serves the current data', async () => {
   const platform = await newPlatform()
   const crashed = await platform.write(platform.launch())

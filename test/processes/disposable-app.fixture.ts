@@ -31,7 +31,9 @@ const Journal = actor({
   },
 })
 const server = createServer()
-const app = await join({ actors: [Journal], server, ...options })
+const { isBroken, ...joinOptions } = options
+const app = await join({ actors: [Journal], server, ...joinOptions })
+if (isBroken) throw new Error('a setting is missing')
 if (port !== undefined) server.listen(port, '127.0.0.1')
 process.once('SIGTERM', () => app.leave().then(() => process.exit()))
 await app.ready

@@ -48,6 +48,7 @@ export async function replaceStaleFolder(
   let isDiscarded = false
   const prefix = new BackupPrefix({
     ...options,
+    hasYielded: claim.hasYielded,
     record: { ...emptyRecord, formerWriters: claim.record.formerWriters },
     save: record => isDiscarded && saveFolderRecord(data, url, record),
   })

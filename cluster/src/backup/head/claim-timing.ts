@@ -6,8 +6,17 @@ type Settings = Pick<BackupSettings, 'momentsMs' | 'leaseMs'>
 export const waitPollMs = 500
 /** A read that took longer may have spanned an outage, in which the writer could not show progress either. */
 export const maxSilencePerReadMs = 3 * waitPollMs
-/** The end of a restore can block its process for seconds, so a former writer waits longer before it takes the claim back. */
-export const reclaimFactor = 2
+/** [HD29] In timeouts of the writer: how long a process must observe no progress before it claims. */
+export const silenceFactors = {
+  /** Early enough for the other processes to see the announcement before they claim. */
+  announce: 0.5,
+  claim: 1,
+  /** The end of a restore can block its process for seconds, so a former writer waits longer. */
+  reclaim: 2,
+  afterSurvivor: 3,
+} as const
+/** Well below the time for which a start waits for a handover. */
+export const maxHandoverBackoffMs = 300_000
 
 const maxIntervalMs = 30_000
 /** A restore point follows its interval by up to a tick. */

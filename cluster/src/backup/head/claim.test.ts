@@ -267,6 +267,67 @@ test('[HD2] a full backup replaces a restore point only if it is ahead of it', a
   }
 })
 
+/** A platform restarts a release that crashes as soon as it has the claim, with or without a first point. */
+async function crashLoop(restartMs: number, storesPoint: boolean) {
+  const settings = { leaseMs: 10_000, handover: true }
+  const launch = () => start({}, emptyRecord, settings)
+  let survivor = await running({}, settings)
+  let release: ReturnType<typeof start> | undefined
+  let [launchAtMs, servedMs, takeovers, slot] = [0, 0, 0, 1]
+  for (; nowMs < 1_800_000; nowMs += 500) {
+    if (nowMs >= launchAtMs) release ??= launch()
+    if ((await release?.step()) === 'hold') {
+      release?.restore()
+      if (storesPoint) await release?.publish(++slot)
+      release = undefined
+      launchAtMs = nowMs + restartMs
+      takeovers++
+    }
+    const state = await survivor.step()
+    if (state === 'stale' && survivor.claim.activity === 'silent') survivor = launch()
+    if (state !== 'hold') continue
+    if (survivor.data.isEmpty) {
+      survivor.restore()
+      await survivor.publish(++slot)
+    }
+    servedMs += 500
+    if (survivor.claim.head.successor) await survivor.claim.release(true)
+  }
+  return { share: servedMs / nowMs, takeovers }
+}
+
+test.each([
+  [1_000, false],
+  [10_000, false],
+  [20_000, false],
+  [1_000, true],
+  [10_000, true],
+  [20_000, true],
+])(
+  '[HD29, HD30] the survivor serves beside a release that restarts after %i ms (first point: %s)',
+  async (...loop) => {
+    const { share, takeovers } = await crashLoop(...loop)
+    expect(share).toBeGreaterThan(0.8)
+    expect(takeovers, 'the release still gets its turns').toBeGreaterThan(5)
+  },
+)
+
+test('[HD29, HD30] one failure delays neither a later release, nor a restart without a survivor', async () => {
+  const settings = { leaseMs: 10_000, handover: true }
+  const survivor = await running({}, settings)
+  await start({}, emptyRecord, settings).step()
+  await survivor.step()
+  await survivor.claim.release(true)
+  expect(await msUntilClaim(start({}, emptyRecord, settings))).toBe(12_000)
+  expect(await msUntilClaim(survivor)).toBe(24_000)
+  const corrected = start({}, emptyRecord, settings)
+  await corrected.step()
+  expect([corrected.claim.awaitsHandover, corrected.claim.head.backoff?.failures]).toEqual([true, 1])
+  nowMs += 600_000
+  await survivor.step()
+  expect(survivor.claim.head.backoff).toBeUndefined()
+})
+
 test('[TK16] the head lists the tokens of the current timeline, through a successor that stores nothing', async () => {
   const settings = { leaseMs: 9_000 }
   let tokens = { version: 1, enabled: ['kept', 'revoked'] }

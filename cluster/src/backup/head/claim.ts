@@ -6,18 +6,24 @@ import { isDeepStrictEqual } from 'node:util'
 import { isOutOfSpace } from '@synod/runtime/disk-space'
 import type { BackupSettings } from '../../config/config.ts'
 import type { Takeover } from '../../config/history.ts'
-import { maxSilencePerReadMs, reclaimFactor, renewalIntervalMs, writerTimeoutMs } from './claim-timing.ts'
+import { maxSilencePerReadMs, renewalIntervalMs, silenceFactors, writerTimeoutMs } from './claim-timing.ts'
 import {
   type Action,
   type Activity,
+  backoffAfterFailure,
+  backoffAfterHolding,
   type Candidate,
   decide,
+  defersHandover,
+  isExclusive,
   isOutdated,
   type Standing,
   withClaim,
   withPoint,
   withRelease,
   withSuccessor,
+  withSurvivor,
+  yieldsToSurvivor,
 } from './decision.ts'
 import type { FolderRecord } from './folder-record.ts'
 import type { HeadLog } from './head-log.ts'
@@ -47,6 +53,8 @@ export interface ClaimPorts {
   readonly settings: Pick<BackupSettings, 'momentsMs' | 'leaseMs' | 'handover'>
   readonly secrets: SecretProofs
   readonly record: FolderRecord
+  /** From an earlier claim of this process, whose stale folder it is replacing. */
+  readonly hasYielded?: boolean
   /** Durable when it returns. */
   save(record: FolderRecord): void
   data(): LocalData
@@ -69,17 +77,27 @@ export class Claim {
   predecessor: Head | undefined
   /** Whether this process has ever held the claim. */
   hasHeld = false
+  /** Whether this process has let a survivor go first (HD29). */
+  hasYielded: boolean
   readonly #ports: ClaimPorts
   #record: FolderRecord
   #verified: Candidate['verified']
   #serial = 0
   #hasRead = false
   #observed:
-    | { readonly renewed: number; readonly isActive: boolean; silentMs: number; atMs: number }
+    | {
+        readonly renewed: number
+        readonly isActive: boolean
+        readonly precedesSurvivor: boolean
+        silentMs: number
+        atMs: number
+      }
     | undefined
   /** When the last confirmed record was sent. */
   #renewedAt: { readonly monotonicMs: number; readonly wallMs: number } | undefined
-  #hasAskedForHandover = false
+  /** The writer that this process has asked for a handover. It does not repeat a rejected request. */
+  #askedWriter: string | undefined
+  #heldSinceMs = 0
   /** The current point with a later `idleUntilMs`, for the next renewal. */
   #idlePoint: Point | undefined
   #queue: Promise<unknown> = Promise.resolve()
@@ -87,6 +105,7 @@ export class Claim {
   constructor(ports: ClaimPorts) {
     this.#ports = ports
     this.#record = ports.record
+    this.hasYielded = ports.hasYielded === true
   }
 
   get id(): string {
@@ -114,9 +133,26 @@ export class Claim {
     const { writer, renewed } = this.head
     if (this.#ports.data().takeover?.silentSince === renewed) return 'silent'
     if (writer === undefined || this.#observed?.renewed !== renewed) return 'unknown'
-    const factor = this.predecessor === undefined || this.state === 'stale' ? 1 : reclaimFactor
-    if (this.#observed.silentMs >= factor * writer.timeoutMs) return 'silent'
+    const isFormerWriter = this.predecessor !== undefined && this.state !== 'stale'
+    const turn = this.#yields ? 'afterSurvivor' : 'claim'
+    if (this.#isSilentFor(isFormerWriter ? 'reclaim' : turn)) return 'silent'
     return this.#observed.isActive ? 'active' : 'unknown'
+  }
+
+  #isSilentFor(purpose: keyof typeof silenceFactors): boolean {
+    const { writer, renewed } = this.head
+    if (writer === undefined || this.#observed?.renewed !== renewed) return false
+    return this.#observed.silentMs >= silenceFactors[purpose] * writer.timeoutMs
+  }
+
+  get #yields(): boolean {
+    return !this.hasHeld && yieldsToSurvivor(this.head, this.#observed?.precedesSurvivor === true)
+  }
+
+  /** [HD30] Whether this process will ask for a handover when the backoff has ended. */
+  get defersHandover(): boolean {
+    const { settings, data } = this.#ports
+    return settings.handover === true && data().isEmpty && defersHandover(this.head, this.hasYielded)
   }
 
   get renewalMs(): number {
@@ -184,7 +220,7 @@ export class Claim {
         if (!(await this.#append(next))) continue
         if (isReclaim) this.#ports.onReclaim()
         if (next.writer?.id === this.#ports.id) this.predecessor ??= before
-        else this.#hasAskedForHandover = true
+        else if (this.awaitsHandover) this.#askedWriter = next.writer?.id
         await this.#decide()
         return
       }
@@ -263,15 +299,21 @@ export class Claim {
     if (!mayClaim) return undefined
     if (action === 'wait' && this.awaitsHandover && head.successor?.handover === 'offered')
       return withSuccessor(head, { ...head.successor, handover: 'accepted' })
-    const isFirstRequest = !this.#hasAskedForHandover && head.successor === undefined
-    const mayAsk = isEmpty && settings.handover && isFirstRequest && !this.lacksSecret
+    const isSurvivor = this.hasHeld && isExclusive(this.#writer())
+    const isReplaced = action === 'wait' || action === 'stale'
+    if (isSurvivor && isReplaced && head.survivor === undefined && this.#isSilentFor('announce'))
+      return withSurvivor(head, action === 'wait' ? 'resumes' : 'restarts')
+    const isFirstRequest = this.#askedWriter !== head.writer?.id && head.successor === undefined
+    const mayAsk = isEmpty && settings.handover && isFirstRequest && !this.lacksSecret && !this.defersHandover
     const asks =
       action === 'wait' && mayAsk && head.writer?.allowsHandover && head.writer.timeline !== undefined
     if (action !== 'claim' && !asks) return undefined
     const formerWriters = this.#record.formerWriters.filter(former => former === head.writer?.id)
     this.save({ formerWriters: [...formerWriters, id] })
     const writer = this.#writer()
-    return asks ? withSuccessor(head, { ...writer, handover: 'requested' }) : withClaim(head, writer)
+    if (asks) return withSuccessor(head, { ...writer, handover: 'requested' })
+    const hasFailed = isSurvivor || head.survivor !== undefined
+    return withClaim(hasFailed ? { ...head, backoff: backoffAfterFailure(head) } : head, writer)
   }
 
   #renewal(): Head {
@@ -316,6 +358,7 @@ export class Claim {
       if (this.state === 'hold') this.state = 'unknown'
       return action
     }
+    if (action === 'hold' && this.state !== 'hold') this.#heldSinceMs = this.#ports.monotonicMs()
     this.state = action
     if (action !== 'hold') this.#renewedAt = undefined
     if (isEmpty) return action
@@ -332,30 +375,41 @@ export class Claim {
     const { log, monotonicMs } = this.#ports
     const before = this.#observed
     this.#observed = undefined
-    const { renewed } = await log.read()
+    const { renewed, survivor } = await log.read()
     this.#hasRead = true
     const atMs = monotonicMs()
     this.#observed =
       before?.renewed === renewed
         ? { ...before, atMs, silentMs: before.silentMs + Math.min(maxSilencePerReadMs, atMs - before.atMs) }
-        : { renewed, atMs, silentMs: 0, isActive: before !== undefined }
+        : {
+            renewed,
+            atMs,
+            silentMs: 0,
+            isActive: before !== undefined,
+            precedesSurvivor: survivor === undefined,
+          }
+    this.hasYielded ||= this.#yields
   }
 
   async #append(next: Head): Promise<boolean> {
     const { log, id, monotonicMs, wallMs } = this.#ports
     const sentAt = { monotonicMs: monotonicMs(), wallMs: wallMs() }
-    const isAppended = await log.append(this.#withTokens(next))
+    const isAppended = await log.append(this.#withWriterState(next))
     if (isAppended && next.writer?.id === id) this.#renewedAt = sentAt
     return isAppended
   }
 
-  /** [TK16] Only a single process with a lease is certain to record each revocation before it acknowledges it. */
-  #withTokens(next: Head): Head {
-    const { id, data, settings } = this.#ports
+  /** Each record of the writer brings its backoff and its tokens up to date. */
+  #withWriterState(next: Head): Head {
+    const { id, data, settings, monotonicMs } = this.#ports
     const { timeline, hasPeers, tokens } = data()
-    if (next.writer?.id !== id || timeline === undefined || next.timeline !== timeline) return next
+    if (next.writer?.id !== id) return next
+    const heldMs = this.state === 'hold' ? monotonicMs() - this.#heldSinceMs : 0
+    const record = { ...next, backoff: backoffAfterHolding(next, next.writer, heldMs) }
+    if (timeline === undefined || next.timeline !== timeline) return record
+    // [TK16] Only a single process with a lease is certain to record each revocation before it acknowledges it.
     return {
-      ...next,
+      ...record,
       tokens: hasPeers || settings.leaseMs === undefined ? undefined : (tokens?.() ?? next.tokens),
     }
   }

@@ -8,6 +8,7 @@
  * Waiting and leases do not affect this. They limit the writes that are acknowledged but never stored.
  */
 import type { Mark } from '../../config/history.ts'
+import { maxHandoverBackoffMs, silenceFactors } from './claim-timing.ts'
 import type { Head, Point, Writer } from './record.ts'
 
 /** A process and its data. */
@@ -92,7 +93,43 @@ function after(head: Head, changes: Partial<Head>): Head {
 /** Makes or renews a claim. */
 export function withClaim(head: Head, writer: Writer): Head {
   const successor = head.writer?.id === writer.id ? head.successor : undefined
-  return after(head, { writer, successor, renewed: head.number + 1, isComplete: false })
+  return after(head, { writer, successor, survivor: undefined, renewed: head.number + 1, isComplete: false })
+}
+
+export function withSurvivor(head: Head, survivor: Head['survivor']): Head {
+  return after(head, { survivor })
+}
+
+/**
+ * [HD29] Whether a process that has never had the claim lets the survivor go first. A process that has started after a survivor
+ * announced its restart may be that restart.
+ */
+export function yieldsToSurvivor({ survivor }: Head, precedesSurvivor: boolean): boolean {
+  return survivor === 'resumes' || (survivor === 'restarts' && precedesSurvivor)
+}
+
+/** [HD30] The backoff after a claim that ends a failed takeover. */
+export function backoffAfterFailure({ backoff }: Head): Head['backoff'] {
+  return { failures: (backoff?.failures ?? 0) + 1, isActive: true }
+}
+
+/** [HD30] The backoff once the writer has held its claim for this time. The first lasts as long as the outage before it. */
+export function backoffAfterHolding(
+  { backoff }: Head,
+  { timeoutMs }: Writer,
+  heldMs: number,
+): Head['backoff'] {
+  if (backoff === undefined || heldMs >= 2 * maxHandoverBackoffMs) return undefined
+  const delayMs = Math.min(
+    maxHandoverBackoffMs,
+    silenceFactors.reclaim * timeoutMs * 2 ** (backoff.failures - 1),
+  )
+  return { ...backoff, isActive: backoff.isActive && heldMs < delayMs }
+}
+
+/** [HD30] After a single failure, only a process that was started during it waits, so a corrected release is not delayed. */
+export function defersHandover({ backoff }: Head, hasYielded: boolean): boolean {
+  return backoff?.isActive === true && (backoff.failures > 1 || hasYielded)
 }
 
 export function withPoint(
@@ -130,7 +167,13 @@ export function isBehind(slots: Point['slots'], current: Point['slots']): boolea
 
 /** Passes the claim to the successor that has asked for it, if any. */
 export function withRelease(head: Head, isComplete: boolean): Head {
-  return after(head, { writer: head.successor, successor: undefined, renewed: head.number + 1, isComplete })
+  return after(head, {
+    writer: head.successor,
+    successor: undefined,
+    survivor: undefined,
+    renewed: head.number + 1,
+    isComplete,
+  })
 }
 
 export function withSuccessor(head: Head, successor: Writer | undefined): Head {

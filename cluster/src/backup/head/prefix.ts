@@ -25,6 +25,7 @@ export interface PrefixOptions {
   /** Those that the operator has configured. */
   readonly secrets?: readonly string[]
   readonly record: FolderRecord
+  readonly hasYielded?: boolean
   save(record: FolderRecord): void
   readonly log: Log
 }
@@ -134,6 +135,7 @@ export class BackupPrefix {
     const { claim } = this
     const startedMs = monotonicMs()
     let hasWarned = false
+    let hasDeferred = false
     for (let polls = 0; claim.state === 'wait' && shouldWait(); polls++) {
       if (polls === 0)
         this.options.log('info', 'waiting until the previous writer of the backups has stopped', {
@@ -145,10 +147,16 @@ export class BackupPrefix {
       await this.step()
       if (claim.state === 'wait' && claim.activity === 'active' && claim.lacksSecret)
         throw this.#secretError()
+      if (claim.state === 'wait' && claim.defersHandover && !hasDeferred) {
+        hasDeferred = true
+        const message =
+          'an earlier takeover has failed, so this start lets the running process serve for up to five minutes'
+        this.options.log('warn', message, { path: this.url })
+      }
       if (monotonicMs() - startedMs < maxWaitMs) continue
       if (this.error !== undefined) throw new Failure(this.error)
       if (claim.state !== 'wait' || claim.head.renewed === renewed) continue
-      if (!claim.awaitsHandover) throw this.activeWriterError()
+      if (!claim.awaitsHandover && !claim.defersHandover) throw this.activeWriterError()
       const delay = `the process that writes ${this.url} has not completed the handover`
       if (!hasWarned)
         this.options.log('warn', `${delay} yet; this start waits up to ${maxHandoverMinutes} minutes`, {})

@@ -59,6 +59,10 @@ export const headSchema = z.object({
   renewed: z.number(),
   /** The process that has asked for a handover. */
   successor: writerSchema.optional(),
+  /** The process that the writer has replaced is waiting for it to time out, and what it then does (HD29). */
+  survivor: z.enum(['resumes', 'restarts']).optional(),
+  /** The recent takeovers that have failed, and whether the writer still defers handovers for them (HD30). */
+  backoff: z.object({ failures: z.number(), isActive: z.boolean() }).optional(),
   /** Hashes of the fulfilled restore requests, oldest first. */
   requests: z.array(z.string()).readonly(),
   /** The timelines that were current before the prefix had a head. Their folders do not record that. */
