@@ -309,6 +309,30 @@ test('[HD26] while no process serves, a handover makes few requests, however man
   expect(outage.length - polls, listing).toBeLessThanOrEqual(20)
 })
 
+test('[BU139] after a failed release, the restart of the old one replays none of the earlier segments', async () => {
+  const platform = await newPlatform()
+  const first = await platform.write(platform.launch())
+  await platform.whenStored()
+  await first.stop()
+  await addSegments(platform, 100)
+  const old = await platform.write(platform.launch({ data: first.data }))
+  await platform.whenStored()
+  const long = (await platform.head()).point ?? expect.fail('the head has no point')
+  expect(long.segments).toBeGreaterThan(100)
+  const release = await platform.write(platform.launch())
+  await until('a full backup has followed the delta', async () => {
+    const { file = '' } = (await platform.head()).point ?? {}
+    return file !== long.file && file.endsWith('.synod')
+  })
+  await release.stop()
+  await old.whenExited()
+  const reads: BucketRequest[] = []
+  minio.fault = incoming => void reads.push(bucketRequestOf(incoming))
+  await platform.write(platform.launch({ data: old.data }))
+  // The last one shows that the bucket still has the writes of the outdated folder (HD27).
+  expect(reads.filter(request => readsSegment(request) && request.url.includes(long.file))).toHaveLength(1)
+})
+
 /** The parts of the line that a restore prints. */
 async function reportOf(machine: Machine) {
   await machine.whenPrinted('restoring ')

@@ -4,12 +4,14 @@
  * restore did to the groups, so the log of the new timeline can be replayed after that of its parent.
  */
 import { randomUUID } from 'node:crypto'
+import { statSync } from 'node:fs'
 import { basename } from 'node:path/posix'
 import { isDeepStrictEqual } from 'node:util'
 import { directoryGroup, type ShardMap } from '@synod/actors'
 import type { RestoredTimeline } from '../config/history.ts'
 import { type BackupFrame, type Begin, type DeltaBase, encodeFrame } from './format.ts'
 import { restoredVersion, type StagedBackup } from './restore.ts'
+import { inheritedSegments } from './scheduled/schedule.ts'
 import { isScheduledName } from './segments.ts'
 import { nextSecond } from './time-format.ts'
 import { versionFloor } from './timeline.ts'
@@ -70,6 +72,8 @@ export class DeltaBuilder {
       segments: this.#segments,
       depth: (header.base?.depth ?? 0) + 1,
       fullBackupMs: header.base?.fullBackupMs ?? header.madeMs,
+      chainSegments: this.#segments + inheritedSegments(header.base),
+      dataBytes: groups.reduce((sum, { path }) => sum + statSync(path).size, 0),
     }
     if (base.depth > maxDepth) return undefined
     // `countFrom` uses one slot.

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { DiskReservation, DiskShortage } from './disk-space.ts'
 import { writeBackup } from './file.ts'
 import { encodeFrame } from './format.ts'
-import { logLimits } from './scheduled/schedule.ts'
+import { isChainLong, logLimits } from './scheduled/schedule.ts'
 import { withScratch } from './scratch.ts'
 
 test('[BU47] a backup to the data disk needs its estimated size, and leaves nothing behind', async () => {
@@ -47,3 +47,27 @@ test('[BU48] the restore points of a file scale with its base backup and the fre
   expect(logLimits(6e9, 1e12)).toEqual({ rotateBytes: 6e9, maxBytes: 24e9 })
   expect(logLimits(6e9, 17e9)).toEqual({ rotateBytes: 18e9, maxBytes: 24e9 })
 })
+
+test.each([
+  { bytes: 1e6, inherited: undefined, limit: 2_500 },
+  { bytes: 2 ** 30, inherited: undefined, limit: 16_384 },
+  { bytes: 1e12, inherited: undefined, limit: 50_000 },
+  { bytes: 1e6, inherited: 16, limit: 2_484 },
+  { bytes: 2 ** 30, inherited: 1_000, limit: 15_384 },
+  { bytes: 1e6, inherited: 17, limit: -1 },
+])(
+  '[BU139] $bytes bytes with $inherited inherited segments take $limit more',
+  ({ bytes, inherited, limit }) => {
+    const base = {
+      name: 'base',
+      segments: 1,
+      depth: 2,
+      fullBackupMs: 0,
+      chainSegments: inherited ?? 0,
+      dataBytes: bytes,
+    }
+    const backup = inherited === undefined ? { bytes } : { bytes: 100, base }
+    expect(isChainLong(backup, limit + 1)).toBe(true)
+    if (limit >= 0) expect(isChainLong(backup, limit)).toBe(false)
+  },
+)

@@ -126,6 +126,9 @@ export interface DeltaBase {
   readonly depth: number
   /** The time of the full backup at the start of the chain, in Unix milliseconds. */
   readonly fullBackupMs: number
+  /** The segments of all backups below the delta, and the size of the restored data (BU139). Absent before 0.7.0. */
+  readonly chainSegments?: number
+  readonly dataBytes?: number
 }
 
 type HeaderField =

@@ -9,7 +9,7 @@ import { encodeFrame, type Moment, type Position, type Positions, pack } from '.
 import type { Point } from './head/record.ts'
 import type { Asking } from './requests.ts'
 import { maxClockSkewMs } from './scheduled/retention.ts'
-import { logLimits } from './scheduled/schedule.ts'
+import { logLimits, maxSegments } from './scheduled/schedule.ts'
 import { layoutOf } from './segments.ts'
 import type { ClusterAccess } from './source.ts'
 import { BucketError } from './storage/storage.ts'
@@ -53,8 +53,6 @@ export interface Mark {
 /** The slot that a restore uses is in no log. */
 const unknownChecksum = 0
 const maxBufferedBytes = 1 << 20
-/** Bounds the listing of a backup's segments, and the requests of a restore. */
-const rotateSegments = 50_000
 
 export class RestorePointWriter {
   readonly #ports: RestorePointPorts
@@ -89,7 +87,7 @@ export class RestorePointWriter {
   get needsBackup(): boolean {
     const end = this.#archive?.end
     if (end === undefined) return false
-    return isSpool(end) || end.logBytes > this.#limits(end).rotateBytes || end.segments > rotateSegments
+    return isSpool(end) || end.logBytes > this.#limits(end).rotateBytes || end.segments > maxSegments
   }
 
   /** Makes the last restore point before a shutdown due. The result tells whether a backup has one that started after this call. */

@@ -1,6 +1,7 @@
 /** The decisions of scheduled backups, as a pure state machine. `scheduler.ts` runs its tasks. */
 import type { BackupSettings } from '../../config/config.ts'
-import { maxClockSkewMs } from './retention.ts'
+import type { DeltaBase } from '../format.ts'
+import { type BackupFile, maxClockSkewMs } from './retention.ts'
 
 /** `scan` reads the folder, `backup` writes a full backup and applies retention, `poll` archives the groups' logs. */
 export type Task = 'scan' | 'backup' | 'poll'
@@ -13,6 +14,8 @@ export interface Observation {
   readonly backupAtMs: number | undefined
   /** Whether restore points need a new full backup. */
   readonly needsBackup: boolean
+  /** Whether a restore of the current point would read too many segments. */
+  readonly isChainLong?: boolean
   /** Whether the next backup is a delta. Restore points follow it directly, so they need no spool until then. */
   readonly awaitsDelta?: boolean
   /** Changes with the keyspaces, the groups and the cluster level. */
@@ -124,8 +127,8 @@ function delayMs({ settings, tasks }: Schedule, name: Task): number {
   }
 }
 
-function isDue({ settings, tasks }: Schedule, { backupAtMs, wallMs }: Observation): boolean {
-  if (backupAtMs === undefined || tasks.backup.failure?.isTransient === false) return true
+function isDue({ settings, tasks }: Schedule, { backupAtMs, wallMs, isChainLong }: Observation): boolean {
+  if (backupAtMs === undefined || isChainLong || tasks.backup.failure?.isTransient === false) return true
   return (
     wallMs - backupAtMs >= settings.everyMs ||
     backupAtMs - wallMs > Math.min(maxClockSkewMs, settings.everyMs)
@@ -139,6 +142,24 @@ export function logLimits(
 ): { readonly rotateBytes: number; readonly maxBytes: number } {
   const bytes = Math.max(minRotateBytes, backupBytes)
   return { rotateBytes: freeBytes < 3 * backupBytes ? 3 * bytes : bytes, maxBytes: 4 * bytes }
+}
+
+/** Bounds the listing of a backup's segments, and the requests of a restore. */
+export const maxSegments = 50_000
+
+export function inheritedSegments(base: DeltaBase | undefined): number {
+  return base?.chainSegments ?? base?.segments ?? 0
+}
+
+/**
+ * [BU139] Whether a full backup is due, because a start would read too many segments. The limits grow with the data, so that these
+ * backups cost about as much as the requests that they save. That after a takeover is lower, because the release may yet fail.
+ */
+export function isChainLong({ base, bytes }: Pick<BackupFile, 'base' | 'bytes'>, segments: number): boolean {
+  const limit = (min: number, bytesPerSegment: number): number =>
+    Math.min(maxSegments, Math.max(min, (base?.dataBytes ?? bytes) / bytesPerSegment))
+  const inherited = inheritedSegments(base)
+  return inherited > limit(16, 1 << 20) || inherited + segments > limit(2_500, 64 << 10)
 }
 
 /** [BU22] A layout change is never delayed. */

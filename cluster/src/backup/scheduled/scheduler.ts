@@ -13,6 +13,7 @@ import { isContentError } from '../storage/storage.ts'
 import { BackupFolder, type FolderPorts } from './folder.ts'
 import { ConcurrentWrite, IsolatedFs } from './isolated-fs.ts'
 import {
+  isChainLong,
   newSchedule,
   type Observation,
   onDone,
@@ -96,6 +97,8 @@ export class BackupScheduler {
   #storedBackupRequests = 0
   #segmentsCheckedMs: number
   #failures = 0
+  /** The calls of `flush` in progress. */
+  #flushes = 0
   #isStopped = false
 
   constructor(settings: BackupSettings, ports: SchedulerPorts, fs = new IsolatedFs()) {
@@ -165,7 +168,8 @@ export class BackupScheduler {
 
   /** [BU88] Waits for a restore point with all writes so far. Returns false if this node has not written one in time. */
   async flush(options: FlushOptions): Promise<boolean> {
-    const isStored = await this.#flush(options)
+    this.#flushes++
+    const isStored = await this.#flush(options).finally(() => this.#flushes--)
     if (!(isStored || options.isDone?.()) || !this.#ports.isLeader() || options.isChainChecked)
       return isStored
     const needsBackup = await Promise.race([
@@ -287,6 +291,10 @@ export class BackupScheduler {
 
   #observe(): Observation {
     const awaitsDelta = this.#ports.delta?.() !== undefined
+    const { newest } = this.#folder
+    const current = this.#ports.head?.currentBackup()
+    // A shutdown or a handover must not wait for a full backup.
+    const mayShorten = current?.isOwn === true && current.file === newest?.file && this.#flushes === 0
     return {
       monotonicMs: this.#ports.monotonicMs(),
       wallMs: this.#ports.wallMs(),
@@ -294,6 +302,7 @@ export class BackupScheduler {
       backupAtMs:
         this.#backupRequests > this.#storedBackupRequests || awaitsDelta ? undefined : this.#fullBackupMs,
       awaitsDelta,
+      isChainLong: mayShorten && isChainLong(newest, current.segments),
       needsBackup: this.#restorePoints?.needsBackup === true,
       layout: this.#restorePoints?.layout,
     }
