@@ -88,8 +88,6 @@ export const featureVersions = {
   readPoints: 6,
   /** [TX55] The fields `ranges`, `indexLabels` and `hold` of operations, and the window of labels. */
   rangeReads: 6,
-  /** [SG54] A member renews the leases of a worker whose event loop is blocked. */
-  delegatedRenewals: 7,
 } as const
 
 export type Feature = keyof typeof featureVersions

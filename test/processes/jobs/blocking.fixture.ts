@@ -11,6 +11,8 @@ const Render = job({
   async run() {
     await sleep(5)
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_000)
+    // All jobs block before the first one returns.
+    await sleep(5)
     ends += 1
   },
 })

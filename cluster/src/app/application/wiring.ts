@@ -56,7 +56,7 @@ import type { Replica } from '../replica/replicas.ts'
 import { SagaEngine } from '../sagas/engine.ts'
 import { JournalStore } from '../sagas/journal-store.ts'
 import { LeasedJobs } from '../sagas/leased-jobs.ts'
-import { renewLeases } from '../sagas/overdue-leases.ts'
+import { type ContinuationHook, renewLeases } from '../sagas/overdue-leases.ts'
 import { SagaRequests } from '../sagas/requests.ts'
 import { StepTransactions } from '../sagas/step-transactions.ts'
 import type { WorkerOptions } from '../sagas/worker-options.ts'
@@ -83,6 +83,7 @@ export interface ApplicationPorts extends WorkerOptions {
   readonly verifiesReplay?: boolean | undefined
   /** [SG54] Writes the queued requests to the network without waiting for the event loop. */
   readonly flush?: (() => void) | undefined
+  readonly afterContinuations?: ContinuationHook | undefined
   readonly actors: readonly Actor[]
   readonly sagas?: readonly Saga[] | undefined
   readonly sessionNodes: readonly SessionNode[]
@@ -344,11 +345,10 @@ export class Wiring {
       transactions: this.stepTransactions,
       pacer: this.pacer,
       sendRenewals: renewals => {
-        if (!journals.supportsDelegatedRenewals()) return false
         this.remote.notify(groups.all[0], { type: 'work', types: [], limit: 0, renewals })
         ports.flush?.()
-        return true
       },
+      afterContinuations: ports.afterContinuations,
       isNodeFenced: () => this.fence.reason !== undefined,
       expectsHandover: ports.expectsHandover,
       queues: this.queues,

@@ -60,10 +60,6 @@ export class Retention implements RecordSettings {
     return supports(this.#ports.level(), 'isolatedRuns')
   }
 
-  supportsDelegatedRenewals(): boolean {
-    return supports(this.#ports.level(), 'delegatedRenewals')
-  }
-
   supportsExtendedJournals(): boolean {
     return supports(this.#ports.level(), 'extendedJournals')
   }

@@ -62,8 +62,8 @@ export interface AttemptPorts {
   /** Records a call in the node's traces. */
   traced<Result>(name: string, span: CallSpan | undefined, run: () => Promise<Result>): Promise<Result>
   startSpan(task: Task): CallSpan | undefined
-  /** [SG54] The event loop may not turn before the next call continues. */
-  afterCall(): void
+  /** [SG54] Keeps the leases of this process while calls block its event loop. */
+  trackCall(ended: Promise<void>): void
   count(event: 'completed' | 'failedAttempt'): void
   onError(error: unknown): void
 }
@@ -137,7 +137,7 @@ export class Attempts {
             transactions.during(running, () => run(this.#contextFor(attempt, running, signal, onProgress))),
           ),
     )
-    void call.ended.then(this.ports.afterCall)
+    this.ports.trackCall(call.ended)
     const timedOut = `it timed out after ${timeoutMs} ms`
     while (call.end === undefined) {
       const nowMs = environment.nowMs()

@@ -42,6 +42,7 @@ export interface SagaEnginePorts extends WorkerOptions {
   readonly transactions: StepTransactions
   readonly pacer: Pick<CallPacer, 'pause'>
   readonly sendRenewals: OverdueLeasePorts['send']
+  readonly afterContinuations: OverdueLeasePorts['afterContinuations']
   readonly environment: Environment
   readonly queues: Pick<QueueStore, 'publish' | 'hasRate'>
   throttle(queue: string, delayMs: number): Promise<void>
@@ -127,6 +128,7 @@ export class SagaEngine {
       workers: () =>
         Array.from(this.#workers.values(), ({ name, worker }) => ({ name, client: worker.client })),
       send: ports.sendRenewals,
+      afterContinuations: ports.afterContinuations,
     })
     this.outcomes = new Outcomes(ports.store, ports.environment)
     for (const type of registry.sagas.keys()) this.#countersOf(type)
@@ -319,7 +321,7 @@ export class SagaEngine {
       transactions: this.#ports.transactions,
       pacer: this.#ports.pacer,
       isExclusive: saga.exclusiveAttempts === true,
-      afterCall: this.#overdueLeases.afterCall,
+      trackCall: this.#overdueLeases.track,
       supportsIsolatedRuns: () => store.supportsIsolatedRuns(),
       planner:
         saga.workflow === undefined

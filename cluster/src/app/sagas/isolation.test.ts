@@ -32,6 +32,7 @@ test.each([
           await cluster.sleep(300)
           ran.push(n)
           await worker.block(1_000)
+          await worker.responsive()
         },
       })
       cluster.deploy(Job)

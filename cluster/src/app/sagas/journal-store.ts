@@ -78,10 +78,6 @@ export class JournalStore {
     return this.#ports.settings.supportsExtendedJournals()
   }
 
-  supportsDelegatedRenewals(): boolean {
-    return this.#ports.settings.supportsDelegatedRenewals()
-  }
-
   supportsIsolatedRuns(): boolean {
     return this.#ports.settings.supportsIsolatedRuns()
   }

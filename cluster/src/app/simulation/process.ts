@@ -146,7 +146,12 @@ export class Process {
       })
     }
     const pool = new MemberPool({ urls: members.map(({ node }) => node), environment, dial })
-    return new Application({ ...ports, ...clientPorts(pool, this.#info(), environment), flush: life.flush })
+    return new Application({
+      ...ports,
+      ...clientPorts(pool, this.#info(), environment),
+      flush: life.flush,
+      afterContinuations: life.afterContinuations,
+    })
   }
 
   #info(): MemberInfo {

@@ -82,7 +82,7 @@ export interface WorkQuery {
   }
   /** From the leader of another group: the steps of this queue have changed there. */
   readonly changedQueue?: string
-  /** [SG54] From a worker whose event loop is blocked. Any member renews these leases. It is sent from cluster version 7. */
+  /** [SG54] From a worker whose event loop is blocked. Any member renews these leases. 0.6.0 ignores them. */
   readonly renewals?: readonly Renewal[]
 }
 
