@@ -12,6 +12,7 @@ export class TurnLoop {
   readonly #onFatal: (error: unknown) => void
   #kernel: Kernel | undefined
   #immediate: NodeJS.Immediate | undefined
+  #isInTurn = false
   #timeout: NodeJS.Timeout | undefined
   /** When it rings. It outlasts turns: ringing in vain costs less than a new timeout after each of them. */
   #ringsAtMs = Number.POSITIVE_INFINITY
@@ -38,7 +39,7 @@ export class TurnLoop {
   }
 
   runNow(): void {
-    if (this.#immediate === undefined) return
+    if (this.#immediate === undefined || this.#isInTurn) return
     clearImmediate(this.#immediate)
     this.#turn()
   }
@@ -66,12 +67,15 @@ export class TurnLoop {
   readonly #turn = (): void => {
     this.#immediate = undefined
     const kernel = this.#kernel
+    this.#isInTurn = true
     try {
       kernel?.turn()
     } catch (error) {
       if (this.#kernel === kernel) this.stop()
       this.#onFatal(error)
       return
+    } finally {
+      this.#isInTurn = false
     }
     this.wake()
   }

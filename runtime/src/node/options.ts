@@ -131,7 +131,7 @@ export interface RunningNode {
     done: (answer: Answer) => void,
     trace?: string,
   ): void
-  /** Runs the next turn now if one is due, for a caller that keeps the event loop from turning. Not within a turn. */
+  /** Runs the next turn now if one is due, for a caller that keeps the event loop from turning. Within a turn, it does nothing. */
   runTurn(): void
   /** The message is lost if the node is not ready. */
   tell(to: Address, message: unknown, trace?: string): void

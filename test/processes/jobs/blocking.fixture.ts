@@ -6,13 +6,17 @@ import { type Handlers, openChannel } from '../../contract/channel.ts'
 
 const isMemberWorker = process.argv[2] === 'members'
 let ends = 0
+let shared: Promise<void> | undefined
 const Render = job({
   type: 'renders',
-  async run() {
-    await sleep(5)
+  maxAttempts: 1,
+  async run(_args, { signal }) {
+    // Timers continue one by one, and the reactions of one promise all at once.
+    shared ??= sleep(50)
+    await (process.argv[3] === 'timers' ? sleep(5) : shared)
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_000)
     // All jobs block before the first one returns.
-    await sleep(5)
+    await sleep(5, undefined, { signal })
     ends += 1
   },
 })

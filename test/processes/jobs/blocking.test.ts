@@ -5,14 +5,17 @@ import { HostCluster } from '../hosts.fixture.ts'
 import { JobService } from './service.fixture.ts'
 
 test.each([
-  ['members', ['n1', 'n2', 'n3']],
-  ['clients', ['w1', 'w2']],
+  ['members', 'timers'],
+  ['members', 'one promise'],
+  ['clients', 'timers'],
+  ['clients', 'one promise'],
 ])(
-  '[SG54] jobs that together block one of the %s for longer than a lease run once',
-  async (role, workers) => {
+  '[SG54] jobs that together block one of the %s for longer than a lease run once, after %s',
+  async (role, cause) => {
+    const workers = role === 'members' ? ['n1', 'n2', 'n3'] : ['w1', 'w2']
     const program = join(import.meta.dirname, 'blocking.fixture.ts')
     const cluster = new HostCluster(await freeBasePort(), program, new JobService(), { members: 3 })
-    cluster.args = [role]
+    cluster.args = [role, cause]
     await cluster.bootstrap()
     if (role === 'clients') await Promise.all(workers.map(name => cluster.startWorker(name)))
     // The process that starts the jobs also claims them.

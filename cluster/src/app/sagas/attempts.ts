@@ -63,7 +63,7 @@ export interface AttemptPorts {
   traced<Result>(name: string, span: CallSpan | undefined, run: () => Promise<Result>): Promise<Result>
   startSpan(task: Task): CallSpan | undefined
   /** [SG54] Keeps the leases of this process while calls block its event loop. */
-  trackCall(ended: Promise<void>): void
+  trackCall(): () => void
   count(event: 'completed' | 'failedAttempt'): void
   onError(error: unknown): void
 }
@@ -130,6 +130,7 @@ export class Attempts {
         timeoutAtMs = environment.nowMs() + timeoutMs
     }
     const running = new RunningAttempt(this.#name, client, fence, step, planner.idempotencyKey(step))
+    const untrack = this.ports.trackCall()
     const call = new Invocation(client, ({ signal }) =>
       this.#mustAwaitSpace(attempt)
         ? Promise.reject(new Postponed('storage is full, so the call waits for space'))
@@ -137,7 +138,6 @@ export class Attempts {
             transactions.during(running, () => run(this.#contextFor(attempt, running, signal, onProgress))),
           ),
     )
-    this.ports.trackCall(call.ended)
     const timedOut = `it timed out after ${timeoutMs} ms`
     while (call.end === undefined) {
       const nowMs = environment.nowMs()
@@ -153,7 +153,7 @@ export class Attempts {
       }
       if (nowMs >= leaveAtMs) call.abortForShutdown(shuttingDown, shutdownMs())
       if (!client.holds(fence)) call.abort('another process took over the saga', graceEndsMs)
-      if (nowMs >= client.leaseEndsMs) call.abort('its lease could not be renewed', never)
+      if (nowMs >= client.abortAtMs) call.abort('its lease could not be renewed', never)
       if (nowMs >= call.abandonAtMs) break
       if (nowMs >= (overdueAtMs ?? never)) {
         overdueAtMs = never
@@ -162,9 +162,10 @@ export class Attempts {
       const reason = onWake()
       // A compensation must not overtake its own call, so that call keeps its whole timeout.
       if (reason !== undefined) call.abort(reason, step.undo === undefined ? graceEndsMs : never)
-      const times = [timeoutAtMs, overdueAtMs ?? never, leaveAtMs, client.leaseEndsMs, call.abandonAtMs]
+      const times = [timeoutAtMs, overdueAtMs ?? never, leaveAtMs, client.abortAtMs, call.abandonAtMs]
       await client.waitRenewing(fence, Math.min(...times.filter(ms => ms > nowMs)))
     }
+    untrack()
     if (!call.hasSucceeded) span?.fail(call.abortReason ?? call.error)
     span?.end()
     const result = task.type === 'execute' && call.end && 'value' in call.end ? call.end.value : undefined

@@ -70,6 +70,8 @@ export class JournalClient {
   /** The events of a leased claim, which precede every batch until one has committed, and when a renewal records them. */
   #unrecorded: { readonly events: readonly SagaEvent[]; readonly recordAtMs: number } | undefined
   #isRenewing = false
+  /** [SG54] When a member was last asked to renew the lease, before it had ended. */
+  #delegatedMs = Number.NEGATIVE_INFINITY
   /** The progress that the next renewal of this attempt stores. */
   #progress: { readonly attempt: number; readonly value: Json } | undefined
   /** The latest copy without a payload, and the size of that payload. */
@@ -156,9 +158,25 @@ export class JournalClient {
     return this.#leaseFromMs + this.renewIntervalMs
   }
 
+  /** When running calls must be aborted. A blocked worker cannot see whether a member has renewed its lease, and assumes it. */
+  get abortAtMs(): number {
+    return Math.max(this.#leaseFromMs, this.#delegatedMs) + this.#leaseMs
+  }
+
+  /** Returns false if the lease has ended already. */
+  delegateRenewal(nowMs: number): boolean {
+    if (nowMs >= this.abortAtMs) return false
+    this.#delegatedMs = nowMs
+    return true
+  }
+
+  get isPaused(): boolean {
+    return this.#ports.isPaused?.() === true
+  }
+
   /** [SG6] The claim may have been acknowledged late, for example after a pause. */
   get isLeaseFresh(): boolean {
-    if (this.#ports.isPaused?.()) return false
+    if (this.isPaused) return false
     return this.leaseEndsMs - this.#ports.environment.nowMs() >= this.renewIntervalMs
   }
 

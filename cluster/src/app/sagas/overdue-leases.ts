@@ -6,12 +6,12 @@ import { promiseHooks } from 'node:v8'
 import { inEmptyContext } from '../../client/async-context.ts'
 import type { Log } from '../../node/logging/log.ts'
 import type { Renewal } from '../groups/remote/client-protocol.ts'
-import type { Environment } from '../model/environment.ts'
+import type { Environment, EventLoop } from '../model/environment.ts'
 import type { JournalClient } from './journal-client.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
 
 export interface OverdueLeasePorts {
-  readonly environment: Pick<Environment, 'nowMs'>
+  readonly environment: Pick<Environment, 'nowMs' | 'schedule'> & EventLoop
   readonly log: Log
   readonly leaseMs: number
   workers(): Iterable<{ readonly name: SagaName; readonly client: JournalClient }>
@@ -24,14 +24,14 @@ export interface OverdueLeasePorts {
 export type ContinuationHook = (listener: () => void) => () => void
 
 /**
- * A step continues when a promise settles. The hook slows every promise a little, so it is not installed for calls that end
- * before the next I/O. `onAfter` would miss the `await`s that began before it was installed.
+ * A step that has blocked goes on to create or settle a promise. The hooks slow every promise a little, so they are not installed
+ * for calls that end before the next I/O.
  */
 export const afterContinuations: ContinuationHook = listener => {
   let stop: (() => void) | undefined
   let isStopped = false
   process.nextTick(() => {
-    if (!isStopped) stop = promiseHooks.onSettled(listener) as () => void
+    if (!isStopped) stop = promiseHooks.createHook({ init: listener, settled: listener }) as () => void
   })
   return () => {
     isStopped = true
@@ -47,52 +47,57 @@ export class OverdueLeases {
   readonly #ports: OverdueLeasePorts
   #calls = 0
   #stopHook: (() => void) | undefined
-  #checkedMs = Number.NEGATIVE_INFINITY
-  #sentMs = Number.NEGATIVE_INFINITY
+  /** Infinite from when the event loop has turned until the next promise. */
+  #checkAtMs = Number.POSITIVE_INFINITY
   #warnedMs = Number.NEGATIVE_INFINITY
 
   constructor(ports: OverdueLeasePorts) {
     this.#ports = ports
   }
 
-  /** Watches a call until it has ended. */
-  readonly track = (ended: Promise<void>): void => {
-    if (++this.#calls === 2) this.#stopHook ??= this.#ports.afterContinuations?.(this.#onYield)
-    void ended.then(() => {
+  /** For each call. Returns the function that ends it, also if the call is abandoned. */
+  readonly track = (): (() => void) => {
+    const { afterContinuations } = this.#ports
+    if (afterContinuations === undefined) return () => undefined
+    this.#onYield()
+    if (++this.#calls === 1) this.#stopHook = afterContinuations(this.#onYield)
+    return () => {
       this.#onYield()
-      if (--this.#calls > 0) return
-      this.#stopHook?.()
-      this.#stopHook = undefined
+      if (--this.#calls === 0) this.#stopHook?.()
+    }
+  }
+
+  /** It sends at once, because a microtask would wait behind the steps that are ready to block next. */
+  readonly #onYield = (): void => {
+    const { environment, leaseMs } = this.#ports
+    const nowMs = environment.nowMs()
+    const hasTurned = this.#checkAtMs === Number.POSITIVE_INFINITY
+    if (!hasTurned && nowMs < this.#checkAtMs) return
+    this.#checkAtMs = nowMs + leaseMs / 20
+    // The context may be that of a workflow or a transaction.
+    inEmptyContext(() => {
+      if (!hasTurned) this.#renew(nowMs)
+      else if (environment.defer === undefined) environment.schedule(0, this.#onTurn)
+      else environment.defer(this.#onTurn)
     })
   }
 
-  /** An ordinary renewal has this long to commit. */
-  get #slackMs(): number {
-    return this.#ports.leaseMs / 20
-  }
-
-  readonly #onYield = (): void => {
-    const nowMs = this.#ports.environment.nowMs()
-    if (nowMs < this.#checkedMs + this.#slackMs) return
-    this.#checkedMs = nowMs
-    // A hook must not create promises, and its context may be that of a workflow or a transaction.
-    inEmptyContext(() => queueMicrotask(() => this.#renew(nowMs)))
+  readonly #onTurn = (): void => {
+    this.#checkAtMs = Number.POSITIVE_INFINITY
   }
 
   #renew(nowMs: number): void {
-    const { leaseMs, workers, send } = this.#ports
     const renewals: Renewal[] = []
-    for (const { name, client } of workers()) {
+    for (const { name, client } of this.#ports.workers()) {
       const { id, attempt } = client.journal
       const { owner } = client
       const overdueMs = nowMs - client.renewalDueMs
-      if (overdueMs < this.#slackMs || overdueMs > maxOverdueMs || !client.holds({ owner, attempt })) continue
+      if (overdueMs < 0 || overdueMs > maxOverdueMs || client.isPaused || !client.holds({ owner, attempt }))
+        continue
       renewals.push({ ...name, id, owner, attempt })
-      if (nowMs >= Math.max(client.leaseEndsMs, this.#sentMs + leaseMs)) this.#warn(name, nowMs)
+      if (!client.delegateRenewal(nowMs)) this.#warn(name, nowMs)
     }
-    if (renewals.length === 0) return
-    send(renewals)
-    this.#sentMs = nowMs
+    if (renewals.length > 0) this.#ports.send(renewals)
   }
 
   #warn({ type, key }: SagaName, nowMs: number): void {

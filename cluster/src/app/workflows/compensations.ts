@@ -56,9 +56,11 @@ function stepFor({ entry, failedUndo }: Compensable): StepRecord {
   const inDoubt = state === 'inDoubt' && {
     maxAttempts: entry.maxAttempts,
     failures: entry.failures,
+    losses: entry.losses,
     error: byKey ? undefined : entry.thrown?.message,
   }
   const attempted = failedUndo && {
+    undoLosses: failedUndo.losses,
     undoFailures: (failedUndo.failures ?? 0) + Number(failedUndo.state === 'rejected'),
     error: failedUndo.thrown?.message,
   }

@@ -277,7 +277,11 @@ function onRetry(journal: Journal, out: SagaEffects): boolean {
   if (steps.length === 0) return hasRetried && resumeBody(journal, out)
   for (const step of steps) {
     if (step.parked === 'abandoned') delete step.abandoned
-    if (step.parked !== undefined) delete step[failureCounter(journal, step)]
+    if (step.parked !== undefined) {
+      const counter = failureCounter(journal, step)
+      delete step[counter]
+      delete step[counter === 'failures' ? 'losses' : 'undoLosses']
+    }
     clearErrors(step)
   }
   return schedule(journal, out)
