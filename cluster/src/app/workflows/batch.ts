@@ -209,8 +209,7 @@ export class Batch {
     result: Result,
   ): HistoryEntry {
     endAttempt(operation, this.#nowMs)
-    const { requestedAt, id, undoes, origin } =
-      this.#replay.pending.get(operation.name) ?? this.#replay.changes.get(operation.name) ?? {}
+    const { requestedAt, id, undoes, origin } = this.#replay.requestNamed(operation.name) ?? {}
     const entry = copyValue({
       ...operation,
       ...result,

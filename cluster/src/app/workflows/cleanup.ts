@@ -1,7 +1,6 @@
 /** Follows a function after `Cancelled` was thrown in it, and decides when and how its cleanup has ended (WF20). */
 import { Cancelled, failedStepsIn, messageOf, type StepFailed, storedError } from '../model/sagas/errors.ts'
 import type { PromiseGraph } from './promise-graph.ts'
-import { isWithdrawn } from './race.ts'
 import type { Pending } from './replay.ts'
 
 export class Cleanup {
@@ -36,7 +35,6 @@ export class Cleanup {
   /** Whether a request keeps the run open after the function has ended. */
   waitsFor(request: Pending): boolean {
     if (request.kind !== 'wait') return true
-    if (isWithdrawn(request.branch, this.#promises)) return false
     // A signal loop that has caught `Cancelled` would wait forever.
     const isLoop = request.accepts?.every(signal => this.#signals.has(signal))
     return !isLoop && !this.#promises.hasLostRace(request.settle.promise)

@@ -10,6 +10,11 @@ const bodies: Record<string, (ctx: ExtendedWorkflowContext, operations: Operatio
   done: (_, { done }) => done,
   failed: (_, { failed }) => failed,
   helper: (_, { done }) => helper(done),
+  fresh: async () => 1,
+  thens: () =>
+    Array.from({ length: 300_000 }, () => Promise.resolve())
+      .map(one => one.then())
+      .at(-1),
   joined: (_, { failed }) => Promise.all([helper(failed)]),
   now: ctx => ctx.now(),
   uuid: ctx => ids[ids.push(ctx.uuid()) - 1],

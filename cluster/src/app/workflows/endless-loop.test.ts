@@ -19,6 +19,9 @@ test.each(['done', 'failed', 'helper', 'joined', 'now', 'uuid', 'mapped', 'poll'
 
 test.each([
   ['done', 3_000_000],
+  ['fresh', 2_050_000],
+  // A search through all earlier promises for each `then` would take many minutes.
+  ['thens', 1],
   ['now', 90_000_000],
 ])('[WF24] the loop "%s" completes %i iterations, however long they take', { timeout }, async (name, count) =>
   expect(await outcomeOf(name, String(count))).toBe('complete\n'),

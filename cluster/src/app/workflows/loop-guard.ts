@@ -6,12 +6,12 @@ import { usageError } from '@synod/runtime/protocol'
 import type { Pacing } from '../budget/time-slices.ts'
 import { workflowLimits } from '../model/workflows/state.ts'
 
-/** For one activation. Each of these counts takes a few seconds at most, and fits in a heap of 256 MB. */
+/** For one activation. Each of these counts is reached within seconds, and fits in a heap of 256 MB. */
 export const loopLimits = {
   'calls of ctx.now()': 100_000_000,
   'calls of ctx.uuid()': 2_000_000,
   'calls on the application': 200_000,
-  promises: 4_000_000,
+  'repeated awaits of a settled promise': 4_000_000,
   'repeated uses of a pending or failed promise': 200_000,
   /** No history can hold more, even that of a cleanup. */
   operations: 2 * workflowLimits.historyEntries,

@@ -16,6 +16,14 @@ type AnyPromise = Promise<unknown>
 /** An activation releases its resolved promises in batches of this size, so that a long loop needs no more memory. */
 const batchSize = 10_000
 
+/** Code that runs for an element of `ctx.race`: a function, or a callback between an operation and the race (WF25). */
+export interface Branch {
+  readonly parent: Branch | undefined
+  /** The result of a function's race, or of a callback's `then`. */
+  readonly result: PromiseNode
+  state: 'racing' | 'lost' | 'released'
+}
+
 interface PromiseNode {
   /** The numbers of the activations in which it was created and resolved. */
   readonly createdIn: number
@@ -24,6 +32,18 @@ interface PromiseNode {
   consumers: number
   /** The promises to which its outcome only flows on: results of combinators, and of callbacks without side effects. */
   successors?: PromiseNode[]
+  /** The branch that has created it. */
+  branch?: Branch
+  /** It is the result of a `then` that `ctx.race` awaits, and its callback runs in this branch. */
+  callbackBranch?: Branch
+  /** Those of its consumers that belong to a branch, and so may lose a race. */
+  branchConsumers?: Set<PromiseNode> | undefined
+  /** The number of consumers that were removed from that set, because they have lost for good. */
+  lostConsumers?: number
+  /** While it is pending: its subscription to the promise that its callback has returned. */
+  adoption?: PromiseNode | undefined
+  /** The IDs of the withdrawn waits that may resume when it gets a subscriber or settles. */
+  watchers?: Set<string> | undefined
   hasLostBefore?: true
   isFulfilled?: true
   /** Whether the workflow's function has created it. Others may be shared with the rest of the process. */
@@ -33,7 +53,7 @@ interface PromiseNode {
   /** For `ctx.race`: the promises that it derives from. The list is empty for an operation or a constant. */
   sources?: PromiseNode[]
   /** It is the result of `ctx.race`. */
-  isDeclared?: true
+  isDeclared?: true | undefined
   /** It is the result of a `then`, and a successor of its source. Only `ctx.race` withdraws a callback with effects. */
   callback?: 'pure' | 'any'
   error?: unknown
@@ -46,6 +66,8 @@ export class PromiseGraph {
   hasAllSettled = false
   /** Whether the latest activation has completed a branch that had lost a race before. Set it to false to start watching. */
   hasCompletedLoser: boolean | undefined
+  /** The IDs of the withdrawn waits that may have resumed. */
+  readonly woken = new Set<string>()
   readonly #guard: LoopGuard
   readonly #nodes = new WeakMap<AnyPromise, PromiseNode>()
   /** The errors that nothing has subscribed to, with the length of the history when each occurred. */
@@ -56,6 +78,10 @@ export class PromiseGraph {
   readonly #rejectedBranches = new Map<PromiseNode, number>()
   #resolved: AnyPromise[] = []
   #latest: { readonly promise: AnyPromise; readonly parent: PromiseNode | undefined } | undefined
+  /** The branch whose function `ctx.race` is calling. */
+  #entered: Branch | undefined
+  /** The number of promises in this activation. */
+  #created = 0
   #activation = 0
   #position = 0
 
@@ -68,6 +94,7 @@ export class PromiseGraph {
     this.#position = position
     this.hasCompletedLoser = undefined
     this.#guard.counts = {}
+    this.#created = 0
     const blocked = untilBlocked()
     resume()
     await blocked
@@ -95,16 +122,55 @@ export class PromiseGraph {
     return this.#joinedFailures.values()
   }
 
-  /** Whether the outcome of a promise could only reach races that are already decided. `isDeclared`: those of `ctx.race`. */
-  hasLostRace(promise: AnyPromise, isDeclared = false): boolean {
-    const node = this.#nodeOf(promise)
-    return hasLost(node, race => race.isDeclared ?? !(isDeclared || isPoll(race, node)))
+  /** The branch of the running code. A callback or an `await` continues in the branch that has subscribed. */
+  get branch(): Branch | undefined {
+    const job = running && this.#nodes.get(running)
+    return this.#entered ?? job?.callbackBranch ?? job?.branch
   }
 
-  /** Whether the function has awaited or raced a promise again, after it had lost a race. */
+  newBranch(race: AnyPromise): Branch {
+    return { parent: this.branch, result: this.#nodeOf(race), state: 'racing' }
+  }
+
+  runIn<Result>(branch: Branch, run: () => Result): Result {
+    const outer = this.#entered
+    this.#entered = branch
+    try {
+      return run()
+    } finally {
+      this.#entered = outer
+    }
+  }
+
+  /**
+   * Whether the outcome of a promise could only reach decided races and their losers. `isDeclared`: only those of `ctx.race`.
+   * If so, `watcher` is added to `woken` as soon as that may have changed.
+   */
+  hasLostRace(promise: AnyPromise, isDeclared = false, watcher?: string): boolean {
+    const node = this.#nodeOf(promise)
+    const seen: PromiseNode[] = []
+    const isLost = hasLost(node, race => race.isDeclared ?? !(isDeclared || isPoll(race, node)), seen)
+    if (isLost && watcher !== undefined)
+      for (const one of seen) one.watchers = (one.watchers ?? new Set()).add(watcher)
+    return isLost
+  }
+
+  #wake(node: PromiseNode): void {
+    if (node.watchers === undefined) return
+    for (const watcher of node.watchers) this.woken.add(watcher)
+    node.watchers = undefined
+  }
+
+  /** Whether a branch that has lost a race still awaits the promise. */
+  hasLostConsumer(promise: AnyPromise): boolean {
+    const { lostConsumers, branchConsumers = [] } = this.#nodeOf(promise)
+    return lostConsumers !== undefined || [...branchConsumers].some(({ branch }) => isWithdrawn(branch, []))
+  }
+
+  /** Whether the promise may have lost a race before the function awaited or raced it again. */
   isAwaitedAgain(promise: AnyPromise): boolean {
     const isAgain = (node: PromiseNode): boolean =>
-      node.hasLostBefore ?? node.successors?.some(isAgain) ?? false
+      node.hasLostBefore ?? (node.branchConsumers !== undefined || node.successors?.some(isAgain) === true)
     return isAgain(this.#nodeOf(promise))
   }
 
@@ -112,31 +178,38 @@ export class PromiseGraph {
     const input = parent && this.#nodeOf(parent)
     const node = this.#nodeOf(promise)
     node.isOwn = true
-    this.#guard.count('promises')
+    const { branch } = this
+    if (branch !== undefined) node.branch = branch
+    this.#created += 1
+    if (input?.resolvedIn !== undefined && (input.consumers > 0 || input.successors !== undefined))
+      this.#guard.count('repeated awaits of a settled promise')
     if (this.#guard.isStopped) {
       disconnect(promise)
       if (input?.isOwn) disconnect(parent as AnyPromise)
     }
-    const root =
-      input && this.#mayBeCombined(parent, input)
-        ? roots.findLast(one => one.resolvedIn === undefined)
-        : undefined
+    while (roots.at(-1)?.resolvedIn !== undefined) roots.pop()
+    const root = input && this.#mayBeCombined(parent, input) ? roots.at(-1) : undefined
     const combinator = root === undefined || root === input ? undefined : callingCombinator(hook)
     this.hasAllSettled ||= combinator === 'allSettled'
     this.#latest = { promise, parent: combinator ? undefined : input }
     if (input === undefined) return void roots.push(node)
     this.#unhandled.delete(input)
+    this.#wake(input)
     if (input.successors?.slice(-1).some(isDeadEnd)) input.hasLostBefore = true
     const derived = root && combinator ? Object.assign(root, { combinator }) : node
     if (derived.sources === undefined) derived.sources = [input]
     else derived.sources.push(input)
-    if (combinator) this.#link(input, derived)
-    else input.consumers += 1
+    if (combinator) return void this.#link(input, derived)
+    input.consumers += 1
+    if (branch !== undefined) addBranchConsumer(input, node)
+    // If a callback returns a promise, the last job of its `then` subscribes to that one.
+    const job = running && this.#nodes.get(running)
+    if (job !== undefined) job.adoption = node
   }
 
   /** Saves stack traces. A combinator creates its result after its inputs, except for those that wrap a constant. */
   #mayBeCombined(promise: AnyPromise | undefined, { isFulfilled, resolvedIn }: PromiseNode): boolean {
-    const isLoop = (this.#guard.counts.promises ?? 0) > batchSize
+    const isLoop = this.#created > batchSize
     return promise === this.#latest?.promise ? resolvedIn !== undefined && !isLoop : !(isFulfilled && isLoop)
   }
 
@@ -149,17 +222,32 @@ export class PromiseGraph {
     const nodes = new Set([this.#nodeOf(promise)])
     for (const node of nodes) {
       for (const source of node.sources ?? []) nodes.add(source)
+      const isCallback = node.sources?.[0] !== undefined && !node.combinator
       this.#linkCallback(node, 'any')
+      if (!isCallback || node.callbackBranch || node.failedSteps) continue
+      node.callbackBranch = { parent: node.branch, result: node, state: 'racing' }
+      // The callback may already have returned a promise, which must then lead to operations too.
+      const { adoption } = node
+      const inner = adoption?.sources?.[0]
+      if (adoption === undefined || inner === undefined || inner.resolvedIn !== undefined) continue
+      adoption.branch = node.callbackBranch
+      addBranchConsumer(inner, adoption)
+      nodes.add(inner)
     }
     return [...nodes].every(({ sources }) => sources !== undefined)
   }
 
   /** `ctx.race` has subscribed to one of its inputs. */
-  onRaced(promise: AnyPromise, result: AnyPromise): void {
+  onRaced(promise: AnyPromise, subscription: AnyPromise, result: AnyPromise): void {
     const input = this.#nodeOf(promise)
     const race = Object.assign(this.#nodeOf(result), { combinator: 'race', isDeclared: true, sources: [] })
-    input.consumers -= 1
+    removeConsumer(input, this.#nodeOf(subscription))
     if (!input.isFulfilled) this.#link(input, race)
+  }
+
+  /** The callbacks of its elements must be able to wait during their cleanup (WF20). */
+  onRaceCancelled(result: AnyPromise): void {
+    this.#nodeOf(result).isDeclared = undefined
   }
 
   /** `derived` is the result of a `then` whose callback only converts the value. */
@@ -171,7 +259,7 @@ export class PromiseGraph {
     const source = node.sources?.[0]
     if (source === undefined || node.combinator || node.callback || source.isFulfilled) return
     node.callback = callback
-    source.consumers -= 1
+    removeConsumer(source, node)
     this.#link(source, node)
   }
 
@@ -182,6 +270,8 @@ export class PromiseGraph {
         node,
         race => race.resolvedIn !== this.#activation && !isPoll(race, node),
       )
+    this.#wake(node)
+    node.adoption &&= undefined
     if (node.resolvedIn !== undefined) return
     node.resolvedIn = this.#activation
     if (this.#resolved.push(promise) === batchSize)
@@ -190,7 +280,7 @@ export class PromiseGraph {
     // It wraps a constant. For `await 1`, V8 reports the enclosing function's promise as its parent, which is no consumer.
     node.sources = []
     const { parent } = this.#latest
-    if (parent !== undefined && parent.resolvedIn === undefined) parent.consumers -= 1
+    if (parent !== undefined && parent.resolvedIn === undefined) removeConsumer(parent, node)
   }
 
   /** The function may await a rejected promise much later. Until then, the rejection must not end the process. */
@@ -201,6 +291,7 @@ export class PromiseGraph {
       const onFulfilled = (): void => {
         node.isFulfilled = true
         node.sources &&= []
+        release(node)
       }
       Promise.prototype.then.call(promise, onFulfilled, error => this.#onRejected(node, error))
     }
@@ -208,6 +299,7 @@ export class PromiseGraph {
   }
 
   #onRejected(node: PromiseNode, error: unknown): void {
+    release(node)
     node.error = error
     node.failedSteps = failedStepsIn(error)
     if (node.successors !== undefined) this.#rejectedBranches.set(node, this.#position)
@@ -248,13 +340,69 @@ function isDeadEnd({ combinator, resolvedIn }: PromiseNode): boolean {
   return (combinator === 'race' || combinator === 'any') && resolvedIn !== undefined
 }
 
-/** Whether all paths from a promise end in decided races that `counts` accepts. */
-function hasLost({ consumers, successors }: PromiseNode, counts: (race: PromiseNode) => boolean): boolean {
-  if (consumers > 0 || successors === undefined) return false
-  return successors.every(next =>
-    isDeadEnd(next)
-      ? counts(next)
-      : hasLost(next, next.callback === 'any' ? race => race.isDeclared === true && counts(race) : counts),
+/** What a callback has left running after its promise has settled is no longer part of a race. */
+function release(node: PromiseNode): void {
+  if (node.callbackBranch) node.callbackBranch.state = 'released'
+  node.branchConsumers &&= undefined
+}
+
+function addBranchConsumer(input: PromiseNode, consumer: PromiseNode): void {
+  if (input.isFulfilled || input.failedSteps) return
+  input.branchConsumers ??= new Set()
+  // A promise that a loop awaits in each of its races must not accumulate the earlier losers.
+  for (const earlier of input.branchConsumers) {
+    if (earlier.branch?.state !== 'lost' || earlier.consumers > 0 || earlier.successors) break
+    input.branchConsumers.delete(earlier)
+    input.lostConsumers = (input.lostConsumers ?? 0) + 1
+  }
+  input.branchConsumers.add(consumer)
+}
+
+function removeConsumer(input: PromiseNode, consumer: PromiseNode): void {
+  input.consumers -= 1
+  input.branchConsumers?.delete(consumer)
+}
+
+/** The promises that `hasLost` is examining. A branch may subscribe to its own result, which forms a cycle. */
+const examined = new Set<PromiseNode>()
+
+/**
+ * Whether all paths from a promise end in decided races that `counts` accepts. With `seen`, they may also end in branches
+ * that have lost, and it collects the promises on which the answer depends.
+ */
+function hasLost(node: PromiseNode, counts: (race: PromiseNode) => boolean, seen?: PromiseNode[]): boolean {
+  const { consumers, successors, branchConsumers, lostConsumers = 0 } = node
+  if (consumers > lostConsumers + (branchConsumers?.size ?? 0)) return false
+  if (examined.has(node)) return true
+  seen?.push(node)
+  const isInLoser = ({ branch }: PromiseNode): boolean => seen !== undefined && isWithdrawn(branch, seen)
+  examined.add(node)
+  try {
+    if (consumers === 0 && successors === undefined) return isInLoser(node)
+    for (const next of branchConsumers ?? [])
+      if (!isInLoser(next) || !hasLost(next, counts, seen)) return false
+    return (successors ?? []).every(next =>
+      isDeadEnd(next)
+        ? counts(next) || isInLoser(next)
+        : hasLost(
+            next,
+            next.callback === 'any' ? race => race.isDeclared === true && counts(race) : counts,
+            seen,
+          ),
+    )
+  } finally {
+    examined.delete(node)
+  }
+}
+
+/** If only the result of a branch has lost a race, awaiting that result again resumes the branch. */
+function isWithdrawn(branch: Branch | undefined, seen: PromiseNode[]): boolean {
+  if (branch === undefined) return false
+  const { state, result, parent } = branch
+  return (
+    state === 'lost' ||
+    (state === 'racing' && hasLost(result, race => race.isDeclared === true, seen)) ||
+    isWithdrawn(parent, seen)
   )
 }
 
@@ -289,6 +437,9 @@ let tick: { readonly graphs: Set<PromiseGraph>; readonly drained: Promise<void> 
 /** The promises without a parent that the running microtask has created. A combinator creates its result just before it subscribes. */
 let roots: PromiseNode[] = []
 
+/** The promise whose callback or `await` is running. */
+let running: AnyPromise | undefined
+
 function currentGraph(): PromiseGraph | undefined {
   const graph = (currentWorkflow() as { readonly promises: PromiseGraph } | undefined)?.promises
   if (graph !== undefined) tick?.graphs.add(graph)
@@ -306,8 +457,12 @@ function untilBlocked(): Promise<void> {
   const { promise: drained, resolve } = Promise.withResolvers<void>()
   const stop = promiseHooks.createHook({
     init: onInit,
-    before: () => {
+    before: promise => {
+      running = promise
       if (roots.length > 0) roots = []
+    },
+    after: () => {
+      running = undefined
     },
     settled: promise => currentGraph()?.onResolved(promise),
   })

@@ -1,11 +1,13 @@
-import { expect, expectTypeOf, test, vi } from 'vitest'
+import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 import { workflow } from '../index.ts'
 import type { ExtendedWorkflowContext as Context } from '../model/workflows/definition.ts'
 import { isPureCallback } from './compat/pure-callbacks.ts'
+import { Replay } from './replay.ts'
 import { book, type Cluster, flow, flows, range, withCluster } from './workflows.fixture.ts'
 
 type Entrant = Promise<unknown> | (() => unknown)
 const identity = (value: unknown) => value
+const Slow = workflow({ type: 'children', run: ctx => ctx.sleep(500) })
 const helper = async (ctx: Context) => identity(await ctx.receive('event'))
 
 /** Each takes the signal `event` if it wins. */
@@ -21,6 +23,16 @@ const receivers: Record<string, (ctx: Context) => Entrant> = {
   'a combinator': ctx =>
     Promise.all([ctx.receive('event').then(value => identity(value)), 1]).then(([value]) => identity(value)),
   'a function': ctx => () => helper(ctx),
+  'a receive that a callback returns': ctx => ctx.sleep(1).then(() => ctx.receive('event')),
+  'a receive in an async callback': ctx =>
+    ctx.sleep(1).then(async () => {
+      await ctx.sleep(1)
+      return helper(ctx)
+    }),
+  'an earlier receive that a function awaits': ctx => {
+    const event = ctx.receive('event')
+    return async () => identity(await event)
+  },
   'a nested race': ctx => ctx.race([ctx.receive('event'), ctx.sleep(60_000)]),
   'a nested race of functions': ctx => ctx.race([() => helper(ctx), () => ctx.sleep(60_000)]),
   'a race in a function': ctx => () => ctx.race([() => helper(ctx), ctx.sleep(60_000)]),
@@ -51,7 +63,7 @@ const warningsOf = (cluster: Cluster) => cluster.logs.filter(line => line.includ
 
 test.each(Object.entries(receivers))('[WF25] ctx.race withdraws %s', (_, receiver) =>
   withCluster(async cluster => {
-    expect(await signalAfter(cluster, ctx => ctx.race([receiver(ctx), ctx.sleep(10)]))).toBe('yes')
+    expect(await signalAfter(cluster, ctx => ctx.race([receiver(ctx), ctx.sleep(500)]))).toBe('yes')
     expect(warningsOf(cluster)).toEqual([])
   }),
 )
@@ -102,6 +114,115 @@ test('[WF25] a loser that is raced again resumes with its original date', () =>
     await cluster.sleep(700)
     await cluster.signal('stop', 'stopped', { key: 'b' })
     expect([await cluster.run('a'), await cluster.run('b')]).toEqual(['deadline', 'stopped'])
+  }))
+
+test('[WF25] ctx.race withdraws a receive that a callback has returned before the race', () =>
+  withCluster(async cluster => {
+    const race = async (ctx: Context) => {
+      const answer = ctx.step('ask', () => 1).then(() => ctx.receive('event'))
+      await ctx.sleep(500)
+      await ctx.race([answer, ctx.sleep(10)])
+    }
+    expect(await signalAfter(cluster, race)).toBe('yes')
+  }))
+
+test.each<[string, (ctx: Context) => Promise<unknown>, unknown]>([
+  ['a signal', ctx => ctx.receive('event'), 'yes'],
+  ['a callback', ctx => ctx.sleep(3_000).then(() => identity('late')), 'late'],
+  ['a timeout', ctx => ctx.receive('other', { timeoutMs: 3_000 }), undefined],
+])('[WF25] the wait of a losing function resumes when other code awaits it: %s', (_, wait, result) =>
+  withCluster(async cluster => {
+    cluster.deploy(
+      flow(async ctx => {
+        let shared: Promise<unknown> | undefined
+        const get = () => (shared ??= wait(ctx))
+        await ctx.race([get, ctx.sleep(10)])
+        await ctx.sleep(500)
+        return get()
+      }),
+    )
+    await cluster.start()
+    await cluster.sleep(1_500)
+    await cluster.signal('event', 'yes')
+    expect([await cluster.run(), warningsOf(cluster)]).toEqual([result, []])
+  }),
+)
+
+test('[WF25] a wait that a winning callback has left running continues', () =>
+  withCluster(async cluster => {
+    cluster.deploy(
+      flow(async ctx => {
+        let later: Promise<unknown> | undefined
+        const start = () => {
+          later = (async () => identity(await ctx.sleep(500)))()
+          return ctx.sleep(10)
+        }
+        await ctx.race([ctx.sleep(1).then(start), ctx.receive('event')])
+        await ctx.sleep(10)
+        return later?.then(() => 'done')
+      }),
+    )
+    expect(await cluster.run()).toBe('done')
+  }))
+
+test.each<[string, (ctx: Context) => Promise<unknown>]>([
+  [
+    'a background task threw TypeError',
+    async ctx => {
+      await ctx.race([ctx.step('a', () => 1), ctx.sleep(60_000)])
+      await new Promise(
+        resolve => void ctx.step('b', () => null as never).then(({ value }) => resolve(value)),
+      )
+    },
+  ],
+  [
+    'step b#1 lost a race',
+    async ctx => {
+      let queue: Promise<unknown> = Promise.resolve()
+      const serial = (task: () => unknown) => (queue = queue.then(task))
+      const both = () =>
+        Promise.all([serial(() => ctx.child('a', Slow, {})), serial(() => ctx.step('b', () => 1))])
+      await ctx.race([both, ctx.sleep(10)])
+      await serial(() => ctx.step('c', () => 1))
+    },
+  ],
+  [
+    'wait event#1 lost a race',
+    async ctx => {
+      let shared: Promise<unknown> | undefined
+      await ctx.race([() => (shared = helper(ctx)), ctx.sleep(10)])
+      await shared
+    },
+  ],
+  [
+    'element 0 of ctx.race',
+    async ctx => {
+      const answer = ctx.sleep(1).then(() => helper(ctx))
+      await ctx.sleep(500)
+      await ctx.race([answer, ctx.sleep(10)])
+    },
+  ],
+])('[WF3, WF25] a run that cannot continue after a race is parked: %s', (message, run) =>
+  withCluster(async cluster => {
+    cluster.deploy(flow(run), Slow)
+    await cluster.start()
+    expect((await cluster.settles('parked')).waitingFor).toContain(message)
+  }),
+)
+
+test('[WF25] the waits of earlier races are not examined again', () =>
+  withCluster(async cluster => {
+    const examine = vi.spyOn(Replay.prototype, 'hasLostRace')
+    onTestFinished(() => examine.mockRestore())
+    const rounds = 60
+    cluster.deploy(
+      flow(async ctx => {
+        for (const _ of range(rounds))
+          await ctx.race([ctx.step('work', () => 1), ctx.receive('stop'), ctx.sleep(3_600_000)])
+      }),
+    )
+    await cluster.run()
+    expect(examine.mock.calls.length / rounds).toBeLessThan(40)
   }))
 
 test('[WF20, WF25] a cancellation lets every function of a race clean up', () =>

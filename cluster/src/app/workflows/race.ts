@@ -1,38 +1,12 @@
 /** `ctx.race` (WF25). It stores nothing: the history determines the winner, so every replay finds the same losers. */
-import { AsyncLocalStorage } from 'node:async_hooks'
 import { usageError } from '@synod/runtime/protocol'
 import { Cancelled } from '../model/sagas/errors.ts'
 import type { LoopGuard } from './loop-guard.ts'
-import { type PromiseGraph, trackMappings } from './promise-graph.ts'
-
-/** A function that `ctx.race` has called. It owns the operations that it requests. */
-export interface Branch {
-  readonly parent: Branch | undefined
-  /** The result of its race. */
-  readonly race: Promise<unknown>
-  state: 'racing' | 'lost' | 'released'
-}
-
-const branches = new AsyncLocalStorage<Branch>()
-
-export function currentBranch(): Branch | undefined {
-  return branches.getStore()
-}
+import { type Branch, type PromiseGraph, trackMappings } from './promise-graph.ts'
 
 /** Whether the branch may start no further operations. */
 export function isStopped(branch: Branch | undefined): boolean {
   return branch !== undefined && (branch.state === 'lost' || isStopped(branch.parent))
-}
-
-/** Whether its waits are withdrawn. If only its whole race has lost another one, awaiting that race again resumes them. */
-export function isWithdrawn(branch: Branch | undefined, promises: PromiseGraph): boolean {
-  if (branch === undefined) return false
-  const { state, race, parent } = branch
-  return (
-    state === 'lost' ||
-    (state === 'racing' && promises.hasLostRace(race, true)) ||
-    isWithdrawn(parent, promises)
-  )
 }
 
 export function race(entrants: readonly unknown[], promises: PromiseGraph, guard: LoopGuard): Promise<never> {
@@ -49,20 +23,20 @@ export function race(entrants: readonly unknown[], promises: PromiseGraph, guard
     )
   }
   const { promise, resolve, reject } = Promise.withResolvers<never>()
-  const own = entrants.map((): Branch => ({ parent: currentBranch(), race: promise, state: 'racing' }))
+  const own = entrants.map(() => promises.newBranch(promise))
   for (const [at, branch] of own.entries()) {
     const entrant = entrants[at]
     const input: Promise<unknown> =
-      typeof entrant === 'function' ? branches.run(branch, async () => await entrant()) : entrant
+      typeof entrant === 'function' ? promises.runIn(branch, async () => await entrant()) : entrant
     const decide = (settle: (outcome: never) => void) => (outcome: unknown) => {
       if (branch.state !== 'racing') return
       // A cancellation reaches all branches, and each must be able to clean up (WF20).
       for (const other of own)
         other.state = other === branch || outcome instanceof Cancelled ? 'released' : 'lost'
+      if (outcome instanceof Cancelled) promises.onRaceCancelled(promise)
       settle(outcome as never)
     }
-    Promise.prototype.then.call(input, decide(resolve), decide(reject))
-    promises.onRaced(input, promise)
+    promises.onRaced(input, Promise.prototype.then.call(input, decide(resolve), decide(reject)), promise)
   }
   return trackMappings(promise)
 }

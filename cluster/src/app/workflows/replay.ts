@@ -35,8 +35,8 @@ import { EarlierRuns, hasSucceeded } from './earlier-runs.ts'
 import { FailureTracker, type Reaction } from './failure-tracker.ts'
 import { LoopGuard } from './loop-guard.ts'
 import { type Decision, OperationMatcher } from './operation-matcher.ts'
-import { PromiseGraph, trackMappings } from './promise-graph.ts'
-import { type Branch, currentBranch, isStopped, isWithdrawn, race } from './race.ts'
+import { type Branch, PromiseGraph, trackMappings } from './promise-graph.ts'
+import { isStopped, race } from './race.ts'
 import { ResultOrder } from './result-order.ts'
 
 export type Run = StoredJournal & WorkflowJournal
@@ -51,6 +51,8 @@ export type Pending<Kind = Request['kind']> = Extract<Request, { readonly kind: 
     readonly followsClockRead: boolean
     readonly settle: PromiseWithResolvers<unknown>
     readonly requestedAt: number
+    /** Its position among all requests. */
+    readonly sequence: number
     readonly branch: Branch | undefined
   }
 
@@ -111,6 +113,11 @@ export class Replay {
   readonly #occurrences = new Map<string, number>()
   /** The requests whose outcome the function has not seen. */
   readonly #unsettled = new Map<string, Pending>()
+  /** The waits that have lost a race. They are kept out of `pending`, which every batch scans. */
+  readonly #withdrawn = new Map<string, Pending<'wait'>>()
+  /** The latest operations that were withdrawn, or never started because their branch had lost. */
+  #latestLosers: Pending[] = []
+  #requests = 0
   readonly #order = new ResultOrder<readonly [HistoryEntry, Pending]>()
   readonly #failures = new FailureTracker()
   /** Exists once the entries from before the restart have been read. */
@@ -188,7 +195,8 @@ export class Replay {
         (this.pacing.substitute('calls of ctx.uuid()') ?? uuidOf(`${id} ${epoch} ${uuids++}`)) as string,
       race: entrants => race(entrants, this.promises, this.pacing),
       onOperation: promise => this.promises.onRequested(promise),
-      continueAs: next => void (isStopped(currentBranch()) || this.#end({ type: 'continue', args: next })),
+      continueAs: next =>
+        void (isStopped(this.promises.branch) || this.#end({ type: 'continue', args: next })),
     })
     this.#undoing = undoing
     try {
@@ -242,7 +250,8 @@ export class Replay {
       name,
       settle: Promise.withResolvers<unknown>(),
       requestedAt: this.position,
-      branch: currentBranch(),
+      sequence: this.#requests++,
+      branch: this.promises.branch,
       requestedMs: this.#nowMs,
       followsClockRead: this.#hasReadClock && this.#isChecked,
       // After `Promise.allSettled`, failures are data, so the same place may have another input (WF17).
@@ -253,7 +262,8 @@ export class Replay {
     }
     this.promises.onRequested(pending.settle.promise)
     const hasLost = request.cancellable !== false && isStopped(pending.branch)
-    if (!hasLost) this.#unsettled.set(name, pending)
+    if (hasLost) this.#onLost(pending)
+    else this.#unsettled.set(name, pending)
     // The result would not reflect a further effect, and the run could repeat it after `continueAs`.
     if (hasLost || (this.deferredEnding !== undefined && request.cancellable !== false))
       this.#ignored.add(name)
@@ -267,13 +277,48 @@ export class Replay {
     this.#failures.onRequest(pending, this.position)
     if (this.#start > 0) this.#undecided.push(pending)
     if (pending.kind === 'change') this.changes.set(name, pending)
-    else this.pending.set(name, pending)
+    else this.#addPending(pending)
     if (pending.kind === 'wait') {
       trackMappings(pending.settle.promise)
       if (!this.#cleanup) for (const signal of pending.accepts ?? []) this.#awaitedSignals.add(signal)
-      if (pending.accepts !== undefined) this.receives.set(name, pending)
-      else this.sleeps.set(name, pending.atMs ?? this.#nowMs + (pending.delayMs ?? 0))
     }
+  }
+
+  #addPending(request: Pending<'call' | 'wait' | 'child'>): void {
+    const { name } = request
+    this.pending.set(name, request)
+    if (request.kind !== 'wait') return
+    if (request.accepts !== undefined) this.receives.set(name, request)
+    else this.sleeps.set(name, request.atMs ?? request.requestedMs + (request.delayMs ?? 0))
+  }
+
+  #onLost(request: Pending): void {
+    this.#latestLosers = [...this.#latestLosers.filter(one => one !== request).slice(-2), request]
+  }
+
+  #setAsideLosers(): void {
+    for (const [name, request] of this.pending) {
+      if (request.kind !== 'wait' || !this.#isLoser(request, name)) continue
+      for (const requests of [this.pending, this.sleeps, this.receives]) requests.delete(name)
+      this.#withdrawn.set(name, request)
+      this.#onLost(request)
+    }
+  }
+
+  /** Restores the order of the requests too, so that a cached replay opens them in the same order as a new one. */
+  #restoreWoken(): void {
+    const woken = [...this.promises.woken].flatMap(name => this.#withdrawn.get(name) ?? [])
+    this.promises.woken.clear()
+    if (woken.length === 0) return
+    for (const { name } of woken) this.#withdrawn.delete(name)
+    const all = [...this.pending.values(), ...woken].sort((a, b) => a.sequence - b.sequence)
+    for (const requests of [this.pending, this.sleeps, this.receives]) requests.clear()
+    for (const request of all) this.#addPending(request)
+  }
+
+  /** A request that has no entry yet. */
+  requestNamed(name: string): Pending | undefined {
+    return this.pending.get(name) ?? this.changes.get(name) ?? this.#withdrawn.get(name)
   }
 
   /** Shows the next entry to the function, and resolves when that blocks again. */
@@ -321,7 +366,14 @@ export class Replay {
   }
 
   #forget(name: string): void {
-    for (const requests of [this.pending, this.changes, this.sleeps, this.receives, this.decisions])
+    for (const requests of [
+      this.pending,
+      this.changes,
+      this.sleeps,
+      this.receives,
+      this.decisions,
+      this.#withdrawn,
+    ])
       requests.delete(name)
   }
 
@@ -346,7 +398,9 @@ export class Replay {
     this.#matcher?.onShown(entry)
     this.#handles = thrown === undefined ? request.handles : name
     await this.#activate(() => {
-      if (received !== undefined) this.promises.hasCompletedLoser = false
+      // Other code has resumed such a `receive`, so its signal is not wasted even if it also completes the loser.
+      if (received !== undefined && !this.promises.hasLostConsumer(request.settle.promise))
+        this.promises.hasCompletedLoser = false
       const value = copyValue(result)
       const error = thrown && new StepFailed(name, thrown, state !== 'rejected')
       if (error) this.#cleanup?.onError(error)
@@ -415,22 +469,31 @@ export class Replay {
 
   /** Whether this is a `receive` that must not take a signal (WF18), or a sleep that must not end (WF25). */
   hasLostRace(name: string): boolean {
-    const request = this.pending.get(name)
+    const request = this.requestNamed(name)
     if (request?.kind !== 'wait') return false
-    const isSleep = request.accepts === undefined
     // The result is fixed while the run awaits its last cleanups, so a signal could no longer affect it.
-    if (!isSleep && this.deferredEnding !== undefined) return true
-    return (
-      isWithdrawn(request.branch, this.promises) || this.promises.hasLostRace(request.settle.promise, isSleep)
-    )
+    return (request.accepts !== undefined && this.deferredEnding !== undefined) || this.#isLoser(request)
+  }
+
+  #isLoser({ settle, accepts }: Pending<'wait'>, watcher?: string): boolean {
+    return this.promises.hasLostRace(settle.promise, accepts === undefined, watcher)
   }
 
   /** [WF3] Call it at the end of the history. */
   checkOpen(open: readonly Operation[]): void {
     for (const operation of open) this.#match(operation, 'the run is waiting for')
-    if (this.ending !== undefined || this.pending.size + this.changes.size > 0) return
+    this.#setAsideLosers()
+    if (this.ending !== undefined || this.pending.size + this.changes.size + this.decisions.size > 0) return
     // The function may be waiting for a task that has failed.
-    if (!this.#parksOnBackgroundBug()) this.park(foreignAwait)
+    if (this.#parksOnBackgroundBug()) return
+    const losers = this.#latestLosers
+      .filter(({ name }) => this.#withdrawn.has(name) || this.#ignored.has(name))
+      .map(({ kind, name }) => describe(kind, name, undefined))
+    this.park(
+      losers.length === 0
+        ? foreignAwait
+        : `the function cannot continue, and ${losers.join(', ')} lost a race. If it awaits a promise that depends on a loser, such as a shared queue or an async helper, create that promise outside the race. Otherwise, ${foreignAwait}`,
+    )
   }
 
   /** [WF19] Call it when the function can no longer handle an error. */
@@ -444,7 +507,7 @@ export class Replay {
   }
 
   #match({ name, kind, accepts, child }: Operation, recorded: string): Pending | undefined {
-    const request = this.pending.get(name) ?? this.changes.get(name)
+    const request = this.requestNamed(name)
     const isSame =
       request?.kind === kind &&
       (request.kind !== 'wait' || request.accepts?.join() === accepts?.join()) &&
@@ -477,6 +540,7 @@ export class Replay {
   /** [WF4] Equal for two replays of a deterministic function. */
   get fingerprint(): string {
     const { ending } = this
+    this.#setAsideLosers()
     return JSON.stringify([
       [...this.pending.keys(), ...this.changes.keys()],
       ending?.type === 'fail' ? ending.step : asJson(ending),
@@ -498,6 +562,7 @@ export class Replay {
     this.#latestRequests = []
     await this.promises.activate(this.position, () => asWorkflow(this, resume))
     this.#isActive = false
+    this.#restoreWoken()
     this.#decide()
     const exit = this.#exit
     if (exit === undefined) return
