@@ -4,10 +4,13 @@
  * alone would lead to other requests in the same batch.
  */
 import type { Handled, Replied, Requested } from '@synod/runtime/host'
-import { batchSteps } from '@synod/runtime/protocol'
+import type { batchSteps as recordedSteps } from '@synod/runtime/protocol'
 import { groupOf, isAccept, isQuorumReplica, isRequester, keysOf, transactionKey } from '../names.ts'
 import type { Keyed, Life, Recording } from '../recording.ts'
 import { recoveredSlots } from '../recovered-slots.ts'
+
+/** A copy, because the dashboard's pages load this file, and the runtime needs Node.js. */
+const batchSteps: typeof recordedSteps = { queued: 'queued', called: 'called' }
 
 /** An external request. It is recorded when it ends; until then, its first event represents it. */
 export type Root = Requested | Handled
