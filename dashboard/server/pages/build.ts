@@ -12,7 +12,16 @@ const root = join(import.meta.dirname, '..', '..')
 const program = join(import.meta.dirname, 'build-program.ts')
 const builds = join(root, 'dist')
 /** Of the pages. The lab runs protocols and their simulator in the browser. */
-const sources = ['web', 'shared', 'server/pages', '../cluster/src/lab', '../actors/src', '../runtime/src']
+const sources = [
+  'web',
+  'shared',
+  'server/pages',
+  '../cluster/src/lab',
+  '../cluster/src/overview',
+  '../cluster/src/recording',
+  '../actors/src',
+  '../runtime/src',
+]
 /** An installed package has the pages, and not their sources. */
 const installed = join(root, 'pages')
 
