@@ -185,7 +185,7 @@ test('[TK16] a revoked token never returns with a replacement', async () => {
   expect(await tokens(0)).toMatchObject({ tokens: [{ name: 'web' }], disabled: [] })
 })
 
-test('[TK16] a successor acknowledges a revocation only when its predecessor can no longer resume', async () => {
+test('[TK16] a successor acknowledges a change of tokens only when its predecessor can no longer resume', async () => {
   const { platform, start, tokens } = await deployment()
   await start(0)
   for (const name of ['/early', '/late']) await tokens(0, 'PUT', name)
@@ -193,6 +193,8 @@ test('[TK16] a successor acknowledges a revocation only when its predecessor can
   minio.fault = ({ url }) => (url?.includes('.delta') ? 'reset' : undefined)
   await start(1)
   expect(await tokens(1, 'DELETE', '/early')).toMatchObject({ status: 504 })
+  const changes = await Promise.all([tokens(1, 'PUT', '/new'), tokens(1, 'POST', '/enable')])
+  expect(changes).toMatchObject([{ status: 504 }, { status: 504 }])
   minio.fault = undefined
   await platform.whenStored()
   expect(await tokens(1, 'DELETE', '/late')).toMatchObject({ status: 200 })
@@ -205,6 +207,28 @@ test('[TK16] a revocation that the head lacks is not acknowledged', async () => 
   await platform.whenStored()
   minio.fault = () => 'reset'
   expect(await tokens(0, 'DELETE', '/leaked')).toMatchObject({ status: 504 })
+  expect(await tokens(0, 'DELETE', '/leaked'), 'the repetition').toMatchObject({ status: 504 })
   minio.fault = undefined
-  await expect.poll(async () => (await platform.head()).tokens?.enabled).toEqual([])
+  await expect.poll(() => tokens(0, 'DELETE', '/leaked')).toMatchObject({ status: 404 })
+  expect((await platform.head()).tokens?.enabled).toEqual([])
+})
+
+test('[CN34] a client returns to a predecessor whose successor has stored no restore point', async () => {
+  const { platform, urls, start, tokens } = await deployment()
+  await start(0)
+  const { token } = await tokens(0, 'PUT', '/web')
+  const options = { token, actors: [Counter], deadlineMs: 60_000 }
+  const client = await connect({ ...options, urls })
+  onTestFinished(() => client.close())
+  expect(await client.get(Counter, 'a').add()).toBe(1)
+  await platform.whenStored()
+  minio.fault = ({ url }) => (url?.includes('.delta') ? 'reset' : undefined)
+  const release = await start(1)
+  const added = client.get(Counter, 'a').add()
+  await expect(connect({ ...options, urls: urls.slice(1), deadlineMs: 8_000 })).rejects.toThrow(
+    'first restore point',
+  )
+  await release.stop('SIGKILL')
+  minio.fault = undefined
+  expect(await added).toBe(2)
 })

@@ -11,7 +11,7 @@ import { directoryGroup, type ShardMap } from '@synod/actors'
 import type { RestoredTimeline } from '../config/history.ts'
 import { type BackupFrame, type Begin, type DeltaBase, encodeFrame } from './format.ts'
 import { restoredVersion, type StagedBackup } from './restore.ts'
-import { inheritedSegments } from './scheduled/schedule.ts'
+import { inheritedSegments, maxDeltaDepth } from './scheduled/schedule.ts'
 import { isScheduledName } from './segments.ts'
 import { nextSecond } from './time-format.ts'
 import { versionFloor } from './timeline.ts'
@@ -29,7 +29,6 @@ export type DeltaFactory = (timeline: RestoredTimeline) => Delta | undefined
 
 /** A parent delta with less log is copied instead of referenced, so short-lived processes do not lengthen the chain. */
 const maxCopiedBytes = 64 << 10
-const maxDepth = 16
 
 /** Observes the frames of the restored backup, without those of its base. */
 export class DeltaBuilder {
@@ -75,7 +74,7 @@ export class DeltaBuilder {
       chainSegments: this.#segments + inheritedSegments(header.base),
       dataBytes: groups.reduce((sum, { path }) => sum + statSync(path).size, 0),
     }
-    if (base.depth > maxDepth) return undefined
+    if (base.depth > maxDeltaDepth) return undefined
     // `countFrom` uses one slot.
     const slots = Object.fromEntries(groups.map(({ config, position }) => [config.group, position.slot + 1]))
     const { highestVersion, begin, enabledTokens } = staged

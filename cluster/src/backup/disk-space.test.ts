@@ -71,3 +71,8 @@ test.each([
     if (limit >= 0) expect(isChainLong(backup, limit)).toBe(false)
   },
 )
+
+test('[BU139] a full backup is due long before a chain is too deep for another delta', () => {
+  const base = { name: 'base', segments: 1, fullBackupMs: 0, dataBytes: 1e10 }
+  expect([7, 8].map(depth => isChainLong({ bytes: 100, base: { ...base, depth } }, 0))).toEqual([false, true])
+})

@@ -60,15 +60,20 @@ test('[TK8] backups and salvages keep disabled tokens, and omit signing keys and
 
 test.each([
   { listed: 6, isComplete: false, names: ['kept', 'disabled'] },
-  { listed: 4, isComplete: false, names: ['kept', 'revoked', 'disabled'] },
-  { listed: undefined, isComplete: true, names: ['kept', 'revoked', 'disabled'] },
+  { listed: 4, isComplete: false, names: ['kept', 'revoked', 'disabled', 'revoked while disabled'] },
+  { listed: undefined, isComplete: true, names: ['kept', 'revoked', 'disabled', 'revoked while disabled'] },
   { listed: undefined, isComplete: false, names: undefined },
 ])(
   '[TK16] version 5 of the tokens and a head with version $listed (complete: $isComplete) keep $names',
   given => {
-    const tokens = ['kept', 'revoked', 'disabled'].map(name => ({ name, hash: name, createdMs: 1 }))
+    const tokens = ['kept', 'revoked', 'disabled', 'revoked while disabled'].map(name => ({
+      name,
+      hash: name,
+      createdMs: 1,
+    }))
     const listed =
-      given.listed && listedTokens({ version: given.listed, tokens: tokens.slice(0, 1) } as never)
+      given.listed &&
+      listedTokens({ version: given.listed, tokens: [tokens[0]], disabled: [tokens[2]] } as never)
     const saved = { tokens: { version: 5, tokens, enabled: ['kept', 'revoked'] } }
     const kept = withoutRevoked(saved as never, { tokens: listed, isComplete: given.isComplete } as never)
     expect(kept?.tokens?.tokens.map(({ name }) => name)).toEqual(given.names)

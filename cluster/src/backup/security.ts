@@ -41,7 +41,13 @@ function fingerprintOf({ hash, createdMs }: DisabledToken): string {
 }
 
 export function listedTokens(table: TokenTable | undefined): Head['tokens'] {
-  return table && { version: table.version, enabled: table.tokens.map(fingerprintOf) }
+  return (
+    table && {
+      version: table.version,
+      enabled: table.tokens.map(fingerprintOf),
+      disabled: (table.disabled ?? []).map(fingerprintOf),
+    }
+  )
 }
 
 /**
@@ -53,9 +59,8 @@ export function withoutRevoked(begin: Begin, { tokens: listed, isComplete }: Hea
   if (listed === undefined) return isComplete ? begin : undefined
   // A segment that the head does not name yet can have a later table.
   if (saved === undefined || saved.version > listed.version) return begin
-  const tokens = saved.tokens.filter(
-    token => !saved.enabled?.includes(token.name) || listed.enabled.includes(fingerprintOf(token)),
-  )
+  const remaining = [...listed.enabled, ...(listed.disabled ?? [])]
+  const tokens = saved.tokens.filter(token => remaining.includes(fingerprintOf(token)))
   const enabled = saved.enabled?.filter(name => tokens.some(token => token.name === name))
   return { ...begin, tokens: { ...saved, tokens, ...(enabled && { enabled }) } }
 }

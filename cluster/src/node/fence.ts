@@ -19,7 +19,7 @@ interface Condition {
 
 /** What the paths of clients use. Those that have a deadline wait for a renewal before they reject a request. */
 export type FenceView = Pick<Fence, 'reason' | 'lastingReason'> &
-  Partial<Pick<Fence, 'isRenewing' | 'whenRenewed' | 'whenCurrent'>>
+  Partial<Pick<Fence, 'isRenewing' | 'whenRenewed' | 'reversibleReason' | 'whenCurrent'>>
 
 const renewalPollMs = 10
 
@@ -30,7 +30,9 @@ export class Fence {
   isRenewing: () => boolean = () => false
   /** Returns a reason once only a restart of the process can end the closure. */
   restartReason: FenceCondition = () => undefined
-  /** [CN34] Waits briefly for the first restore point of a takeover, after which the previous process cannot resume. */
+  /** [CN34, TK16] Returns a reason until the first restore point of a takeover keeps the previous process from resuming. */
+  reversibleReason: FenceCondition = () => undefined
+  /** Waits briefly for that restore point, which saves the caller a retry. */
   whenCurrent: () => Promise<void> = async () => undefined
   /** [TK16] Resolves to whether no replacement of this process can enable a token that it has revoked so far. */
   recordRevocations: (timeoutMs: number) => Promise<boolean> = async () => true

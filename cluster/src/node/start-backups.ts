@@ -248,8 +248,8 @@ function attachWriter(
     () => prefix.claim.state !== 'stale',
   )
   fence.isRenewing = () => writer.isRenewing
-  // A full backup can take minutes, which clients must not wait for.
-  if (records.data.delta !== undefined) fence.whenCurrent = () => writer.whenCurrent()
+  fence.reversibleReason = () => writer.reversibleReason
+  fence.whenCurrent = () => writer.whenCurrent()
   fence.recordRevocations = timeoutMs => writer.recordRevocations(timeoutMs)
   fence.restartReason = () => writer.endReason
   running.whenReady

@@ -112,6 +112,9 @@ export class ClientService {
     const rejection = this.#rejectionIfFenced()
     if (rejection !== undefined) return rejection
     if (request.type === 'app.hello') {
+      // A client that has moved here could not return to a predecessor that resumes.
+      const detail = this.#ports.fence?.reversibleReason?.()
+      if (detail !== undefined) return { type: 'failed', status: 'unavailable', detail }
       const canWrite = token === undefined || hasPermission(token, 'write', keyspace)
       this.#hasHadWriters ||= canWrite
       return { ...memberInfo(this.#ports, canWrite), ...(this.#expectsHandover && { expectsHandover: true }) }

@@ -126,6 +126,10 @@ export class ActiveWriter implements HeadPorts {
     return takeover?.isSeamless === true && state === 'hold' && head.timeline !== timeline
   }
 
+  get reversibleReason(): string | undefined {
+    return this.#isReversible ? 'this process has not stored its first restore point yet' : undefined
+  }
+
   /** [CN34] The scheduler would take two ticks to store the first point. */
   async whenCurrent(): Promise<void> {
     const untilMs = monotonicMs() + firstPointWaitMs

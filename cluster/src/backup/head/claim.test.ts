@@ -328,6 +328,26 @@ test('[HD29, HD30] one failure delays neither a later release, nor a restart wit
   expect(survivor.claim.head.backoff).toBeUndefined()
 })
 
+test('[HD30] the backoff ends when the writer that it protects stops', async () => {
+  const settings = { leaseMs: 10_000, handover: true }
+  const survivor = await running({}, settings)
+  for (let failures = 0; failures < 2; failures++) {
+    await start({}, emptyRecord, settings).step()
+    await survivor.step()
+    await survivor.claim.release(true)
+    await msUntilClaim(survivor)
+  }
+  expect(survivor.claim.head.backoff).toEqual({ failures: 2, isActive: true })
+  await survivor.claim.release(true)
+  const corrected = start({}, emptyRecord, settings)
+  await corrected.step()
+  corrected.restore()
+  await corrected.publish(2)
+  const next = start({}, emptyRecord, settings)
+  await next.step()
+  expect([next.claim.awaitsHandover, next.claim.head.backoff?.failures]).toEqual([true, 2])
+})
+
 test('[TK16] the head lists the tokens of the current timeline, through a successor that stores nothing', async () => {
   const settings = { leaseMs: 9_000 }
   let tokens = { version: 1, enabled: ['kept', 'revoked'] }

@@ -155,6 +155,15 @@ export class Claim {
     return settings.handover === true && data().isEmpty && defersHandover(this.head, this.hasYielded)
   }
 
+  /** [HD30] Whether this process can ask for a handover only when the takeover by another has ended. */
+  get awaitsOtherTakeover(): boolean {
+    const { settings, data } = this.#ports
+    const { writer, successor } = this.head
+    if (settings.handover !== true || !data().isEmpty || !writer?.allowsHandover) return false
+    // A writer has no timeline while it restores.
+    return successor === undefined ? writer.timeline === undefined : !this.awaitsHandover
+  }
+
   get renewalMs(): number {
     return renewalIntervalMs(this.#ports.settings)
   }

@@ -171,6 +171,8 @@ export function withRelease(head: Head, isComplete: boolean): Head {
     writer: head.successor,
     successor: undefined,
     survivor: undefined,
+    // The backoff has protected the writer that now leaves. The count remains, in case the next takeover fails too.
+    backoff: head.backoff && { ...head.backoff, isActive: false },
     renewed: head.number + 1,
     isComplete,
   })

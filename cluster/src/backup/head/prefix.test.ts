@@ -3,7 +3,7 @@ import { startS3Server } from '../storage/s3-server.fixture.ts'
 import { emptyRecord } from './folder-record.ts'
 import { BackupPrefix } from './prefix.ts'
 
-test('[HD15] a successor warns, and then withdraws its request, if the writer never hands over', async () => {
+async function requestedHandover() {
   await startS3Server()
   const clock = vi.spyOn(performance, 'now').mockReturnValue(0)
   onTestFinished(() => clock.mockRestore())
@@ -20,6 +20,28 @@ test('[HD15] a successor warns, and then withdraws its request, if the writer ne
   const writer = await start('first')
   const successor = await start()
   expect(successor.claim.awaitsHandover).toBe(true)
+  return { clock, log, start, writer, successor }
+}
+
+test.each(['drains', 'restores'])(
+  '[HD30] a start waits for 15 minutes while an earlier handover %s',
+  async phase => {
+    const { clock, start, writer, successor } = await requestedHandover()
+    if (phase === 'restores') {
+      await writer.step()
+      await writer.claim.release(true)
+    }
+    const waiting = (await start()).waitForWriter(() => {
+      clock.mockReturnValue(performance.now() + 5 * 60_000)
+      void (phase === 'restores' ? successor : writer).step()
+      return true
+    })
+    await expect(waiting).rejects.toThrow('has not completed the handover within 15 minutes')
+  },
+)
+
+test('[HD15] a successor warns, and then withdraws its request, if the writer never hands over', async () => {
+  const { clock, log, writer, successor } = await requestedHandover()
   const waiting = successor.waitForWriter(() => {
     clock.mockReturnValue(performance.now() + 15 * 60_000)
     void writer.step()

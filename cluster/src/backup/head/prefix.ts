@@ -156,7 +156,8 @@ export class BackupPrefix {
       if (monotonicMs() - startedMs < maxWaitMs) continue
       if (this.error !== undefined) throw new Failure(this.error)
       if (claim.state !== 'wait' || claim.head.renewed === renewed) continue
-      if (!claim.awaitsHandover && !claim.defersHandover) throw this.activeWriterError()
+      if (!claim.awaitsHandover && !claim.defersHandover && !claim.awaitsOtherTakeover)
+        throw this.activeWriterError()
       const delay = `the process that writes ${this.url} has not completed the handover`
       if (!hasWarned)
         this.options.log('warn', `${delay} yet; this start waits up to ${maxHandoverMinutes} minutes`, {})

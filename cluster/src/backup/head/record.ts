@@ -51,8 +51,14 @@ export const headSchema = z.object({
   isLeased: z.boolean().optional(),
   /** The `proofs` of the writer of the point, whose ID is in `mark`. */
   proofs: z.array(z.string()).readonly().optional(),
-  /** The token table of the current timeline, with the fingerprints of its enabled tokens (TK16). Release 0.6.0 drops it. */
-  tokens: z.object({ version: z.number(), enabled: z.array(z.string()).readonly() }).optional(),
+  /** The token table of the current timeline, with the fingerprints of its tokens (TK16). Release 0.6.0 drops it. */
+  tokens: z
+    .object({
+      version: z.number(),
+      enabled: z.array(z.string()).readonly(),
+      disabled: z.array(z.string()).readonly().optional(),
+    })
+    .optional(),
   /** Absent after a release. */
   writer: writerSchema.optional(),
   /** The number of the last record that showed progress of the writer. */

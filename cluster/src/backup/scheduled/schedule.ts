@@ -146,6 +146,7 @@ export function logLimits(
 
 /** Bounds the listing of a backup's segments, and the requests of a restore. */
 export const maxSegments = 50_000
+export const maxDeltaDepth = 16
 
 export function inheritedSegments(base: DeltaBase | undefined): number {
   return base?.chainSegments ?? base?.segments ?? 0
@@ -158,6 +159,8 @@ export function inheritedSegments(base: DeltaBase | undefined): number {
 export function isChainLong({ base, bytes }: Pick<BackupFile, 'base' | 'bytes'>, segments: number): boolean {
   const limit = (min: number, bytesPerSegment: number): number =>
     Math.min(maxSegments, Math.max(min, (base?.dataBytes ?? bytes) / bytesPerSegment))
+  // A later takeover could otherwise store no delta, and its clients would wait for a full backup (CN34).
+  if ((base?.depth ?? 0) >= maxDeltaDepth / 2) return true
   const inherited = inheritedSegments(base)
   return inherited > limit(16, 1 << 20) || inherited + segments > limit(2_500, 64 << 10)
 }

@@ -32,9 +32,14 @@ export interface TokenPorts {
   readonly level: VersionView
   readonly tokens: Pick<TokenService, 'local' | 'publish'>
   /** Set if a successor may keep the tokens of this node's last restore point enabled (TK16). */
-  readonly tokenFence?:
-    | { readonly reason: string | undefined; recordRevocations(timeoutMs: number): Promise<boolean> }
-    | undefined
+  readonly tokenFence?: TokenFence | undefined
+}
+
+interface TokenFence {
+  readonly reason: string | undefined
+  reversibleReason(): string | undefined
+  whenCurrent(): Promise<void>
+  recordRevocations(timeoutMs: number): Promise<boolean>
 }
 
 export const maxTokens = 256
@@ -181,19 +186,20 @@ export async function createToken(
 export async function revokeToken(name: string, ports: TokenPorts): Promise<Propagation> {
   const deadlineMs = performance.now() + changeTimeoutMs
   let target: DisabledToken | undefined
+  let all: readonly DisabledToken[] = []
   // The token may be enabled, or registered again, between two attempts.
   const isOther = ({ hash, createdMs }: DisabledToken): boolean =>
     hash !== target?.hash || createdMs !== target.createdMs
   const propagation = await changeTokens(ports, deadlineMs, current => {
-    const all = allTokens(current)
+    all = allTokens(current)
     target ??= all.find(token => token.name === name)
-    if (target === undefined)
-      throw new HttpProblem(describeUnknownName(name, all, 'revoke'), 404, 'not-found')
     if (all.every(isOther)) return undefined
     return { tokens: current.tokens.filter(isOther), disabled: current.disabled.filter(isOther) }
   })
   if ((await ports.tokenFence?.recordRevocations(Math.max(0, deadlineMs - performance.now()))) === false)
     throw unconfirmed('it is not recorded in the backup bucket yet')
+  // An unconfirmed revocation may have removed the token, so its absence is reported only once the bucket has recorded that.
+  if (target === undefined) throw new HttpProblem(describeUnknownName(name, all, 'revoke'), 404, 'not-found')
   return propagation
 }
 
@@ -282,7 +288,8 @@ async function changeTokens(
 /** The last restore point follows the closure of the fence, so it has every table that was published before. */
 async function acknowledge(table: TokenTable, { tokens, tokenFence }: TokenPorts): Promise<Propagation> {
   const pendingNodes = await tokens.publish(table)
-  const reason = tokenFence?.reason
+  await tokenFence?.whenCurrent()
+  const reason = tokenFence?.reason ?? tokenFence?.reversibleReason()
   if (reason !== undefined) throw unconfirmed(reason)
   return { pendingNodes }
 }
