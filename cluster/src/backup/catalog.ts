@@ -130,6 +130,9 @@ export async function findWith(
     const heads = await headsBeside(reader, path, entries).catch((error: unknown) =>
       isContentError(error) ? new Map<string, Head>() : Promise.reject(error),
     )
+    // A new point replaces the idle time in the head, so a listing from before that point would end too early.
+    if ([...heads.values()].some(head => isAheadOf(entries, head)))
+      entries = await entriesIn(reader, path, true)
     entries = withIdleTimes(entries, heads)
   }
   if (timeline === latestTimeline || (timeline === undefined && atMs === undefined)) {
@@ -396,6 +399,12 @@ async function headsBeside(
   return entries.some(({ file }) => file !== path && isScheduledName(file))
     ? headsIn(reader.storage, path)
     : new Map()
+}
+
+function isAheadOf(entries: readonly Entry[], { point }: Head): boolean {
+  if (point === undefined) return false
+  const entry = entries.find(({ file }) => basename(file) === point.file)
+  return entry === undefined || (entry.extent?.segments ?? 0) < point.segments
 }
 
 /** [BU105] The head records how long the current backup has been idle, and the timeline that replaces it takes over that record. */

@@ -72,7 +72,7 @@ async function startWriter(given: { momentsMs: number; leaseMs?: number }, store
     }
   }
   await idle(30_000)
-  return { server, scheduler, wallMs, idle, requestsOf }
+  return { server, scheduler, writer, wallMs, idle, requestsOf }
 }
 
 test.each([
@@ -104,4 +104,23 @@ test('[BU105] twelve idle hours add no request to a restore, and each of their t
   const { atMs } = await findRestorePoint(folder, wallMs() - minuteMs)
   expect(atMs).toBeLessThan(wallMs() - 12 * 60 * minuteMs)
   await expect(findRestorePoint(folder, wallMs() + minuteMs)).rejects.toThrow('has no restore point at')
+})
+
+test('[BU105] an idle time can be restored if the writer stores a point between the listing and the read of the head', async () => {
+  const { server, writer, wallMs, idle } = await startWriter({ momentsMs: 1_000 })
+  const idleMs = wallMs() - 15_000
+  const objectsBefore = new Map(server.objects)
+  writer.confirmIdle = () => false
+  await idle(10_000)
+  const objectsAfter = new Map(server.objects)
+  const serve = (objects: Map<string, Buffer>) => {
+    server.objects.clear()
+    for (const [key, body] of objects) server.objects.set(key, body)
+  }
+  serve(objectsBefore)
+  server.intercept = ({ query }) => {
+    if (query.get('prefix')?.includes('-head/')) serve(objectsAfter)
+    return undefined
+  }
+  expect((await findRestorePoint(folder, idleMs)).atMs).toBeLessThan(idleMs)
 })
