@@ -232,3 +232,22 @@ test('[CN34] a client returns to a predecessor whose successor has stored no res
   minio.fault = undefined
   expect(await added).toBe(2)
 })
+
+test('[CN34] clients do not wait for the full backup of a successor that can store no delta', async () => {
+  const { platform, port, urls, start, tokens } = await deployment()
+  await start(0)
+  const { token } = await tokens(0, 'PUT', '/web')
+  await platform.whenStored()
+  // Any public key will do, because nothing is decrypted.
+  const recipients = 'age19ch4hw945svu708tkd4um0q5y6mnmr8gdahp0gnhhtx9ks4dpdvq3ce05p'
+  minio.fault = ({ method, url }) => (method !== 'GET' && url?.includes('.synod.age') ? 'hang' : undefined)
+  onTestFinished(() => {
+    minio.fault = undefined
+  })
+  const backup = { leaseMs: 10_000, handover: true, encryption: { recipients } }
+  await platform.write(platform.launch({ secret, backup }, port + 1))
+  const client = await connect({ urls: urls.slice(1), token, actors: [Counter], deadlineMs: 60_000 })
+  onTestFinished(() => client.close())
+  expect(await client.get(Counter, 'a').add()).toBe(1)
+  expect(await tokens(1, 'PUT', '/late')).toMatchObject({ status: 504 })
+})

@@ -19,7 +19,7 @@ interface Condition {
 
 /** What the paths of clients use. Those that have a deadline wait for a renewal before they reject a request. */
 export type FenceView = Pick<Fence, 'reason' | 'lastingReason'> &
-  Partial<Pick<Fence, 'isRenewing' | 'whenRenewed' | 'reversibleReason' | 'whenCurrent'>>
+  Partial<Pick<Fence, 'isRenewing' | 'whenRenewed' | 'handshakeReason' | 'whenCurrent'>>
 
 const renewalPollMs = 10
 
@@ -30,8 +30,10 @@ export class Fence {
   isRenewing: () => boolean = () => false
   /** Returns a reason once only a restart of the process can end the closure. */
   restartReason: FenceCondition = () => undefined
-  /** [CN34, TK16] Returns a reason until the first restore point of a takeover keeps the previous process from resuming. */
+  /** [TK16] Returns a reason until the first restore point of a takeover keeps the previous process from resuming. */
   reversibleReason: FenceCondition = () => undefined
+  /** [CN34] The same, but only if that restore point is a delta. */
+  handshakeReason: FenceCondition = () => undefined
   /** Waits briefly for that restore point, which saves the caller a retry. */
   whenCurrent: () => Promise<void> = async () => undefined
   /** [TK16] Resolves to whether no replacement of this process can enable a token that it has revoked so far. */

@@ -249,6 +249,8 @@ function attachWriter(
   )
   fence.isRenewing = () => writer.isRenewing
   fence.reversibleReason = () => writer.reversibleReason
+  // A full backup can take minutes, which the clients of a healthy release must not wait for.
+  if (records.data.delta !== undefined) fence.handshakeReason = fence.reversibleReason
   fence.whenCurrent = () => writer.whenCurrent()
   fence.recordRevocations = timeoutMs => writer.recordRevocations(timeoutMs)
   fence.restartReason = () => writer.endReason

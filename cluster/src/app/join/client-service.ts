@@ -113,7 +113,7 @@ export class ClientService {
     if (rejection !== undefined) return rejection
     if (request.type === 'app.hello') {
       // A client that has moved here could not return to a predecessor that resumes.
-      const detail = this.#ports.fence?.reversibleReason?.()
+      const detail = this.#ports.fence?.handshakeReason?.()
       if (detail !== undefined) return { type: 'failed', status: 'unavailable', detail }
       const canWrite = token === undefined || hasPermission(token, 'write', keyspace)
       this.#hasHadWriters ||= canWrite

@@ -159,7 +159,7 @@ export function inheritedSegments(base: DeltaBase | undefined): number {
 export function isChainLong({ base, bytes }: Pick<BackupFile, 'base' | 'bytes'>, segments: number): boolean {
   const limit = (min: number, bytesPerSegment: number): number =>
     Math.min(maxSegments, Math.max(min, (base?.dataBytes ?? bytes) / bytesPerSegment))
-  // A later takeover could otherwise store no delta, and its clients would wait for a full backup (CN34).
+  // A later takeover could otherwise store no delta, and would stay reversible until its full backup is stored (CN34).
   if ((base?.depth ?? 0) >= maxDeltaDepth / 2) return true
   const inherited = inheritedSegments(base)
   return inherited > limit(16, 1 << 20) || inherited + segments > limit(2_500, 64 << 10)
