@@ -19,6 +19,7 @@ test('a trace is a line for each span, on one time axis', () => {
         replicate slot 7  n1           ███████████████████████████            6.1 ms
           fsync on n1     n1             ░░░░░░░░░░░░░                        3.0 ms
           fsync on n2     n2                ██████████████████                4.0 ms
+        apply slot 7      n1                                      █           0.1 ms
     █ critical path   ░ background
     "
   `)

@@ -9,7 +9,7 @@ export const sagaLimits = {
   /** [SG8] A step may lose its worker this often in a row without any consequence. */
   freeCrashes: 2,
   maxCrashes: 6,
-  /** [SG14] */
+  /** [SG14] An `onFailure` that crashes its worker must not do so for ever. */
   maxReports: 4,
   /** [SG7] Each abandoned attempt may hold a connection. */
   maxAbandoned: 8,
