@@ -320,7 +320,7 @@ export class Connection {
     })
   }
 
-  /** Sends the queued requests now. */
+  /** Sends the queued requests now. @internal */
   flush(): void {
     const socket = this.#socket
     if (socket?.readyState !== WebSocket.OPEN || socket.bufferedAmount > frameBytes) return

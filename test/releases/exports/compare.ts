@@ -40,6 +40,8 @@ export function brokenImplementations(released: Exports, current: Exports): Reco
   const comparer = new ImplementationComparer(supported)
   const changes: Record<string, string> = {}
   for (const [name, old] of supported) {
+    // The manual has promised since their first release that these types may gain members.
+    if (name.startsWith('synod/strict ')) continue
     const { type, value } = current.get(name) ?? {}
     const found =
       (old.type && type && comparer.compare(old.type, type, 'input')) ??
