@@ -96,7 +96,7 @@ test('[IC4] [IC5] SIGSTOP of a majority is reported with its cause, failures and
   await expect(page.getByText(/^Showing \d/)).toBeVisible()
   await page.goBack()
   await page.getByRole('link', { name: 'Open failed requests' }).click()
-  await expect(page.getByText(/^3 requests;/)).toBeVisible()
+  await expect(page.getByText('3 requests', { exact: true })).toBeVisible()
   await page.goBack()
   await fact(page, 'Example traces').getByRole('link').first().click()
   await expect(
