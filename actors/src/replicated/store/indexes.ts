@@ -27,6 +27,8 @@ export interface IndexDefinition<Row = unknown> {
   readonly pure: boolean
   /** The results do not depend on the row's value, so updates are skipped. */
   readonly byName?: boolean
+  /** With `byName`: the one property of a value on which the results depend. An update that changes it is not skipped. */
+  kindOf?(row: Row): unknown
   /** While it is true, the index is not built, because its functions lack an input. */
   mustWait?(): boolean
   /** Selects rows by name. Unless the index is pure, it must be the same for all fingerprints. */
@@ -183,7 +185,8 @@ function onRowChange(name: string, before: unknown, after: unknown, store: Store
 
 function update(store: StoreData, index: Index, name: string, before: unknown, after: unknown): void {
   const { definition, backfill } = index
-  if (definition.byName && before !== undefined && after !== undefined) return
+  const isUpdate = before !== undefined && after !== undefined
+  if (definition.byName && isUpdate && definition.kindOf?.(before) === definition.kindOf?.(after)) return
   if (definition.covers?.(name) === false) return
   if (!definition.pure) {
     reindex(store, index, name, after, before === undefined ? undefined : storedPosition(store, index, name))

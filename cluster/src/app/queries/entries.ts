@@ -8,7 +8,7 @@ import { loadDefaults } from '../calls/version-record.ts'
 import type { BarrierTarget } from '../groups/pages.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
-import { migratedState, type Row } from '../model/actors/row.ts'
+import { holdsActor, migratedState, type Row } from '../model/actors/row.ts'
 import { collectionsOf, inlineEntries } from '../model/collections/fields.ts'
 import {
   collectionLimits,
@@ -109,7 +109,8 @@ export async function readStoredEntries(
   let incompleteGeneration: string | undefined
   for (;;) {
     const [found] = await store.readRows([own], caller)
-    const row = found?.version ? (found.value as unknown as Row) : undefined
+    const value = found?.version ? (found.value as unknown as Row) : undefined
+    const row = holdsActor(value) ? value : undefined
     const inline = inlineOf(row)
     const stored = headIn(row?.collections, field)
     const head = stored ?? { generation: inlineGeneration, length: inline.length, packed: inline.length }

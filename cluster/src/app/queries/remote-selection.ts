@@ -78,9 +78,11 @@ async function seekAll(
     const response = await reader.seek({ ...selection.nextSeek(maxBytes), index })
     const { items, more, isOrdered, mismatch, skipped } = response
     if (!isOrdered) return mismatch ?? 'old_release'
+    // The placeholders from a member of 0.6.0 are no sign that it has another index.
+    const actors = items.filter(({ kept }) => kept?.isPlaceholder !== true)
     // Without `exact`, a row whose value is unknown has no position, so only evaluated positions match.
-    const isVerified = hasPositions({ ...query, interval: { ...query.interval, exact: undefined } }, items)
-    if (!isVerified && !hasPositions(query, items)) return 'values_differ'
+    const isVerified = hasPositions({ ...query, interval: { ...query.interval, exact: undefined } }, actors)
+    if (!isVerified && !hasPositions(query, actors)) return 'values_differ'
     if (typeof skipped === 'number' && !isUnchanged(query))
       return seekAll(reader, { ...page, skip: undefined }, maxBytes)
     selection.addPage({

@@ -1,7 +1,7 @@
 /** The first results of a query in one group. Rows may arrive in any order and repeatedly; the last version counts. */
 import { sizeOf } from '@synod/actors'
 import { assert, type Json } from '@synod/runtime/protocol'
-import type { Change } from '../model/actors/row.ts'
+import { type Change, holdsActor } from '../model/actors/row.ts'
 import { requirePositions } from '../model/indexes/index-values.ts'
 import type { Listed, Unreadable } from '../model/reads.ts'
 import {
@@ -176,7 +176,7 @@ export class Selection {
     let covered = this.#covered
     for (const change of changes) {
       this.#remove(change.row)
-      const positions = change.kept === undefined ? [] : positionsOf(this.#query, change)
+      const positions = holdsActor(change.kept) ? positionsOf(this.#query, change) : []
       if (positions === null) this.#addUnknown(change)
       for (const position of positions ?? []) {
         if (!contains(covered, position)) continue
@@ -281,6 +281,8 @@ export class Selection {
     evaluated?: Map<string, readonly string[]>,
   ): Item['result'] | undefined {
     const { actor, index, interval } = this.#query
+    // A list with a prefix reads rows instead of an index, and a member of 0.6.0 has entries for placeholders.
+    if (change.kept?.isPlaceholder === true) return undefined
     try {
       if (index === undefined || isVerified) return listed(actor, change)
       const positions = evaluated?.get(change.row) ?? requirePositions(actor, index, change)

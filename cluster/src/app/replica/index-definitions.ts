@@ -3,7 +3,7 @@
 import type { IndexDefinition } from '@synod/actors'
 import type { Actor } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
-import { isDerived } from '../model/actors/row.ts'
+import { holdsActor, isDerived } from '../model/actors/row.ts'
 import { onceType } from '../model/idempotency/records.ts'
 import { storedFingerprint } from '../model/index-identity/identity.ts'
 import { afterElements } from '../model/indexes/encoding.ts'
@@ -15,17 +15,23 @@ import { systemIndexes } from './system-indexes.ts'
 /** Its positions are `<type>/<key>`, and it has a counter for each type. */
 export const keyIndex = rowIndex({
   name: 'keys',
-  version: 1,
+  version: 2,
   byName: true,
-  position(row) {
+  kindOf: holdsActor,
+  position(row, kept) {
     const actor = listedActor(row)
-    return actor && `${actor.type}/${actor.key}`
+    return actor && (holdsActor(kept) ? `${actor.type}/` : placeholderPrefix(actor.type)) + actor.key
   },
-  tally(row) {
-    const actor = listedActor(row)
+  tally(row, kept) {
+    const actor = holdsActor(kept) ? listedActor(row) : undefined
     return actor && [[actor.type, 1]]
   },
 })
+
+/** [OQ51] Precedes the keys of a type's placeholders in the index of keys. No listed type has this character. */
+export function placeholderPrefix(type: string): string {
+  return `#${type}/`
+}
 
 /** Counters, collection entries and idempotency records are never listed by type. */
 function listedActor(row: string): ReturnType<typeof actorIn> {

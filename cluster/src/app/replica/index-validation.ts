@@ -7,7 +7,7 @@ import { rowKey } from '../model/actors/keys.ts'
 import { firstKeys, keysUnder, randomKey } from '../model/indexes/key-ranges.ts'
 import { namePrefix } from '../model/indexes/row-index.ts'
 import type { ChangeFeed } from './change-feed.ts'
-import { unknownPrefix } from './index-definitions.ts'
+import { placeholderPrefix, unknownPrefix } from './index-definitions.ts'
 
 /** A type with more than `actors` is only sampled. */
 export const validationLimits = {
@@ -21,7 +21,7 @@ export class IndexValidation {
   readonly #feed: ChangeFeed
   readonly #type: string
   readonly #isReproducible: boolean
-  #phase: 'unknown' | 'all' | 'sample' | 'done' = 'unknown'
+  #phase: 'placeholders' | 'unknown' | 'all' | 'sample' | 'done' = 'placeholders'
   /** The next key of this phase. */
   #from = ''
   #checked = 0
@@ -46,6 +46,12 @@ export class IndexValidation {
     const { repair } = index
     const isLarge = keys.count(this.#type) > validationLimits.actors
     if (repair.mustWait || (isLarge && !index.isReady)) return false
+    if (this.#phase === 'placeholders') {
+      // [OQ51] 0.6.0 gave them entries. Removing those is no sign that the function has changed.
+      if (this.#refresh(index, keysUnder(keys, placeholderPrefix(this.#type), { from: this.#from })))
+        return true
+      this.#begin('unknown')
+    }
     if (this.#phase === 'unknown') {
       // Queries report these actors, so a change is no sign that results are missing.
       const hasMore = isLarge && this.#refresh(index, keysUnder(index, unknownPrefix, { from: this.#from }))
@@ -56,10 +62,7 @@ export class IndexValidation {
         this.#phase = 'done'
         return true
       }
-      this.#phase = isLarge ? 'sample' : 'all'
-      this.#from = ''
-      this.#checked = 0
-      this.#differs = false
+      this.#begin(isLarge ? 'sample' : 'all')
     }
     const prefix = `${this.#type}/`
     if (this.#phase === 'all' && !isLarge) {
@@ -74,6 +77,13 @@ export class IndexValidation {
     }
     this.#phase = 'done'
     return true
+  }
+
+  #begin(phase: 'unknown' | 'all' | 'sample'): void {
+    this.#phase = phase
+    this.#from = ''
+    this.#checked = 0
+    this.#differs = false
   }
 
   /** Refreshes as many actors as fit in a step. Returns whether more remain. */

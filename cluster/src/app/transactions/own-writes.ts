@@ -3,7 +3,7 @@ import type { Operation } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import type { Found } from '../../client/optimistic-retry.ts'
 import type { Draft } from '../model/actors/draft.ts'
-import type { Change, Row } from '../model/actors/row.ts'
+import { type Change, holdsActor, type Row } from '../model/actors/row.ts'
 import { positionsIn } from '../model/indexes/index-values.ts'
 import type { Query } from '../queries/query.ts'
 import { contains } from '../replica/seek.ts'
@@ -58,7 +58,11 @@ export class OwnWrites {
       if (draft.actor.type !== actor.type || write?.key !== draft.rowKey) continue
       const [row, kept] = [draft.rowKey, write.op === 'put' ? (write.value as unknown as Row) : undefined]
       const entriesOf = (stored: Row | undefined): readonly string[] | null =>
-        index === undefined ? (stored ? [draft.key] : []) : positionsIn(actor, index, { row, kept: stored })
+        index === undefined
+          ? holdsActor(stored)
+            ? [draft.key]
+            : []
+          : positionsIn(actor, index, { row, kept: stored })
       const both = entries.get(index) ?? [entriesOf(draft.storedRow), entriesOf(kept)]
       entries.set(index, both)
       const [removed = 0, added = 0] = both.map(own => own?.filter(entry => contains(interval, entry)).length)

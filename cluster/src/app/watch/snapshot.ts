@@ -4,7 +4,7 @@
  */
 
 import { maxSnapshotBytes, type RangeName, rangeOf, snapshotBytes, snapshotLimits } from '../groups/range.ts'
-import type { Change } from '../model/actors/row.ts'
+import { type Change, holdsActor } from '../model/actors/row.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
 import { mostKept } from '../replica/change-feed.ts'
 import {
@@ -60,6 +60,7 @@ export class Snapshot {
     this.#unread.delete(at)
     if (this.batchBytes === 0) return
     for (const change of rows) {
+      if (!holdsActor(change.kept) && !this.#isOne) continue
       this.#pending.set(keyOf(change.row), { change, changedBytes: 0 })
       this.#readBytes += snapshotBytes(change)
     }
@@ -89,7 +90,7 @@ export class Snapshot {
       const unread = this.#unread.get(this.#groupOf(change.row))
       if (unread !== undefined && key >= unread) continue
       this.#remove(key)
-      if (change.kept === undefined && key >= this.#nextKey && !this.#isOne) continue
+      if (!holdsActor(change.kept) && key >= this.#nextKey && !this.#isOne) continue
       const changedBytes = snapshotBytes(change)
       this.#pending.set(key, { change, changedBytes })
       this.#changedBytes += changedBytes

@@ -206,7 +206,7 @@ export class Subscription {
     const snapshot = new Snapshot(this.#name, this.#merge, this.#hasRows, nextKey)
     // With counters only the keys matter, and a deleted counter must not remove its actor from the snapshot.
     const toAbsorb = (change: Change): Change =>
-      this.#hasCounters ? { row: change.row, kept: change.kept ?? ({} as Row) } : change
+      this.#hasCounters ? { row: change.row, kept: {} as Row } : change
     this.#backlog.divert(({ changes }) => snapshot.absorb(changes.filter(this.#range.has).map(toAbsorb)))
     this.#snapshot = snapshot
     return snapshot

@@ -1,6 +1,6 @@
 /** The options and the updates of `watch`. */
 import type { Actor } from '../model/actors/definition.ts'
-import type { Change, StoredActor } from '../model/actors/row.ts'
+import { type Change, holdsActor, type StoredActor } from '../model/actors/row.ts'
 import type { Listed, Unreadable } from '../model/reads.ts'
 import { counterValues } from '../queries/read.ts'
 import { listed, unreadable } from '../queries/readable.ts'
@@ -86,7 +86,7 @@ export function contentsOf<State>(
       if (counters !== undefined)
         Object.assign(entry.state as object, counterValues(actor, entry.key, counters))
       actors.push(entry)
-      if (kept === undefined && Object.values(counters ?? {}).every(value => value === undefined))
+      if (!holdsActor(kept) && Object.values(counters ?? {}).every(value => value === undefined))
         deleted.push(entry.key)
     } catch (error) {
       if (isOne) throw error

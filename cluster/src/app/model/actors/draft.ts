@@ -34,6 +34,7 @@ import { keyspace, rowKey } from './keys.ts'
 import {
   captureState,
   firstState,
+  holdsActor,
   isPresent,
   migratedState,
   missingIn,
@@ -154,8 +155,10 @@ export class Draft {
   }
 
   #migrate(row: Row | undefined): Row | undefined {
+    // Its writer may have had another initial state, which would count as a change, and so store the actor again.
+    if (row?.isPlaceholder)
+      return { ...row, state: this.#initialState, form: this.actor.definition.version ?? 1 }
     if (row === undefined || isPresent(this.actor, row)) return row
-    if (row.isPlaceholder) return this.#placeholder(row.outbox)
     return migratedRow(this.actor, this.rowKey, row, this.#collections)
   }
 
@@ -207,7 +210,7 @@ export class Draft {
   get #mustObserve(): boolean {
     if (this.actor.definition.alwaysStore !== true || this.#mustStore) return false
     return (
-      !isStored(this.#row) || this.#migrated !== this.#stored.row || this.#counters?.areAllStored === false
+      !holdsActor(this.#row) || this.#migrated !== this.#stored.row || this.#counters?.areAllStored === false
     )
   }
 
@@ -265,7 +268,7 @@ export class Draft {
     const context: Context = {
       key: this.key,
       now: () => Math.floor(this.now().wallMs),
-      exists: () => isStored(row) || this.#counters?.isAnyStored(counters) === true,
+      exists: () => holdsActor(row) || this.#counters?.isAnyStored(counters) === true,
       timer(name, due) {
         if (!definesTimer(actor, name))
           throw usageError(`timer ${name} is not in the definition of ${actor.type}`)
@@ -307,7 +310,7 @@ export class Draft {
     const isWritten = alwaysStore && (isAssigned || [...counters.values()].some(one => one.isWritten))
     const needsRow =
       isWritten ||
-      (alwaysStore && isStored(this.#row)) ||
+      (alwaysStore && holdsActor(this.#row)) ||
       (heads ?? scheduled.timers ?? scheduled.dates) !== undefined ||
       !valuesEqual(state, this.#initialState)
     if (needsRow) this.#validate(state, isAssigned, options)
@@ -325,10 +328,10 @@ export class Draft {
     const schema = this.actor.definition.schema?.state
     if (schema === undefined) return
     const before = this.#row?.state ?? this.#initialState
-    if (isStored(this.#row) && !isAssigned && valuesEqual(state, before)) return
+    if (holdsActor(this.#row) && !isAssigned && valuesEqual(state, before)) return
     const [copy, what] = [copyValue(state), `the state of ${this.actor.type}`]
     if (isTimer) requireNoNewIssue(schema, copy, () => copyValue(before), what)
-    else if (isStored(this.#row)) requireRepair(schema, copy, () => copyValue(before), what)
+    else if (holdsActor(this.#row)) requireRepair(schema, copy, () => copyValue(before), what)
     else checked(schema, copy, what)
   }
 
@@ -413,10 +416,6 @@ export function migratedRow(
 
 function withHeads(row: Row, collections: Heads | undefined): Row {
   return collections === undefined ? row : { ...row, collections }
-}
-
-function isStored(row: Row | undefined): boolean {
-  return row !== undefined && row.isPlaceholder !== true
 }
 
 function sizeOfRow(row: Row | undefined): number {

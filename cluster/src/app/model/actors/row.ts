@@ -51,9 +51,14 @@ export function firstState(actor: Actor): {
   return { state: Object.fromEntries(fields.filter(([name]) => !counters.has(name))), counters }
 }
 
+/** [OQ50] False for a placeholder, which every read treats like a missing row. A raw write may have stored any value. */
+export function holdsActor(row: Row | undefined): boolean {
+  return row !== undefined && row?.isPlaceholder !== true
+}
+
 /** A copy of the state in the form of this version of the code, without counters. `key`: of the row. */
 export function stateOf(actor: Actor, key: string, row: Row | undefined): object {
-  return withLengths(actor, migratedState(actor, key, row), row?.collections)
+  return withLengths(actor, migratedState(actor, key, holdsActor(row) ? row : undefined), row?.collections)
 }
 
 /** Like `stateOf`, but a collection field is absent, or an array that has yet to be converted (CO6). */

@@ -2,7 +2,7 @@
 import { errorMessage, usageError } from '@synod/runtime/protocol'
 import type { Actor } from '../actors/definition.ts'
 import { actorIn } from '../actors/keys.ts'
-import { type Change, stateOf } from '../actors/row.ts'
+import { type Change, holdsActor, stateOf } from '../actors/row.ts'
 import { encode, exceededLimit, type IndexResult, invalidValue } from './encoding.ts'
 import { type DeclaredIndex, declaredIndex, takesKey } from './markers.ts'
 
@@ -71,7 +71,7 @@ export function hasValue(actor: Actor, name: string, change: Change, value: Inde
 /** The result of the function: undefined, a valid value or, for a multi-entry index, an array of valid values. */
 function evaluate(actor: Actor, name: string, index: DeclaredIndex, change: Change): unknown {
   const { row, kept } = change
-  if (kept === undefined) return undefined
+  if (!holdsActor(kept)) return undefined
   const state = stateOf(actor, row, kept)
   let result: unknown
   try {

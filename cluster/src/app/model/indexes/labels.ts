@@ -1,6 +1,7 @@
 /** [TQ3] The labels by which a write states which index entries it changes, and the bounds with which they are compared. */
 import { constraintId, entriesIn, hash32, type IndexLabels, transactionLimits } from '@synod/actors'
 import type { Actor } from '../actors/definition.ts'
+import { holdsActor } from '../actors/row.ts'
 import { identityOf } from '../index-identity/identity.ts'
 import { missingIn, type RowWrite } from './entry-changes.ts'
 import { uniqueIndexesOf } from './markers.ts'
@@ -25,8 +26,8 @@ export function indexIds(actor: Actor): ReadonlyMap<string, number> {
 
 /** For the write of a draft's row. An index is omitted if its entries are unknown or too many, which only adds conflicts. */
 export function labelsOf({ actor, key, row, storedRow, entryChanges }: RowWrite): IndexLabels {
-  const staysStored = row !== undefined && storedRow !== undefined
-  const labels: (number | string)[] = staysStored ? [keyIndex] : [keyIndex, truncated(key)]
+  const labels: (number | string)[] = [keyIndex]
+  if (holdsActor(row) !== holdsActor(storedRow)) labels.push(truncated(key))
   // [TX70] The group rejects a write without these, so they are never omitted.
   for (const name of uniqueIndexesOf(actor)) labels.push(constraintId(actor.type, name))
   let length = lengthOf(labels)

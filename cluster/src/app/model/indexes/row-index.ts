@@ -9,8 +9,9 @@ export interface RowIndex {
   readonly name: string
   /** Change it whenever a result changes. */
   readonly version: number | string
-  /** The results depend only on the key of the row. */
+  /** The results depend only on the key of the row, and on the result of `kindOf`. */
   readonly byName?: boolean
+  kindOf?(kept: Row): unknown
   /** Only rows with timers, saga requests or a journal have results. */
   readonly isForBackgroundWork?: boolean
   position?(row: string, kept: Row): string | undefined
@@ -25,6 +26,7 @@ export function rowIndex({
   name,
   version,
   byName = false,
+  kindOf,
   isForBackgroundWork = false,
   position,
   tally,
@@ -36,6 +38,7 @@ export function rowIndex({
     fingerprint: String(version),
     pure: true,
     byName,
+    ...(kindOf && { kindOf: ({ value }) => kindOf(value) }),
     ...(isForBackgroundWork && { mayInclude: hasBackgroundWork }),
     covers: item => item.startsWith(namePrefix),
     position: (item, { value }) => position?.(item.slice(namePrefix.length), value),
