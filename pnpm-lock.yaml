@@ -32,6 +32,9 @@ importers:
       hono:
         specifier: ^4.13.19
         version: 4.13.19
+      jiti:
+        specifier: ^2.7.0
+        version: 2.7.0
       msgpackr:
         specifier: ^2.1.3
         version: 2.1.3
@@ -151,9 +154,15 @@ importers:
       fastest-levenshtein:
         specifier: 1.0.16
         version: 1.0.16
+      get-tsconfig:
+        specifier: 4.14.3
+        version: 4.14.3
       hono:
         specifier: 4.13.19
         version: 4.13.19
+      jiti:
+        specifier: 2.7.0
+        version: 2.7.0
       nanoid:
         specifier: 6.0.2
         version: 6.0.2
@@ -1628,6 +1637,9 @@ packages:
     resolution: {integrity: sha512-5xoDfX+fL7faATnagmWPpbFtwh/R77WmMMqqHGS65C3vvB0YHrgF+B1YmZ3441tMj5n63k0212XNoJwzlhffQw==}
     engines: {node: ^8.16.0 || ^10.6.0 || >=11.0.0}
     os: [darwin]
+
+  get-tsconfig@4.14.3:
+    resolution: {integrity: sha512-++QEw4DIY7WGoukz+/+A/8dGYPT9l9yIadnmSgZ8Rjr3YVSVDipQSO9CdnJo9ePqFqUUqh+wk9uIaoiAwsiPkA==}
 
   get-tsconfig@5.0.0-beta.7:
     resolution: {integrity: sha512-GJFyXMzBJ0PsoY25fwFlo/M8emO5n0w5U6GO3bCFD/5mwuxxOwptAacGM4seBPEe3A7pATofYDbdjB/xNtXTFw==}
@@ -3184,6 +3196,10 @@ snapshots:
 
   fsevents@2.3.3:
     optional: true
+
+  get-tsconfig@4.14.3:
+    dependencies:
+      resolve-pkg-maps: 1.0.0
 
   get-tsconfig@5.0.0-beta.7:
     dependencies:

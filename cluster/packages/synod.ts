@@ -34,7 +34,7 @@ const programs: readonly string[] = [
  * remaining declared dependencies go through `installedFirst`. Undeclared ones are only bundled, so that they cannot conflict
  * with an application's versions, and the unused parts of OpenTelemetry and the S3 client are not installed.
  */
-const external = /^(better-sqlite3|msgpackr|better-auth|commander|csv-parse|picocolors|protobufjs)(\/|$)/
+const external = /^(better-sqlite3|msgpackr|better-auth|commander|csv-parse|jiti|picocolors|protobufjs)(\/|$)/
 
 function isProgramCode(file: string): boolean {
   return /^(dashboard|cluster\/src\/(cli|launcher|admin-client|config\/cli-program\.ts))(\/|$)/.test(

@@ -22,6 +22,11 @@ export interface ActorModule extends Definitions {
 /** Reaches the definitions in `export default { actors: [Wallet] }`. */
 const maxExportDepth = 3
 
+const loadRemedy =
+  'The module runs in this process, so install its packages, and set the environment variables that it reads. Declare import ' +
+  'aliases under paths in tsconfig.json. If it needs styles, images, decorators or a bundler plugin, move the definitions to a ' +
+  'file without them, or pass a bundle of it.'
+
 /** Runs the module in this process. Throws `Failure` unless it exports exactly one actor with this type. */
 export async function loadActorModule(file: string, type: string): Promise<ActorModule> {
   const { actors, sagas } = await exportedDefinitions(file)
@@ -53,13 +58,25 @@ export async function loadDefinitions(file: string, types: readonly string[]): P
 
 async function exportedDefinitions(file: string): Promise<Definitions> {
   if (!statSync(file, { throwIfNoEntry: false })?.isFile()) throw failure(file, 'is not a file')
-  const exports: object = await import(pathToFileURL(resolve(file)).href).catch((error: unknown) => {
-    throw failure(file, `cannot be loaded: ${errorMessage(error)}`)
+  const exports = await importSource(file).catch((error: unknown) => {
+    throw failure(file, `cannot be loaded: ${errorMessage(error)}\n${loadRemedy}`)
   })
   const definitions = [...new Set(definitionsIn(exports, maxExportDepth))]
   return {
     actors: definitions.filter(one => 'definition' in one),
     sagas: definitions.filter((one): one is Saga => !('definition' in one)),
+  }
+}
+
+/** [MG14] Node.js gets the first attempt, so that a file that it can run has the same functions here as in the application. */
+async function importSource(file: string): Promise<object> {
+  const path = resolve(file)
+  try {
+    return await import(pathToFileURL(path).href)
+  } catch {
+    // If the file itself is at fault, the second attempt throws the same error.
+    const { importCompiled } = await import('./import-compiled.ts')
+    return await importCompiled(path)
   }
 }
 
