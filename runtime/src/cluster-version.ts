@@ -88,6 +88,8 @@ export const featureVersions = {
   readPoints: 6,
   /** [TX55] The fields `ranges`, `indexLabels` and `hold` of operations, and the window of labels. */
   rangeReads: 6,
+  /** [TX62] Groups ignore the labels with which 0.6.0 writes a placeholder over an actor, or the reverse. */
+  placeholderLabels: 7,
 } as const
 
 export type Feature = keyof typeof featureVersions

@@ -5,6 +5,7 @@
 import { assert, type Json } from '@synod/runtime/protocol'
 import { plus } from '../big-integer.ts'
 import type { ApplyContext, Store } from '../replicated/state-machine.ts'
+import { trustedLabels } from './compat/placeholder-labels.ts'
 import { invalidate, track, trackedIndexes } from './compat/tracked-predicates.ts'
 import { isConstraintKey, setGuards } from './constraints.ts'
 import { recordErasure } from './dedup/redaction.ts'
@@ -64,7 +65,7 @@ export function applyWrites(
     if (operation.keyspace === indexedKeyspace && (before !== undefined || value !== undefined)) {
       if (isConstraintKey(operation.key)) setGuards(store, value)
       labelled ??= []
-      labelled.push({ item, labels: 'indexLabels' in operation ? operation.indexLabels : undefined })
+      labelled.push({ item, labels: trustedLabels(operation, before?.value, context) })
     }
     if (operation.op === 'delete' && operation.erases !== undefined) {
       recordErasure(store, operation.erases, context)

@@ -285,3 +285,21 @@ test('[TX61] so do its read-only commit and its prepared share', () => {
   bench.message(client, { ...prepare, share: { ...prepare.share, epoch: 2 } })
   expect(proposed()).toEqual(['t:1'])
 })
+
+test.each<[string, IndexLabels, number, string]>([
+  ['0.6.0', [0, 7], 7, 'refused'],
+  ['0.6.0, below cluster version 7', [0, 7], 6, 'committed'],
+  ['a later release', [0, 'a', 7, 'z'], 7, 'committed'],
+])('[TX62] a range after writes to and from a placeholder by %s', (_, labels, rules, outcome) => {
+  const shard = oneShard()
+  outcomeOf(shard, put('a/cars', [0, 'a', 7, 'c']))
+  for (const value of [{ isPlaceholder: true }, 1]) {
+    const readAt = shard.index()
+    const operations = numbered([{ ...put('a/cars', labels), value } as Operation])
+    shard.apply(
+      { type: 'execute', tx: `w:${readAt}`, attempt: 1, epoch: 1, firstIncomplete: 0, operations },
+      rules,
+    )
+    expect(outcomeOf(shard, check(readAt))).toBe(outcome)
+  }
+})

@@ -1,7 +1,10 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { actor, collection, counter, each, saga, unique } from '../index.ts'
+import { countTypes, listActors, readActor } from '../inspection/reads.ts'
+import { encode } from '../model/indexes/encoding.ts'
 import type { ExtendedTransaction as Tx } from '../model/transaction.ts'
+import { validationLimits } from '../replica/index-validation.ts'
 import { type Deployment, deploy } from './deployments.fixture.ts'
 
 /** No process registers it, so its requests stay in the outbox. */
@@ -203,3 +206,84 @@ test('[OQ50] the start of a run does not store a deleted actor whose initial sta
     expect(await app.exists(Ticket, 'a')).toBe(false)
   })
 })
+
+test.each(ways)('[OQ50] [DA8] inspection shows no state of an actor that is %s', (_, leave, exists) =>
+  deploy({ actors }, async ({ members: [app], environment }) => {
+    await app.get(Seat, 'show/a').sell('ann')
+    await leave(seatIn(app))
+    const [ports, caller] = [app.wiring.listPorts, { dueAt: environment.nowMs() + 5_000 }]
+    const keys = exists ? ['show/a', 'show/b'] : ['show/a']
+    expect(keysOf((await listActors(ports, { type: 'seats' }, caller)).actors)).toEqual(keys)
+    expect((await countTypes(ports, caller)).types).toEqual([{ type: 'seats', count: keys.length }])
+    expect((await readActor(ports, { type: 'seats', key: 'show/b' }, caller))?.state).toBeUndefined()
+  }),
+)
+
+test.each([20_000, 1])(
+  '[OQ51] a stored entry of a placeholder is removed (types up to %i actors are checked in full)',
+  limit =>
+    deploy({ actors }, async ({ members: [app] }) => {
+      const defaults = { ...validationLimits }
+      onTestFinished(() => void Object.assign(validationLimits, defaults))
+      validationLimits.actors = limit
+      await app.get(Seat, 'show/a').sell('ann')
+      await app.get(Seat, 'show/c').sell('cy')
+      expect(await app.count(Seat, 'isFree', true)).toBe(0)
+      const { feed } = app.wiring.groups.all[0]
+      const index = feed.definitions.all.find(({ name }) => name === 'seats/isFree')
+      // This is the entry that 0.6.0 stores.
+      const position = vi.spyOn(index as Required<NonNullable<typeof index>>, 'position')
+      position.mockReturnValue(`${encode(true)}show/b`)
+      await seatIn(app).mail()
+      expect([...(feed.storedIndex('seats/isFree')?.scan() ?? [])]).toHaveLength(3)
+      position.mockRestore()
+      const Reloaded = actor({ ...Seat.definition } as never) as unknown as typeof Seat
+      app.wiring.define([Reloaded])
+      expect(await app.count(Reloaded, 'isFree', true)).toBe(0)
+      expect([...(feed.storedIndex('seats/isFree')?.scan() ?? [])]).toHaveLength(2)
+    }),
+)
+
+test('[OQ50] an actor with only a timer is stored, until its handler deletes it and requests a run', () => {
+  const Trial = actor({
+    type: 'trials',
+    state: () => ({ plan: '' }),
+    index: { plan: trial => trial.plan },
+    on: { start: (_trial, _, { timer }) => timer('expire', 1_000) },
+    timers: {
+      expire(_trial, { deleteActor, run }) {
+        run(Mail, 'expired', {})
+        deleteActor()
+      },
+    },
+  })
+  return deploy({ actors: [Trial] }, async ({ members: [app], environment }) => {
+    const read = async () => [
+      await app.exists(Trial, 'a'),
+      await app.count(Trial),
+      await app.count(Trial, 'plan', ''),
+    ]
+    await app.get(Trial, 'a').start()
+    expect(await read()).toEqual([true, 1, 1])
+    await environment.sleep(3_000)
+    expect(await read()).toEqual([false, 0, 0])
+  })
+})
+
+test('[OQ50] no read returns an actor of an erased tenant', () =>
+  deploy({ actors, sagas: [Mail] }, async ({ members: [app] }) => {
+    for (const [at, [, leave]] of ways.entries()) await leave(app.get(Seat, `show/${at}`))
+    await seatIn(app).sell('bo')
+    await app.erase('show/')
+    const empty = {
+      list: [],
+      prefix: [],
+      free: [],
+      tagged: [],
+      counts: [0, 0, 0, 0],
+      entries: 0,
+      exists: false,
+    }
+    expect(await readAll(app)).toMatchObject(empty)
+    expect(await app.transaction(readAll)).toMatchObject(empty)
+  }))
