@@ -145,6 +145,7 @@ export {
   isConstraintKey,
 } from './transactions/constraints.ts'
 export { hasPreparedWrites } from './transactions/follower-side.ts'
+export { windowLimits } from './transactions/label-window.ts'
 export type { TransactionsStatus } from './transactions/leader/status.ts'
 export { limits as transactionLimits, sizeOf, sizeOfResult } from './transactions/limits.ts'
 export { doubtfulItems, isLost, lostWithin, reconcileShard } from './transactions/lost-rows.ts'

@@ -7,6 +7,7 @@
 import type { Operation, OperationResult } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import type { ClaimPolicy } from './claim-policy.ts'
+import { ConflictHistory } from './conflict-history.ts'
 import { DefiniteError, IndefiniteError, Refused, Unavailable } from './errors.ts'
 
 export interface OnKey {
@@ -34,6 +35,8 @@ export type PrefetchedRows = ReadonlyMap<string, Found>
 export interface HeldReads {
   /** Returns the same operations, whose commit then takes the place of the locks. */
   passTo(operations: readonly Operation[]): readonly Operation[]
+  /** [TQ8] Also keeps all writers away from the types whose ranges these operations check. */
+  lockTypes(operations: readonly Operation[]): Promise<void>
   /** Releases the locks that no commit has taken. */
   release(): void
 }
@@ -47,6 +50,13 @@ export interface Committer {
   claim(keys: readonly OnKey[]): Promise<readonly Found[]>
   /** Locks what these operations have read, for an attempt that takes about as long. Undefined without the permission. */
   hold?(operations: readonly Operation[], attemptMs: number): Promise<HeldReads | undefined>
+  /**
+   * [TQ7] The operations of the last attempt, with later positions for the ranges that still have the same results. Unless
+   * `isNeeded`, it may return them as they are.
+   */
+  refresh?(isNeeded: boolean): Promise<readonly Operation[]>
+  /** The conflicts of attempts that ran elsewhere. */
+  readonly conflicts?: ConflictHistory
   /** Further keys to claim after this operation has failed. */
   readonly contendedWith?: (failed: Operation) => readonly OnKey[]
   /** [CL20] Whether the keys may lie in several groups. */
@@ -64,6 +74,8 @@ const noRows: PrefetchedRows = new Map()
 const underHold: PrefetchedRows = new Map([['', { value: null, version: 0 }]])
 /** [CL11] A longer attempt may have waited for a failover, which says nothing about the next one. */
 const maxReserveMs = 250
+/** [TQ8] A single retry can also fail because its hold was wounded, or because it has read another range. */
+const failedRetriesBeforeTypeLock = 2
 
 /** `contended`: keys to claim from the first attempt on. `earlier`: the operations of an attempt that has failed before. */
 export async function untilCommitted<Result>(
@@ -81,7 +93,9 @@ export async function untilCommitted<Result>(
   }
   claim(contended)
   let snapshot = noRows
-  let [conflicts, last]: [number, Operation | undefined] = [0, undefined]
+  const conflicts = committer.conflicts ?? new ConflictHistory()
+  /** The retries that a range has failed, although they tried to hold it. */
+  let failedRetries = 0
   /** How long the last attempt took. */
   let tookMs = 0
   /** Of the last attempt, if it has read ranges. */
@@ -96,9 +110,11 @@ export async function untilCommitted<Result>(
       const prefetched = held === undefined ? rows : underHold
       const leftMs = committer.leftMs()
       // An attempt that the deadline interrupts would hide the cause, and leave its outcome unknown.
-      if (last !== undefined && leftMs <= Math.min(tookMs, maxReserveMs))
-        throw tooManyConflicts(conflicts, last)
-      const { result, operations } = await attempt(prefetched)
+      if (!conflicts.isEmpty && leftMs <= Math.min(tookMs, maxReserveMs)) break
+      const run = (): Promise<Attempt<Result>> => attempt(prefetched)
+      const { result, operations } = await (toHold === undefined
+        ? run()
+        : retryRanges(run, committer, { held, toHold, failedRetries }))
       if (operations.every(operation => isSeenIn(snapshot, operation))) return result
       if (claimed.size === 0 && held === undefined && committer.paces?.mustClaim(operations) === true) {
         claim(contendedIn(operations))
@@ -108,17 +124,18 @@ export async function untilCommitted<Result>(
         held?.passTo(operations) ?? operations,
         claimed.size > 0 || held !== undefined,
       )
-      const failed = await conflictOf(operations, commit)
-      if (failed === undefined) {
+      const conflict = await conflictOf(operations, commit)
+      if (conflict === undefined) {
         if (claimed.size === 0) return result
         committer.paces?.hadTurn(operations)
         // The commit has ended the claims on its keys.
         for (const operation of operations) claimed.delete(qualifiedKey(operation))
         return result
       }
-      conflicts += 1
+      const last = operations[conflict.operation] as Operation
+      conflicts.add(last, conflict.message)
       committer.onConflict?.()
-      last = operations[failed]
+      if (toHold !== undefined && hasRanges(last)) failedRetries += 1
       tookMs = leftMs - committer.leftMs()
       toHold = operations.some(hasRanges) ? operations : undefined
       if (operations.every(isCheck)) {
@@ -128,17 +145,46 @@ export async function untilCommitted<Result>(
         continue
       }
       const next = [
-        ...contendedIn(operations, failed),
-        ...(committer.contendedWith?.(last as Operation) ?? []),
+        ...contendedIn(operations, conflict.operation),
+        ...(committer.contendedWith?.(last) ?? []),
       ]
       // While further claims wait in one group, these would keep others waiting in another.
       if (next.some(key => !claimed.has(qualifiedKey(key))) || committer.spansGroups?.(keys)) giveUp()
       claim(next)
     }
+  } catch (error) {
+    throw committer.leftMs() <= maxReserveMs ? conflicts.addTo(error) : error
   } finally {
     held?.release()
     giveUp()
   }
+  throw conflicts.aborted()
+}
+
+interface RangeRetry {
+  readonly held: HeldReads | undefined
+  readonly toHold: readonly Operation[]
+  readonly failedRetries: number
+}
+
+/**
+ * [TQ7, TQ8] A hold keeps writers out of a range, but writes elsewhere can still evict the labels that would show that. So
+ * the ranges are read again just before the commit. If even that is too early, no write of their types may come between.
+ */
+async function retryRanges<Result>(
+  run: () => Promise<Attempt<Result>>,
+  { refresh }: Committer,
+  { held, toHold, failedRetries }: RangeRetry,
+): Promise<Attempt<Result>> {
+  const locksTypes = failedRetries >= failedRetriesBeforeTypeLock
+  if (refresh === undefined) {
+    if (locksTypes) await held?.lockTypes(toHold)
+    return run()
+  }
+  // The types are locked only after the body, which may be slow, or even wait for their writers.
+  const { result, operations } = await run()
+  if (locksTypes) await held?.lockTypes(operations)
+  return { result, operations: await refresh(failedRetries > 0) }
 }
 
 /** Reads a consistent snapshot of the keys, across groups. */
@@ -177,16 +223,16 @@ export function isRejection(error: unknown): error is DefiniteError {
   return error instanceof DefiniteError && !(error instanceof Unavailable)
 }
 
-/** The position of the failed check, or undefined if the commit succeeded. */
+/** The refusal of the failed check, or undefined if the commit succeeded. */
 async function conflictOf(
   operations: readonly Operation[],
   commit: Promise<unknown>,
-): Promise<number | undefined> {
+): Promise<Refused | undefined> {
   try {
     await (operations.every(isCheck) ? readOnly(commit) : commit)
     return undefined
   } catch (error) {
-    if (isConflict(error)) return error.operation
+    if (isConflict(error)) return error
     throw error
   }
 }
@@ -230,15 +276,6 @@ function isSeenIn(snapshot: PrefetchedRows, operation: Operation): boolean {
     isCheck(operation) &&
     !hasRanges(operation) &&
     snapshot.get(qualifiedKey(operation))?.version === versionIn(operation)
-  )
-}
-
-function tooManyConflicts(conflicts: number, last: Operation): Unavailable {
-  const types = new Set((last.op === 'check' ? (last.ranges ?? []) : []).map(({ type }) => type))
-  const subject =
-    types.size > 0 ? `last on a query of ${[...types].join(' or ')}` : `last key: ${qualifiedKey(last)}`
-  return new Unavailable(
-    `transaction aborted after ${conflicts} conflicts (${subject}); no changes were applied`,
   )
 }
 

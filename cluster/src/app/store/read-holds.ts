@@ -15,6 +15,8 @@ export interface HoldPorts {
 /** Beyond twice the duration of the last attempt. The next one asks for a read point before each query. */
 const marginMs = 500
 const releaseTimeoutMs = 1_000
+/** No index has this ID, which exceeds 32 bits. So no write has labels for it, and its lock excludes them all (CC10). */
+const unlabelledIndex = 2 ** 32
 
 export async function holdReads(
   { groupOf, claim, send, nowMs }: HoldPorts,
@@ -34,8 +36,10 @@ export async function holdReads(
       return { ...operation, hold: { ...claim(), ms } }
     })
   }
+  const lock = (reads: readonly Operation[]): Promise<unknown> =>
+    readOnly(send(withHold(reads, 2 * attemptMs + marginMs)))
   try {
-    await readOnly(send(withHold(checks, 2 * attemptMs + marginMs)))
+    await lock(checks)
   } catch (error) {
     // A read-only token may not delay writers, so its transactions retry without locks.
     if (error instanceof AccessDenied) return undefined
@@ -45,6 +49,11 @@ export async function holdReads(
     passTo(operations) {
       for (const { key } of operations) held.delete(groupOf(key))
       return withHold(operations, 0)
+    },
+    async lockTypes(operations) {
+      const wide = operations.flatMap(wholeTypesOf)
+      for (const check of wide) held.set(groupOf(check.key), check)
+      if (wide.length > 0) await lock(wide)
     },
     release() {
       for (const { keyspace, key } of held.values()) {
@@ -56,4 +65,11 @@ export async function holdReads(
       held.clear()
     },
   }
+}
+
+function wholeTypesOf(check: Operation): Operation[] {
+  if (check.op !== 'check' || check.ranges === undefined) return []
+  const types = new Set(check.ranges.map(({ type }) => type))
+  const ranges = Array.from(types, type => ({ type, index: unlabelledIndex, from: '', position: 0 }))
+  return [{ ...check, ranges }]
 }

@@ -377,6 +377,11 @@ export class Drafts implements ExtendedTransaction {
     return this.#queries?.withChecks(operations) ?? operations
   }
 
+  /** [TQ7] For the result of `withQueryChecks`. */
+  async refreshed(operations: readonly Operation[]): Promise<readonly Operation[]> {
+    return (await this.#queries?.refreshed(operations)) ?? operations
+  }
+
   /** The error of a query that has timed out. */
   get failure(): Error | undefined {
     return this.#queries?.failure

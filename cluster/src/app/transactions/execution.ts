@@ -1,10 +1,12 @@
 /** The attempts of one transaction: the first reads locally, and later ones run in a batch or alone (SPEC.md). */
 import { heapSizeOf, type Operation, type OperationResult } from '@synod/actors'
 import { type Bodies, type CallResult, resultOf } from '../../client/bodies.ts'
+import { ConflictHistory } from '../../client/conflict-history.ts'
 import { DefiniteError, Refused } from '../../client/errors.ts'
 import {
   type Attempt,
   type Found,
+  hasRanges,
   isConflict,
   type OnKey,
   type PrefetchedRows,
@@ -24,7 +26,7 @@ import type { Caller } from '../model/environment.ts'
 import { foldTombstoneChecks } from '../model/erasure/tombstones.ts'
 import type { Store } from '../store/store.ts'
 import type { ConstraintRecord } from './constraint-record.ts'
-import { type BatchMember, maxBodyWaitMs } from './contended-batch.ts'
+import { type BatchMember, maxBodyWaitMs, type Outcome } from './contended-batch.ts'
 import { type DraftPorts, Drafts } from './drafts.ts'
 import type { Sequencer } from './sequencer.ts'
 import { Taking } from './take.ts'
@@ -58,6 +60,8 @@ interface Run<Result> extends Attempt<CallResult<Result>> {
   readonly waitedMs: number
   /** The time for which it computed. */
   readonly busyMs: number
+  /** [TQ7] */
+  refreshed(): Promise<readonly Operation[]>
 }
 
 const nothing: PrefetchedRows = new Map()
@@ -85,6 +89,7 @@ class Execution<Result> {
   readonly #caller: Caller
   readonly #taking: Taking
   readonly #reservation: StateReservation
+  readonly #conflicts = new ConflictHistory()
   readonly #points = new Map<Group, number>()
   /** Rows from the leader. An attempt in a batch reuses them, so that the others need not wait for a read. */
   readonly #fetched = new Map<string, Found>()
@@ -130,20 +135,29 @@ class Execution<Result> {
     const { sequencer, groups } = this.#parts
     const rerun: BatchMember['rerun'] = async batch => {
       this.#caller.spans?.[0]?.retry('conflict')
+      this.#addConflict(batch)
       return (await this.#speculate(batch))?.shareable
     }
     const refreshClocks = (): Promise<void>[] =>
       [...new Set(operations.map(({ key }) => groups.of(key)))].flatMap(
         group => group.timeFor(undefined, this.#caller) ?? [],
       )
-    const outcome = await sequencer.commit(
-      operations,
-      this.#caller,
-      rerun,
-      groups.remoteClient && refreshClocks,
-    )
-    if ('results' in outcome) this.#onCommitted(outcome.results)
-    else await this.#commitAlone(outcome.contended, undefined, outcome.needsHold)
+    let outcome: Outcome
+    try {
+      outcome = await sequencer.commit(operations, this.#caller, rerun, groups.remoteClient && refreshClocks)
+    } catch (error) {
+      throw this.#isLate ? this.#conflicts.addTo(error) : error
+    }
+    if ('results' in outcome) return this.#onCommitted(outcome.results)
+    if (outcome.needsHold) this.#addConflict()
+    await this.#commitAlone(outcome.contended, undefined, outcome.needsHold)
+  }
+
+  /** [TQ9] A batch rejects an attempt for a row that it has changed, or else for a range. */
+  #addConflict(batch?: WriteBatch): void {
+    const operations = this.#last?.shareable ?? []
+    const failed = operations.find(one => batch?.isCurrent([one]) === false) ?? operations.find(hasRanges)
+    if (failed !== undefined) this.#conflicts.add(failed)
   }
 
   async #commitAlone(contended: readonly OnKey[], first?: Run<Result>, needsHold = false): Promise<void> {
@@ -175,9 +189,15 @@ class Execution<Result> {
       this.#claimed = new Set(rows.map(({ key }) => key))
       return committer.claim(rows)
     }
+    // A quick attempt seldom loses its labels, and a further read would make it hold its locks much longer.
+    const refresh = async (isNeeded: boolean): Promise<readonly Operation[]> => {
+      const { operations, waitedMs, busyMs, refreshed } = this.#last as Run<Result>
+      return isNeeded || waitedMs + busyMs > maxBodyWaitMs ? refreshed() : operations
+    }
+    const ports = { ...committer, commit, claim, contendedWith, refresh, conflicts: this.#conflicts }
     const failed = needsHold ? this.#last?.operations : undefined
     try {
-      await untilCommitted(attempt, { ...committer, commit, claim, contendedWith }, contended, failed)
+      await untilCommitted(attempt, ports, contended, failed)
     } catch (error) {
       if (!(error instanceof Refused && this.#hasGuessed && first !== undefined)) throw error
       // [TB2] A stale row may have made the transaction too large.
@@ -327,6 +347,7 @@ class Execution<Result> {
       fallback: this.#last && checksAtSnapshot(operations, this.#last.operations, ahead),
       waitedMs,
       busyMs: pace.busyMs,
+      refreshed: () => drafts.refreshed(operations),
     }
     return this.#last
   }

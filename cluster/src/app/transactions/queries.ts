@@ -64,6 +64,13 @@ export class TransactionQueries {
     if (violation !== undefined) throw violation
   }
 
+  /** [TQ7] For the result of `withChecks`. */
+  async refreshed(operations: readonly Operation[]): Promise<readonly Operation[]> {
+    await this.#ranges.refresh()
+    const checks = new Map(this.#ranges.checks.map(check => [check.key, check]))
+    return operations.map(operation => checks.get(operation.key) ?? operation)
+  }
+
   /** [TX59] The checks come first, because they would conflict with the earlier writes of the same commit. */
   withChecks(operations: readonly Operation[]): readonly Operation[] {
     const checked = new Set(

@@ -5,6 +5,7 @@
 
 import { hash32, type Operation, type RangeRead, transactionLimits } from '@synod/actors'
 import { assert, rangeError } from '@synod/runtime/protocol'
+import { Unavailable } from '../../client/errors.ts'
 import { loadDefaults } from '../calls/version-record.ts'
 import { type Group, nowhereIn } from '../groups/groups.ts'
 import type { BarrierTarget } from '../groups/pages.ts'
@@ -40,7 +41,9 @@ interface Read {
   readonly query: Query
   /** The part of the query's interval on which its result depends. */
   interval: Interval
-  readonly positions: Map<Group, number>
+  positions: Map<Group, number>
+  /** Repeats the read, and resolves to whether its result is the same. Undefined unless the read has succeeded. */
+  isRepeatable?(reader: RangeReader): Promise<boolean>
 }
 
 export class RangeReader {
@@ -98,6 +101,9 @@ export class RangeReader {
         'A transaction cannot omit an actor: use code that can read it, which synod app check confirms',
       )
     }
+    const entries = entriesOf({ listing, items })
+    read.isRepeatable = async reader =>
+      entriesOf(await reader.page(query, limit, offset, own, true)) === entries
     return { listing, items }
   }
 
@@ -108,7 +114,22 @@ export class RangeReader {
         this.#groupsOf(query).map(group => this.#select(read, group, { query: rest, limit, skip })),
       ),
     )
+    read.isRepeatable = async reader => (await reader.count(query, [])) === stored
     return own.reduce((sum, { added, removed }) => sum + added - removed, stored)
+  }
+
+  /** [TQ7] Repeats each read. If its result is the same, the commit needs only the labels after the new positions. */
+  async refresh(): Promise<void> {
+    const refreshOne = async (read: Read): Promise<void> => {
+      const reader = new RangeReader({ ...this.#ports, mayBeStale: false })
+      try {
+        if (await read.isRepeatable?.(reader)) read.positions = (reader.#reads[0] as Read).positions
+      } catch (error) {
+        // Any other error is a different result. The commit then reports the conflict, and the next attempt gets the error.
+        if (error instanceof Unavailable) throw error
+      }
+    }
+    await Promise.all(this.#reads.map(refreshOne))
   }
 
   /** Takes over the reads of another reader, whose results the attempt has used after all. */
@@ -174,6 +195,11 @@ export class RangeReader {
     onRead(target.passedAt)
     return selection
   }
+}
+
+/** All that an attempt takes from a page. It reads the states separately, with their versions. */
+function entriesOf({ items, listing: { next, unreadable } }: Page): string {
+  return JSON.stringify([items.map(({ position }) => position), next, unreadable])
 }
 
 function rangeIn(group: Group, { query: { actor, index }, interval, positions }: Read): RangeRead[] {
