@@ -274,7 +274,7 @@ test('[OQ50] no read returns an actor of an erased tenant', () =>
   deploy({ actors, sagas: [Mail] }, async ({ members: [app] }) => {
     for (const [at, [, leave]] of ways.entries()) await leave(app.get(Seat, `show/${at}`))
     await seatIn(app).sell('bo')
-    await app.erase('show/')
+    await app.erase('show/', { cancelSagas: true })
     const empty = {
       list: [],
       prefix: [],
