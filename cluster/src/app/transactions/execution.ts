@@ -65,6 +65,8 @@ interface Run<Result> extends Attempt<CallResult<Result>> {
 }
 
 const nothing: PrefetchedRows = new Map()
+/** [TQ7] After such a wait, a second read costs little by comparison, and the deadline may leave no time for a retry. */
+const longWaitMs = 1_000
 
 /** Runs `body` until it commits without a conflict, or until the caller's deadline. */
 export async function transact<Result>(
@@ -165,9 +167,10 @@ class Execution<Result> {
     const caller = this.#caller
     let pending = first
     const attempt = async (ahead: PrefetchedRows): Promise<Run<Result>> => {
-      const run = pending ?? (await this.#attempt(ahead))
+      const run = pending
       pending = undefined
-      return run
+      if (run === undefined) return this.#attempt(ahead)
+      return run.waitedMs > longWaitMs ? { ...run, operations: await run.refreshed() } : run
     }
     const commit = async (
       operations: readonly Operation[],

@@ -101,6 +101,17 @@ describe.each<[string, number | undefined, boolean]>([
     }),
   )
 
+  test('[TQ7] a body that leaves no time for a retry commits after its labels were evicted', () =>
+    run(async (app, other, { environment }) => {
+      const evict = outside(() => post(other, 'other', 'bo'))
+      await app.transaction(async tx => {
+        const count = await tx.count(Post, 'author', 'ann')
+        await Promise.all([evict(), environment.sleep(3_000)])
+        await post(tx, `own${count}`, 'ann')
+      })
+      expect(await app.exists(Post, 'own1')).toBe(true)
+    }))
+
   test('[TQ8] a transaction commits beside steady writes inside and outside its range', () =>
     run(async (app, other, { environment }) => {
       const counted = await beside(other, ['ann', 'bo', 'bo', 'bo', 'bo', 'bo'], () =>
