@@ -58,6 +58,7 @@ export {
   type Context,
   type Definition,
   type EntryOf,
+  type IndexDeclarations,
   type IndexElement,
   type IndexFunctions,
   type IndexOf,
@@ -77,11 +78,13 @@ export {
 export { DefinitionConflict } from './model/actors/registry.ts'
 export { NewerState } from './model/actors/row.ts'
 export { Invalid, type Schema } from './model/actors/schema.ts'
+export type { MigrationStep } from './model/actors/steps.ts'
 export { type Collection, collection } from './model/collections/collection.ts'
 export { ErasureBlocked, ErasureIncomplete, KeyErased } from './model/erasure/errors.ts'
 export { CapacityExceeded, type IdempotencyOptions, ResultExpired } from './model/idempotency/records.ts'
 export type { Constraint } from './model/indexes/constraints.ts'
 export type { IndexKey, IndexResult } from './model/indexes/encoding.ts'
+export type { FieldIndex } from './model/indexes/field-types.ts'
 export { each, unique } from './model/indexes/markers.ts'
 export { type IndexRange, range } from './model/indexes/range.ts'
 export { UniqueViolation } from './model/indexes/uniqueness.ts'

@@ -60,6 +60,10 @@ export class IndexReader {
     return this.#index
   }
 
+  get isPure(): boolean {
+    return this.#index.definition.pure
+  }
+
   get isReady(): boolean {
     return this.#index.backfill === undefined
   }

@@ -21,8 +21,8 @@ export interface IndexDefinition<Row = unknown> {
   readonly table: string
   /** A stored index with another fingerprint is rebuilt. */
   readonly fingerprint: string
-  /** Whether an index that was stored with this other fingerprint can be kept. */
-  accepts?(stored: string): boolean
+  /** Whether an index that was stored with this other fingerprint can be kept. `count` reads its counters. */
+  accepts?(stored: string, count: (counter: string) => number): boolean
   /** Whether the fingerprint determines all results. Otherwise each row's position is stored, and there is no tally. */
   readonly pure: boolean
   /** The results do not depend on the row's value, so updates are skipped. */
@@ -140,7 +140,7 @@ export function adoptDefinitions(store: StoreData, indexes: Indexes): void {
   if (definitions.length === indexes.all.length && indexes.all.every(isSame)) return
   for (const table of store.tables.keys()) reportChanges(store, table)
   const stored = JSON.stringify(catalogOf(indexes))
-  const all = definitions.map(definition => indexFor(indexes, definition))
+  const all = definitions.map(definition => indexFor(store, indexes, definition))
   const dropped = indexes.all.map(({ id }) => id).filter(id => !all.some(index => index.id === id))
   indexes.all = all
   indexes.dropped = [...indexes.dropped, ...dropped]
@@ -151,15 +151,17 @@ export function adoptDefinitions(store: StoreData, indexes: Indexes): void {
   if (JSON.stringify(catalogOf(indexes)) !== stored) saveCatalog(store)
 }
 
-function indexFor(indexes: Indexes, definition: IndexDefinition): Index {
+function indexFor(store: StoreData, indexes: Indexes, definition: IndexDefinition): Index {
   const { name, table, pure, fingerprint } = definition
   const old = indexes.all.find(
     ({ definition: one }) => one.name === name && one.table === table && one.pure === pure,
   )
   if (old?.definition === definition) return old
+  const count = (counter: string): number =>
+    (localTable(store).get(prefixOf(old as Index, 'n') + counter) as number | undefined) ?? 0
   if (
     old &&
-    (old.definition.fingerprint === fingerprint || definition.accepts?.(old.definition.fingerprint))
+    (old.definition.fingerprint === fingerprint || definition.accepts?.(old.definition.fingerprint, count))
   ) {
     return { ...old, definition, revalidation: undefined }
   }

@@ -14,6 +14,8 @@ import {
   varyingFields,
 } from '../model/actors/initial-state.ts'
 import { keyspace } from '../model/actors/keys.ts'
+import { firstState } from '../model/actors/row.ts'
+import { recordOfMigrations } from '../model/actors/steps.ts'
 import { collectionsOf } from '../model/collections/fields.ts'
 import type { Caller } from '../model/environment.ts'
 import { decodeRecord } from '../model/values/tags.ts'
@@ -119,6 +121,9 @@ export function withDefinition(
     ...droppedFields(actor, without(fields, [...retired, ...established]), versions),
     ...retired.filter(name => known?.dropped?.includes(name)),
   ].sort()
+  const optional = Object.entries(firstState(actor).state).flatMap(([name, value]) =>
+    value === undefined ? [name] : [],
+  )
   const entry = {
     version,
     fields,
@@ -128,6 +133,8 @@ export function withDefinition(
     unmigrated,
     dropped,
     retired,
+    ...(optional.length > 0 && { optional }),
+    ...recordOfMigrations(actor, known),
   }
   return [...versions.filter(other => other !== known), entry]
 }
@@ -138,9 +145,24 @@ export function loadDefaults(
   actor: Actor,
   caller: Caller,
 ): Promise<void> | undefined {
-  const { type, earlierDefaults } = actor
-  if (earlierDefaults === undefined || earlierDefaults.isLoaded) return undefined
-  return store.readRows(recordRows(type), caller).then(([initialState, versions]) => {
-    earlierDefaults.load(recordedVersions(initialState?.value ?? null, versions?.value ?? null, actor))
-  })
+  return actor.earlierDefaults?.isLoaded === false ? readRecord(store, actor, caller) : undefined
+}
+
+/** [FI7] Returns a promise if rows have a newer version than this definition, and the record that was read lacks it. */
+export function loadNewerVersions(
+  store: Pick<Store, 'readRows'>,
+  actor: Actor,
+  stored: Iterable<number>,
+  caller: Caller,
+): Promise<void> | undefined {
+  const { earlierDefaults, definition } = actor
+  for (const version of stored)
+    if (version > (definition.version ?? 1) && earlierDefaults?.latest.every(one => one.version !== version))
+      return readRecord(store, actor, caller)
+  return undefined
+}
+
+async function readRecord(store: Pick<Store, 'readRows'>, actor: Actor, caller: Caller): Promise<void> {
+  const [initialState, versions] = await store.readRows(recordRows(actor.type), caller)
+  actor.earlierDefaults?.load(recordedVersions(initialState?.value ?? null, versions?.value ?? null, actor))
 }

@@ -8,7 +8,7 @@ import {
 } from '../../node/routes/actor-messages.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { Caller } from '../model/environment.ts'
-import { type IndexResult, isCompound } from '../model/indexes/encoding.ts'
+import { type IndexedValue, isCompound } from '../model/indexes/encoding.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
 import { range } from '../model/indexes/range.ts'
 import type { Unreadable } from '../model/reads.ts'
@@ -23,7 +23,7 @@ import { searchValues } from './search-values.ts'
 const maxWaitMs = 3_000
 
 interface Found extends Item {
-  readonly value: IndexResult
+  readonly value: IndexedValue
   cursorAt(position: string): string
 }
 

@@ -1,13 +1,13 @@
 /** [DA12] The index values that a person may mean by a text. An index declares no type, and can hold several. Pure. */
 import { errorMessage, usageError } from '@synod/runtime/protocol'
 import { changedInteger } from '../../node/gateway/plain-json.ts'
-import { type IndexResult, invalidValue } from '../model/indexes/encoding.ts'
+import { type IndexedValue, invalidValue } from '../model/indexes/encoding.ts'
 import { parseDate, untag } from '../model/values/tags.ts'
 
 /** In the order of an index (OQ2). Throws a `TypeError` for invalid JSON. */
-export function searchValues(text: string): IndexResult[] {
+export function searchValues(text: string): IndexedValue[] {
   if (/^["[{]/.test(text)) return [exactValue(text)]
-  const values: IndexResult[] = []
+  const values: IndexedValue[] = []
   if (text === 'true' || text === 'false') values.push(text === 'true')
   const date = parseDate(text)
   if (date !== null) values.push(date)
@@ -18,7 +18,7 @@ export function searchValues(text: string): IndexResult[] {
   return [...values, text]
 }
 
-function exactValue(text: string): IndexResult {
+function exactValue(text: string): IndexedValue {
   let json: unknown
   try {
     json = JSON.parse(text)
@@ -31,7 +31,7 @@ function exactValue(text: string): IndexResult {
   if (rounded !== undefined) throw usageError(`${rounded} would be rounded: write {"$bigint":"${rounded}"}`)
   const value = untag(json, 'the value')
   const invalid = invalidValue(value)
-  if (invalid === undefined) return value as IndexResult
+  if (invalid === undefined) return value as IndexedValue
   throw usageError(
     `an index holds strings, numbers, dates, bigints and booleans, but the value is ${invalid}`,
   )

@@ -57,7 +57,6 @@ function requireKnownValues({ actor, index }: Query, { items, unknown }: Merged)
   if (index === undefined) return
   const [first] = [...unknown, ...items.flatMap(({ result }) => ('reason' in result ? [result] : []))]
   if (first === undefined) return
-  throw new DefiniteError(
-    `the count is unknown, because ${actor.type} ${first.key} cannot be read: ${first.reason}`,
-  )
+  const subject = first.key === '' ? '' : `${actor.type} ${first.key} cannot be read: `
+  throw new DefiniteError(`the count is unknown, because ${subject}${first.reason}`)
 }

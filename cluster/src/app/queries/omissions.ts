@@ -24,6 +24,7 @@ export class IncompleteResult extends DefiniteError {
 
 function describe(type: string, [first, ...others]: readonly Unreadable[]): string {
   const more = others.length === 0 ? '' : ` and at least ${others.length} more`
+  if (first?.key === '') return `a query of ${type} may omit actors: ${first.reason}`
   return `a query of ${type} cannot read the actor ${first?.key}${more}: ${first?.reason}`
 }
 

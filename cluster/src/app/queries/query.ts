@@ -9,7 +9,7 @@ import {
   afterElements,
   encode,
   encodeElements,
-  type IndexResult,
+  type IndexedValue,
   invalidValue,
   isCompound,
   keyAt,
@@ -26,7 +26,7 @@ export interface Query {
   /** Undefined for a list. */
   readonly index?: string
   /** Undefined for a list or a range. */
-  readonly value?: IndexResult
+  readonly value?: IndexedValue
   readonly interval: Interval
   /** The `after` option that continues behind a position. */
   cursorAt(position: string): string
@@ -50,12 +50,12 @@ export function listQuery(actor: Actor, prefix: string, { after, reverse = false
 
 export function findQuery(actor: Actor, index: string, match: unknown, paging: Paging): Query {
   if (isObject(match)) {
-    return rangeQuery(actor, index, match as IndexRange<IndexResult>, paging)
+    return rangeQuery(actor, index, match as IndexRange<IndexedValue>, paging)
   }
   const { after, reverse = false } = paging
   checkIndex(actor, index, match)
   if (after !== undefined) checkKey(actor.type, after)
-  const value = match as IndexResult
+  const value = match as IndexedValue
   const exact = encode(value)
   const all = { from: exact, to: `${encodeElements(value)}\x01`, reverse, exact }
   const interval = after === undefined ? all : beyond(all, exact + after)
@@ -65,13 +65,13 @@ export function findQuery(actor: Actor, index: string, match: unknown, paging: P
 function rangeQuery(
   actor: Actor,
   index: string,
-  range: IndexRange<IndexResult>,
+  range: IndexRange<IndexedValue>,
   { after, reverse = false }: Paging,
 ): Query {
   checkIndexName(actor, index)
   const subject = `${actor.type}, index ${index}`
   if (actor.definition.explicitRanges === true) requireExplicitRange(subject, range)
-  checkRange(subject, range)
+  checkRange(subject, range, declaredIndex(actor, index).fields !== undefined)
   const header = `${actor.type}/${index}\0`
   const cursorAt = (position: string): string => Buffer.from(header + position).toString('base64url')
   const query = { actor, prefix: '', index, interval: intervalOf(range, reverse), cursorAt }
@@ -86,7 +86,7 @@ function rangeQuery(
 const bounds = ['gt', 'gte', 'lt', 'lte'] as const
 
 /** [OQ32] An object in a request, or a missing parameter, must not match the whole index. */
-function requireExplicitRange(subject: string, range: IndexRange<IndexResult>): void {
+function requireExplicitRange(subject: string, range: IndexRange<IndexedValue>): void {
   if (!isExplicitRange(range)) {
     throw usageError(
       `${subject}: the value is an object: pass a string, a finite number, a Date, a bigint, true or false, or use range({ … }) for a range`,
@@ -97,7 +97,7 @@ function requireExplicitRange(subject: string, range: IndexRange<IndexResult>): 
     throw usageError(`${subject}: ${missing} is undefined: omit it for a range without that bound`)
 }
 
-function checkRange(subject: string, range: IndexRange<IndexResult>): void {
+function checkRange(subject: string, range: IndexRange<IndexedValue>, allowsNull: boolean): void {
   for (const [name, value] of Object.entries(range)) {
     if (name !== 'prefix' && !bounds.some(bound => bound === name)) {
       throw usageError(`${subject}: a range has no condition ${name}: use prefix, gt, gte, lt or lte`)
@@ -105,7 +105,7 @@ function checkRange(subject: string, range: IndexRange<IndexResult>): void {
     if (name === 'prefix' && !Array.isArray(value)) {
       throw usageError(`${subject}: prefix must be an array of leading elements, like ['acme']`)
     }
-    const invalid = value === undefined ? undefined : invalidValue(value)
+    const invalid = value === undefined ? undefined : invalidValue(value, allowsNull)
     if (invalid !== undefined) {
       throw usageError(
         `${subject}: ${name} must consist of strings, finite numbers, dates, bigints or booleans, but is ${invalid}`,
@@ -115,14 +115,15 @@ function checkRange(subject: string, range: IndexRange<IndexResult>): void {
 }
 
 /** [OQ3] */
-function intervalOf(range: IndexRange<IndexResult>, reverse: boolean): Interval {
+function intervalOf(range: IndexRange<IndexedValue>, reverse: boolean): Interval {
   const prefix = encodeElements(range.prefix ?? [])
   let interval = { from: prefix, to: prefix + afterElements, reverse }
   for (const name of bounds) {
     const bound = range[name]
     if (bound === undefined) continue
     const isScalar = !isCompound(bound)
-    if (isScalar) interval = intersect(interval, ...sameType(prefix, bound))
+    // Null has no type, so `gt: null` matches every other value.
+    if (isScalar && bound !== null) interval = intersect(interval, ...sameType(prefix, bound))
     const start = (isScalar ? prefix : '') + encodeElements(bound)
     const edge = name === 'gt' || name === 'lte' ? start + afterElements : start
     interval = name === 'gt' || name === 'gte' ? intersect(interval, edge) : intersect(interval, '', edge)

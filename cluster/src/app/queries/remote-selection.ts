@@ -6,6 +6,7 @@ import { indexId, indexName } from '../groups/remote/protocol.ts'
 import type { Change } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import { codeDigest, hasSameCaptures, stabilityOf } from '../model/index-identity/stability.ts'
+import { declaredIndex } from '../model/indexes/markers.ts'
 import type { ScanCause } from '../replica/scan-reports.ts'
 import { batchBytes, type Entry, maxPageBytes, type Skip } from '../replica/seek.ts'
 import { isMultiEntry, positionOf, positionsOf, type Query } from './query.ts'
@@ -38,6 +39,7 @@ export async function selectRemotely(
   const canFilter =
     outcome === 'old_release' &&
     index !== undefined &&
+    declaredIndex(actor, index).fields === undefined &&
     value !== undefined &&
     typeof value !== 'object' &&
     typeof value !== 'bigint'
@@ -76,7 +78,7 @@ async function seekAll(
   const selection = new Selection(query, limit, 0, skip)
   for (let isFirst = true; isFirst || !selection.isSufficient; isFirst = false) {
     const response = await reader.seek({ ...selection.nextSeek(maxBytes), index })
-    const { items, more, isOrdered, mismatch, skipped } = response
+    const { items, more, isOrdered, mismatch, skipped, shape } = response
     if (!isOrdered) return mismatch ?? 'old_release'
     // The placeholders from a member of 0.6.0 are no sign that it has another index.
     const actors = items.filter(({ kept }) => kept?.isPlaceholder !== true)
@@ -91,6 +93,7 @@ async function seekAll(
       more,
       isVerified,
       skipped,
+      shape,
     })
     onBatch?.(selection)
     if (isFirst && selection.isSufficient) break

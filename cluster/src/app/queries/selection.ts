@@ -1,7 +1,14 @@
 /** The first results of a query in one group. Rows may arrive in any order and repeatedly; the last version counts. */
 import { sizeOf } from '@synod/actors'
 import { assert, type Json } from '@synod/runtime/protocol'
-import { type Change, holdsActor } from '../model/actors/row.ts'
+import { type Change, holdsActor, isRow } from '../model/actors/row.ts'
+import { stateVersionOf } from '../model/actors/row-encoding.ts'
+import {
+  fieldIndexOf,
+  type ResolvedFieldIndex,
+  usesDefaults,
+  versionError,
+} from '../model/indexes/field-index.ts'
 import { requirePositions } from '../model/indexes/index-values.ts'
 import type { Listed, Unreadable } from '../model/reads.ts'
 import {
@@ -75,7 +82,12 @@ const reserve = { rows: 100, growth: 10, maxRows: longestList, bytes: maxPageByt
 export class Selection {
   /** Undefined unless the replica has served `skip`. The selection then has only the rows behind the skipped entries. */
   skipped: SkipResult | undefined
+  /** [FI7] For a field index, the versions of all rows of the type, also of those outside the interval. */
+  readonly versions = new Set<number>()
+  /** [FI6] Whether entries of a field index, also outside the interval, come from defaults. */
+  usesDefaults = false
   readonly #query: Query
+  readonly #fieldIndex: ResolvedFieldIndex | undefined
   readonly #isMultiEntry: boolean
   #limit: number
   /** Until the first page has arrived. */
@@ -95,6 +107,7 @@ export class Selection {
   constructor(query: Query, limit: number, attempt = 0, skip?: Skip) {
     this.#reserveRows = Math.min(reserve.rows * reserve.growth ** attempt, reserve.maxRows)
     this.#query = query
+    this.#fieldIndex = query.index === undefined ? undefined : fieldIndexOf(query.actor, query.index)
     this.#isMultiEntry = isMultiEntry(query)
     this.#limit = limit
     this.#skip = skip
@@ -122,9 +135,15 @@ export class Selection {
     return this.#bytes
   }
 
-  /** [OQ7] */
+  /** [OQ7] The rows of a version whose entries cannot be trusted are reported together, without a key. */
   get unknown(): Unreadable[] {
-    return [...this.#unknown.values()]
+    const { actor, index } = this.#query
+    const unknown = [...this.#unknown.values()]
+    for (const version of this.versions) {
+      const error = versionError(actor, index as string, version)
+      if (error !== undefined) unknown.push(unreadable({ row: '', kept: undefined }, error))
+    }
+    return unknown
   }
 
   /** Whether rows beyond the covered positions cannot affect the result. */
@@ -147,7 +166,9 @@ export class Selection {
   }
 
   /** The response to `nextSeek`. */
-  addPage({ entries, unknown, more, sizes, isVerified = false, skipped }: SeekPage): void {
+  addPage({ entries, unknown, more, sizes, isVerified = false, skipped, shape }: SeekPage): void {
+    for (const version of shape?.versions ?? []) this.versions.add(version)
+    this.usesDefaults ||= shape?.usesDefaults === true
     if (this.#skip !== undefined && skipped !== undefined) {
       this.skipped = skipped
       this.#limit = this.#skip.limit
@@ -176,6 +197,7 @@ export class Selection {
     let covered = this.#covered
     for (const change of changes) {
       this.#remove(change.row)
+      this.#addShape(change)
       const positions = holdsActor(change.kept) ? positionsOf(this.#query, change) : []
       if (positions === null) this.#addUnknown(change)
       for (const position of positions ?? []) {
@@ -190,6 +212,12 @@ export class Selection {
       }
     }
     this.#trim()
+  }
+
+  #addShape({ kept }: Change): void {
+    if (this.#fieldIndex === undefined || !holdsActor(kept) || !isRow(kept)) return
+    this.versions.add(stateVersionOf(kept))
+    this.usesDefaults ||= usesDefaults(this.#fieldIndex, kept)
   }
 
   get #covered(): Interval {

@@ -1,7 +1,7 @@
 /** [OQ20] Selects a page: it gets a read point of each group, and reads a replica that has reached it. */
 
 import type { AgeBound } from '../../client/read-options.ts'
-import { loadDefaults } from '../calls/version-record.ts'
+import { loadDefaults, loadNewerVersions } from '../calls/version-record.ts'
 import type { Barriers } from '../groups/barriers.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { BarrierTarget, ReadTarget } from '../groups/pages.ts'
@@ -37,6 +37,15 @@ export interface Selected {
 }
 
 export async function select(ports: ListPorts, request: Request): Promise<Selected> {
+  const selected = await selectInGroups(ports, request)
+  for (const { versions } of selected.selections) {
+    const loading = loadNewerVersions(ports.store, request.query.actor, versions, request.caller)
+    if (loading !== undefined) await loading
+  }
+  return selected
+}
+
+async function selectInGroups(ports: ListPorts, request: Request): Promise<Selected> {
   const { store, groups, members, barriers, readPoints } = ports
   const { query, bound, caller } = request
   const loading = loadDefaults(store, query.actor, caller)

@@ -3,13 +3,15 @@
 import type { IndexDefinition } from '@synod/actors'
 import type { Actor } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
-import { holdsActor, isDerived } from '../model/actors/row.ts'
+import { holdsActor, isDerived, type Row } from '../model/actors/row.ts'
 import { onceType } from '../model/idempotency/records.ts'
-import { storedFingerprint } from '../model/index-identity/identity.ts'
+import { identityOf, storedFingerprint } from '../model/index-identity/identity.ts'
 import { afterElements } from '../model/indexes/encoding.ts'
-import { keyOf, positionIn, positionsIn } from '../model/indexes/index-values.ts'
+import { fieldIndexOf } from '../model/indexes/field-index.ts'
+import { keyOf, positionsIn } from '../model/indexes/index-values.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
-import { namePrefix, type RowIndex, rowIndex } from '../model/indexes/row-index.ts'
+import { coversType, rowIndex } from '../model/indexes/row-index.ts'
+import { fieldIndexName, pureFieldIndex, versionIndex } from './field-indexes.ts'
 import { systemIndexes } from './system-indexes.ts'
 
 /** Its positions are `<type>/<key>`, and it has a counter for each type. */
@@ -71,13 +73,16 @@ export function storedName(type: string, index: string, isMultiEntry = false): s
 }
 
 export function storedNameOf(actor: Actor, index: string): string {
-  return storedName(actor.type, index, declaredIndex(actor, index).isMultiEntry)
+  const { fields, isMultiEntry } = declaredIndex(actor, index)
+  return fields
+    ? fieldIndexName(actor.type, fields, isMultiEntry)
+    : storedName(actor.type, index, isMultiEntry)
 }
 
 interface DefinedType {
   readonly actor: Actor
   readonly own: IndexDefinition[]
-  /** [OQ22] `state` or `migrate` has contributed to a state that one of these indexes has evaluated. */
+  /** [OQ22] `state` or a migration has contributed to a state that one of these indexes has evaluated. */
   hasDerivedStates: boolean
 }
 
@@ -100,8 +105,11 @@ export class IndexDefinitions {
   define(actor: Actor): void {
     if (this.#types.get(actor.type)?.actor === actor) return
     const defined: DefinedType = { actor, own: [], hasDerivedStates: false }
-    for (const name of Object.keys(actor.definition.index ?? {}))
+    const names = Object.keys(actor.definition.index ?? {})
+    // Two names with the same fields are one index.
+    for (const name of new Map(names.map(name => [storedNameOf(actor, name), name])).values())
       defined.own.push(applicationIndex(defined, name))
+    if (names.some(name => declaredIndex(actor, name).fields)) defined.own.push(versionIndex(actor))
     this.#types.set(actor.type, defined)
     this.#all = undefined
   }
@@ -114,33 +122,30 @@ export class IndexDefinitions {
 function applicationIndex(defined: DefinedType, name: string): IndexDefinition {
   const { actor } = defined
   const { type } = actor
-  const { fingerprint, accepts } = storedFingerprint(actor, name)
-  const position: RowIndex['position'] = (row, kept) => {
-    const position = positionIn(actor, name, { row, kept })
-    if (position === null) return unknownPrefix + keyOf(row)
-    defined.hasDerivedStates ||= isDerived(actor, kept)
-    return position
+  const storedName = storedNameOf(actor, name)
+  const fieldIndex = fieldIndexOf(actor, name)
+  const positionsOf = (row: string, kept: Row): readonly string[] =>
+    positionsIn(actor, name, { row, kept }) ?? [unknownPrefix + keyOf(row)]
+  if (fieldIndex?.isComputed === false) return pureFieldIndex(storedName, type, fieldIndex, positionsOf)
+  const evaluate = (row: string, kept: Row): readonly string[] => {
+    const positions = positionsOf(row, kept)
+    if (!positions[0]?.startsWith(unknownPrefix)) defined.hasDerivedStates ||= isDerived(actor, kept)
+    return positions
   }
-  const entries: RowIndex['entries'] = (row, kept) => {
-    const positions = positionsIn(actor, name, { row, kept })
-    if (positions === null) return { positions: [unknownPrefix + keyOf(row)], tally: [] }
-    defined.hasDerivedStates ||= isDerived(actor, kept)
-    return { positions, tally: [] }
-  }
+  const { fingerprint, accepts } = fieldIndex
+    ? { fingerprint: identityOf(actor, name).key, accepts: undefined }
+    : storedFingerprint(actor, name)
   return {
     ...rowIndex({
-      name: storedNameOf(actor, name),
+      name: storedName,
       version: fingerprint,
-      ...(declaredIndex(actor, name).isMultiEntry ? { entries } : { position }),
+      ...(declaredIndex(actor, name).isMultiEntry
+        ? { entries: (row, kept) => ({ positions: evaluate(row, kept), tally: [] }) }
+        : { position: (row, kept) => evaluate(row, kept)[0] }),
     }),
-    accepts,
+    ...(accepts && { accepts }),
     pure: false,
     mustWait: () => actor.earlierDefaults?.isLoaded === false,
-    // It runs for every write of every type, so it allocates nothing.
-    covers(item) {
-      const start = item.indexOf('/', namePrefix.length) + 1
-      const isType = start > 0 && item.startsWith(type, start) && (item[start + type.length] ?? '/') === '/'
-      return isType && item.startsWith(namePrefix)
-    },
+    covers: coversType(type),
   }
 }

@@ -8,7 +8,8 @@ import type { Change } from '../model/actors/row.ts'
 import { inRowOrder } from '../model/compat/row-order.ts'
 import type { Environment } from '../model/environment.ts'
 import { isReproducible, stabilityOf } from '../model/index-identity/stability.ts'
-import { encode, type IndexResult, keyAt } from '../model/indexes/encoding.ts'
+import { encode, type IndexedValue, keyAt } from '../model/indexes/encoding.ts'
+import { fieldIndexOf } from '../model/indexes/field-index.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
 import {
   cachedKeysUnder,
@@ -18,9 +19,11 @@ import {
   mapped,
   unionOf,
 } from '../model/indexes/key-ranges.ts'
+import { declaredIndex } from '../model/indexes/markers.ts'
 import { namePrefix } from '../model/indexes/row-index.ts'
 import type { ChangeFeed } from './change-feed.ts'
 import type { Candidates } from './choices.ts'
+import { haveSameEntries, type StoredShape, shapeOf, versionIndexName } from './field-indexes.ts'
 import { counterIndex, keyIndex, storedNameOf, unknownPrefix } from './index-definitions.ts'
 import { IndexValidation } from './index-validation.ts'
 import type { ReadPacer } from './read-pacer.ts'
@@ -169,6 +172,11 @@ export class Indexes {
     const { actor, index: name } = wanted
     const index = this.#index(actor, name)
     const subject = `the index ${name} of ${actor.type}`
+    if (declaredIndex(actor, name).fields !== undefined) {
+      const versions = this.#stored(versionIndexName(actor.type))
+      if (!versions.isReady) return building(subject, versions)
+    }
+    if (index.isPure) return index.isReady ? undefined : building(subject, index)
     const state = validations.get(index.identity) ?? {
       validation: new IndexValidation(feed, actor.type, isReproducible(actor, name)),
       nextStepMs: Number.NEGATIVE_INFINITY,
@@ -196,14 +204,28 @@ export class Indexes {
   }
 
   /** The actors with this value. */
-  candidates(actor: Actor, name: string, value: IndexResult): Candidates {
+  candidates(actor: Actor, name: string, value: IndexedValue): Candidates {
     const index = this.#index(actor, name)
     return { type: actor.type, keys: range => keysUnder(index, encode(value), range) }
   }
 
   /** Corrects the entry of an actor that turned out to have another value. */
   refresh(actor: Actor, name: string, row: string): void {
-    this.#index(actor, name).repair.refresh(namePrefix + row)
+    const index = this.#index(actor, name)
+    if (!index.isPure) index.repair.refresh(namePrefix + row)
+  }
+
+  /** Undefined for an index function. */
+  shape(actor: Actor, name: string): StoredShape | undefined {
+    const fields = fieldIndexOf(actor, name)
+    return fields && shapeOf(fields, this.#index(actor, name), this.#stored(versionIndexName(actor.type)))
+  }
+
+  /** [FI4] Whether a caller with these defaults would compute the same entries. */
+  suitsDefaults({ actor, index: name }: NamedIndex, hashes: readonly number[] = []): boolean {
+    const index = this.#index(actor, name)
+    const own = index.isPure ? (fieldIndexOf(actor, name)?.defaultHashes ?? []) : []
+    return haveSameEntries(own, hashes, counter => index.count(counter))
   }
 
   /** The first actors whose values cannot be computed, for example because newer code has changed them. */
@@ -300,6 +322,7 @@ export class Indexes {
     })
     return {
       ...page,
+      shape: this.shape(actor, name),
       unknown: hasUnknown && exact === undefined ? this.unknown(actor, name) : [],
       isVerified: !mergesUnknown && !index.isRevalidating && stabilityOf(inputs) === 'constant',
     }
@@ -314,7 +337,7 @@ export class Indexes {
   }
 
   /** For callers of 0.2.0: the actors with this value or an unknown one, in row order. */
-  find(actor: Actor, name: string, value: IndexResult, after?: string): Iterable<Change> {
+  find(actor: Actor, name: string, value: IndexedValue, after?: string): Iterable<Change> {
     const keysFrom = (from: string): Keys => matchesOf(this.#index(actor, name), encode(value), { from })
     return mapped(inRowOrder(actor.type, keysFrom, after), row => this.#feed.read(row))
   }

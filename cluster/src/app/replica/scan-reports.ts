@@ -9,7 +9,7 @@ const explanations = {
   index_missing:
     'the members do not define this index. Add the actor type with its index to `actors` of `join`',
   index_differs:
-    'the members have a different function, captured value or version. Deploy the same definition everywhere; if it is the same, give the index an entry in `indexIds`',
+    'the members have a different function, captured value, list of fields, default or version. Deploy the same definition everywhere; if a function is the same, give the index an entry in `indexIds`',
   values_differ:
     'the members compute different index values. Make the function depend only on the state and key, and change `indexIds` or `indexVersions` when its results change',
   old_release:

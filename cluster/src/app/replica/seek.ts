@@ -3,6 +3,7 @@ import { sizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
+import type { StoredShape } from './field-indexes.ts'
 
 /** An interval of positions (../model/indexes/encoding.ts), with a direction. In a list, a position is the actor's key. */
 export interface Interval {
@@ -51,6 +52,8 @@ export interface SeekPage {
   readonly sizes?: readonly number[]
   /** [OQ22] The index function is known to give each entry its position. */
   readonly isVerified?: boolean
+  /** Only for a field index. */
+  readonly shape?: StoredShape | undefined
   readonly skipped?: SkipResult | undefined
 }
 

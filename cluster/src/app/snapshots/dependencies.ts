@@ -1,7 +1,7 @@
 /** Finds the queries that a change concerns, without visiting the other queries (../live/SPEC.md, LQ2). */
 import { actorIn } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
-import { positionsIn } from '../model/indexes/index-values.ts'
+import { trustedPositions } from '../model/indexes/index-values.ts'
 import type { Query } from '../queries/query.ts'
 import { type IntervalNode, IntervalTree } from './interval-tree.ts'
 
@@ -50,7 +50,7 @@ export class Dependencies<Owner> {
     for (const owner of this.#byRow.get(change.row) ?? []) visit(owner)
     const { type = '', key = '' } = actorIn(change.row) ?? {}
     for (const { actor, index, tree, nodes } of this.#byType.get(type) ?? []) {
-      const positions = index === undefined ? [key] : positionsIn(actor, index, change)
+      const positions = index === undefined ? [key] : trustedPositions(actor, index, change)
       // A row whose index value cannot be computed is reported by every query of that index.
       if (positions === null) for (const { value } of nodes.values()) visit(value)
       else for (const position of positions) tree.visit(position, visit)

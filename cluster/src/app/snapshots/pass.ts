@@ -6,6 +6,7 @@ import { sizeOf } from '@synod/actors'
 import { type Json, StorageError } from '@synod/runtime/protocol'
 import { AccessDenied, Unavailable } from '../../client/errors.ts'
 import type { Found, OnKey } from '../../client/optimistic-retry.ts'
+import { loadNewerVersions } from '../calls/version-record.ts'
 import type { Group } from '../groups/groups.ts'
 import { actorIn, rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
@@ -247,6 +248,15 @@ export class Pass implements Reader {
   }
 
   async #select(group: Group, query: Query, limit: number, skip: Skip | undefined): Promise<Selection> {
+    const selection = await this.#selectCached(group, query, limit, skip)
+    const { store } = this.#ports.reads
+    const dueAt = store.environment.nowMs() + readTimeoutMs
+    const loading = loadNewerVersions(store, query.actor, selection.versions, { dueAt })
+    if (loading !== undefined) await loading
+    return selection
+  }
+
+  async #selectCached(group: Group, query: Query, limit: number, skip: Skip | undefined): Promise<Selection> {
     const { type } = query.actor
     const source = this.#ports.sources.get(group) as Source
     const key = JSON.stringify([group.name, type, query.index, query.interval, limit, skip])

@@ -20,7 +20,7 @@ import type { Row, StoredActor } from '../model/actors/row.ts'
 import { foundIn, rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import type { Caller } from '../model/environment.ts'
 import { foldTombstoneChecks, needsLeaderRead } from '../model/erasure/tombstones.ts'
-import { encode, type IndexResult } from '../model/indexes/encoding.ts'
+import { encode, type IndexedValue } from '../model/indexes/encoding.ts'
 import { checkIndex, positionsIn } from '../model/indexes/index-values.ts'
 import { TimerUniqueness, uniqueEntriesAddedBy } from '../model/indexes/uniqueness.ts'
 import type { StartInput, StartOptions } from '../model/jobs/definition.ts'
@@ -238,7 +238,7 @@ export class Drafts implements ExtendedTransaction {
   #search(
     actor: Actor,
     index: string,
-    value: IndexResult,
+    value: IndexedValue,
     track?: Wanted['track'],
   ): Promise<string | undefined> {
     return this.#ports.taking.take({
@@ -255,7 +255,7 @@ export class Drafts implements ExtendedTransaction {
   }
 
   /** [VD3] The query decides whether there is a match. The search only chooses one that other transactions have not chosen. */
-  async #searchValidated(actor: Actor, index: string, value: IndexResult): Promise<string | undefined> {
+  async #searchValidated(actor: Actor, index: string, value: IndexedValue): Promise<string | undefined> {
     if (!supports(this.#ports.level(), 'rangeReads')) return this.#searchTracked(actor, index, value)
     const query = findQuery(actor, index, value, {})
     const passed = new Set<string>()
@@ -273,7 +273,7 @@ export class Drafts implements ExtendedTransaction {
   }
 
   /** The same below cluster version 6. */
-  async #searchTracked(actor: Actor, index: string, value: IndexResult): Promise<string | undefined> {
+  async #searchTracked(actor: Actor, index: string, value: IndexedValue): Promise<string | undefined> {
     let checks: Promise<readonly Operation[]> | undefined
     const track = (): Promise<readonly Operation[]> =>
       (checks ??= this.#ports.track(predicateOf(actor, index, value)))
@@ -291,7 +291,7 @@ export class Drafts implements ExtendedTransaction {
   }
 
   /** [VD5] A match among the rows that were read before the attempt. The index may no longer have it. */
-  async #takePrefetched(actor: Actor, index: string, value: IndexResult): Promise<string | undefined> {
+  async #takePrefetched(actor: Actor, index: string, value: IndexedValue): Promise<string | undefined> {
     for (const [place, found] of this.#ports.ahead) {
       const row = place.slice(keyspace.length + 1)
       const name = actorIn(row)
@@ -307,7 +307,7 @@ export class Drafts implements ExtendedTransaction {
   }
 
   /** Opens the actor as a replica knows it, if it has the value. A timer that is due may change it. */
-  #openWith(actor: Actor, row: string, known: readonly Found[], index: string, value: IndexResult): boolean {
+  #openWith(actor: Actor, row: string, known: readonly Found[], index: string, value: IndexedValue): boolean {
     const { ahead, backlogs } = this.#ports
     const key = actorIn(row)?.key ?? ''
     const rows = rowsOf(actor, key)
@@ -324,7 +324,7 @@ export class Drafts implements ExtendedTransaction {
   }
 
   /** An actor with the value among those that this transaction has already read or changed. */
-  async #ownWith(actor: Actor, index: string, value: IndexResult): Promise<string | undefined> {
+  async #ownWith(actor: Actor, index: string, value: IndexedValue): Promise<string | undefined> {
     for (const [row, opened] of this.#drafts) {
       const draft = this.#ports.backlogs.requireCurrent(await opened)
       if (this.#taken.has(row) || draft.actor !== actor || !draft.hasValue(index, value)) continue

@@ -19,6 +19,7 @@ import { checksAtSnapshot, trackPredicate } from '../calls/compat/predicates.ts'
 import type { DropRecorder } from '../calls/dropped-runs.ts'
 import { type LargeStateQueues, StateReservation } from '../calls/large-states.ts'
 import { TransactionBacklogs } from '../calls/timer-backlog.ts'
+import { loadNewerVersions } from '../calls/version-record.ts'
 import type { Group, Points } from '../groups/groups.ts'
 import type { Draft } from '../model/actors/draft.ts'
 import { actorIn } from '../model/actors/keys.ts'
@@ -113,6 +114,7 @@ class Execution<Result> {
       environment: store.environment,
       caller,
       catchUp: () => catchUp(caller),
+      loadNewerVersions: (actor, versions) => loadNewerVersions(store, actor, versions, caller),
     })
   }
 

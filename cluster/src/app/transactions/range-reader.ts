@@ -6,12 +6,12 @@
 import { hash32, type Operation, type RangeRead, transactionLimits } from '@synod/actors'
 import { assert, rangeError } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
-import { loadDefaults } from '../calls/version-record.ts'
+import { loadDefaults, loadNewerVersions } from '../calls/version-record.ts'
 import { type Group, nowhereIn } from '../groups/groups.ts'
 import type { BarrierTarget } from '../groups/pages.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
-import { indexIds, keyIndex, labelBounds } from '../model/indexes/labels.ts'
+import { indexIds, keyIndex, labelBounds, otherDefaults } from '../model/indexes/labels.ts'
 import type { Listing } from '../model/reads.ts'
 import { count } from '../queries/count.ts'
 import { pageOf } from '../queries/list.ts'
@@ -44,6 +44,7 @@ interface Read {
   positions: Map<Group, number>
   /** Repeats the read, and resolves to whether its result is the same. Undefined unless the read has succeeded. */
   isRepeatable?(reader: RangeReader): Promise<boolean>
+  usesDefaults?: boolean
 }
 
 export class RangeReader {
@@ -123,7 +124,9 @@ export class RangeReader {
     const refreshOne = async (read: Read): Promise<void> => {
       const reader = new RangeReader({ ...this.#ports, mayBeStale: false })
       try {
-        if (await read.isRepeatable?.(reader)) read.positions = (reader.#reads[0] as Read).positions
+        if (!(await read.isRepeatable?.(reader))) return
+        const { positions, usesDefaults = false } = reader.#reads[0] as Read
+        Object.assign(read, { positions, usesDefaults })
       } catch (error) {
         // Any other error is a different result. The commit then reports the conflict, and the next attempt gets the error.
         if (error instanceof Unavailable) throw error
@@ -147,7 +150,10 @@ export class RangeReader {
       const [first] = ranges
       if (first === undefined) return []
       const key = `${nowhereIn(group, groups).key}/${hash32(`${first.type} ${first.index} ${first.from}`)}`
-      return [{ op: 'check', keyspace, key, version: 0, ranges }]
+      const check = { op: 'check', keyspace, key, version: 0, ranges } as const
+      // They are a check of their own, because the first one may have reached the limit of ranges.
+      const defaults = defaultsRanges(group, this.#reads)
+      return defaults.length === 0 ? [check] : [check, { ...check, key: `${key}d`, ranges: defaults }]
     })
   }
 
@@ -176,6 +182,15 @@ export class RangeReader {
   }
 
   async #select(read: Read, group: Group, page: Omit<PageRequest, 'caller'>): Promise<Selection> {
+    const { lists, caller } = this.#ports
+    const selection = await this.#selectIn(read, group, page)
+    read.usesDefaults ||= selection.usesDefaults
+    const loading = loadNewerVersions(lists.store, page.query.actor, selection.versions, caller)
+    if (loading !== undefined) await loading
+    return selection
+  }
+
+  async #selectIn(read: Read, group: Group, page: Omit<PageRequest, 'caller'>): Promise<Selection> {
     const { lists, caller, mayBeStale } = this.#ports
     const { actor, index, prefix } = page.query
     const request = { ...page, caller }
@@ -200,6 +215,23 @@ export class RangeReader {
 /** All that an attempt takes from a page. It reads the states separately, with their versions. */
 function entriesOf({ items, listing: { next, unreadable } }: Page): string {
   return JSON.stringify([items.map(({ position }) => position), next, unreadable])
+}
+
+/** [FI6] A writer with other defaults labels other entries than those that were read, so any such write is a conflict. */
+function defaultsRanges(group: Group, reads: readonly Read[]): RangeRead[] {
+  const earliest = new Map<number, RangeRead[]>()
+  for (const read of reads) {
+    const [range] = read.usesDefaults ? rangeIn(group, read) : []
+    if (range === undefined) continue
+    const { type, index, position } = range
+    if (position >= (earliest.get(index)?.[0]?.position ?? Number.POSITIVE_INFINITY)) continue
+    const others = otherDefaults(read.query.actor, read.query.index as string)
+    earliest.set(
+      index,
+      others.map(bounds => ({ type, index, position, ...bounds })),
+    )
+  }
+  return [...earliest.values()].flat()
 }
 
 function rangeIn(group: Group, { query: { actor, index }, interval, positions }: Read): RangeRead[] {

@@ -8,24 +8,28 @@ import type { RemoteClient } from '../groups/remote/client.ts'
 import { indexName, type QueryOf, type QueryResponses } from '../groups/remote/protocol.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
-import type { Change } from '../model/actors/row.ts'
+import { type Change, holdsActor, isRow } from '../model/actors/row.ts'
+import { stateVersionOf } from '../model/actors/row-encoding.ts'
 import { rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import type { Caller, Environment } from '../model/environment.ts'
-import { encode, type IndexResult } from '../model/indexes/encoding.ts'
+import { encode, type IndexedValue } from '../model/indexes/encoding.ts'
+import { versionError } from '../model/indexes/field-index.ts'
 import { hasValue, keyOf, positionsIn, requirePositions } from '../model/indexes/index-values.ts'
 import { otherIn } from '../replica/choices.ts'
+import type { StoredShape } from '../replica/field-indexes.ts'
 
 export interface TakingPorts {
   readonly groups: Groups
   readonly environment: Environment
   readonly caller: Caller
   catchUp(): Promise<Points>
+  loadNewerVersions(actor: Actor, versions: Iterable<number>): Promise<void> | undefined
 }
 
 export interface Wanted {
   readonly actor: Actor
   readonly index: string
-  readonly value: IndexResult
+  readonly value: IndexedValue
   /** What this attempt has claimed. */
   readonly ahead: PrefetchedRows
   /** The actors that the transaction has already. */
@@ -48,6 +52,8 @@ interface Search extends Wanted {
   readonly tried: Set<string>
   /** What members have told of actors whose values they cannot tell. */
   readonly unknown: Map<Group, Change | undefined>
+  /** [FI7] Those of all rows of the type, for a field index. */
+  readonly versions: Set<number>
   points: Points
   /** How many attempts had ended before it. */
   readonly ends: number
@@ -76,6 +82,7 @@ export class Taking {
       failures: new Map(),
       tried: new Set(),
       unknown: new Map(),
+      versions: new Set(),
       points: new Map(),
       ends: this.#ends,
     }
@@ -99,9 +106,17 @@ export class Taking {
     for (const error of search.failures.values()) throw error
     for (const group of groups) {
       const unknown = this.#isNear(group, search)
-        ? await this.#read(group, search, () => group.indexes.unknown(actor, index))
+        ? await this.#read(group, search, () => {
+            addVersions(search, group.indexes.shape(actor, index))
+            return group.indexes.unknown(actor, index)
+          })
         : [search.unknown.get(group)]
       for (const change of unknown) if (change !== undefined) requirePositions(actor, index, change)
+    }
+    await this.#ports.loadNewerVersions(actor, search.versions)
+    for (const version of search.versions) {
+      const error = versionError(actor, index, version)
+      if (error !== undefined) throw error
     }
     return undefined
   }
@@ -187,11 +202,13 @@ export class Taking {
     )
     if (told.status === 'chosen') return told
     search.unknown.set(group, told.status === 'none' ? told.unknown : undefined)
-    if (told.status === 'none') return undefined
+    if (told.status === 'none') return void addVersions(search, told.shape)
     // No member has this index, so this process looks at all actors of the type.
     const scan = remoteClient.scans.report(actor, index, told.mismatch)
     const all = { of: actor.type, index: undefined, after: undefined, limit: rowsOnPage, scan }
     for await (const page of pagesIn(remoteClient, new Map([[group, point]]), all, caller)) {
+      for (const { kept } of page)
+        if (holdsActor(kept) && isRow(kept)) search.versions.add(stateVersionOf(kept))
       const fitting = page.filter(
         change => !tried.has(change.row) && !isOver(search, change.row) && fits(search, change),
       )
@@ -229,6 +246,10 @@ export class Taking {
     this.#chosen.clear()
     this.#ends++
   }
+}
+
+function addVersions({ versions }: Search, shape: StoredShape | undefined): void {
+  for (const version of shape?.versions ?? []) versions.add(version)
 }
 
 /** Whether no round need try it. */

@@ -7,7 +7,7 @@ import type { Actor } from '../../model/actors/definition.ts'
 import { keyspace } from '../../model/actors/keys.ts'
 import type { Row } from '../../model/actors/row.ts'
 import type { Caller } from '../../model/environment.ts'
-import { encode, type IndexResult } from '../../model/indexes/encoding.ts'
+import { encode, type IndexedValue } from '../../model/indexes/encoding.ts'
 import { keyOf, positionIn } from '../../model/indexes/index-values.ts'
 import { indexIds } from '../../model/indexes/labels.ts'
 import type { Store } from '../../store/store.ts'
@@ -16,7 +16,7 @@ function hashOf(text: string): number {
   return hash32(text) || 1
 }
 
-export function predicateOf(actor: Actor, index: string, value: IndexResult): Predicate {
+export function predicateOf(actor: Actor, index: string, value: IndexedValue): Predicate {
   return { type: actor.type, index: indexIds(actor).get(index) as number, value: hashOf(encode(value)) }
 }
 

@@ -17,7 +17,8 @@ import {
 } from '../../model/collections/format.ts'
 import type { Environment, SessionNode } from '../../model/environment.ts'
 import { identityOf, isSameIndex } from '../../model/index-identity/identity.ts'
-import type { IndexResult } from '../../model/indexes/encoding.ts'
+import type { IndexedValue } from '../../model/indexes/encoding.ts'
+import { declaredIndex } from '../../model/indexes/markers.ts'
 import { untag } from '../../model/values/tags.ts'
 import type { ChangeFeed } from '../../replica/change-feed.ts'
 import { otherIn } from '../../replica/choices.ts'
@@ -111,8 +112,7 @@ async function readAtPoint(
 function indexFor(query: GroupQuery, ports: HandlerPorts): NamedIndex | undefined {
   if (query.type !== 'page' && query.type !== 'choice') return undefined
   const id = query.type === 'page' ? (query.seek?.index ?? query.index) : query.index
-  const actor = id && actorWith(id, ports)
-  return id && actor && { actor, index: id.name }
+  return id && ownIndex(id, ports)
 }
 
 function read(group: Group, query: GroupQuery, ports: HandlerPorts): AnyResponse | undefined {
@@ -234,14 +234,31 @@ function awaitChange(feed: ChangeFeed, range: Range, timeout: Promise<void>): Pr
 }
 
 /** Undefined if this process lacks the index, or defines it differently. */
-function actorWith(id: IndexId, ports: HandlerPorts): Actor | undefined {
-  const { name, identity, counters, code } = id
+function ownIndex(id: IndexId, ports: HandlerPorts): NamedIndex | undefined {
+  const { name, identity, counters, code, defaults } = id
+  if (defaults !== undefined) return ownFieldIndex(id, ports)
   const actor = definingActor(id, ports)
   if (actor === undefined) return undefined
   const isSame = identity
     ? counters === countersOf(actor).join() && isSameIndex(identity, identityOf(actor, name).identity)
     : code === indexId(actor, name).code
-  return isSame ? actor : undefined
+  return isSame ? { actor, index: name } : undefined
+}
+
+/** [FI4] The caller may know it by another name. */
+function ownFieldIndex({ type, identity }: IndexId, { actors }: HandlerPorts): NamedIndex | undefined {
+  const actor = actors.get(type)
+  if (actor === undefined || identity === undefined) return undefined
+  const index = Object.keys(actor.definition.index ?? {}).find(
+    name => declaredIndex(actor, name).fields && isSameIndex(identity, identityOf(actor, name).identity),
+  )
+  return index === undefined ? undefined : { actor, index }
+}
+
+/** Like `ownIndex`, once the index is ready. */
+function usableIndex({ indexes }: Group, id: IndexId, ports: HandlerPorts): NamedIndex | undefined {
+  const own = ownIndex(id, ports)
+  return own && indexes.suitsDefaults(own, id.defaults) ? own : undefined
 }
 
 function definingActor({ type, name }: IndexId, { actors }: HandlerPorts): Actor | undefined {
@@ -255,23 +272,17 @@ function mismatchOf(id: IndexId, ports: HandlerPorts): Mismatch {
 
 /** Undefined if the request has no `seek`. */
 function orderedPage(
-  { indexes }: Group,
+  group: Group,
   { of, seek }: QueryOf<'page'>,
   ports: HandlerPorts,
 ): QueryResponses['page'] | undefined {
   if (seek === undefined) return undefined
   const { index } = seek
-  const actor = index && actorWith(index, ports)
-  if (index && actor === undefined) return { items: [], more: true, mismatch: mismatchOf(index, ports) }
-  const found = index ? actor && indexes.seek(actor, index.name, seek) : indexes.seekKeys(of, seek)
-  return (
-    found && {
-      items: [...found.entries, ...found.unknown],
-      more: found.more,
-      isOrdered: true,
-      skipped: found.skipped,
-    }
-  )
+  const own = index && usableIndex(group, index, ports)
+  if (index && own === undefined) return { items: [], more: true, mismatch: mismatchOf(index, ports) }
+  const found = own ? group.indexes.seek(own.actor, own.index, seek) : group.indexes.seekKeys(of, seek)
+  const { entries, unknown, more, skipped, shape } = found
+  return { items: [...entries, ...unknown], more, isOrdered: true, skipped, ...(shape && { shape }) }
 }
 
 function page(
@@ -279,12 +290,12 @@ function page(
   { of, index, after, limit, scan }: QueryOf<'page'>,
   ports: HandlerPorts,
 ): QueryResponses['page'] {
-  const actor = index && actorWith(index, ports)
-  if (after === undefined && actor === undefined)
+  const own = index && usableIndex(group, index, ports)
+  if (after === undefined && own === undefined)
     group.scans.count(of, scan ?? { index: index?.name ?? '', cause: 'old_release' })
   const rows =
-    index && actor
-      ? group.indexes.find(actor, index.name, untag(index.value) as IndexResult, after)
+    index && own
+      ? group.indexes.find(own.actor, own.index, untag(index.value) as IndexedValue, after)
       : group.indexes.ofType(of, after)
   const items: Change[] = []
   let bytes = 0
@@ -302,18 +313,21 @@ function choice(
   ports: HandlerPorts,
 ): QueryResponses['choice'] {
   const { feed, indexes, choices } = group
-  const actor = actorWith(index, ports)
-  if (actor === undefined) return { status: 'otherCode', mismatch: mismatchOf(index, ports) }
-  const rows = indexes.candidates(actor, index.name, untag(index.value) as IndexResult)
+  const own = usableIndex(group, index, ports)
+  // The response has the rows of this member's counters.
+  if (own === undefined || (index.defaults && index.counters !== countersOf(own.actor).join()))
+    return { status: 'otherCode', mismatch: mismatchOf(index, ports) }
+  const { actor, index: name } = own
+  const rows = indexes.candidates(actor, name, untag(index.value) as IndexedValue)
   const excluded = new Set(known)
   const isKnown = (row: string) => excluded.has(row)
   const row =
     how === 'look' ? otherIn(rows, isKnown) : choices.lend({ rows, isKnown, isBold: how === 'bold' })
   if (row === undefined) {
-    const [unknown] = indexes.unknown(actor, index.name)
-    return { status: 'none', unknown }
+    const [unknown] = indexes.unknown(actor, name)
+    return { status: 'none', unknown, shape: indexes.shape(actor, name) }
   }
-  indexes.refresh(actor, index.name, row)
+  indexes.refresh(actor, name, row)
   return {
     status: 'chosen',
     row,

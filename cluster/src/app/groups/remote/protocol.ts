@@ -8,11 +8,13 @@ import { collectionsOf } from '../../model/collections/fields.ts'
 import type { EntryRange } from '../../model/collections/format.ts'
 import type { ClusterTime } from '../../model/environment.ts'
 import { type IndexIdentity, identityOf } from '../../model/index-identity/identity.ts'
-import type { IndexResult } from '../../model/indexes/encoding.ts'
+import type { IndexedValue } from '../../model/indexes/encoding.ts'
+import { fieldIndexOf } from '../../model/indexes/field-index.ts'
 import { declaredIndex, takesKey, uniqueIndexesOf } from '../../model/indexes/markers.ts'
 import { tag } from '../../model/values/tags.ts'
 import type { Commit } from '../../replica/change-feed.ts'
 import type { LogPosition } from '../../replica/cursor.ts'
+import type { StoredShape } from '../../replica/field-indexes.ts'
 import type { TypeCount } from '../../replica/indexes.ts'
 import type { Mismatch, ScanNotice } from '../../replica/scan-reports.ts'
 import type { Seek, SkipResult } from '../../replica/seek.ts'
@@ -26,6 +28,8 @@ export interface IndexId {
   readonly identity?: IndexIdentity
   /** The names of the type's counters. It is sent with `identity`. */
   readonly counters?: string
+  /** [FI4] For a field index, a hash of the default of each field. */
+  readonly defaults?: readonly number[] | undefined
   /** A hash of the source text, which 0.3.0 compares instead. */
   readonly code: number
 }
@@ -34,6 +38,7 @@ type TaggedElement =
   | string
   | number
   | boolean
+  | null
   | { readonly $date?: string; readonly $bigint?: string; readonly $utf16?: string }
 
 /** The actors that an index has with a value. */
@@ -56,11 +61,14 @@ export function indexId(actor: Actor, name: string): IndexId {
     name,
     identity: identityOf(actor, name).identity,
     counters: countersOf(actor).join(),
-    code: hash32(`${version} ${countersOf(actor)} ${index.target}${keyed}${versioned}${revised}${each}`),
+    ...(index.fields && { defaults: fieldIndexOf(actor, name)?.defaultHashes }),
+    code: hash32(
+      `${version} ${countersOf(actor)} ${index.fields ?? index.target}${keyed}${versioned}${revised}${each}`,
+    ),
   }
 }
 
-export function indexName(actor: Actor, name: string, value: IndexResult): IndexName {
+export function indexName(actor: Actor, name: string, value: IndexedValue): IndexName {
   return { ...indexId(actor, name), value: tag(value) as IndexName['value'] }
 }
 
@@ -205,12 +213,18 @@ export interface QueryResponses extends RunResponses {
     readonly mismatch?: Mismatch
     /** [OQ23] Present if the member has served the `skip` of the seek. */
     readonly skipped?: SkipResult | undefined
+    /** Present if the member has served a field index. */
+    readonly shape?: StoredShape | undefined
     readonly readPoint?: PassedBarrier
   }
   readonly choice: /** `found`: the row, and those of its counters. */
     | { readonly status: 'chosen'; readonly row: string; readonly found: readonly Found[] }
     /** `unknown`: a row whose index value the member cannot compute. */
-    | { readonly status: 'none'; readonly unknown: Change | undefined }
+    | {
+        readonly status: 'none'
+        readonly unknown: Change | undefined
+        readonly shape?: StoredShape | undefined
+      }
     | { readonly status: 'otherCode'; readonly mismatch?: Mismatch }
 }
 

@@ -6,6 +6,8 @@ import { warnOnUnknownOptions } from '../../../config/unknown-options.ts'
 import { warnOnce } from '../../../config/warnings.ts'
 import type { Collection } from '../collections/collection.ts'
 import type { IndexResult } from '../indexes/encoding.ts'
+import type { AnyIndexFunction, AsFunctions, FieldDeclaration } from '../indexes/field-types.ts'
+import { fieldFunction, isFieldList } from '../indexes/markers.ts'
 import type { RunInput, Saga, Steps } from '../sagas/definition.ts'
 import type { TimerDue } from '../schedules/agenda.ts'
 import type { MustReturnStorableData } from '../values/storable.ts'
@@ -15,6 +17,7 @@ import type { EarlierDefaults } from './earlier-defaults.ts'
 import { type RecordMethods, recordMethods } from './records.ts'
 import type { Schema } from './schema.ts'
 import type { CallWithInput, CheckedMethods, MethodsFor, WithSchemas } from './schema-types.ts'
+import { declaresSteps, type MigrationStep, stepsOf, validateSteps } from './steps.ts'
 
 /** The last parameter of a method or timer handler. It is valid only until that function returns. */
 export interface Context<Timers extends string = string> {
@@ -78,12 +81,19 @@ export type IndexFunctions<State extends object = never> = Readonly<
   Record<string, (state: WithoutCounters<State>, key: string) => IndexResult | undefined>
 >
 
+/** Indexes by name. Each is a field, a list of fields or an index function, and may be marked with `unique` or `each`. */
+export type IndexDeclarations<State extends object> = Readonly<
+  Record<string, IndexFunctions<State>[string] | FieldDeclaration<WithoutCounters<State>>>
+>
+/** The indexes of an actor type, as functions of their values. */
+type DefinedIndexes = Readonly<Record<string, AnyIndexFunction>>
+
 /** The argument of `actor`. */
 export interface Definition<
   State extends object,
   On extends Readonly<Record<string, Method<State, Timers>>>,
   Timers extends string = string,
-  Index extends IndexFunctions<State> = IndexFunctions<State>,
+  Index extends IndexDeclarations<State> = IndexFunctions<State>,
 > {
   /**
    * The name of the actor type: 1 to 63 letters, digits, `-`, `_` or `.`, starting with a letter. It is part of every
@@ -120,10 +130,11 @@ export interface Definition<
     Record<Timers, (state: State, context: TimerContext<NoInfer<Timers>>) => Nothing>
   >
   /**
-   * Secondary indexes for `find` and `take`. Each function must depend only on the state and key. Each member stores
-   * its own indexes, and rebuilds one when its function changes, or a constant or helper that the function uses.
+   * Secondary indexes for `find` and `take`, as in `{ recent: ['project', 'updatedAt'] }`. For a computed value, use a function
+   * that depends only on the state and key. Each member stores its own indexes, and rebuilds one when its fields or its
+   * function change, or a constant or helper that the function uses.
    */
-  readonly index?: Index & IndexFunctions<State>
+  readonly index?: Index & IndexDeclarations<State>
   /**
    * Makes `find` and `count` accept a range only from `range`, and reject a bound that is undefined. Otherwise any object is a
    * range, even one from a request. Default: false; true in `synod/strict`.
@@ -143,9 +154,14 @@ export interface Definition<
   readonly indexVersions?: Readonly<Record<string, number>>
   /**
    * The schema version of the state. Calls to an actor that was stored with a higher version throw `NewerState`.
-   * Default: 1.
+   * Default: that of the last step in `migrations`, or 1.
    */
   readonly version?: number
+  /**
+   * The steps that convert stored states, by the version that each produces, as in
+   * `{ 2: { from: ['credit'], to: ['cents'], run: ({ credit }) => ({ cents: 100 * credit }) } }`. Other fields pass through.
+   */
+  readonly migrations?: Readonly<Record<number, MigrationStep>>
   /**
    * Validates the state after each change, and the argument of a method before it runs. A mismatch throws `Invalid`.
    */
@@ -156,8 +172,8 @@ export interface Definition<
     readonly entries?: Readonly<Record<string, Schema>>
   }
   /**
-   * Converts a state that was stored with an earlier `version` to the current one, excluding counters. Without it,
-   * stored states only gain new fields. It receives the state as that version showed it, with the defaults of fields that
+   * Prefer `migrations`. Converts a state of an earlier `version`, excluding counters, to the current version, or to the one before
+   * the first step. It receives the state as that version showed it, with the defaults of fields that
    * were never written. Omit a collection to keep it, or return an array to fill an empty one.
    */
   readonly migrate?: (state: never, version: number) => Migrated<State>
@@ -168,9 +184,13 @@ interface ActorOptions<
   State extends object,
   On extends Readonly<Record<string, Method<State, Timers>>>,
   Timers extends string,
-  Index extends IndexFunctions<State>,
-> extends Omit<Definition<State, On, Timers, Index>, 'on'>,
-    Partial<Pick<Definition<State, On, Timers, Index>, 'on'>> {}
+  Index extends IndexDeclarations<State>,
+  Given,
+> extends Omit<Definition<State, On, Timers, Index>, 'on' | 'migrate'>,
+    Partial<Pick<Definition<State, On, Timers, Index>, 'on'>> {
+  /** Prefer `migrations`. Converts a state of an earlier `version` to the current one, or to the one before the first step. */
+  readonly migrate?: (state: never, version: number) => 'migrations' extends Given ? object : Migrated<State>
+}
 
 /** `Given` has the names of the options in a definition. An overload for records would make every compiler error less precise. */
 type DefinedMethods<Given, On, State, Schemas> = 'on' extends Given
@@ -182,11 +202,11 @@ declare const methods: unique symbol
 export interface Actor<
   On extends Methods = Methods,
   State extends object = object,
-  Index extends IndexFunctions = IndexFunctions,
+  Index extends DefinedIndexes = DefinedIndexes,
 > {
   /** The name of the actor type. */
   readonly type: string
-  /** The definition that was passed to `actor`. That of a record has its methods and `alwaysStore` filled in. */
+  /** The definition that was passed to `actor`. That of a record has its methods and `alwaysStore` filled in, and each field index is a function. */
   readonly definition: Definition<object, Readonly<Record<string, Method<object>>>>
   /** A record of the library itself, which may grow while the cluster is full (SG18). @internal */
   readonly isInternal?: true
@@ -294,8 +314,9 @@ const checkDefinition = warnOnUnknownOptions<AnyDefinition>(
     version: true,
     schema: true,
     migrate: true,
+    migrations: true,
   },
-  { methods: 'on', handlers: 'on', indices: 'index', initialState: 'state', migrations: 'migrate' },
+  { methods: 'on', handlers: 'on', indices: 'index', initialState: 'state' },
 )
 const checkSchemas = warnOnUnknownOptions<NonNullable<AnyDefinition['schema']>>(
   'schema',
@@ -329,19 +350,19 @@ export function actor<
   State extends object,
   On extends Readonly<Record<string, Method<State, Timers>>>,
   Timers extends string = never,
-  Index extends IndexFunctions<State> = Readonly<Record<never, never>>,
+  Index extends IndexDeclarations<State> = Readonly<Record<never, never>>,
   Schemas = unknown,
   Given extends keyof AnyDefinition = 'on',
 >(
-  definition: ActorOptions<State, On, Timers, Index> & {
+  definition: ActorOptions<State, On, Timers, Index, Given> & {
     readonly state: NoInfer<MustReturnStorableData<State>>
     readonly on?: Synchronous<On> &
       NoInfer<MethodsFor<State, Schemas, Context<Timers>> & CheckedMethods<On, Schemas>>
     readonly schema?: { readonly args?: Schemas }
   } & { readonly [Name in Given]?: unknown },
-): Actor<DefinedMethods<Given, On, State, Schemas>, State, Index> {
+): Actor<DefinedMethods<Given, On, State, Schemas>, State, AsFunctions<WithoutCounters<State>, Index>> {
   checkType(definition.type)
-  const completed = withMethods(definition as unknown as AnyDefinition)
+  const completed = withMethods(withDeclarations(definition as unknown as AnyDefinition))
   validateDefinition(completed)
   return { type: completed.type, definition: completed, file: definingFile(actor) }
 }
@@ -363,8 +384,32 @@ function validateDefinition(definition: AnyDefinition): void {
   if (!Number.isSafeInteger(initialStateRevision) || initialStateRevision < 1) {
     throw usageError(`actor type ${type}: initialStateRevision must be an integer of at least 1`)
   }
+  validateSteps({ definition })
   checkIndexVersions(type, Object.keys(index), definition.indexVersions)
   checkIndexIds(type, Object.keys(index), definition.indexIds)
+}
+
+/** Turns field indexes into functions, and takes the default of `version` from the steps, in a copy. */
+function withDeclarations(definition: AnyDefinition): AnyDefinition {
+  const { type, index = {}, version } = definition
+  const last = stepsOf({ definition }).at(-1)
+  const changes = {
+    ...(version === undefined && last !== undefined && { version: last.version }),
+    ...(Object.values(index ?? {}).some(isFieldList) && {
+      index: Object.fromEntries(
+        Object.entries<unknown>(index).map(([name, one]) => [
+          name,
+          isFieldList(one) ? fieldFunction(one, `actor type ${type}: the index ${name}`) : one,
+        ]),
+      ),
+    }),
+  }
+  return Object.keys(changes).length === 0 ? definition : Object.assign(copyOfDefinition(definition), changes)
+}
+
+/** A definition can be an instance of a class, whose methods are inherited. */
+function copyOfDefinition(definition: AnyDefinition): AnyDefinition {
+  return Object.assign(Object.create(Object.getPrototypeOf(definition)), definition)
 }
 
 /** [AP210] Completes the definition of a record, in a copy. */
@@ -374,15 +419,20 @@ function withMethods(definition: AnyDefinition): AnyDefinition {
     const problem = `actor type ${definition.type} ignores alwaysStore: false`
     warnOnce('SYNOD_UNKNOWN_OPTION', `${problem}, because an actor without \`on\` is always stored`)
   }
-  // A definition can be an instance of a class, whose methods are inherited.
-  const copy = Object.assign(Object.create(Object.getPrototypeOf(definition)), definition)
+  const copy = copyOfDefinition(definition)
   return Object.assign(copy, { alwaysStore: true, on: recordMethods(copy) })
 }
 
 /** [AP110] */
 function warnOnUnknownNames(definition: AnyDefinition): void {
-  const { type, on, schema } = definition
+  const { type, on, schema, migrations } = definition
   checkDefinition(definition, `actor type ${type}`)
+  const isEmpty = typeof migrations !== 'function' && Object.keys(migrations ?? {}).length === 0
+  if (!isEmpty && !declaresSteps(migrations))
+    warnOnce(
+      'SYNOD_UNKNOWN_OPTION',
+      `actor type ${type} ignores migrations, which needs steps like { 2: { from, to, run } }`,
+    )
   if (schema && '~standard' in Object(schema))
     warnOnce('SYNOD_UNKNOWN_OPTION', `actor type ${type} ignores its schema; did you mean { state: schema }?`)
   else checkSchemas(schema, `schema of actor type ${type}`)

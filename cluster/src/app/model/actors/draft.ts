@@ -12,7 +12,7 @@ import type { Heads } from '../collections/format.ts'
 import { type AppendTotals, MethodChanges } from '../collections/method-changes.ts'
 import { CollectionWrites } from '../collections/writes.ts'
 import type { ClusterTime } from '../environment.ts'
-import type { IndexResult } from '../indexes/encoding.ts'
+import type { IndexedValue } from '../indexes/encoding.ts'
 import { type EntryChange, EntryChanges, rowWrite } from '../indexes/entry-changes.ts'
 import { hasValue } from '../indexes/index-values.ts'
 import type { TimerUniqueness } from '../indexes/uniqueness.ts'
@@ -371,7 +371,7 @@ export class Draft {
   }
 
   /** Whether an index finds the actor by this value after the commit. */
-  hasValue(index: string, value: IndexResult): boolean {
+  hasValue(index: string, value: IndexedValue): boolean {
     if (this.timers.failure !== undefined) throw this.timers.failure.error
     return hasValue(this.actor, index, { row: this.rowKey, kept: this.#row }, value)
   }

@@ -1,10 +1,12 @@
 /**
  * [SC1 to SC3] The defaults that earlier versions of a type showed for the fields that a stored state lacks. They belong to the data
- * of one cluster, so a process uses its own copy of each definition that has `migrate`.
+ * of one cluster, so a process uses its own copy of each definition that needs them.
  */
 import type { Json } from '@synod/runtime/protocol'
 import { Unavailable } from '../../../client/errors.ts'
+import { declaredIndex } from '../indexes/markers.ts'
 import type { Actor } from './definition.ts'
+import { migrateTarget, type RecordedStep } from './steps.ts'
 
 export type Fields = Readonly<Record<string, Json>>
 
@@ -25,11 +27,24 @@ export type VersionDefaults = {
   readonly dropped?: readonly string[]
   /** The fields that its latest start lacked. */
   readonly retired?: readonly string[]
+  /** The fields whose initial value is undefined. */
+  readonly optional?: readonly string[]
+  /** [MS4] The steps that any start of this version has had. */
+  readonly steps?: readonly RecordedStep[]
+  /** The highest version to which a `migrate` of this version has converted states. */
+  readonly migratesTo?: number
 }
 
 export class EarlierDefaults {
   /** In the order of their last starts. */
   #versions: readonly VersionDefaults[] | undefined
+  /** [FI7] The result of the latest read, which can include the versions of newer code. */
+  latest: readonly VersionDefaults[] = []
+
+  /** With `isNeeded` false, the type has no earlier version, so nothing waits for its record. */
+  constructor(isNeeded = true) {
+    if (!isNeeded) this.#versions = []
+  }
 
   get isLoaded(): boolean {
     return this.#versions !== undefined
@@ -38,15 +53,21 @@ export class EarlierDefaults {
   /** Only the first call counts, because a migration must have one result for the life of an index entry. */
   load(versions: readonly VersionDefaults[]): void {
     this.#versions ??= versions
+    this.latest = versions
   }
 
-  /** For a state of version `stored`. The caller must copy the values. */
-  of({ type, definition }: Actor, stored: number): Defaults {
+  /** The caller must copy the values. */
+  versions({ type }: Actor): readonly VersionDefaults[] {
     if (this.#versions === undefined)
       throw new Unavailable(
         `the defaults of earlier versions of ${type} have not been loaded yet: retry later`,
       )
-    return defaultsFor(this.#versions, stored, definition.version ?? 1)
+    return this.#versions
+  }
+
+  /** The defaults that `migrate` receives with a state of version `stored`. */
+  of(actor: Actor, stored: number): Defaults {
+    return defaultsFor(this.versions(actor), stored, migrateTarget(actor))
   }
 }
 
@@ -86,11 +107,14 @@ export function without(fields: Fields, names: readonly string[]): Fields {
 
 const copies = new WeakMap<object, WeakMap<Actor, Actor>>()
 
-/** The copy of a definition for one source of data, such as the replicas of a process. One without `migrate` needs none. */
+/** The copy of a definition for one source of data, such as the replicas of a process. */
 export function withEarlierDefaults<Type extends Actor>(actor: Type, source: object): Type {
-  if (actor.definition.migrate === undefined || actor.isInternal) return actor
+  const { version = 1, migrate, index = {} } = actor.definition
+  const hasEarlierVersions = version > 1 || migrate !== undefined
+  const hasFieldIndex = (): boolean => Object.keys(index).some(name => declaredIndex(actor, name).fields)
+  if (actor.isInternal || !(hasEarlierVersions || hasFieldIndex())) return actor
   const own = copies.get(source) ?? new WeakMap<Actor, Actor>()
-  const copy = own.get(actor) ?? { ...actor, earlierDefaults: new EarlierDefaults() }
+  const copy = own.get(actor) ?? { ...actor, earlierDefaults: new EarlierDefaults(hasEarlierVersions) }
   copies.set(source, own.set(actor, copy).set(copy, copy))
   return copy as Type
 }

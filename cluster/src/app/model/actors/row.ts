@@ -13,6 +13,7 @@ import type { Actor } from './definition.ts'
 import { type Fields, without } from './earlier-defaults.ts'
 import { keyspace } from './keys.ts'
 import { decodeRow, stateVersionOf } from './row-encoding.ts'
+import { migrateTarget, runSteps, stepsOf } from './steps.ts'
 
 export interface Row extends Scheduled {
   readonly state: Json
@@ -66,7 +67,7 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
   const row = decodeRow(stored)
   if (row === undefined) return storableState(actor, firstState(actor).state) as object
   if (!isRow(row)) throw foreignValue(key, row)
-  const { type, definition } = actor
+  const { type } = actor
   const version = versionOf(actor, row.state)
   const { form = 1 } = row
   if (form > version) {
@@ -81,7 +82,7 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
     )
   }
   const copy = copyValue(row.state) as object
-  const state = form === version || definition.migrate === undefined ? copy : runMigrate(actor, copy, row)
+  const state = form === version ? copy : convert(actor, copy, row)
   const former = counterIn(actor, state)
   if (former !== undefined) {
     throw usageError(
@@ -93,6 +94,16 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
     return storableState(actor, { ...firstState(actor).state, ...state }) as object
   }
   return state === copy ? state : (storableState(actor, state) as object)
+}
+
+/** `migrate` converts a state up to the version before the first step, and the steps continue from there. */
+function convert(actor: Actor, copy: object, row: Row): object {
+  const { form = 1 } = row
+  if (stepsOf(actor).length === 0 && actor.definition.migrate !== undefined)
+    return runMigrate(actor, copy, row)
+  const state =
+    form < migrateTarget(actor) ? (storableState(actor, runMigrate(actor, copy, row)) as object) : copy
+  return runSteps(actor, state, row, namesIn(actor).fields)
 }
 
 function runMigrate(actor: Actor, copy: object, row: Row): object {
@@ -225,10 +236,11 @@ export function isPresent(actor: Actor, row: Row): boolean {
   return missingIn(actor, state) === undefined && counterIn(actor, state) === undefined
 }
 
-/** Whether `stateOf` may need `migrate` or the initial state for this readable row. */
+/** Whether `stateOf` may need a migration or the initial state for this readable row. */
 export function isDerived(actor: Actor, row: Row): boolean {
   const isMigrated =
-    actor.definition.migrate !== undefined && stateVersionOf(row) !== versionOf(actor, row.state)
+    (actor.definition.migrate !== undefined || stepsOf(actor).length > 0) &&
+    stateVersionOf(row) !== versionOf(actor, row.state)
   return isMigrated || missingIn(actor, row.state as object) !== undefined
 }
 

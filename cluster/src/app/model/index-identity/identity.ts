@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto'
 import type { Actor } from '../actors/definition.ts'
 import { initialStateOf } from '../actors/initial-state.ts'
 import { collectionsOf } from '../collections/fields.ts'
+import { fieldIndexOf } from '../indexes/field-index.ts'
 import { declaredIndex, takesKey } from '../indexes/markers.ts'
 import { tag } from '../values/tags.ts'
 import type { AnyFunction } from './captured.ts'
@@ -18,6 +19,7 @@ export interface IndexIdentity {
   /** The entry of `indexIds`. */
   readonly declared: string | undefined
   readonly normalForm: string | undefined
+  /** A digest of the function's text, or the list of fields. */
   readonly source: string
 }
 
@@ -33,12 +35,14 @@ export interface IdentifiedIndex {
   readonly key: string
   /** Why the function has no normal form. */
   readonly obstacle: string | undefined
-  readonly analyzed: AnalyzedFunction
 }
 
 /** It is computed at its first use, because a program may set captured variables after `join`. The index must exist. */
-export const identityOf: PerIndex<IdentifiedIndex> = cached(identify)
+export const identityOf: PerIndex<IdentifiedIndex> = cached(
+  (actor, name) => identifyFields(actor, name) ?? identify(actor, name),
+)
 
+/** Only for an index function. */
 export const storedFingerprint: PerIndex<Fingerprint> = cached(fingerprintOf)
 
 type PerIndex<Result> = (actor: Actor, name: string) => Result
@@ -54,7 +58,19 @@ function cached<Result>(compute: PerIndex<Result>): PerIndex<Result> {
   }
 }
 
-function identify(actor: Actor, name: string): IdentifiedIndex {
+/** [FI4] `versions` starts with a word, so no earlier release takes a field index for one of its own. */
+function identifyFields(actor: Actor, name: string): IdentifiedIndex | undefined {
+  const index = fieldIndexOf(actor, name)
+  if (index === undefined) return undefined
+  const { version = 1, initialStateRevision = 1 } = actor.definition
+  const computed = index.isComputed ? ` ${version} ${initialStateRevision}` : ''
+  const versions = `fields${computed}${declaredIndex(actor, name).isMultiEntry ? ' each' : ''}`
+  const source = index.fields.join(', ')
+  const identity = { versions, declared: undefined, normalForm: undefined, source }
+  return { identity, key: digest(`${versions} ${source}`), obstacle: undefined }
+}
+
+function identify(actor: Actor, name: string): IdentifiedIndex & { readonly analyzed: AnalyzedFunction } {
   const { indexIds = {}, indexVersions, version = 1, initialStateRevision = 1 } = actor.definition
   const index = declaredIndex(actor, name)
   const target = index.target as AnyFunction

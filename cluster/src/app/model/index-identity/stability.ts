@@ -3,8 +3,10 @@
  * function, and on `state` and `migrate` if they have contributed to the state that it was given.
  */
 import type { Actor } from '../actors/definition.ts'
+import { stepsOf } from '../actors/steps.ts'
+import { fieldIndexOf } from '../indexes/field-index.ts'
 import { digest } from './constants.ts'
-import { type AnalyzedFunction, storedFingerprint } from './identity.ts'
+import { type AnalyzedFunction, identityOf, storedFingerprint } from './identity.ts'
 import { normalForm } from './normal-form.ts'
 
 /**
@@ -17,11 +19,15 @@ export type Stability = 'constant' | 'captured' | 'volatile'
 export interface IndexInputs {
   readonly actor: Actor
   readonly index: string
-  /** Whether `state` or `migrate` has contributed to an indexed state. */
+  /** Whether `state`, `migrate` or a step has contributed to an indexed state. */
   readonly hasDerivedStates: boolean
 }
 
 export function stabilityOf(inputs: IndexInputs): Stability {
+  const { actor, index, hasDerivedStates } = inputs
+  // Neither a step nor the inputs of a field index are analyzed.
+  if (hasDerivedStates && (fieldIndexOf(actor, index)?.isComputed ?? stepsOf(actor).length > 0))
+    return 'volatile'
   let stability: Stability = 'constant'
   for (const { form } of functionsOf(inputs)) {
     if (form.digest === undefined || form.isNondeterministic) return 'volatile'
@@ -58,6 +64,7 @@ const digests = new WeakMap<readonly AnalyzedFunction[], string>()
  * index, it does not rely on `indexIds`.
  */
 export function codeDigest(actor: Actor, index: string): string {
+  if (fieldIndexOf(actor, index) !== undefined) return identityOf(actor, index).key
   const { functions } = storedFingerprint(actor, index)
   const known = digests.get(functions)
   if (known !== undefined) return known
@@ -71,6 +78,7 @@ export function codeDigest(actor: Actor, index: string): string {
 }
 
 function functionsOf({ actor, index, hasDerivedStates }: IndexInputs): readonly AnalyzedFunction[] {
+  if (fieldIndexOf(actor, index) !== undefined) return []
   const { functions } = storedFingerprint(actor, index)
   return hasDerivedStates ? functions : functions.slice(0, 1)
 }

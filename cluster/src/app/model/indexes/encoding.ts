@@ -4,6 +4,7 @@
  * processes and are part of cursors, so the format must not change.
  *
  *   value    element* U+0000
+ *   null     `a`, only in a field index
  *   boolean  `b`, then 0 or 1
  *   date     `d`, then its Unix milliseconds like a number
  *   bigint   `i`, its count of hex digits like a number, then the digits: both negated or inverted if it is negative
@@ -19,7 +20,14 @@ export type IndexResult = IndexElement | readonly [IndexElement, ...IndexElement
 /** An `IndexResult` that JSON can express. */
 export type IndexKey = IndexValue | readonly [IndexValue, ...IndexValue[]] | readonly IndexValue[]
 
-const maxElements = 16
+/** A value of any index. That of a field index can have null elements. */
+export type IndexedValue =
+  | IndexResult
+  | null
+  | readonly [IndexElement | null, ...(IndexElement | null)[]]
+  | readonly (IndexElement | null)[]
+
+export const maxElements = 16
 /** Of all strings and bigints in a value. */
 const maxCharacters = 900
 
@@ -28,7 +36,8 @@ export const afterElements = '~'
 
 const double = Buffer.alloc(8)
 
-export function encodeElements(value: IndexResult): string {
+export function encodeElements(value: IndexedValue): string {
+  if (value === null) return 'a'
   switch (typeof value) {
     case 'boolean':
       return value ? 'b1' : 'b0'
@@ -61,7 +70,7 @@ function encodeBigint(value: bigint): string {
   )
 }
 
-export function isCompound(value: IndexResult): value is readonly IndexElement[] {
+export function isCompound(value: IndexedValue): value is readonly (IndexElement | null)[] {
   return Array.isArray(value)
 }
 
@@ -70,8 +79,36 @@ function escapeUnit(unit: string): string {
   return (unit <= '\x02' ? '\x02' : '\ud7ff') + unit.charCodeAt(0).toString(16)
 }
 
-export function encode(value: IndexResult): string {
+export function encode(value: IndexedValue): string {
   return `${encodeElements(value)}\0`
+}
+
+/** Whether an encoded value, or a position, has a null element. */
+export function hasNull(encoded: string): boolean {
+  let at = 0
+  while (at >= 0 && encoded[at] !== 'a') at = nextElement(encoded, at)
+  return at >= 0
+}
+
+/** The start of the next element, or -1 at the end of the value. */
+function nextElement(encoded: string, at: number): number {
+  const afterDouble = at + 17
+  switch (encoded[at]) {
+    case 'b':
+      return at + 2
+    case 'd':
+    case 'n':
+      return afterDouble
+    case 'i': {
+      double.write(encoded.slice(at + 1, afterDouble), 'hex')
+      if ((double[0] as number) < 0x80) double.writeBigInt64BE(~double.readBigInt64BE())
+      return afterDouble + Math.abs(double.readDoubleBE())
+    }
+    case 's':
+      return encoded.indexOf('\x01', at) + 1 || -1
+    default:
+      return -1
+  }
 }
 
 export function keyAt(position: string): string {
@@ -79,25 +116,25 @@ export function keyAt(position: string): string {
 }
 
 /** Describes a value that has no encoding. Undefined if it has one. */
-export function invalidValue(value: unknown): string | undefined {
-  if (!Array.isArray(value)) return invalidElement(value)
+export function invalidValue(value: unknown, allowsNull = false): string | undefined {
+  if (!Array.isArray(value)) return invalidElement(value, allowsNull)
   for (const [at, element] of value.entries()) {
-    const invalid = invalidElement(element)
+    const invalid = invalidElement(element, allowsNull)
     if (invalid !== undefined) return `an array whose element ${at} is ${invalid}`
   }
   return undefined
 }
 
-function invalidElement(value: unknown): string | undefined {
+export function invalidElement(value: unknown, allowsNull: boolean): string | undefined {
   if (typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) return undefined
-  if (typeof value === 'bigint') return undefined
+  if (typeof value === 'bigint' || (value === null && allowsNull)) return undefined
   if (isDate(value)) return Number.isNaN(value.getTime()) ? 'an invalid Date' : undefined
   const isShown = typeof value === 'number' || value === null || value === undefined
   return isShown ? String(value) : `a value of type ${typeof value}`
 }
 
 /** Describes the limit that a value exceeds, if any. */
-export function exceededLimit(value: IndexResult): string | undefined {
+export function exceededLimit(value: IndexedValue): string | undefined {
   const elements = isCompound(value) ? value : [value]
   if (elements.length > maxElements) return `${elements.length} elements, but the limit is ${maxElements}`
   let characters = 0

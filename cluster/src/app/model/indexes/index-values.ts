@@ -1,9 +1,25 @@
-/** Evaluates the index functions of an application. */
+/** Evaluates the indexes of an application. */
 import { errorMessage, usageError } from '@synod/runtime/protocol'
 import type { Actor } from '../actors/definition.ts'
 import { actorIn } from '../actors/keys.ts'
-import { type Change, holdsActor, stateOf } from '../actors/row.ts'
-import { encode, exceededLimit, type IndexResult, invalidValue } from './encoding.ts'
+import { type Change, foreignValue, holdsActor, isRow, stateOf } from '../actors/row.ts'
+import { stateVersionOf } from '../actors/row-encoding.ts'
+import {
+  encode,
+  exceededLimit,
+  type IndexedValue,
+  type IndexResult,
+  invalidElement,
+  invalidValue,
+} from './encoding.ts'
+import {
+  fieldIndexOf,
+  type ResolvedFieldIndex,
+  readsStoredFields,
+  storedValues,
+  versionError,
+} from './field-index.ts'
+import { expand } from './field-values.ts'
 import { type DeclaredIndex, declaredIndex, takesKey } from './markers.ts'
 
 /** [OQ34] Of one actor in a multi-entry index. The bytes are those of the encoded values, each with the actor's key. */
@@ -48,6 +64,13 @@ export function positionsIn(actor: Actor, name: string, change: Change): readonl
   }
 }
 
+/** Like `positionsIn`, but also null if the entries of the row's version cannot be trusted (FI7). */
+export function trustedPositions(actor: Actor, name: string, change: Change): readonly string[] | null {
+  const { kept } = change
+  const isTrusted = !holdsActor(kept) || !isRow(kept) || !versionError(actor, name, stateVersionOf(kept))
+  return isTrusted ? positionsIn(actor, name, change) : null
+}
+
 /**
  * Like `positionsIn`, without an array. Undefined if the index omits the actor. Always null for a multi-entry index, because no
  * single position describes the actor.
@@ -64,7 +87,7 @@ export function positionIn(actor: Actor, name: string, change: Change): string |
 }
 
 /** Whether an index finds the actor by this value. It throws like `requirePositions`. */
-export function hasValue(actor: Actor, name: string, change: Change, value: IndexResult): boolean {
+export function hasValue(actor: Actor, name: string, change: Change, value: IndexedValue): boolean {
   return requirePositions(actor, name, change).includes(encode(value) + keyOf(change.row))
 }
 
@@ -72,6 +95,8 @@ export function hasValue(actor: Actor, name: string, change: Change, value: Inde
 function evaluate(actor: Actor, name: string, index: DeclaredIndex, change: Change): unknown {
   const { row, kept } = change
   if (!holdsActor(kept)) return undefined
+  const fieldIndex = fieldIndexOf(actor, name)
+  if (fieldIndex !== undefined) return evaluateFields(actor, name, index, fieldIndex, change)
   const state = stateOf(actor, row, kept)
   let result: unknown
   try {
@@ -85,6 +110,36 @@ function evaluate(actor: Actor, name: string, index: DeclaredIndex, change: Chan
   const problem = index.isMultiEntry ? problemOfValues(result) : problemOfValue(result, true)
   if (problem !== undefined) throw failure(actor, name, change, `it returns ${problem}`)
   return result
+}
+
+function evaluateFields(
+  actor: Actor,
+  name: string,
+  { target, isMultiEntry }: DeclaredIndex,
+  index: ResolvedFieldIndex,
+  change: Change,
+): unknown {
+  const { row, kept } = change
+  if (!isRow(kept)) throw foreignValue(row, kept)
+  const state = readsStoredFields(actor, index, kept) ? undefined : stateOf(actor, row, kept)
+  try {
+    const values = state === undefined ? storedValues(index, kept) : (target(state as never, '') as unknown[])
+    if (!isMultiEntry) return validFields(index, values)
+    return expand(index.fields, values).map(entry => validFields(index, entry))
+  } catch (error) {
+    throw failure(actor, name, change, errorMessage(error), error)
+  }
+}
+
+function validFields({ fields }: ResolvedFieldIndex, values: readonly unknown[]): IndexedValue {
+  for (let at = 0; at < values.length; at++) {
+    if (Array.isArray(values[at])) throw new TypeError(`${fields[at]} is an array: index one array with each`)
+    const invalid = invalidElement(values[at], true)
+    if (invalid !== undefined) throw new TypeError(`${fields[at]} is ${invalid}, which cannot be indexed`)
+  }
+  const exceeded = exceededLimit(values as IndexedValue)
+  if (exceeded !== undefined) throw new TypeError(`its fields have ${exceeded}`)
+  return values as IndexedValue
 }
 
 function problemOfValue(value: unknown, isOptional: boolean): string | undefined {
@@ -133,7 +188,7 @@ export function checkIndexName({ type, definition }: Actor, name: string): void 
 /** Throws a `TypeError` if the actor has no such index, or if none can have this value. */
 export function checkIndex(actor: Actor, name: string, value: unknown): void {
   checkIndexName(actor, name)
-  const invalid = invalidValue(value)
+  const invalid = invalidValue(value, declaredIndex(actor, name).fields !== undefined)
   if (invalid === undefined) return
   throw usageError(
     `${actor.type}, index ${name}: the value must be a string, a finite number, a Date, a bigint, true or false, not ${invalid}`,

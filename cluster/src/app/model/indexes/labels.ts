@@ -1,9 +1,11 @@
 /** [TQ3] The labels by which a write states which index entries it changes, and the bounds with which they are compared. */
 import { constraintId, entriesIn, hash32, type IndexLabels, transactionLimits } from '@synod/actors'
 import type { Actor } from '../actors/definition.ts'
-import { holdsActor } from '../actors/row.ts'
+import { holdsActor, type Row } from '../actors/row.ts'
 import { identityOf } from '../index-identity/identity.ts'
+import { afterElements } from './encoding.ts'
 import { missingIn, type RowWrite } from './entry-changes.ts'
+import { fieldIndexOf, type ResolvedFieldIndex, usesDefaults } from './field-index.ts'
 import { uniqueIndexesOf } from './markers.ts'
 
 /** The keys of a type count as one more index, for `list`. */
@@ -18,10 +20,25 @@ export function indexIds(actor: Actor): ReadonlyMap<string, number> {
   if (known !== undefined) return known
   const names = Object.keys(actor.definition.index ?? {})
   const ids = new Map(
-    names.map(name => [name, hash32(`${actor.type} ${name} ${identityOf(actor, name).key}`) || 1]),
+    names.map(name => {
+      // [FI6] A writer without a default stores no value for the field, which other code would read as its own default.
+      const own = fieldIndexOf(actor, name)?.defaultHashes.map(hash => hash !== 0) ?? name
+      return [name, hash32(`${actor.type} ${own} ${identityOf(actor, name).key}`) || 1]
+    }),
   )
   idsByActor.set(actor, ids)
   return ids
+}
+
+/** [FI6] The label of a write whose removed entries came from these defaults. It sorts after all entries. */
+function defaultsLabel({ defaultHashes }: ResolvedFieldIndex): string {
+  return `${afterElements}${hash32(defaultHashes.join())}`
+}
+
+/** The bounds that contain the `defaultsLabel` of every writer with other defaults. */
+export function otherDefaults(actor: Actor, name: string): ReturnType<typeof labelBounds>[] {
+  const own = defaultsLabel(fieldIndexOf(actor, name) as ResolvedFieldIndex)
+  return [{ from: afterElements, to: own }, { from: `${own}\0` }]
 }
 
 /** For the write of a draft's row. An index is omitted if its entries are unknown or too many, which only adds conflicts. */
@@ -32,8 +49,13 @@ export function labelsOf({ actor, key, row, storedRow, entryChanges }: RowWrite)
   for (const name of uniqueIndexesOf(actor)) labels.push(constraintId(actor.type, name))
   let length = lengthOf(labels)
   for (const { index, added, removed, isKnown } of entryChanges) {
-    if (!isKnown) continue
-    const own = [indexIds(actor).get(index) as number, ...added.map(truncated), ...removed.map(truncated)]
+    const id = indexIds(actor).get(index) as number
+    // Two names can have the same fields.
+    if (!isKnown || labels.includes(id)) continue
+    const own = [id, ...added.map(truncated), ...removed.map(truncated)]
+    const fields = fieldIndexOf(actor, index)
+    if (fields !== undefined && holdsActor(storedRow) && usesDefaults(fields, storedRow as Row))
+      own.push(defaultsLabel(fields))
     if (length + lengthOf(own) > transactionLimits.labelsLength) continue
     length += lengthOf(own)
     labels.push(...own)

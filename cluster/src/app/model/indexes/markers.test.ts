@@ -19,7 +19,7 @@ test('[OQ30] unique keeps the identity of an index, and marks only that index', 
   expect([uniqueIndexesOf(Plain), uniqueIndexesOf(Marked)]).toEqual([[], ['slug']])
   expect(storedFingerprint(Marked, 'slug').fingerprint).toBe(storedFingerprint(Plain, 'slug').fingerprint)
   expect(indexId(Marked, 'slug')).toEqual(indexId(Plain, 'slug'))
-  expect(() => unique('slug' as never)).toThrow('unique needs an index function')
+  expect(() => unique(7 as never)).toThrow('unique needs fields or an index function')
 })
 
 test('[OQ30, OQ8] a marked function gets the key only if it requires it', () => {

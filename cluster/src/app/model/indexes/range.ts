@@ -1,6 +1,6 @@
 /** [OQ31] Ranges of index values, which can be told apart from the objects in a request. */
 import { usageError } from '@synod/runtime/protocol'
-import type { IndexKey, IndexResult } from './encoding.ts'
+import type { IndexedValue, IndexKey } from './encoding.ts'
 
 type Leading<Value> = Value extends readonly [...infer Rest, unknown]
   ? Readonly<Value> | Leading<Rest>
@@ -11,7 +11,7 @@ type Bound<Value> = Value extends readonly (infer Element)[] ? Element | Leading
 
 /**
  * The argument of `range`: the index values that satisfy all given conditions. A bound applies to the element after
- * `prefix`, and matches only values of its own type. An array as a bound is compared with the leading elements.
+ * `prefix`, and matches only values of its own type; `gt: null` matches all but null. An array as a bound is compared with the leading elements.
  */
 export interface IndexRange<Value = IndexKey> {
   /** The leading elements of a compound value. */
@@ -33,7 +33,7 @@ const brand = Symbol.for('synod.range')
  * Selects a range of an index for `find` or `count`, as in `range({ prefix: [room], gte: from, lt: to })`. `range({})` is the
  * whole index. Unlike a plain object, the result cannot come from JSON, so a client cannot pass it in place of a value.
  */
-export function range<const Conditions extends IndexRange<IndexResult>>(
+export function range<const Conditions extends IndexRange<IndexedValue>>(
   conditions: Conditions & { readonly [Name in Exclude<keyof Conditions, keyof IndexRange>]: never },
 ): Conditions {
   // The copy would lose inherited conditions, and then match too much.

@@ -48,6 +48,15 @@ export function rowIndex({
   return definition
 }
 
+/** Selects the rows of one type. It runs for every write of every type, so it allocates nothing. */
+export function coversType(type: string): (item: string) => boolean {
+  return item => {
+    const start = item.indexOf('/', namePrefix.length) + 1
+    const isType = start > 0 && item.startsWith(type, start) && (item[start + type.length] ?? '/') === '/'
+    return isType && item.startsWith(namePrefix)
+  }
+}
+
 function hasBackgroundWork({ value }: { readonly value: Row | null }): boolean {
   if (!isFields(value?.state)) return false
   return (value.timers ?? value.dates ?? value.outbox) !== undefined || isJournalState(value.state)

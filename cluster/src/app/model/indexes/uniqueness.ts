@@ -1,6 +1,7 @@
 /** [UQ1] The entries that a write adds to unique indexes, and the error for a duplicate. */
 import { DefiniteError } from '../../../client/errors.ts'
 import type { Actor } from '../actors/definition.ts'
+import { hasNull } from './encoding.ts'
 import { type RowWrite, rowWrite } from './entry-changes.ts'
 import { uniqueIndexesOf } from './markers.ts'
 
@@ -33,7 +34,7 @@ export interface UniqueEntry {
 
 const none: readonly UniqueEntry[] = []
 
-/** An unchanged value needs no lookup, so an actor that already has a duplicate can still be changed. */
+/** A value with a null is exempt, as in SQL. An unchanged value needs no lookup, so an actor that already has a duplicate can still be changed. */
 export function uniqueEntriesAddedBy(write: RowWrite): readonly UniqueEntry[] {
   const { actor, key, row, storedRow } = write
   const names = uniqueIndexesOf(actor)
@@ -43,7 +44,9 @@ export function uniqueEntriesAddedBy(write: RowWrite): readonly UniqueEntry[] {
   return entryChanges
     .filter(({ index }) => names.includes(index))
     .flatMap(({ index, added }) =>
-      added.map(position => ({ actor, key, index, value: position.slice(0, -key.length) })),
+      added
+        .filter(position => !hasNull(position))
+        .map(position => ({ actor, key, index, value: position.slice(0, -key.length) })),
     )
 }
 

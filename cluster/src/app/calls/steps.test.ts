@@ -1,0 +1,177 @@
+import { afterEach, expect, test, vi } from 'vitest'
+import type { Application } from '../application/application.ts'
+import { actor, collection, type MigrationStep } from '../index.ts'
+import { deploy } from '../queries/deployments.fixture.ts'
+import { define, keysOf, type LooseActor, type LooseState } from '../queries/loose-types.fixture.ts'
+import { start } from './profiles.fixture.ts'
+
+afterEach(() => vi.restoreAllMocks())
+
+const release = (state: LooseState | (() => LooseState), more = {}): LooseActor =>
+  define({ state: typeof state === 'function' ? state : () => state, ...more })
+const toCents: MigrationStep = {
+  from: ['credit'],
+  to: ['cents'],
+  run: ({ credit }) => ({ cents: 100 * credit }),
+}
+
+/** Stores `a` with the first release, starts the others in order, and reads it with the last one. */
+async function stateAfter(stored: LooseState, first: LooseActor, ...later: LooseActor[]): Promise<unknown> {
+  let result: unknown
+  await deploy({ actors: [] }, async ({ members: [app] }) => {
+    await app.get(await start(app, first), 'a').create(stored)
+    for (const type of later) await start(app, type)
+    result = await app
+      .get(later.at(-1) as LooseActor, 'a')
+      .get()
+      .catch((error: Error) => error.message)
+  })
+  return result
+}
+
+test('[MS1] the steps run in order, receive only their fields, and let the others pass', async () => {
+  const run = vi.fn(toCents.run)
+  const migrations = {
+    2: { ...toCents, run },
+    3: { from: ['phone'], to: [] },
+    5: {
+      from: ['cents'],
+      to: ['cents', 'note'],
+      run: ({ cents }: LooseState) => ({ cents: `${cents}`, note: 'new' }),
+    },
+  }
+  const first = release({ credit: 0, phone: '', note: '', at: new Date(0), undeclared: 0 })
+  const last = release({ cents: '', note: '', at: new Date(0), added: true }, { migrations })
+  expect(last.definition.version).toBe(5)
+  expect(
+    await stateAfter({ credit: 2, phone: '1', note: 'old', at: new Date(7), undeclared: 3 }, first, last),
+  ).toEqual({
+    cents: '200',
+    note: 'new',
+    at: new Date(7),
+    undeclared: 3,
+    added: true,
+  })
+  expect(run.mock.calls).toEqual([[{ credit: 2 }]])
+})
+
+test.each([
+  [() => ({}), 'must return the field cents'],
+  [() => ({ cents: undefined }), 'must return the field cents'],
+  [() => undefined, 'must return the field cents'],
+  [() => ({ cents: 1, name: '' }), 'returns the field name: add it to its to'],
+  [async () => ({ cents: 1 }), 'is synchronous'],
+  [() => ({ cents: new Set([1]) }), 'the result of the step for version 2 of issues'],
+])('[MS1] a step that does not return exactly its fields fails (%#)', async (run, message) => {
+  const last = release({ cents: 0 }, { migrations: { 2: { ...toCents, run } } })
+  expect(await stateAfter({}, release({ credit: 1 }), last)).toContain(message)
+})
+
+test('[MS1] a step can turn an array into a collection, but cannot read one', async () => {
+  const migrations = {
+    2: { from: ['text'], to: ['lines'], run: ({ text }: { text: string }) => ({ lines: text.split('') }) },
+  }
+  const lines = () => ({ lines: collection() })
+  expect(await stateAfter({}, release({ text: 'ab' }), release(lines, { migrations }))).toEqual({ lines: 2 })
+  const reading = { 2: { from: ['lines'], to: ['text'], run: () => ({ text: '' }) } }
+  expect(
+    await stateAfter({ lines: [1] }, release(lines), release({ text: '' }, { migrations: reading })),
+  ).toContain('cannot read the collection lines')
+})
+
+test('[MS2] a field that the row lacks has the default of the version before the step', async () => {
+  const [first, added] = [release({ name: '' }), release({ name: '', credit: 3 })]
+  const last = (version: number) => release({ name: '', cents: 0 }, { migrations: { [version]: toCents } })
+  expect(await stateAfter({}, first, added, last(2))).toEqual({ name: '', cents: 300 })
+  // Version 2 has never run.
+  expect(await stateAfter({}, first, added, last(3))).toEqual({ name: '', cents: 300 })
+  const changed = release({ name: '', credit: 4 }, { version: 2 })
+  expect(await stateAfter({}, first, added, changed, last(3))).toEqual({ name: '', cents: 400 })
+})
+
+test('[MS2] without a recorded default, the step fails and names the field, unless it declares one', async () => {
+  const [first, random] = [release({ name: '' }), release(() => ({ name: '', credit: Math.random() }))]
+  const last = (step: object) =>
+    release({ name: '', cents: 0 }, { migrations: { 2: { ...toCents, ...step } } })
+  const message = 'needs the field credit, which the state lacks'
+  expect(await stateAfter({}, first, last({}))).toContain(message)
+  expect(await stateAfter({}, first, random, last({}))).toContain(message)
+  expect(await stateAfter({}, first, random, last({ defaults: { credit: 5 } }))).toEqual({
+    name: '',
+    cents: 500,
+  })
+  expect(await stateAfter({}, first, last({ to: [], run: undefined }))).toEqual({ name: '', cents: 0 })
+})
+
+test('[MS2] an optional field stays absent through several steps', async () => {
+  const rename = (from: string, to: string) => ({
+    from: [from],
+    to: [to],
+    run: (old: LooseState) => ({ [to]: old[from] }),
+  })
+  const last = release(
+    { name: '', c: undefined },
+    { migrations: { 2: rename('a', 'b'), 3: rename('b', 'c') } },
+  )
+  expect(await stateAfter({}, release({ name: '', a: undefined }), last)).toEqual({ name: '' })
+  expect(await stateAfter({ a: 1 }, release({ name: '', a: undefined }), last)).toEqual({ name: '', c: 1 })
+})
+
+test('[MS3] migrate converts only the versions before the first step', async () => {
+  const migrate = vi.fn(({ euros }: { euros: number }) => ({ credit: euros }))
+  const second = release({ credit: 0 }, { version: 2, migrate })
+  const third = actor({
+    type: 'issues',
+    state: () => ({ cents: 0 }),
+    migrate,
+    migrations: { 3: { from: ['credit'], to: ['cents'], run: ({ credit }) => ({ cents: 100 * credit }) } },
+  }) as unknown as LooseActor
+  expect(await stateAfter({ euros: 2 }, release({ euros: 0 }), second, third)).toEqual({ cents: 200 })
+  expect(await stateAfter({ credit: 3 }, second, third)).toEqual({ cents: 300 })
+})
+
+test.each([
+  [{ migrations: { 1: toCents } }, 'which is at least 2'],
+  [{ migrations: { first: toCents } }, 'which is at least 2'],
+  [{ migrations: [toCents] }, 'which is at least 2'],
+  [{ version: 2, migrations: { 3: toCents } }, 'raise version'],
+  [{ migrations: { 2: { from: ['a'] } } }, 'needs lists of fields'],
+  [{ migrations: { 2: toCents, 3: () => ({}) } }, 'needs lists of fields'],
+  [{ migrations: { 2: { from: ['a.b'], to: [] } } }, 'use a instead of a.b'],
+  [{ migrations: { 2: { from: ['a'], to: ['b'] } } }, 'needs a function run that returns b'],
+  [{ migrations: { 2: { ...toCents, to: [] } } }, 'has run, but no field in to'],
+  [{ migrations: { 2: { ...toCents, default: {} } } }, 'defaults'],
+  [{ migrations: { 2: { ...toCents, defaults: { a: 1 } } } }, 'which is not in from'],
+  [{ migrate: Object, migrations: { 2: toCents } }, 'only the versions before the first step'],
+  [{ migrate: Object, version: 4, migrations: { 3: toCents } }, 'only the versions before the first step'],
+])('[MS3] an invalid step is rejected (%#)', (options, message) => {
+  expect(() => release({}, options)).toThrow(message)
+})
+
+test('[MS3] any other value of migrations is ignored with a warning, as in earlier releases', () => {
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)
+  expect(release({}, { type: 'leftover', migrations: [Object] }).definition.version).toBeUndefined()
+  expect(String(warn.mock.calls[0]?.[0])).toContain('ignores migrations')
+})
+
+test('[MS4, MS5] a row that needs a deleted step is unreadable, also to an index, until the step is back', () =>
+  deploy({ actors: [] }, async ({ members: [app] }) => {
+    const current = (more: object) =>
+      start(
+        app as Application,
+        release({ name: '', cents: 0 }, { version: 2, index: { name: 'name', cents: 'cents' }, ...more }),
+      )
+    await app.get(await start(app, release({ name: '', credit: 0 })), 'a').create({ name: 'ann', credit: 2 })
+    await current({ migrations: { 2: toCents } })
+    const early = await current({})
+    await expect(app.get(early, 'a').get()).rejects.toThrow(
+      'needs the step for version 2, which this code lacks',
+    )
+    expect((await app.find(early, 'cents', 200)).unreadable[0]?.reason).toContain('need a step for cents')
+    expect((await app.find(early, 'name', 'bob')).unreadable).toEqual([])
+    const skipping = await current({ migrations: { 2: { from: [], to: [] } } })
+    expect(await app.get(skipping, 'a').get()).toEqual({ name: 'ann', credit: 2, cents: 0 })
+    await app.get(await current({ migrations: { 2: toCents } }), 'a').update({ name: 'bob' })
+    const found = await app.find(await current({}), 'cents', 200)
+    expect([keysOf(found), found.unreadable]).toEqual([['a'], []])
+  }))
