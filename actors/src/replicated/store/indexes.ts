@@ -22,7 +22,7 @@ export interface IndexDefinition<Row = unknown> {
   /** A stored index with another fingerprint is rebuilt. */
   readonly fingerprint: string
   /** Whether an index that was stored with this other fingerprint can be kept. `count` reads its counters. */
-  accepts?(stored: string, count: (counter: string) => number): boolean
+  accepts?(stored: string, count?: (counter: string) => number): boolean
   /** Whether the fingerprint determines all results. Otherwise each row's position is stored, and there is no tally. */
   readonly pure: boolean
   /** The results do not depend on the row's value, so updates are skipped. */

@@ -148,9 +148,7 @@ test.each<[string, (state: never) => unknown, object, boolean]>([
     return definitions.all.at(-1)
   }
   const before = indexOf(() => ({ n: -1, tags: [] }))
-  expect(indexOf(() => ({ n: -1, tags: [], ...fields }))?.accepts?.(before?.fingerprint ?? '', () => 0)).toBe(
-    isKept,
-  )
+  expect(indexOf(() => ({ n: -1, tags: [], ...fields }))?.accepts?.(before?.fingerprint ?? '')).toBe(isKept)
 })
 
 test('[OQ9] an index is rebuilt once when `state` stops capturing a default, which may have changed unnoticed', () => {
@@ -166,9 +164,7 @@ test('[OQ9] an index is rebuilt once when `state` stops capturing a default, whi
     indexOf(() => ({ n: 2 })),
     indexOf(() => ({ n: 2, note: '' })),
   ]
-  const isKept = releases
-    .slice(1)
-    .map((index, at) => index.accepts?.(releases[at]?.fingerprint ?? '', () => 0))
+  const isKept = releases.slice(1).map((index, at) => index.accepts?.(releases[at]?.fingerprint ?? ''))
   expect(isKept).toEqual([true, false, true])
 })
 

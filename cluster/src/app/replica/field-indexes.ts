@@ -68,7 +68,8 @@ export function pureFieldIndex(
   return {
     ...rowIndex({ name, version: JSON.stringify(defaultHashes), entries }),
     covers: coversType(type),
-    accepts: (stored, count) => haveSameEntries(defaultHashes, JSON.parse(stored), count),
+    accepts: (stored, count) =>
+      count !== undefined && haveSameEntries(defaultHashes, JSON.parse(stored), count),
   }
 }
 
