@@ -47,6 +47,7 @@ export {
 export type { LiveLimits, LiveRequest, ServeOptions } from './live/options.ts'
 export { type LiveServer, serve } from './live/serve.ts'
 export type { DataCheck, DataCheckOptions } from './migration/check.ts'
+export type { DeploymentEffects } from './migration/deployment.ts'
 export type { MigratedType, Migration, MigrationOptions } from './migration/migrate.ts'
 export type { DataProblem, DataProblemKind } from './migration/problems.ts'
 export type { DataProgress, DataScanOptions } from './migration/scanner.ts'

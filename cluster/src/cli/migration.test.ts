@@ -23,7 +23,15 @@ test('[MG1] [MG9] [MG13] a deployment is checked with a read-only token, and the
   for (const token of [reader, site.token]) {
     expect(await runWith(token, 'app', 'check', ...module)).toEqual({
       code: 4,
-      out: 'users: 3 checked, 3 to migrate\nusers email: duplicate values (duplicate): 1\n  "ann", "cem": these actors have the same value\n',
+      out: [
+        'users: 3 checked, 3 to migrate',
+        'users: the index email will be built',
+        'users: the index decade will be built',
+        'users: the deployment cannot be rolled back: code of version 1 cannot read an actor once this code has written it with version 2',
+        'users: the deployment cannot be rolled back: code that defines notes as an array cannot read an actor once this code has made it a collection',
+        'users email: duplicate values (duplicate): 1',
+        '  "ann", "cem": these actors have the same value\n',
+      ].join('\n'),
       err: expect.stringContaining('found 1 problem'),
     })
   }
@@ -51,6 +59,8 @@ test('[MG1] [MG9] [MG13] a deployment is checked with a read-only token, and the
   })
   expect(JSON.parse((await run('check', '--json')).out)).toEqual({
     problems: [],
+    notes: [],
+    deployment: [{ type: 'users', indexes: [], rollbackObstacles: [] }],
     checked: [{ type: 'users', count: 3, outdated: 0 }],
     unchecked: [],
   })

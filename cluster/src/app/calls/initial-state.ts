@@ -14,7 +14,6 @@ import {
   varyingFields,
   withUniqueIndexes,
 } from '../model/actors/initial-state.ts'
-import { sampleOf } from '../model/actors/state-sample.ts'
 import { warningsFor } from '../model/actors/state-warnings.ts'
 import type { Caller } from '../model/environment.ts'
 import { decodeRecord, encodeRecord } from '../model/values/tags.ts'
@@ -28,10 +27,10 @@ import {
   withDefinition,
 } from './version-record.ts'
 
-/** A field that reads any clock must differ from its sample, and `sampleOf` shifts only `Date`. */
-const sampleDelayMs = 2
+/** A default such as `new Date()` differs from its sample after this time. */
+export const sampleDelayMs = 2
 
-type Records = readonly [initialState: Found, versions: Found]
+export type Records = readonly [initialState: Found, versions: Found]
 
 interface Start {
   readonly actor: Actor
@@ -52,7 +51,7 @@ export async function checkInitialStates(
   { actors, isClient, report }: InitialStateCheck,
   caller: Caller,
 ): Promise<void> {
-  const starts = actors.map(actor => ({ actor, sample: sampleOf(actor), isClient }))
+  const starts = actors.map(actor => ({ actor, sample: initialStateOf(actor), isClient }))
   const hasRows = async (start: string): Promise<boolean> =>
     (await store.scan(start, undefined, caller, 1)).entries.length > 0
   // It must describe the time before the first record is written.
@@ -145,14 +144,7 @@ function clientRecord(
 }
 
 /** The warnings that a process would log if it started with this definition. It records nothing. */
-export async function previewWarnings(
-  store: Store,
-  actor: Actor,
-  caller: Caller,
-): Promise<readonly string[]> {
-  const sample = sampleOf(actor)
-  const found = (await store.readRows(recordRows(actor.type), caller)) as Records
-  await store.environment.sleep(sampleDelayMs)
+export function previewWarnings(actor: Actor, sample: InitialState, found: Records): readonly string[] {
   // Unlike a member, a client compares with any record, including that of another client.
   return planStart({ actor, sample, isClient: true }, found, false).warnings
 }

@@ -48,7 +48,7 @@ function next(release: Release, kind: string, choice: number): Release {
   }
   const { name, scale } = fields[at] as Field
   const changed = kind === 'rename' ? { name: `${name}r`, scale } : { name, scale: 2 * scale }
-  // Real code names its fields. With computed names, a member would warn of each added field instead (SC1, SC5).
+  // Real code names its fields. With computed names, it would not receive the defaults of added fields (SC1).
   const convert = new Function(
     `return ({ ${name}: value, ...rest }) => ({ ${changed.name}: value * ${changed.scale / scale}, ...rest })`,
   )()

@@ -1,62 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import type { Actor } from '../index.ts'
 import { deploy } from '../queries/deployments.fixture.ts'
-import { first, profiles, rename, second, start, third } from './profiles.fixture.ts'
-
-test('[SC5] a field beside a migrate that rejects the initial state is reported, and again when a migration reads it', () =>
-  deploy({ actors: [] }, async ({ members: [app] }) => {
-    const flatten = ({ profile, ...rest }: { profile: { bio: string } }) => ({
-      ...profile,
-      ...rest,
-      bio: profile.bio.trim(),
-    })
-    const warningsOf = async (state: object, more = {}) => {
-      const warnings: string[] = []
-      await start(
-        app,
-        profiles(() => state, { version: 2, migrate: flatten, ...more }),
-        warnings,
-      )
-      return warnings
-    }
-    await start(
-      app,
-      profiles(() => ({ name: '', profile: null })),
-    )
-    expect(await warningsOf({ name: '', bio: '' })).toEqual([])
-    const added = { name: '', bio: '', isPrivate: true }
-    expect(await warningsOf(added)).toEqual([expect.stringContaining('migrate does not return isPrivate')])
-    expect(await warningsOf(added, { initialStateRevision: 2 })).toEqual([])
-
-    const { state, migrate } = third().definition
-    const next = profiles(state, { version: 3, migrate, initialStateRevision: 2 })
-    const message = expect.stringContaining('version 2 did not return isPrivate, so give it the default true')
-    expect((await app.check({ actors: [next] })).problems).toMatchObject([{ examples: [{ message }] }])
-  }))
-
-test('[SC5] after a rename without a migration, a default that would replace the converted value is reported', () =>
-  deploy({ actors: [] }, async ({ members: [app] }) => {
-    const problemsOf = async (migrate: unknown) =>
-      (await app.check({ actors: [profiles(() => ({ mobile: '' }), { version: 2, migrate })] })).problems
-    await start(
-      app,
-      profiles(() => ({ phone: '' })),
-    )
-    expect(await problemsOf(rename)).toEqual([])
-    for (const field of ['mobile', 'phone']) {
-      await start(
-        app,
-        profiles(() => ({ [field]: '' })),
-      )
-      for (const migrate of [rename, (old: Record<string, string>) => ({ mobile: old.mobile ?? old.phone })])
-        expect(await problemsOf(migrate)).toMatchObject([
-          { examples: [{ message: expect.stringContaining('an earlier release added mobile') }] },
-        ])
-      expect(
-        await problemsOf(({ phone, ...rest }: { phone: string }) => ({ ...rest, mobile: phone })),
-      ).toEqual([])
-    }
-  }))
+import { first, profiles, second, start, third } from './profiles.fixture.ts'
+import { recordRows } from './version-record.ts'
 
 test('[SC5] a migrate that copies its argument causes no warning, even if it rejects a version that has no record', () =>
   deploy({ actors: [] }, async ({ members: [app] }) => {
@@ -124,38 +70,6 @@ describe.each([true, false])('with alwaysStore: %s', alwaysStore => {
     expect(state).toMatchObject({ visibility: true })
   })
 
-  test.each([
-    ['version 1', v1],
-    ['version 2', [v1[0], 2, copy] as Release],
-  ])(
-    '[SC5] if the first record is of %s, a default that an edit of migrate loses is reported',
-    async (_, first) => {
-      const computed = ({ name, ...rest }: Old) => ({ ...rest, name: rest[name as string] ?? name })
-      const { warnings } = await afterReleases(
-        first,
-        [withPrivacy(true), 2, copy],
-        [withPrivacy(true), 2, computed],
-        [withVisibility, 3, toVisibility],
-      )
-      expect(warnings).toEqual([expect.stringContaining('version 2 did not return isPrivate')])
-    },
-  )
-
-  test('[SC5] a spread within a field does not hide that migrate drops a new one', async () => {
-    const migrate = (old: { name: string; email: string; site?: object }) => ({
-      name: old.name,
-      email: old.email,
-      site: { ...old.site, host: (old.email.split('@')[1] as string).trim() },
-    })
-    const fields = { name: '', email: '', site: { host: '' } }
-    const { warnings } = await afterReleases(
-      v1,
-      [() => fields, 2, migrate],
-      [() => ({ ...fields, isPrivate: true }), 2, migrate],
-    )
-    expect(warnings).toEqual([expect.stringContaining('migrate does not return isPrivate')])
-  })
-
   test('[SC5] a change after a rollback is reported at each start', async () => {
     const renamed: Release = [() => ({ fullName: '', email: '' })]
     const rolledBack: Release[] = [v1, [withPrivacy(true), 2, copy], v1]
@@ -182,34 +96,6 @@ describe.each([true, false])('with alwaysStore: %s', alwaysStore => {
     ])
   })
 
-  test('[SC5] an edit of migrate causes no warning about the fields of the first record', async () => {
-    const computed = ({ name, ...rest }: Old) => ({ ...rest, name: rest[name as string] ?? name })
-    const [state] = v1
-    expect(
-      (await afterReleases([state, 2, copy], [state, 2, computed], [state, 3, computed])).warnings,
-    ).toEqual([])
-  })
-
-  test('[SC5] a new nested field is reported, although migrate names another field with its name', async () => {
-    const migrate = (old: { email: string }) => ({ ...old, name: (old.email.split('@')[1] as string).trim() })
-    const { warnings } = await afterReleases(
-      [() => ({ name: '', email: '', notify: {} })],
-      [() => ({ name: '', email: '', notify: { email: true } }), 2, migrate],
-    )
-    expect(warnings).toContainEqual(expect.stringContaining('notify.email'))
-  })
-
-  test('[SC5] an initial state that waits for a clock that has gone back does not hang the start', async () => {
-    let lastMs = 0
-    const state = () => {
-      let nowMs = Date.now()
-      while (nowMs < lastMs) nowMs = Date.now()
-      lastMs = nowMs
-      return { name: '', email: '' }
-    }
-    expect((await afterReleases(v1, [state])).warnings).toEqual([])
-  })
-
   test('[SC5] a nested field that migrate adds causes no warning, even if it rejects the initial state', async () => {
     const migrate = (old: { email: string; site: object }) => ({
       ...old,
@@ -220,13 +106,48 @@ describe.each([true, false])('with alwaysStore: %s', alwaysStore => {
     expect((await afterReleases(before, after)).warnings).toEqual([])
     expect((await afterReleases(before, after, after)).warnings).toEqual([])
   })
-
-  test('[SC5] a new default that holds the current second or day is reported', async () => {
-    const clock = Date
-    const { warnings } = await afterReleases(v1, [
-      () => ({ name: '', email: '', second: Math.floor(Date.now() / 1_000), day: new Date().toDateString() }),
-    ])
-    expect(warnings).toEqual([expect.stringMatching(/second has a random default.*day has a random default/)])
-    expect(Date).toBe(clock)
-  })
 })
+
+test.each([true, false])(
+  '[SC5] a field that a step names causes no warning, with alwaysStore: %s',
+  alwaysStore =>
+    deploy({ actors: [] }, async ({ members: [app] }) => {
+      const warnings: string[] = []
+      const before = () => profiles(() => ({ credit: 1, due: '', site: {}, age: 0 }), { alwaysStore, on: {} })
+      const fields = { cents: 100, due: 0, site: { host: '' }, age: 0 }
+      const step = {
+        from: ['credit', 'due', 'site'],
+        to: ['cents', 'due', 'site', 'id'],
+        run: () => expect.unreachable(),
+      }
+      const after = (more = {}) =>
+        profiles(() => ({ ...fields, id: Math.random(), ...more }), {
+          alwaysStore,
+          on: {},
+          migrations: { 2: step },
+        })
+      await start(app, before())
+      await start(app, after({ age: '' }), warnings)
+      expect(warnings.shift()).toMatch(/stored actors: age was a number, and is now a string\./)
+      warnings.length = 0
+      for (const type of [after(), before(), after()]) await start(app, type, warnings)
+      expect(warnings).toEqual([])
+    }),
+)
+
+test('[SC8] a default that 0.6.0 found to depend on the date stays unrecorded, until it is blank', () =>
+  deploy({ actors: [] }, async ({ members: [app], environment }) => {
+    const warnings: string[] = []
+    const release = (day: string, more = {}) => profiles(() => ({ name: '', day }), { on: {}, ...more })
+    await start(app, release('Monday'))
+    const value = { versions: [{ version: 1, fields: { name: '' }, excluded: ['day'], coversEarlier: true }] }
+    const [, row] = recordRows('profiles')
+    const caller = () => ({ dueAt: environment.nowMs() + 10_000 })
+    const recorded = async () => (await app.wiring.store.readRows([row], caller()))[0]?.value
+    await app.wiring.store.commitAlone([{ op: 'put', ...row, value }], caller(), false)
+    for (const day of ['Tuesday', 'Wednesday']) await start(app, release(day), warnings)
+    expect(warnings).toEqual([])
+    expect(await recorded()).toMatchObject({ versions: [{ excluded: ['day'] }] })
+    await start(app, release(''))
+    expect(await recorded()).toMatchObject({ versions: [{ fields: { day: '' }, excluded: [] }] })
+  }))

@@ -108,6 +108,7 @@ test('[SC1, MG2, MG6] check and migrate use the defaults, and check reports the 
     const client = connect({ actors: [] })
     const { problems } = await client.check({ actors: [profiles(() => ({ name: 0, isPrivate: true }))] })
     expect(problems).toMatchObject([
+      { kind: 'fieldType', name: 'name', count: 1 },
       { kind: 'definition', examples: [{ message: expect.stringContaining('name was a string') }] },
     ])
     const isPrivate = {
@@ -138,13 +139,9 @@ test('[AP35] an async migrate fails the call, instead of giving the initial stat
   }))
 
 test.each([
-  ['passes it on', (old: object) => ({ ...old }), []],
-  [
-    'drops it',
-    ({ name }: { name: string }) => ({ name }),
-    [expect.stringContaining('migrate does not return isPrivate')],
-  ],
-])('[SC1, SC5] a field is added beside a migrate that %s', (_, migrate, expected) =>
+  ['passes it on', (old: object) => ({ ...old })],
+  ['drops it', ({ name }: { name: string }) => ({ name })],
+])('[SC1] a field is added beside a migrate that %s', (_, migrate) =>
   deploy({ actors: [] }, async ({ members: [app] }) => {
     const warnings: string[] = []
     await createAnn(app)
@@ -154,7 +151,7 @@ test.each([
       warnings,
     )
     await start(app, second({ version: 2, migrate }), warnings)
-    expect(warnings).toEqual(expected)
+    expect(warnings).toEqual([])
     expect(await visibilityIn(app, await start(app, third(3)))).toBe('private')
   }),
 )
@@ -219,7 +216,10 @@ test('[SC2, SC5] clients record and check a type until a member defines it', () 
     await createAnn(client())
     await start(client(), second())
     expect(await visibilityIn(client(), third())).toBe('private')
-    expect((await client().check({ actors: [changed()] })).problems).toMatchObject([{ kind: 'definition' }])
+    expect((await client().check({ actors: [changed()] })).problems).toMatchObject([
+      { kind: 'fieldType' },
+      { kind: 'definition' },
+    ])
     await start(client(), changed(), warnings)
     expect(warnings.splice(0)).toEqual([expect.stringContaining('name was a string')])
 

@@ -5,21 +5,21 @@ import type { OnKey } from '../../client/optimistic-retry.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { only, type VersionDefaults, without } from '../model/actors/earlier-defaults.ts'
 import {
-  droppedFields,
   type InitialState,
   type InitialStateRecord,
   initialStateKey,
   initialStateOf,
-  unmigratedFields,
   varyingFields,
 } from '../model/actors/initial-state.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import { firstState } from '../model/actors/row.ts'
 import { recordOfMigrations } from '../model/actors/steps.ts'
 import { collectionsOf } from '../model/collections/fields.ts'
+import { clockFieldsOf, isBlank } from '../model/compat/clock-defaults.ts'
+import { unmigratedFields } from '../model/compat/migrate.ts'
 import type { Caller } from '../model/environment.ts'
 import { decodeRecord } from '../model/values/tags.ts'
-import { isDate, valuesEqual } from '../model/values/value.ts'
+import { valuesEqual } from '../model/values/value.ts'
 import type { Store } from '../store/store.ts'
 
 /** `unchanged` names the fields that are omitted because the previous entry has the same defaults, which can be large. */
@@ -81,12 +81,6 @@ export function versionRecordOf(versions: readonly VersionDefaults[]): VersionRe
   }
 }
 
-function isBlank(value: unknown): boolean {
-  if (isDate(value)) return value.getTime() === 0
-  if (typeof value === 'object' && value !== null) return Object.values(value).every(isBlank)
-  return !value || value === true
-}
-
 /** The versions once this definition has started. `sample` is an earlier evaluation of `latest`. */
 export function withDefinition(
   versions: readonly VersionDefaults[],
@@ -96,7 +90,9 @@ export function withDefinition(
 ): readonly VersionDefaults[] {
   const { version = 1, migrate } = actor.definition
   const known = versions.find(entry => entry.version === version)
-  const own = [...varyingFields(latest, sample), ...Object.keys(latest.counters), ...collectionsOf(actor)]
+  const varying = varyingFields(latest, sample)
+  const clockFields = clockFieldsOf(versions, latest.fields, varying)
+  const own = [...varying, ...clockFields, ...Object.keys(latest.counters), ...collectionsOf(actor)]
   // [SC2] A field stays when a definition lacks it, because that may be the previous release during a deployment.
   const earlier = known?.excluded.filter(name => !Object.hasOwn(latest.fields, name)) ?? []
   const excluded = [...new Set([...own, ...earlier])].sort()
@@ -106,21 +102,6 @@ export function withDefinition(
     ...unmigratedFields(actor, Object.keys(without(fields, retired))),
     ...retired.filter(name => known?.unmigrated?.includes(name)),
   ].sort()
-  // The fields of the first record may be older than it, so nothing shows that earlier states lack them.
-  const isNew = (name: string): boolean =>
-    versions.length > 0 && !versions.some(one => Object.hasOwn(one.fields, name))
-  const added = Object.keys(fields)
-    .filter(name => isNew(name) || known?.added?.includes(name))
-    .sort()
-  // An edit of `migrate` can end the supply of a default that the states of an earlier version need.
-  const unsupplied = added.filter(name => known?.unmigrated?.includes(name) && !unmigrated.includes(name))
-  const established = Object.keys(without(fields, unsupplied)).filter(
-    name => !isNew(name) && !versions.some(one => one.dropped?.includes(name)),
-  )
-  const dropped = [
-    ...droppedFields(actor, without(fields, [...retired, ...established]), versions),
-    ...retired.filter(name => known?.dropped?.includes(name)),
-  ].sort()
   const optional = Object.entries(firstState(actor).state).flatMap(([name, value]) =>
     value === undefined ? [name] : [],
   )
@@ -129,9 +110,8 @@ export function withDefinition(
     fields,
     excluded,
     coversEarlier: migrate === undefined,
-    added,
+    clockFields,
     unmigrated,
-    dropped,
     retired,
     ...(optional.length > 0 && { optional }),
     ...recordOfMigrations(actor, known),

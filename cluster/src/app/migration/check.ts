@@ -1,11 +1,12 @@
 /** [MG1 to MG5] `app.check`: reads all data with given definitions, and changes nothing. */
 
 import { isConstraintKey } from '@synod/actors'
-import { previewWarnings } from '../calls/initial-state.ts'
+import type { Records } from '../calls/initial-state.ts'
+import { recordRows } from '../calls/version-record.ts'
 import { type Actor, byType } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
-import { isRow, stateOf } from '../model/actors/row.ts'
+import { isRow } from '../model/actors/row.ts'
 import { type EntryName, parseEntryKey } from '../model/collections/format.ts'
 import { requirePositions } from '../model/indexes/index-values.ts'
 import { internalTypes } from '../model/internal-types.ts'
@@ -14,8 +15,10 @@ import type { Saga } from '../model/sagas/definition.ts'
 import { isJournalState } from '../model/sagas/journal-format.ts'
 import type { SagaControl } from '../sagas/control.ts'
 import { type CurrentRow, currentRow, kindOfUnreadable, requireValidState } from './current-row.ts'
+import type { DeploymentEffects } from './deployment.ts'
 import { DuplicateSearch } from './duplicates.ts'
 import { EntryCheck } from './entries.ts'
+import { memberDefinitions } from './members.ts'
 import { type DataProblem, Problems } from './problems.ts'
 import { incompatibility, openJournalIn } from './runs.ts'
 import {
@@ -25,6 +28,7 @@ import {
   type ScannerPorts,
   scanOptionNames,
 } from './scanner.ts'
+import { TypeCheck } from './type-check.ts'
 
 /** The options of `check`. */
 export interface DataCheckOptions extends DataScanOptions {
@@ -40,6 +44,10 @@ export interface DataCheckOptions extends DataScanOptions {
 export interface DataCheck {
   /** Empty if the code can use all the data that was checked. */
   readonly problems: readonly DataProblem[]
+  /** Findings that may be intended, such as a stored field that the initial state lacks. */
+  readonly notes?: readonly DataProblem[]
+  /** For each actor type, the indexes that a deployment builds, and whether it can be rolled back. */
+  readonly deployment?: readonly DeploymentEffects[]
   /** For each type, the number of its stored actors or open runs, and of the actors that `migrate` would rewrite. */
   readonly checked: readonly { readonly type: string; readonly count: number; readonly outdated: number }[]
   /** Up to 100 types that have stored actors or open runs, but no definition in this check. */
@@ -69,6 +77,8 @@ class Checker {
   readonly #actors: ReadonlyMap<string, Actor>
   readonly #runs: ReadonlyMap<string, Saga>
   readonly #problems = new Problems()
+  readonly #notes = new Problems()
+  readonly #types = new Map<string, TypeCheck>()
   readonly #duplicates: DuplicateSearch
   readonly #entries: EntryCheck
   readonly #checked = new Map<string, { readonly type: string; count: number; outdated: number }>()
@@ -86,32 +96,53 @@ class Checker {
   }
 
   async run(): Promise<DataCheck> {
-    for (const actor of this.#actors.values()) await this.#checkDefinition(actor)
+    for (const actor of this.#actors.values()) await this.#startType(actor)
     await this.#scanner.pass(
       'checking',
       row => this.#visit(row),
       () => this.#entries.flush(),
     )
+    const deployment = await this.#finishTypes()
     await this.#duplicates.report()
     for (const run of this.#runs.values()) if (run.workflow !== undefined) await this.#replay(run)
     return {
       problems: this.#problems.all,
+      notes: this.#notes.all,
+      deployment,
       checked: [...this.#checked.values()],
       unchecked: Array.from(this.#unchecked, ([type, count]) => ({ type, count })),
     }
   }
 
-  /** The problems of a type as a whole, which depend on no row. */
-  async #checkDefinition(actor: Actor): Promise<void> {
-    const subject = { kind: 'definition', type: actor.type } as const
+  async #startType(actor: Actor): Promise<void> {
+    const { type } = actor
+    const records = await this.#scanner.call(caller =>
+      this.#ports.lists.store.readRows(recordRows(type), caller),
+    )
     try {
-      stateOf(actor, '', undefined)
+      this.#types.set(
+        type,
+        new TypeCheck(actor, records as Records, { problems: this.#problems, notes: this.#notes }),
+      )
     } catch (error) {
-      return this.#problems.add(subject, [], error)
+      this.#problems.add({ kind: 'definition', type }, [], error)
     }
-    const { store } = this.#ports.lists
-    for (const warning of await this.#scanner.call(caller => previewWarnings(store, actor, caller)))
-      this.#problems.add(subject, [], warning)
+  }
+
+  async #finishTypes(): Promise<DeploymentEffects[]> {
+    const { lists } = this.#ports
+    const types = [...this.#types]
+    if (types.length === 0) return []
+    const members = await this.#scanner.call(caller => memberDefinitions(lists, caller))
+    await lists.store.environment.sleep(Math.max(...types.map(([, one]) => one.delayMs)))
+    return types.flatMap(([type, one]) => {
+      try {
+        return [one.finish(members)]
+      } catch (error) {
+        this.#problems.add({ kind: 'definition', type }, [], error)
+        return []
+      }
+    })
   }
 
   #visit(row: ScannedRow): Promise<void> | undefined {
@@ -136,11 +167,7 @@ class Checker {
     }
     this.#count(type, current !== undefined && current.puts.length > 0)
     if (current === undefined || current.row.isPlaceholder) return
-    try {
-      requireValidState(actor, key, current.row)
-    } catch (error) {
-      this.#problems.add({ kind: 'state', type }, [key], error)
-    }
+    this.#checkState(actor, key, current)
     for (const name of Object.keys(actor.definition.index ?? {})) {
       try {
         this.#duplicates.add(
@@ -155,6 +182,22 @@ class Checker {
     }
     for (const put of current.puts.slice(0, -1))
       if (put.op === 'put') this.#entries.checkNew(actor, parseEntryKey(put.key) as EntryName, put.value)
+  }
+
+  #checkState(actor: Actor, key: string, current: CurrentRow): void {
+    const { type } = actor
+    let validated: unknown
+    try {
+      validated = requireValidState(actor, key, current.row)
+    } catch (error) {
+      this.#problems.add({ kind: 'state', type }, [key], error)
+    }
+    try {
+      this.#types.get(type)?.visit(key, current, validated)
+    } catch (error) {
+      // The migration runs again here, and need not behave as it did before.
+      this.#problems.add({ kind: 'migration', type }, [key], error)
+    }
   }
 
   #checkEntries({ key, value }: ScannedRow): Promise<void> | undefined {

@@ -51,9 +51,9 @@ export function kindOfUnreadable(error: unknown): DataProblemKind {
   return error instanceof NewerState ? 'newer' : 'migration'
 }
 
-/** Throws if the state of a current row violates the schema. */
-export function requireValidState(actor: Actor, key: string, row: Row): void {
+/** Throws if the state of a current row violates the schema. Returns the schema's output, if there is a schema. */
+export function requireValidState(actor: Actor, key: string, row: Row): unknown {
   const schema = actor.definition.schema?.state
-  if (schema === undefined || row.isPlaceholder) return
-  checked(schema, migratedState(actor, rowKey(actor.type, key), row), `the state of ${actor.type}`)
+  if (schema === undefined || row.isPlaceholder) return undefined
+  return checked(schema, migratedState(actor, rowKey(actor.type, key), row), `the state of ${actor.type}`)
 }

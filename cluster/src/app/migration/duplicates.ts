@@ -8,6 +8,7 @@ import type { Found } from '../../client/optimistic-retry.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
+import { hasNull } from '../model/indexes/encoding.ts'
 import { keyOf, positionsIn } from '../model/indexes/index-values.ts'
 import { uniqueIndexesOf } from '../model/indexes/markers.ts'
 import type { Store } from '../store/store.ts'
@@ -56,7 +57,7 @@ export class DuplicateSearch {
   add({ type }: Actor, name: string, key: string, positions: readonly string[]): void {
     const index = this.#byType.get(type)?.find(one => one.name === name)
     if (index === undefined) return
-    for (const position of positions) this.#hashes.add(hashOf(index, position.slice(0, -key.length)))
+    for (const value of uniqueValues(positions, key)) this.#hashes.add(hashOf(index, value))
   }
 
   /** Call it after the first pass. */
@@ -142,7 +143,12 @@ function subjectOf({ actor, name }: UniqueIndex): { kind: 'duplicate'; type: str
 function valuesOf({ actor, name }: UniqueIndex, { key: row, value, version }: ScannedRow): string[] {
   const kept = value as unknown as Row | null
   if (version === 0 || kept === null || kept.isPlaceholder) return []
-  return (positionsIn(actor, name, { row, kept }) ?? []).map(one => one.slice(0, -keyOf(row).length))
+  return uniqueValues(positionsIn(actor, name, { row, kept }) ?? [], keyOf(row))
+}
+
+/** A value with a null is exempt from `unique`. */
+function uniqueValues(positions: readonly string[], key: string): string[] {
+  return positions.filter(position => !hasNull(position)).map(position => position.slice(0, -key.length))
 }
 
 /** The fraction has 48 bits, and stays below 0.5 so that rounding cannot reach the next index. */

@@ -8,6 +8,13 @@ export type DataProblemKind =
   | 'newer'
   | 'index'
   | 'state'
+  | 'fieldType'
+  | 'missingField'
+  | 'reused'
+  | 'reset'
+  | 'varying'
+  | 'undeclared'
+  | 'step'
   | 'entry'
   | 'duplicate'
   | 'run'
@@ -15,13 +22,13 @@ export type DataProblemKind =
   | 'oldWriter'
   | 'constraint'
 
-/** All occurrences of one kind of problem in one type, index or collection. */
+/** All occurrences of one kind of problem in one type, field, index or collection. */
 export interface DataProblem {
   /** What is wrong. */
   readonly kind: DataProblemKind
   /** Of the actors or runs. */
   readonly type: string
-  /** The index or collection, if the problem concerns one. */
+  /** The field, index, collection or version of a step, if the problem concerns one. */
   readonly name?: string
   /** The number of actors, entries, runs or duplicate values. */
   readonly count: number

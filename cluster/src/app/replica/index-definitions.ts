@@ -119,6 +119,11 @@ export class IndexDefinitions {
   }
 }
 
+/** The definition that a replica would store for one index. */
+export function indexDefinitionOf(actor: Actor, name: string): IndexDefinition {
+  return applicationIndex({ actor, own: [], hasDerivedStates: false }, name)
+}
+
 function applicationIndex(defined: DefinedType, name: string): IndexDefinition {
   const { actor } = defined
   const { type } = actor

@@ -1,5 +1,6 @@
 /** The text output of `synod app check` and `synod app migrate`. */
 import type { DataCheck } from '../../app/migration/check.ts'
+import type { DeploymentEffects } from '../../app/migration/deployment.ts'
 import type { MigratedType, Migration } from '../../app/migration/migrate.ts'
 import type { DataProblem, DataProblemKind } from '../../app/migration/problems.ts'
 import type { Actor } from '../../app/model/actors/definition.ts'
@@ -10,6 +11,13 @@ export const problemTitles: Readonly<Record<DataProblemKind, string>> = {
   newer: 'actors of a newer version',
   index: 'actors for which an index fails',
   state: 'states that violate the schema',
+  fieldType: 'actors with a value of another type',
+  missingField: 'actors that lack a nested field',
+  reused: 'actors with an old value in a new field',
+  reset: 'actors whose value the migration resets',
+  varying: 'actors that get another value on each read',
+  undeclared: 'actors with an undeclared field',
+  step: 'actors that a changed step skips',
   entry: 'entries that violate the schema',
   duplicate: 'duplicate values',
   run: 'incompatible runs',
@@ -18,7 +26,13 @@ export const problemTitles: Readonly<Record<DataProblemKind, string>> = {
   constraint: 'constraints that stay pending',
 }
 
-export function checkLines({ checked, unchecked, problems }: DataCheck): string[] {
+export function checkLines({
+  checked,
+  unchecked,
+  problems,
+  notes = [],
+  deployment = [],
+}: DataCheck): string[] {
   return [
     ...checked.map(
       ({ type, count, outdated }) =>
@@ -27,7 +41,29 @@ export function checkLines({ checked, unchecked, problems }: DataCheck): string[
     ...unchecked.map(
       ({ type, count }) => `${type}: ${count} not checked, because this check has no definition of the type`,
     ),
+    ...deploymentLines(deployment),
+    ...notes.flatMap(note => problemLines(note).map((line, at) => (at === 0 ? `note: ${line}` : line))),
     ...(problems.length === 0 ? ['no problems found'] : problems.flatMap(problemLines)),
+  ]
+}
+
+const indexChanges = {
+  built: 'will be built',
+  rebuilt: 'will be rebuilt',
+  unknown: 'may be rebuilt; a member is down, or runs Synod 0.6.0 or earlier',
+} as const
+
+function deploymentLines(types: readonly DeploymentEffects[]): string[] {
+  if (types.length === 0) return []
+  const indexes = types.flatMap(({ type, indexes }) =>
+    indexes.map(({ name, change }) => `${type}: the index ${name} ${indexChanges[change]}`),
+  )
+  const obstacles = types.flatMap(({ type, rollbackObstacles }) =>
+    rollbackObstacles.map(obstacle => `${type}: the deployment cannot be rolled back: ${obstacle}`),
+  )
+  return [
+    ...(indexes.length > 0 ? indexes : ['no index needs a build']),
+    ...(obstacles.length > 0 ? obstacles : ['the deployment can be rolled back']),
   ]
 }
 
@@ -64,13 +100,17 @@ function versions(first: number, end: number): string {
   return end - first === 1 ? `version ${first}` : `versions ${first} to ${end - 1}`
 }
 
+/** Examples with one key and the same message share a line. */
 function problemLines({ kind, type, name, count, examples }: DataProblem): string[] {
+  const groups = Map.groupBy(examples, (example, at) => (example.keys.length === 1 ? example.message : at))
+  // The one message about a step concerns all its actors.
+  const listed = kind === 'step' ? count : examples.length
   return [
     `${type}${name === undefined ? '' : ` ${name}`}: ${problemTitles[kind]} (${kind}): ${count}`,
-    ...examples.map(({ keys, message }) => {
-      const subject = keys.map(key => JSON.stringify(key)).join(', ')
-      return `  ${subject}${subject && ': '}${message}`
+    ...Array.from(groups.values(), group => {
+      const subject = group.flatMap(({ keys }) => keys.map(key => JSON.stringify(key))).join(', ')
+      return `  ${subject}${subject && ': '}${group[0]?.message}`
     }),
-    ...(count > examples.length ? [`  and ${count - examples.length} more`] : []),
+    ...(count > listed ? [`  and ${count - listed} more`] : []),
   ]
 }

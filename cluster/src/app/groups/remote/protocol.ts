@@ -1,4 +1,5 @@
 /** The queries that a member of a group serves, and their responses. This is a wire format between releases. */
+
 import { hash32 } from '@synod/actors'
 import type { Found } from '../../../client/optimistic-retry.ts'
 import type { Actor } from '../../model/actors/definition.ts'
@@ -15,6 +16,7 @@ import { tag } from '../../model/values/tags.ts'
 import type { Commit } from '../../replica/change-feed.ts'
 import type { LogPosition } from '../../replica/cursor.ts'
 import type { StoredShape } from '../../replica/field-indexes.ts'
+import { indexDefinitionOf } from '../../replica/index-definitions.ts'
 import type { TypeCount } from '../../replica/indexes.ts'
 import type { Mismatch, ScanNotice } from '../../replica/scan-reports.ts'
 import type { Seek, SkipResult } from '../../replica/seek.ts'
@@ -78,11 +80,21 @@ export interface DefinitionSummary {
   readonly version: number
   readonly collections: readonly string[]
   readonly uniqueIndexes: readonly string[]
+  /** [MG21] What decides whether a replica keeps each index. Members of 0.6.0 omit it. */
+  readonly indexes?: readonly {
+    readonly name: string
+    readonly storedName: string
+    readonly fingerprint: string
+  }[]
 }
 
 export function summaryOf(actor: Actor): DefinitionSummary {
-  const { type, version = 1 } = actor.definition
-  return { type, version, collections: collectionsOf(actor), uniqueIndexes: uniqueIndexesOf(actor) }
+  const { type, version = 1, index = {} } = actor.definition
+  const indexes = Object.keys(index).map(name => {
+    const { name: storedName, fingerprint } = indexDefinitionOf(actor, name)
+    return { name, storedName, fingerprint }
+  })
+  return { type, version, collections: collectionsOf(actor), uniqueIndexes: uniqueIndexesOf(actor), indexes }
 }
 
 /** `point`: a log position. A member that does not reach it within `maxQueryWaitMs` does not respond. */

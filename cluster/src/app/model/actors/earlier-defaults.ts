@@ -6,7 +6,7 @@ import type { Json } from '@synod/runtime/protocol'
 import { Unavailable } from '../../../client/errors.ts'
 import { declaredIndex } from '../indexes/markers.ts'
 import type { Actor } from './definition.ts'
-import { migrateTarget, type RecordedStep } from './steps.ts'
+import type { RecordedStep } from './steps.ts'
 
 export type Fields = Readonly<Record<string, Json>>
 
@@ -19,12 +19,13 @@ export type VersionDefaults = {
   readonly excluded: readonly string[]
   /** The code had no `migrate`, so it also added its defaults to the states of earlier versions. */
   readonly coversEarlier: boolean
-  /** The fields that were first recorded with this version, except those of the type's first record. */
+  /** Only 0.6.0 writes and reads this and `dropped`, for its warnings. */
   readonly added?: readonly string[]
+  readonly dropped?: readonly string[]
+  /** [SC8] The fields that are excluded because 0.6.0 has seen them vary. That release omits this list. */
+  readonly clockFields?: readonly string[]
   /** The fields that its `migrate` can only copy. It showed their defaults for the states of earlier versions too. */
   readonly unmigrated?: readonly string[]
-  /** The fields that its `migrate` may not return. A later `migrate` that reuses that code can get undefined for them. */
-  readonly dropped?: readonly string[]
   /** The fields that its latest start lacked. */
   readonly retired?: readonly string[]
   /** The fields whose initial value is undefined. */
@@ -64,37 +65,6 @@ export class EarlierDefaults {
       )
     return this.#versions
   }
-
-  /** The defaults that `migrate` receives with a state of version `stored`. */
-  of(actor: Actor, stored: number): Defaults {
-    return defaultsFor(this.versions(actor), stored, migrateTarget(actor))
-  }
-}
-
-export interface Defaults {
-  readonly fields: Fields
-  /** The names of those that the code had stopped showing. */
-  readonly retired: readonly string[]
-}
-
-export function defaultsFor(versions: readonly VersionDefaults[], stored: number, current: number): Defaults {
-  let defaults: Fields = {}
-  const shown = new Set<string>()
-  const copying: VersionDefaults[] = []
-  for (const entry of versions) {
-    const { version, fields, excluded, coversEarlier, unmigrated = [], retired = [] } = entry
-    if (version !== stored && (version < stored || version >= current)) continue
-    const own = version === stored || coversEarlier ? fields : only(fields, unmigrated)
-    if (own === fields) defaults = { ...without(defaults, excluded), ...own }
-    else copying.push({ ...entry, fields: own })
-    for (const name of Object.keys(without(own, retired))) shown.add(name)
-  }
-  // An eager migration would have stored the default of the first version that has the field.
-  let added: Fields = {}
-  for (const { fields, retired = [] } of copying.sort((a, b) => b.version - a.version))
-    added = { ...fields, ...added, ...without(fields, retired) }
-  const fields = { ...added, ...defaults }
-  return { fields, retired: Object.keys(fields).filter(name => !shown.has(name)) }
 }
 
 export function only(fields: Fields, names: readonly string[]): Fields {

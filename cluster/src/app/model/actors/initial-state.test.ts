@@ -107,15 +107,6 @@ describe('[SC5]', () => {
   ])('%s is not reported', (_, next) => {
     expect(reportsOf([first, next, next])).toEqual(['', '', ''])
   })
-
-  test('a migration that forgets a field, or is random, is reported', () => {
-    const migrate = (old: object) => ({ ...old, id: Math.random() })
-    expect(
-      reportsOf([first, { ...changed(() => ({ due: new Date(0), id: 0 })), version: 2, migrate }])[1],
-    ).toBe(
-      'due was a number, and is now a Date,migrate gives id a random value, so a stored actor gets another one on each read',
-    )
-  })
 })
 
 function reportsOf(

@@ -1,16 +1,16 @@
 /** The row of an actor: its state, the version of the state's form, and its timers. */
-import { type Json, SynodError, synchronous, usageError } from '@synod/runtime/protocol'
+import { type Json, SynodError, usageError } from '@synod/runtime/protocol'
 import { clusterLine } from '../../../config/command.ts'
 import { collectionsOf, withLengths, withoutCollections } from '../collections/fields.ts'
 import { type Heads, headIn } from '../collections/format.ts'
+import { runMigrate } from '../compat/migrate.ts'
 import type { ClusterTime } from '../environment.ts'
 import { journalVersion } from '../sagas/journal-format.ts'
 import type { Scheduled } from '../schedules/timers.ts'
 import { asJson } from '../values/tags.ts'
-import { type Captured, capture, copyValue, isDate, valuesEqual } from '../values/value.ts'
+import { type Captured, capture, copyValue, isDate } from '../values/value.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
-import { type Fields, without } from './earlier-defaults.ts'
 import { keyspace } from './keys.ts'
 import { decodeRow, stateVersionOf } from './row-encoding.ts'
 import { migrateTarget, runSteps, stepsOf } from './steps.ts'
@@ -82,7 +82,7 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
     )
   }
   const copy = copyValue(row.state) as object
-  const state = form === version ? copy : convert(actor, copy, row)
+  const state = form === version ? copy : convertedState(actor, copy, row)
   const former = counterIn(actor, state)
   if (former !== undefined) {
     throw usageError(
@@ -96,42 +96,17 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
   return state === copy ? state : (storableState(actor, state) as object)
 }
 
-/** `migrate` converts a state up to the version before the first step, and the steps continue from there. */
-function convert(actor: Actor, copy: object, row: Row): object {
+/**
+ * Converts the state of an older row, but adds no defaults. `migrate` converts it up to the version before the first step, and the
+ * steps continue from there. They may change `copy`.
+ */
+export function convertedState(actor: Actor, copy: object, row: Row): object {
   const { form = 1 } = row
-  if (stepsOf(actor).length === 0 && actor.definition.migrate !== undefined)
-    return runMigrate(actor, copy, row)
-  const state =
-    form < migrateTarget(actor) ? (storableState(actor, runMigrate(actor, copy, row)) as object) : copy
+  const migrate = (): object =>
+    runMigrate(actor, copy, row, name => Object.hasOwn(firstState(actor).state, name))
+  if (stepsOf(actor).length === 0 && actor.definition.migrate !== undefined) return migrate()
+  const state = form < migrateTarget(actor) ? (storableState(actor, migrate()) as object) : copy
   return runSteps(actor, state, row, namesIn(actor).fields)
-}
-
-function runMigrate(actor: Actor, copy: object, row: Row): object {
-  const { form = 1 } = row
-  const { migrate } = actor.definition
-  const { fields = {}, retired = [] } = actor.earlierDefaults?.of(actor, form) ?? {}
-  // A promise has none of the fields, so the actor would get the initial state.
-  const state = synchronous(
-    migrate?.(withDefaults(copy, row, fields) as never, form),
-    'migrate of ',
-    actor.type,
-  ) as Fields
-  // [SC2] Otherwise `{ ...old }` would give the actor a field that was removed before the actor existed.
-  const revived = retired.filter(
-    name =>
-      !Object.hasOwn(row.state as object, name) &&
-      !Object.hasOwn(firstState(actor).state, name) &&
-      valuesEqual(state?.[name], fields[name]),
-  )
-  return revived.length === 0 ? state : without(state, revived)
-}
-
-/** [SC1] Returns `state` itself if it lacks none of the defaults. A collection has left the state, so it gets none. */
-export function withDefaults(state: object, { collections }: Row, defaults: Fields = {}): object {
-  const missing = Object.entries(defaults).filter(
-    ([name]) => !Object.hasOwn(state, name) && headIn(collections, name) === undefined,
-  )
-  return missing.length === 0 ? state : { ...(copyValue(Object.fromEntries(missing)) as object), ...state }
 }
 
 /** [AP37] The `kv` commands can write anything anywhere. */

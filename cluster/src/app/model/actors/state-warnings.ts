@@ -14,7 +14,7 @@ export function warningsFor(actor: Actor, comparison: Comparison): string[] {
   ]
 }
 
-/** A version that was rolled back has stored actors, which a new `migrate` of that version would skip. */
+/** A version that was rolled back has stored actors, which a new step for that version would skip. */
 function highestVersion({ version, rollback }: InitialStateRecord): number {
   return Math.max(version, rollback?.version ?? 0)
 }
@@ -24,11 +24,10 @@ function incompatibleWarning(
   changes: readonly string[],
   record: InitialStateRecord,
 ): string {
-  const used = highestVersion(record)
-  const remedy = version > used ? 'Convert' : `Set version: ${used + 1}, and convert`
+  const step = Math.max(version, highestVersion(record) + 1)
   return (
     `the state of actor type ${type} changed in a way that does not apply to stored actors: ${changes.slice(0, maxReportedFields).join('; ')}. ` +
-    `${remedy} these fields in migrate, with results that depend only on the state. ` +
+    `Set version: ${step}, and convert these fields with migrations: { ${step}: { from, to, run } }. ` +
     `If the stored values are still correct, set initialStateRevision: ${record.revision + 1}.`
   )
 }
@@ -47,7 +46,7 @@ function missingDefaultWarning(
 function nestedFieldWarning({ type }: Actor, paths: readonly string[], record: InitialStateRecord): string {
   return (
     `the initial state of actor type ${type} has new nested fields, which are undefined in stored actors: ${paths.slice(0, maxReportedFields).join(', ')}. ` +
-    `Set version: ${highestVersion(record) + 1}, and add them in migrate. If they are optional, set initialStateRevision: ${record.revision + 1}.`
+    `Set version: ${highestVersion(record) + 1}, and add them with a step in migrations. If they are optional, set initialStateRevision: ${record.revision + 1}.`
   )
 }
 

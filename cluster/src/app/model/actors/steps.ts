@@ -98,6 +98,11 @@ function problemOfStep(step: MigrationStep, exceedsVersion: boolean): string | u
   return unused === undefined ? undefined : `has a default for ${unused}, which is not in from`
 }
 
+/** The fields that these steps read, write or remove. */
+export function fieldsOfSteps(steps: readonly RecordedStep[]): string[] {
+  return steps.flatMap(({ from, to }) => [...from, ...to])
+}
+
 /** The steps that any release has recorded for the versions above `after`, up to `until`. */
 export function recordedSteps(
   versions: readonly VersionDefaults[],
@@ -128,7 +133,7 @@ export function recordOfMigrations(
 }
 
 /** Earlier releases record only whether the code had `migrate`. */
-function recordedTarget({ version, coversEarlier, migratesTo }: VersionDefaults): number {
+export function recordedTarget({ version, coversEarlier, migratesTo }: VersionDefaults): number {
   return migratesTo ?? (coversEarlier ? 0 : version)
 }
 
@@ -148,13 +153,11 @@ function deletedSteps(actor: Actor, stored: number): RecordedStep[] {
  */
 export function changedFields(actor: Actor, stored: number): readonly string[] | undefined {
   const { version: own = 1 } = actor.definition
-  const namesIn = (steps: readonly RecordedStep[]): string[] =>
-    steps.flatMap(({ from, to }) => [...from, ...to])
-  if (stored < own) return namesIn(deletedSteps(actor, stored))
+  if (stored < own) return fieldsOfSteps(deletedSteps(actor, stored))
   const versions = actor.earlierDefaults?.latest ?? []
   if (!versions.some(({ version }) => version === stored)) return undefined
   if (versions.some(entry => entry.version <= stored && recordedTarget(entry) > own)) return undefined
-  return namesIn(recordedSteps(versions, own, stored))
+  return fieldsOfSteps(recordedSteps(versions, own, stored))
 }
 
 /** Converts the state of an older row, after `migrate` if that applies. It returns `original` if no step applies. */

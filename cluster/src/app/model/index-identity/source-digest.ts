@@ -52,8 +52,6 @@ export function sourceDigest(root: AnyFunction): string {
 export interface PropertyUse {
   /** The properties that they read or set, among other names. */
   readonly names: ReadonlySet<string>
-  /** Whether they build objects, and copy none with a spread, except within a field. */
-  readonly listsFields: boolean
   /** False if they may compute a name, merge two objects, or cannot be read. Otherwise they can only copy the other properties. */
   readonly isComplete: boolean
 }
@@ -62,12 +60,8 @@ export function propertyUseOf(root: AnyFunction): PropertyUse {
   const { functions, constants, isComplete } = inspect(root)
   const nodes = [...functions].flatMap(target => ifInspectable(() => [...walk(parseFunction(target))]) ?? [])
   const strings = isComplete ? constants.flatMap(text => text?.match(/"(?:[^"\\]|\\.)*"/g) ?? []) : []
-  const nested = new Set<unknown>(nodes.map(node => node.type === 'Property' && node.value))
-  const objects = nodes.filter(node => node.type === 'ObjectExpression').filter(node => !nested.has(node))
-  const hasSpread = objects.some(({ properties }) => properties.some(({ type }) => type === 'SpreadElement'))
   return {
     names: new Set([...nodes.flatMap(namesIn), ...strings.map((text): string => JSON.parse(text))]),
-    listsFields: objects.length > 0 && !hasSpread,
     isComplete: isComplete && !nodes.some(usesUnnamedProperties),
   }
 }

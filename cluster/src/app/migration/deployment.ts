@@ -1,0 +1,100 @@
+/** [MG21] What deploying a definition would do: which indexes the members build, and whether a rollback is possible. */
+import type { DefinitionSummary } from '../groups/remote/protocol.ts'
+import type { Actor } from '../model/actors/definition.ts'
+import type { Row } from '../model/actors/row.ts'
+import { collectionsOf } from '../model/collections/fields.ts'
+import { lacksField, pathOf } from '../model/indexes/field-values.ts'
+import { declaredIndex } from '../model/indexes/markers.ts'
+import { indexDefinitionOf } from '../replica/index-definitions.ts'
+import type { TypeHistory } from './history.ts'
+import type { MemberDefinitions } from './members.ts'
+
+/** The effects of deploying the definition of one actor type. */
+export interface DeploymentEffects {
+  /** The name of the type. */
+  readonly type: string
+  /**
+   * The indexes that members must build from all actors of the type. Queries wait for them meanwhile. `unknown` means that a
+   * member has not reported its indexes, because it is down or runs Synod 0.6.0 or earlier.
+   */
+  readonly indexes: readonly { readonly name: string; readonly change: 'built' | 'rebuilt' | 'unknown' }[]
+  /** Why the running code could not read the actors that this code writes. Empty if it can. */
+  readonly rollbackObstacles: readonly string[]
+}
+
+export class DeploymentCheck {
+  /** The number of stored actors of each version. */
+  readonly versions = new Map<number, number>()
+  readonly #actor: Actor
+  /** The number of stored actors that lack each field of the field indexes. */
+  readonly #lacking: Map<string, number>
+
+  constructor(actor: Actor) {
+    const fields = Object.keys(actor.definition.index ?? {}).flatMap(
+      name => declaredIndex(actor, name).fields ?? [],
+    )
+    this.#actor = actor
+    this.#lacking = new Map(fields.map(field => [field, 0]))
+  }
+
+  visit(row: Row): void {
+    const { form = 1 } = row
+    this.versions.set(form, (this.versions.get(form) ?? 0) + 1)
+    for (const [field, count] of this.#lacking)
+      if (lacksField(row, pathOf(field))) this.#lacking.set(field, count + 1)
+  }
+
+  effects(members: MemberDefinitions, history: TypeHistory): DeploymentEffects {
+    const { type, definition } = this.#actor
+    const running = [...members.values()].flatMap(all => all?.filter(one => one.type === type) ?? [])
+    const isKnown =
+      ![...members.values()].includes(undefined) && running.every(({ indexes }) => indexes !== undefined)
+    const indexes = Object.keys(definition.index ?? {}).flatMap(name => {
+      const change = this.#changeOf(name, running, isKnown)
+      return change === undefined ? [] : [{ name, change }]
+    })
+    return { type, indexes, rollbackObstacles: rollbackObstacles(this.#actor, running, history) }
+  }
+
+  /** It applies the test with which a replica decides whether to keep a stored index. */
+  #changeOf(
+    name: string,
+    running: readonly DefinitionSummary[],
+    isKnown: boolean,
+  ): DeploymentEffects['indexes'][number]['change'] | undefined {
+    const own = indexDefinitionOf(this.#actor, name)
+    const { fields = [] } = declaredIndex(this.#actor, name)
+    const count = (at: string): number => this.#lacking.get(fields[Number(at)] ?? '') ?? 0
+    const reported = running.flatMap(({ indexes }) => (indexes === undefined ? [] : [indexes]))
+    const keeps = ({ storedName, fingerprint }: { storedName: string; fingerprint: string }): boolean =>
+      storedName === own.name &&
+      (fingerprint === own.fingerprint || own.accepts?.(fingerprint, count) === true)
+    if (reported.length > 0 && reported.every(indexes => indexes.some(keeps))) return undefined
+    if (reported.length === 0 && !isKnown) return 'unknown'
+    return reported.flat().some(other => other.name === name || other.storedName === own.name)
+      ? 'rebuilt'
+      : 'built'
+  }
+}
+
+/** If no member defines the type, the last start that was recorded stands for the running code. */
+function rollbackObstacles(
+  actor: Actor,
+  running: readonly DefinitionSummary[],
+  { record, versions }: TypeHistory,
+): string[] {
+  const { version = 1 } = actor.definition
+  const oldest = Math.min(...(running.length > 0 ? running : versions.slice(-1)).map(one => one.version))
+  const arrays = collectionsOf(actor).filter(name => Array.isArray(record?.latest.fields[name]))
+  return [
+    ...(oldest < version
+      ? [
+          `code of version ${oldest} cannot read an actor once this code has written it with version ${version}`,
+        ]
+      : []),
+    ...arrays.map(
+      name =>
+        `code that defines ${name} as an array cannot read an actor once this code has made it a collection`,
+    ),
+  ]
+}

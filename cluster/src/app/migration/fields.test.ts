@@ -1,0 +1,255 @@
+import { describe, expect, test } from 'vitest'
+import { z } from 'zod'
+import type { Application } from '../application/application.ts'
+import { profiles, rename, start } from '../calls/profiles.fixture.ts'
+import { collection, unique } from '../index.ts'
+import { deploy, numbered } from '../queries/deployments.fixture.ts'
+import type { DataCheck } from './check.ts'
+import type { DataProblem } from './problems.ts'
+import { insert } from './releases.fixture.ts'
+
+type Release = readonly [state: () => object, options?: object, stored?: Record<string, object>]
+
+const on = { set: (state: object, fields: object) => void Object.assign(state, fields) }
+const define = ([state, options]: Release) => profiles(state, { alwaysStore: true, on, ...options })
+
+let nowMs = () => 0
+
+/** Deploys each release but the last one, which it checks. */
+async function checkAfter(...releases: Release[]): Promise<DataCheck> {
+  let result: DataCheck | undefined
+  await deploy({ actors: [] }, async ({ members, connect, environment }) => {
+    nowMs = () => Math.floor(environment.nowMs())
+    for (const release of releases.slice(0, -1)) {
+      const type = define(release)
+      for (const member of members) await start(member as Application, type)
+      await insert(members[0], type, release[2] ?? {})
+    }
+    result = await connect({ actors: [] }).check({ actors: [define(releases.at(-1) as Release)] })
+  })
+  return result as DataCheck
+}
+
+const lines = (findings: readonly DataProblem[] = [], prefix = '') =>
+  findings.map(({ kind, name, count }) => `${prefix}${[kind, name].join(' ').trim()}: ${count}`)
+
+async function findingsAfter(...releases: Release[]): Promise<string[]> {
+  const { problems, notes } = await checkAfter(...releases)
+  return [...lines(problems), ...lines(notes, 'note ')]
+}
+
+const sized: Release = [() => ({ name: '', size: 'S' }), {}, { ann: { size: 'L' }, bob: { size: 'M' } }]
+const removed: Release = [() => ({ name: '' }), {}, { cem: { name: 'Cem' } }]
+const numeric = () => ({ name: '', size: 0 })
+
+describe('[MG15] undeclared fields', () => {
+  test('a removed field is only listed, with the step that removes it', async () => {
+    const { problems, notes } = await checkAfter(sized, removed)
+    expect(problems).toEqual([])
+    expect(notes).toMatchObject([{ kind: 'undeclared', name: 'size', count: 2 }])
+    expect(notes?.[0]?.examples[0]?.message).toContain("migrations: { 2: { from: ['size'], to: [] } }")
+    expect(
+      await findingsAfter(sized, [removed[0], { migrations: { 2: { from: ['size'], to: [] } } }]),
+    ).toEqual([])
+  })
+
+  test('the keys of a map are limited, and do not hide a removed field', async () => {
+    const maps = Object.fromEntries(numbered('a', 100).map(key => [key, { [key]: 1, [`${key}x`]: 1 }]))
+    const findings = await findingsAfter(sized, [removed[0], {}, maps], removed)
+    expect(findings).toHaveLength(22)
+    expect(findings.slice(-2)).toEqual(['note undeclared *: 90', 'note undeclared size: 2'])
+  })
+
+  test('a field that the schema knows, one without an initial value, and an empty map are declared', async () => {
+    const state = () => ({ nick: undefined, scores: {}, box: { w: 0 } })
+    const schema = { state: z.object({ age: z.number().optional() }) }
+    const stored = { ann: { nick: 'A', age: 3, scores: { x: 1 }, box: { w: 1, h: 1 } } }
+    expect(await findingsAfter([state, {}, stored], [state, { schema }])).toEqual([
+      'note undeclared box.h: 1',
+    ])
+  })
+})
+
+describe('[MG16] values of another type', () => {
+  test.each<[string, Release[], string[]]>([
+    ['a name is used again', [sized, removed, [numeric]], ['fieldType size: 2']],
+    [
+      'a revision does not hide that',
+      [sized, removed, [numeric, { initialStateRevision: 2 }]],
+      ['fieldType size: 2'],
+    ],
+    ['the new default is null', [sized, removed, [() => ({ name: '', size: null })]], ['reused size: 2']],
+    ['the type changes', [sized, [numeric]], ['fieldType size: 2', 'definition: 1']],
+    [
+      'migrate forgets it',
+      [sized, [numeric, { version: 2, migrate: (old: object) => old }]],
+      ['fieldType size: 2'],
+    ],
+    [
+      'that migrate is already deployed',
+      [sized, ...Array<Release>(2).fill([numeric, { version: 2, migrate: (old: object) => old }])],
+      ['fieldType size: 2'],
+    ],
+    [
+      'a step misses one value',
+      [
+        sized,
+        [
+          numeric,
+          {
+            migrations: {
+              2: {
+                from: ['size'],
+                to: ['size'],
+                run: (old: { size: string }) => ({ size: old.size === 'M' ? old.size : 1 }),
+              },
+            },
+          },
+        ],
+      ],
+      ['fieldType size: 1'],
+    ],
+    [
+      'a nested default was null',
+      [
+        [() => ({ box: { due: null } }), {}, { ann: { box: { due: 'today' } }, bob: { box: { due: null } } }],
+        [() => ({ box: { due: new Date(0) } })],
+      ],
+      ['fieldType box.due: 1', 'note fieldType box.due: 1'],
+    ],
+  ])('it is a problem if %s', async (_, releases, expected) => {
+    expect(await findingsAfter(...releases)).toEqual(expected)
+  })
+
+  const union: Release = [sized[0], {}, { ann: { size: 1 }, bob: { size: null } }]
+  const schema = { state: z.object({ size: z.union([z.string(), z.number()]) }) }
+
+  test.each<[string, Release[], string[]]>([
+    [
+      'the declaration is unchanged',
+      [union, [() => ({ name: '', size: 'M', age: 0 })]],
+      ['note fieldType size: 1'],
+    ],
+    [
+      'a rolled back release returns',
+      [union, removed, union],
+      ['note fieldType size: 1', 'note reused size: 1'],
+    ],
+    ['the field becomes nullable', [sized, [() => ({ name: '', size: null })]], []],
+    [
+      'a revision accepts the change',
+      [sized, [numeric, { initialStateRevision: 2 }]],
+      ['note fieldType size: 2'],
+    ],
+    ['the schema allows both types', [sized, removed, [numeric, { schema }]], []],
+    [
+      'a step removes the old values',
+      [sized, removed, [numeric, { migrations: { 2: { from: ['size'], to: [] } } }]],
+      ['note reset size: 2'],
+    ],
+  ])('it is no problem if %s', async (_, releases, expected) => {
+    expect(await findingsAfter(...releases)).toEqual(expected)
+  })
+})
+
+test('[MG17] a stored value that migrate omits is a problem, and one that it resets is listed', async () => {
+  const stored: Release = [sized[0], {}, { ...sized[2], cem: { name: 'Cem' } }]
+  const after = (migrate: unknown) => findingsAfter(stored, [sized[0], { version: 2, migrate }])
+  expect(await after(({ name }: { name: string }) => ({ name }))).toEqual(['reset size: 2'])
+  expect(await after((old: object) => ({ ...old, size: 'S' }))).toEqual(['note reset size: 2'])
+  expect(await after((old: object) => ({ ...old }))).toEqual([])
+})
+
+test('[MG17] a recorded default that replaces a converted value is a problem', async () => {
+  const phone: Release = [() => ({ phone: '' }), {}, { ann: { phone: '555' } }]
+  const mobile = () => ({ mobile: '' })
+  const after = (migrate: unknown) => findingsAfter(phone, [mobile], [mobile, { version: 2, migrate }])
+  expect(await after(rename)).toEqual(['reset mobile: 1'])
+  expect(await after(({ phone, ...rest }: { phone: string }) => ({ ...rest, mobile: phone }))).toEqual([])
+  expect(await findingsAfter(phone, [mobile, { version: 2, migrate: rename }])).toEqual([])
+})
+
+test('[MG18] actors that would get another value on each read are counted', async () => {
+  const copy = { version: 2, migrate: (old: object) => old }
+  for (const value of [() => Math.random(), () => new Date(nowMs()), () => Math.floor(nowMs() / 1_000)]) {
+    const state = () => ({ ...sized[0](), since: value() })
+    expect(await findingsAfter(sized, [state, copy])).toEqual(['varying since: 2'])
+    expect(await findingsAfter(sized, [state, { initialStateRevision: 2 }])).toEqual([
+      'note varying since: 2',
+    ])
+    const always: Release = [state, { alwaysStore: false }, sized[2] as never]
+    expect(await findingsAfter(always, always)).toEqual([])
+  }
+  const migrations = { 2: { from: [], to: ['id'], run: () => ({ id: Math.random() }) } }
+  expect(await findingsAfter(sized, [() => ({ ...sized[0](), id: 0 }), { migrations }])).toEqual([
+    'varying id: 2',
+  ])
+})
+
+test('[MG19] a new nested field that a migration does not add is counted', async () => {
+  const before: Release = [
+    () => ({ site: { path: '' } }),
+    {},
+    { ann: { site: { path: '/' } }, bob: { site: {} } },
+  ]
+  const state = () => ({ site: { path: '', host: '' } })
+  const after = (migrate: unknown, more = {}) =>
+    findingsAfter(before, [state, { version: 2, migrate, ...more }])
+  expect(await after((old: object) => old)).toEqual(['missingField site.host: 2'])
+  expect(await after((old: object) => old, { initialStateRevision: 2 })).toEqual([])
+  expect(await after((old: { site: object }) => ({ site: { ...old.site, host: '' } }))).toEqual([])
+})
+
+test('[MG20] an edited step is a problem once it has converted an actor', async () => {
+  const without = (...from: string[]) => ({ migrations: { 2: { from, to: [] } } })
+  const [state, , stored = {}] = removed
+  const edited: Release = [state, without('size', 'age')]
+  expect(await findingsAfter(sized, [state, without('size'), stored], edited)).toEqual(['step 2: 1'])
+  expect(await findingsAfter(sized, [state, { version: 2 }, stored], edited)).toEqual(['step 2: 1'])
+  expect(await findingsAfter(sized, [state, without('size')], edited)).toEqual([])
+  expect(await findingsAfter(sized, [state, without('size', 'age'), stored], edited)).toEqual([])
+})
+
+test('[MG21] it says which indexes are built, and what prevents a rollback', async () => {
+  type State = { name: string }
+  const index = { name: 'name', size: 'size', lower: ({ name }: State) => name.toLowerCase() }
+  const state =
+    (size = 'S') =>
+    () => ({ name: '', size, log: [] })
+  const after = async (...releases: Release[]) => {
+    const [effects] = (await checkAfter(...releases)).deployment ?? []
+    return [
+      ...(effects?.indexes ?? []).map(({ name, change }) => `${name} ${change}`),
+      ...(effects?.rollbackObstacles ?? []),
+    ]
+  }
+  const running: Release = [state(), { index }, { ann: { name: 'Ann' } }]
+  const { name, ...others } = index
+  expect(
+    await after(running, [state('M'), { index: { ...others, renamed: unique('name' as never) } }]),
+  ).toEqual([])
+  expect(await after(removed, running, [state('M'), { index }])).toEqual(['size rebuilt'])
+  expect(
+    await after(running, [
+      state(),
+      { index: { name, lower: (user: State) => user.name, both: ['name', 'size'] } },
+    ]),
+  ).toEqual(['lower rebuilt', 'both built'])
+  const migrations = { 2: { from: ['size'], to: ['size'], run: (old: object) => old } }
+  expect(await after(running, [state(), { index, migrations }])).toEqual([
+    'size rebuilt',
+    'lower rebuilt',
+    expect.stringContaining('code of version 1 cannot read'),
+  ])
+  expect(await after([state()], [() => ({ ...state()(), log: collection() })])).toEqual([
+    expect.stringContaining('log as an array'),
+  ])
+})
+
+test('[MG3] null is no duplicate', async () => {
+  const stored = { ann: { name: 'A' }, bob: { name: 'B' }, cem: { mail: 'c' }, dee: { mail: 'c' } }
+  const state = () => ({ name: '', mail: null })
+  expect(await findingsAfter([state, {}, stored], [state, { index: { mail: unique('mail') } }])).toEqual([
+    'duplicate mail: 1',
+  ])
+})
