@@ -8,13 +8,13 @@ const signed = () => ({ author: '', body: '', createdAt: new Date(0), updatedAt:
 export const User = actor({
   type: 'users',
   state: () => ({ username: '', email: '', passwordHash: '', bio: '', image: '' }),
-  index: { username: unique(user => user.username), email: unique(user => user.email) },
+  index: { username: unique('username'), email: unique('email') },
 })
 export const Article = actor({
   type: 'articles',
   state: () => ({ slug: '', title: '', description: '', tagList: [] as string[], ...signed() }),
   index: {
-    slug: unique(article => article.slug),
+    slug: unique('slug'),
     // An empty author or tag stands for any, so one index serves each combination of these filters.
     recent: each(({ author, tagList, createdAt }) =>
       ['', author].flatMap(by => ['', ...tagList].map(tag => [by, tag, createdAt] as const)),
@@ -27,7 +27,7 @@ export const Comment = actor({ type: 'comments', state: () => ({ id: 0, ...signe
 export const Favorite = actor({
   type: 'favorites',
   state: () => ({ article: '', user: '' }),
-  index: { user: favorite => favorite.user },
+  index: { user: 'user' },
 })
 const Cleanup: Job<{ key: string }, void> = job({
   type: 'cleanups',
