@@ -140,9 +140,11 @@ export {
 export {
   constraintId,
   constraintKeys,
+  constraintMarkKeys,
   entriesOfRecord,
   type GuardedConstraint,
   isConstraintKey,
+  readsRecordLabel,
 } from './transactions/constraints.ts'
 export { hasPreparedWrites } from './transactions/follower-side.ts'
 export { windowLimits } from './transactions/label-window.ts'

@@ -90,6 +90,8 @@ export const featureVersions = {
   rangeReads: 6,
   /** [TX62] Groups ignore the labels with which 0.6.0 writes a placeholder over an actor, or the reverse. */
   placeholderLabels: 7,
+  /** [TX80] Groups compare the definitions of unique constraints, and mark those that a write has not checked. */
+  constraintWatches: 7,
 } as const
 
 export type Feature = keyof typeof featureVersions

@@ -7,7 +7,7 @@ import { plus } from '../big-integer.ts'
 import type { ApplyContext, Store } from '../replicated/state-machine.ts'
 import { trustedLabels } from './compat/placeholder-labels.ts'
 import { invalidate, track, trackedIndexes } from './compat/tracked-predicates.ts'
-import { isConstraintKey, setGuards } from './constraints.ts'
+import { isRecordKey, markUnchecked, setGuards } from './constraints.ts'
 import { recordErasure } from './dedup/redaction.ts'
 import { eraseLabels, indexedKeyspace, type LabelledWrite, recordWrites } from './label-window.ts'
 import { sizeOf } from './limits.ts'
@@ -63,7 +63,8 @@ export function applyWrites(
     if (isTracking && value !== undefined) invalidate(store, item, lock.labels)
     context.changed?.(tx, item, was, told(value))
     if (operation.keyspace === indexedKeyspace && (before !== undefined || value !== undefined)) {
-      if (isConstraintKey(operation.key)) setGuards(store, value)
+      if (isRecordKey(operation.key)) setGuards(store, value)
+      else markUnchecked(store, operation, item, added)
       labelled ??= []
       labelled.push({ item, labels: trustedLabels(operation, before?.value, context) })
     }

@@ -1,10 +1,10 @@
 import type { Json } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
-import { constraintId, constraintKeys } from './constraints.ts'
+import { constraintId, constraintKeys, constraintMarkKeys, readsRecordLabel } from './constraints.ts'
 import { reconcileShard } from './lost-rows.ts'
 import { type OneShard, oneShard } from './one-shard.fixture.ts'
 import type { Operation } from './operations.ts'
-import { rowKey } from './rows.ts'
+import { rowKey, table } from './rows.ts'
 
 const at = (key: string) => ({ keyspace: 'app', key })
 const put = (key: string, indexLabels: number[] = [], value: Json = 1): Operation => ({
@@ -61,4 +61,35 @@ test('[TX71] an assignment and a repair reload the constraints from the values',
   shard.edit(store => store.delete(rowKey.constraints))
   shard.apply({ type: 'assign', assignment: { epoch: 2, shards, groups: {} } })
   expect(shard.store.get(rowKey.constraints)).toEqual(guards)
+})
+
+function marksIn(shard: OneShard): unknown[] {
+  return constraintMarkKeys.flatMap(key => table.values(shard.store).get(`app/${key}`)?.value ?? [])
+}
+
+test.each<[string, number | undefined, number[], string, string[]]>([
+  ['the same function', undefined, [id, 5], 'committed', []],
+  ['another function', undefined, [id, readsRecordLabel, 6], 'committed', ['p']],
+  ['the same function without its name', undefined, [5], 'invalid', []],
+  ['the same fields under another name', 9, [readsRecordLabel, 5], 'committed', []],
+  ['other fields', 9, [id, readsRecordLabel, 6], 'invalid', []],
+  ['other fields and an acknowledgement', 9, [readsRecordLabel, 9], 'committed', ['p']],
+  ['the labels of 0.6.0', 9, [id, 6], 'committed', ['p']],
+])('[TX80] [TX81] a write with %s', (_, acknowledgement, labels, outcome, marks) => {
+  const shard = oneShard()
+  const watch = { period: 'p', labels: [5], ...(acknowledgement && { acknowledgement }) }
+  outcomeOf(shard, record([{ ...plate, watch }]))
+  for (const _ of [1, 2]) expect(outcomeOf(shard, put('a/cars', labels))).toBe(outcome)
+  expect(marksIn(shard)).toEqual(marks)
+})
+
+test('[TX80] a deletion leaves no mark, and a mark replaces those of earlier periods', () => {
+  const shard = oneShard()
+  for (const period of ['p', 'q']) {
+    outcomeOf(shard, record([{ ...plate, watch: { period, labels: [5] } }]))
+    outcomeOf(shard, put('a/cars', [], { isPlaceholder: true }), { op: 'delete', ...at('a/cars/b') })
+    expect(marksIn(shard)).not.toContain(period)
+    outcomeOf(shard, put('a/cars', [id]))
+    expect(marksIn(shard)).toEqual([period])
+  }
 })

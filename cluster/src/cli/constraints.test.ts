@@ -3,9 +3,10 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Application } from '../app/application/application.ts'
+import { actor, unique } from '../app/index.ts'
 import { startOrders } from '../app/join/admin.fixture.ts'
 import type { JoinOptions } from '../app/join/join-options.ts'
-import { User } from '../app/transactions/users.fixture.ts'
+import { User, userWithoutIndex, writeByName } from '../app/transactions/users.fixture.ts'
 import { ndjson, staged } from '../import/import.fixture.ts'
 import { Loader } from '../import/loader.ts'
 import { SocketTarget } from '../import/socket-target.ts'
@@ -20,7 +21,7 @@ async function start(options: Partial<JoinOptions> = {}) {
   onTestFinished(site.stop)
   const run = (...args: string[]) => cluster(...args, '--url', site.url, '--token', site.token)
   const app = site.app as unknown as Application
-  await expect.poll(() => app.constraints.list()).toHaveLength(1)
+  await expect.poll(() => app.constraints.list()).toHaveLength(options.actors?.length ?? 1)
   const load = (text: string, ...flags: string[]) => {
     writeFileSync(join(site.folder, 'input'), text)
     return run('import', join(site.folder, 'input'), '--type', 'users', ...flags)
@@ -75,7 +76,8 @@ test('[UQ2] [TX71] a restore into another layout keeps the constraint in every g
 test('[IM17] an import checks the constraint with a module, and is rejected without one', async () => {
   const { site, app, run, load } = await start()
   await app.get(User, 'stored').create({ email: 'taken' })
-  expect((await load(ndjson(users(2)))).err).toContain('drop-constraint users email')
+  for (const flags of [[], ['--dry-run']])
+    expect((await load(ndjson(users(2)), ...flags)).err).toMatch(/add --module.*nothing was written/s)
   const failed = await load(
     ndjson([...users(2), { id: 'x', email: 'e1' }, { id: 'y', email: 'taken' }]),
     ...module,
@@ -103,8 +105,8 @@ test('[IM17] a value that is taken between the lookup of a batch and its commit 
   onTestFinished(() => target.close())
   await target.open()
   const { staging } = await staged(ndjson(users(1)), { type: 'users', actor: User as never }, target)
-  const unique = new UniqueValues(User as never, app.wiring, staging)
-  const loader = new Loader(staging, target, { ...retry, id: 'race', onConflict: 'fail', unique })
+  const values = new UniqueValues([User as never], app.wiring, staging)
+  const loader = new Loader(staging, target, { ...retry, id: 'race', onConflict: 'fail', unique: values })
   const commit = target.commit.bind(target)
   target.commit = async operations => {
     await app.get(User, 'first').create({ email: 'e0' })
@@ -115,3 +117,41 @@ test('[IM17] a value that is taken between the lookup of a batch and its commit 
     'line 1: actor users "u0" has the same value as a stored actor',
   )
 })
+
+test('[IM17] an export imports with a module for its functions, and without one for its lists of fields', async () => {
+  const Badge = actor({
+    type: 'badges',
+    state: () => ({ site: { name: 'main' }, code: null as string | null }),
+    index: { code: unique(['site.name', 'code']) },
+  })
+  const actors = [User, Badge]
+  const [source, target] = [await start({ actors }), await start({ actors })]
+  await source.app.get(User, 'a').create({ email: 'a' })
+  for (const [key, code] of Object.entries({ a: 'a', b: null, c: null }))
+    await source.app.get(Badge, key).create({ code })
+  const file = join(source.site.folder, 'output')
+  await source.run('export', '-o', file)
+  expect((await target.run('import', file, '--dry-run')).err).toContain('email of users: add --module')
+  await target.app.get(Badge, 'z').create({ code: 'a' })
+  expect((await target.run('import', file, ...module)).err).toMatch(
+    /badges "a" has the same value as a stored actor in the unique index code\n.*nothing was written/s,
+  )
+  await target.app.get(Badge, 'z').delete()
+  expect((await target.run('import', file, ...module)).out).toContain('4 created')
+  expect(await target.app.constraints.list()).toMatchObject([{ state: 'enforced' }, { state: 'enforced' }])
+})
+
+test('[UQ8] [UQ11] a restore keeps a mark, and members report a constraint that their code lacks', async () => {
+  const { site, app } = await start()
+  await writeByName(app, 'a', { email: 'a', name: '' })
+  const restore = join(site.folder, 'backup.synod')
+  await site.app.backup(restore)
+  const warnings: string[] = []
+  const logger = { ...console, info() {}, debug() {}, warn: (text: string) => void warnings.push(text) }
+  const restored = await start({ restore, replicas: 3, actors: [userWithoutIndex()], logger })
+  expect(await restored.app.constraints.list()).toMatchObject([{ state: 'pending' }])
+  await expect.poll(() => warnings.join()).toContain('cannot write users')
+  await expect
+    .poll(async () => (await restored.run('status')).out, { timeout: 30_000 })
+    .toMatch(/Members cannot write users.*users email is pending/s)
+}, 60_000)

@@ -27,7 +27,7 @@ export type ConflictPolicy = 'fail' | 'skip' | 'replace'
 export interface LoadOptions extends RetryOptions {
   readonly id: string
   readonly onConflict: ConflictPolicy
-  /** Only if all records are actors of one type with unique indexes. */
+  /** Only if some records are actors of a type with unique constraints. */
   readonly unique?: UniqueValues | undefined
 }
 

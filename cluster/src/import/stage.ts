@@ -2,7 +2,6 @@
 import { createHash, type Hash } from 'node:crypto'
 import { shopKeyspaces } from '@synod/actors'
 import type { Actor } from '../app/model/actors/definition.ts'
-import { uniqueIndexesOf } from '../app/model/indexes/markers.ts'
 import { prepend } from '../process/async.ts'
 import { counted } from '../text/format.ts'
 import { ExportRows, type ExportSelection, isExportLine } from './export-rows.ts'
@@ -175,15 +174,13 @@ async function stageExport(
   context: StageContext,
 ): Promise<OmittedRows> {
   const { staging, cluster, reporter } = context
-  const { key, value, actor: module, skipInvalid, onDuplicate } = options
+  const { key, value, skipInvalid, onDuplicate } = options
   rejectOptions(
     {
       key,
       value,
       ...typeFlags(options),
       ...tableFlags(options),
-      // An export needs a definition only to check its constraints.
-      module: module && uniqueIndexesOf(module).length > 0 ? undefined : module,
       'skip-invalid': skipInvalid,
       'on-duplicate': onDuplicate,
     },

@@ -7,7 +7,7 @@ import type { UniqueEntry } from '../app/model/indexes/uniqueness.ts'
 import { DiskReservation } from '../backup/disk-space.ts'
 import { temporaryFolder } from '../backup/scratch.ts'
 import { type Lane, laneIndexOf, lanesPerKeyspace } from './checkpoint.ts'
-import { actorRowOf, type EntryPlace, type ImportRecord } from './record.ts'
+import { actorNameOf, actorRowOf, type EntryPlace, type ImportRecord } from './record.ts'
 
 const setup = `
   PRAGMA page_size = 4096;
@@ -48,6 +48,7 @@ export class Staging {
   /** The counter fields of each actor type, as far as they are known. */
   readonly counterNames = new Map<string, Set<string>>()
   readonly keyspaces: string[] = []
+  readonly actorTypes = new Set<string>()
   readonly #database: Database.Database
   readonly #statements: Record<keyof typeof queries, Statement>
   readonly #space: DiskReservation
@@ -77,6 +78,7 @@ export class Staging {
     if (!this.#write(this.#statements.add, record))
       return decode(this.#statements.get.get(this.#laneId(keyspace, laneIndexOf(key)), key))
     this.size += 1
+    if (record.actor !== undefined) this.actorTypes.add(actorNameOf(record).type)
     return undefined
   }
 
@@ -105,7 +107,8 @@ export class Staging {
   }
 
   /** [IM17] Returns the line of another record, if that has claimed the value first. */
-  claimValue({ index, value, key }: UniqueEntry, line: number): number | undefined {
+  claimValue({ actor, index: name, value, key }: UniqueEntry, line: number): number | undefined {
+    const index = `${actor.type}/${name}`
     // UTF-8 would make all unpaired surrogates equal.
     const bytes = Buffer.from(value, 'utf16le')
     if (this.#statements.claim.run(index, bytes, key, line).changes === 0)

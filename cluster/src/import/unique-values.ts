@@ -1,11 +1,13 @@
-/** [IM17] Makes an import a writer that checks the unique constraints of the type of `--module`. */
+/** [IM17] Makes an import a writer that checks the unique constraints of its types. */
 import { type Operation, transactionLimits } from '@synod/actors'
 import type { Wiring } from '../app/application/wiring.ts'
+import { loadDefaults } from '../app/calls/version-record.ts'
 import type { Actor } from '../app/model/actors/definition.ts'
 import type { Row } from '../app/model/actors/row.ts'
 import type { Caller } from '../app/model/environment.ts'
 import { type RowWrite, rowWrite } from '../app/model/indexes/entry-changes.ts'
 import { labelsOf } from '../app/model/indexes/labels.ts'
+import { constraintName } from '../app/model/indexes/recorded-indexes.ts'
 import { type UniqueEntry, uniqueEntriesAddedBy } from '../app/model/indexes/uniqueness.ts'
 import { uniqueLookup } from '../app/transactions/unique-lookup.ts'
 import { DefiniteError, Unavailable } from '../client/errors.ts'
@@ -20,25 +22,34 @@ export interface Problem {
   readonly problem: string
 }
 
+interface ImportedWrite extends RowWrite {
+  readonly record: ImportRecord
+}
+
 interface ImportedEntry extends UniqueEntry {
   readonly record: ImportRecord
 }
 
 export class UniqueValues {
-  readonly #actor: Actor
-  /** Of a client that has the actor's definition. */
+  /** By type. */
+  readonly #actors: ReadonlyMap<string, Actor>
+  /** Of a client that has the definitions of `--module`. */
   readonly #wiring: Wiring
   readonly #staging: Staging
 
-  constructor(actor: Actor, wiring: Wiring, staging: Staging) {
-    this.#actor = actor
+  constructor(actors: readonly Actor[], wiring: Wiring, staging: Staging) {
+    this.#actors = new Map(actors.map(actor => [actor.type, wiring.registry.bind(actor)]))
     this.#wiring = wiring
     this.#staging = staging
   }
 
   /** At most one for each record. The records are compared with the cluster, and with all that were passed before. */
   async problemsOf(records: readonly ImportRecord[], existing: ExistingRows): Promise<Problem[]> {
-    return (await this.#check(records, existing)).problems
+    await this.#prepare()
+    const writes = records
+      .filter(this.#isChecked)
+      .map(record => this.#writeOf(record, existing, actorRowOf(record)))
+    return (await this.#check(writes)).problems
   }
 
   /** The operations that write these records, with their labels and the checks of their lookups. Throws `Failure` for a duplicate. */
@@ -47,36 +58,45 @@ export class UniqueValues {
     records: readonly ImportRecord[],
     existing: ExistingRows,
   ): Promise<Operation[]> {
-    await this.#call(async caller => this.#wiring.constraints.declare(this.#actor, caller))
-    const byKey = new Map(records.map(record => [record.key, record]))
-    const written: ImportRecord[] = []
+    for (const actor of this.#actors.values())
+      await this.#call(async caller => this.#wiring.constraints.declare(actor, caller))
+    await this.#prepare()
+    const byKey = new Map(records.filter(this.#isChecked).map(record => [record.key, record]))
+    const writes: ImportedWrite[] = []
     const labelled = operations.map((operation): Operation => {
       const record = byKey.get(operation.key)
       if (record === undefined || (operation.op !== 'put' && operation.op !== 'delete')) return operation
-      written.push(record)
       const row = operation.op === 'put' ? (operation.value as unknown as Row) : undefined
-      return { ...operation, indexLabels: labelsOf(this.#writeOf(record, existing, row)) }
+      const write = this.#writeOf(record, existing, row)
+      writes.push(write)
+      return { ...operation, indexLabels: labelsOf(write) }
     })
-    const { checks, problems } = await this.#check(written, existing)
+    const { checks, problems } = await this.#check(writes)
     const [first] = problems
     if (first !== undefined) throw new Failure(`line ${first.line}: ${first.problem}`)
     return [...checks, ...labelled]
   }
 
-  async #check(
-    records: readonly ImportRecord[],
-    existing: ExistingRows,
-  ): Promise<{ checks: Operation[]; problems: Problem[] }> {
+  readonly #isChecked = (record: ImportRecord): boolean =>
+    record.actor !== undefined && this.#actors.has(actorNameOf(record).type)
+
+  /** Reads the record of constraints for each batch, because it may change during a long import. */
+  #prepare(): Promise<void> {
+    const { constraints, store } = this.#wiring
+    return this.#call(async caller => {
+      for (const actor of this.#actors.values()) await loadDefaults(store, actor, caller)
+      await constraints.read(caller)
+    })
+  }
+
+  async #check(writes: readonly ImportedWrite[]): Promise<{ checks: Operation[]; problems: Problem[] }> {
     const problems = new Map<ImportRecord, Problem>()
-    const report = ({ record, index }: ImportedEntry, other: string): void => {
-      const problem = `${describeRecord(record)} has the same value as ${other} in the unique index ${index}`
+    const report = ({ record, actor, index }: ImportedEntry, other: string): void => {
+      const problem = `${describeRecord(record)} has the same value as ${other} in the unique index ${constraintName(actor, index)}`
       problems.set(record, { line: record.line, problem })
     }
-    const entries = records.flatMap(record =>
-      uniqueEntriesAddedBy(this.#writeOf(record, existing, actorRowOf(record))).map(entry => ({
-        ...entry,
-        record,
-      })),
+    const entries = writes.flatMap(write =>
+      uniqueEntriesAddedBy(write).map(entry => ({ ...entry, record: write.record })),
     )
     for (const entry of entries) {
       const firstLine = this.#staging.claimValue(entry, entry.record.line)
@@ -94,8 +114,11 @@ export class UniqueValues {
     return { checks, problems: [...problems.values()] }
   }
 
-  #writeOf(record: ImportRecord, existing: ExistingRows, row: Row | undefined): RowWrite {
-    return rowWrite(this.#actor, actorNameOf(record).key, storedRowOf(record, existing), row)
+  #writeOf(record: ImportRecord, existing: ExistingRows, row: Row | undefined): ImportedWrite {
+    const { type, key } = actorNameOf(record)
+    const actor = this.#actors.get(type) as Actor
+    const obligations = this.#wiring.constraints.known.obligationsOf(actor)
+    return { ...rowWrite(actor, key, storedRowOf(record, existing), row), obligations, record }
   }
 
   async #call<Result>(step: (caller: Caller) => Promise<Result>): Promise<Result> {

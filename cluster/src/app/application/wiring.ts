@@ -3,7 +3,7 @@
 import { getHeapStatistics } from 'node:v8'
 import type { Attributes } from '@opentelemetry/api'
 import { newestClusterVersion } from '@synod/runtime/host'
-import { type Budget, milliseconds, type Request, supports } from '@synod/runtime/protocol'
+import { type Budget, errorMessage, milliseconds, type Request, supports } from '@synod/runtime/protocol'
 import { Bodies } from '../../client/bodies.ts'
 import { oldLimitBytes, oldUsedBytes } from '../../node/capacity/heap-limit.ts'
 import type { Log } from '../../node/logging/log.ts'
@@ -76,6 +76,7 @@ import { Histories } from '../workflows/histories.ts'
 import { type PlannerPorts, WorkflowPlanner } from '../workflows/planner.ts'
 import { ReplayCache } from '../workflows/replay-cache.ts'
 import { type BackgroundPorts, BackgroundWork } from './background.ts'
+import { warnOfConstraints } from './constraint-status.ts'
 import { runStartupCheck } from './startup-check.ts'
 
 export interface ApplicationPorts extends WorkerOptions {
@@ -230,6 +231,7 @@ export class Wiring {
       drops: this.drops,
       environment,
       actors: this.registry.actors,
+      withRecordedIndexes: actor => this.#withRecordedIndexes(actor),
       retentionMs: limits.retentionMs,
       node,
       log,
@@ -264,11 +266,13 @@ export class Wiring {
     const omissions = new Omissions(log, environment)
     this.listPorts = { store, groups, members: this.remote, barriers, readPoints, omissions }
 
-    const constraints = new ConstraintRecord(this.listPorts, level)
+    const constraints = new ConstraintRecord(this.listPorts, level, () => this.#defineRecordedIndexes())
     this.constraints = constraints
     this.actorCalls = new ActorCalls(store, groups, level, drops, {
       lookUp: uniqueLookup(this.listPorts),
       beforeWrite: (draft, caller) => constraints.beforeWrite(draft, caller),
+      obligationsOf: constraints.known.obligationsOf,
+      recover: (...failed) => constraints.recover(...failed),
     })
     this.calls = new CallRunner({
       pacer: this.pacer,
@@ -493,6 +497,31 @@ export class Wiring {
   /** [UQ3] Records the constraints of types that this process has not written yet. */
   declareConstraints(): Promise<void> {
     return this.constraints.declareAll([...this.registry.actors.values()], checkTimeoutMs)
+  }
+
+  /** [UQ11] */
+  async reportConstraints(): Promise<void> {
+    const entries = await this.constraints.read({ dueAt: this.store.environment.nowMs() + checkTimeoutMs })
+    for (const actor of this.registry.actors.values()) warnOfConstraints(entries, actor, this.#warn)
+  }
+
+  /** [UQ9] */
+  #defineRecordedIndexes(): void {
+    for (const actor of this.registry.actors.values()) {
+      const recorded = this.constraints.known.obligationsOf(actor)?.actor
+      for (const { feed } of this.groups.all) {
+        if (recorded === undefined) feed.definitions.dropRecorded(actor.type)
+        else feed.definitions.define(recorded)
+      }
+    }
+  }
+
+  /** [UQ9] For a query of an index that the code lacks. Its sender may know a later record, and scans until this process does. */
+  #withRecordedIndexes(actor: Actor): Actor | undefined {
+    this.constraints
+      .refresh({ dueAt: this.store.environment.nowMs() + checkTimeoutMs }, checkTimeoutMs)
+      ?.catch(error => this.log('debug', `cannot read the unique constraints: ${errorMessage(error)}`))
+    return this.constraints.known.obligationsOf(actor)?.actor
   }
 
   /** `upgradedFrom` is the earlier cluster version that a member's data folder records. */

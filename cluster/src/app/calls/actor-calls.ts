@@ -29,6 +29,7 @@ import { keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Row, StoredActor } from '../model/actors/row.ts'
 import { countersOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import { type Caller, callerOf, dueSecond, shareTransactionId } from '../model/environment.ts'
+import type { Obligations } from '../model/indexes/entry-changes.ts'
 import {
   TimerUniqueness,
   type UniqueEntry,
@@ -113,6 +114,10 @@ export interface UniquePorts {
   readonly lookUp: UniqueLookup
   /** [UQ3] Returns a promise if the constraints of the draft's type must be recorded before its commit. */
   beforeWrite(draft: Draft, caller: Caller): Promise<void> | undefined
+  /** [UQ9] */
+  obligationsOf(actor: Actor): Obligations | undefined
+  /** [UQ10] Throws unless the write should run again. The next call for the same write gets the result as `earlier`. */
+  recover(error: unknown, actors: readonly Actor[], caller: Caller, earlier?: string): Promise<string>
 }
 
 const maxBatchCalls = 100
@@ -227,7 +232,7 @@ export class ActorCalls {
       if (loading !== undefined) await loading
       const gate =
         actor.definition.timers && new BacklogGate(this.backlogs, this.#store.environment, caller, calls)
-      const commit = async (): Promise<void> => {
+      const commit = async (earlier?: string): Promise<void> => {
         const batch: Batch = {
           queue,
           entry,
@@ -239,11 +244,15 @@ export class ActorCalls {
           reservation: undefined,
           hasLookedUp: false,
         }
+        let failure: unknown
         try {
-          await this.#store.callQueue.run(caller, () => this.#start(batch))
+          return await this.#store.callQueue.run(caller, () => this.#start(batch))
+        } catch (error) {
+          failure = error
         } finally {
           batch.reservation?.release()
         }
+        return commit(await this.#unique.recover(failure, [actor], caller, earlier))
       }
       await (gate?.run(commit, method => release(method, calls, queue.waiting)) ?? commit())
     } catch (error) {
@@ -342,9 +351,11 @@ export class ActorCalls {
       checks.push(...found.checks)
       return found.duplicates
     }
-    const timers = TimerUniqueness.of(actor)
-    let executed = this.#execute(batch, stored, timers)
-    while (timers && (await timers.hasNewDuplicates(lookUp))) executed = this.#execute(batch, stored, timers)
+    const obligations = this.#unique.obligationsOf(actor)
+    const timers = TimerUniqueness.of(actor, obligations)
+    let executed = this.#execute(batch, stored, timers, obligations)
+    while (timers && (await timers.hasNewDuplicates(lookUp)))
+      executed = this.#execute(batch, stored, timers, obligations)
     const { draft, results: settlers, added } = executed
     const isChecked = draft.isChanged && !draft.isDoubtful
     // No commit would detect that these results are stale.
@@ -375,6 +386,7 @@ export class ActorCalls {
     batch: Batch,
     stored: StoredActor,
     timers: TimerUniqueness | undefined,
+    obligations: Obligations | undefined,
   ): { draft: Draft; results: (() => void)[]; added: readonly UniqueEntry[] } {
     const added: UniqueEntry[] = []
     const {
@@ -385,14 +397,25 @@ export class ActorCalls {
       gate,
     } = batch
     if (gate === undefined) {
-      const draft = new Draft(actor, key, stored, group.now, group.unique)
+      const draft = new Draft(
+        actor,
+        key,
+        stored,
+        group.now,
+        group.unique,
+        undefined,
+        undefined,
+        undefined,
+        obligations,
+      )
       return { draft, results: this.#runMethods(batch, draft, added), added }
     }
     const timerSpan = calls.find(({ method }) => method === undefined)?.caller.spans?.[0]
     const { draft, results } = gate.attempt(
       rowKey(actor.type, key),
       stored.row,
-      shared => new Draft(actor, key, stored, group.now, group.unique, timerSpan, shared, timers),
+      shared =>
+        new Draft(actor, key, stored, group.now, group.unique, timerSpan, shared, timers, obligations),
       draft => this.#runMethods(batch, draft, added),
     )
     // The timers commit even if a backlog holds the methods.

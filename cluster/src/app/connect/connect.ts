@@ -134,8 +134,9 @@ async function openClient(given: ConnectionOptions): Promise<ExtendedConnected> 
     // The check runs in the background, because a client can connect while the cluster has no quorum.
     const check = async (): Promise<void> => {
       await app.wiring.checkLegacyCounters({ isMember: false, warn })
-      if (info.canWrite)
-        await app.wiring.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))
+      if (!info.canWrite) return
+      await app.wiring.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))
+      await app.wiring.reportConstraints()
     }
     const checked = runStartupCheck(check, warn, () => closing !== undefined, environment)
     // [SC2] A short script would otherwise never record its definitions.

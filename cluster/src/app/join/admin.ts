@@ -1,5 +1,4 @@
 /** Connects an application to the admin routes and the metrics of its node. */
-import { constraintKeys } from '@synod/actors'
 import { DefiniteError, IndefiniteError, Refused } from '../../client/errors.ts'
 import { suggestion } from '../../config/suggestions.ts'
 import type { StuckSaga } from '../../node/admin/admin.ts'
@@ -19,6 +18,7 @@ import type { ActorService } from '../../node/routes/actors.ts'
 import type { Served } from '../../node/serve.ts'
 import { codeOf } from '../../process/failure.ts'
 import type { Application } from '../application/application.ts'
+import { pendingConstraints } from '../application/constraint-status.ts'
 import { growthOfOperations } from '../budget/commit-growth.ts'
 import type { Group } from '../groups/groups.ts'
 import { callMethod } from '../inspection/call.ts'
@@ -32,7 +32,6 @@ import { checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
 import { Invalid } from '../model/actors/schema.ts'
 import type { Caller } from '../model/environment.ts'
 import { KeyErased } from '../model/erasure/errors.ts'
-import { constraintsIn } from '../model/indexes/constraints.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
@@ -68,11 +67,7 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
         count: sum(found.map(({ stuck }) => stuck)),
       }
     },
-    pendingConstraints() {
-      const copy = constraintKeys.find(key => groups.of(key).isHere)
-      const record = copy && groups.of(copy).feed.kept(copy)?.row
-      return constraintsIn(record).filter(({ state }) => state === 'pending')
-    },
+    pendingConstraints: () => pendingConstraints(groups),
     metrics: () => tryRead(() => applicationMetrics(app.wiring)) ?? [],
     actors: actorService(app),
     rawWriteGuard,

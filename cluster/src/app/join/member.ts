@@ -317,7 +317,7 @@ export class Member {
     // It follows that check, which takes any row for the data of an earlier release.
     void checked.then(() =>
       runStartupCheck(
-        () => app.wiring.declareConstraints(),
+        () => app.wiring.reportConstraints().then(() => app.wiring.declareConstraints()),
         warn,
         () => this.#ending !== undefined,
         this.#timers.environment,

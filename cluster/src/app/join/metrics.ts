@@ -3,6 +3,7 @@
 import { unfinishedStates } from '../../node/admin/saga-messages.ts'
 import { counter, gauge, type Metric, type Sample } from '../../node/metrics/metric.ts'
 import type { Application } from '../application/application.ts'
+import { missingConstraintMetric } from '../application/constraint-status.ts'
 import type { Group } from '../groups/groups.ts'
 import { unrecordedIn } from '../groups/remote/run-queries.ts'
 import { telemetryOf } from '../live/telemetry.ts'
@@ -57,6 +58,7 @@ export function applicationMetrics(wiring: Application['wiring']): Metric[] {
       local.flatMap(group => tryRead(() => suspensions(group)) ?? []),
     ),
     drops.metric,
+    missingConstraintMetric(groups, wiring.registry.actors.values()),
     scanMetric(groups.all),
     wiring.listPorts.omissions.metric,
     gauge(

@@ -14,6 +14,7 @@ import { requireKnownOptions } from '../model/queues/definition.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { isJournalState } from '../model/sagas/journal-format.ts'
 import type { SagaControl } from '../sagas/control.ts'
+import { checkConstraints } from './constraints.ts'
 import { type CurrentRow, currentRow, kindOfUnreadable, requireValidState } from './current-row.ts'
 import type { DeploymentEffects } from './deployment.ts'
 import { DuplicateSearch } from './duplicates.ts'
@@ -97,6 +98,7 @@ class Checker {
 
   async run(): Promise<DataCheck> {
     for (const actor of this.#actors.values()) await this.#startType(actor)
+    await checkConstraints(this.#actors.values(), this.#scanner, this.#ports.lists.store, this.#problems)
     await this.#scanner.pass(
       'checking',
       row => this.#visit(row),

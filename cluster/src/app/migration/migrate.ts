@@ -5,10 +5,11 @@ import { actorIn } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import { isRow } from '../model/actors/row.ts'
 import { stateVersionOf } from '../model/actors/row-encoding.ts'
+import { isMarked } from '../model/indexes/constraints.ts'
 import { uniqueIndexesOf } from '../model/indexes/markers.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import { constraintControl } from '../transactions/constraint-control.ts'
-import { entryIn, isRecorded } from '../transactions/constraint-record.ts'
+import { entryIn, isRecorded } from '../transactions/constraint-entries.ts'
 import {
   type MemberDefinitions,
   memberDefinitions,
@@ -177,7 +178,9 @@ class Migrator {
     const enforced: string[] = []
     for (const name of uniqueIndexesOf(actor)) {
       const entry = entryIn(await call(caller => this.#ports.record.read(caller)), actor, name)
-      if (isRecorded(entry, actor) && entry.state === 'enforced') enforced.push(name)
+      const marks = await call(caller => this.#ports.record.readMarks(caller))
+      if (isRecorded(entry, actor) && entry.state === 'enforced' && !isMarked(entry, marks))
+        enforced.push(name)
       else if (converted > 0 && !this.#options.force)
         problems.add(
           { kind: 'constraint', type, name },

@@ -91,7 +91,7 @@ export class Rewriter {
   }
 
   #plan(actor: Actor, key: string, found: ScannedRow): Rewrite | Failure | undefined {
-    const { lists, level } = this.#ports
+    const { lists, level, record } = this.#ports
     let kind: DataProblemKind | undefined
     try {
       const { storedRow, row, puts, bytes } = currentRow(actor, key, found, () =>
@@ -103,7 +103,16 @@ export class Rewriter {
       kind = 'index'
       const indexes = new EntryChanges(actor, found.key, storedRow)
       if (!row.isPlaceholder) indexes.check(row)
-      const write = { actor, key, rowKey: found.key, row, storedRow, entryChanges: indexes.to(row) }
+      const obligations = record.known.obligationsOf(actor)
+      const write = {
+        actor,
+        key,
+        rowKey: found.key,
+        row,
+        storedRow,
+        entryChanges: indexes.to(row),
+        obligations,
+      }
       const growth = puts.length > 1 ? 1 : storedSizeOf(row) - storedSizeOf(storedRow)
       return {
         actor,
@@ -163,13 +172,15 @@ export class Rewriter {
       if (error !== undefined) return { result: { kind: 'write', error }, operations: [] }
       return { result: 'rewritten', operations: [...checks, ...plan.operations] }
     }
-    const outcome = await this.#scanner
-      .call(caller =>
-        untilCommitted(async claimed => {
-          const [found] = foundIn(claimed, rows) ?? (await lists.store.readRows(rows, caller))
-          return attempt(found as Found, caller)
-        }, lists.store.committer(caller)),
+    const commit = (caller: Caller, earlier?: string): Promise<Outcome> =>
+      untilCommitted(async claimed => {
+        const [found] = foundIn(claimed, rows) ?? (await lists.store.readRows(rows, caller))
+        return attempt(found as Found, caller)
+      }, lists.store.committer(caller)).catch(async (error: unknown) =>
+        commit(caller, await this.#ports.record.recover(error, [actor], caller, earlier)),
       )
+    const outcome = await this.#scanner
+      .call(caller => commit(caller))
       .catch((error: unknown): Failure => {
         if (!isDataError(error)) throw error
         return { kind: 'write', error }

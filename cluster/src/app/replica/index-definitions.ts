@@ -88,34 +88,41 @@ interface DefinedType {
 
 export class IndexDefinitions {
   readonly #types = new Map<string, DefinedType>()
+  /** [UQ9] Apart from the others, because a query with the application's definition must not drop them. */
+  readonly #recorded = new Map<string, DefinedType>()
   #all: readonly IndexDefinition[] | undefined
 
   /** The same array until a definition changes. */
   get all(): readonly IndexDefinition[] {
-    this.#all ??= [
-      keyIndex,
-      counterIndex,
-      ...systemIndexes,
-      ...[...this.#types.values()].flatMap(({ own }) => own),
-    ]
+    if (this.#all !== undefined) return this.#all
+    const defined = [...this.#recorded.values(), ...this.#types.values()].flatMap(({ own }) => own)
+    const distinct = new Map(defined.map(index => [index.name, index]))
+    this.#all = [keyIndex, counterIndex, ...systemIndexes, ...distinct.values()]
     return this.#all
   }
 
   /** Adds or replaces the indexes of a type. Of the type's functions, it calls only `state`. */
   define(actor: Actor): void {
-    if (this.#types.get(actor.type)?.actor === actor) return
+    // Both can have an index of the same fields, which must then have the same defaults.
+    if (actor.recorded !== undefined) this.define(actor.recorded.base)
+    const types = actor.recorded === undefined ? this.#types : this.#recorded
+    if (types.get(actor.type)?.actor === actor) return
     const defined: DefinedType = { actor, own: [], hasDerivedStates: false }
     const names = Object.keys(actor.definition.index ?? {})
     // Two names with the same fields are one index.
     for (const name of new Map(names.map(name => [storedNameOf(actor, name), name])).values())
       defined.own.push(applicationIndex(defined, name))
     if (names.some(name => declaredIndex(actor, name).fields)) defined.own.push(versionIndex(actor))
-    this.#types.set(actor.type, defined)
+    types.set(actor.type, defined)
     this.#all = undefined
   }
 
+  dropRecorded(type: string): void {
+    if (this.#recorded.delete(type)) this.#all = undefined
+  }
+
   hasDerivedStates(type: string): boolean {
-    return this.#types.get(type)?.hasDerivedStates === true
+    return [this.#types, this.#recorded].some(types => types.get(type)?.hasDerivedStates)
   }
 }
 

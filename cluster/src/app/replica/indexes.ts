@@ -153,7 +153,7 @@ export class Indexes {
     if (typeof wanted === 'object') {
       const { actor } = wanted
       const [oldest = wanted] = this.#waiting.get(actor.type) ?? []
-      if (oldest.actor !== actor)
+      if ((oldest.actor.recorded?.base ?? oldest.actor) !== (actor.recorded?.base ?? actor))
         return { reason: `an index is being built for another definition of ${actor.type}`, retryMs: pollMs }
       if (actor.earlierDefaults?.isLoaded === false)
         return {

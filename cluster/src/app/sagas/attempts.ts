@@ -6,6 +6,7 @@ import type { CallPacer } from '../calls/call-pacer.ts'
 import { NewerState } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
 import { CapacityExceeded } from '../model/idempotency/records.ts'
+import { isCausedByMissingConstraint, MissingConstraint } from '../model/indexes/constraints.ts'
 import { UniqueViolation } from '../model/indexes/uniqueness.ts'
 import type { ExtendedJobContext } from '../model/jobs/definition.ts'
 import {
@@ -275,6 +276,9 @@ export class Attempts {
     // Like a shutdown, full storage uses no attempt, unless the call may happen at most once (BW5).
     if (!isAtMostOnce(attempt) && failureKind(error) === 'error' && isCausedByFullStorage(error))
       return { ...this.failed(attempt, 'interrupted', abortReason ?? error), needsSpace: true }
+    // [UQ11] A deployment or `drop` lets the write succeed.
+    if (!isAtMostOnce(attempt) && failureKind(error) === 'error' && isCausedByMissingConstraint(error))
+      return this.failed(attempt, 'interrupted', abortReason ?? error)
     return {
       ...this.failed(attempt, failureKind(error), abortReason ?? error),
       ...(abortReason && { isFailure: false }),
@@ -320,9 +324,15 @@ function isAtMostOnce({ task, step }: Attempt): boolean {
 /** The change was not committed, for a reason that says nothing about the step. */
 export function isInterruption(error: unknown): boolean {
   if (isStorageFull(error)) return true
-  return [Unavailable, IndefiniteError, NewerState, CapacityExceeded, AccessDenied, Fenced].some(
-    kind => error instanceof kind,
-  )
+  return [
+    Unavailable,
+    IndefiniteError,
+    NewerState,
+    CapacityExceeded,
+    AccessDenied,
+    Fenced,
+    MissingConstraint,
+  ].some(kind => error instanceof kind)
 }
 
 /** [UQ7] Whether the error of a call fails its step. A violation does not show that a call has left nothing to compensate. */

@@ -26,6 +26,16 @@ type Outbox = Actor<{ take(state: object, request: SagaRequest): SagaRequest | u
 /** Calls wait while a backlog of runs fills the outbox (WT18), so requests share transactions. */
 const maxBatchSize = 25
 
+/** The identities of indexes are computed once for each definition. */
+const outboxes = new WeakMap<Actor, Outbox>()
+
+function outboxOf(actor: Actor): Outbox {
+  const definition = { ...actor.definition, on: { take: (): void => undefined } }
+  const outbox = outboxes.get(actor) ?? { type: actor.type, definition, isInternal: true, isOutbox: true }
+  outboxes.set(actor, outbox)
+  return outbox
+}
+
 /** `requests` may be outdated. Resolves to the first failure, and throws if the cluster is unavailable. */
 export async function drainOutbox(
   { sagas, log, transaction }: OutboxPorts,
@@ -33,8 +43,7 @@ export async function drainOutbox(
   key: string,
   requests: readonly SagaRequest[],
 ): Promise<TimerFailure | undefined> {
-  const definition = { ...actor.definition, on: { take: (): void => undefined } }
-  const outbox: Outbox = { type: actor.type, definition, isInternal: true, isOutbox: true }
+  const outbox = outboxOf(actor)
   let failure: TimerFailure | undefined
   const batches = batchesOf(requests)
   for (let batch = batches.shift(); batch !== undefined; batch = batches.shift()) {

@@ -1,12 +1,19 @@
-/** [UQ4, UQ5] `app.constraints`: lists, enforces and drops unique constraints. */
+/** [UQ4, UQ5, UQ8] `app.constraints`: lists, enforces and drops unique constraints. */
 import { usageError } from '@synod/runtime/protocol'
 import { DefiniteError } from '../../client/errors.ts'
 import type { Actor, IndexOf } from '../model/actors/definition.ts'
 import type { Registry } from '../model/actors/registry.ts'
-import { type Constraint, constraintsIn } from '../model/indexes/constraints.ts'
+import {
+  type Constraint,
+  constraintsIn,
+  isMarked,
+  type StoredConstraint,
+} from '../model/indexes/constraints.ts'
+import { checkLabels } from '../model/indexes/labels.ts'
 import { uniqueIndexesOf } from '../model/indexes/markers.ts'
-import { type ConstraintRecord, entryIn, isRecorded, withEntry } from './constraint-record.ts'
-import { findDuplicates, type ScanPorts, UncheckedActor } from './duplicate-scan.ts'
+import { entryIn, isRecorded, isWatched, withEntry } from './constraint-entries.ts'
+import type { ConstraintRecord } from './constraint-record.ts'
+import { findDuplicates, type ScanPorts, UncheckedActor, UsesDefaults } from './duplicate-scan.ts'
 
 /** The result of `constraints.enforce`. */
 export interface Enforcement extends Constraint {
@@ -37,7 +44,8 @@ export interface ConstraintPorts extends ScanPorts {
 export function constraintControl(ports: ConstraintPorts): ConstraintControl {
   const { record, registry, call } = ports
   return {
-    list: async () => constraintsIn(await call(caller => record.read(caller))),
+    list: () =>
+      call(async caller => constraintsIn(await record.read(caller), await record.readMarks(caller))),
     enforce: async (actor, index) => enforce(ports, registry.require(actor), index),
     async drop(actor, index) {
       if (typeof actor?.type !== 'string' || typeof index !== 'string')
@@ -57,39 +65,25 @@ export function constraintControl(ports: ConstraintPorts): ConstraintControl {
   }
 }
 
-async function enforce(ports: ConstraintPorts, actor: Actor, index: string): Promise<Enforcement> {
-  const { record, call, lists } = ports
+async function enforce(
+  ports: ConstraintPorts,
+  actor: Actor,
+  index: string,
+  label?: number,
+): Promise<Enforcement> {
+  const { record, call } = ports
   const { type } = actor
   const names = uniqueIndexesOf(actor)
   if (!names.includes(index))
     throw usageError(`${type} has no unique index ${index} (unique indexes: ${names.join(', ') || 'none'})`)
-  const resultOf = (duplicates: Enforcement['duplicates']): Enforcement => ({
-    type,
-    index,
-    ...stateFor(duplicates.length === 0, staysGuarded),
-    duplicates,
-  })
-  const guarded = await call(caller =>
-    record.update(caller, entries => {
-      const entry = entryIn(entries, actor, index)
-      // Concurrent and repeated calls share one period, so that they do not invalidate each other.
-      if (isRecorded(entry, actor) && entry.checkId !== undefined) return entries
-      const checkId = lists.store.environment.unique()
-      const staysGuarded = entry?.staysGuarded ?? entry?.rejectsOtherWriters === true
-      return withEntry(entries, actor, index, {
-        state: 'pending',
-        rejectsOtherWriters: true,
-        checkId,
-        staysGuarded,
-      })
-    }),
-  )
-  const { checkId, staysGuarded = false } = entryIn(guarded, actor, index) ?? {}
+  const started = await startCheck(ports, actor, index, label)
+  const { checkId, staysGuarded = false, watch } = started
   const conclude = async (isUnique: boolean): Promise<boolean> => {
+    const state = { ...stateFor(isUnique, staysGuarded), label: started.label }
     const concluded = await call(caller =>
       record.update(caller, entries =>
         entryIn(entries, actor, index)?.checkId === checkId
-          ? withEntry(entries, actor, index, stateFor(isUnique, staysGuarded))
+          ? withEntry(entries, actor, index, state, watch?.period)
           : entries,
       ),
     )
@@ -97,18 +91,59 @@ async function enforce(ports: ConstraintPorts, actor: Actor, index: string): Pro
     const entry = entryIn(concluded, actor, index)
     return isRecorded(entry, actor) && entry.state === 'enforced'
   }
+  const fail = async (reason: string): Promise<never> => {
+    await conclude(false)
+    throw new DefiniteError(`the constraint ${index} of ${type} stays pending, because ${reason}`)
+  }
   // A group can still prepare another writer's change until it has applied the commit. The scan waits for those it has.
   await call(caller => record.awaitCopies(caller))
-  const duplicates = await findDuplicates(ports, actor, index).catch(async (error: unknown) => {
-    if (!(error instanceof UncheckedActor)) throw error
-    await conclude(false)
-    throw new DefiniteError(`the constraint ${index} of ${type} stays pending, because ${error.message}`)
-  })
-  if (await conclude(duplicates.length === 0)) return resultOf([])
-  if (duplicates.length > 0) return resultOf(duplicates)
+  const { withDefaults } = checkLabels(actor, index)
+  let duplicates: string[][]
+  try {
+    duplicates = await findDuplicates(ports, actor, index, (started.label ?? withDefaults) === withDefaults)
+  } catch (error) {
+    if (error instanceof UsesDefaults) return enforce(ports, actor, index, withDefaults)
+    if (error instanceof UncheckedActor) return fail(error.message)
+    throw error
+  }
+  if (duplicates.length === 0 && isMarked(started, await call(caller => record.readMarks(caller))))
+    return fail(
+      'code with another definition of the index has written during its check: deploy the same code everywhere, and repeat ' +
+        'the call. If the code is the same, give the index an ID in `indexIds`',
+    )
+  const isEnforced = await conclude(duplicates.length === 0)
+  if (isEnforced || duplicates.length > 0)
+    return { type, index, ...stateFor(isEnforced, staysGuarded), duplicates: isEnforced ? [] : duplicates }
   throw new DefiniteError(
     `the constraint ${index} of ${type} was dropped or redefined during its check, and is not enforced: repeat the call`,
   )
+}
+
+/** Rejects other writers, and resolves to the entry. */
+async function startCheck(
+  { record, call, lists }: ConstraintPorts,
+  actor: Actor,
+  index: string,
+  label: number | undefined,
+): Promise<StoredConstraint> {
+  const guarded = await call(caller =>
+    record.update(caller, async entries => {
+      const entry = entryIn(entries, actor, index)
+      const period = record.newPeriod()
+      // Concurrent and repeated calls share one period, so that they do not invalidate each other.
+      const canShare =
+        isRecorded(entry, actor) &&
+        entry.checkId !== undefined &&
+        entry.label === (label ?? entry.label) &&
+        (period === undefined || isWatched(entry, actor))
+      if (canShare && !isMarked(entry, await record.readMarks(caller))) return entries
+      const checkId = lists.store.environment.unique()
+      const staysGuarded = entry?.staysGuarded ?? entry?.rejectsOtherWriters === true
+      const state = { state: 'pending', rejectsOtherWriters: true, checkId, staysGuarded, label } as const
+      return withEntry(entries, actor, index, state, period)
+    }),
+  )
+  return entryIn(guarded, actor, index) as StoredConstraint
 }
 
 function stateFor(

@@ -1,41 +1,89 @@
-/** [UQ2, UQ3] Reads and changes the record of unique constraints, and adds the constraints that this process declares. */
-import { constraintKeys, entriesOfRecord, type Operation } from '@synod/actors'
+/** [UQ2, UQ3, UQ8 to UQ11] Reads and changes the record of unique constraints, and adds the constraints that this process declares. */
+import { constraintKeys, constraintMarkKeys, entriesOfRecord, type Operation } from '@synod/actors'
 import { type Json, supports } from '@synod/runtime/protocol'
-import { Unavailable } from '../../client/errors.ts'
+import { Refused, Unavailable } from '../../client/errors.ts'
 import { type Attempt, type Found, readOnly, untilCommitted } from '../../client/optimistic-retry.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { Draft } from '../model/actors/draft.ts'
 import { type InitialStateRecord, initialStateKey, wasAlwaysUnique } from '../model/actors/initial-state.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
-import { identityOf, isSameIndex } from '../model/index-identity/identity.ts'
-import type { StoredConstraint } from '../model/indexes/constraints.ts'
+import { MissingConstraint, missingConstraints, type StoredConstraint } from '../model/indexes/constraints.ts'
 import { uniqueIndexesOf } from '../model/indexes/markers.ts'
 import { decodeRecord } from '../model/values/tags.ts'
 import { listQuery } from '../queries/query.ts'
 import type { ListPorts } from '../queries/sources.ts'
 import { type VersionWait, versionWait } from '../store/version-gate.ts'
+import { type Entries, entryIn, isRecorded, isWatched, withEntry } from './constraint-entries.ts'
+import { ConstraintsChanged, KnownConstraints } from './known-constraints.ts'
 import { RangeReader } from './range-reader.ts'
 
-type Entries = readonly StoredConstraint[]
-
 const copies = constraintKeys.map(key => ({ keyspace, key }))
+/** No group rejects a writer that follows a dropped constraint. After this time, it stops paying for the lookups. */
+const maxKnownAgeMs = 60_000
 
 export class ConstraintRecord {
+  readonly known: KnownConstraints
   readonly #lists: ListPorts
   readonly #level: () => number
   readonly #awaitVersion: VersionWait
-  /** A promise while the declaration is in progress. */
-  readonly #declared = new WeakMap<Actor, Promise<void> | true>()
+  /** A promise while the declaration is in progress, and then whether the cluster version allowed watches. */
+  readonly #declared = new WeakMap<Actor, Promise<void> | boolean>()
+  #readAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(lists: ListPorts, level: () => number) {
+  constructor(lists: ListPorts, level: () => number, onChange: () => void) {
+    this.known = new KnownConstraints({ reload: caller => this.read(caller), onChange })
     this.#lists = lists
     this.#level = level
     this.#awaitVersion = versionWait(lists.store.environment)
   }
 
+  /** The state of an entry holds only if it has no mark. */
   async read(caller: Caller): Promise<Entries> {
-    return entriesOfRecord((await this.#readFirst(caller)).value)
+    return this.#learn(entriesOfRecord((await this.#readFirst(caller)).value))
+  }
+
+  /** [UQ8] */
+  readMarks(caller: Caller): Promise<Json[]> {
+    const read = async (key: string): Promise<Json> =>
+      (await this.#lists.store.readRows([{ keyspace, key }], caller))[0]?.value ?? null
+    return Promise.all(constraintMarkKeys.map(read))
+  }
+
+  #learn(entries: Entries): Entries {
+    this.#readAtMs = this.#lists.store.environment.nowMs()
+    this.known.learn(entries)
+    return entries
+  }
+
+  /** Reads the record, unless this process has done so, or has tried, within `maxAgeMs`. */
+  refresh(caller: Caller, maxAgeMs = maxKnownAgeMs): Promise<void> | undefined {
+    const nowMs = this.#lists.store.environment.nowMs()
+    if (nowMs - this.#readAtMs < maxAgeMs) return undefined
+    this.#readAtMs = nowMs
+    return this.read(caller).then(() => undefined)
+  }
+
+  /**
+   * [UQ10, UQ11] Throws unless the write of these definitions should run again. A rejection does not say whether a constraint has
+   * caused it, so the record decides. The next call for the same write gets the result as `earlier`.
+   */
+  async recover(error: unknown, actors: readonly Actor[], caller: Caller, earlier?: string): Promise<string> {
+    if (error instanceof ConstraintsChanged) return ''
+    const isInvalid = error instanceof Refused && error.reason === 'invalid'
+    if (!isInvalid || actors.length === 0 || !this.#hasLabels()) throw error
+    // The group that has rejected the write may be about to apply a change of the record.
+    await this.awaitCopies(caller)
+    const entries = await this.read(caller)
+    if (actors.some(actor => missingConstraints(entries, actor).length > 0))
+      throw new MissingConstraint(error.reason, error.operation, error.message, error.trace)
+    if (this.known.signature === earlier) throw error
+    return this.known.signature
+  }
+
+  /** For a new entry. Undefined while the groups may have replicas that would ignore a watch. */
+  newPeriod(): string | undefined {
+    return this.#hasWatches() ? this.#lists.store.environment.unique() : undefined
   }
 
   /** Resolves when every group has applied the changes that have committed. */
@@ -47,7 +95,7 @@ export class ConstraintRecord {
    * Replaces all copies in one transaction, and resolves to the new entries. `change` may run several times. It returns its
    * argument to change nothing. What it reads through `ranges` is validated.
    */
-  update(
+  async update(
     caller: Caller,
     change: (entries: Entries, ranges: RangeReader) => Entries | Promise<Entries>,
   ): Promise<Entries> {
@@ -65,7 +113,7 @@ export class ConstraintRecord {
       )
       return { result: after, operations: [...ranges.checks, ...writes] }
     }
-    return untilCommitted(attempt, this.#lists.store.committer(caller))
+    return this.#learn(await untilCommitted(attempt, this.#lists.store.committer(caller)))
   }
 
   async #readFirst(caller: Caller): Promise<Found> {
@@ -75,16 +123,20 @@ export class ConstraintRecord {
   /** Returns a promise if the commit of this draft has to wait. Otherwise the first write would make a new type pending. */
   beforeWrite(draft: Draft, caller: Caller): Promise<void> | undefined {
     const { actor } = draft
-    if (uniqueIndexesOf(actor).length === 0 || draft.row === undefined || !draft.isChanged) return undefined
-    // Each drain of an outbox has a definition of its own, and changes no state.
-    return actor.isOutbox && this.#hasLabels() ? undefined : this.declare(actor, caller)
+    const hasRecorded = draft.obligations?.actor !== undefined
+    if (uniqueIndexesOf(actor).length === 0 && !hasRecorded) return undefined
+    if (draft.row === undefined || !draft.isChanged) return undefined
+    // The drain of an outbox has a definition of its own, and changes no state.
+    if (actor.isOutbox && this.#hasLabels()) return undefined
+    return this.declare(actor, caller) ?? (hasRecorded ? this.refresh(caller) : undefined)
   }
 
-  /** Records the constraints of a definition once. Returns a promise until that has succeeded. */
+  /** Records the constraints of a definition once, and again for their watches after an upgrade. Returns a promise until that has succeeded. */
   declare(actor: Actor, caller: Caller): Promise<void> | undefined {
     const known = this.#declared.get(actor)
     if (known === true || uniqueIndexesOf(actor).length === 0) return undefined
-    if (known !== undefined) {
+    if (known === false && !this.#hasWatches()) return undefined
+    if (known instanceof Promise) {
       // The caller that started it may have an earlier deadline.
       return known.catch((error: unknown) => {
         if (this.#lists.store.environment.nowMs() >= caller.dueAt) throw error
@@ -92,8 +144,8 @@ export class ConstraintRecord {
       })
     }
     // The write that waits has not been sent, so its failure is definite even if that of the declaration is not.
-    const declaring = readOnly(this.#declare(actor, caller)).finally(() => {
-      if (this.#declared.get(actor) !== true) this.#declared.delete(actor)
+    const declaring: Promise<void> = readOnly(this.#declare(actor, caller)).finally(() => {
+      if (this.#declared.get(actor) === declaring) this.#declared.delete(actor)
     })
     this.#declared.set(actor, declaring)
     return declaring
@@ -110,17 +162,27 @@ export class ConstraintRecord {
   /** Whether writes can state their constraints. */
   readonly #hasLabels = (): boolean => supports(this.#level(), 'rangeReads')
 
+  #hasWatches(): boolean {
+    return supports(this.#level(), 'constraintWatches')
+  }
+
   async #declare(actor: Actor, caller: Caller): Promise<void> {
     if (await this.#awaitVersion(this.#hasLabels, caller.dueAt)) {
+      const hasWatches = this.#hasWatches()
       await this.update(caller, (entries, ranges) => this.#withDeclared(entries, actor, ranges, caller))
-      this.#declared.set(actor, true)
+      this.#declared.set(actor, hasWatches)
     } else if ((await this.read(caller)).some(one => one.type === actor.type && one.rejectsOtherWriters)) {
       // The record shows that the version has been reached. The group would take this process for an earlier release.
       throw new Unavailable('this process has not yet learned the cluster version; no changes were applied')
     }
   }
 
-  async #withDeclared(entries: Entries, actor: Actor, ranges: RangeReader, caller: Caller): Promise<Entries> {
+  async #withDeclared(before: Entries, actor: Actor, ranges: RangeReader, caller: Caller): Promise<Entries> {
+    const entries = uniqueIndexesOf(actor).reduce((all, index) => {
+      const entry = entryIn(all, actor, index)
+      if (!this.#hasWatches() || !isRecorded(entry, actor) || isWatched(entry, actor)) return all
+      return withEntry(all, actor, index, entry, entry.watch?.period ?? this.newPeriod())
+    }, before)
     const changed = uniqueIndexesOf(actor).filter(index => !isRecorded(entryIn(entries, actor, index), actor))
     if (changed.length === 0) return entries
     const own = new RangeReader({ lists: this.#lists, caller, mayBeStale: false })
@@ -133,34 +195,11 @@ export class ConstraintRecord {
     return changed.reduce((all, index) => {
       const wasGuarded = entryIn(all, actor, index)?.rejectsOtherWriters === true
       const isNew = isEmpty && (wasGuarded || wasAlwaysUnique(definitions, index))
-      return withEntry(all, actor, index, {
+      const state = {
         state: isNew ? 'enforced' : 'pending',
         rejectsOtherWriters: isNew || wasGuarded,
-      })
+      } as const
+      return withEntry(all, actor, index, state, this.newPeriod())
     }, entries)
   }
-}
-
-export function entryIn(
-  entries: Entries,
-  { type }: { readonly type: string },
-  index: string,
-): StoredConstraint | undefined {
-  return entries.find(one => one.type === type && one.index === index)
-}
-
-/** Whether the entry describes the index of this definition. */
-export function isRecorded(entry: StoredConstraint | undefined, actor: Actor): entry is StoredConstraint {
-  return entry !== undefined && isSameIndex(entry.identity, identityOf(actor, entry.index).identity)
-}
-
-export function withEntry(
-  entries: Entries,
-  actor: Actor,
-  index: string,
-  fields: Pick<StoredConstraint, 'state' | 'rejectsOtherWriters' | 'checkId' | 'staysGuarded'>,
-): Entries {
-  const entry = { type: actor.type, index, identity: identityOf(actor, index).identity, ...fields }
-  const replaced = entryIn(entries, actor, index)
-  return replaced === undefined ? [...entries, entry] : entries.map(one => (one === replaced ? entry : one))
 }

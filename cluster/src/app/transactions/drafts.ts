@@ -21,6 +21,7 @@ import { foundIn, rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import type { Caller } from '../model/environment.ts'
 import { foldTombstoneChecks, needsLeaderRead } from '../model/erasure/tombstones.ts'
 import { encode, type IndexedValue } from '../model/indexes/encoding.ts'
+import type { Obligations } from '../model/indexes/entry-changes.ts'
 import { checkIndex, positionsIn } from '../model/indexes/index-values.ts'
 import { TimerUniqueness, uniqueEntriesAddedBy } from '../model/indexes/uniqueness.ts'
 import type { StartInput, StartOptions } from '../model/jobs/definition.ts'
@@ -93,6 +94,8 @@ export interface DraftPorts {
   readonly sagas: SagaCommands
   readonly caller: Caller
   readonly backlogs: TransactionBacklogs
+  /** [UQ9] */
+  readonly obligationsOf: (actor: Actor) => Obligations | undefined
   /** The cluster version. */
   readonly level: () => number
   /** [VD3] Resolves to the checks of the predicate. */
@@ -451,10 +454,11 @@ export class Drafts implements ExtendedTransaction {
     const group = this.#ports.groups.of(rowKey(actor.type, key))
     // [AP17] Always yields, so that the body is awaiting the method, and appears in the stack of its error.
     await this.#ports.timeFor(group, stored.row)
-    const timers = TimerUniqueness.of(actor)
-    let draft = this.#createDraft(actor, key, stored, timers)
+    const obligations = this.#ports.obligationsOf(actor)
+    const timers = TimerUniqueness.of(actor, obligations)
+    let draft = this.#createDraft(actor, key, stored, timers, obligations)
     while (timers && (await timers.hasNewDuplicates(added => this.#requireQueries().duplicatesAmong(added))))
-      draft = this.#createDraft(actor, key, stored, timers)
+      draft = this.#createDraft(actor, key, stored, timers, obligations)
     if (rows.length > 1) this.#withCounters.push(draft)
     return this.#onOpened(draft)
   }
@@ -465,13 +469,19 @@ export class Drafts implements ExtendedTransaction {
     return draft
   }
 
-  #createDraft(actor: Actor, key: string, stored: StoredActor, timers?: TimerUniqueness): Draft {
+  #createDraft(
+    actor: Actor,
+    key: string,
+    stored: StoredActor,
+    timers?: TimerUniqueness,
+    obligations = this.#ports.obligationsOf(actor),
+  ): Draft {
     const row = rowKey(actor.type, key)
     const { now, unique } = this.#ports.groups.of(row)
     return this.#ports.backlogs.open(
       row,
       stored.row,
-      shared => new Draft(actor, key, stored, now, unique, undefined, shared, timers),
+      shared => new Draft(actor, key, stored, now, unique, undefined, shared, timers, obligations),
     )
   }
 

@@ -2,6 +2,7 @@
 import { untilCommitted } from '../../client/optimistic-retry.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { Caller } from '../model/environment.ts'
+import { hasNull } from '../model/indexes/encoding.ts'
 import { range } from '../model/indexes/range.ts'
 import { findQuery, type Query } from '../queries/query.ts'
 import type { ListPorts } from '../queries/sources.ts'
@@ -18,15 +19,23 @@ export interface ScanPorts {
 /** The scan cannot tell whether an actor is a duplicate. */
 export class UncheckedActor extends Error {}
 
+/** [UQ12] Some actors lack a field of the index, so the result would hold only for the defaults of this code. */
+export class UsesDefaults extends Error {}
+
 export const scanLimits = { pageEntries: 1_000, values: 100, keysPerValue: 10 } as const
 
 /** For each value that several actors have, their keys. */
-export async function findDuplicates(ports: ScanPorts, actor: Actor, index: string): Promise<string[][]> {
+export async function findDuplicates(
+  ports: ScanPorts,
+  actor: Actor,
+  index: string,
+  mayUseDefaults: boolean,
+): Promise<string[][]> {
   const duplicates: string[][] = []
   let previous: string | undefined
   let confirmed: string | undefined
-  for await (const value of valuesIn(ports, findQuery(actor, index, range({}), {}))) {
-    if (value === previous && value !== confirmed) {
+  for await (const value of valuesIn(ports, findQuery(actor, index, range({}), {}), mayUseDefaults)) {
+    if (value === previous && value !== confirmed && !hasNull(value)) {
       confirmed = value
       const keys = await holdersOf(ports, valueQuery(actor, index, value))
       if (keys.length > 1) duplicates.push(keys)
@@ -38,14 +47,21 @@ export async function findDuplicates(ports: ScanPorts, actor: Actor, index: stri
 }
 
 /** The encoded value of each entry, in order. */
-async function* valuesIn({ lists, call }: ScanPorts, whole: Query): AsyncGenerator<string> {
+async function* valuesIn(
+  { lists, call }: ScanPorts,
+  whole: Query,
+  mayUseDefaults: boolean,
+): AsyncGenerator<string> {
   let limit: number = scanLimits.pageEntries
   for (let query = whole; ; ) {
     let page: Page
     try {
-      page = await call(caller =>
-        new RangeReader({ lists, caller, mayBeStale: false }).page(query, limit, 0, [], true),
-      )
+      page = await call(async caller => {
+        const ranges = new RangeReader({ lists, caller, mayBeStale: false })
+        const found = await ranges.page(query, limit, 0, [], true)
+        if (ranges.usesDefaults && !mayUseDefaults) throw new UsesDefaults()
+        return found
+      })
     } catch (error) {
       // The states exceed the size limit of a page.
       if (!(error instanceof RangeError) || limit === 1) throw error

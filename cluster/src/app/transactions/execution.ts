@@ -21,6 +21,7 @@ import { type LargeStateQueues, StateReservation } from '../calls/large-states.t
 import { TransactionBacklogs } from '../calls/timer-backlog.ts'
 import { loadNewerVersions } from '../calls/version-record.ts'
 import type { Group, Points } from '../groups/groups.ts'
+import type { Actor } from '../model/actors/definition.ts'
 import type { Draft } from '../model/actors/draft.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
@@ -29,6 +30,7 @@ import type { Store } from '../store/store.ts'
 import type { ConstraintRecord } from './constraint-record.ts'
 import { type BatchMember, maxBodyWaitMs, type Outcome } from './contended-batch.ts'
 import { type DraftPorts, Drafts } from './drafts.ts'
+import { ConstraintsChanged } from './known-constraints.ts'
 import type { Sequencer } from './sequencer.ts'
 import { Taking } from './take.ts'
 import type { RowOperation, WriteBatch } from './write-batch.ts'
@@ -76,11 +78,14 @@ export async function transact<Result>(
   caller: Caller,
 ): Promise<Result> {
   const backlogs = new TransactionBacklogs(parts.actorCalls, parts.store.environment, caller)
-  for (;;) {
+  for (let earlier: string | undefined; ; ) {
+    const execution = new Execution(parts, body, caller, backlogs)
     try {
-      return await new Execution(parts, body, caller, backlogs).run()
+      return await execution.run()
     } catch (error) {
-      await backlogs.catchUp(error)
+      if (error instanceof ConstraintsChanged || (error instanceof Refused && error.reason === 'invalid'))
+        earlier = await parts.constraints.recover(error, execution.changedActors, caller, earlier)
+      else await backlogs.catchUp(error)
     }
   }
 }
@@ -116,6 +121,11 @@ class Execution<Result> {
       catchUp: () => catchUp(caller),
       loadNewerVersions: (actor, versions) => loadNewerVersions(store, actor, versions, caller),
     })
+  }
+
+  /** The definitions with which the last attempt has written. */
+  get changedActors(): readonly Actor[] {
+    return [...new Set(this.#last?.changed.map(({ actor }) => actor))]
   }
 
   async run(): Promise<Result> {
@@ -303,6 +313,7 @@ class Execution<Result> {
       timeFor,
       reserve,
       backlogs,
+      obligationsOf: this.#parts.constraints.known.obligationsOf,
       read,
       guess,
       ahead,

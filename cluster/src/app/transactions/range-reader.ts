@@ -55,6 +55,15 @@ export class RangeReader {
     this.#ports = ports
   }
 
+  get caller(): Caller {
+    return this.#ports.caller
+  }
+
+  /** Whether an index that was read has entries that come from defaults. */
+  get usesDefaults(): boolean {
+    return this.#reads.some(read => read.usesDefaults)
+  }
+
   /** Throws if the page would omit an actor that cannot be read, unless the caller handles those. */
   async page(
     query: Query,

@@ -6,6 +6,7 @@ import type { Actor } from '../model/actors/definition.ts'
 import { NewerState } from '../model/actors/row.ts'
 import { keyAt } from '../model/indexes/encoding.ts'
 import { isIndexFailure } from '../model/indexes/index-values.ts'
+import { constraintName } from '../model/indexes/recorded-indexes.ts'
 import type { UniqueEntry } from '../model/indexes/uniqueness.ts'
 import type { Query } from '../queries/query.ts'
 import { causeOf } from '../queries/readable.ts'
@@ -53,15 +54,19 @@ export async function duplicatesAmong(
     const query = valueQuery(actor, index, value)
     const { listing } = await ranges.page(query, 2, 0, own.within(query), true)
     const causes = listing.unreadable.map(causeOf)
-    const problem = `${actor.type} ${key} cannot be checked against the unique index ${index}, and no changes were applied`
+    const hasOther = listing.some(other => other.key !== key)
+    // A constraint that has been dropped must not fail a write.
+    if (hasOther || causes.length > 0) await actor.recorded?.confirm(ranges.caller)
+    const name = constraintName(actor, index)
+    const problem = `${actor.type} ${key} cannot be checked against the unique index ${name}, and no changes were applied`
     if (causes.some(cause => cause instanceof NewerState))
       throw new NewerState(`${problem}: newer code has written other ${actor.type}, so update this process`)
     // A page reports only so many, and any further one may be readable by other code.
     if (causes.length >= maxUnknown || !causes.every(isIndexFailure))
       throw new UncheckedValue(
-        `${problem}: other ${actor.type} cannot be read. To find them, run: synod app enforce ${actor.type} ${index} --module FILE`,
+        `${problem}: other ${actor.type} cannot be read. To find them, run: synod app enforce ${actor.type} ${name} --module FILE`,
       )
-    return listing.some(other => other.key !== key)
+    return hasOther
   }
   const results = await Promise.all(entries.map(isDuplicate))
   return entries.filter((_, at) => results[at])

@@ -3,9 +3,10 @@ import { createReadStream, readFileSync, statSync } from 'node:fs'
 import { InvalidArgumentError, Option } from 'commander'
 import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
 import { clientNodes } from '../../admin-client/node-routes.ts'
-import { uniqueIndexesOf } from '../../app/model/indexes/markers.ts'
+import type { Actor } from '../../app/model/actors/definition.ts'
 import { SynodError } from '../../client/errors.ts'
 import { type Counts, totalOf } from '../../import/checkpoint.ts'
+import { constrainedTypes } from '../../import/constrained-types.ts'
 import { type ConflictPolicy, Loader } from '../../import/loader.ts'
 import { actorRowOf, describeRecord, type ImportRecord, type Reporter } from '../../import/record.ts'
 import { SocketTarget } from '../../import/socket-target.ts'
@@ -20,7 +21,7 @@ import { counted } from '../../text/format.ts'
 import { past, within } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
 import { endProgress, print, printable, printError, printJson, progress } from '../output.ts'
-import { loadActorModule } from './actor-module.ts'
+import { loadActorModule, loadDefinitions } from './actor-module.ts'
 import type { CommandClient } from './app-client.ts'
 
 interface Options
@@ -80,7 +81,7 @@ export const importData: CommandDefinition = {
       )
       .option(
         '--module <file>',
-        'a module that exports the actor type, to validate plain rows and check unique indexes',
+        'a module that exports the actor types, to validate plain rows and check unique indexes',
       )
       .option('--key <field>', 'the field or column that holds the key (default: key, or else id)')
       .option('--value <field>', 'store only this field, instead of an object of all fields except the key')
@@ -239,12 +240,13 @@ async function act(file: string, options: Options): Promise<void> {
     staging = new Staging()
     const input = file === '-' ? process.stdin : createReadStream(file)
     const { id, ...staged } = await stage(input, settings, { staging, cluster: target, reporter })
+    const { declared, standIns } = await constrainedTypes(staging, target, settings.actors, retry)
     let unique: UniqueValues | undefined
-    if (settings.actor !== undefined && uniqueIndexesOf(settings.actor).length > 0) {
+    if (declared.length + standIns.length > 0) {
       const { connectCommand } = await import('./app-client.ts')
       const { UniqueValues } = await import('../../import/unique-values.ts')
-      client = await connectCommand(found, { actors: [settings.actor] })
-      unique = new UniqueValues(settings.actor, client.wiring, staging)
+      client = await connectCommand(found, { actors: declared })
+      unique = new UniqueValues([...declared, ...standIns], client.wiring, staging)
     }
     const loader = new Loader(staging, target, { ...retry, id, onConflict: options.onConflict, unique })
     const records = counted(staging.size, 'record')
@@ -277,10 +279,10 @@ async function act(file: string, options: Options): Promise<void> {
   }
 }
 
-async function stageOptions(options: Options): Promise<StageOptions> {
+async function stageOptions(options: Options): Promise<StageOptions & { readonly actors: readonly Actor[] }> {
   const { module, type, decimal, excludeTenants } = options
-  if (module !== undefined && type === undefined)
-    throw new Failure('--module needs --type for plain rows; an export needs neither', exitCode.usage)
+  const actor = module && type ? (await loadActorModule(module, type)).actor : undefined
+  const all = module && !type ? (await loadDefinitions(module, [])).actors : []
   return {
     ...options,
     keyspaces: options.keyspace,
@@ -288,7 +290,8 @@ async function stageOptions(options: Options): Promise<StageOptions> {
     nullText: options.null,
     sourceUptimeMs: options.sourceUptime,
     decimal: decimal && (decimal === 'comma' ? ',' : '.'),
-    actor: module && type ? (await loadActorModule(module, type)).actor : undefined,
+    actor,
+    actors: actor === undefined ? all : [actor],
     excludedTenants: excludeTenants === undefined ? undefined : readTenants(excludeTenants),
   }
 }

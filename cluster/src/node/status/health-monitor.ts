@@ -58,6 +58,7 @@ const expressions = {
       Math.max(...causes.flatMap(cause => [...read(delay, 'group', { type, cause }).values()])),
     )
   },
+  ConstraintMissing: ({ read }) => read('synod_app_constraints_missing', 'type'),
   IdempotencyKeysNearLimit: ({ read }) => {
     const limits = read('synod_app_idempotency_max_keys', 'group')
     return mapped(

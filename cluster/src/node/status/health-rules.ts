@@ -44,6 +44,7 @@ export const healthRules = {
   SagaStuck: { threshold: 0, forSeconds: 900 },
   QueueBacklogOld: { threshold: 3_600, forSeconds: 300 },
   ScheduleStalled: { threshold: 60, forSeconds: 60 },
+  ConstraintMissing: { threshold: 0, forSeconds: 0 },
   IdempotencyKeysNearLimit: { threshold: 0.8, forSeconds: 300 },
   IdempotencyKeysRejected: { threshold: 0, forSeconds: 0, windowSeconds: 300 },
   BackupFailing: { threshold: 0, forSeconds: 300, windowSeconds: 120 },

@@ -90,6 +90,7 @@ const expressions: Record<AlertName, string> = {
   SagaParked: `${across('synod_sagas{state="parked"}', 'type')} > $T`,
   SagaStuck: `${across('(synod_sagas_stuck - ignoring (state) synod_sagas{state="parked"})', 'type')} > $T`,
   QueueBacklogOld: `${across('synod_app_queue_oldest_age_seconds', 'queue')} > $T`,
+  ConstraintMissing: `${across('synod_app_constraints_missing', 'type')} > $T`,
   ScheduleStalled: `${across('synod_app_schedule_delay_seconds{cause!="unfinished_run"}', 'type')} > $T`,
   IdempotencyKeysNearLimit: `${across('synod_app_idempotency_keys / synod_app_idempotency_max_keys', 'group')} > $T`,
   IdempotencyKeysRejected: 'increase(synod_app_idempotency_rejections_total[$W]) > $T',
@@ -168,6 +169,9 @@ const monitored: Record<MonitoredAlert, (value: number, seconds: number) => read
       { labels: { group: 'app.0', queue: 'mail' }, value },
       { labels: { group: 'app.1', queue: 'mail' }, value: 0 },
     ]),
+  ],
+  ConstraintMissing: value => [
+    gauge('synod_app_constraints_missing', '', [{ labels: { type: 'users' }, value }]),
   ],
   ScheduleStalled: value => [
     gauge('synod_app_schedule_delay_seconds', '', [

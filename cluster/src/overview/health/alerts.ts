@@ -93,6 +93,11 @@ const warnings: Readonly<Record<Warning, Describe>> = {
     `Runs of type ${types} have been stuck for over ${SagaStuck.forSeconds / 60} minutes.`,
     'List them (synod saga list), and check the services that they call.',
   ],
+  ConstraintMissing: (_, types) => [
+    'Writes are rejected.',
+    `Members cannot write ${types}, because their code lacks a recorded unique constraint.`,
+    'List the constraints (synod app constraints). Deploy code with that index, or drop it (synod app drop-constraint).',
+  ],
   ScheduleStalled: (_, types) => [
     'Schedules start no runs.',
     `Schedules of type ${types} are blocked by a failing run, or no process can start their runs.`,

@@ -269,6 +269,15 @@ groups:
         labels: { severity: warning, cluster: *cluster }
         annotations:
           summary: "a schedule of type {{ $labels.type }} starts no runs; see `synod saga list`"
+      - alert: ConstraintMissing
+        expr: |
+          max by (cluster, namespace, job, cluster_id, type) (
+            synod_app_constraints_missing
+            * on (cluster, namespace, job, instance) group_left (cluster_id) synod:target:info
+          ) > 0
+        labels: { severity: warning, cluster: *cluster }
+        annotations:
+          summary: "members cannot write {{ $labels.type }}, because their code lacks a unique constraint; see `synod app constraints`"
       - alert: IdempotencyKeysNearLimit
         expr: |
           max by (cluster, namespace, job, cluster_id, group) (

@@ -50,6 +50,8 @@ export interface HandlerPorts {
   readonly retentionMs: number
   /** By type. */
   readonly actors: ReadonlyMap<string, Actor>
+  /** [UQ9] The copy of a definition that has the recorded indexes which it lacks. */
+  withRecordedIndexes?(actor: Actor): Actor | undefined
 }
 
 /** How long a member waits for its index before the caller tries the next member. */
@@ -246,13 +248,17 @@ function ownIndex(id: IndexId, ports: HandlerPorts): NamedIndex | undefined {
 }
 
 /** [FI4] The caller may know it by another name. */
-function ownFieldIndex({ type, identity }: IndexId, { actors }: HandlerPorts): NamedIndex | undefined {
-  const actor = actors.get(type)
-  if (actor === undefined || identity === undefined) return undefined
-  const index = Object.keys(actor.definition.index ?? {}).find(
-    name => declaredIndex(actor, name).fields && isSameIndex(identity, identityOf(actor, name).identity),
-  )
-  return index === undefined ? undefined : { actor, index }
+function ownFieldIndex({ type, identity }: IndexId, ports: HandlerPorts): NamedIndex | undefined {
+  const own = ports.actors.get(type)
+  if (own === undefined || identity === undefined) return undefined
+  const indexIn = (actor: Actor | undefined): NamedIndex | undefined => {
+    if (actor === undefined) return undefined
+    const index = Object.keys(actor.definition.index ?? {}).find(
+      name => declaredIndex(actor, name).fields && isSameIndex(identity, identityOf(actor, name).identity),
+    )
+    return index === undefined ? undefined : { actor, index }
+  }
+  return indexIn(own) ?? indexIn(ports.withRecordedIndexes?.(own))
 }
 
 /** Like `ownIndex`, once the index is ready. */

@@ -5,6 +5,7 @@ import { suggestion } from '../../../config/suggestions.ts'
 import { warnOnUnknownOptions } from '../../../config/unknown-options.ts'
 import { warnOnce } from '../../../config/warnings.ts'
 import type { Collection } from '../collections/collection.ts'
+import type { Caller } from '../environment.ts'
 import type { IndexResult } from '../indexes/encoding.ts'
 import type { AnyIndexFunction, AsFunctions, FieldDeclaration } from '../indexes/field-types.ts'
 import { fieldFunction, isFieldList } from '../indexes/markers.ts'
@@ -216,6 +217,8 @@ export interface Actor<
   readonly file?: string | undefined
   /** Only in the copy of a definition that one process uses (SC3). @internal */
   readonly earlierDefaults?: EarlierDefaults
+  /** Only in the copy that has recorded indexes in place of its own (UQ9). `confirm` throws if the record has changed. @internal */
+  readonly recorded?: { readonly base: Actor; confirm(caller: Caller): Promise<void> }
   /** For the compiler only. */
   readonly [methods]?: { readonly on: On; readonly state: State; readonly index: Index }
 }

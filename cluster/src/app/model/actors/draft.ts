@@ -13,7 +13,7 @@ import { type AppendTotals, MethodChanges } from '../collections/method-changes.
 import { CollectionWrites } from '../collections/writes.ts'
 import type { ClusterTime } from '../environment.ts'
 import type { IndexedValue } from '../indexes/encoding.ts'
-import { type EntryChange, EntryChanges, rowWrite } from '../indexes/entry-changes.ts'
+import { type EntryChange, EntryChanges, type Obligations, rowWrite } from '../indexes/entry-changes.ts'
 import { hasValue } from '../indexes/index-values.ts'
 import type { TimerUniqueness } from '../indexes/uniqueness.ts'
 import { Agenda, scheduledIn } from '../schedules/agenda.ts'
@@ -84,6 +84,8 @@ export class Draft {
   readonly rowKey: string
   readonly now: () => ClusterTime
   readonly timers: DraftTimers
+  /** The lookups and the labels of a write must follow the same record of constraints. */
+  readonly obligations: Obligations | undefined
   /** The outbox before any method has run. */
   readonly initialOutbox: Scheduled['outbox']
   readonly #stored: StoredActor
@@ -114,7 +116,9 @@ export class Draft {
     timerSpan?: CallSpan,
     shared?: SharedPass,
     timerUniqueness?: TimerUniqueness,
+    obligations?: Obligations,
   ) {
+    this.obligations = obligations
     this.#timerUniqueness = timerUniqueness
     this.actor = actor
     this.key = key
@@ -317,7 +321,11 @@ export class Draft {
     const row = needsRow ? withHeads(rowOf(actor, state, scheduled), heads) : undefined
     // No query would find an actor for which an index function throws. One that is already so can still be read (AP55).
     if (this.#indexes !== undefined && this.#differ(row, this.#row)) this.#indexes.check(row)
-    if (options.isTimer) this.#timerUniqueness?.check(rowWrite(actor, this.key, this.storedRow, row))
+    if (options.isTimer)
+      this.#timerUniqueness?.check({
+        ...rowWrite(actor, this.key, this.storedRow, row),
+        obligations: this.obligations,
+      })
     this.#mustStore ||= isWritten || (alwaysStore && needsRow && this.#differ(row, this.#row))
     this.#row = row ?? this.#placeholder(scheduled.outbox)
     this.#counters?.add(counters)

@@ -23,6 +23,15 @@ export interface RowWrite {
   readonly row: Row | undefined
   readonly storedRow: Row | undefined
   readonly entryChanges: readonly EntryChange[]
+  readonly obligations?: Obligations | undefined
+}
+
+/** [UQ9] What recorded constraints demand of a definition that does not declare them. */
+export interface Obligations {
+  /** They state that the writer has read the constraints. */
+  readonly labels: readonly number[]
+  /** The writer's definition, with the recorded indexes in place of its own. Undefined if its own cover them. */
+  readonly actor: Actor | undefined
 }
 
 export function rowWrite(

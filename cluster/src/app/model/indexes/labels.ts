@@ -1,10 +1,17 @@
 /** [TQ3] The labels by which a write states which index entries it changes, and the bounds with which they are compared. */
-import { constraintId, entriesIn, hash32, type IndexLabels, transactionLimits } from '@synod/actors'
+import {
+  constraintId,
+  entriesIn,
+  hash32,
+  type IndexLabels,
+  readsRecordLabel,
+  transactionLimits,
+} from '@synod/actors'
 import type { Actor } from '../actors/definition.ts'
 import { holdsActor, type Row } from '../actors/row.ts'
 import { identityOf } from '../index-identity/identity.ts'
 import { afterElements } from './encoding.ts'
-import { missingIn, type RowWrite } from './entry-changes.ts'
+import { missingIn, type RowWrite, rowWrite } from './entry-changes.ts'
 import { fieldIndexOf, type ResolvedFieldIndex, usesDefaults } from './field-index.ts'
 import { uniqueIndexesOf } from './markers.ts'
 
@@ -41,12 +48,68 @@ export function otherDefaults(actor: Actor, name: string): ReturnType<typeof lab
   return [{ from: afterElements, to: own }, { from: `${own}\0` }]
 }
 
+/** [TX80] They state that a write has checked a definition of a unique index. Unlike the index's own label, they are never omitted. */
+export interface CheckLabels {
+  /** For a row that has all fields, whose value is then the same under any defaults. */
+  readonly general: number
+  /** The same label, unless the index is a list of stored fields. */
+  readonly withDefaults: number
+}
+
+const checkLabelsByActor = new WeakMap<Actor, ReadonlyMap<string, CheckLabels>>()
+
+/** The index must be unique. */
+export function checkLabels(actor: Actor, name: string): CheckLabels {
+  let byName = checkLabelsByActor.get(actor)
+  if (byName === undefined) {
+    byName = new Map(uniqueIndexesOf(actor).map(index => [index, checkLabelsOf(actor, index)]))
+    checkLabelsByActor.set(actor, byName)
+  }
+  return byName.get(name) as CheckLabels
+}
+
+function checkLabelsOf(actor: Actor, name: string): CheckLabels {
+  const general = hash32(`checks ${indexIds(actor).get(name)}`) || 1
+  const fields = fieldIndexOf(actor, name)
+  if (fields?.isComputed !== false) return { general, withDefaults: general }
+  return { general, withDefaults: hash32(`${general} ${fields.defaultHashes}`) || 1 }
+}
+
 /** For the write of a draft's row. An index is omitted if its entries are unknown or too many, which only adds conflicts. */
-export function labelsOf({ actor, key, row, storedRow, entryChanges }: RowWrite): IndexLabels {
-  const labels: (number | string)[] = [keyIndex]
-  if (holdsActor(row) !== holdsActor(storedRow)) labels.push(truncated(key))
-  // [TX70] The group rejects a write without these, so they are never omitted.
-  for (const name of uniqueIndexesOf(actor)) labels.push(constraintId(actor.type, name))
+export function labelsOf(write: RowWrite): IndexLabels {
+  const { actor, key, row, storedRow, obligations } = write
+  const staysStored = row !== undefined && storedRow !== undefined
+  const labels: (number | string)[] = staysStored ? [keyIndex] : [keyIndex, truncated(key)]
+  const recorded = obligations?.actor && rowWrite(obligations.actor, key, storedRow, row)
+  // [TX70] The group rejects a write without these, so they come first.
+  if (obligations !== undefined || uniqueIndexesOf(actor).length > 0)
+    labels.push(...constraintLabels(write, recorded))
+  addEntryLabels(labels, write)
+  if (recorded !== undefined) addEntryLabels(labels, recorded)
+  return labels
+}
+
+function constraintLabels(
+  { actor, row, obligations }: RowWrite,
+  recorded: RowWrite | undefined,
+): Set<number> {
+  const labels = new Set([readsRecordLabel, ...(obligations?.labels ?? [])])
+  const addChecked = (owner: Actor, name: string): void => {
+    const { general, withDefaults } = checkLabels(owner, name)
+    const fields = fieldIndexOf(owner, name)
+    labels.add(withDefaults)
+    if (fields !== undefined && !(holdsActor(row) && usesDefaults(fields, row as Row))) labels.add(general)
+  }
+  for (const name of uniqueIndexesOf(actor)) {
+    labels.add(constraintId(actor.type, name))
+    addChecked(actor, name)
+  }
+  if (recorded === undefined) return labels
+  for (const { index, isKnown } of recorded.entryChanges) if (isKnown) addChecked(recorded.actor, index)
+  return labels
+}
+
+function addEntryLabels(labels: (number | string)[], { actor, storedRow, entryChanges }: RowWrite): void {
   let length = lengthOf(labels)
   for (const { index, added, removed, isKnown } of entryChanges) {
     const id = indexIds(actor).get(index) as number
@@ -60,7 +123,6 @@ export function labelsOf({ actor, key, row, storedRow, entryChanges }: RowWrite)
     length += lengthOf(own)
     labels.push(...own)
   }
-  return labels
 }
 
 /**

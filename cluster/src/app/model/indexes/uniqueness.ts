@@ -2,8 +2,9 @@
 import { DefiniteError } from '../../../client/errors.ts'
 import type { Actor } from '../actors/definition.ts'
 import { hasNull } from './encoding.ts'
-import { type RowWrite, rowWrite } from './entry-changes.ts'
+import { type Obligations, type RowWrite, rowWrite } from './entry-changes.ts'
 import { uniqueIndexesOf } from './markers.ts'
+import { constraintName } from './recorded-indexes.ts'
 
 /** Another actor has the same value in a unique index. No changes were applied. */
 export class UniqueViolation extends DefiniteError {
@@ -36,6 +37,12 @@ const none: readonly UniqueEntry[] = []
 
 /** A value with a null is exempt, as in SQL. An unchanged value needs no lookup, so an actor that already has a duplicate can still be changed. */
 export function uniqueEntriesAddedBy(write: RowWrite): readonly UniqueEntry[] {
+  const recorded = write.obligations?.actor
+  if (recorded === undefined) return addedBy(write)
+  return [...addedBy(write), ...addedBy(rowWrite(recorded, write.key, write.storedRow, write.row))]
+}
+
+function addedBy(write: RowWrite): readonly UniqueEntry[] {
   const { actor, key, row, storedRow } = write
   const names = uniqueIndexesOf(actor)
   if (names.length === 0 || row === storedRow || row?.isPlaceholder) return none
@@ -60,16 +67,16 @@ export class TimerUniqueness {
   readonly #unchecked: UniqueEntry[] = []
 
   /** Undefined for a type that needs none. */
-  static of(actor: Actor): TimerUniqueness | undefined {
-    const isNeeded = actor.definition.timers !== undefined && uniqueIndexesOf(actor).length > 0
-    return isNeeded ? new TimerUniqueness() : undefined
+  static of(actor: Actor, obligations: Obligations | undefined): TimerUniqueness | undefined {
+    if (actor.definition.timers === undefined) return undefined
+    return uniqueIndexesOf(obligations?.actor ?? actor).length > 0 ? new TimerUniqueness() : undefined
   }
 
   /** For the row that a handler would leave. */
   check(write: RowWrite): void {
     for (const entry of uniqueEntriesAddedBy(write)) {
       const isDuplicate = this.#seen.get(nameOf(entry))
-      if (isDuplicate) throw new UniqueViolation(entry.actor.type, entry.index, entry.key)
+      if (isDuplicate) throw violationOf([entry])
       if (isDuplicate !== undefined) continue
       this.#seen.set(nameOf(entry), false)
       this.#unchecked.push(entry)
@@ -92,5 +99,5 @@ function nameOf({ index, value }: UniqueEntry): string {
 
 export function violationOf(duplicates: readonly UniqueEntry[]): UniqueViolation | undefined {
   const [first] = duplicates
-  return first && new UniqueViolation(first.actor.type, first.index, first.key)
+  return first && new UniqueViolation(first.actor.type, constraintName(first.actor, first.index), first.key)
 }

@@ -1,0 +1,24 @@
+/** [UQ11] Finds the recorded constraints for which the groups would reject the writes of the checked code. */
+import { constraintKeys, entriesOfRecord } from '@synod/actors'
+import type { Actor } from '../model/actors/definition.ts'
+import { keyspace } from '../model/actors/keys.ts'
+import { describeMissing, missingConstraints, type StoredConstraint } from '../model/indexes/constraints.ts'
+import type { Store } from '../store/store.ts'
+import type { Problems } from './problems.ts'
+import type { Scanner } from './scanner.ts'
+
+export async function checkConstraints(
+  actors: Iterable<Actor>,
+  scanner: Scanner,
+  store: Store,
+  problems: Problems,
+): Promise<void> {
+  const [found] = await scanner.call(caller =>
+    store.readRows([{ keyspace, key: constraintKeys[0] as string }], caller),
+  )
+  const entries = entriesOfRecord<StoredConstraint>(found?.value)
+  for (const actor of actors) {
+    for (const entry of missingConstraints(entries, actor))
+      problems.add({ kind: 'definition', type: entry.type, name: entry.index }, [], describeMissing(entry))
+  }
+}

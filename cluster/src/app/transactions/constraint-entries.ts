@@ -1,0 +1,77 @@
+/** [UQ2, UQ8, UQ9] Compares the entries of the record with a definition, and creates them. */
+import type { Actor } from '../model/actors/definition.ts'
+import { identityOf, isSameIndex } from '../model/index-identity/identity.ts'
+import type { StoredConstraint } from '../model/indexes/constraints.ts'
+import { checkLabels, indexIds } from '../model/indexes/labels.ts'
+import { acknowledgementOf, hasLabel, recordedFields } from '../model/indexes/recorded-indexes.ts'
+
+export type Entries = readonly StoredConstraint[]
+
+export type EntryState = Pick<
+  StoredConstraint,
+  'state' | 'rejectsOtherWriters' | 'checkId' | 'staysGuarded' | 'label'
+>
+
+/** Every writer of a type pays for its recorded lists of fields. Further ones are treated like functions. */
+export const maxRecordedIndexes = 16
+/** Of a watch. One function can have several labels, for example with and without `indexIds`. */
+const maxLabels = 8
+
+export function entryIn(
+  entries: Entries,
+  { type }: { readonly type: string },
+  index: string,
+): StoredConstraint | undefined {
+  return entries.find(one => one.type === type && one.index === index)
+}
+
+/** Whether the entry describes the index of this definition. Another default changes the value of a row that lacks the field. */
+export function isRecorded(entry: StoredConstraint | undefined, actor: Actor): entry is StoredConstraint {
+  if (entry === undefined || !isSameIndex(entry.identity, identityOf(actor, entry.index).identity))
+    return false
+  return entry.label === undefined || hasLabel(actor, entry)
+}
+
+/** Whether the groups accept the writes of this definition without a mark. */
+export function isWatched({ watch, index, label }: StoredConstraint, actor: Actor): boolean {
+  return watch?.labels.includes(label ?? checkLabels(actor, index).general) === true
+}
+
+/** Adds or replaces an entry. Without a period, it has no watch. */
+export function withEntry(
+  entries: Entries,
+  actor: Actor,
+  index: string,
+  { state, rejectsOtherWriters, checkId, staysGuarded, label: given }: EntryState,
+  period: string | undefined,
+): Entries {
+  const { type } = actor
+  const replaced = entryIn(entries, actor, index)
+  const others = entries.filter(one => one !== replaced && one.type === type && one.recorded !== undefined)
+  const fields = recordedFields(actor, index)
+  const recorded = others.length < maxRecordedIndexes ? fields : undefined
+  const { general } = checkLabels(actor, index)
+  const label = fields && (given ?? general)
+  // Writers of 0.6.0 have only the label of the index itself.
+  const earlier = isRecorded(replaced, actor) ? (replaced.watch?.labels ?? []) : []
+  const ofFunction = [...new Set([general, indexIds(actor).get(index) as number, ...earlier])]
+  const labels = label === undefined ? ofFunction.slice(0, maxLabels) : [label]
+  const watch =
+    period === undefined
+      ? undefined
+      : { period, labels, acknowledgement: recorded && acknowledgementOf(label) }
+  const { identity } = identityOf(actor, index)
+  const entry = {
+    type,
+    index,
+    identity,
+    state,
+    rejectsOtherWriters,
+    checkId,
+    staysGuarded,
+    label,
+    recorded,
+    watch,
+  }
+  return replaced === undefined ? [...entries, entry] : entries.map(one => (one === replaced ? entry : one))
+}
