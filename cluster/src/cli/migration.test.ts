@@ -2,8 +2,10 @@
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Application } from '../app/application/application.ts'
+import { actor } from '../app/index.ts'
 import { startOrders } from '../app/join/admin.fixture.ts'
 import { dump, insert, oldStates, oldUser, User } from '../app/migration/releases.fixture.ts'
+import { migrationLines } from './commands/app-migration-lines.ts'
 import { cluster } from './program.fixture.ts'
 
 const module = ['--module', join(import.meta.dirname, '../app/migration/releases.fixture.ts')]
@@ -72,4 +74,19 @@ test('[MG13] a check that reaches no cluster exits with 1', async () => {
   expect(await cluster('app', 'check', ...module, '--url', site.url, '--token', site.token)).toMatchObject({
     code: 1,
   })
+})
+
+test('[MG10] migrate names the steps that no actor needs any more', () => {
+  const step = { from: ['old'], to: [] }
+  const advice = (oldestVersion: number, more = {}) => {
+    const type = actor({ type: 'users', state: () => ({}), migrations: { 3: step, 4: step }, ...more })
+    const types = [{ type: 'users', version: 4, count: 0, rewritten: 0, oldestVersion, enforced: [] }]
+    return migrationLines({ types, problems: [] }, [type], new Date()).join('\n')
+  }
+  const migrate = (old: object) => old
+  expect(advice(3)).toMatch(/keep migrations\[4],.*delete migrations\[3] \(but set version: 4\)/s)
+  expect(advice(1, { migrate })).toMatch(
+    /keep the branches of migrate for version 1 and migrations\[3].*need$/,
+  )
+  expect(advice(4, { migrate })).toContain('delete migrate and migrations[3], migrations[4]')
 })

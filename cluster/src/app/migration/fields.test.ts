@@ -2,9 +2,11 @@ import { describe, expect, test } from 'vitest'
 import { z } from 'zod'
 import type { Application } from '../application/application.ts'
 import { profiles, rename, start } from '../calls/profiles.fixture.ts'
-import { collection, unique } from '../index.ts'
+import { type Collection, collection, unique } from '../index.ts'
 import { deploy, numbered } from '../queries/deployments.fixture.ts'
 import type { DataCheck } from './check.ts'
+import { DeploymentCheck } from './deployment.ts'
+import { TypeHistory } from './history.ts'
 import type { DataProblem } from './problems.ts'
 import { insert } from './releases.fixture.ts'
 
@@ -51,6 +53,16 @@ describe('[MG15] undeclared fields', () => {
     expect(
       await findingsAfter(sized, [removed[0], { migrations: { 2: { from: ['size'], to: [] } } }]),
     ).toEqual([])
+  })
+
+  test('so is a removed collection', async () => {
+    const log: Release = [
+      () => ({ name: '', log: collection() }),
+      { on: { set: (own: { log: Collection<number> }) => void own.log.append(1) } },
+      { ann: {} },
+    ]
+    expect(await findingsAfter(log, log)).toEqual([])
+    expect(await findingsAfter(log, removed)).toEqual(['note undeclared log: 1'])
   })
 
   test('the keys of a map are limited, and do not hide a removed field', async () => {
@@ -110,6 +122,30 @@ describe('[MG16] values of another type', () => {
       ['fieldType size: 1'],
     ],
     [
+      'a step returns another type for a new field',
+      [
+        sized,
+        [
+          () => ({ name: '', fit: 0 }),
+          {
+            migrations: {
+              2: { from: ['size'], to: ['fit'], run: (old: { size: string }) => ({ fit: old.size }) },
+            },
+          },
+        ],
+      ],
+      ['fieldType fit: 2'],
+    ],
+    [
+      'an object comes back with other fields',
+      [
+        [() => ({ name: '', box: { w: 0 } }), {}, { ann: { name: 'Ann' } }],
+        removed,
+        [() => ({ name: '', box: { w: 0, h: 0 } })],
+      ],
+      ['missingField box.h: 1', 'note reused box: 1'],
+    ],
+    [
       'a nested default was null',
       [
         [() => ({ box: { due: null } }), {}, { ann: { box: { due: 'today' } }, bob: { box: { due: null } } }],
@@ -134,6 +170,22 @@ describe('[MG16] values of another type', () => {
       'a rolled back release returns',
       [union, removed, union],
       ['note fieldType size: 1', 'note reused size: 1'],
+    ],
+    [
+      'a union is renamed',
+      [
+        union,
+        [
+          () => ({ name: '', fit: 'S' }),
+          { version: 2, migrate: ({ name, size }: Record<string, unknown>) => ({ name, fit: size }) },
+        ],
+      ],
+      ['note fieldType fit: 1'],
+    ],
+    [
+      'the release runs again after a rollback',
+      [union, [removed[0], { migrations: { 2: { from: ['size'], to: [] } } }], [sized[0]], union],
+      ['note fieldType size: 1'],
     ],
     ['the field becomes nullable', [sized, [() => ({ name: '', size: null })]], []],
     [
@@ -252,4 +304,16 @@ test('[MG3] null is no duplicate', async () => {
   expect(await findingsAfter([state, {}, stored], [state, { index: { mail: unique('mail') } }])).toEqual([
     'duplicate mail: 1',
   ])
+})
+
+test('[MG21] the indexes of a member that does not report them are unknown', () => {
+  const type = define([sized[0], { index: { size: 'size' } }])
+  const released = { type: 'profiles', version: 1, collections: [], uniqueIndexes: [] }
+  for (const response of [undefined, [released]]) {
+    const effects = new DeploymentCheck(type).effects(
+      new Map([['n1', response]]),
+      new TypeHistory(type, null, []),
+    )
+    expect(effects).toMatchObject({ indexes: [{ name: 'size', change: 'unknown' }], rollbackObstacles: [] })
+  }
 })

@@ -4,6 +4,7 @@ import type { Fields } from '../model/actors/earlier-defaults.ts'
 import { hasFields, type InitialState, typeOf } from '../model/actors/initial-state.ts'
 import { convertedState, firstState, type Row, storableState } from '../model/actors/row.ts'
 import { fieldsOfSteps, migrateTarget, stepsOf } from '../model/actors/steps.ts'
+import { collectionsOf } from '../model/collections/fields.ts'
 import { replacedByDefaults } from '../model/compat/migrate.ts'
 import { copyValue, valuesEqual } from '../model/values/value.ts'
 import type { CurrentRow } from './current-row.ts'
@@ -22,8 +23,7 @@ const undeclaredLimits = { names: 20, nameLength: 100 }
 /** An object within a state, and what the definition says about it. */
 interface Place {
   readonly key: string
-  /** Of the stored row. */
-  readonly version: number
+  readonly storedRow: Row
   readonly path: readonly string[]
   readonly defaults: Fields
   /** The output of the state's schema, which has the fields that the schema knows. */
@@ -65,7 +65,8 @@ export class FieldCheck {
       else if (this.#history.isNew(name) && valuesEqual(stored[name], converted[name]))
         this.#checkReuse(key, name, converted[name], validated)
     }
-    this.#checkObject({ key, version, path: [], defaults: this.#declared, validated }, state)
+    this.#checkObject({ key, storedRow, path: [], defaults: this.#declared, validated }, state)
+    this.#checkCollections(key, row)
   }
 
   /** [MG18] Call it after the pass, with the fields whose defaults vary. */
@@ -173,9 +174,20 @@ export class FieldCheck {
     }
   }
 
+  /** [MG15] */
+  #checkCollections(key: string, { collections = {} }: Row): void {
+    for (const [name, { length }] of Object.entries(collections)) {
+      if (length === 0 || collectionsOf(this.#actor).includes(name)) continue
+      const message = `the initial state lacks the collection ${name}, whose entries remain: declare it, and clear it in a method`
+      this.#add(false, 'undeclared', key, this.#undeclaredName([name]), message)
+    }
+  }
+
   /** [MG16] */
-  #checkType({ key, version }: Place, path: readonly string[], value: unknown, initial: unknown): void {
-    const isRedeclared = this.#history.isRedeclared(path, initial, version)
+  #checkType({ key, storedRow }: Place, path: readonly string[], value: unknown, initial: unknown): void {
+    const isRedeclared =
+      this.#history.isRedeclared(path, initial, storedRow.form ?? 1) &&
+      !this.#history.isRenamed(path, value, initial, storedRow.state as Fields)
     if (value === null && !isRedeclared) return
     const [name, field = ''] = [path.join('.'), path[0]]
     const message =

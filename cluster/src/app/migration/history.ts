@@ -17,6 +17,8 @@ export class TypeHistory {
   /** The lowest version that no release has used. */
   readonly nextVersion: number
   readonly #revision: number
+  /** The initial state of the release that started last. */
+  readonly #running: Fields | undefined
   /** The last default of each field, including those that were removed. */
   readonly #lastDefaults: Fields
 
@@ -28,18 +30,21 @@ export class TypeHistory {
     this.nextRevision = (record?.revision ?? 1) + 1
     this.nextVersion = Math.max(version, ...versions.map(entry => entry.version)) + 1
     this.#revision = initialStateRevision
-    this.#lastDefaults = Object.assign({}, ...versions.map(({ fields }) => fields), record?.latest.fields)
+    const isRolledBack =
+      record?.rollback !== undefined && record.rollback.version === versions.at(-1)?.version
+    this.#running = (isRolledBack ? record.rollback : record)?.latest.fields
+    this.#lastDefaults = Object.assign({}, ...versions.map(({ fields }) => fields), this.#running)
   }
 
   /** Whether the last release lacks this top-level field. */
   readonly isNew = (name: string): boolean =>
-    this.record !== null &&
-    !Object.hasOwn(this.record.latest.fields, name) &&
+    this.#running !== undefined &&
+    !Object.hasOwn(this.#running, name) &&
     !this.versions.at(-1)?.optional?.includes(name)
 
   /** Whether the recorded initial state has the parent of this field, but not the field. */
   isNewNested(path: readonly string[]): boolean {
-    const parent = valueAt(this.record?.accepted.fields, path.slice(0, -1))
+    const parent = valueAt({ ...this.#lastDefaults, ...this.record?.accepted.fields }, path.slice(0, -1))
     return !this.isRevised && hasFields(parent) && valueAt(parent, path.slice(-1)) === undefined
   }
 
@@ -56,11 +61,26 @@ export class TypeHistory {
   isRedeclared(path: readonly string[], initial: unknown, version: number): boolean {
     if (this.record === null) return false
     // A new revision accepts a changed default, but says nothing about the values of a field that the last release lacks.
-    if (this.isRevised && valueAt(this.record.latest.fields, path) !== undefined) return false
+    if (this.isRevised && valueAt(this.#running, path) !== undefined) return false
     if (typeOf(valueAt(this.#lastDefaults, path)) !== typeOf(initial)) return true
     // The records of versions have no revision, so any revision may have accepted the change.
     const earlier = valueAt(this.versions.find(entry => entry.version === version)?.fields, path) ?? initial
     return this.#revision === 1 && typeOf(earlier) !== typeOf(initial)
+  }
+
+  /** Whether a migration may have moved this value from another field of `stored`, whose default had the type of `initial` too. */
+  isRenamed(
+    [field = '', ...rest]: readonly string[],
+    value: unknown,
+    initial: unknown,
+    stored: Fields,
+  ): boolean {
+    const matches = (path: readonly string[]): boolean =>
+      typeOf(valueAt(stored, path)) === typeOf(value) &&
+      typeOf(valueAt(this.#lastDefaults, path)) === typeOf(initial)
+    return (
+      !Object.hasOwn(stored, field) && Object.keys(this.#lastDefaults).some(name => matches([name, ...rest]))
+    )
   }
 
   /** Whether a revision has accepted that this field has no fixed value (SC5). */

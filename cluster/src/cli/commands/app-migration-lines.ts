@@ -4,6 +4,7 @@ import type { DeploymentEffects } from '../../app/migration/deployment.ts'
 import type { MigratedType, Migration } from '../../app/migration/migrate.ts'
 import type { DataProblem, DataProblemKind } from '../../app/migration/problems.ts'
 import type { Actor } from '../../app/model/actors/definition.ts'
+import { migrateTarget, stepsOf } from '../../app/model/actors/steps.ts'
 
 export const problemTitles: Readonly<Record<DataProblemKind, string>> = {
   definition: 'problems of the definition',
@@ -72,27 +73,37 @@ export function migrationLines(
   actors: readonly Actor[],
   end: Date,
 ): string[] {
-  const hasMigrate = (type: string): boolean =>
-    actors.some(actor => actor.type === type && actor.definition.migrate !== undefined)
+  const definitions = new Map(actors.map(actor => [actor.type, actor]))
   return [
     ...types.flatMap(one => [
       `${one.type}: ${one.count} stored, ${one.rewritten} rewritten`,
       ...one.enforced.map(index => `  the unique index ${index} is enforced`),
-      ...(hasMigrate(one.type) ? branchLines(one, end) : []),
+      ...cleanupLines(one, definitions.get(one.type) as Actor, end),
     ]),
     ...problems.flatMap(problemLines),
   ]
 }
 
 /** [MG10] Neither clients nor backups can be inspected, so the advice names them as conditions. */
-function branchLines({ version, oldestVersion }: MigratedType, end: Date): string[] {
-  const keep = `  keep the branches of migrate for ${versions(oldestVersion, version)}, which stored actors or members may still have`
+function cleanupLines({ version, oldestVersion }: MigratedType, actor: Actor, end: Date): string[] {
+  const target = migrateTarget(actor)
+  const steps = stepsOf(actor).map(step => step.version)
+  const branches = (first: number, end: number): string[] =>
+    first < end ? [`the branches of migrate for ${versions(first, end)}`] : []
+  const stepsTo = (own: readonly number[]): string[] =>
+    own.length > 0 ? [`migrations[${own.join('], migrations[')}]`] : []
+  const needed = [...branches(oldestVersion, target), ...stepsTo(steps.filter(step => step > oldestVersion))]
+  const finished = stepsTo(steps.filter(step => step <= oldestVersion))
+  // Without its first step, a type would apply `migrate` to later versions too.
+  const whole = target > 0 ? ['migrate', ...finished] : finished
+  const unused = finished.length > 0 ? whole : branches(1, Math.min(oldestVersion, target))
+  const keep = `  keep ${needed.join(' and ')}, which stored actors or members may still need`
   const remove = [
-    `  you can delete the branches of migrate for ${versions(1, oldestVersion)}, if`,
-    '    - no client with such a version still runs (if one does, stop it and migrate again), and',
+    `  you can delete ${unused.join(' and ')}${finished.length > 0 ? ` (but set version: ${version})` : ''}, if`,
+    '    - no client with an earlier version still runs (if one does, stop it and migrate again), and',
     `    - you will not restore a backup or import an export from before ${end.toISOString()}`,
   ]
-  return [...(oldestVersion < version ? [keep] : []), ...(oldestVersion > 1 ? remove : [])]
+  return [...(needed.length > 0 ? [keep] : []), ...(unused.length > 0 ? remove : [])]
 }
 
 /** `end` is excluded. */
