@@ -27,6 +27,11 @@ function labelsAfter(name: string, args: unknown, from: object = stored) {
 
 const entry = (value: string) => `s${value}\x01\0k`
 
+test('[OQ50] a write that replaces a placeholder is labelled as a new key', () => {
+  const placeholder = { row: { ...stored.row, isPlaceholder: true, outbox: [] }, version: 1 }
+  expect(labelsAfter('create', { title: 'b' }, placeholder)).toEqual([keyIndex, 'k', title, entry('b'), tag])
+})
+
 test('[TQ3] a write is labelled with the entries that it adds and removes', () => {
   expect(labelsAfter('update', { views: 1 })).toEqual([keyIndex, title, tag])
   expect(labelsAfter('update', { tags: ['z', 'y'] })).toEqual([keyIndex, title, tag, entry('z'), entry('x')])

@@ -78,8 +78,8 @@ function checkLabelsOf(actor: Actor, name: string): CheckLabels {
 /** For the write of a draft's row. An index is omitted if its entries are unknown or too many, which only adds conflicts. */
 export function labelsOf(write: RowWrite): IndexLabels {
   const { actor, key, row, storedRow, obligations } = write
-  const staysStored = row !== undefined && storedRow !== undefined
-  const labels: (number | string)[] = staysStored ? [keyIndex] : [keyIndex, truncated(key)]
+  const labels: (number | string)[] = [keyIndex]
+  if (holdsActor(row) !== holdsActor(storedRow)) labels.push(truncated(key))
   const recorded = obligations?.actor && rowWrite(obligations.actor, key, storedRow, row)
   // [TX70] The group rejects a write without these, so they come first.
   if (obligations !== undefined || uniqueIndexesOf(actor).length > 0)

@@ -45,10 +45,8 @@ export function uniqueEntriesAddedBy(write: RowWrite): readonly UniqueEntry[] {
 function addedBy(write: RowWrite): readonly UniqueEntry[] {
   const { actor, key, row, storedRow } = write
   const names = uniqueIndexesOf(actor)
-  if (names.length === 0 || row === storedRow || row?.isPlaceholder) return none
-  // A placeholder is what remains of a deleted actor, so its values have not been checked.
-  const { entryChanges } = storedRow?.isPlaceholder ? rowWrite(actor, key, undefined, row) : write
-  return entryChanges
+  if (names.length === 0 || row === storedRow) return none
+  return write.entryChanges
     .filter(({ index }) => names.includes(index))
     .flatMap(({ index, added }) =>
       added
