@@ -29,7 +29,7 @@ async function stateAfter(stored: LooseState, first: LooseActor, ...later: Loose
   return result
 }
 
-test('[MS1] the steps run in order, receive only their fields, and let the others pass', async () => {
+test('[MT1] the steps run in order, receive only their fields, and let the others pass', async () => {
   const run = vi.fn(toCents.run)
   const migrations = {
     2: { ...toCents, run },
@@ -62,12 +62,12 @@ test.each([
   [() => ({ cents: 1, name: '' }), 'returns the field name: add it to its to'],
   [async () => ({ cents: 1 }), 'is synchronous'],
   [() => ({ cents: new Set([1]) }), 'the result of the step for version 2 of issues'],
-])('[MS1] a step that does not return exactly its fields fails (%#)', async (run, message) => {
+])('[MT1] a step that does not return exactly its fields fails (%#)', async (run, message) => {
   const last = release({ cents: 0 }, { migrations: { 2: { ...toCents, run } } })
   expect(await stateAfter({}, release({ credit: 1 }), last)).toContain(message)
 })
 
-test('[MS1] a step can turn an array into a collection, but cannot read one', async () => {
+test('[MT1] a step can turn an array into a collection, but cannot read one', async () => {
   const migrations = {
     2: { from: ['text'], to: ['lines'], run: ({ text }: { text: string }) => ({ lines: text.split('') }) },
   }
@@ -79,7 +79,7 @@ test('[MS1] a step can turn an array into a collection, but cannot read one', as
   ).toContain('cannot read the collection lines')
 })
 
-test('[MS2] a field that the row lacks has the default of the version before the step', async () => {
+test('[MT2] a field that the row lacks has the default of the version before the step', async () => {
   const [first, added] = [release({ name: '' }), release({ name: '', credit: 3 })]
   const last = (version: number) => release({ name: '', cents: 0 }, { migrations: { [version]: toCents } })
   expect(await stateAfter({}, first, added, last(2))).toEqual({ name: '', cents: 300 })
@@ -89,7 +89,7 @@ test('[MS2] a field that the row lacks has the default of the version before the
   expect(await stateAfter({}, first, added, changed, last(3))).toEqual({ name: '', cents: 400 })
 })
 
-test('[MS2] without a recorded default, the step fails and names the field, unless it declares one', async () => {
+test('[MT2] without a recorded default, the step fails and names the field, unless it declares one', async () => {
   const [first, random] = [release({ name: '' }), release(() => ({ name: '', credit: Math.random() }))]
   const last = (step: object) =>
     release({ name: '', cents: 0 }, { migrations: { 2: { ...toCents, ...step } } })
@@ -103,7 +103,7 @@ test('[MS2] without a recorded default, the step fails and names the field, unle
   expect(await stateAfter({}, first, last({ to: [], run: undefined }))).toEqual({ name: '', cents: 0 })
 })
 
-test('[MS2] an optional field stays absent through several steps', async () => {
+test('[MT2] an optional field stays absent through several steps', async () => {
   const rename = (from: string, to: string) => ({
     from: [from],
     to: [to],
@@ -117,7 +117,7 @@ test('[MS2] an optional field stays absent through several steps', async () => {
   expect(await stateAfter({ a: 1 }, release({ name: '', a: undefined }), last)).toEqual({ name: '', c: 1 })
 })
 
-test('[MS3] migrate converts only the versions before the first step', async () => {
+test('[MT3] migrate converts only the versions before the first step', async () => {
   const migrate = vi.fn(({ euros }: { euros: number }) => ({ credit: euros }))
   const second = release({ credit: 0 }, { version: 2, migrate })
   const third = actor({
@@ -144,17 +144,17 @@ test.each([
   [{ migrations: { 2: { ...toCents, defaults: { a: 1 } } } }, 'which is not in from'],
   [{ migrate: Object, migrations: { 2: toCents } }, 'only the versions before the first step'],
   [{ migrate: Object, version: 4, migrations: { 3: toCents } }, 'only the versions before the first step'],
-])('[MS3] an invalid step is rejected (%#)', (options, message) => {
+])('[MT3] an invalid step is rejected (%#)', (options, message) => {
   expect(() => release({}, options)).toThrow(message)
 })
 
-test('[MS3] any other value of migrations is ignored with a warning, as in earlier releases', () => {
+test('[MT3] any other value of migrations is ignored with a warning, as in earlier releases', () => {
   const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)
   expect(release({}, { type: 'leftover', migrations: [Object] }).definition.version).toBeUndefined()
   expect(String(warn.mock.calls[0]?.[0])).toContain('ignores migrations')
 })
 
-test('[MS4, MS5] a row that needs a deleted step is unreadable, also to an index, until the step is back', () =>
+test('[MT4, MT5] a row that needs a deleted step is unreadable, also to an index, until the step is back', () =>
   deploy({ actors: [] }, async ({ members: [app] }) => {
     const current = (more: object) =>
       start(

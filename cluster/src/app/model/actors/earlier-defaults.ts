@@ -30,7 +30,7 @@ export type VersionDefaults = {
   readonly retired?: readonly string[]
   /** The fields whose initial value is undefined. */
   readonly optional?: readonly string[]
-  /** [MS4] The steps that any start of this version has had. */
+  /** [MT4] The steps that any start of this version has had. */
   readonly steps?: readonly RecordedStep[]
   /** The highest version to which a `migrate` of this version has converted states. */
   readonly migratesTo?: number

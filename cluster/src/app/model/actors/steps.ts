@@ -1,4 +1,4 @@
-/** [MS1 to MS5] Migration steps: each one names the fields that it reads and writes, and all other fields pass through. */
+/** [MT1 to MT5] Migration steps: each one names the fields that it reads and writes, and all other fields pass through. */
 import { type Json, synchronous, usageError } from '@synod/runtime/protocol'
 import { suggestion } from '../../../config/suggestions.ts'
 import { headIn } from '../collections/format.ts'
@@ -114,7 +114,7 @@ export function recordedSteps(
   )
 }
 
-/** [MS4] What the record of this version must say about its migrations. It keeps those of earlier starts, whose rows may remain. */
+/** [MT4] What the record of this version must say about its migrations. It keeps those of earlier starts, whose rows may remain. */
 export function recordOfMigrations(
   actor: Actor,
   known: VersionDefaults | undefined,
@@ -137,7 +137,7 @@ export function recordedTarget({ version, coversEarlier, migratesTo }: VersionDe
   return migratesTo ?? (coversEarlier ? 0 : version)
 }
 
-/** [MS5] The recorded steps that a row of this version still needs, but that the definition no longer has. */
+/** [MT5] The recorded steps that a row of this version still needs, but that the definition no longer has. */
 function deletedSteps(actor: Actor, stored: number): RecordedStep[] {
   const { earlierDefaults, definition } = actor
   const after = Math.max(stored, migrateTarget(actor))
@@ -182,7 +182,7 @@ export function runSteps(actor: Actor, original: object, row: Row, required: rea
   return state
 }
 
-/** [MS2] */
+/** [MT2] */
 function inputOf(
   actor: Actor,
   step: Step,
@@ -211,7 +211,7 @@ function inputOf(
   )
 }
 
-/** [MS1] `required`: the fields of the initial state, whose defaults would hide a mistake in the step. */
+/** [MT1] `required`: the fields of the initial state, whose defaults would hide a mistake in the step. */
 function outputOf({ type }: Actor, step: Step, input: State, required: readonly string[]): State {
   const subject = `the step for version ${step.version} of ${type}`
   const output = Object(synchronous(step.run?.(input), '', subject)) as State
