@@ -141,6 +141,7 @@ export {
   constraintId,
   constraintKeys,
   constraintMarkKeys,
+  constraintRejection,
   entriesOfRecord,
   type GuardedConstraint,
   isConstraintKey,

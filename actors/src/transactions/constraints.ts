@@ -100,6 +100,10 @@ export function missingConstraint(
   const missing = guards.find(guard => guard[0] === own && !admits(guard, labels))
   if (missing === undefined || isPlaceholder(operation)) return undefined
   const [, , type, index] = missing
+  return constraintRejection(type, index)
+}
+
+export function constraintRejection(type: string, index: string): string {
   return (
     `${type} has a unique constraint on the index ${index}, which this writer does not check; no changes were applied. ` +
     `Write with code that declares it, or drop it: synod app drop-constraint ${type} ${index}`

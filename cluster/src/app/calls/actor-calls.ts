@@ -117,7 +117,7 @@ export interface UniquePorts {
   /** [UQ9] */
   obligationsOf(actor: Actor): Obligations | undefined
   /** [UQ10] Throws unless the write should run again. The next call for the same write gets the result as `earlier`. */
-  recover(error: unknown, actors: readonly Actor[], caller: Caller, earlier?: string): Promise<string>
+  recover(error: unknown, actors: readonly Actor[], caller: Caller, earlier?: number): Promise<number>
 }
 
 const maxBatchCalls = 100
@@ -232,7 +232,7 @@ export class ActorCalls {
       if (loading !== undefined) await loading
       const gate =
         actor.definition.timers && new BacklogGate(this.backlogs, this.#store.environment, caller, calls)
-      const commit = async (earlier?: string): Promise<void> => {
+      const commit = async (earlier?: number): Promise<void> => {
         const batch: Batch = {
           queue,
           entry,

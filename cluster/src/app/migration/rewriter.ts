@@ -172,7 +172,7 @@ export class Rewriter {
       if (error !== undefined) return { result: { kind: 'write', error }, operations: [] }
       return { result: 'rewritten', operations: [...checks, ...plan.operations] }
     }
-    const commit = (caller: Caller, earlier?: string): Promise<Outcome> =>
+    const commit = (caller: Caller, earlier?: number): Promise<Outcome> =>
       untilCommitted(async claimed => {
         const [found] = foundIn(claimed, rows) ?? (await lists.store.readRows(rows, caller))
         return attempt(found as Found, caller)

@@ -1,5 +1,11 @@
 /** [UQ2, UQ3, UQ8 to UQ11] Reads and changes the record of unique constraints, and adds the constraints that this process declares. */
-import { constraintKeys, constraintMarkKeys, entriesOfRecord, type Operation } from '@synod/actors'
+import {
+  constraintKeys,
+  constraintMarkKeys,
+  constraintRejection,
+  entriesOfRecord,
+  type Operation,
+} from '@synod/actors'
 import { type Json, supports } from '@synod/runtime/protocol'
 import { Refused, Unavailable } from '../../client/errors.ts'
 import { type Attempt, type Found, readOnly, untilCommitted } from '../../client/optimistic-retry.ts'
@@ -29,6 +35,7 @@ export class ConstraintRecord {
   readonly #awaitVersion: VersionWait
   /** A promise while the declaration is in progress, and then whether the cluster version allowed watches. */
   readonly #declared = new WeakMap<Actor, Promise<void> | boolean>()
+  readonly #reads = { started: 0, learned: 0 }
   #readAtMs = Number.NEGATIVE_INFINITY
 
   constructor(lists: ListPorts, level: () => number, onChange: () => void) {
@@ -40,7 +47,7 @@ export class ConstraintRecord {
 
   /** The state of an entry holds only if it has no mark. */
   async read(caller: Caller): Promise<Entries> {
-    return this.#learn(entriesOfRecord((await this.#readFirst(caller)).value))
+    return entriesOfRecord((await this.#readFirst(caller)).value)
   }
 
   /** [UQ8] */
@@ -48,12 +55,6 @@ export class ConstraintRecord {
     const read = async (key: string): Promise<Json> =>
       (await this.#lists.store.readRows([{ keyspace, key }], caller))[0]?.value ?? null
     return Promise.all(constraintMarkKeys.map(read))
-  }
-
-  #learn(entries: Entries): Entries {
-    this.#readAtMs = this.#lists.store.environment.nowMs()
-    this.known.learn(entries)
-    return entries
   }
 
   /** Reads the record, unless this process has done so, or has tried, within `maxAgeMs`. */
@@ -68,17 +69,23 @@ export class ConstraintRecord {
    * [UQ10, UQ11] Throws unless the write of these definitions should run again. A rejection does not say whether a constraint has
    * caused it, so the record decides. The next call for the same write gets the result as `earlier`.
    */
-  async recover(error: unknown, actors: readonly Actor[], caller: Caller, earlier?: string): Promise<string> {
-    if (error instanceof ConstraintsChanged) return ''
+  async recover(error: unknown, actors: readonly Actor[], caller: Caller, earlier?: number): Promise<number> {
+    if (error instanceof ConstraintsChanged) return -1
     const isInvalid = error instanceof Refused && error.reason === 'invalid'
     if (!isInvalid || actors.length === 0 || !this.#hasLabels()) throw error
     // The group that has rejected the write may be about to apply a change of the record.
     await this.awaitCopies(caller)
-    const entries = await this.read(caller)
-    if (actors.some(actor => missingConstraints(entries, actor).length > 0))
-      throw new MissingConstraint(error.reason, error.operation, error.message, error.trace)
-    if (this.known.signature === earlier) throw error
-    return this.known.signature
+    const { value, version } = await this.#readFirst(caller)
+    const entries = entriesOfRecord<StoredConstraint>(value)
+    const [missing] = actors.flatMap(actor => missingConstraints(entries, actor))
+    if (missing !== undefined) {
+      // The group may have named another constraint, which this writer could check.
+      const detail = constraintRejection(missing.type, missing.index)
+      throw new MissingConstraint(error.reason, error.operation, detail, error.trace)
+    }
+    // Equal entries would not show that a constraint has rejected writers in between.
+    if (version === earlier) throw error
+    return version
   }
 
   /** For a new entry. Undefined while the groups may have replicas that would ignore a watch. */
@@ -95,7 +102,7 @@ export class ConstraintRecord {
    * Replaces all copies in one transaction, and resolves to the new entries. `change` may run several times. It returns its
    * argument to change nothing. What it reads through `ranges` is validated.
    */
-  async update(
+  update(
     caller: Caller,
     change: (entries: Entries, ranges: RangeReader) => Entries | Promise<Entries>,
   ): Promise<Entries> {
@@ -113,11 +120,18 @@ export class ConstraintRecord {
       )
       return { result: after, operations: [...ranges.checks, ...writes] }
     }
-    return this.#learn(await untilCommitted(attempt, this.#lists.store.committer(caller)))
+    return untilCommitted(attempt, this.#lists.store.committer(caller))
   }
 
   async #readFirst(caller: Caller): Promise<Found> {
-    return (await this.#lists.store.readRows(copies.slice(0, 1), caller))[0] as Found
+    const number = ++this.#reads.started
+    const found = (await this.#lists.store.readRows(copies.slice(0, 1), caller))[0] as Found
+    // A slow response must not replace what a later read has shown.
+    if (number < this.#reads.learned) return found
+    this.#reads.learned = number
+    this.#readAtMs = this.#lists.store.environment.nowMs()
+    this.known.learn(entriesOfRecord(found.value))
+    return found
   }
 
   /** Returns a promise if the commit of this draft has to wait. Otherwise the first write would make a new type pending. */

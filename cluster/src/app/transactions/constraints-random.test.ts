@@ -120,7 +120,8 @@ class Run {
       expect((await this.owners('email')).map(one => one.isFunction)).toEqual([true])
       return 'missing function'
     }
-    this.rows.set(key, { ...code.defaults, ...this.rows.get(key), ...fields })
+    await this.readRows()
+    expect(this.rows.get(key) ?? {}).toMatchObject(fields)
     return 'written'
   }
 
@@ -143,7 +144,6 @@ class Run {
     return 'a recorded constraint'
   }
 
-  /** A concurrent write may have committed before its caller knows. */
   async readRows(): Promise<void> {
     const { calls, store } = this.admin.wiring
     const rows = keys.map(key => ({ keyspace: 'app', key: `${key}/users` }))
@@ -190,7 +190,7 @@ class Run {
       this.seen.add(outcome)
       if (process.hasWritten)
         expect(await this.recordVersion(), 'only a declaration changes the record').toBe(before)
-      process.hasWritten ||= outcome === 'written' && stored === undefined
+      process.hasWritten ||= JSON.stringify(this.rows.get(key)) !== stored
     }
   }
 
@@ -217,11 +217,11 @@ class Run {
 }
 
 const keys = ['k0', 'k1', 'k2', 'k3', 'k4', 'k5']
-const seeds = Number(process.env.SEEDS ?? 12)
+const [firstSeed, seeds] = [Number(process.env.SEED ?? 1), Number(process.env.SEEDS ?? 12)]
 
 test('[UQ8] [UQ9] [UQ10] [UQ12] an enforced constraint has no duplicate, and only a missing function stops a writer', async () => {
   const seen = new Set<string>()
-  for (let seed = 1; seed <= seeds; seed++) {
+  for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
     const code = releases[seed % releases.length] as Release
     await deploy({ actors: [code.actor], replicas: seed % 2 ? undefined : 3 }, async deployment => {
       const run = new Run(deployment, seen, code, seededRandom(seed).next)

@@ -78,7 +78,7 @@ export async function transact<Result>(
   caller: Caller,
 ): Promise<Result> {
   const backlogs = new TransactionBacklogs(parts.actorCalls, parts.store.environment, caller)
-  for (let earlier: string | undefined; ; ) {
+  for (let earlier: number | undefined; ; ) {
     const execution = new Execution(parts, body, caller, backlogs)
     try {
       return await execution.run()

@@ -20,7 +20,7 @@ export class KnownConstraints {
   #byType: ReadonlyMap<string, readonly StoredConstraint[]> = new Map()
   #byActor = new WeakMap<Actor, Obligations | null>()
   /** Equal for two records that demand the same of every writer. */
-  signature = '[]'
+  #signature = '[]'
 
   constructor(ports: KnownConstraintPorts) {
     this.#ports = ports
@@ -29,8 +29,8 @@ export class KnownConstraints {
   learn(record: readonly StoredConstraint[]): void {
     const entries = record.filter(entry => entry.rejectsOtherWriters && entry.recorded !== undefined)
     const signature = JSON.stringify(entries.map(({ type, index, label }) => [type, index, label]))
-    if (signature === this.signature) return
-    this.signature = signature
+    if (signature === this.#signature) return
+    this.#signature = signature
     this.#byType = Map.groupBy(entries, ({ type }) => type)
     this.#byActor = new WeakMap()
     this.#ports.onChange()
@@ -48,10 +48,10 @@ export class KnownConstraints {
   }
 
   #confirmer(): (caller: Caller) => Promise<void> {
-    const { signature } = this
+    const signature = this.#signature
     return async caller => {
       await this.#ports.reload(caller)
-      if (this.signature !== signature)
+      if (this.#signature !== signature)
         throw new ConstraintsChanged('the unique constraints have changed; no changes were applied')
     }
   }
