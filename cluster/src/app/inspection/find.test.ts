@@ -2,6 +2,7 @@ import { afterEach, expect, test, vi } from 'vitest'
 import type { IndexMatches, IndexQuery } from '../../node/routes/actor-messages.ts'
 import { keyIn, play, playGroups } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
+import { define } from '../queries/loose-types.fixture.ts'
 import { ChangeFeed } from '../replica/change-feed.ts'
 import { findActors } from './find.ts'
 import { searchValues } from './search-values.ts'
@@ -69,6 +70,32 @@ test('[DA12] pages continue across the types of a value, and across groups', () 
       expect(keysOf(await find(app, 'code', '[42]'))).toEqual([a, b, c].sort())
     },
   ))
+
+test('[DA12] null finds the null and absent fields of a field index', () => {
+  const Issue = define({
+    state: () => ({ team: 'red', owner: undefined }),
+    index: { owner: ['owner', 'team'] },
+  })
+  return play([Issue], async ({ apps: [app] }) => {
+    const states = {
+      absent: {},
+      ann: { owner: 'ann' },
+      empty: { owner: null, team: null },
+      text: { owner: 'null' },
+    }
+    for (const [key, state] of Object.entries(states)) await app.get(Issue, key).create(state)
+    const search = async (value: string) => {
+      const query = { type: 'issues', index: 'owner', value }
+      const { calls, listPorts, registry } = app.wiring
+      return keysOf(
+        await calls.unrecorded(caller => findActors(listPorts, registry.require(Issue), query, caller)),
+      )
+    }
+    expect(await search('null')).toEqual(['empty', 'absent', 'text'])
+    expect(await search('[null,"red"]')).toEqual(['absent'])
+    expect(await search('"null"')).toEqual(['text'])
+  })
+})
 
 test('[DA12] a value matches leading elements, and large states shorten a page', () =>
   play([User], async ({ apps: [app] }) => {

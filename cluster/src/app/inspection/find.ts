@@ -9,6 +9,7 @@ import {
 import type { Actor } from '../model/actors/definition.ts'
 import type { Caller } from '../model/environment.ts'
 import { type IndexedValue, isCompound } from '../model/indexes/encoding.ts'
+import { checkIndexName } from '../model/indexes/index-values.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
 import { range } from '../model/indexes/range.ts'
 import type { Unreadable } from '../model/reads.ts'
@@ -41,7 +42,8 @@ export async function findActors(
   { index, value: text, after, reverse = false, limit = pageLimits.default }: IndexQuery,
   caller: Caller,
 ): Promise<IndexMatches> {
-  const values = searchValues(text)
+  checkIndexName(actor, index)
+  const values = searchValues(text, declaredIndex(actor, index).fields !== undefined)
   const dueAt = Math.min(caller.dueAt, ports.store.environment.nowMs() + maxWaitMs)
   // One more entry shows whether another page follows.
   const request = { limit: limit + 1, bound: undefined, caller: { ...caller, dueAt } }

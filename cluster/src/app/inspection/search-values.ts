@@ -5,9 +5,10 @@ import { type IndexedValue, invalidValue } from '../model/indexes/encoding.ts'
 import { parseDate, untag } from '../model/values/tags.ts'
 
 /** In the order of an index (OQ2). Throws a `TypeError` for invalid JSON. */
-export function searchValues(text: string): IndexedValue[] {
-  if (/^["[{]/.test(text)) return [exactValue(text)]
+export function searchValues(text: string, allowsNull = false): IndexedValue[] {
+  if (/^["[{]/.test(text)) return [exactValue(text, allowsNull)]
   const values: IndexedValue[] = []
+  if (text === 'null' && allowsNull) values.push(null)
   if (text === 'true' || text === 'false') values.push(text === 'true')
   const date = parseDate(text)
   if (date !== null) values.push(date)
@@ -18,7 +19,7 @@ export function searchValues(text: string): IndexedValue[] {
   return [...values, text]
 }
 
-function exactValue(text: string): IndexedValue {
+function exactValue(text: string, allowsNull: boolean): IndexedValue {
   let json: unknown
   try {
     json = JSON.parse(text)
@@ -30,7 +31,7 @@ function exactValue(text: string): IndexedValue {
   const rounded = changedInteger(text)
   if (rounded !== undefined) throw usageError(`${rounded} would be rounded: write {"$bigint":"${rounded}"}`)
   const value = untag(json, 'the value')
-  const invalid = invalidValue(value)
+  const invalid = invalidValue(value, allowsNull)
   if (invalid === undefined) return value as IndexedValue
   throw usageError(
     `an index holds strings, numbers, dates, bigints and booleans, but the value is ${invalid}`,
