@@ -125,24 +125,40 @@ export function loadDefaults(
   actor: Actor,
   caller: Caller,
 ): Promise<void> | undefined {
-  return actor.earlierDefaults?.isLoaded === false ? readRecord(store, actor, caller) : undefined
+  const { earlierDefaults } = actor
+  if (earlierDefaults === undefined || earlierDefaults.isLoaded) return undefined
+  return readRecord(store, actor, caller).then(versions => earlierDefaults.load(versions))
 }
 
-/** [FI7] Returns a promise if rows have a newer version than this definition, and the record that was read lacks it. */
+/**
+ * [FI7] Returns a promise if rows have a newer version than this definition. An earlier read does not suffice, because a release
+ * that was rolled back can return with other steps.
+ */
 export function loadNewerVersions(
   store: Pick<Store, 'readRows'>,
   actor: Actor,
   stored: Iterable<number>,
   caller: Caller,
+  mayBeStale = false,
 ): Promise<void> | undefined {
   const { earlierDefaults, definition } = actor
-  for (const version of stored)
-    if (version > (definition.version ?? 1) && earlierDefaults?.latest.every(one => one.version !== version))
-      return readRecord(store, actor, caller)
+  if (earlierDefaults === undefined) return undefined
+  const isKnown = (version: number): boolean =>
+    mayBeStale && earlierDefaults.latest.some(one => one.version === version)
+  for (const version of stored) {
+    if (version <= (definition.version ?? 1) || isKnown(version)) continue
+    return readRecord(store, actor, caller).then(versions => {
+      earlierDefaults.latest = versions
+    })
+  }
   return undefined
 }
 
-async function readRecord(store: Pick<Store, 'readRows'>, actor: Actor, caller: Caller): Promise<void> {
+async function readRecord(
+  store: Pick<Store, 'readRows'>,
+  actor: Actor,
+  caller: Caller,
+): Promise<readonly VersionDefaults[]> {
   const [initialState, versions] = await store.readRows(recordRows(actor.type), caller)
-  actor.earlierDefaults?.load(recordedVersions(initialState?.value ?? null, versions?.value ?? null, actor))
+  return recordedVersions(initialState?.value ?? null, versions?.value ?? null, actor)
 }

@@ -2,6 +2,7 @@ import { seededRandom } from '@synod/runtime/simulation'
 import { afterEach, expect, expectTypeOf, test, vi } from 'vitest'
 import { play } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
+import { start } from '../calls/profiles.fixture.ts'
 import { counter } from '../model/actors/counter.ts'
 import { type Actor, actor, type ValueOf } from '../model/actors/definition.ts'
 import { collection } from '../model/collections/collection.ts'
@@ -360,3 +361,18 @@ test.each([
   if (isMember) await play([Old], ({ apps }) => check(apps[0], apps[1]), [V2])
   else await deploy({ actors: [Old] }, ({ members, connect }) => check(members[0], connect({ actors: [V2] })))
 })
+
+test('[FI7] old code notices that a release has returned with another step', () =>
+  deploy({ actors: [] }, async ({ members }) => {
+    const [old, current]: [Application, Application] = [members[0], members[1]]
+    const release = (migrations?: object) =>
+      define({ ...users, index: { credit: 'credit' }, state: V1.definition.state, migrations })
+    const Old = await start(old, release())
+    const Failed = await start(current, release({ 2: { from: ['phone'], to: [] } }))
+    await current.get(Failed, 'a').create({ credit: 1 })
+    expect(await old.count(Old, 'credit', 2)).toBe(0)
+    await current.get(Failed, 'a').delete()
+    await old.get(Old, 'b').create({ credit: 2 })
+    await current.get(await start(current, release({ 2: step })), 'b').update({ email: 'bob' })
+    await expect(old.count(Old, 'credit', 2)).rejects.toThrow('may change credit')
+  }))

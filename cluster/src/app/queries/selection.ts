@@ -137,13 +137,14 @@ export class Selection {
 
   /** [OQ7] The rows of a version whose entries cannot be trusted are reported together, without a key. */
   get unknown(): Unreadable[] {
+    const ofVersions = this.versionErrors.map(error => unreadable({ row: '', kept: undefined }, error))
+    return [...this.#unknown.values(), ...ofVersions]
+  }
+
+  /** [FI7] */
+  get versionErrors(): Error[] {
     const { actor, index } = this.#query
-    const unknown = [...this.#unknown.values()]
-    for (const version of this.versions) {
-      const error = versionError(actor, index as string, version)
-      if (error !== undefined) unknown.push(unreadable({ row: '', kept: undefined }, error))
-    }
-    return unknown
+    return [...this.versions].flatMap(version => versionError(actor, index as string, version) ?? [])
   }
 
   /** Whether rows beyond the covered positions cannot affect the result. */

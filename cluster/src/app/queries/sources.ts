@@ -38,10 +38,10 @@ export interface Selected {
 
 export async function select(ports: ListPorts, request: Request): Promise<Selected> {
   const selected = await selectInGroups(ports, request)
-  for (const { versions } of selected.selections) {
-    const loading = loadNewerVersions(ports.store, request.query.actor, versions, request.caller)
-    if (loading !== undefined) await loading
-  }
+  const { query, caller, bound } = request
+  const versions = selected.selections.flatMap(selection => [...selection.versions])
+  const loading = loadNewerVersions(ports.store, query.actor, versions, caller, bound !== undefined)
+  if (loading !== undefined) await loading
   return selected
 }
 

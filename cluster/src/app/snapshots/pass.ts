@@ -57,6 +57,7 @@ const rowOverheadBytes = 100
 /** Also for a page without rows, so that a loop over empty ranges reaches the limit. */
 const pageOverheadBytes = 400
 const readTimeoutMs = 5_000
+const untrustedVersionRetryMs = 2_000
 
 export class Pass implements Reader {
   readonly incomplete = new Set<Listing<object>>()
@@ -253,6 +254,9 @@ export class Pass implements Reader {
     const dueAt = store.environment.nowMs() + readTimeoutMs
     const loading = loadNewerVersions(store, query.actor, selection.versions, { dueAt })
     if (loading !== undefined) await loading
+    // [FI7] The cause ends with a change of the record, or of a row that the pass has not read.
+    if (selection.versionErrors.length > 0)
+      this.expiresAtMs = Math.min(this.expiresAtMs, Date.now() + untrustedVersionRetryMs)
     return selection
   }
 

@@ -39,7 +39,7 @@ export type VersionDefaults = {
 export class EarlierDefaults {
   /** In the order of their last starts. */
   #versions: readonly VersionDefaults[] | undefined
-  /** [FI7] The result of the latest read, which can include the versions of newer code. */
+  /** [FI7] The record as a query last read it, after it had seen rows of newer code. */
   latest: readonly VersionDefaults[] = []
 
   /** With `isNeeded` false, the type has no earlier version, so nothing waits for its record. */
@@ -54,7 +54,6 @@ export class EarlierDefaults {
   /** Only the first call counts, because a migration must have one result for the life of an index entry. */
   load(versions: readonly VersionDefaults[]): void {
     this.#versions ??= versions
-    this.latest = versions
   }
 
   /** The caller must copy the values. */
