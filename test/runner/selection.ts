@@ -74,6 +74,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/live/sign-in.test.ts',
   'cluster/src/app/live/view.test.ts',
   'cluster/src/app/migration/random.test.ts',
+  'cluster/src/app/migration/series-search.test.ts',
   'cluster/src/app/queries/count-offset.test.ts',
   'cluster/src/app/queries/linearizable.test.ts',
   'cluster/src/app/queries/page-snapshot.test.ts',
