@@ -81,7 +81,9 @@ async function verifyQuery(model: Model, reader: Running, name: string, value: u
   const inTransaction = model.random.chance(0.3)
   const finding = inTransaction
     ? app.transaction(async tx => ({ listed: plain(await tx.find(type, name, match)), unreadable: [] }))
-    : app.find(type, name, match, { allowIncomplete: true }).then(page => ({ listed: plain(page), unreadable: page.unreadable }))
+    : app
+        .find(type, name, match, { allowIncomplete: true })
+        .then(page => ({ listed: plain(page), unreadable: page.unreadable }))
   const found = await finding.catch(error => {
     if (error instanceof IncompleteResult) return { listed: [], unreadable: error.unreadable }
     throw error

@@ -1,0 +1,72 @@
+/** A process of an issue tracker, with the library of any release. It runs the commands that its parent sends. */
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import { createRequire } from 'node:module'
+import type { Application } from '../../cluster/src/app/application/application.ts'
+import type * as current from '../../cluster/src/app/index.ts'
+import type { LooseActor, LooseState } from '../../cluster/src/app/queries/loose-types.fixture.ts'
+import { issueOf, type Schema } from './tracker-schema.ts'
+
+export interface TrackerStart {
+  /** The path of the library's entry point. */
+  readonly library: string
+  readonly schema: Schema
+  readonly data: string
+  /** It is added to the default in seconds, so that this differs between two quick starts. */
+  readonly startNumber?: number
+  readonly cluster: {
+    readonly name: string
+    readonly members: Record<string, string>
+    readonly secret: string
+  }
+}
+
+export type TrackerCommand =
+  | { readonly type: 'create' | 'update'; readonly key: string; readonly fields: LooseState }
+  | { readonly type: 'find'; readonly index: string; readonly value: unknown }
+  | { readonly type: 'storedIds'; readonly names: readonly string[] }
+  | { readonly type: 'fillLog' }
+
+const {
+  library: path,
+  schema,
+  data,
+  startNumber,
+  cluster,
+}: TrackerStart = JSON.parse(process.argv[2] as string)
+const library: typeof current = createRequire(import.meta.url)(path)
+const Issue: LooseActor = issueOf(library, schema, startNumber)
+const Padding = library.actor({ type: 'padding', state: () => ({ text: '' }) })
+const server = createServer()
+await once(server.listen(Number(cluster.members[cluster.name]?.split(':')[1]), '127.0.0.1'), 'listening')
+const app = await library.join({
+  actors: [Issue, Padding],
+  data,
+  deadlineMs: 60_000,
+  ...cluster,
+  server,
+})
+
+/** Writes enough to start a checkpoint (RP20). */
+async function fillLog(): Promise<void> {
+  const padding = app.get(Padding, 'only')
+  await padding.create({})
+  for (let count = 0; count < 24; count++) await padding.update({ text: String(count).padEnd(800_000) })
+  await padding.delete()
+}
+
+async function run(command: TrackerCommand): Promise<unknown> {
+  if (command.type === 'fillLog') return fillLog()
+  if (command.type === 'find')
+    return (await app.find(Issue, command.index, command.value as never)).map(({ key }) => key)
+  if (command.type === 'storedIds') {
+    // A replica gives an index a new ID whenever it builds it.
+    const feed = (app as unknown as Application).wiring.groups.all[0]?.feed
+    return command.names.map(name => Object(feed?.storedIndex(name)?.identity).id)
+  }
+  return app.get(Issue, command.key)[command.type](command.fields)
+}
+
+process.on('message', async (command: TrackerCommand) => process.send?.({ result: await run(command) }))
+process.on('disconnect', () => process.exit())
+process.send?.({ result: 'ready' })
