@@ -71,7 +71,9 @@ async function* valuesIn(
     const [unreadable] = page.listing.unreadable
     if (unreadable !== undefined)
       throw new UncheckedActor(
-        `${whole.actor.type} ${unreadable.key} cannot be checked: ${unreadable.reason}`,
+        unreadable.key === ''
+          ? unreadable.reason
+          : `${whole.actor.type} ${unreadable.key} cannot be checked: ${unreadable.reason}`,
       )
     for (const { position, result } of page.items) yield position.slice(0, -result.key.length)
     const last = page.items.at(-1)
