@@ -5,7 +5,7 @@ const seeds = Number(process.env.SYNOD_SERIES_SEEDS || 40)
 const firstSeed = seeds * Number(process.env.SYNOD_TEST_SEED || 1)
 
 test.each([undefined, 3])(
-  '[FI7, MS1, MG2, UQ2] many series of releases agree with their model, with replicas: %s',
+  '[FI7, MT1, MG2, UQ2] many series of releases agree with their model, with replicas: %s',
   { timeout: 900_000 },
   async replicas => {
     const events = new Set<string>()

@@ -209,8 +209,10 @@ class Series implements Model {
       this.rows.set(key, row)
     } else if (error.name === 'UniqueViolation') {
       const others = [...this.rows].flatMap(([other, one]) => (other === key ? [] : [one]))
+      // A writer checks a recorded constraint on the states that its own steps produce.
       const collides = (one: Release, index: Index) =>
-        index.isUnique && others.some(other => this.#hasDuplicate(one, index, [row, other]))
+        index.isUnique &&
+        [one, release].some(code => others.some(other => this.#hasDuplicate(code, index, [row, other])))
       const isDuplicate = this.#allReleases.some(one =>
         Object.values(one.indexes).some(index => collides(one, index)),
       )
