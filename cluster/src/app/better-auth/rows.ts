@@ -1,7 +1,9 @@
 /** The actor that stores one row of a Better Auth model, and the actor that issues serial IDs. */
-import { createHash } from 'node:crypto'
 import { type Actor, actor, type Context, type IndexElement } from '../model/actors/definition.ts'
+import { adapterIndexId } from '../model/compat/adapter-indexes.ts'
+import { hashIfLong, hashSuffix } from '../model/indexes/field-values.ts'
 import { unique } from '../model/indexes/markers.ts'
+import { isTagKey } from '../model/values/tags.ts'
 import { isDate } from '../model/values/value.ts'
 
 /** By column name. Better Auth passes arrays and JSON as strings. */
@@ -30,8 +32,6 @@ export type RowActor = Actor<RowMethods, Row, Record<string, (row: object) => re
 
 /** [BA8] Better Auth reads expired rows, to report that a code has expired. */
 const keepExpiredMs = 3_600_000
-/** The length of a SHA-256 digest in hex. Shorter strings are indexed as they are, so they cannot equal a digest. */
-const digestLength = 64
 
 /** Equal layouts share a definition, so that the adapter uses the one that the application has registered. */
 const definitions = new Map<string, RowActor>()
@@ -44,9 +44,11 @@ export function rowActor(layout: RowLayout): RowActor {
 }
 
 function define({ type, indexes, expiryColumn }: RowLayout): RowActor {
-  const functions = indexes.map(({ name, columns, isUnique }) => {
-    const valueIn = (row: Row): IndexElement[] | undefined => indexValue(columns.map(column => row[column]))
-    return [name, isUnique ? unique(valueIn) : valueIn] as const
+  const declarations = indexes.map(({ name, columns, isUnique }) => {
+    const declaration = isFieldList(columns)
+      ? columns.map(column => `${column}.${hashSuffix}`)
+      : (row: Row): IndexElement[] | undefined => indexValue(columns.map(column => row[column]))
+    return [name, isUnique ? unique(declaration as never) : declaration] as const
   })
   return actor({
     type,
@@ -55,14 +57,13 @@ function define({ type, indexes, expiryColumn }: RowLayout): RowActor {
     alwaysStore: true,
     explicitRanges: true,
     completeResults: true,
-    index: Object.fromEntries(functions),
-    // A bundler must not change the identity of an index. Change this ID together with `indexValue`.
+    index: Object.fromEntries(declarations) as never,
+    // A bundler must not change the identity of a function.
     indexIds: Object.fromEntries(
-      indexes.map(({ name, columns }) => [
-        name,
-        `better-auth-1 ${createHash('sha256').update(columns.join('+')).digest('hex')}`,
-      ]),
-    ),
+      indexes
+        .filter(({ columns }) => !isFieldList(columns))
+        .map(({ name, columns }) => [name, adapterIndexId(columns.map(column => [column, hashSuffix]))]),
+    ) as never,
     timers: {
       expire(_row, { deleteActor }) {
         // The timer may have been set before expiry was turned off.
@@ -82,19 +83,20 @@ function define({ type, indexes, expiryColumn }: RowLayout): RowActor {
   }) as unknown as RowActor
 }
 
+/** A list of fields would take a dot in a column's name for a path, and rejects the other names. */
+function isFieldList(columns: readonly string[]): boolean {
+  return columns.every(column => /^[^.,]+$/.test(column) && !isTagKey(column))
+}
+
 /** A timer accepts only the dates from 1970 to the latest that a `Date` can hold. */
 function deletionTime(expiresAt: Date): number {
   return Math.min(Math.max(expiresAt.getTime() + keepExpiredMs, 0), 8.64e15)
 }
 
-/** [BA1] Undefined if a value is null. It calls no helper of Synod, because each process analyzes the helpers of every index. */
+/** [BA1] The value under which an index has these values of its columns. Undefined if one is null. */
 export function indexValue(values: readonly unknown[]): IndexElement[] | undefined {
   if (values.some(value => value === undefined || value === null)) return undefined
-  return (values as readonly IndexElement[]).map(value =>
-    typeof value === 'string' && value.length >= digestLength
-      ? createHash('sha256').update(value, 'utf16le').digest('hex')
-      : value,
-  )
+  return (values as readonly IndexElement[]).map(hashIfLong)
 }
 
 /** Serial IDs are padded, so that keys have their order. */

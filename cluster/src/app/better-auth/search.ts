@@ -51,7 +51,7 @@ export async function* search(ports: SearchPorts, table: Table, where: Condition
 function sourcesFor({ actor, indexes }: Table, where: Conditions): Source[] {
   const required = where.filter(({ connector, mode }) => connector !== 'OR' && mode !== 'insensitive')
   const valuesOf = (column: string): readonly unknown[] | undefined => {
-    // Indexes omit null, so only a scan finds it.
+    // A member of 0.6.0 has no entries for null (BA10), so only a scan finds it.
     const found = required.find(
       ({ field, operator = 'eq', value }) => field === column && value !== null && /^(eq|in)$/.test(operator),
     )
@@ -77,7 +77,7 @@ function sourcesFor({ actor, indexes }: Table, where: Conditions): Source[] {
     return values.flatMap(value => (value === undefined ? [] : [find(name, value)]))
   }
   for (const { field, operator = 'eq', value } of required) {
-    // Long strings are indexed by their digests, which have another order.
+    // Long strings are indexed by their hashes, which have another order.
     const [bound] = (typeof value !== 'string' && tryIndexValue([value])) || []
     if (bound !== undefined && /^[lg]te?$/.test(operator) && indexes.some(({ name }) => name === field))
       return [find(field, range({ [operator as 'lt']: bound }))]

@@ -78,7 +78,7 @@ function indexesOf(model: Model, undeclared: readonly string[] | undefined): Ind
   const byName = new Map<string, Index>()
   for (const { fields, unique = false } of wanted) {
     const columns = fields.map(field => columnOf(model, field))
-    // A constraint is recorded by its name. One that a renamed column left behind would reject every write.
+    // A constraint is recorded by its name, so a renamed column replaces it instead of leaving one behind.
     const name = fields.join('+')
     byName.set(name, { name, columns, isUnique: unique || byName.get(name)?.isUnique === true })
   }

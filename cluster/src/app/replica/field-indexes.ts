@@ -79,7 +79,8 @@ export function haveSameEntries(
   other: readonly number[],
   count: (counter: string) => number,
 ): boolean {
-  return own.every((hash, at) => hash === other[at] || count(String(at)) === 0)
+  // [BA10] A function of 0.6.0 sends no defaults, and treats an absent field as null.
+  return own.every((hash, at) => hash === (other[at] ?? 0) || count(String(at)) === 0)
 }
 
 export function shapeOf(

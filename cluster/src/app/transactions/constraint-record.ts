@@ -16,6 +16,7 @@ import { keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
 import { MissingConstraint, missingConstraints, type StoredConstraint } from '../model/indexes/constraints.ts'
 import { uniqueIndexesOf } from '../model/indexes/markers.ts'
+import { recordedFields } from '../model/indexes/recorded-indexes.ts'
 import { decodeRecord } from '../model/values/tags.ts'
 import { listQuery } from '../queries/query.ts'
 import type { ListPorts } from '../queries/sources.ts'
@@ -194,7 +195,10 @@ export class ConstraintRecord {
   async #withDeclared(before: Entries, actor: Actor, ranges: RangeReader, caller: Caller): Promise<Entries> {
     const entries = uniqueIndexesOf(actor).reduce((all, index) => {
       const entry = entryIn(all, actor, index)
-      if (!this.#hasWatches() || !isRecorded(entry, actor) || isWatched(entry, actor)) return all
+      if (!isRecorded(entry, actor)) return all
+      // [BA10] A function of 0.6.0 can have the identity of a list of fields.
+      const lacksFields = entry.label === undefined && recordedFields(actor, index) !== undefined
+      if (!lacksFields && (!this.#hasWatches() || isWatched(entry, actor))) return all
       return withEntry(all, actor, index, entry, entry.watch?.period ?? this.newPeriod())
     }, before)
     const changed = uniqueIndexesOf(actor).filter(index => !isRecorded(entryIn(entries, actor, index), actor))

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto'
 import type { Actor } from '../actors/definition.ts'
 import { initialStateOf } from '../actors/initial-state.ts'
 import { collectionsOf } from '../collections/fields.ts'
+import { adapterIndexId } from '../compat/adapter-indexes.ts'
 import { fieldIndexOf } from '../indexes/field-index.ts'
 import { declaredIndex, takesKey } from '../indexes/markers.ts'
 import { tag } from '../values/tags.ts'
@@ -66,8 +67,10 @@ function identifyFields(actor: Actor, name: string): IdentifiedIndex | undefined
   const computed = index.isComputed ? ` ${version} ${initialStateRevision}` : ''
   const versions = `fields${computed}${declaredIndex(actor, name).isMultiEntry ? ' each' : ''}`
   const source = index.fields.join(', ')
-  const identity = { versions, declared: undefined, normalForm: undefined, source }
-  return { identity, key: digest(`${versions} ${source}`), obstacle: undefined }
+  // [BA10] These lists replace functions with the same entries, so members of both releases can serve each other.
+  const declared = versions === 'fields' ? adapterIndexId(index.paths) : undefined
+  const identity = { versions: declared ? '1 1 1' : versions, declared, normalForm: undefined, source }
+  return { identity, key: digest(`${identity.versions} ${declared ?? source}`), obstacle: undefined }
 }
 
 function identify(actor: Actor, name: string): IdentifiedIndex & { readonly analyzed: AnalyzedFunction } {

@@ -1,4 +1,5 @@
 /** [FI1 to FI3] Reads the values of a field index from a state or a stored row. It runs no code of the application. */
+import { createHash } from 'node:crypto'
 import type { Row } from '../actors/row.ts'
 import { isTaggedRow } from '../actors/row-encoding.ts'
 import { headIn } from '../collections/format.ts'
@@ -11,6 +12,16 @@ export type FieldPath = readonly [string, ...string[]]
 /** Stands for a default that differs between evaluations of the initial state, such as `new Date()`. */
 export const varyingDefault: unique symbol = Symbol('varying default')
 
+/** [BA1] As the last name of a path, it replaces a long string with its hash, so that a field of any length can be indexed. */
+export const hashSuffix = '$hash'
+/** The length of a SHA-256 hash in hex. Shorter strings are indexed as they are, so they cannot equal a hash. */
+const hashLength = 64
+
+export function hashIfLong<Value>(value: Value): Value | string {
+  if (typeof value !== 'string' || value.length < hashLength) return value
+  return createHash('sha256').update(value, 'utf16le').digest('hex')
+}
+
 export function pathOf(field: string): FieldPath {
   return field.split('.') as unknown as FieldPath
 }
@@ -20,6 +31,7 @@ export function valueAt(value: unknown, path: FieldPath, depth = 0): unknown {
   if (value === undefined || value === null) return null
   const name = path[depth]
   if (name === undefined) return value
+  if (name === hashSuffix && depth > 0) return hashIfLong(value)
   if (typeof value !== 'object' || Array.isArray(value) || isDate(value))
     throw new TypeError(`${path.slice(0, depth).join('.')} is not an object, so it has no field ${name}`)
   return valueAt(Object.hasOwn(value, name) ? Reflect.get(value, name) : null, path, depth + 1)

@@ -1,0 +1,103 @@
+/** The adapter across releases of Better Auth, and beside the adapter of 0.6.0. */
+import { createHash } from 'node:crypto'
+import { type BetterAuthOptions, betterAuth } from 'better-auth'
+import { afterEach, describe, expect, test, vi } from 'vitest'
+import { deploy } from '../queries/deployments.fixture.ts'
+import { define, keysOf, type LooseState } from '../queries/loose-types.fixture.ts'
+import { ScanLog } from '../replica/scan-reports.ts'
+import { type Application, UniqueViolation, unique } from '../strict.ts'
+import { authActors, synodAdapter } from './index.ts'
+
+afterEach(() => vi.restoreAllMocks())
+
+function withUserFields(additionalFields: object) {
+  return {
+    baseURL: 'http://127.0.0.1',
+    logger: { disabled: true },
+    emailAndPassword: { enabled: true, password: { hash: async (text: string) => text } },
+    user: { additionalFields },
+  } as BetterAuthOptions
+}
+
+const handle = { type: 'string', unique: true, required: false }
+const first = withUserFields({ handle })
+const long = 'x'.repeat(2_000)
+const addUser = (app: Application, options: BetterAuthOptions, data: LooseState) =>
+  synodAdapter(app)(options).create({ model: 'user', data, forceAllowId: true })
+
+function signUp(app: Application, options: BetterAuthOptions, name: string) {
+  const body = { name, email: `${name}@example.com`, password: 'a long password' }
+  return betterAuth({ ...options, database: synodAdapter(app) }).api.signUpEmail({ body })
+}
+
+/** The table of users as the adapter of 0.6.0 defines it. */
+const sha256 = (text: string, encoding: 'utf8' | 'utf16le') =>
+  createHash('sha256').update(text, encoding).digest('hex')
+const released = (column: string) =>
+  unique((row: LooseState) => {
+    const value = row[column] as string | null | undefined
+    if (value === null || value === undefined) return undefined
+    return [value.length < 64 ? value : sha256(value, 'utf16le')]
+  })
+const ReleasedUser = define({
+  type: 'auth.user',
+  state: () => ({}),
+  on: { create: (state: object, row: object) => void Object.assign(state, row) },
+  index: { email: released('email'), handle: released('handle') },
+  indexIds: Object.fromEntries(
+    ['email', 'handle'].map(name => [name, `better-auth-1 ${sha256(name, 'utf8')}`]),
+  ),
+})
+
+describe.each([6, 7])('at cluster version %i', version => {
+  const level = () => version
+
+  test.each([
+    ['removes a unique field', {}],
+    ['removes unique', { handle: { ...handle, unique: false } }],
+    ['renames a unique field', { nick: handle }],
+    ['renames its column', { handle: { ...handle, fieldName: 'nick' } }],
+  ])('[BA1, BA10] sign-ups continue after an upgrade and a release that %s', (_, fields) => {
+    const next = withUserFields(fields)
+    return deploy({ actors: authActors(next), level }, async ({ members: [member], connect }) => {
+      await connect({ actors: [ReleasedUser], level })
+        .get(ReleasedUser, 'a')
+        .create({ id: 'a', email: 'a', handle: 'a' })
+      const upgraded = connect({ actors: authActors(first), level })
+      await signUp(upgraded, first, 'ann')
+      expect(await member.constraints.list()).toContainEqual(
+        expect.objectContaining({ index: 'handle', state: 'enforced' }),
+      )
+      await signUp(member, next, 'bob')
+      await signUp(member, next, 'cy')
+      await signUp(upgraded, first, 'dee')
+      await expect(addUser(member, next, { email: 'ann@example.com' })).rejects.toThrow(UniqueViolation)
+      await expect(addUser(upgraded, first, { email: 'b', handle: 'a' })).rejects.toThrow(UniqueViolation)
+    })
+  })
+
+  test('[BA10] a member serves the adapter of 0.6.0 from its own indexes', () => {
+    const scans = vi.spyOn(ScanLog.prototype, 'report')
+    return deploy({ actors: authActors(first), level }, async ({ members: [current], connect }) => {
+      const old: Application = connect({ actors: [ReleasedUser], level })
+      await old.get(ReleasedUser, 'a').create({ id: 'a', email: long, handle: null })
+      await addUser(current, first, { id: 'b', email: 'bob' })
+      await expect(addUser(current, first, { email: long })).rejects.toThrow(UniqueViolation)
+      await expect(old.get(ReleasedUser, 'c').create({ email: 'bob' })).rejects.toThrow(UniqueViolation)
+      expect(keysOf(await old.find(ReleasedUser, 'email', ['bob']))).toEqual(['b'])
+      // One row lacks this field.
+      expect(await old.find(ReleasedUser, 'handle', ['bob'])).toHaveLength(0)
+      const where = [{ field: 'email', value: long }]
+      expect(await synodAdapter(current)(first).findOne({ model: 'user', where })).toMatchObject({ id: 'a' })
+      expect(scans).not.toHaveBeenCalled()
+    })
+  })
+})
+
+test('[BA1] a column may have a name that a list of fields cannot', () => {
+  const options = withUserFields({ handle: { ...handle, fieldName: 'profile.handle' } })
+  return deploy({ actors: authActors(options) }, async ({ members: [app] }) => {
+    await addUser(app, options, { email: 'a', handle: long })
+    await expect(addUser(app, options, { email: 'b', handle: long })).rejects.toThrow(UniqueViolation)
+  })
+})
