@@ -2,6 +2,7 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { play } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
+import { unique } from '../model/indexes/markers.ts'
 import { range } from '../model/indexes/range.ts'
 import { IndexDefinitions } from '../replica/index-definitions.ts'
 import { ScanLog } from '../replica/scan-reports.ts'
@@ -114,4 +115,25 @@ test.each<[string, LooseActor, built: string[], LooseState]>([
     else await expect(byPrice).rejects.toThrow('may change price')
   }
   return play([Base], ({ apps }) => program(apps[0], apps[1]), [New])
+})
+
+const Constrained = withIndex({ name: unique('name') })
+
+test.each<[string, LooseActor, LooseActor, built: string[], dropped: boolean, LooseState]>([
+  ['add', withIndex({ name: 'name' }), Constrained, [], false, { name: 'a' }],
+  ['rename', Constrained, withIndex({ byName: unique('name') }), [], true, { name: 'a' }],
+  ['change', Constrained, withIndex({ phone: unique('phone') }), ['phone'], false, { name: 'c', phone: 'a' }],
+  ['remove', Constrained, withIndex({ name: 'name' }), [], false, { name: 'a' }],
+])('[UQ9] %s a constraint: old and new code write, and obey it', (_, Old, New, built, dropped, duplicate) => {
+  expect(builtIndexes(Old, New)).toEqual(built)
+  return deploy({ actors: [New] }, async ({ members: [member], connect }) => {
+    const old: Application = connect({ actors: [Old] })
+    await old.get(Old, 'a').create({ name: 'a', phone: 'a' })
+    await member.get(New, 'b').create({ name: 'b', phone: 'b' })
+    expect((await member.migrate()).problems).toEqual([])
+    if (dropped) await member.constraints.drop(New, 'name')
+    await expect(old.get(Old, 'c').create(duplicate)).rejects.toMatchObject({ name: 'UniqueViolation' })
+    await expect(member.get(New, 'c').create(duplicate)).rejects.toMatchObject({ name: 'UniqueViolation' })
+    await expectFullUse(old, Old)
+  })
 })
