@@ -136,10 +136,10 @@ export async function expectNextDeployment({ app }: Forum): Promise<void> {
     .toContainEqual(expect.stringMatching(/\bbadges\b.*\bstars\b.*version: 3/))
   await expect
     .poll(async () => JSON.stringify(await app.call(0, '/check-skins')), {
-      message: 'it needs `added` in the record of version 2',
+      message: '0.6.0 needs `added` in the record of version 2, and later releases need only the rows',
       interval,
     })
-    .toMatch(/version 2\b.*\btheme\b/)
+    .toMatch(/version 2\b.*\btheme\b|returns undefined for skin/)
 }
 
 async function expectPostsStayOrdered(app: Offices): Promise<void> {

@@ -22,7 +22,7 @@ export function warnOfConstraints(entries: readonly StoredConstraint[], actor: A
     if (uniqueIndexesOf(actor).includes(index) || equivalentIndex(actor, recorded) !== undefined) continue
     warn(
       'SYNOD_CONSTRAINT_UNDECLARED',
-      `${type} no longer declares the unique index ${index} (${recorded.fields.join(', ')}), but its constraint still applies. ` +
+      `${type} no longer declares the unique index ${index}, but its constraint still applies. ` +
         `To allow duplicates: synod app drop-constraint ${type} ${index}`,
     )
   }

@@ -106,6 +106,8 @@ export function withDefinition(
     value === undefined ? [name] : [],
   )
   const entry = {
+    // It keeps what only 0.6.0 records, for a rollback.
+    ...known,
     version,
     fields,
     excluded,
@@ -113,7 +115,7 @@ export function withDefinition(
     clockFields,
     unmigrated,
     retired,
-    ...(optional.length > 0 && { optional }),
+    ...((optional.length > 0 || known?.optional) && { optional }),
     ...recordOfMigrations(actor, known),
   }
   return [...versions.filter(other => other !== known), entry]

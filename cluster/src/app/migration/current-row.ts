@@ -5,7 +5,16 @@ import { checkValueSizes } from '../../client/size-limits.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { migratedRow } from '../model/actors/draft.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
-import { isPresent, migratedState, NewerState, type Row, rowOf, storableState } from '../model/actors/row.ts'
+import {
+  isPresent,
+  isRow,
+  migratedState,
+  missingIn,
+  NewerState,
+  type Row,
+  rowOf,
+  storableState,
+} from '../model/actors/row.ts'
 import { decodeRow, encodeRow, stateVersionOf } from '../model/actors/row-encoding.ts'
 import { checked } from '../model/actors/schema.ts'
 import { CollectionWrites } from '../model/collections/writes.ts'
@@ -32,6 +41,11 @@ export function currentRow(actor: Actor, key: string, found: ScannedRow, unique:
     : migratedRow(actor, found.key, storedRow, collections)
   // If `migrate` changes its argument in place, nothing has checked the result yet.
   const row = { ...migrated, state: storableState(actor, migrated.state as object) }
+  const missing = isRow(row) ? missingIn(actor, row.state as object) : undefined
+  if (missing !== undefined)
+    throw usageError(
+      `migrate of ${actor.type} returns undefined for ${missing}: the stored state may lack a field that it reads, so give that parameter a default`,
+    )
   if (!isPresent(actor, row)) throw usageError(`migrate of ${actor.type} must return an object`)
   const value = encodeRow(row) as unknown as Json
   const puts: Operation[] = [
