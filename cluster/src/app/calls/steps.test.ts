@@ -175,3 +175,20 @@ test('[MT4, MT5] a row that needs a deleted step is unreadable, also to an index
     const found = await app.find(await current({}), 'cents', 200)
     expect([keysOf(found), found.unreadable]).toEqual([['a'], []])
   }))
+
+test('[MT5] a client that has the step takes an actor that the members cannot read', () => {
+  const current = (more: object) => release({ cents: 0 }, { version: 2, index: { cents: 'cents' }, ...more })
+  const unrelated = { from: ['cents'], to: ['cents'], run: (fields: LooseState) => fields }
+  const Client = current({ version: 3, migrations: { 2: toCents, 3: unrelated } })
+  return deploy({ actors: [] }, async ({ members, connect }) => {
+    const [first] = members
+    const Old = await start(first, release({ credit: 0 }))
+    for (const credit of [1, 2]) await first.get(Old, `k${credit}`).create({ credit })
+    await start(first, Client)
+    for (const member of members) await start(member, current({ version: 3, migrations: { 3: unrelated } }))
+    const client = connect({ actors: [Client] })
+    const take = (cents: number) =>
+      client.transaction(async tx => (await tx.take(Client, 'cents', cents))?.key)
+    expect([await take(200), await take(300)]).toEqual(['k2', undefined])
+  })
+})

@@ -201,10 +201,17 @@ export class Taking {
       remoteClient.round(group, question, { ...caller, isGood }),
     )
     if (told.status === 'chosen') return told
-    search.unknown.set(group, told.status === 'none' ? told.unknown : undefined)
-    if (told.status === 'none') return void addVersions(search, told.shape)
+    const unknown = told.status === 'none' ? told.unknown : undefined
+    // The member may lack a migration step. Any of the rows that it cannot read may then match.
+    const readsMore = unknown !== undefined && positionsIn(actor, index, unknown) !== null
+    search.unknown.set(group, unknown)
+    if (told.status === 'none' && !readsMore) return void addVersions(search, told.shape)
     // No member has this index, so this process looks at all actors of the type.
-    const scan = remoteClient.scans.report(actor, index, told.mismatch)
+    const scan = remoteClient.scans.report(
+      actor,
+      index,
+      told.status === 'none' ? 'values_differ' : told.mismatch,
+    )
     const all = { of: actor.type, index: undefined, after: undefined, limit: rowsOnPage, scan }
     for await (const page of pagesIn(remoteClient, new Map([[group, point]]), all, caller)) {
       for (const { kept } of page)
