@@ -59,7 +59,7 @@ export function firstRelease(random: Random): Release {
 
 function randomIndex(random: Random, names: Release['names']): Index {
   const isUnique = random.chance(0.4)
-  if (random.chance(0.15))
+  if (random.chance(0.2))
     return { roles: ['team'], isUnique, method: random.pick(['toString', 'toLowerCase']) }
   const all = Object.keys(names) as Role[]
   // The fields that rows lack are the interesting ones.
@@ -85,6 +85,7 @@ export function nextRelease(random: Random, release: Release): Release {
       deletedUpTo: steps.find(step => step.version > deletedUpTo)?.version ?? deletedUpTo,
     }),
     index: () => ({ indexes: { ...indexes, [name]: randomIndex(random, names) } }),
+    constraint: () => ({ indexes: { ...indexes, a: { ...randomIndex(random, names), isUnique: true } } }),
     secondName: () => ({ indexes: { ...indexes, ...(index && { d: index }) } }),
     renamedIndex: () => ({ indexes: { ...others, ...(index && { [random.pick(['c', 'e'])]: index }) } }),
     removedIndex: () => ({ indexes: others }),
@@ -92,7 +93,7 @@ export function nextRelease(random: Random, release: Release): Release {
       indexes: { ...others, ...(index && { [name]: { ...index, isUnique: !index.isUnique } }) },
     }),
   }
-  const change = random.pick([...Object.keys(changes), 'step', 'step', 'index', 'index', 'default'])
+  const change = random.pick([...Object.keys(changes), 'step', 'step', 'index', 'constraint', 'default'])
   return { ...release, ...changes[change]?.(), change }
 }
 

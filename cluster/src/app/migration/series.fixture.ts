@@ -195,7 +195,7 @@ class Series implements Model {
 
   async #write(writer: Running, key: string, hasPassedCheck = false): Promise<void> {
     const { app, release, type } = writer
-    const fields = { ...randomFields(this.random, release), writes: ++this.#writes }
+    const fields = { ...this.#fieldsFor(release), writes: ++this.#writes }
     const before = this.rows.get(key)
     const row = {
       version: release.version,
@@ -228,6 +228,13 @@ class Series implements Model {
     }
     expect(await this.#stored(key)).toEqual(this.rows.get(key))
     await this.#verifyConstraints(writer)
+  }
+
+  /** Often those of a stored row, so that the write tries to add duplicates. */
+  #fieldsFor(release: Release): State {
+    const readable = [...this.rows.values()].filter(row => isReadable(release, row))
+    if (readable.length === 0 || this.random.chance(0.7)) return randomFields(this.random, release)
+    return stateIn(release, this.random.pick(readable))
   }
 
   async #remove(writer: Running, key: string): Promise<void> {
@@ -274,6 +281,8 @@ class Series implements Model {
       this.#enforcedBy.delete(name)
       await this.#verifyConstraints(running)
     }
+    if (this.#enforcedBy.size === 0) return
+    for (const writer of this.#running) await this.#write(writer, this.random.pick(keys))
   }
 
   async #drop(): Promise<void> {
