@@ -152,6 +152,6 @@ test('[UQ8] [UQ11] a restore keeps a mark, and members report a constraint that 
   expect(await restored.app.constraints.list()).toMatchObject([{ state: 'pending' }])
   await expect.poll(() => warnings.join()).toContain('cannot write users')
   await expect
-    .poll(async () => (await restored.run('status')).out, { timeout: 30_000 })
+    .poll(async () => (await restored.run('status')).out)
     .toMatch(/Members cannot write users.*users email is pending/s)
-}, 60_000)
+})

@@ -30,14 +30,15 @@ export function warnOfConstraints(entries: readonly StoredConstraint[], actor: A
 
 /** By the replicas of this process. Each member reports the marks of its own groups. */
 export function pendingConstraints(groups: Groups): Constraint[] {
-  const [record] = localValues(groups, constraintKeys)
+  const record = localRecord(groups)
+  if (record === undefined) return []
   return constraintsIn(record, localValues(groups, constraintMarkKeys)).filter(
     ({ state }) => state === 'pending',
   )
 }
 
 export function missingConstraintMetric(groups: Groups, actors: Iterable<Actor>): Metric {
-  const entries = entriesOfRecord<StoredConstraint>(localValues(groups, constraintKeys)[0])
+  const entries = entriesOfRecord<StoredConstraint>(localRecord(groups))
   const samples = Array.from(actors, actor => ({
     labels: { type: actor.type },
     value: missingConstraints(entries, actor).length,
@@ -47,6 +48,12 @@ export function missingConstraintMetric(groups: Groups, actors: Iterable<Actor>)
     'Recorded unique constraints that the code lacks, so that it cannot write the type',
     samples.filter(({ value }) => value > 0),
   )
+}
+
+/** All copies are the same, so one suffices. */
+function localRecord(groups: Groups): unknown {
+  const key = constraintKeys.find(copy => groups.of(copy).isHere)
+  return key && groups.of(key).feed.kept(key)?.row
 }
 
 function localValues(groups: Groups, keys: readonly string[]): unknown[] {
