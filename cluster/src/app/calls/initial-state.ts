@@ -14,7 +14,7 @@ import {
   varyingFields,
   withUniqueIndexes,
 } from '../model/actors/initial-state.ts'
-import { warningsFor } from '../model/actors/state-warnings.ts'
+import { stepWarnings, warningsFor } from '../model/actors/state-warnings.ts'
 import type { Caller } from '../model/environment.ts'
 import { decodeRecord, encodeRecord } from '../model/values/tags.ts'
 import { valuesEqual } from '../model/values/value.ts'
@@ -112,7 +112,7 @@ function planStart(
       ? []
       : [{ op: 'put', ...row, value: encodeRecord(next), version }]
   })
-  const warnings = warningsFor(actor, comparison)
+  const warnings = [...warningsFor(actor, comparison), ...stepWarnings(actor, stored)]
   try {
     checkValueSizes(operations)
     return { warnings, operations }

@@ -3,6 +3,7 @@ import type { Actor } from '../model/actors/definition.ts'
 import type { VersionDefaults } from '../model/actors/earlier-defaults.ts'
 import {
   fieldsOfSteps,
+  migrateTarget,
   type RecordedStep,
   recordedSteps,
   recordedTarget,
@@ -33,6 +34,25 @@ export function reportChangedSteps(
       `the actors that already have that version: restore from: [${recorded.from.join(', ')}], to: [${recorded.to.join(', ')}], and make the change in a step for version ${nextVersion}`
     list.add(subject, [], message)
     list.addCount(subject, count - 1)
+  }
+}
+
+/** [MG22] The record of a restored backup lacks the steps that were deployed after it, so MT5 cannot tell that one was deleted. */
+export function reportMissingSteps(
+  actor: Actor,
+  counts: ReadonlyMap<number, number>,
+  { notes }: Findings,
+): void {
+  const { type, version: own = 1 } = actor.definition
+  for (const [version, count] of counts) {
+    const first = Math.max(version, migrateTarget(actor))
+    if (first >= own || stepsOf(actor).filter(step => step.version > first).length === own - first) continue
+    const subject = { kind: 'step', type, name: `after ${version}` } as const
+    const message =
+      `the code lacks a step between version ${version} and ${own}, so those actors keep their values: ` +
+      'if you have deleted that step, restore it, and run synod app migrate'
+    notes.add(subject, [], message)
+    notes.addCount(subject, count - 1)
   }
 }
 

@@ -317,3 +317,46 @@ test('[MG21] the indexes of a member that does not report them are unknown', () 
     expect(effects).toMatchObject({ indexes: [{ name: 'size', change: 'unknown' }], rollbackObstacles: [] })
   }
 })
+
+test('[MG17] a declared field that a step only reads is a problem', async () => {
+  const state = () => ({ ...sized[0](), lower: '' })
+  const run = ({ size }: { size: string }) => ({ lower: size.toLowerCase() })
+  const step = { from: ['size'], to: ['lower'], run }
+  const after = (migrations: object) => findingsAfter(sized, [state, { migrations }])
+  expect(await after({ 2: step })).toEqual(['reset size: 2', 'definition: 1'])
+  expect(await after({ 2: step, 3: { from: ['size'], to: [] } })).toEqual(['note reset size: 2'])
+  const keeping = {
+    ...step,
+    to: ['size', 'lower'],
+    run: (old: { size: string }) => ({ ...old, ...run(old) }),
+  }
+  expect(await after({ 2: keeping })).toEqual([])
+})
+
+test('[MG18] a varying default stays a problem if its field is indexed', async () => {
+  const state = () => ({ ...sized[0](), token: Math.random() })
+  const options = { initialStateRevision: 2, index: { token: 'token' } }
+  expect(await findingsAfter(sized, [state, options])).toEqual(['varying token: 2'])
+})
+
+test('[MG22] actors that pass a version without a step are listed', async () => {
+  const migrations = { 3: { from: ['phone'], to: [] } }
+  expect(await findingsAfter(sized, [sized[0], { migrations }])).toEqual(['note step after 1: 2'])
+})
+
+test('[AP82] a step that would convert the state of unstored actors is compared with the new initial state', async () => {
+  const migrations = {
+    2: {
+      from: ['credit'],
+      to: ['cents'],
+      run: ({ credit }: { credit: number }) => ({ cents: 100 * credit }),
+    },
+  }
+  const after = (cents: number) =>
+    checkAfter(
+      [() => ({ credit: 100 }), { alwaysStore: false }],
+      [() => ({ cents }), { alwaysStore: false, migrations }],
+    )
+  expect(JSON.stringify((await after(0)).problems)).toContain('cents from 10000 to 0')
+  expect((await after(10_000)).problems).toEqual([])
+})

@@ -1,11 +1,19 @@
 /** [MG15 to MG19] Compares the stored states of one type with its definition, field by field. */
+
 import type { Actor } from '../model/actors/definition.ts'
 import type { Fields } from '../model/actors/earlier-defaults.ts'
 import { hasFields, type InitialState, typeOf } from '../model/actors/initial-state.ts'
 import { convertedState, firstState, type Row, storableState } from '../model/actors/row.ts'
-import { fieldsOfSteps, migrateTarget, stepsOf } from '../model/actors/steps.ts'
+import {
+  consumedFields,
+  describeConsumed,
+  fieldsOfSteps,
+  migrateTarget,
+  stepsOf,
+} from '../model/actors/steps.ts'
 import { collectionsOf } from '../model/collections/fields.ts'
 import { replacedByDefaults } from '../model/compat/migrate.ts'
+import { fieldIndexOf } from '../model/indexes/field-index.ts'
 import { copyValue, valuesEqual } from '../model/values/value.ts'
 import type { CurrentRow } from './current-row.ts'
 import type { TypeHistory } from './history.ts'
@@ -73,11 +81,17 @@ export class FieldCheck {
   reportLacking(varying: readonly string[]): void {
     for (const [name, { count, keys }] of this.#lacking) {
       if (!varying.includes(name)) continue
-      const list = this.#history.acceptsVarying(name) ? this.#findings.notes : this.#findings.problems
+      // No query can place such an actor in an index of the field.
+      const isIndexed = indexedFields(this.#actor).includes(name)
+      const list =
+        this.#history.acceptsVarying(name) && !isIndexed ? this.#findings.notes : this.#findings.problems
       const subject = { kind: 'varying', type: this.#actor.type, name } as const
       const message =
         `the state lacks ${name}, whose default varies, so each read returns another value: ` +
-        'use a fixed default such as null, and set the value in a method'
+        'use a fixed default such as null, and set the value in a method' +
+        (isIndexed
+          ? '. Or deploy the field without its index, run synod app migrate, and then add the index'
+          : '')
       for (const key of keys) list.add(subject, [key], message)
       list.addCount(subject, count - keys.length)
     }
@@ -115,6 +129,8 @@ export class FieldCheck {
       if (!isReturned && !named.includes(name)) {
         const message = `migrate does not return ${name}, so its stored value is lost: return that value, or the default if you intend this`
         this.#add(true, 'reset', key, name, message)
+      } else if (consumedFields(this.#actor, version).includes(name)) {
+        this.#add(true, 'reset', key, name, describeConsumed(name))
       } else if (
         !isReturned ||
         valuesEqual(state[name], this.#defaults[name]) ||
@@ -225,6 +241,11 @@ export class FieldCheck {
     const list = isProblem ? problems : notes
     list.add({ kind, type: this.#actor.type, name }, [key], message)
   }
+}
+
+function indexedFields(actor: Actor): string[] {
+  const names = Object.keys(actor.definition.index ?? {})
+  return names.flatMap(name => fieldIndexOf(actor, name)?.paths.map(([field]) => field) ?? [])
 }
 
 function has(object: unknown, name: string): object is Fields {

@@ -276,7 +276,14 @@ class Series implements Model {
         `${this.#nameOf(running)} enforces ${name}: ${result instanceof Error ? result : result.state}`,
       )
       if (result instanceof Error) {
-        if (rows.every(row => isReadable(release, row) && entriesOf(release, index, row, []))) throw result
+        const steps = release.steps.filter(
+          step => index.method !== undefined || index.roles.includes(step.role),
+        )
+        const canCheck = (row: StoredRow): boolean =>
+          isReadable(release, row) &&
+          steps.every(step => step.version <= row.version) &&
+          Boolean(entriesOf(release, index, row, []))
+        if (rows.every(canCheck)) throw result
       } else expect(result.state).toBe(this.#hasDuplicate(release, index, rows) ? 'pending' : 'enforced')
       this.#enforcedBy.delete(name)
       await this.#verifyConstraints(running)

@@ -9,7 +9,7 @@ import {
   varyingFields,
 } from '../model/actors/initial-state.ts'
 import { decodeRecord } from '../model/values/tags.ts'
-import { reportChangedSteps } from './changed-steps.ts'
+import { reportChangedSteps, reportMissingSteps } from './changed-steps.ts'
 import type { CurrentRow } from './current-row.ts'
 import { DeploymentCheck, type DeploymentEffects } from './deployment.ts'
 import { FieldCheck, type Findings } from './fields.ts'
@@ -61,6 +61,7 @@ export class TypeCheck {
       this.#findings.problems.add({ kind: 'definition', type: actor.type }, [], warning)
     this.#fields.reportLacking(varyingFields(initialStateOf(actor), this.#sample))
     reportChangedSteps(actor, this.#history, this.#deployment.versions, this.#findings)
+    reportMissingSteps(actor, this.#deployment.versions, this.#findings)
     return this.#deployment.effects(members, this.#history)
   }
 

@@ -37,6 +37,8 @@ export interface Item {
   readonly result: Listed<object> | Unreadable
   /** Of the state, in bytes. */
   readonly size: number
+  /** Of the definition that stored the row. */
+  readonly version: number
 }
 
 /** The selections of all groups of a query. */
@@ -249,7 +251,7 @@ export class Selection {
   #add(change: Change, position: string, result: Item['result'], knownSize?: number): void {
     const { row, kept } = change
     const size = 'state' in result ? (knownSize ?? sizeOf(kept as unknown as Json)) : 0
-    const item = { row, position, result, size }
+    const item = { row, position, result, size, version: kept ? stateVersionOf(kept) : 1 }
     if (Array.isArray(this.#items)) this.#items.push(item)
     else if (this.#items.has(row)) this.#items.get(row)?.push(item)
     else this.#items.set(row, [item])

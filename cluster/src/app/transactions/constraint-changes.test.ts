@@ -223,3 +223,48 @@ test('[UQ11] a missing function is reported, and steps retry until its constrain
     expect(await app.count(Old)).toBe(1 + runs.length)
   })
 })
+
+test.each([
+  ['a list of fields', unique('email')],
+  ['a function', unique(({ email }: { email: string }) => email)],
+])('[UQ13] %s is enforced only once no actor needs a step', (_, email) => {
+  const migrations = {
+    2: { from: ['email'], to: ['email'], run: (old: { email: string }) => ({ email: old.email.trim() }) },
+  }
+  const Next = define({ index: { email }, migrations })
+  return deploy({ actors: [Next] }, async ({ members: [app], connect }) => {
+    await connect({ actors: [Plain] })
+      .get(Plain, 'a')
+      .create({ email: ' Bob' })
+    await expect(app.constraints.enforce(Next, 'email')).rejects.toThrow('still needs a migration step')
+    expect((await app.migrate()).problems).toEqual([])
+    expect(await stateOf(app)).toBe('enforced')
+  })
+})
+
+test('[UQ1] actors that lack a field with a random default stop neither writes nor their own migration', () => {
+  const Next = define({
+    state: () => ({ ...state(), token: Math.random() }),
+    index: { email: unique('token') },
+  })
+  return deploy({ actors: [Next] }, async ({ members: [app], connect }) => {
+    const old = connect({ actors: [Plain] })
+    await Promise.all(numbered('k', 150).map(key => old.get(Plain, key).create({})))
+    await app.get(Next, 'a').create({ token: 1 } as never)
+    await expect(app.get(Next, 'b').create({ token: 1 } as never)).rejects.toThrow(UniqueViolation)
+    expect((await app.migrate()).problems).toEqual([])
+    expect(await stateOf(app)).toBe('enforced')
+  })
+})
+
+test('[UQ9] old code that declares other fields under the same name does not bind current writers', () => {
+  const Next = define({ index: { email: unique(['name', 'email']) } })
+  return deploy({ actors: [Next] }, async ({ members: [app], connect }) => {
+    await app.get(Next, 'a').create({ name: 'one', email: 'ann' })
+    await connect({ actors: [Listed] })
+      .get(Listed, 'b')
+      .create({ email: 'bob' })
+    await app.get(Next, 'c').create({ name: 'two', email: 'ann' })
+    expect(await stateOf(app)).toBe('pending')
+  })
+})

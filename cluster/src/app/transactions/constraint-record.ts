@@ -16,7 +16,7 @@ import { keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
 import { MissingConstraint, missingConstraints, type StoredConstraint } from '../model/indexes/constraints.ts'
 import { uniqueIndexesOf } from '../model/indexes/markers.ts'
-import { recordedFields } from '../model/indexes/recorded-indexes.ts'
+import { hasFieldsOf, recordedFields } from '../model/indexes/recorded-indexes.ts'
 import { decodeRecord } from '../model/values/tags.ts'
 import { listQuery } from '../queries/query.ts'
 import type { ListPorts } from '../queries/sources.ts'
@@ -211,11 +211,14 @@ export class ConstraintRecord {
     const [found] = await this.#lists.store.readRows([{ keyspace, key: initialStateKey(actor.type) }], caller)
     const definitions = decodeRecord<InitialStateRecord | null>(found?.value ?? null)
     return changed.reduce((all, index) => {
-      const wasGuarded = entryIn(all, actor, index)?.rejectsOtherWriters === true
+      const replaced = entryIn(all, actor, index)
+      const wasGuarded = replaced?.rejectsOtherWriters === true
+      // [UQ9] This may be old code. All writers would obey its fields, although no scan has confirmed them.
+      const hasOtherFields = replaced?.recorded !== undefined && !hasFieldsOf(actor, index, replaced.recorded)
       const isNew = isEmpty && (wasGuarded || wasAlwaysUnique(definitions, index))
       const state = {
         state: isNew ? 'enforced' : 'pending',
-        rejectsOtherWriters: isNew || wasGuarded,
+        rejectsOtherWriters: isNew || (wasGuarded && !hasOtherFields),
       } as const
       return withEntry(all, actor, index, state, this.newPeriod())
     }, entries)

@@ -1,10 +1,14 @@
 /** [UQ4] Searches a unique index for duplicates, one page at a time, while writers that check the constraint continue. */
+
 import { untilCommitted } from '../../client/optimistic-retry.ts'
 import type { Actor } from '../model/actors/definition.ts'
+import { fieldsOfSteps, stepsOf } from '../model/actors/steps.ts'
 import type { Caller } from '../model/environment.ts'
 import { hasNull } from '../model/indexes/encoding.ts'
+import { fieldIndexOf } from '../model/indexes/field-index.ts'
 import { range } from '../model/indexes/range.ts'
 import { findQuery, type Query } from '../queries/query.ts'
+import type { Item } from '../queries/selection.ts'
 import type { ListPorts } from '../queries/sources.ts'
 import { beyond } from '../replica/seek.ts'
 import { type Page, RangeReader } from './range-reader.ts'
@@ -75,11 +79,24 @@ async function* valuesIn(
           ? unreadable.reason
           : `${whole.actor.type} ${unreadable.key} cannot be checked: ${unreadable.reason}`,
       )
-    for (const { position, result } of page.items) yield position.slice(0, -result.key.length)
+    for (const item of page.items) {
+      requireNoStep(whole, item)
+      yield item.position.slice(0, -item.result.key.length)
+    }
     const last = page.items.at(-1)
     if (page.listing.next === undefined || last === undefined) return
     query = { ...whole, interval: beyond(whole.interval, last.position) }
   }
+}
+
+/** [UQ13] No identity covers the code of a step, so an edit of it could turn this actor into a duplicate. */
+function requireNoStep({ actor, index }: Query, { version, result }: Item): void {
+  const written = fieldsOfSteps(stepsOf(actor).filter(step => step.version > version))
+  const paths = fieldIndexOf(actor, index as string)?.paths
+  if (paths?.some(([field]) => written.includes(field)) ?? written.length > 0)
+    throw new UncheckedActor(
+      `${actor.type} ${result.key} still needs a migration step: run synod app migrate`,
+    )
 }
 
 /** The scan is no snapshot, so it can see a value twice that has only passed from one actor to another. */

@@ -5,6 +5,7 @@ import type { UniqueLookup } from '../calls/actor-calls.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { NewerState } from '../model/actors/row.ts'
 import { keyAt } from '../model/indexes/encoding.ts'
+import { fieldIndexOf } from '../model/indexes/field-index.ts'
 import { isIndexFailure } from '../model/indexes/index-values.ts'
 import { constraintName } from '../model/indexes/recorded-indexes.ts'
 import type { UniqueEntry } from '../model/indexes/uniqueness.ts'
@@ -51,7 +52,10 @@ export async function duplicatesAmong(
   entries: readonly UniqueEntry[],
 ): Promise<UniqueEntry[]> {
   const isDuplicate = async ({ actor, key, index, value }: UniqueEntry): Promise<boolean> => {
-    const query = valueQuery(actor, index, value)
+    const exact = valueQuery(actor, index, value)
+    // Stored fields are unknown to all code alike. As a range, the query reports only the first of such actors, instead of reading all.
+    const isStored = fieldIndexOf(actor, index)?.isComputed === false
+    const query = isStored ? { ...exact, interval: { ...exact.interval, exact: undefined } } : exact
     const { listing } = await ranges.page(query, 2, 0, own.within(query), true)
     const causes = listing.unreadable.map(causeOf)
     const hasOther = listing.some(other => other.key !== key)
@@ -62,7 +66,7 @@ export async function duplicatesAmong(
     if (causes.some(cause => cause instanceof NewerState))
       throw new NewerState(`${problem}: newer code has written other ${actor.type}, so update this process`)
     // A page reports only so many, and any further one may be readable by other code.
-    if (causes.length >= maxUnknown || !causes.every(isIndexFailure))
+    if ((causes.length >= maxUnknown && !isStored) || !causes.every(isIndexFailure))
       throw new UncheckedValue(
         `${problem}: other ${actor.type} cannot be read. To find them, run: synod app enforce ${actor.type} ${name} --module FILE`,
       )

@@ -8,11 +8,11 @@ import { clockFieldsOf } from '../compat/clock-defaults.ts'
 import { migrateUnstored } from '../compat/migrate.ts'
 import { uniqueIndexesOf } from '../indexes/markers.ts'
 import { asJson } from '../values/tags.ts'
-import { isDate, valuesEqual } from '../values/value.ts'
+import { copyValue, isDate, valuesEqual } from '../values/value.ts'
 import type { Actor } from './definition.ts'
 import { type Fields, type VersionDefaults, without } from './earlier-defaults.ts'
 import { firstState, isFields, storableState } from './row.ts'
-import { fieldsOfSteps, migrateTarget, recordedSteps, stepsOf } from './steps.ts'
+import { fieldsOfSteps, migrateTarget, recordedSteps, runSteps, stepsOf } from './steps.ts'
 
 export type InitialState = { readonly fields: Fields; readonly counters: Fields }
 
@@ -131,7 +131,7 @@ export function compare(
   return { record: withRollback({ ...record, accepted }, stored.rollback), ...findings }
 }
 
-/** The part of a recorded initial state that the definition should still have: all but the fields that a step names. */
+/** The part of a recorded initial state that the definition should still have. A step may change its fields, unless actors are unstored. */
 function comparable(
   actor: Actor,
   state: InitialState,
@@ -143,7 +143,19 @@ function comparable(
     fields = mayOmit
       ? migrateUnstored(actor, fields, version, own => storableState(actor, own) as Fields)
       : {}
-  return { ...state, fields: without(fields, convertedFields(actor, version, versions)) }
+  const converted = mayOmit ? convertUnstored(actor, fields, version) : undefined
+  return { ...state, fields: converted ?? without(fields, convertedFields(actor, version, versions)) }
+}
+
+/** [AP82] What the steps would make of an actor that was not stored, had it been. Undefined if there is no step, or if one rejects it. */
+function convertUnstored(actor: Actor, fields: Fields, form: number): Fields | undefined {
+  if (!stepsOf(actor).some(({ version }) => version > form)) return undefined
+  const { earlierDefaults: _, ...unbound } = actor
+  try {
+    return runSteps(unbound, copyValue(fields) as object, { state: fields, form }, []) as Fields
+  } catch {
+    return undefined
+  }
 }
 
 /** The fields that the steps between a version and this definition name. After a rollback, only the record has those steps. */

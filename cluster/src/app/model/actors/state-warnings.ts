@@ -1,6 +1,9 @@
 /** [AP82, SC5] The warnings about a changed initial state, each with its remedy. */
+
 import type { Actor } from './definition.ts'
 import type { Comparison, InitialStateRecord } from './initial-state.ts'
+import { firstState } from './row.ts'
+import { consumedFields, describeConsumed } from './steps.ts'
 
 const maxReportedFields = 10
 
@@ -12,6 +15,13 @@ export function warningsFor(actor: Actor, comparison: Comparison): string[] {
     ...(added.length > 0 ? [nestedFieldWarning(actor, added, record)] : []),
     ...(changes.length > 0 ? [warningFor(actor, changes, record)] : []),
   ]
+}
+
+/** [MG17] For the steps that are new to the cluster. */
+export function stepWarnings(actor: Actor, stored: InitialStateRecord | null): string[] {
+  return (stored === null ? [] : consumedFields(actor, stored.version))
+    .filter(name => Object.hasOwn(firstState(actor).state, name))
+    .map(name => `actor type ${actor.type}: ${describeConsumed(name)}.`)
 }
 
 /** A version that was rolled back has stored actors, which a new step for that version would skip. */

@@ -137,6 +137,23 @@ export function recordedTarget({ version, coversEarlier, migratesTo }: VersionDe
   return migratesTo ?? (coversEarlier ? 0 : version)
 }
 
+/** [MG17] The fields that a step above this version reads for another field, and that no later step names. They lose their values. */
+export function consumedFields(actor: StepsOwner, stored: number): string[] {
+  const steps = stepsOf(actor).filter(({ version }) => version > stored)
+  return steps.flatMap(({ from, to, run }, at) =>
+    run === undefined
+      ? []
+      : from.filter(name => ![...to, ...fieldsOfSteps(steps.slice(at + 1))].includes(name)),
+  )
+}
+
+export function describeConsumed(name: string): string {
+  return (
+    `a step has ${name} only in from, which resets it to its default: to keep it, add it to to, and return it. ` +
+    'To reset it, return its default, or remove it in a step without run'
+  )
+}
+
 /** [MT5] The recorded steps that a row of this version still needs, but that the definition no longer has. */
 function deletedSteps(actor: Actor, stored: number): RecordedStep[] {
   const { earlierDefaults, definition } = actor

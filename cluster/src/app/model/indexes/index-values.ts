@@ -188,9 +188,10 @@ export function checkIndexName({ type, definition }: Actor, name: string): void 
 /** Throws a `TypeError` if the actor has no such index, or if none can have this value. */
 export function checkIndex(actor: Actor, name: string, value: unknown): void {
   checkIndexName(actor, name)
-  const invalid = invalidValue(value, declaredIndex(actor, name).fields !== undefined)
+  const allowsNull = declaredIndex(actor, name).fields !== undefined
+  const invalid = invalidValue(value, allowsNull)
   if (invalid === undefined) return
   throw usageError(
-    `${actor.type}, index ${name}: the value must be a string, a finite number, a Date, a bigint, true or false, not ${invalid}`,
+    `${actor.type}, index ${name}: the value must be a string, a finite number, a Date, a bigint, ${allowsNull ? 'null, ' : ''}true or false, not ${invalid}`,
   )
 }

@@ -40,12 +40,12 @@ export function hasLabel(actor: Actor, { index, label }: StoredConstraint): bool
 
 /** The unique index of this definition that has the same fields, whatever its name. */
 export function equivalentIndex(actor: Actor, recorded: RecordedFields): string | undefined {
-  return uniqueIndexesOf(actor).find(name => {
-    const { fields, isMultiEntry } = declaredIndex(actor, name)
-    return (
-      isMultiEntry === recorded.isMultiEntry && JSON.stringify(fields) === JSON.stringify(recorded.fields)
-    )
-  })
+  return uniqueIndexesOf(actor).find(name => hasFieldsOf(actor, name, recorded))
+}
+
+export function hasFieldsOf(actor: Actor, name: string, recorded: RecordedFields): boolean {
+  const { fields, isMultiEntry } = declaredIndex(actor, name)
+  return isMultiEntry === recorded.isMultiEntry && JSON.stringify(fields) === JSON.stringify(recorded.fields)
 }
 
 /** `entries` are recorded lists of fields of the actor's type, which the actor does not declare in the same way. */
