@@ -4,6 +4,7 @@ import { assert, type Json } from '@synod/runtime/protocol'
 import { type Change, holdsActor, isRow } from '../model/actors/row.ts'
 import { stateVersionOf } from '../model/actors/row-encoding.ts'
 import {
+  countsVersions,
   fieldIndexOf,
   type ResolvedFieldIndex,
   usesDefaults,
@@ -37,8 +38,6 @@ export interface Item {
   readonly result: Listed<object> | Unreadable
   /** Of the state, in bytes. */
   readonly size: number
-  /** Of the definition that stored the row. */
-  readonly version: number
 }
 
 /** The selections of all groups of a query. */
@@ -218,9 +217,10 @@ export class Selection {
   }
 
   #addShape({ kept }: Change): void {
-    if (this.#fieldIndex === undefined || !holdsActor(kept) || !isRow(kept)) return
+    const { actor, index } = this.#query
+    if (index === undefined || !countsVersions(actor, index) || !holdsActor(kept) || !isRow(kept)) return
     this.versions.add(stateVersionOf(kept))
-    this.usesDefaults ||= usesDefaults(this.#fieldIndex, kept)
+    this.usesDefaults ||= this.#fieldIndex !== undefined && usesDefaults(this.#fieldIndex, kept)
   }
 
   get #covered(): Interval {
@@ -251,7 +251,7 @@ export class Selection {
   #add(change: Change, position: string, result: Item['result'], knownSize?: number): void {
     const { row, kept } = change
     const size = 'state' in result ? (knownSize ?? sizeOf(kept as unknown as Json)) : 0
-    const item = { row, position, result, size, version: kept ? stateVersionOf(kept) : 1 }
+    const item = { row, position, result, size }
     if (Array.isArray(this.#items)) this.#items.push(item)
     else if (this.#items.has(row)) this.#items.get(row)?.push(item)
     else this.#items.set(row, [item])

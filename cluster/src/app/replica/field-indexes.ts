@@ -84,7 +84,7 @@ export function haveSameEntries(
 }
 
 export function shapeOf(
-  { defaults }: ResolvedFieldIndex,
+  defaults: readonly unknown[],
   index: IndexReader,
   byVersion: IndexReader,
 ): StoredShape {

@@ -7,7 +7,7 @@ import { holdsActor, isDerived, type Row } from '../model/actors/row.ts'
 import { onceType } from '../model/idempotency/records.ts'
 import { identityOf, storedFingerprint } from '../model/index-identity/identity.ts'
 import { afterElements } from '../model/indexes/encoding.ts'
-import { fieldIndexOf } from '../model/indexes/field-index.ts'
+import { countsVersions, fieldIndexOf } from '../model/indexes/field-index.ts'
 import { keyOf, positionsIn } from '../model/indexes/index-values.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
 import { coversType, rowIndex } from '../model/indexes/row-index.ts'
@@ -112,7 +112,7 @@ export class IndexDefinitions {
     // Two names with the same fields are one index.
     for (const name of new Map(names.map(name => [storedNameOf(actor, name), name])).values())
       defined.own.push(applicationIndex(defined, name))
-    if (names.some(name => declaredIndex(actor, name).fields)) defined.own.push(versionIndex(actor))
+    if (names.some(name => countsVersions(actor, name))) defined.own.push(versionIndex(actor))
     types.set(actor.type, defined)
     this.#all = undefined
   }

@@ -9,7 +9,7 @@ import { inRowOrder } from '../model/compat/row-order.ts'
 import type { Environment } from '../model/environment.ts'
 import { isReproducible, stabilityOf } from '../model/index-identity/stability.ts'
 import { encode, type IndexedValue, keyAt } from '../model/indexes/encoding.ts'
-import { fieldIndexOf } from '../model/indexes/field-index.ts'
+import { countsVersions, fieldIndexOf } from '../model/indexes/field-index.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
 import {
   cachedKeysUnder,
@@ -19,7 +19,6 @@ import {
   mapped,
   unionOf,
 } from '../model/indexes/key-ranges.ts'
-import { declaredIndex } from '../model/indexes/markers.ts'
 import { namePrefix } from '../model/indexes/row-index.ts'
 import type { ChangeFeed } from './change-feed.ts'
 import type { Candidates } from './choices.ts'
@@ -172,7 +171,7 @@ export class Indexes {
     const { actor, index: name } = wanted
     const index = this.#index(actor, name)
     const subject = `the index ${name} of ${actor.type}`
-    if (declaredIndex(actor, name).fields !== undefined) {
+    if (countsVersions(actor, name)) {
       const versions = this.#stored(versionIndexName(actor.type))
       if (!versions.isReady) return building(subject, versions)
     }
@@ -215,10 +214,13 @@ export class Indexes {
     if (!index.isPure) index.repair.refresh(namePrefix + row)
   }
 
-  /** Undefined for an index function. */
   shape(actor: Actor, name: string): StoredShape | undefined {
-    const fields = fieldIndexOf(actor, name)
-    return fields && shapeOf(fields, this.#index(actor, name), this.#stored(versionIndexName(actor.type)))
+    if (!countsVersions(actor, name)) return undefined
+    return shapeOf(
+      fieldIndexOf(actor, name)?.defaults ?? [],
+      this.#index(actor, name),
+      this.#stored(versionIndexName(actor.type)),
+    )
   }
 
   /** [FI4] Whether a caller with these defaults would compute the same entries. */

@@ -52,7 +52,7 @@ export interface SeekPage {
   readonly sizes?: readonly number[]
   /** [OQ22] The index function is known to give each entry its position. */
   readonly isVerified?: boolean
-  /** Only for a field index. */
+  /** Only for a field index, or a type with steps. */
   readonly shape?: StoredShape | undefined
   readonly skipped?: SkipResult | undefined
 }

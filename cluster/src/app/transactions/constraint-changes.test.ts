@@ -227,6 +227,7 @@ test('[UQ11] a missing function is reported, and steps retry until its constrain
 test.each([
   ['a list of fields', unique('email')],
   ['a function', unique(({ email }: { email: string }) => email)],
+  ['a function that omits the actor', unique(() => undefined)],
 ])('[UQ13] %s is enforced only once no actor needs a step', (_, email) => {
   const migrations = {
     2: { from: ['email'], to: ['email'], run: (old: { email: string }) => ({ email: old.email.trim() }) },
@@ -236,7 +237,9 @@ test.each([
     await connect({ actors: [Plain] })
       .get(Plain, 'a')
       .create({ email: ' Bob' })
-    await expect(app.constraints.enforce(Next, 'email')).rejects.toThrow('still needs a migration step')
+    await expect(app.constraints.enforce(Next, 'email')).rejects.toThrow(
+      'a migration step has yet to convert',
+    )
     expect((await app.migrate()).problems).toEqual([])
     expect(await stateOf(app)).toBe('enforced')
   })

@@ -2,13 +2,11 @@
 
 import { untilCommitted } from '../../client/optimistic-retry.ts'
 import type { Actor } from '../model/actors/definition.ts'
-import { fieldsOfSteps, stepsOf } from '../model/actors/steps.ts'
 import type { Caller } from '../model/environment.ts'
 import { hasNull } from '../model/indexes/encoding.ts'
-import { fieldIndexOf } from '../model/indexes/field-index.ts'
+import { needsStep } from '../model/indexes/field-index.ts'
 import { range } from '../model/indexes/range.ts'
 import { findQuery, type Query } from '../queries/query.ts'
-import type { Item } from '../queries/selection.ts'
 import type { ListPorts } from '../queries/sources.ts'
 import { beyond } from '../replica/seek.ts'
 import { type Page, RangeReader } from './range-reader.ts'
@@ -63,6 +61,7 @@ async function* valuesIn(
       page = await call(async caller => {
         const ranges = new RangeReader({ lists, caller, mayBeStale: false })
         const found = await ranges.page(query, limit, 0, [], true)
+        requireNoStep(query, ranges.versions)
         if (ranges.usesDefaults && !mayUseDefaults) throw new UsesDefaults()
         return found
       })
@@ -79,24 +78,20 @@ async function* valuesIn(
           ? unreadable.reason
           : `${whole.actor.type} ${unreadable.key} cannot be checked: ${unreadable.reason}`,
       )
-    for (const item of page.items) {
-      requireNoStep(whole, item)
-      yield item.position.slice(0, -item.result.key.length)
-    }
+    for (const { position, result } of page.items) yield position.slice(0, -result.key.length)
     const last = page.items.at(-1)
     if (page.listing.next === undefined || last === undefined) return
     query = { ...whole, interval: beyond(whole.interval, last.position) }
   }
 }
 
-/** [UQ13] No identity covers the code of a step, so an edit of it could turn this actor into a duplicate. */
-function requireNoStep({ actor, index }: Query, { version, result }: Item): void {
-  const written = fieldsOfSteps(stepsOf(actor).filter(step => step.version > version))
-  const paths = fieldIndexOf(actor, index as string)?.paths
-  if (paths?.some(([field]) => written.includes(field)) ?? written.length > 0)
-    throw new UncheckedActor(
-      `${actor.type} ${result.key} still needs a migration step: run synod app migrate`,
-    )
+/** [UQ13] An edit of the step could turn such an actor into a duplicate, even if it has no entry now. */
+function requireNoStep({ actor, index }: Query, versions: Iterable<number>): void {
+  for (const version of versions)
+    if (needsStep(actor, index as string, version))
+      throw new UncheckedActor(
+        `a migration step has yet to convert the ${actor.type} of version ${version}: run synod app migrate`,
+      )
 }
 
 /** The scan is no snapshot, so it can see a value twice that has only passed from one actor to another. */

@@ -48,6 +48,8 @@ interface Read {
 }
 
 export class RangeReader {
+  /** Of all rows of the types that were read, if their indexes count them. */
+  readonly versions = new Set<number>()
   readonly #ports: RangeReaderPorts
   readonly #reads: Read[] = []
 
@@ -194,6 +196,7 @@ export class RangeReader {
     const { lists, caller } = this.#ports
     const selection = await this.#selectIn(read, group, page)
     read.usesDefaults ||= selection.usesDefaults
+    for (const version of selection.versions) this.versions.add(version)
     const loading = loadNewerVersions(lists.store, page.query.actor, selection.versions, caller)
     if (loading !== undefined) await loading
     return selection

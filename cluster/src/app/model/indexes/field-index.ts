@@ -4,7 +4,7 @@ import { usageError } from '@synod/runtime/protocol'
 import type { Actor } from '../actors/definition.ts'
 import { firstState, NewerState, type Row } from '../actors/row.ts'
 import { stateVersionOf } from '../actors/row-encoding.ts'
-import { changedFields, stepsOf } from '../actors/steps.ts'
+import { changedFields, fieldsOfSteps, stepsOf } from '../actors/steps.ts'
 import { collectionsOf } from '../collections/fields.ts'
 import { tag } from '../values/tags.ts'
 import { copyValue, valuesEqual } from '../values/value.ts'
@@ -85,6 +85,18 @@ export function readsStoredFields(actor: Actor, { isComputed }: ResolvedFieldInd
 
 export function storedValues({ paths, defaults }: ResolvedFieldIndex, row: Row): unknown[] {
   return paths.map((path, at) => storedValueAt(row, path, defaults[at]))
+}
+
+/** Whether the queries of an index learn which versions the rows of its type have (FI7, UQ13). */
+export function countsVersions(actor: Actor, name: string): boolean {
+  return declaredIndex(actor, name).fields !== undefined || stepsOf(actor).length > 0
+}
+
+/** [UQ13] Whether the value of a row of this version comes from a step. No identity covers the code of a step. */
+export function needsStep(actor: Actor, name: string, version: number): boolean {
+  if (version >= (actor.definition.version ?? 1)) return false
+  const written = fieldsOfSteps(stepsOf(actor).filter(step => step.version > version))
+  return fieldIndexOf(actor, name)?.paths.some(([field]) => written.includes(field)) ?? written.length > 0
 }
 
 /** Whether the row lacks a field whose default is not null. */

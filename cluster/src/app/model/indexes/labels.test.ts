@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
 import { actor } from '../actors/definition.ts'
 import { Draft } from '../actors/draft.ts'
-import { indexIds, keyIndex, labelsOf } from './labels.ts'
-import { each } from './markers.ts'
+import { rowWrite } from './entry-changes.ts'
+import { checkLabels, indexIds, keyIndex, labelsOf } from './labels.ts'
+import { each, unique } from './markers.ts'
 
 let evaluations = 0
 const Post = actor({
@@ -64,4 +65,17 @@ test('[TQ3] a write evaluates an index once on the old state, and once on the ne
   evaluations = 0
   labelsAfter('update', { views: 1 })
   expect(evaluations).toBe(2)
+})
+
+test('[UQ13] a row that still needs a step is not labelled as checked', () => {
+  const User = actor({
+    type: 'users',
+    state: () => ({ email: '' }),
+    index: { email: unique('email') },
+    migrations: { 2: { from: ['email'], to: ['email'], run: old => old } },
+  })
+  const labelsFor = (form: number) =>
+    labelsOf(rowWrite(User, 'k', undefined, { state: { email: 'a' }, form }))
+  expect(labelsFor(2)).toContain(checkLabels(User, 'email').general)
+  expect(labelsFor(1)).not.toContain(checkLabels(User, 'email').general)
 })

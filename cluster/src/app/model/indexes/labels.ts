@@ -1,4 +1,5 @@
 /** [TQ3] The labels by which a write states which index entries it changes, and the bounds with which they are compared. */
+
 import {
   constraintId,
   entriesIn,
@@ -9,10 +10,11 @@ import {
 } from '@synod/actors'
 import type { Actor } from '../actors/definition.ts'
 import { holdsActor, type Row } from '../actors/row.ts'
+import { stateVersionOf } from '../actors/row-encoding.ts'
 import { identityOf } from '../index-identity/identity.ts'
 import { afterElements } from './encoding.ts'
 import { missingIn, type RowWrite, rowWrite } from './entry-changes.ts'
-import { fieldIndexOf, type ResolvedFieldIndex, usesDefaults } from './field-index.ts'
+import { fieldIndexOf, needsStep, type ResolvedFieldIndex, usesDefaults } from './field-index.ts'
 import { uniqueIndexesOf } from './markers.ts'
 
 /** The keys of a type count as one more index, for `list`. */
@@ -95,6 +97,7 @@ function constraintLabels(
 ): Set<number> {
   const labels = new Set([readsRecordLabel, ...(obligations?.labels ?? [])])
   const addChecked = (owner: Actor, name: string): void => {
+    if (isUnconverted(owner, name, row)) return
     const { general, withDefaults } = checkLabels(owner, name)
     const fields = fieldIndexOf(owner, name)
     labels.add(withDefaults)
@@ -109,12 +112,20 @@ function constraintLabels(
   return labels
 }
 
-function addEntryLabels(labels: (number | string)[], { actor, storedRow, entryChanges }: RowWrite): void {
+/** [UQ13] Only an import writes an older row. Without labels, it returns the constraint to pending. */
+function isUnconverted(actor: Actor, index: string, row: Row | undefined): boolean {
+  return holdsActor(row) && needsStep(actor, index, stateVersionOf(row as Row))
+}
+
+function addEntryLabels(
+  labels: (number | string)[],
+  { actor, row, storedRow, entryChanges }: RowWrite,
+): void {
   let length = lengthOf(labels)
   for (const { index, added, removed, isKnown } of entryChanges) {
     const id = indexIds(actor).get(index) as number
     // Two names can have the same fields.
-    if (!isKnown || labels.includes(id)) continue
+    if (!isKnown || labels.includes(id) || isUnconverted(actor, index, row)) continue
     const own = [id, ...added.map(truncated), ...removed.map(truncated)]
     const fields = fieldIndexOf(actor, index)
     if (fields !== undefined && holdsActor(storedRow) && usesDefaults(fields, storedRow as Row))
