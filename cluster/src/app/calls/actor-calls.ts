@@ -16,6 +16,7 @@ import {
   type Attempt,
   checksOf,
   type Found,
+  type OnKey,
   type PrefetchedRows,
   qualifiedKey,
   untilCommitted,
@@ -26,8 +27,15 @@ import type { Groups } from '../groups/groups.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { Draft, type Method } from '../model/actors/draft.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
+import { recordMethodOf } from '../model/actors/records.ts'
 import type { Row, StoredActor } from '../model/actors/row.ts'
-import { countersOf, storedActorOf } from '../model/actors/stored-actor.ts'
+import {
+  countersOf,
+  isStoredPart,
+  rowsOf,
+  stateWithCounters,
+  storedActorOf,
+} from '../model/actors/stored-actor.ts'
 import { type Caller, callerOf, dueSecond, shareTransactionId } from '../model/environment.ts'
 import type { Obligations } from '../model/indexes/entry-changes.ts'
 import {
@@ -230,6 +238,8 @@ export class ActorCalls {
       const caller = callerOf(calls)
       const loading = loadDefaults(this.#store, actor, caller)
       if (loading !== undefined) await loading
+      const isRead = queue.deferred.length === 0 && calls.every(({ method }) => isRecordRead(actor, method))
+      if (isRead && (await this.#read(actor, key, calls, caller))) return
       const gate =
         actor.definition.timers && new BacklogGate(this.backlogs, this.#store.environment, caller, calls)
       const commit = async (earlier?: number): Promise<void> => {
@@ -260,6 +270,20 @@ export class ActorCalls {
       queue.isSplitting = true
       for (const half of splitOrReject(calls, error)) await this.#serve(queue, actor, key, half)
     }
+  }
+
+  /** [AP213] Serves a batch of a record's `get` without a draft. Resolves to false if the row has timers, which may be due. */
+  async #read(actor: Actor, key: string, calls: readonly Call[], caller: Caller): Promise<boolean> {
+    const rows = rowsOf(actor, key)
+    const row = (rows[0] as OnKey).key
+    const found = await this.admitRead(row, 'linearizable', caller, () => this.#store.readRows(rows, caller))
+    const stored = storedActorOf(actor, found)
+    if ((stored.row?.timers ?? stored.row?.dates) !== undefined) return false
+    const exists = found.some(isStoredPart)
+    // Each caller gets its own copy, and either all succeed or none does.
+    const results = calls.map(() => (exists ? stateWithCounters(actor, key, stored) : undefined))
+    for (const [at, call] of calls.entries()) call.resolve(results[at])
+    return true
   }
 
   /** [CQ5] A batch that waits must not hold its state, so it loads the state again. */
@@ -458,6 +482,13 @@ export class ActorCalls {
     if (prefetched.size > 0) return undefined
     return this.#reserve(batch, heapSizeOf(value))?.then(() => this.#attempt(batch, prefetched))
   }
+}
+
+/** A due timer, a schema and a hidden counter would each change the result. */
+function isRecordRead({ definition }: Actor, method: Method | undefined): boolean {
+  const { on, timers, schema, enumerableCounters } = definition
+  if (method === undefined || recordMethodOf(on[method.name]) !== 'get') return false
+  return timers === undefined && schema?.args?.[method.name] === undefined && enumerableCounters !== false
 }
 
 /** Counters change without the row's version, and a timer may have become due during the read. */

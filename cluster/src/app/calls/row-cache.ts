@@ -17,6 +17,8 @@ export interface CacheEntry {
   /** The definition of the latest call. A hot reload replaces it. */
   actor: Actor
   readonly group: Group
+  /** It was used again since it was added, or since an eviction spared it. */
+  isUsed: boolean
   /** A busy entry is not evicted. */
   isBusy: boolean
   /** The row after the last commit of this process. */
@@ -37,7 +39,7 @@ const largeStates = { minBytes: 1_024, totalBytes: 8 << 20 } as const
 export class RowCache {
   readonly pinned = new PinnedRows()
   readonly #groups: Groups
-  /** The least recently used first. */
+  /** In the order of eviction. Moving an entry on each use would cost more than the rest of its lookup. */
   readonly #entries = new Map<string, CacheEntry>()
   /** Higher while that many entries are busy. */
   #maxEntries: number = cacheLimits.entries
@@ -117,9 +119,15 @@ export class RowCache {
 
   /** Marks the entry as recently used. */
   entryOf(actor: Actor, row: string): CacheEntry {
-    const entry = this.#entries.get(row) ?? {
+    const known = this.#entries.get(row)
+    if (known !== undefined) {
+      known.isUsed = true
+      return known
+    }
+    const entry = {
       actor,
       group: this.#groups.of(row),
+      isUsed: false,
       isBusy: false,
       known: undefined,
       knownAt: 0,
@@ -127,7 +135,6 @@ export class RowCache {
       hasMissedRuns: false,
       pace: new KeyClaimPolicy(),
     }
-    this.#entries.delete(row)
     if (this.#entries.size >= this.#maxEntries) this.#evict()
     this.#entries.set(row, entry)
     return entry
@@ -135,9 +142,12 @@ export class RowCache {
 
   /** Many at a time, because each pass over a `Map` first steps over all that were deleted from its beginning. */
   #evict(): void {
-    for (const [row, { isBusy }] of this.#entries) {
+    for (const [row, entry] of this.#entries) {
       if (this.#entries.size <= cacheLimits.entries - cacheLimits.evictedTogether) break
-      if (!isBusy) this.#entries.delete(row)
+      if (entry.isBusy) continue
+      this.#entries.delete(row)
+      if (entry.isUsed) this.#entries.set(row, entry)
+      entry.isUsed = false
     }
     this.#maxEntries = this.#entries.size + cacheLimits.evictedTogether
   }

@@ -7,8 +7,14 @@ import type { ActorCalls } from '../calls/actor-calls.ts'
 import { loadDefaults } from '../calls/version-record.ts'
 import type { Actor, Methods } from '../model/actors/definition.ts'
 import { checkKey, rowKey } from '../model/actors/keys.ts'
-import { firstState, foreignValue, isRow, type StoredActor, stateOf } from '../model/actors/row.ts'
-import { countersOf, rowsOf, storedCounters } from '../model/actors/stored-actor.ts'
+import {
+  countersOf,
+  counterValues,
+  isStoredPart,
+  rowsOf,
+  stateWithCounters,
+  storedCounters,
+} from '../model/actors/stored-actor.ts'
 import type { Caller } from '../model/environment.ts'
 import type { Listed, ReadResult } from '../model/reads.ts'
 import type { Store } from '../store/store.ts'
@@ -30,13 +36,10 @@ export async function readState<On extends Methods, State extends object>(
   const loading = loadDefaults(store, actor, caller)
   if (loading !== undefined) await loading
   const kind = (bound?.maxAgeMs ?? 0) === 0 ? 'linearizable' : 'stale'
-  const { row, counters, ageMs } = await actorCalls.admitRead(rowKey(actor.type, key), kind, caller, () =>
+  const stored = await actorCalls.admitRead(rowKey(actor.type, key), kind, caller, () =>
     store.readWithin(actor, key, bound, caller),
   )
-  return {
-    state: { ...stateOf(actor, rowKey(actor.type, key), row), ...counterValues(actor, key, counters) },
-    ageMs,
-  } as ReadResult<State>
+  return { state: stateWithCounters(actor, key, stored), ageMs: stored.ageMs } as ReadResult<State>
 }
 
 /** [SN6] */
@@ -48,8 +51,7 @@ export async function exists(
 ): Promise<boolean> {
   checkKey(actor.type, key)
   const found = await store.readRows(rowsOf(actor, key), caller)
-  // A deleted actor keeps a row until the runs that it has requested have started.
-  return found.some(({ value, version }) => version !== 0 && !(isRow(value) && value.isPlaceholder))
+  return found.some(isStoredPart)
 }
 
 /** Completes listed states in place, and raises the page's age to that of the counters. */
@@ -75,17 +77,4 @@ export async function addCounters(
       Object.assign(state, counterValues(actor, key, storedCounters(actor, own)))
     }
   }
-}
-
-export function counterValues(
-  actor: Actor,
-  key: string,
-  stored: StoredActor['counters'],
-): Record<string, number> {
-  const values = [...firstState(actor).counters].map(([name, initial]) => {
-    const value = stored?.[name] ?? initial.value
-    if (!Number.isSafeInteger(value)) throw foreignValue(rowKey(`${actor.type}#${name}`, key), value)
-    return [name, value]
-  })
-  return Object.fromEntries(values)
 }

@@ -1,8 +1,9 @@
 /** The options and the updates of `watch`. */
+
 import type { Actor } from '../model/actors/definition.ts'
 import { type Change, holdsActor, type StoredActor } from '../model/actors/row.ts'
+import { counterValues } from '../model/actors/stored-actor.ts'
 import type { Listed, Unreadable } from '../model/reads.ts'
-import { counterValues } from '../queries/read.ts'
 import { listed, unreadable } from '../queries/readable.ts'
 
 /** The options of `watch`. */

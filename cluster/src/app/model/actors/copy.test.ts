@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { copyOf, copyTree } from './copy.ts'
+import { captureJson, copyOf, copyTree } from './copy.ts'
 
 class Money {
   readonly parts = [1, 2]
@@ -77,4 +77,12 @@ test('[AP4] copyTree keeps undefined fields, and shares no object with the origi
   const copy = copyTree(original)
   for (const { result, at } of original.steps) result.push(at.setTime(2))
   expect(copy).toStrictEqual(create())
+})
+
+test('[AP4] a result with plain dates is copied in one pass, and any other date keeps its fields', () => {
+  const value = { at: new Date(5), big: 1n }
+  expect(captureJson(value)?.value).toStrictEqual(value)
+  expect(copyOf(value).at).not.toBe(value.at)
+  const marked = Object.assign(new Date(5), { zone: 'UTC' })
+  expect(copyOf({ marked }).marked.zone).toBe('UTC')
 })

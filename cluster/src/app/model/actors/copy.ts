@@ -16,10 +16,10 @@ export function copyOf<T>(value: T): T {
   return (captureJson(value)?.value ?? copyWithin(value, new Map())) as T
 }
 
-/** Undefined unless the value is plain JSON. Other values keep their classes, undefined fields and shared parts. */
+/** Undefined unless the value is plain JSON, apart from dates and bigints. Other values keep their classes, undefined fields and shared parts. */
 export function captureJson(value: unknown): Captured | undefined {
   const copy = tryCapture(value)
-  return copy instanceof Unstorable || copy.hasTags || copy.isNormalized ? undefined : copy
+  return copy instanceof Unstorable || copy.isNormalized ? undefined : copy
 }
 
 /** A faster `copyOf` for the library's own values, which have no cycles, but often have undefined fields. */

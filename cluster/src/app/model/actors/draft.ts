@@ -4,6 +4,7 @@
  * copy is valid. Rows are never changed in place, so a rollback only restores a reference. Nothing is visible to others
  * until `operations` commit, which they do only if the stored row still has the version that was read.
  */
+
 import type { Operation } from '@synod/actors'
 import { type Json, synchronous, usageError } from '@synod/runtime/protocol'
 import type { CallSpan } from '../../../client/tracing.ts'
@@ -31,6 +32,7 @@ import { DraftCounters, type OpenCounters } from './draft-counters.ts'
 import { DraftTimers, definesTimer } from './draft-timers.ts'
 import { withNumbers } from './field-values.ts'
 import { keyspace, rowKey } from './keys.ts'
+import { recordMethodOf } from './records.ts'
 import {
   captureState,
   firstState,
@@ -201,7 +203,9 @@ export class Draft {
       const onAssign = (): void => {
         run.isAssigned = true
       }
-      const result = this.#mustObserve ? observeAssignments(run.state, onAssign, body) : body()
+      run.isAssigned = recordMethodOf(method) === 'create'
+      const mustObserve = !run.isAssigned && this.#mustObserve
+      const result = mustObserve ? observeAssignments(run.state, onAssign, body) : body()
       return isInternal
         ? copyTree(result)
         : answerOf(result, run.counters.size > 0 || run.collections !== undefined)
@@ -320,14 +324,16 @@ export class Draft {
     if (needsRow) this.#validate(state, isAssigned, options)
     const row = needsRow ? withHeads(rowOf(actor, state, scheduled), heads) : undefined
     // No query would find an actor for which an index function throws. One that is already so can still be read (AP55).
-    if (this.#indexes !== undefined && this.#differ(row, this.#row)) this.#indexes.check(row)
+    const isChanged = this.#differ(row, this.#row)
+    if (isChanged) this.#indexes?.check(row)
     if (options.isTimer)
       this.#timerUniqueness?.check({
         ...rowWrite(actor, this.key, this.storedRow, row),
         obligations: this.obligations,
       })
-    this.#mustStore ||= isWritten || (alwaysStore && needsRow && this.#differ(row, this.#row))
-    this.#row = row ?? this.#placeholder(scheduled.outbox)
+    this.#mustStore ||= isWritten || (alwaysStore && needsRow && isChanged)
+    // An equal row keeps its identity, which spares the commit from computing its index entries.
+    if (isChanged || row === undefined) this.#row = row ?? this.#placeholder(scheduled.outbox)
     this.#counters?.add(counters)
   }
 

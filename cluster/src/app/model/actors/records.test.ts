@@ -1,11 +1,14 @@
-import { expect, expectTypeOf, test } from 'vitest'
+import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import { DefiniteError } from '../../../client/errors.ts'
 import { play } from '../../app.fixture.ts'
 import { callMethod } from '../../inspection/call.ts'
 import { collection } from '../collections/collection.ts'
+import { unique } from '../indexes/markers.ts'
+import { uniqueEntriesAddedBy } from '../indexes/uniqueness.ts'
 import { counter, OutOfBounds } from './counter.ts'
-import { type Actor, actor } from './definition.ts'
+import { type Actor, actor, type Context } from './definition.ts'
+import { Draft } from './draft.ts'
 import { RecordExists, RecordNotFound } from './records.ts'
 import { Invalid } from './schema.ts'
 
@@ -122,4 +125,56 @@ test('[AP212] a record sets its counters and replaces its collections', async ()
       notes: number
     }>()
   })
+})
+
+test('[AP213] get needs no draft, gives each caller a copy, and keeps its place among the calls', async () => {
+  const Post = actor({
+    type: 'posts',
+    state: () => ({ at: new Date(0), tags: ['a'], views: counter(3), log: collection<number>() }),
+  })
+  const drafts = vi.spyOn(Draft.prototype, 'run')
+  onTestFinished(() => drafts.mockRestore())
+  await play([Post], async ({ apps: [app, other] }) => {
+    const post = app.get(Post, 'a')
+    expect(await post.get()).toBeUndefined()
+    const created = await other.get(Post, 'a').create({ at: new Date(5), views: 4, log: [1, 2] })
+    const [one, two] = await Promise.all([post.get(), post.get()])
+    expect([one, two]).toEqual([created, created])
+    expect(one?.at).not.toBe(two?.at)
+    expect(drafts).toHaveBeenCalledTimes(1)
+    const results = await Promise.all([
+      post.get(),
+      post.update({ tags: [] }),
+      post.get(),
+      post.delete(),
+      post.get(),
+    ])
+    expect(results).toMatchObject([{ tags: ['a'] }, { tags: [] }, { tags: [] }, true, undefined])
+  })
+})
+
+test('[AP213] get fires a due timer first, and a method that changes nothing computes no entries', async () => {
+  let evaluations = 0
+  const Timed = actor({
+    type: 'timed',
+    state: () => ({ n: 0 }),
+    timers: { tick: state => void state.n++ },
+    index: { n: unique(({ n }) => n + 0 * evaluations++) },
+  })
+  const now = () => ({ earliestMs: 10, latestMs: 10, wallMs: 10 })
+  const idle = new Draft(Timed, 'a', { row: { state: { n: 0 } }, version: 1 }, now)
+  idle.run({ name: 'update', args: { n: 0 } })
+  expect([uniqueEntriesAddedBy(idle), evaluations]).toEqual([[], 0])
+  const Starter = actor({
+    ...Timed.definition,
+    on: { start: (_state: object, _args: never, { timer }: Context) => timer('tick', 0) },
+  } as never) as Actor<{ start: () => void }>
+  await play(
+    [Starter],
+    async ({ apps: [starter, app] }) => {
+      await starter.get(Starter, 'a').start()
+      expect(await app.get(Timed, 'a').get()).toEqual({ n: 1 })
+    },
+    [Timed],
+  )
 })

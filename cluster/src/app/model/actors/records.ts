@@ -50,7 +50,7 @@ type RecordDefinition = Pick<Actor['definition'], 'type' | 'state' | 'schema'>
 /** They need `alwaysStore`, because a record exists even if it equals the initial state. */
 export function recordMethods(definition: RecordDefinition): RecordMethods<Fields> {
   const { type } = definition
-  return {
+  const methods: RecordMethods<Fields> = {
     get: (state, _, { exists }) => (exists() ? state : undefined),
     create(state, fields = {}, { key, exists }) {
       if (exists()) throw new RecordExists(`${type} ${key} already exists; no changes were applied`)
@@ -69,6 +69,15 @@ export function recordMethods(definition: RecordDefinition): RecordMethods<Field
       return existed
     },
   }
+  for (const [name, method] of Object.entries(methods)) namesOfMethods.set(method, name)
+  return methods
+}
+
+const namesOfMethods = new WeakMap<object, string>()
+
+/** Which method of a record this function is, if any. Their effects are known without running them. */
+export function recordMethodOf(method: object | undefined): string | undefined {
+  return method && namesOfMethods.get(method)
 }
 
 function assign(definition: RecordDefinition, method: string, state: Fields, fields: unknown): void {

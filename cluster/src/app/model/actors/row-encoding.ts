@@ -28,6 +28,11 @@ export function encodeRow(row: Row, stateHasTags: boolean = needsTags(row.state)
 /** Returns a row without tags unchanged. */
 export function decodeRow<Stored extends Row | undefined>(row: Stored): Stored {
   if (row === undefined || !isTaggedRow(row)) return row
+  if (Object.keys(row).length === 3 && row.state !== undefined) {
+    // Most rows have nothing but a state, and rest syntax is slow.
+    const state = untag(row.state)
+    return ((row.taggedForm as number) > 1 ? { state, form: row.taggedForm } : { state }) as Stored
+  }
   const { form: _, taggedForm: form = 1, ...rest } = row
   const outbox = row.outbox && { outbox: untag(row.outbox) }
   return { ...rest, state: untag(row.state), ...outbox, ...(form > 1 && { form }) } as Stored

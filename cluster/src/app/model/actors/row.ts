@@ -81,7 +81,8 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
       `${type}: ${converted} is stored as a collection, but this process defines a plain value: update its code, or rename the field`,
     )
   }
-  const copy = copyValue(row.state) as object
+  // Decoding has already made a copy.
+  const copy = (row === stored ? copyValue(row.state) : row.state) as object
   const state = form === version ? copy : convertedState(actor, copy, row)
   const former = counterIn(actor, state)
   if (former !== undefined) {

@@ -7,7 +7,7 @@ import {
 } from '../../../client/optimistic-retry.ts'
 import type { Actor } from './definition.ts'
 import { keyspace, rowKey } from './keys.ts'
-import { firstState, type Row, type StoredActor } from './row.ts'
+import { firstState, foreignValue, holdsActor, type Row, type StoredActor, stateOf } from './row.ts'
 
 const counterNames = new WeakMap<Actor, readonly string[]>()
 
@@ -44,4 +44,28 @@ export function foundIn(prefetched: PrefetchedRows, rows: readonly OnKey[]): rea
   if (prefetched.size === 0) return undefined
   const found = rows.map(row => prefetched.get(qualifiedKey(row))).filter(row => row !== undefined)
   return found.length === rows.length ? found : undefined
+}
+
+/** Whether one of `rowsOf` shows that the actor exists. A deleted actor keeps a row until the runs that it has requested have started. */
+export function isStoredPart({ value, version }: Found): boolean {
+  return version !== 0 && holdsActor(value as unknown as Row)
+}
+
+/** A copy of the state, with a number for each counter. */
+export function stateWithCounters(actor: Actor, key: string, { row, counters }: StoredActor): object {
+  const state = stateOf(actor, rowKey(actor.type, key), row)
+  return countersOf(actor).length === 0 ? state : Object.assign(state, counterValues(actor, key, counters))
+}
+
+export function counterValues(
+  actor: Actor,
+  key: string,
+  stored: StoredActor['counters'],
+): Record<string, number> {
+  const values = [...firstState(actor).counters].map(([name, initial]) => {
+    const value = stored?.[name] ?? initial.value
+    if (!Number.isSafeInteger(value)) throw foreignValue(rowKey(`${actor.type}#${name}`, key), value)
+    return [name, value]
+  })
+  return Object.fromEntries(values)
 }

@@ -35,6 +35,8 @@ const maxCharacters = 900
 export const afterElements = '~'
 
 const double = Buffer.alloc(8)
+// biome-ignore lint/suspicious/noControlCharactersInRegex: they are the terminators.
+const escapedUnits = /[\x00-\x02\ud7ff-\uffff]/g
 
 export function encodeElements(value: IndexedValue): string {
   if (value === null) return 'a'
@@ -46,10 +48,9 @@ export function encodeElements(value: IndexedValue): string {
     case 'bigint':
       return `i${encodeBigint(value)}`
     case 'string':
-      // biome-ignore lint/suspicious/noControlCharactersInRegex: they are the terminators.
-      return `s${value.replace(/[\x00-\x02\ud7ff-\uffff]/g, escapeUnit)}\x01`
+      return `s${value.search(escapedUnits) < 0 ? value : value.replace(escapedUnits, escapeUnit)}\x01`
     default:
-      return isDate(value) ? `d${encodeDouble(value.getTime())}` : value.map(encodeElements).join('')
+      return isCompound(value) ? value.map(encodeElements).join('') : `d${encodeDouble(value.getTime())}`
   }
 }
 

@@ -112,3 +112,15 @@ test.each<[string, fc.Arbitrary<Date | bigint>]>([
     ),
   )
 })
+
+test('[VL1] a stored date is decoded as `Date` would, and an invalid one stays an object', () => {
+  for (let ms = -63e12; ms < 254e12; ms += 86_400_000 * 29 + 3_723_457)
+    expect((untag(tag(new Date(ms))) as Date).getTime()).toBe(ms)
+  for (const $date of [
+    '2027-02-29T00:00:00.000Z',
+    '2027-04-31T00:00:00.000Z',
+    '2027-13-01T00:00:00.000Z',
+    '2027-01-32T00:00:00.000Z',
+  ])
+    expect(untag({ $date })).toEqual({ $date })
+})

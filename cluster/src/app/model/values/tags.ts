@@ -40,8 +40,10 @@ export function tag(value: unknown): Json {
   if (Array.isArray(value)) return value.map(tag)
   if (isDate(value)) return { $date: value.toISOString() }
   const fields: Record<string, Json> = {}
-  for (const [name, part] of Object.entries(value))
-    if (part !== undefined) fields[tagKey.test(name) ? `$${name}` : name] = tag(part)
+  for (const name of Object.keys(value)) {
+    const part = (value as Fields)[name]
+    if (part !== undefined) fields[name[0] === '$' && tagKey.test(name) ? `$${name}` : name] = tag(part)
+  }
   return fields
 }
 
@@ -52,6 +54,18 @@ export function tag(value: unknown): Json {
 export function untag(json: unknown, subject?: string): unknown {
   if (typeof json !== 'object' || json === null) return json
   if (Array.isArray(json)) return json.map(part => untag(part, subject))
+  const names = Object.keys(json)
+  const date = names.length === 1 && names[0] === '$date' ? parseTag('$date', (json as Fields).$date) : null
+  if (date !== null) return date
+  for (const name of names) if (name[0] === '$' || name === '__proto__') return untagSpecial(json, subject)
+  // Spread syntax keeps the layout of the object, which is faster than adding its fields.
+  const copy: Fields = { ...json }
+  for (const name of names) if (typeof copy[name] === 'object') copy[name] = untag(copy[name], subject)
+  return copy
+}
+
+/** For an object that may be a tag, or have escaped keys. */
+function untagSpecial(json: object, subject: string | undefined): unknown {
   const fields = Object.entries(json)
   for (const field of fields) {
     const [name, part] = field
@@ -87,14 +101,31 @@ function parseTag(name: string, content: unknown): unknown {
 
 /** Accepts ISO 8601: a day, which is in UTC, or a time with its offset. Returns null for any other text. */
 export function parseDate(text: string): Date | null {
-  // Stored dates have this form, and a row can have thousands.
-  const stored = text.length === 24 && text[10] === 'T' && text[23] === 'Z' ? new Date(text) : undefined
-  if (stored?.getUTCDate() === Number(text.slice(8, 10))) return stored
+  const storedMs = storedTime(text)
+  if (storedMs !== undefined) return new Date(storedMs)
   const [, day = '', dayOfMonth] = isoDate.exec(text) ?? []
   // `Date` turns February 30 into a day in March.
   if (new Date(day).getUTCDate() !== Number(dayOfMonth)) return null
   const date = new Date(text.replace(' ', 'T').replace(/T.*[+-]\d\d$/, '$&:00'))
   return Number.isNaN(date.getTime()) ? null : date
+}
+
+/** The form of `toISOString`, from the year 1000 on. A row can have thousands of dates, and `Date.parse` is several times slower. */
+const storedDate =
+  /^[1-9]\d{3}-(?:0[1-9]|1[0-2])-(?:0[1-9]|[1-3]\d)T(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d\.\d{3}Z$/
+
+function storedTime(text: string): number | undefined {
+  if (!storedDate.test(text)) return undefined
+  const year = 100 * twoDigits(text, 0) + twoDigits(text, 2)
+  const [month, day] = [twoDigits(text, 5) - 1, twoDigits(text, 8)]
+  const dayMs = Date.UTC(year, month, day)
+  if (day > 28 && dayMs >= Date.UTC(year, month + 1)) return undefined
+  const seconds = 60 * (60 * twoDigits(text, 11) + twoDigits(text, 14)) + twoDigits(text, 17)
+  return dayMs + 1_000 * seconds + 10 * twoDigits(text, 20) + text.charCodeAt(22) - 48
+}
+
+function twoDigits(text: string, at: number): number {
+  return 10 * (text.charCodeAt(at) - 48) + text.charCodeAt(at + 1) - 48
 }
 
 export function parseBigint(text: string): bigint | null {

@@ -10,6 +10,9 @@ export const maxDepth = 64
 
 type Fields = Record<string, unknown>
 
+/** Within the braces of its tag. */
+const dateTagBytes = 35
+
 /** The prototype test spares plain objects a call into C++. The second test also accepts dates of other realms. */
 export function isDate(value: unknown): value is Date {
   if (typeof value !== 'object' || value === null) return false
@@ -34,11 +37,11 @@ export class Unstorable implements Flaw {
 /** A private copy of a value, and what the pass that made it has found. */
 export interface Captured<Value = unknown> {
   value: Value
-  /** Without tags, this equals the store's `sizeOf`. */
+  /** Without tags other than dates, this equals the store's `sizeOf`. */
   bytes: number
   /** Whether its stored form needs tags. */
   hasTags: boolean
-  /** Whether the copy has dropped an undefined field, or has changed the prototype of an object. */
+  /** Whether the copy has dropped a field, or has changed the prototype of an object. */
   isNormalized: boolean
 }
 
@@ -84,11 +87,12 @@ function tryCopy(value: unknown, levels: number, found: Captured): unknown {
   if (Array.isArray(value)) return tryCopyArray(value, levels - 1, found)
   const prototype: object | null = Object.getPrototypeOf(value)
   if (prototype === Object.prototype) return tryCopyFields(value as Fields, levels - 1, found)
-  found.isNormalized = true
+  found.isNormalized ||= prototype !== Date.prototype || Object.keys(value).length > 0
   if (prototype === null || Object.getPrototypeOf(prototype) === null)
     return tryCopyFields(value as Fields, levels - 1, found)
   if (!isDate(value)) return rejected(value)
   found.hasTags = true
+  found.bytes += dateTagBytes
   return Number.isNaN(value.getTime())
     ? new Unstorable('is an invalid Date: use null')
     : new Date(value.getTime())
