@@ -131,8 +131,10 @@ export type { Audit } from './transactions/audit.ts'
 export {
   type ChangeListener,
   type ValueChange,
+  type ValueReader,
   valueAt,
   valueCount,
+  valueReader,
   valuesIn,
   withChangeListener,
   withChangeListener as telling,

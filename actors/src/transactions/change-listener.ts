@@ -1,8 +1,13 @@
 /** Reports to a replica's host the values that each command changes, in order. */
 import type { Json } from '@synod/runtime/protocol'
+import { assert } from '@synod/runtime/protocol'
 import type { ReadonlyStore, StateMachine } from '../replicated/state-machine.ts'
+import { tableNamed } from '../replicated/store/data.ts'
 import type { IndexDefinition } from '../replicated/store/indexes.ts'
-import { table } from './rows.ts'
+import { type ReadPlan, RowReader } from '../replicated/store/row-reader.ts'
+import { dataOf } from '../replicated/store/store.ts'
+import { sizeOf } from './limits.ts'
+import { type Stored, table } from './rows.ts'
 
 export interface ValueChange {
   readonly keyspace: string
@@ -62,6 +67,16 @@ export function valueAt(
   { keyspace, key }: Pick<ValueChange, 'keyspace' | 'key'>,
 ): { readonly value: Json; readonly version: number } | undefined {
   return table.values(store).get(`${keyspace}/${key}`)
+}
+
+/** Its names are `<keyspace>/<key>`, and its `size` is the `sizeOf` of the value. */
+export type ValueReader = RowReader<Stored>
+
+/** [RM24] For the rows of one page, from a live store. */
+export function valueReader(store: ReadonlyStore, plan: ReadPlan): ValueReader {
+  const data = dataOf(store)
+  assert(data !== undefined, 'pages are read from a live store')
+  return new RowReader<Stored>(data, tableNamed(data, 'v'), plan, ({ value }) => sizeOf(value))
 }
 
 /** In key order. */

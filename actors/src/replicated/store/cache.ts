@@ -15,6 +15,8 @@ export interface RowCache {
   /** Lookups in disk tables that found an entry, and those that read the file. */
   hits: number
   misses: number
+  /** [RM24] The misses of long pages in a full cache. */
+  scannedRows: number
   /** [IX9] By the ID of their index. They share the budget with the rows. */
   readonly segments: Map<number, Segments>
   segmentBytes: number
@@ -28,6 +30,7 @@ export function emptyCache(): RowCache {
     bytes: 0,
     hits: 0,
     misses: 0,
+    scannedRows: 0,
     segments: new Map(),
     segmentBytes: 0,
   }

@@ -31,6 +31,8 @@ export class Entry {
   value: unknown
   /** The estimated heap size of the value. Not measured in resident tables, where a checkpoint frees nothing. */
   valueBytes = 0
+  /** [RM24] The size of the value as queries count it, or 0 until a query has read it. */
+  measuredSize = 0
   /** Whether the file may contain this row once the running checkpoint has committed. */
   hasRow: boolean
   /** Its position in `changed`, or -1. */
@@ -282,7 +284,7 @@ function placeInSeries(table: TableData, name: string): readonly [SequenceRing, 
 }
 
 /** The row as `rows` has it, after reading it into the cache if necessary. */
-function lookUp(data: StoreData, table: TableData, name: string): unknown {
+export function lookUp(data: StoreData, table: TableData, name: string): unknown {
   const row = table.rows.get(name)
   if (row === undefined) return table.evicted === 0 ? undefined : fetchEntry(data, table, name)
   if (!table.isResident && row instanceof Entry) {
@@ -357,6 +359,7 @@ export function setValue(data: StoreData, entry: Entry, value: unknown, valueByt
   markChanged(data, entry)
   data.changedBytes += valueBytes - entry.valueBytes
   entry.value = value
+  entry.measuredSize = 0
   entry.valueBytes = valueBytes
   if ((before === undefined) === (value === undefined)) return
   const added = value === undefined ? -1 : 1

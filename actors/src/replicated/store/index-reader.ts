@@ -27,6 +27,8 @@ export interface IndexScan {
   readonly reverse?: boolean | undefined
 }
 
+const maxKeptCounterNames = 100
+
 /** Undefined if the machine defines no such index, or if the store is a snapshot. Valid until the next event. */
 export function indexOf(store: ReadonlyStore, name: string): IndexReader | undefined {
   return indexesOf(store, name)[0]
@@ -89,9 +91,9 @@ export class IndexReader {
   }
 
   /** [IX8] The same through a cache, for ranges that are read often. The index must not change during the iteration. */
-  *cachedScan(scan: IndexScan): Generator<string, undefined> {
+  *cachedScan(scan: IndexScan, limit?: number): Generator<string, undefined> {
     const prefix = this.#readable('e')
-    for (const name of cachedNames(this.#store, this.#segments(prefix), nameRange(prefix, scan)))
+    for (const name of cachedNames(this.#store, this.#segments(prefix), nameRange(prefix, scan), limit))
       yield name.slice(prefix.length)
   }
 
@@ -124,6 +126,14 @@ export class IndexReader {
       if (!counter.startsWith(start)) return
       if (counter !== failedRows) yield [counter, count as number]
     }
+  }
+
+  /** The names of all counters that are not 0. A short list is kept until a counter comes or goes. */
+  get counterNames(): readonly string[] {
+    this.#readable('n')
+    const names = this.#index.counterNames ?? Array.from(this.counters(), ([name]) => name)
+    if (names.length <= maxKeptCounterNames) this.#index.counterNames = names
+    return names
   }
 
   /** [IX2] */

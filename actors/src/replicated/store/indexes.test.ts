@@ -99,6 +99,7 @@ class Replica {
         positions.filter(one => one >= '1 2' && one < '1 4').join(),
       )
       expect(Object.fromEntries(index.counters())).toEqual(sums)
+      expect(index.counterNames).toEqual(Object.keys(sums).sort())
     }
   }
 }

@@ -76,6 +76,8 @@ export interface Index {
   backfill: Pass | undefined
   /** Not stored. The index stays ready unless this pass finds a difference. */
   revalidation: Pass | undefined
+  /** Not stored. See `IndexReader.counterNames`. */
+  counterNames?: readonly string[] | undefined
 }
 
 export type IndexedMachine = Pick<StateMachine, 'indexes'>
@@ -297,6 +299,7 @@ function addTo(store: StoreData, index: Index, counter: string, amount: number):
   const local = localTable(store)
   const key = prefixOf(index, 'n') + counter
   const before = (local.get(key) as number | undefined) ?? 0
+  if (before === 0 || before + amount === 0) index.counterNames = undefined
   if (before + amount === 0) local.delete(key)
   else local.put(key, before + amount, before === 0)
 }

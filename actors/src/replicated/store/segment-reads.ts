@@ -3,6 +3,7 @@ import type { StoreData } from './data.ts'
 import { scanNames } from './scan.ts'
 import {
   endOfSegment,
+  hasSpareCapacity,
   limitSegments,
   newSegment,
   replaceSegment,
@@ -31,21 +32,49 @@ export const skipLimits = { unitsPerStep: 3_000, unitsPerRead: 50, charactersPer
 /** Reading a longer segment for a few of its entries would cost more than the cache saves. */
 const maxCachedSpan = 512
 
-/** The entries of a range. The index must not change during the iteration. */
-export function* cachedNames(store: StoreData, segments: Segments, range: NameRange): Generator<string> {
+/** [IX10] A read of up to `lookupEntries` is a lookup, as in a unique check. */
+const admission = { lookupEntries: 2, period: 32 } as const
+
+/**
+ * The entries of a range. The index must not change during the iteration. `limit` is the number that the caller expects to
+ * take at most; it affects only how much is read and cached.
+ */
+export function* cachedNames(
+  store: StoreData,
+  segments: Segments,
+  range: NameRange,
+  limit: number | undefined,
+): Generator<string> {
   const { reverse } = range
   for (let { from, to } = range; from < to; ) {
-    if (segments.span > maxCachedSpan) return yield* scanNames(store, store.local, { from, to, reverse })
     const start = reverse ? to : from
-    const containing = segmentAt(segments, start, reverse)
-    const isCounted = (segments.all[containing] as Segment).count !== undefined
-    const at = isCounted ? containing : divide(store, segments, containing, start)
+    let at = segmentAt(segments, start, reverse)
+    const { count, names: cached } = segments.all[at] as Segment
+    if (cached === undefined) {
+      const size = sizeToCache(store, segments, limit)
+      if (size === 0) {
+        const expectedRows = limit !== undefined && limit >= 1 && limit <= segments.span ? limit : undefined
+        return yield* scanNames(store, store.local, { from, to, reverse, expectedRows })
+      }
+      if (count === undefined) at = divide(store, segments, at, start, size, reverse)
+    }
     const names = partOf(store, segments, at, { from, to, reverse })
     if (reverse) to = (segments.all[at] as Segment).from
     else from = endOfSegment(segments, at)
-    limitSegments(store.cache)
+    if (cached === undefined) limitSegments(store.cache)
     yield* names
   }
+}
+
+/** [IX10] The number of entries of a new segment for a read that has missed, or 0 if the read bypasses the segments. */
+function sizeToCache({ cache }: StoreData, segments: Segments, limit: number | undefined): number {
+  const { span } = segments
+  if (span > maxCachedSpan) return 0
+  if (limit === undefined || hasSpareCapacity(cache)) return span
+  // The limit may come from a client.
+  if (!Number.isInteger(limit) || limit < 1) return 0
+  const isPage = limit > admission.lookupEntries && limit <= span
+  return isPage || ++segments.misses % admission.period === 0 ? Math.min(span, limit + 1) : 0
 }
 
 /**
@@ -75,7 +104,7 @@ function skip(store: StoreData, segments: Segments, range: NameRange, max: numbe
       if (units >= skipLimits.unitsPerStep) return undefined
       const forward = at === lowest ? from : segment.from
       const backward = at === highest ? to : endOfSegment(segments, at)
-      at = divide(store, segments, at, reverse ? backward : forward)
+      at = divide(store, segments, at, reverse ? backward : forward, segments.span, reverse)
       segment = segments.all[at] as Segment
       lowest = segmentAt(segments, from)
       highest = segmentAt(segments, to, true)
@@ -122,13 +151,20 @@ function partOf(
  * position. Its bounds are entries, never the given name, whose length the caller controls. All reads precede the change,
  * so a failed read leaves the segments intact.
  */
-function divide(store: StoreData, segments: Segments, at: number, name: string): number {
-  const { span } = segments
+function divide(
+  store: StoreData,
+  segments: Segments,
+  at: number,
+  name: string,
+  size: number,
+  reverse: boolean,
+): number {
   const { from } = segments.all[at] as Segment
   const to = endOfSegment(segments, at)
-  const maxBelow = name === to ? span : span / 2
+  // A whole span surrounds the name. A smaller segment has only the entries that the reader will take.
+  const maxBelow = size === segments.span ? (name === to ? size : size / 2) : reverse ? size : 1
   const below = read(store, { from, to: name, reverse: true }, maxBelow).reverse()
-  const maxAbove = span - below.length
+  const maxAbove = size - below.length
   const above = read(store, { from: name, to, reverse: false }, maxAbove + 1)
   const start = below.length === maxBelow ? (below[0] as string) : from
   const following = above.splice(maxAbove).map(next => newSegment(next, undefined))

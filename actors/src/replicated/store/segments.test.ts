@@ -47,6 +47,8 @@ test.each([
   [2, 1 << 20, false],
   [3, 3_000, true],
   [4, 600, false],
+  [5, 1_500, true],
+  [6, 6_000, true],
 ])('[IX8] cached scans, counts and skips match a model (seed %i, %i bytes)', (seed, minBytes, pure) => {
   Object.assign(segmentLimits, { span: 4, minBytes })
   Object.assign(skipLimits, { unitsPerStep: 100 })
@@ -87,7 +89,10 @@ test.each([
     const max = random.pick([1, 5, 60, Math.max(1, expected.length), Number.POSITIVE_INFINITY])
     const action = random.pick(['scan', 'skip', 'one step'])
     if (action === 'one step') index.skip(scan, max)
-    else if (action === 'scan') expect(first(index.cachedScan(scan), max)).toEqual(expected.slice(0, max))
+    else if (action === 'scan')
+      expect(first(index.cachedScan(scan, random.pick([0, 1, 3, max, -1, 2.5])), max)).toEqual(
+        expected.slice(0, max),
+      )
     else expect(skip(scan, max)).toEqual({ count: Math.min(max, expected.length), last: expected[max - 1] })
     expect(data.cache.segmentBytes).toBeLessThanOrEqual(2 * minBytes)
   }
@@ -127,4 +132,35 @@ test('[IX9] segments and rows share the cache budget, and a dropped index frees 
   definitions.pop()
   backfillStep(data)
   expect([data.cache.segments.size, data.cache.segmentBytes]).toEqual([0, 0])
+})
+
+function crowdedIndex() {
+  const store = indexedStore(1 << 20)
+  store.fill(10_000)
+  first(store.index.cachedScan({}), 5_000)
+  const page = vi.spyOn(store.file, 'page')
+  const entriesRead = (scan: IndexScan, limit: number): number => {
+    page.mockClear()
+    first(store.index.cachedScan(scan, limit), limit)
+    return page.mock.results.flatMap(({ value }) => value.keys).length
+  }
+  return { ...store, entriesRead }
+}
+
+test('[IX10] a lookup in a large index reads only its value, and is cached if it repeats', () => {
+  const { data, entriesRead } = crowdedIndex()
+  const value = { from: '1008000\0', to: '1008000\x01' }
+  const { segmentBytes } = data.cache
+  expect(entriesRead(value, 2)).toBe(1)
+  expect(entriesRead({ from: '1009000x\0', to: '1009000x\x01' }, 2)).toBe(0)
+  expect(data.cache.segmentBytes).toBe(segmentBytes)
+  for (let n = 0; n < 32; n++) entriesRead(value, 2)
+  expect(entriesRead(value, 2)).toBe(0)
+})
+
+test.each([false, true])('[IX10] a page of a large index caches only its entries (reverse: %s)', reverse => {
+  const { entriesRead } = crowdedIndex()
+  const range = { from: '1007000', to: '1008000', reverse }
+  expect(entriesRead(range, 25)).toBe(27)
+  expect(entriesRead(range, 25)).toBe(0)
 })

@@ -28,6 +28,8 @@ export interface Segments {
   /** The estimated heap size of the segments without their names. */
   fenceBytes: number
   nameBytes: number
+  /** [IX10] The reads that would gain little from a segment, and have found none. */
+  misses: number
 }
 
 /** The shares are those of the store's cache budget, for all of its indexes together. */
@@ -44,6 +46,7 @@ export function segmentsOf(cache: RowCache, id: number, from: string, end: strin
     span: segmentLimits.span,
     fenceBytes: fenceBytes(first),
     nameBytes: 0,
+    misses: 0,
   }
   cache.segments.set(id, segments)
   return segments
@@ -116,9 +119,9 @@ export function onEntryRemoved(segments: Segments, name: string): void {
 
 /** [IX9] It may merge segments, so their positions are not valid afterwards. */
 export function limitSegments(cache: RowCache): void {
-  const { fenceShare, nameShare, minBytes } = segmentLimits
+  const { fenceShare, minBytes } = segmentLimits
   const maxFenceBytes = Math.max(minBytes, fenceShare * cache.budget.cacheBytes)
-  const maxNameBytes = Math.max(minBytes, nameShare * cache.budget.cacheBytes)
+  const maxNameBytes = nameBudget(cache)
   while (total(cache, 'fenceBytes') > maxFenceBytes) {
     const divided = [...cache.segments.values()].filter(({ all }) => all.length > 1)
     const [largest] = divided.sort((a, b) => b.fenceBytes - a.fenceBytes)
@@ -128,6 +131,15 @@ export function limitSegments(cache: RowCache): void {
   // An eviction visits all segments, so it frees enough for many further reads.
   if (total(cache, 'nameBytes') > maxNameBytes) evictNames(cache, 0.75 * maxNameBytes)
   cache.segmentBytes = total(cache, 'fenceBytes') + total(cache, 'nameBytes')
+}
+
+function nameBudget({ budget }: RowCache): number {
+  return Math.max(segmentLimits.minBytes, segmentLimits.nameShare * budget.cacheBytes)
+}
+
+/** [IX10] Whether names may be read ahead of need. Eviction never frees this much. */
+export function hasSpareCapacity(cache: RowCache): boolean {
+  return total(cache, 'nameBytes') < nameBudget(cache) / 2
 }
 
 function total(cache: RowCache, part: 'fenceBytes' | 'nameBytes'): number {

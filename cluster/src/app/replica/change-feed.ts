@@ -7,6 +7,7 @@ import {
   type ReplicaData,
   sizeOf,
   type ValueChange,
+  type ValueReader,
   valueAt,
   valueCount,
   valuesIn,
@@ -175,13 +176,15 @@ export class ChangeFeed implements ChangeListener, ChangeHolder {
     }
   }
 
-  /** Valid until the next event. A reader of many rows passes it to `read`, so that the replica is looked up once. */
+  /** Valid until the next event. */
   get store(): ReplicaData['store'] | undefined {
     return this.#replica()?.store
   }
 
   /** For query results. It throws a `StorageError`, because a failed read must not look like an absent row. */
-  read(row: string, store: ReplicaData['store'] | undefined = this.store): Change {
+  read(row: string, reader?: ValueReader): Change {
+    if (reader !== undefined) return { row, kept: reader.get(`${keyspace}/${row}`)?.value as Row | undefined }
+    const { store } = this
     return { row, kept: (store && valueAt(store, { keyspace, key: row }))?.value as Row | undefined }
   }
 

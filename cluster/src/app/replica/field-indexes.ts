@@ -88,7 +88,7 @@ export function shapeOf(
   index: IndexReader,
   byVersion: IndexReader,
 ): StoredShape {
-  const versions = Array.from(byVersion.counters(), ([version]) => Number(version))
+  const versions = byVersion.counterNames.map(Number)
   const usesDefaults =
     index.isPure && defaults.some((value, at) => value !== null && index.count(String(at)) > 0)
   return {

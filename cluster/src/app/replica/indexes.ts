@@ -1,5 +1,5 @@
 /** Reads the stored indexes of this process's replica of a group, and waits until they are usable. */
-import type { IndexReader, IndexScan } from '@synod/actors'
+import { type IndexReader, type IndexScan, sizeOf, valueReader } from '@synod/actors'
 import { assert, StorageError } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
 import type { Actor } from '../model/actors/definition.ts'
@@ -289,17 +289,17 @@ export class Indexes {
     const start = keys.isReady && !seek.withCounters ? skipEntries(keys, prefix, seek) : undefined
     return pageFrom(start, seek, rest => {
       const range = rowRangeOf(type, rest)
-      const entries = range
-        ? mapped(this.#feed.rows(range.prefix, range.after), ({ row, kept }) => ({
-            row,
-            kept,
-            position: keyOf(row),
-          }))
-        : this.#entries(
-            type,
-            rest.withCounters ? this.#keysWithCounters(type, rest) : cachedKeysUnder(keys, prefix, rest),
-            key => key,
-          )
+      if (range === undefined) {
+        const listed = rest.withCounters
+          ? this.#keysWithCounters(type, rest)
+          : cachedKeysUnder(keys, prefix, rest, rest.limit)
+        return this.#rowsAt(type, listed, key => key, rest, !rest.reverse)
+      }
+      const entries = mapped(this.#feed.rows(range.prefix, range.after), ({ row, kept }) => ({
+        row,
+        kept,
+        position: keyOf(row),
+      }))
       return firstRows(entries, rest.limit, rest.maxBytes)
     })
   }
@@ -319,8 +319,10 @@ export class Indexes {
     const mergesUnknown = hasUnknown && exact !== undefined
     const start = mergesUnknown ? undefined : skipValues(index, inputs, seek)
     const page = pageFrom(start, seek, rest => {
-      const positions = mergesUnknown ? positionsWithUnknown(index, exact, rest) : index.cachedScan(rest)
-      return firstRows(this.#entries(actor.type, positions, keyAt), rest.limit, rest.maxBytes)
+      const positions = mergesUnknown
+        ? positionsWithUnknown(index, exact, rest)
+        : index.cachedScan(rest, rest.limit)
+      return this.#rowsAt(actor.type, positions, keyAt, rest, false)
     })
     return {
       ...page,
@@ -348,12 +350,24 @@ export class Indexes {
     return keysUnder(this.#stored(keyIndex.name), `${type}/`, range)
   }
 
-  *#entries(type: string, positions: Keys, keyIn: (position: string) => string): Generator<Entry> {
+  #rowsAt(
+    type: string,
+    positions: Keys,
+    keyIn: (position: string) => string,
+    { limit, maxBytes }: Seek,
+    isAscending: boolean,
+  ): ReturnType<typeof firstRows<Entry>> {
     const { store } = this.#feed
-    for (const position of positions) {
-      const { row, kept } = this.#feed.read(rowKey(type, keyIn(position)), store)
-      yield { row, kept, position }
-    }
+    assert(store !== undefined, 'rows are read within `whenReady`')
+    const reader = valueReader(store, { limit, isAscending })
+    const entries = mapped(positions, position => {
+      const { row, kept } = this.#feed.read(rowKey(type, keyIn(position)), reader)
+      return { row, kept, position }
+    })
+    // `firstRows` measures each row before it takes the next one.
+    return firstRows(entries, limit, maxBytes, ({ kept }) =>
+      kept === undefined ? sizeOf(null) : reader.size,
+    )
   }
 
   #index(actor: Actor, name: string): IndexReader {

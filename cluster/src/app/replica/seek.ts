@@ -94,12 +94,13 @@ export function firstRows<Of extends Change>(
   rows: Iterable<Of>,
   limit: number,
   maxBytes: number = maxPageBytes,
+  measure: (row: Of) => number = ({ kept }) => sizeOf((kept ?? null) as unknown as Json),
 ): { readonly entries: Of[]; readonly sizes: number[]; readonly more: boolean } {
   const entries: Of[] = []
   const sizes: number[] = []
   let bytes = 0
   for (const row of rows) {
-    const size = sizeOf((row.kept ?? null) as unknown as Json)
+    const size = measure(row)
     entries.push(row)
     sizes.push(size)
     bytes += size

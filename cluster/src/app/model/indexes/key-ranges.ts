@@ -18,8 +18,8 @@ export function keysUnder(index: IndexReader, prefix: string, range: IndexScan):
 }
 
 /** The same for the pages of queries, which read the same ranges again and again. */
-export function cachedKeysUnder(index: IndexReader, prefix: string, range: IndexScan): Keys {
-  return mapped(index.cachedScan(rangeUnder(prefix, range)), position => position.slice(prefix.length))
+export function cachedKeysUnder(index: IndexReader, prefix: string, range: IndexScan, limit?: number): Keys {
+  return mapped(index.cachedScan(rangeUnder(prefix, range), limit), position => position.slice(prefix.length))
 }
 
 /** Merges ascending ranges, and yields each key once. */
