@@ -22,7 +22,6 @@ import { benchReady } from './ready.ts'
 import { benchRecorder } from './recorder.ts'
 import { benchRemoteTell } from './remote-tell.ts'
 import { benchScaling, scalingSeconds } from './scaling.ts'
-import { largeVariant } from './service/large.ts'
 import { benchService, serviceSeconds, serviceWarmUpSeconds, systemNames } from './service/service.ts'
 import { workloads } from './service/workloads.ts'
 import { benchSimulation } from './simulation.ts'
@@ -195,15 +194,6 @@ await new Command('bench')
       '--zones',
       'service: add 1 ms to each round trip and each fsync of all systems (needs a C compiler)',
     ).conflicts('fsyncDelayMs'),
-  )
-  .addOption(
-    new Option(
-      '--large [rows]',
-      `service: query rows of 1 kB with a ${largeVariant.heapMb} MB heap, under writes`,
-    )
-      .preset(String(largeVariant.rows))
-      .argParser(actorCount)
-      .conflicts('rate'),
   )
   .addOption(
     new Option('--rate <n>', 'service: measure latencies at this many calls per second')

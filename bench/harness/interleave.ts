@@ -1,8 +1,9 @@
-/** Measures the overhead of a feature by interleaving runs of the same load with and without it. */
+/** Interleaves runs of the same load: on several systems, or with and without a feature to measure its overhead. */
 import type { Figure, Measured } from '../figures/figure.ts'
 import { meanOf } from '../put.ts'
 
 const rounds = 20
+const maxRoundSeconds = 2
 /** For each side. */
 const warmUp = { seconds: 4, runSeconds: 2 }
 /** The minimum target for the throughput ratio. */
@@ -60,4 +61,18 @@ function medianRatio(ours: readonly Measured[], theirs: readonly Measured[]): nu
     return serverCpuUs === undefined || other === undefined ? [] : [serverCpuUs / other]
   })
   return ratios.toSorted((a, b) => a - b)[ratios.length >> 1]
+}
+
+/** Each side runs for `seconds` in total. The first side rotates, so that none always has the same position. */
+export async function interleaveRounds<Side>(
+  sides: Side[],
+  seconds: number,
+  run: (side: Side, seconds: number) => Promise<void>,
+): Promise<Side[]> {
+  const count = Math.ceil(seconds / maxRoundSeconds)
+  for (let round = 0; round < count; round++) {
+    const first = round % sides.length
+    for (const side of [...sides.slice(first), ...sides.slice(0, first)]) await run(side, seconds / count)
+  }
+  return sides
 }

@@ -34,8 +34,6 @@ export interface BenchOptions {
   readonly fsyncDelayMs?: number
   /** Adds the delays between availability zones to all of its links and disks. */
   readonly zones?: true
-  /** Runs its queries on this many rows of 1 kB, with a limited heap and concurrent writes. */
-  readonly large?: number
   /** Its calls per second, instead of its workloads. */
   readonly rate?: number
   /** A folder for CPU profiles of the service benchmark. */

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { type Item, smallDataset } from './items.ts'
+import { type Item, itemCount } from './items.ts'
 import { ServiceLoad, Totals } from './load.ts'
 import { type Backend, routes } from './routes.ts'
 import { add, type Workload, workloads, zipf } from './workloads.ts'
@@ -21,7 +21,6 @@ async function loadOn(backend: Partial<Backend>): Promise<ServiceLoad> {
     pids: [],
     cpuSeconds: () => 0,
     profile: unused,
-    longestStallMs: unused,
     stop: unused,
   })
   onTestFinished(async () => {
@@ -86,7 +85,6 @@ async function queryRound(name: string, fault: Fault): Promise<{ stored: Item[];
       async insert(items) {
         for (const item of items) stored[item.id] = item
       },
-      update: unused,
       find: async (from, limit) => fault(between(from, Infinity).slice(0, limit)),
       count: async (from, to) => fault(between(from, to)).length,
     },
@@ -99,7 +97,7 @@ async function queryRound(name: string, fault: Fault): Promise<{ stored: Item[];
 
 test.each(['find10', 'find100', 'count'])('%s accepts correct results', async name => {
   const { stored, totals } = await queryRound(name, matches => matches)
-  expect(Object.keys(stored)).toHaveLength(smallDataset.rows)
+  expect(Object.keys(stored)).toHaveLength(itemCount)
   expect(totals.outcomes.done).toBeGreaterThan(0)
 })
 
@@ -115,7 +113,7 @@ test.each<[string, string, Fault]>([
 /** Requests the same hour twice from a service that gives these responses, and then reports the room as taken. */
 async function bookingsWith(...responses: boolean[]): Promise<ServiceLoad> {
   const load = await loadOn({ book: async () => responses.shift() ?? false })
-  const request = (workloads.booking as Workload).next(smallDataset)
+  const request = (workloads.booking as Workload).next()
   await load.prepare({ title: '', callers: 1, prepare: () => [request, request], next: () => request })
   return load
 }

@@ -6,7 +6,7 @@ import { Latencies } from '../figures/latencies.ts'
 import { waitFor } from '../harness/wait.ts'
 import { ExpectedBalances, type Outcome } from './balances.ts'
 import { ExpectedBookings } from './bookings.ts'
-import { type Dataset, smallDataset } from './items.ts'
+import { itemCount } from './items.ts'
 import { rejectedStatus } from './routes.ts'
 import type { System } from './systems.ts'
 import {
@@ -17,7 +17,6 @@ import {
   type Operation,
   ping,
   read,
-  updateItem,
   type Workload,
 } from './workloads.ts'
 
@@ -34,9 +33,6 @@ export class Totals {
   readonly outcomes: Record<Outcome, number> = { done: 0, rejected: 0, unknown: 0 }
   serverCpuSeconds = 0
   loadCpuSeconds = 0
-  /** Only rounds under writes measure these two. */
-  readonly writeLatencies = new Latencies()
-  longestStallMs = 0
 
   measured(): Measured {
     const { done, rejected } = this.outcomes
@@ -71,7 +67,6 @@ const exponential = (mean: number): number => -mean * Math.log(1 - Math.random()
 
 export class ServiceLoad {
   readonly system: System
-  readonly #dataset: Dataset
   readonly #pools: readonly Pool[]
   readonly #expected = new ExpectedBalances()
   readonly #bookings = new ExpectedBookings()
@@ -79,9 +74,8 @@ export class ServiceLoad {
   /** Of the whole run, including warm-ups. */
   readonly failures = { rejected: 0, unknown: 0, last: '' }
 
-  constructor(system: System, dataset: Dataset = smallDataset) {
+  constructor(system: System) {
     this.system = system
-    this.#dataset = dataset
     this.#pools = system.urls.map(
       url => new Pool(url, { headersTimeout: timeoutMs, keepAliveTimeout: 600_000 }),
     )
@@ -93,11 +87,10 @@ export class ServiceLoad {
   }
 
   async createItems(): Promise<void> {
-    const { rows, textBytes } = this.#dataset
     let nextId = 0
     await concurrently(insertCallers, async () => {
-      while (nextId < rows) {
-        const path = `/insert/${nextId}/${Math.min(rowsPerInsert, rows - nextId)}/${textBytes}`
+      while (nextId < itemCount) {
+        const path = `/insert/${nextId}/${Math.min(rowsPerInsert, itemCount - nextId)}`
         nextId += rowsPerInsert
         // A system may reject writes while its disk catches up with a bulk load.
         await waitFor(`${this.system.name}: ${path}`, timeoutMs, async () =>
@@ -128,7 +121,7 @@ export class ServiceLoad {
     let callerMs = 0
     await concurrently(callers, async () => {
       for (let start = from; start < until; ) {
-        const outcome = await this.#send(next(this.#dataset))
+        const outcome = await this.#send(next())
         const end = performance.now()
         totals.outcomes[outcome]++
         if (outcome === 'done') totals.latencies.add(end - start)
@@ -140,29 +133,6 @@ export class ServiceLoad {
     totals.loadCpuSeconds += (user + system) / 1e6
     totals.serverCpuSeconds += this.system.cpuSeconds() - serverBefore
     totals.rates.push(((totals.outcomes.done - doneBefore) * callers * 1_000) / callerMs)
-  }
-
-  /** A round during which items are updated at a fixed rate, so that a faster system does not get more writes. */
-  async roundUnderWrites(
-    workload: Workload,
-    seconds: number,
-    writesPerSecond: number,
-    totals: Totals,
-  ): Promise<void> {
-    const write = async (delayMs: number): Promise<void> => {
-      await sleep(delayMs)
-      const start = performance.now()
-      if ((await this.#send(updateItem(this.#dataset))) === 'done')
-        totals.writeLatencies.add(performance.now() - start)
-    }
-    const run = async (): Promise<void> => {
-      const writes = Array.from({ length: seconds * writesPerSecond }, (_, at) =>
-        write((at * 1_000) / writesPerSecond),
-      )
-      await Promise.all([this.round(workload, seconds, totals), ...writes])
-    }
-    if (workload.maxStallMs === undefined) return run()
-    totals.longestStallMs = Math.max(totals.longestStallMs, await this.system.longestStallMs(run))
   }
 
   /** Open loop: calls arrive at random times, `rate` a second on average, whether or not earlier ones have ended. */

@@ -4,15 +4,12 @@ import { createServer, type RequestListener } from 'node:http'
 import { saveProfile, startProfile } from '../harness/cpu-profile.ts'
 import type { Booking } from './bookings.ts'
 import { createItems, type Item, summarize } from './items.ts'
-import { startStallMonitor, stopStallMonitor } from './stalls.ts'
 
 export interface ItemStore {
   /** A repeated call has no further effect. */
   insert(items: readonly Item[]): Promise<unknown>
   /** Runs once after the last insert. */
   analyze?(): Promise<unknown>
-  /** Flips the lowest bit of the item's position. */
-  update(id: number): Promise<unknown>
   /** Resolves to the first `limit` items from the position `from`, in index order. */
   find(from: number, limit: number): Promise<readonly Item[]>
   /** Counts the positions from `from` up to, but excluding, `to`. */
@@ -56,7 +53,7 @@ export interface Backend {
 
 export type Command<Settings> =
   | { readonly type: 'start'; readonly port: number; readonly settings: Settings }
-  | { readonly type: 'startProfile' | 'startStallMonitor' | 'stopStallMonitor' }
+  | { readonly type: 'startProfile' }
   | { readonly type: 'saveProfile'; readonly file: string }
 
 export const rejectedStatus = 503
@@ -104,14 +101,12 @@ function noRoute(url: string): never {
 
 async function routeItems(items: ItemStore, url: string): Promise<unknown> {
   const [, name, ...parameters] = url.split('/')
-  const [first = 0, second = 0, third = 0] = parameters.map(Number)
+  const [first = 0, second = 0] = parameters.map(Number)
   switch (name) {
     case 'insert':
-      return items.insert(createItems(first, second, third))
+      return items.insert(createItems(first, second))
     case 'analyze':
       return items.analyze?.()
-    case 'update':
-      return items.update(first)
     case 'find':
       return summarize(await items.find(first, second))
     case 'count':
@@ -146,14 +141,10 @@ export function serve<Settings>(open: (settings: Settings) => Promise<Backend>):
         return startProfile()
       case 'saveProfile':
         return saveProfile(command.file)
-      case 'startStallMonitor':
-        return startStallMonitor()
-      case 'stopStallMonitor':
-        return stopStallMonitor()
     }
   }
   process.on('message', async (command: Command<Settings>) => {
-    const result = await execute(command)
-    process.send?.(typeof result === 'number' ? result : 'done')
+    await execute(command)
+    process.send?.('done')
   })
 }

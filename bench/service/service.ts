@@ -8,14 +8,13 @@ import { checkOut } from '../../test/releases/released.ts'
 import { withSlowdown } from '../../test/runner/slowdown.ts'
 import { type BenchReport, count } from '../figures/figure.ts'
 import { atExit } from '../harness/cleanup.ts'
+import { interleaveRounds } from '../harness/interleave.ts'
 import type { DelayedNetwork } from '../harness/network.ts'
 import type { BenchOptions } from '../harness/options.ts'
 import { missingPackages } from '../peers/packages.ts'
 import { findPostgres, missingPostgres } from '../peers/postgres.ts'
 import { restatePackages } from '../peers/restate.ts'
 import { compareAtRate, residentMemory } from './fixed-rate.ts'
-import { smallDataset } from './items.ts'
-import { compareUnderWrites, largeVariant } from './large.ts'
 import { MixedTotals, ServiceLoad, Totals } from './load.ts'
 import {
   connectSystem,
@@ -35,7 +34,6 @@ export const serviceSeconds = 10
 export const serviceWarmUpSeconds = 10
 /** New processes need a longer warm-up than a new workload does. */
 const firstWarmUpFactor = 3
-const maxRoundSeconds = 2
 const idleSettleMs = 30_000
 /** Linux reports CPU time in units of 10 ms, so an idle system needs a longer measurement. */
 const idleFactor = 3
@@ -81,12 +79,10 @@ export function benchService(options: BenchOptions): Promise<BenchReport> {
 }
 
 async function compareSystems(options: BenchOptions): Promise<BenchReport> {
-  const { rate, large, progress } = options
+  const { rate, progress } = options
   const { starts, notes } = await selectSystems(options)
   const hasIndexes =
     rate === undefined && selectWorkloads(options).some(([, one]) => one.isQuery ?? one.writesIndexedType)
-  const dataset = large === undefined ? smallDataset : { rows: large, textBytes: largeVariant.textBytes }
-  const heapMb = large === undefined ? undefined : largeVariant.heapMb
   const zones = options.zones && (await prepareZones())
   const sides: Side[] = []
   let comparisons: Comparison[]
@@ -97,7 +93,7 @@ async function compareSystems(options: BenchOptions): Promise<BenchReport> {
       sides.push({
         id,
         network,
-        load: new ServiceLoad(await start({ hasIndexes, heapMb, network }), dataset),
+        load: new ServiceLoad(await start({ hasIndexes, network })),
       })
     }
     for (const { load } of sides) await load.createAccounts()
@@ -123,20 +119,12 @@ async function compareSystems(options: BenchOptions): Promise<BenchReport> {
   }
 }
 
-function titleOf({ rate, fsyncDelayMs, zones, large }: BenchOptions): string {
+function titleOf({ rate, fsyncDelayMs, zones }: BenchOptions): string {
   const parts = [
     '3 web processes',
     rate === undefined ? '64 HTTP callers' : `${rate} calls/s`,
     '10,000 accounts',
   ]
-  if (large !== undefined) {
-    const { textBytes, heapMb, writesPerSecond } = largeVariant
-    parts.push(
-      `${large.toLocaleString('en-US')} rows of ${textBytes / 1_000} kB`,
-      `${heapMb} MB heap`,
-      `${writesPerSecond} writes/s during queries`,
-    )
-  }
   if (fsyncDelayMs !== undefined) parts.push(`${fsyncDelayMs} ms added to each fsync`)
   if (zones)
     parts.push(
@@ -145,24 +133,12 @@ function titleOf({ rate, fsyncDelayMs, zones, large }: BenchOptions): string {
   return `${parts.join(', ')}; final balances checked`
 }
 
-function selectWorkloads({ workloads: names, large }: BenchOptions): [name: string, workload: Workload][] {
-  return Object.entries(workloads).filter(
-    ([name, { isQuery }]) => names?.includes(name) ?? (large === undefined || isQuery),
-  )
+function selectWorkloads({ workloads: names }: BenchOptions): [name: string, workload: Workload][] {
+  return Object.entries(workloads).filter(([name]) => names?.includes(name) ?? true)
 }
 
 async function runWorkloads(sides: readonly Side[], options: BenchOptions): Promise<Comparison[]> {
-  const { seconds, warmUp = serviceWarmUpSeconds, fsyncDelayMs, zones, large, progress } = options
-  const isUnderWrites = ({ isQuery }: Workload): boolean => large !== undefined && isQuery === true
-  const round = (
-    load: ServiceLoad,
-    workload: Workload,
-    forSeconds: number,
-    totals = new Totals(),
-  ): Promise<void> =>
-    isUnderWrites(workload)
-      ? load.roundUnderWrites(workload, forSeconds, largeVariant.writesPerSecond, totals)
-      : load.round(workload, forSeconds, totals)
+  const { seconds, warmUp = serviceWarmUpSeconds, fsyncDelayMs, zones, progress } = options
   const comparisons: Comparison[] = []
   const selected = selectWorkloads(options)
   const firstQuery = selected.find(([, { isQuery }]) => isQuery)?.[1]
@@ -174,23 +150,20 @@ async function runWorkloads(sides: readonly Side[], options: BenchOptions): Prom
     progress(`service: ${workload.title}`)
     await Promise.all(sidesOf(sides, workload).map(({ load }) => load.prepare(workload)))
     const run = (forSeconds: number): Promise<Result[]> =>
-      interleave(emptyResults(sides, workload), forSeconds, (side, roundSeconds) =>
-        round(side.load, side.workload, roundSeconds, side.totals),
+      interleaveRounds(emptyResults(sides, workload), forSeconds, (side, roundSeconds) =>
+        side.load.round(side.workload, roundSeconds, side.totals),
       )
     await run(comparisons.length === 0 ? firstWarmUpFactor * warmUp : warmUp)
     const target = fsyncDelayMs === undefined ? workload.target : workload.slowDiskTarget
     const results = await run(seconds)
     const targets = {
       ...workload.otherTargets,
-      ...(zones ? workload.zonesTargets : large === undefined && { postgres: target }),
+      ...(zones ? workload.zonesTargets : { postgres: target }),
     }
     comparisons.push(compare(workload, targets, results))
-    if (isUnderWrites(workload))
-      comparisons.push({ figures: [], values: compareUnderWrites(workload, results), notes: [] })
-    await profileAndVerify(sidesOf(sides, workload), name, options, load => round(load, workload, seconds))
+    await profileAndVerify(sidesOf(sides, workload), name, options, load => load.round(workload, seconds))
   }
-  if (options.workloads?.includes('idle') ?? large === undefined)
-    comparisons.push(await measureIdle(sides, options))
+  if (options.workloads?.includes('idle') ?? true) comparisons.push(await measureIdle(sides, options))
   return comparisons
 }
 
@@ -247,8 +220,8 @@ async function runAtRate(sides: readonly Side[], rate: number, options: BenchOpt
   const fresh = () => sides.map(side => ({ ...side, system: side.load.system, totals: new MixedTotals() }))
   const round = ({ load, totals }: Side & { totals: MixedTotals }, roundSeconds: number): Promise<void> =>
     load.roundAtRate(rate, roundSeconds, totals)
-  await interleave(fresh(), firstWarmUpFactor * warmUp, round)
-  const values = compareAtRate(await interleave(fresh(), seconds, round), fsyncDelayMs !== undefined)
+  await interleaveRounds(fresh(), firstWarmUpFactor * warmUp, round)
+  const values = compareAtRate(await interleaveRounds(fresh(), seconds, round), fsyncDelayMs !== undefined)
   await profileAndVerify(sides, 'rate', options, load => load.roundAtRate(rate, seconds, new MixedTotals()))
   return {
     figures: [],
@@ -277,14 +250,12 @@ async function selectSystems({
   systems,
   against,
   zones,
-  large,
   progress,
 }: BenchOptions): Promise<{ starts: Map<string, Baseline['start']>; notes: string[] }> {
   const starts = new Map<string, Baseline['start']>([['synod', synodSystem]])
   const notes: string[] = []
-  for (const [id, { missing, start, hasQueries }] of Object.entries(baselines)) {
-    const isDefault = against === undefined && (large === undefined || hasQueries === true)
-    if (!(systems?.includes(id) ?? isDefault)) continue
+  for (const [id, { missing, start }] of Object.entries(baselines)) {
+    if (!(systems?.includes(id) ?? against === undefined)) continue
     const remedy =
       zones && id === 'restate'
         ? 'Restate was not measured: --zones cannot delay the links between its nodes'
@@ -299,20 +270,6 @@ async function selectSystems({
     starts.set('against', setup => synodSystem(setup, `Synod ${against}`, checkout))
   }
   return { starts, notes }
-}
-
-/** Each side runs for `seconds` in total. The first side rotates, so that none always has the same position. */
-async function interleave<One extends Side>(
-  sides: One[],
-  seconds: number,
-  run: (side: One, seconds: number) => Promise<void>,
-): Promise<One[]> {
-  const rounds = Math.ceil(seconds / maxRoundSeconds)
-  for (let round = 0; round < rounds; round++) {
-    const first = round % sides.length
-    for (const side of [...sides.slice(first), ...sides.slice(0, first)]) await run(side, seconds / rounds)
-  }
-  return sides
 }
 
 function compare(

@@ -28,8 +28,6 @@ export interface System {
   cpuSeconds(): number
   /** Writes a CPU profile of each web process to `PREFIX-N.cpuprofile`. */
   profile(prefix: string, during: () => Promise<void>): Promise<void>
-  /** Resolves to the longest event-loop stall of its Node.js processes, in milliseconds. */
-  longestStallMs(during: () => Promise<void>): Promise<number>
   stop(): Promise<void>
 }
 
@@ -37,8 +35,6 @@ export interface System {
 export interface Setup {
   /** Whether a workload with an indexed type will run. */
   readonly hasIndexes: boolean
-  /** The heap limit of each Node.js process. */
-  readonly heapMb?: number | undefined
   /** If present, all of the system's connections pass through it. */
   readonly network?: DelayedNetwork | undefined
 }
@@ -46,8 +42,6 @@ export interface Setup {
 interface Servers {
   readonly name: string
   readonly pids: readonly number[]
-  /** Only for servers that run on Node.js. */
-  readonly longestStallMs?: System['longestStallMs']
   stop(): void | Promise<void>
 }
 
@@ -58,7 +52,7 @@ const processes = 3
  * three ports at which other processes reach those.
  */
 async function startWeb<Settings>(
-  { network, heapMb }: Setup,
+  { network }: Setup,
   script: string,
   servers: Servers,
   settings: (at: number, firstPort: number, firstAdvertisedPort: number) => Settings,
@@ -67,10 +61,7 @@ async function startWeb<Settings>(
   const relayOffset = network === undefined ? 0 : portCount
   const port = await freePorts(portCount + relayOffset)
   await network?.forward(Array.from({ length: portCount }, (_, at) => [port + relayOffset + at, port + at]))
-  const nodeFlags = heapMb === undefined ? [] : [`--max-old-space-size=${heapMb}`]
-  const children = Array.from({ length: processes }, () =>
-    keepScript(`./service/servers/${script}.ts`, nodeFlags),
-  )
+  const children = Array.from({ length: processes }, () => keepScript(`./service/servers/${script}.ts`))
   const send = (command: (at: number) => Command<Settings>): Promise<unknown[]> =>
     Promise.all(children.map((child, at) => child.ask(command(at), 120_000)))
   await send(at => ({
@@ -88,11 +79,6 @@ async function startWeb<Settings>(
       await send(() => ({ type: 'startProfile' }))
       await during()
       await send(at => ({ type: 'saveProfile', file: `${prefix}-${at + 1}.cpuprofile` }))
-    },
-    async longestStallMs(during) {
-      await send(() => ({ type: 'startStallMonitor' }))
-      const serversMs = await (servers.longestStallMs?.(during) ?? during().then(() => 0))
-      return Math.max(serversMs, ...(await send(() => ({ type: 'stopStallMonitor' }))).map(Number))
     },
     async stop() {
       await Promise.all(children.map(child => child.stop()))

@@ -1,7 +1,7 @@
 /** The requests of the service benchmark, and the effect that each must have. */
 import { randomUUID } from 'node:crypto'
 import type { Booking } from './bookings.ts'
-import { type Dataset, expectedSummary, lowestPosition } from './items.ts'
+import { expectedSummary, itemCount } from './items.ts'
 
 export interface Operation {
   readonly path: string
@@ -36,11 +36,9 @@ export interface Workload {
   readonly writesIndexedType?: true
   /** It reads the items, and runs only on the systems that store them. */
   readonly isQuery?: true
-  /** The longest acceptable stall of an event loop in the large variant, which measures it only if this is set. */
-  readonly maxStallMs?: number
   /** The requests that create its rows. */
   prepare?(): Operation[]
-  next(dataset: Dataset): Operation
+  next(): Operation
 }
 
 export const accounts = 10_000
@@ -67,31 +65,26 @@ function move(route: string, pick: () => number, id = ''): Operation {
 }
 
 /** The first ID of a random range of `count` items. */
-function randomRange(count: number, { rows }: Dataset): number {
-  return Math.floor(Math.random() * (rows - count + 1))
+function randomRange(count: number): number {
+  return Math.floor(Math.random() * (itemCount - count + 1))
 }
 
-function find(limit: number, dataset: Dataset): Operation {
-  const id = randomRange(limit, dataset)
+function find(limit: number): Operation {
+  const id = randomRange(limit)
   return {
-    path: `/find/${lowestPosition(id)}/${limit}`,
+    path: `/find/${id}/${limit}`,
     changes: [],
-    expected: expectedSummary(id, limit, dataset),
+    expected: expectedSummary(id, limit),
   }
 }
 
-function count(rows: number, dataset: Dataset): Operation {
-  const id = randomRange(rows, dataset)
+function count(rows: number): Operation {
+  const id = randomRange(rows)
   return {
-    path: `/count/${lowestPosition(id)}/${lowestPosition(id + rows)}`,
+    path: `/count/${id}/${id + rows}`,
     changes: [],
     expected: String(rows),
   }
-}
-
-/** Changes the indexed value of a random item. */
-export function updateItem(dataset: Dataset): Operation {
-  return { path: `/update/${randomRange(1, dataset)}`, changes: [] }
 }
 
 const below = (bound: number): number => Math.floor(Math.random() * bound)
@@ -152,22 +145,21 @@ export const workloads: Readonly<Record<string, Workload>> = {
     callers: 64,
     target: 1,
     isQuery: true,
-    next: dataset => find(10, dataset),
+    next: () => find(10),
   },
   find100: {
     title: 'find, 100 rows',
     callers: 64,
     target: 0.8,
     isQuery: true,
-    next: dataset => find(100, dataset),
+    next: () => find(100),
   },
   count: {
     title: 'count of 1,100 rows',
     callers: 64,
     target: 1,
     isQuery: true,
-    maxStallMs: 20,
-    next: dataset => count(1_100, dataset),
+    next: () => count(1_100),
   },
   booking: { ...bookings, title: 'booking', callers: 64, zonesTargets: { 'postgres-interactive': 1 } },
   // With one caller, the rate is the inverse of the mean latency, whose target is 0.6 times the baseline's.
@@ -182,7 +174,6 @@ export const workloads: Readonly<Record<string, Workload>> = {
     callers: 64,
     isSynodOnly: true,
     writesIndexedType: true,
-    otherTargets: { against: 0.95 },
     prepare: () => Array.from({ length: products }, (_, id) => createProduct(id)),
     next: () => ({ path: `/view/${below(products)}`, changes: [] }),
   },
@@ -191,7 +182,6 @@ export const workloads: Readonly<Record<string, Workload>> = {
     callers: 64,
     isSynodOnly: true,
     writesIndexedType: true,
-    otherTargets: { against: 0.85 },
     next: () => createProduct(randomUUID()),
   },
   saga: {

@@ -18,7 +18,6 @@ const statements = {
   credit: `WITH payment AS (UPDATE payments SET step = 3 WHERE id = $1 AND step = 2 RETURNING payee)
     UPDATE accounts SET balance = balance + 1 WHERE id = (SELECT payee FROM payment)`,
   insert: 'INSERT INTO items SELECT * FROM json_populate_recordset(NULL::items, $1) ON CONFLICT DO NOTHING',
-  update: 'UPDATE items SET position = position # 1 WHERE id = $1',
   find: 'SELECT id, position, text FROM items WHERE position >= $1 ORDER BY position LIMIT $2',
   count: 'SELECT count(*)::integer FROM items WHERE position >= $1 AND position < $2',
   book: `INSERT INTO bookings SELECT $1::uuid, $2::integer, $3::integer WHERE NOT EXISTS
@@ -53,7 +52,6 @@ serve<PostgresSettings>(async ({ url }) => {
       insert: items => query('insert', JSON.stringify(items)),
       // The planner needs statistics, and an index-only scan needs the visibility map.
       analyze: () => pool.query('VACUUM ANALYZE items'),
-      update: id => query('update', id),
       find: async (from, limit) => (await query('find', from, limit)).rows,
       count: async (from, to) => (await query('count', from, to)).rows[0].count,
     },

@@ -50,9 +50,6 @@ serve<SynodSettings>(async ({ library, hasIndexes, ...settings }) => {
       set(item, values: Item) {
         Object.assign(item, values)
       },
-      flip(item) {
-        item.position ^= 1
-      },
     },
   })
   const Products = actor({
@@ -148,7 +145,6 @@ serve<SynodSettings>(async ({ library, hasIndexes, ...settings }) => {
         app.transaction(async tx => {
           await Promise.all(items.map(item => tx.get(Items, keyOf(item.id)).set(item)))
         }),
-      update: id => app.get(Items, keyOf(id)).flip(),
       find: async (gte, limit) =>
         (await app.find(Items, 'position', { gte }, { limit })).map(({ state }) => state),
       count: (gte, lt) => app.count(Items, 'position', { gte, lt }),
