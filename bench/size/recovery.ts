@@ -8,48 +8,42 @@ import { waitFor } from '../harness/wait.ts'
 import { type SizeCluster, secondsOf, timeoutMs } from './cluster.ts'
 import { peakRss, type SizeRun } from './parts.ts'
 
-/** `speedup`: the goal, relative to `baseline`. */
-type Result = Value & { readonly speedup?: number }
-
-const baseline = '686c67cb'
 const maxTrafficRatio = 1.3
 /** A transfer is stopped at this multiple of its data. */
 const cutoffRatio = 3
-/** The baseline never finishes, so more data would only delay its cutoff. */
+/** An early release never finishes, so more data would only delay its cutoff. */
 const maxPeerTransferActors = 40_000
 
 const backupFile = ({ folder }: SizeCluster): string => join(folder, 'backup.synod')
 
-async function backup(cluster: SizeCluster): Promise<Result[]> {
+async function backup(cluster: SizeCluster): Promise<Value[]> {
   const file = backupFile(cluster)
   return [
     {
       what: 'backup',
       ours: await secondsOf(() => cluster.call('n1', 'backup', file)),
       unit: 's',
-      speedup: 5,
     },
     {
       what: 'verify of the backup',
       ours: await secondsOf(() => cluster.cli('verify', file)),
       unit: 's',
-      speedup: 5,
     },
     peakRss('after the backup', await cluster.usage()),
   ]
 }
 
 /** Each side restores its own backup, because the generated one has an older format. */
-async function restore(cluster: SizeCluster): Promise<Result[]> {
+async function restore(cluster: SizeCluster): Promise<Value[]> {
   const file = backupFile(cluster)
   if (!existsSync(file)) await cluster.call('n1', 'backup', file)
   return [
-    { what: 'restore, until queries work', ours: await cluster.restore(file), unit: 's', speedup: 8 },
+    { what: 'restore, until queries work', ours: await cluster.restore(file), unit: 's' },
     peakRss('after the restore', await cluster.usage()),
   ]
 }
 
-async function replace(cluster: SizeCluster): Promise<Result[]> {
+async function replace(cluster: SizeCluster): Promise<Value[]> {
   await cluster.erase(['n3'])
   const ours = await secondsOf(async () => {
     await cluster.start({}, ['n3'])
@@ -57,7 +51,7 @@ async function replace(cluster: SizeCluster): Promise<Result[]> {
     await cluster.until('list')
   })
   return [
-    { what: 'replacing a replica, until queries work', ours, unit: 's', speedup: 8 },
+    { what: 'replacing a replica, until queries work', ours, unit: 's' },
     peakRss('after the replacement', await cluster.usage()),
   ]
 }
@@ -69,21 +63,17 @@ export const recoveryParts: readonly string[] = [...Object.keys(steps), 'transfe
 export async function recovery(run: SizeRun): Promise<void> {
   const { parts, against, seed, large, report } = run
   const selected = Object.entries(steps).flatMap(([name, step]) => (parts.includes(name) ? [step] : []))
-  const theirs: Result[] = []
+  const theirs: Value[] = []
   if (against !== undefined && selected.length > 0) {
     const cluster = await seed({ checkout: against.checkout })
     for (const step of selected) theirs.push(...(await step(cluster)))
     await cluster.remove()
   }
   for (const step of selected) {
-    for (const { speedup, ...ours } of await step(await large())) {
+    for (const ours of await step(await large())) {
       const value = theirs.find(({ what }) => what === ours.what)?.ours
       if (against === undefined || value === undefined) report(ours)
-      else {
-        const hasGoal = speedup !== undefined && against.commit.startsWith(baseline)
-        const goal = hasGoal && { goal: Number((value / speedup).toFixed(2)) }
-        report({ ...ours, peer: { name: against.commit, value }, ...goal })
-      }
+      else report({ ...ours, peer: { name: against.commit, value } })
     }
   }
   if (selected.length > 0) rmSync(backupFile(await large()), { force: true })
