@@ -26,6 +26,8 @@ import { benchService, serviceSeconds, serviceWarmUpSeconds, systemNames } from 
 import { workloads } from './service/workloads.ts'
 import { benchSimulation } from './simulation.ts'
 import { benchSize, defaultActors, sizeParts, sizeSeconds } from './size/size.ts'
+import { benchTable, tableDefaults, tableParts, tableSystems } from './table/table.ts'
+import { hotRows, tableWorkloads } from './table/workloads.ts'
 import { benchTell } from './tell.ts'
 import { benchTraceExport } from './trace-export.ts'
 import { benchTracing } from './tracing.ts'
@@ -36,7 +38,11 @@ interface Bench {
   /** The default measuring time of each line. */
   readonly seconds?: number
   readonly parts?: readonly string[]
+  readonly workloads?: readonly string[]
+  readonly systems?: readonly string[]
 }
+
+const serviceWorkloads = [...Object.keys(workloads), 'idle']
 
 const benches: Readonly<Record<string, Bench>> = {
   tell: { run: benchTell },
@@ -47,7 +53,14 @@ const benches: Readonly<Record<string, Bench>> = {
   'trace-export': { run: benchTraceExport, seconds: 10 },
   put: { run: benchPut },
   app: { run: benchApp },
-  service: { run: benchService, seconds: serviceSeconds },
+  service: { run: benchService, seconds: serviceSeconds, workloads: serviceWorkloads, systems: systemNames },
+  table: {
+    run: benchTable,
+    seconds: tableDefaults.seconds,
+    parts: tableParts,
+    workloads: Object.keys(tableWorkloads),
+    systems: tableSystems,
+  },
   workflows: { run: benchWorkflows, seconds: workflowDefaults.seconds, parts: workflowParts },
   live: { run: benchLive, seconds: liveDefaults.seconds, parts: liveParts },
   checkout: { run: benchCheckout },
@@ -79,6 +92,12 @@ function positive(text: string): number {
   throw new InvalidArgumentError('use a whole number from 1 to 100000.')
 }
 
+function rowCount(text: string): number {
+  const number = Number(text)
+  if (Number.isInteger(number) && number > 0 && number <= 1e7) return number
+  throw new InvalidArgumentError('use a whole number from 1 to 1e7.')
+}
+
 function actorCount(text: string): number {
   const number = Number(text)
   if (number % 10_000 === 0 && number > 0 && number <= 1e9) return number
@@ -106,9 +125,13 @@ function listOption(flags: string, description: string, names: readonly string[]
 }
 
 async function bench(name: string, flags: Flags, command: Command): Promise<void> {
-  const parts = benches[name]?.parts
-  if (parts !== undefined && flags.parts?.some(part => !parts.includes(part)))
-    command.error(`error: the parts of ${name} are ${parts.join(',')}.`)
+  for (const list of ['parts', 'workloads', 'systems'] as const) {
+    const names = benches[name]?.[list]
+    if (names !== undefined && flags[list]?.some(one => !names.includes(one)))
+      command.error(`error: the ${list} of ${name} are ${names.join(',')}.`)
+  }
+  if (name === 'table' && (flags.rows ?? hotRows) < hotRows)
+    command.error(`error: table needs at least ${hotRows} rows.`)
   installCleanup()
   const machine = thisMachine()
   const progress = (what: string) => {
@@ -117,7 +140,7 @@ async function bench(name: string, flags: Flags, command: Command): Promise<void
   const reports: BenchReport[] = []
   for (const one of name === 'all' && flags.against === undefined ? Object.keys(benches) : [name]) {
     const found =
-      flags.against === undefined || one === 'service' || one === 'size'
+      flags.against === undefined || ['service', 'size', 'table'].includes(one)
         ? benches[one]
         : againstReleased(flags.against, one)
     if (found === undefined) continue
@@ -138,7 +161,7 @@ await new Command('bench')
   .addOption(
     new Option(
       '--seconds <n>',
-      `measuring time of each line (default ${defaultSeconds}; service ${serviceSeconds}; scaling ${scalingSeconds}; size ${sizeSeconds}; workflows ${workflowDefaults.seconds}; live ${liveDefaults.seconds})`,
+      `measuring time of each line (default ${defaultSeconds}; service ${serviceSeconds}; table ${tableDefaults.seconds}; scaling ${scalingSeconds}; size ${sizeSeconds}; workflows ${workflowDefaults.seconds}; live ${liveDefaults.seconds})`,
     ).argParser(positive),
   )
   .addOption(
@@ -156,7 +179,7 @@ await new Command('bench')
   .addOption(new Option('--tls', 'put: compare TLS with plaintext').conflicts(['replication', 'against']))
   .option(
     '--warm-up <seconds>',
-    `warm-up of each side (default: put ${warmUpSeconds}; service ${serviceWarmUpSeconds}; workflows ${workflowDefaults.warmUp}; live ${liveDefaults.warmUp})`,
+    `warm-up of each side (default: put ${warmUpSeconds}; service ${serviceWarmUpSeconds}; table ${tableDefaults.warmUp}; workflows ${workflowDefaults.warmUp}; live ${liveDefaults.warmUp})`,
     positive,
   )
   .addOption(
@@ -165,25 +188,32 @@ await new Command('bench')
   .addOption(
     new Option('--kills <n>', 'failover: leaders to kill, and to freeze (default 50)').argParser(positive),
   )
-  .addOption(
-    new Option('--rows <n>', 'rows of each kind in size, ready and change (default 100000)').argParser(
-      positive,
-    ),
+  .option(
+    '--rows <n>',
+    `table: issues (default ${tableDefaults.rows}); size, ready, change: rows of each kind (default 100000)`,
+    rowCount,
   )
+  .option('--function-indexes', 'table: declare the indexes as functions, as --against does')
   .option('--actors <n>', `size: stored actors (default ${defaultActors})`, actorCount)
   .option('--transfer-actors <n>', 'size: actors to send over the slow link (default: all)', actorCount)
   .addOption(
-    listOption('--parts <list>', 'size, workflows, import, live: run only some of', [
-      ...new Set([...sizeParts, ...workflowParts, ...importParts, ...liveParts]),
+    listOption('--parts <list>', 'size, workflows, import, live, table: run only some of', [
+      ...new Set([...sizeParts, ...workflowParts, ...importParts, ...liveParts, ...tableParts]),
     ]),
   )
   .option('--records <n>', `import: rows of the file (default ${defaultRecords})`, actorCount)
   .option('--waiting <n>', `workflows: jobs in the backlog (default ${workflowDefaults.waiting})`, actorCount)
   .option('--steps <n>', `workflows: steps of the long run (default ${workflowDefaults.steps})`, stepCount)
   .addOption(
-    listOption('--workloads <list>', 'service: run only some of', [...Object.keys(workloads), 'idle']),
+    listOption('--workloads <list>', 'service, table: run only some of', [
+      ...new Set([...serviceWorkloads, ...Object.keys(tableWorkloads)]),
+    ]),
   )
-  .addOption(listOption('--systems <list>', 'service: run Synod and only some of', systemNames))
+  .addOption(
+    listOption('--systems <list>', 'service, table: run Synod and only some of', [
+      ...new Set([...systemNames, ...tableSystems]),
+    ]),
+  )
   .option(
     '--fsync-delay-ms <n>',
     'service: add this to each fsync of all systems (needs a C compiler)',
@@ -204,7 +234,7 @@ await new Command('bench')
     '--profile <folder>',
     "service, workflows, live: write CPU profiles of Synod's processes, from an extra round",
   )
-  .option('--against <commit>', 'put, checkout, service, size: compare with another commit')
+  .option('--against <commit>', 'put, checkout, service, table, size: compare with another commit')
   .option('--json', 'print one JSON object instead of tables')
   .option('--check', 'exit with 1 if a floor or a goal is missed')
   .action(bench)

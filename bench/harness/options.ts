@@ -8,26 +8,28 @@ export interface BenchOptions {
   readonly replication?: string
   /** Compares puts over TLS with plaintext. */
   readonly tls?: true
-  /** The warm-up of each side of the put, service, workflows and live benchmarks, in seconds. */
+  /** The warm-up of each side of the put, service, table, workflows and live benchmarks, in seconds. */
   readonly warmUp?: number
   /** So many processes of an application with three replicas, beside three processes. */
   readonly members?: number
   /** Kills of the failover bench, instead of its default. */
   readonly kills?: number
-  /** Rows of each kind in the size and ready benches, instead of their default. */
+  /** Rows of each kind in the size, ready and change benchmarks, or of the table benchmark. */
   readonly rows?: number
+  /** The table benchmark declares its indexes as functions instead of lists of fields. */
+  readonly functionIndexes?: true
   /** The actors of the size benchmark. */
   readonly actors?: number
   /** The actors that it sends over a slow link. Default: all. */
   readonly transferActors?: number
   /** The rows of the import benchmark. */
   readonly records?: number
-  /** The parts of the size, import, workflows and live benchmarks. Default: all. */
+  /** The parts of the size, import, table, workflows and live benchmarks. Default: all. */
   readonly parts?: readonly string[]
   /** The jobs in the backlog of the workflows benchmark, and the steps of its long run. */
   readonly waiting?: number
   readonly steps?: number
-  /** The workloads and systems of the service benchmark. Default: all. */
+  /** The workloads and systems of the service and table benchmarks. Default: all. */
   readonly workloads?: readonly string[]
   readonly systems?: readonly string[]
   /** Added to each fsync of all systems in the service benchmark. */

@@ -68,15 +68,16 @@ export interface PostgresCluster {
   readonly folder: string
   /** The connection string of the primary. */
   readonly url: string
-  /** The three postmasters. */
+  /** The postmasters. */
   readonly pids: readonly number[]
   /** Runs one of PostgreSQL's programs. */
   call(program: string, args: readonly string[], input?: string): Promise<string>
   stop(): void
 }
 
+/** `isAlone`: starts no standbys. */
 export async function startPostgres(
-  task: Pick<PostgresTask, 'schema' | 'users'> & { readonly seconds?: number },
+  task: Pick<PostgresTask, 'schema' | 'users'> & { readonly seconds?: number; readonly isAlone?: boolean },
   network?: DelayedNetwork,
 ): Promise<PostgresCluster> {
   const found = findPostgres()
@@ -116,12 +117,14 @@ export async function startPostgres(
     await query(task.schema)
     await network?.forward([[join(folder, `.s.PGSQL.${relayPort}`), join(folder, `.s.PGSQL.${firstPort}`)]])
     const primaryPort = network === undefined ? firstPort : relayPort
+    const standbys = task.isAlone ? [] : ['second', 'third']
     for (const [at, name] of standbys.entries()) {
       const source = `host=${folder} port=${primaryPort} user=bench application_name=${name}`
       await call('pg_basebackup', ['-D', join(folder, name), '-d', source, '-R', '-c', 'fast', '--no-sync'])
       await start(join(folder, name), firstPort + 1 + at)
     }
-    await query(`ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (${standbys.join(', ')})'`)
+    if (standbys.length > 0)
+      await query(`ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (${standbys.join(', ')})'`)
     await query('SELECT pg_reload_conf()')
     await waitFor('PostgreSQL with synchronous standbys', 30_000, async () =>
       Number(await query(streaming)) === standbys.length ? true : undefined,
@@ -141,7 +144,6 @@ export async function startPostgres(
 const firstPort = 5_432
 /** Standbys and clients reach the primary here if the network is delayed. */
 const relayPort = firstPort - 1
-const standbys = ['second', 'third']
 const streaming =
   "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND sync_state = 'quorum'"
 

@@ -1,8 +1,9 @@
-import { spawn } from 'node:child_process'
+import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { processesWith, root, until } from './cluster.fixture.ts'
 
@@ -28,4 +29,15 @@ test('a bench that is interrupted under load leaves no process and no folder beh
   await until('all processes are gone', () => [folder, load].flatMap(processesWith).length === 0)
   const left = await readdir(folder, { recursive: true })
   expect(left.filter(name => name.includes('synod-bench'))).toEqual([])
+})
+
+test('the table benchmark runs each workload on a restored table, in one process and on three members', async () => {
+  const flags = ['--rows', '1000', '--seconds', '1', '--warm-up', '1', '--systems', 'synod', '--json']
+  const { stdout } = await promisify(execFile)(process.execPath, [
+    join(root, 'bench', 'main.ts'),
+    'table',
+    ...flags,
+  ])
+  const { figures } = JSON.parse(stdout).reports[0]
+  expect(figures.map(({ ours }: { ours: { rate: number } }) => ours.rate > 0)).toEqual(Array(14).fill(true))
 })
