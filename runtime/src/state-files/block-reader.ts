@@ -1,6 +1,6 @@
 /**
  * Reads a state file through one SQLite connection. SQLite only locates blocks: every result is proved by their
- * checksums and fence keys (DF20). Each read is one statement, so it sees one commit.
+ * checksums and fence keys (DF20). Each read sees one commit: it is one statement, or runs in the caller's transaction.
  */
 import type { Database } from 'better-sqlite3'
 import { freeBuffer } from '../disposable.ts'
@@ -15,6 +15,7 @@ import {
   StaleBlocks,
   type StoredBlock,
 } from './block.ts'
+import type { BlockDirectory } from './block-directory.ts'
 import { BlockSource } from './block-stream.ts'
 import type { DeferredBlocks } from './deferred-blocks.ts'
 import { type BlockLookup, type Head, hasChecksumTable, readHead, selectBlocks } from './sqlite/schema.ts'
@@ -47,22 +48,32 @@ export class BlockReader implements StateReader {
     return value
   }
 
-  blockOf(key: Buffer): StoredBlock {
+  blockOf(key: Buffer, directory?: BlockDirectory): StoredBlock {
     this.#deferred?.load(key)
-    const row = this.#covering.get(key)
+    return this.#find(key, false, directory)
+  }
+
+  /** The block that covers `key`, or the keys just below it. */
+  #find(key: Buffer, isBelow: boolean, directory: BlockDirectory | undefined): StoredBlock {
+    const matches = isBelow ? coversBelow : covers
+    const hinted = directory?.read(this.database, key, isBelow)
+    if (hinted && matches(hinted, key)) return hinted
+    const row = (isBelow ? this.#descending : this.#covering).get(key)
     const block = decodeBlock(row?.[0], row?.[1])
-    if (!covers(block, key)) throw missingBlock()
+    if (row === undefined || !matches(block, key)) throw missingBlock()
+    if (this.hasChecksums) directory?.learn(this.database, block, row[2], row[1])
     return block
   }
 
-  page({ from, to, reverse, maxRows, maxBytes }: PageRequest): StatePage {
+  /** With a directory, each block takes its own statement, so the connection must be in a transaction. */
+  page({ from, to, reverse, maxRows, maxBytes }: PageRequest, directory?: BlockDirectory): StatePage {
     const low = keyBytes(from)
     const high = to === undefined ? maxKey : keyBytes(to)
     const keys: string[] = []
     const values: Uint8Array[] = []
     if (low.compare(high) >= 0) return { keys, values, more: false }
     let bytes = 0
-    for (const block of reverse ? this.#blocksDown(low, high) : this.#blocksUp(low, high)) {
+    for (const block of this.#blocksBetween(low, high, reverse === true, directory)) {
       const entry = new EntryCursor(block.entries)
       const offsets: number[] = []
       while (entry.next() && entry.compare(high) < 0) {
@@ -107,6 +118,23 @@ export class BlockReader implements StateReader {
     return new BlockSource({ digest, blocksFrom: fence => this.#blocksUp(fence, maxKey) })
   }
 
+  *#blocksBetween(
+    low: Buffer,
+    high: Buffer,
+    isDown: boolean,
+    directory?: BlockDirectory,
+  ): Generator<StoredBlock> {
+    if (directory === undefined)
+      return yield* isDown ? this.#blocksDown(low, high) : this.#blocksUp(low, high)
+    for (let block = this.#find(isDown ? high : low, isDown, directory); ; ) {
+      yield block
+      const fence = isDown ? block.low : block.high
+      if (isDown ? fence.compare(low) <= 0 : fence.compare(high) >= 0) return
+      block = this.#find(fence, isDown, directory)
+      if (!fence.equals(isDown ? block.high : block.low)) throw missingBlock()
+    }
+  }
+
   *#blocksUp(low: Buffer, high: Buffer): Generator<StoredBlock> {
     let fence: Buffer | undefined
     do {
@@ -134,6 +162,10 @@ export class BlockReader implements StateReader {
     } while (this.#deferred?.load(fence ?? high, 'below'))
     throw missingBlock()
   }
+}
+
+function coversBelow({ low, high }: StoredBlock, key: Buffer): boolean {
+  return low.compare(key) < 0 && key.compare(high) <= 0
 }
 
 /** Returns a copy. The block must cover the key. */

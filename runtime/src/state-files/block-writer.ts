@@ -17,6 +17,7 @@ import {
   type StoredBlock,
   splitBlock,
 } from './block.ts'
+import type { BlockChanges } from './block-directory.ts'
 import { BlockReader, missingBlock } from './block-reader.ts'
 import { importMarker, importPosition, parseBlocks, type StreamPosition } from './block-stream.ts'
 import type { DeferredBlocks } from './deferred-blocks.ts'
@@ -39,6 +40,8 @@ const listingLimits = { blocks: 32_768, bytes: 32 << 20 }
  * write-ahead log back to correct its checksums.
  */
 const importSpillKiB = 10 << 10
+/** Bounds the list of changed blocks in a large import. */
+const maxReportedBlocks = 1 << 18
 
 interface BlockRow extends StoredBlock {
   readonly id: number
@@ -52,6 +55,9 @@ export class BlockWriter {
   /** The owner resets it once it has truncated the free pages. */
   hasUnzeroedPages = false
   #freedBytes = 0
+  /** [DF35] The blocks that the open transaction has changed, and those of the commits since `takeChanges`. */
+  #changes: number[] | 'all' = []
+  #committedChanges: BlockChanges | undefined
   #committedImport: StreamPosition | undefined
   readonly #database: Database
   readonly #deferred: DeferredBlocks | undefined
@@ -117,6 +123,19 @@ export class BlockWriter {
     expectOneRow(this.#updateHead.run(encodeHead(this.head)))
     this.#database.exec('COMMIT')
     this.#committedImport = this.#importing
+    this.#committedChanges = this.#committedChanges ? 'all' : this.#changes
+    this.#changes = []
+  }
+
+  takeChanges(): BlockChanges | undefined {
+    const changes = this.#committedChanges
+    this.#committedChanges = undefined
+    return changes
+  }
+
+  #noteChange(id: number, checksum: number): void {
+    if (this.#changes !== 'all' && this.#changes.push(id, checksum) > 2 * maxReportedBlocks)
+      this.#changes = 'all'
   }
 
   /**
@@ -165,6 +184,7 @@ export class BlockWriter {
     // [DF25] A freed page must keep neither erased values nor an old block with a valid checksum.
     this.#database.exec('PRAGMA secure_delete = ON; BEGIN IMMEDIATE')
     this.#freedBytes = 0
+    this.#changes = []
   }
 
   #countFreed(bytes: number): void {
@@ -257,13 +277,16 @@ export class BlockWriter {
     const result = id === undefined ? this.#insert.run(low, data) : this.#update.run(data, id)
     expectOneRow(result)
     const checksum = data.readUInt32LE(0)
-    this.#setChecksum?.run(id ?? Number(result.lastInsertRowid), checksum)
+    const storedId = id ?? Number(result.lastInsertRowid)
+    this.#setChecksum?.run(storedId, checksum)
+    this.#noteChange(storedId, checksum)
     this.#addToDigests(low, checksum)
   }
 
   #remove({ id, low, checksum }: BlockRow): void {
     expectOneRow(this.#delete.run(id))
     this.#deleteChecksum?.run(id)
+    this.#noteChange(id, 0)
     this.#addToDigests(low, -checksum)
   }
 

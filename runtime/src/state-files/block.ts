@@ -82,6 +82,15 @@ export function decodeBlock(data: unknown, expectedChecksum: unknown = null): St
   if (data === undefined) throw new InvalidData('a block is missing')
   if (!isSealed(data)) throw new InvalidData('the checksum of a block does not match')
   if (expectedChecksum !== null && expectedChecksum !== data.readUInt32LE(0)) throw new StaleBlocks()
+  return parseBlock(data)
+}
+
+/** Undefined unless `data` is an intact block with this checksum. */
+export function tryDecodeBlock(data: unknown, checksum: number): StoredBlock | undefined {
+  return isSealed(data) && data.readUInt32LE(0) === checksum ? parseBlock(data) : undefined
+}
+
+function parseBlock(data: Buffer): StoredBlock {
   const fences = new EntryCursor(data)
   fences.seek(4)
   return {
@@ -94,7 +103,17 @@ export function decodeBlock(data: unknown, expectedChecksum: unknown = null): St
 }
 
 export function covers({ low, high }: Block, key: Buffer): boolean {
-  return low.compare(key) <= 0 && key.compare(high) < 0
+  return compareKey(low, 0, low.length, key) <= 0 && compareKey(high, 0, high.length, key) > 0
+}
+
+/** Negative if the bytes from `start` to `end` are below `key`. For short keys, a loop is faster than `Buffer.compare`. */
+export function compareKey(data: Buffer, start: number, end: number, key: Buffer): number {
+  const shared = Math.min(end - start, key.length)
+  for (let at = 0; at < shared; at++) {
+    const difference = (data[start + at] as number) - (key[at] as number)
+    if (difference !== 0) return difference
+  }
+  return end - start - key.length
 }
 
 /** Reads entries in place. It starts before the first one. */
@@ -125,16 +144,9 @@ export class EntryCursor {
     return true
   }
 
-  /** Negative if the entry's key is below `key`. For short keys, a loop is faster than `Buffer.compare`. */
+  /** Negative if the entry's key is below `key`. */
   compare(key: Buffer): number {
-    const data = this.#data
-    const length = this.valueStart - this.keyStart
-    const shared = Math.min(length, key.length)
-    for (let at = 0; at < shared; at++) {
-      const difference = (data[this.keyStart + at] as number) - (key[at] as number)
-      if (difference !== 0) return difference
-    }
-    return length - key.length
+    return compareKey(this.#data, this.keyStart, this.valueStart, key)
   }
 
   key(): Buffer {

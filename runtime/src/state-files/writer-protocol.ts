@@ -1,5 +1,6 @@
 /** The requests and responses of a `FileWriter`. They can cross a thread boundary. */
 import type { StoreSpace } from '../storage/storage.ts'
+import type { BlockChanges } from './block-directory.ts'
 import type { BlockChunk, StateBatch } from './state-files.ts'
 
 export type WriterRequest =
@@ -41,6 +42,8 @@ export interface WriterResponse {
   }
   /** After a commit. */
   readonly space?: StoreSpace
+  /** [DF35] After a commit. */
+  readonly changedBlocks?: BlockChanges
   /** After a checkpoint. */
   readonly walBytes?: number
   /** After the last step of a scrub. */

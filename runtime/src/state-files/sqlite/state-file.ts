@@ -7,6 +7,7 @@ import { freeBuffer } from '../../disposable.ts'
 import { DiskFull, freeBytesAt, shrinksInPlace } from '../../storage/disk-space.ts'
 import { DescriptorsExhausted, StorageError, type StoreSpace } from '../../storage/storage.ts'
 import { covers, keyBytes, largeEntryBytes, noBytes, type StoredBlock } from '../block.ts'
+import { BlockDirectory } from '../block-directory.ts'
 import { BlockReader, valueIn } from '../block-reader.ts'
 import {
   type BlockStream,
@@ -23,7 +24,7 @@ import { packBatch, type WriterOptions, type WriterRequest, type WriterResponse 
 import { Compaction } from './compaction.ts'
 import { openReader, recoverFile } from './lifecycle.ts'
 import type { StateLimits } from './limits.ts'
-import { limitPageCache, openingFiles, readHead, stateError } from './schema.ts'
+import { limitPageCache, openingFiles, pageBytes, readHead, stateError } from './schema.ts'
 import { SqliteStream, type StreamHost } from './stream.ts'
 import { fileSpace } from './writer.ts'
 
@@ -62,6 +63,8 @@ export class SqliteStateFile implements StateFile {
   #reader: BlockReader
   /** [DF34] */
   #lastBlock: StoredBlock | undefined
+  /** [DF35] Undefined for a read-only file, which another process may write. */
+  #directory: BlockDirectory | undefined
   readonly #snapshots = new Set<BlockReader>()
   readonly #streams = new Set<SqliteStream>()
   readonly #writerOptions: WriterOptions
@@ -94,6 +97,7 @@ export class SqliteStateFile implements StateFile {
     this.#settings = settings
     this.#report = report
     this.#reader = settings.readOnly ? openReader(path) : recoverFile(path)
+    this.#directory = settings.readOnly ? undefined : new BlockDirectory()
     this.space = fileSpace(this.#reader.database)
     this.#writerOptions = { path, maxFileBytes: settings.limits.maxFileBytes }
     this.#writer = localWriter(this.#writerOptions)
@@ -134,7 +138,7 @@ export class SqliteStateFile implements StateFile {
       return valueIn(this.#lastBlock, wanted)
     const block = this.#use(() => {
       this.#beginSharedRead()
-      return this.#reader.blockOf(wanted)
+      return this.#reader.blockOf(wanted, this.#directory)
     })
     const value = valueIn(block, wanted)
     // Another process may write a read-only file.
@@ -144,7 +148,15 @@ export class SqliteStateFile implements StateFile {
   }
 
   page(request: PageRequest): StatePage {
-    return this.#use(() => this.#reader.page(request))
+    return this.#use(() => {
+      const { database } = this.#reader
+      if (!database.inTransaction) database.exec('BEGIN')
+      try {
+        return this.#reader.page(request, this.#directory)
+      } finally {
+        if (!this.#mayShareRead) this.#endSharedRead()
+      }
+    })
   }
 
   snapshot(): StateSnapshot {
@@ -276,11 +288,17 @@ export class SqliteStateFile implements StateFile {
     this.#pageCacheBytes = bytes
   }
 
+  /** [DF35] Returns the bytes that the directory uses. */
+  limitDirectory(maxBytes: number): number {
+    this.#directory?.limit(maxBytes, this.space.usedBytes / pageBytes)
+    return this.#directory?.bytes ?? 0
+  }
+
   /** Waits for submitted commits, and discards other batches, callbacks and snapshots. */
   reset(): void {
     this.#closeSnapshots()
     if (this.#isInTransaction || this.#isImporting || this.#completions.size > 0)
-      this.#record(this.#writer.call({ type: 'rollBack' }))
+      this.#callAndRecord({ type: 'rollBack' })
     this.#completions.clear()
     this.#trackWait(false)
     this.#isInTransaction = false
@@ -337,7 +355,7 @@ export class SqliteStateFile implements StateFile {
 
   /** [DF33] With a rollback journal, reads and writes would block each other. */
   #reopenReader(): void {
-    if (this.#mayUseJournal) this.#record(this.#writer.call({ type: 'useWal' }))
+    if (this.#mayUseJournal) this.#callAndRecord({ type: 'useWal' })
     this.#mayUseJournal = false
     if (this.failure) throw this.failure
     this.#reader = openingFiles(this.path, () => openReader(this.path))
@@ -362,8 +380,7 @@ export class SqliteStateFile implements StateFile {
   /** [DF62] */
   #replaceByCopy(): boolean {
     this.#reader.database.close()
-    const response = this.#writer.call({ type: 'installCopy' })
-    this.#record(response)
+    const response = this.#callAndRecord({ type: 'installCopy' })
     try {
       if (this.failure) throw this.failure
       this.#reader = openingFiles(this.path, () => openReader(this.path))
@@ -412,8 +429,11 @@ export class SqliteStateFile implements StateFile {
   /** [DF31] */
   #beginSharedRead(): void {
     const { database } = this.#reader
-    if (this.#pendingRequests === 0 && !this.#settings.readOnly && !database.inTransaction)
-      database.exec('BEGIN')
+    if (this.#mayShareRead && !database.inTransaction) database.exec('BEGIN')
+  }
+
+  get #mayShareRead(): boolean {
+    return this.#pendingRequests === 0 && !this.#settings.readOnly
   }
 
   /** [DF31] Must precede every request that can commit or checkpoint. */
@@ -443,17 +463,27 @@ export class SqliteStateFile implements StateFile {
 
   #call(request: WriterRequest): void {
     this.#endSharedRead()
-    if (!this.failure) this.#record(this.#writer.call(request))
+    if (!this.failure) this.#callAndRecord(request)
     if (this.failure instanceof StateCorrupt) this.#report(this.failure)
     if (this.failure) throw this.failure
+  }
+
+  /** [DF35] The responses to earlier requests arrive after this one, and must not update the new directory. */
+  #callAndRecord(request: WriterRequest): WriterResponse {
+    const response = this.#writer.call(request)
+    this.#directory = this.#directory?.successor()
+    this.#record(response)
+    return response
   }
 
   #send(request: WriterRequest, succeeded?: (response: WriterResponse) => void): void {
     this.#endSharedRead()
     this.#pendingRequests++
+    const directory = this.#directory
     this.#writer.send(request, response => {
       this.#pendingRequests--
       if (this.#isClosed || this.failure) return
+      if (response.changedBlocks) directory?.update(response.changedBlocks)
       this.#record(response)
       if (this.failure) this.#report(this.failure)
       else {

@@ -15,6 +15,9 @@ import { defaultStateLimits, nodeStateBudget, type StateLimits } from './limits.
 import { openingFiles, stateError, withStateErrors } from './schema.ts'
 import { type FileSettings, SqliteStateFile } from './state-file.ts'
 
+/** [DF35] The part of an actor's cache budget that its block directories may use. */
+const directoryShare = 0.25
+
 /** The caller holds the lock on the data folder (ST22). */
 export class StateDirectory implements FileSettings {
   readonly dataFolder: string
@@ -77,10 +80,12 @@ export class StateDirectory implements FileSettings {
     const total = sum(weights)
     for (const [at, actor] of running.entries()) {
       const share = 0.25 / running.length + (0.75 * (weights[at] as number)) / total
-      actor.budget.cacheBytes = Math.floor(share * cacheBytes)
+      const files = actor.openFiles()
+      const directoryBytes = (directoryShare * share * cacheBytes) / files.length
+      const usedBytes = sum(files.map(file => file.limitDirectory(directoryBytes)))
+      actor.budget.cacheBytes = Math.floor(share * cacheBytes - usedBytes)
       // File size says less about writes.
       actor.budget.dirtyBytes = Math.floor(((share + 1 / running.length) / 2) * dirtyBytes)
-      const files = actor.openFiles()
       const pageCacheBytes = Math.max((share * this.limits.pageCacheBytes) / files.length, minPageCacheBytes)
       for (const file of files) file.limitPageCache(pageCacheBytes)
     }

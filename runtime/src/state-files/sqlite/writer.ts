@@ -84,7 +84,9 @@ export class FileWriter {
 
   execute(request: WriterRequest): WriterResponse {
     try {
-      const response = this.#failure ?? this.#markingStaleBlocks(request)
+      let response = this.#failure ?? this.#markingStaleBlocks(request)
+      const changedBlocks = this.#connection?.writer.takeChanges()
+      if (changedBlocks) response = { ...response, changedBlocks }
       return this.#isWaiting ? { ...response, isWaiting: true } : response
     } catch (cause) {
       const error = stateError(cause, this.#options.path)
