@@ -218,11 +218,6 @@ test.each([
   ['has a migration', { version: 2, migrate: (item: object) => item }, true],
   ['has a declared ID', { indexIds: { above: 'one' } }, true],
   ['has a default that is captured', { state: () => ({ n: validationLimits.actors }) }, true],
-  ['reads a fixed date', { state: () => ({ n: new Date(0) }) }, false],
-  ['does not read a default from the clock', { state: () => ({ n: -1, at: new Date() }) }, false],
-  ['reads a default from the clock', { state: () => ({ n: new Date() }) }, true],
-  ['reads a local date', { state: () => ({ n: new Date(2020, 1) }) }, true],
-  ['may read a default from the clock', { state: () => ({ ...{ n: Date.now() } }) }, true],
   ['depends on the locale', { index: { above: byLocale } }, true],
 ])(
   '[OQ10] a large index that %s gets a background pass only if its entries can differ',

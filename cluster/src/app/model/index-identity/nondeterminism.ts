@@ -41,35 +41,3 @@ export function mayUseLocalSettings(syntax: FunctionSyntax): boolean {
       : node.type === 'Identifier' && node.name === 'Date',
   )
 }
-
-/**
- * Whether `state` only returns an object literal in which these fields are absent or literals. Its other fields may then
- * read the clock. `state` must capture nothing, so that `Date` is the standard one.
- */
-export function hasLiteralDefaults({ body }: FunctionSyntax, fields: readonly string[]): boolean {
-  const [first] = body.type === 'BlockStatement' ? body.body : []
-  const result = first?.type === 'ReturnStatement' ? first.argument : body
-  if (result?.type !== 'ObjectExpression') return false
-  // A hoisted declaration after the `return` could shadow `Date`.
-  if (body.type === 'BlockStatement' && body.body.length > 1) return false
-  return result.properties.every(
-    one =>
-      one.type === 'Property' &&
-      !one.computed &&
-      one.key.type === 'Identifier' &&
-      one.key.name !== '__proto__' &&
-      (!fields.includes(one.key.name) || isLiteral(one.value)),
-  )
-}
-
-/** A date counts only with a timestamp, because any other arguments can mean a local time. */
-function isLiteral(node: AnyNode | null): boolean {
-  if (node?.type === 'UnaryExpression') return isLiteral(node.argument)
-  if (node?.type === 'ArrayExpression') return node.elements.every(isLiteral)
-  if (node?.type === 'ObjectExpression')
-    return node.properties.every(one => one.type === 'Property' && !one.computed && isLiteral(one.value))
-  if (node?.type !== 'NewExpression') return node?.type === 'Literal'
-  const [time, ...others] = node.arguments
-  const isDate = node.callee.type === 'Identifier' && node.callee.name === 'Date'
-  return isDate && others.length === 0 && time?.type === 'Literal' && typeof time.value === 'number'
-}

@@ -7,9 +7,7 @@ import { stepsOf } from '../actors/steps.ts'
 import { fieldIndexOf } from '../indexes/field-index.ts'
 import { digest } from './constants.ts'
 import { type AnalyzedFunction, identityOf, storedFingerprint } from './identity.ts'
-import { hasLiteralDefaults } from './nondeterminism.ts'
 import { normalForm } from './normal-form.ts'
-import { parseFunction } from './syntax.ts'
 
 /**
  * - `constant`: the results depend only on the stored row.
@@ -43,27 +41,12 @@ export function stabilityOf(inputs: IndexInputs): Stability {
  * defaults, and `indexIds` keeps an index whose function has changed.
  */
 export function isReproducible(actor: Actor, index: string): boolean {
-  const inputs = {
-    actor,
-    index,
-    hasDerivedStates: stepsOf(actor).length > 0 || !readsLiteralDefaults(actor, index),
-  }
+  const inputs = { actor, index, hasDerivedStates: true }
   return (
     actor.definition.migrate === undefined &&
     actor.definition.indexIds?.[index] === undefined &&
     stabilityOf(inputs) === 'constant' &&
     functionsOf(inputs).every(({ form }) => !form.usesLocalSettings)
-  )
-}
-
-/** `state` contributes only the fields that a row lacks, so the defaults that the function does not read cannot matter. */
-function readsLiteralDefaults(actor: Actor, index: string): boolean {
-  const [own, state] = functionsOf({ actor, index, hasDerivedStates: true })
-  const fields = own?.form.fields
-  return (
-    fields !== undefined &&
-    state?.form.hasCaptures === false &&
-    hasLiteralDefaults(parseFunction(state.target), fields)
   )
 }
 
