@@ -9,7 +9,14 @@ import {
   type Predicate,
   predicateRange,
 } from './compat/predicates.ts'
-import { type IndexLabels, isExcludedBy, isRangeLock, type RangeRead, rangeLock } from './ranges.ts'
+import {
+  type IndexLabels,
+  isExcludedBy,
+  isRangeLock,
+  RangeLocks,
+  type RangeRead,
+  rangeLock,
+} from './ranges.ts'
 
 /** The parts of an operation that its locks depend on. */
 export type Locking = Scan | OnKey
@@ -125,6 +132,27 @@ export function coveredBy(item: string, mode: LockMode, prefix: string, write?: 
   if (isRangeLock(prefix)) return isExcludedBy(prefix, item, write?.indexLabels)
   if (isPredicateRange(prefix)) return mayMatch(prefix, item, write?.labels, write?.indexLabels)
   return item.startsWith(prefix)
+}
+
+/** Like `coveredBy` with any of these prefixes, for comparing many items. It reads them at the first write. */
+export function coveredByAny(
+  prefixes: () => Iterable<string>,
+): (item: string, mode: LockMode, write?: WriteLabels) => boolean {
+  let ranges: RangeLocks | undefined
+  const others: string[] = []
+  return (item, mode, write) => {
+    if (mode === 'shared') return false
+    if (ranges === undefined) {
+      ranges = new RangeLocks()
+      for (const prefix of prefixes()) {
+        if (isRangeLock(prefix)) ranges.add(prefix)
+        else others.push(prefix)
+      }
+    }
+    return (
+      ranges.excludes(item, write?.indexLabels) || others.some(prefix => coveredBy(item, mode, prefix, write))
+    )
+  }
 }
 
 /** Whether two requests cannot be held together. */

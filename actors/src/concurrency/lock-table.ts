@@ -6,6 +6,7 @@ import { assert, ChurnMap } from '@synod/runtime/protocol'
 import {
   compatible,
   coveredBy,
+  coveredByAny,
   type LockMode,
   type LockRequest,
   labelsOfItem,
@@ -43,17 +44,16 @@ export function conflicting(table: LockTable, request: LockRequest, by: string):
 }
 
 export function isFree(table: LockTable, request: LockRequest): boolean {
+  const isCovered = table.prefixes.size === 0 ? undefined : coveredByAny(() => table.prefixes.keys())
   for (const [item, mode] of request.items) {
     const held = table.items.get(item)
     if (held !== undefined && !compatible(held.mode, mode)) return false
-    if (table.prefixes.size === 0) continue
-    for (const prefix of table.prefixes.keys())
-      if (coveredBy(item, mode, prefix, labelsOfItem(request, item))) return false
+    if (isCovered?.(item, mode, labelsOfItem(request, item))) return false
   }
-  for (const prefix of request.prefixes) {
-    for (const [item, held] of table.items)
-      if (coveredBy(item, held.mode, prefix, heldLabels(table, item, held.holders))) return false
-  }
+  if (request.prefixes.length === 0) return true
+  const isWanted = coveredByAny(() => request.prefixes)
+  for (const [item, { mode, holders }] of table.items)
+    if (mode !== 'shared' && isWanted(item, mode, heldLabels(table, item, holders))) return false
   return true
 }
 

@@ -62,11 +62,41 @@ export function isRangeLock(name: string): boolean {
   return name.startsWith('!')
 }
 
+/** The inverse of `rangeLock`. `scope` is that of the rows in the range. */
+function lockedRange(lock: string): Bounds & { readonly scope: string; readonly index: number } {
+  const scopeEnd = lock.indexOf('/', lock.indexOf('/') + 1)
+  const indexEnd = lock.indexOf('/', scopeEnd + 1)
+  const start = lock.indexOf('/', indexEnd + 1) + 1
+  const end = start + Number(lock.slice(indexEnd + 1, start - 1))
+  const [scope, index] = [lock.slice(1, scopeEnd), Number(lock.slice(scopeEnd + 1, indexEnd))]
+  const from = lock.slice(start, end)
+  return end < lock.length ? { scope, index, from, to: lock.slice(end) } : { scope, index, from }
+}
+
 export function isExcludedBy(lock: string, item: string, labels: IndexLabels | undefined): boolean {
-  const scope = `${scopeOf(item)}/`
-  if (!lock.startsWith(scope, 1)) return false
-  const [index = '', length = ''] = lock.slice(1 + scope.length).split('/', 2)
-  const start = 3 + scope.length + index.length + length.length
-  const [from, to] = [lock.slice(start, start + Number(length)), lock.slice(start + Number(length))]
-  return mayChange(labels, Number(index), to === '' ? { from } : { from, to })
+  const range = lockedRange(lock)
+  return range.scope === scopeOf(item) && mayChange(labels, range.index, range)
+}
+
+/** Range locks that are compared with many writes, so each lock and each write is parsed only once. */
+export class RangeLocks {
+  /** By scope and index. */
+  readonly #bounds = new Map<string, Map<number, Bounds[]>>()
+
+  add(lock: string): void {
+    const range = lockedRange(lock)
+    const indexes = this.#bounds.get(range.scope) ?? new Map<number, Bounds[]>()
+    this.#bounds.set(range.scope, indexes)
+    const known = indexes.get(range.index)
+    if (known === undefined) indexes.set(range.index, [range])
+    else known.push(range)
+  }
+
+  excludes(item: string, labels: IndexLabels | undefined): boolean {
+    for (const [index, ranges] of this.#bounds.get(scopeOf(item)) ?? []) {
+      const entries = entriesIn(labels, index)
+      if (entries === undefined || ranges.some(range => hasEntryIn(entries, range))) return true
+    }
+    return false
+  }
 }

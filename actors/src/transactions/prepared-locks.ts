@@ -1,7 +1,7 @@
 /** The locks and reservations of prepared transactions. They are rows, so they survive a change of leader. */
 import { assert } from '@synod/runtime/protocol'
 import { nothingPending, reserve, settle } from '../concurrency/escrow.ts'
-import { compatible, coveredBy, isIndexLock } from '../concurrency/lock-modes.ts'
+import { compatible, coveredByAny, isIndexLock } from '../concurrency/lock-modes.ts'
 import type { ReadonlyStore, Store } from '../replicated/state-machine.ts'
 import type { TxKey } from './messages.ts'
 import { afterPrefix, rowKey, table } from './rows.ts'
@@ -10,7 +10,7 @@ import { type ItemLock, type TransactionPlan, workOf } from './work.ts'
 /** Whether the locks of a prepared transaction exclude this work. Whether adds fit is a separate question (escrow). */
 export function isLocked(store: ReadonlyStore, { locks, prefixes }: TransactionPlan): boolean {
   if (table.prepared(store).size === 0) return false
-  for (const lock of locks) if (isHeldAgainst(store, lock) || inLockedRange(store, lock)) return true
+  if (locks.some(lock => isHeldAgainst(store, lock)) || inLockedRange(store, locks)) return true
   const indexLocks = prefixes.filter(isIndexLock)
   if (indexLocks.length > 0 && hasPreparedMatch(store, indexLocks)) return true
   return prefixes.some(prefix => !isIndexLock(prefix) && rangeIsChanging(store, prefix))
@@ -23,11 +23,11 @@ function isHeldAgainst(store: ReadonlyStore, { item, mode }: ItemLock): boolean 
   return mode !== 'add' && table.escrow(store).has(item)
 }
 
-function inLockedRange(store: ReadonlyStore, { item, mode, labels }: ItemLock): boolean {
+function inLockedRange(store: ReadonlyStore, locks: readonly ItemLock[]): boolean {
   const ranges = table.ranges(store)
   if (ranges.size === 0) return false
-  for (const [prefix] of ranges.scan()) if (coveredBy(item, mode, prefix, labels)) return true
-  return false
+  const isCovered = coveredByAny(() => Array.from(ranges.scan(), ([prefix]) => prefix))
+  return locks.some(({ item, mode, labels }) => isCovered(item, mode, labels))
 }
 
 function rangeIsChanging(store: ReadonlyStore, prefix: string): boolean {
@@ -38,9 +38,10 @@ function rangeIsChanging(store: ReadonlyStore, prefix: string): boolean {
 }
 
 function hasPreparedMatch(store: ReadonlyStore, indexLocks: readonly string[]): boolean {
+  const isCovered = coveredByAny(() => indexLocks)
   for (const [, { operations }] of table.prepared(store).scan()) {
-    for (const { item, mode, labels } of workOf(operations).locks)
-      if (indexLocks.some(name => coveredBy(item, mode, name, labels))) return true
+    const { locks } = workOf(operations.filter(({ operation }) => operation.op !== 'check'))
+    if (locks.some(({ item, mode, labels }) => isCovered(item, mode, labels))) return true
   }
   return false
 }
