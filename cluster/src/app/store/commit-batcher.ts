@@ -5,9 +5,10 @@
 import type { Operation, OperationResult } from '@synod/actors'
 import { exceedsEncodedSize } from '@synod/runtime/protocol'
 import { DefiniteError, Refused } from '../../client/errors.ts'
-import { isConflict, isRejection, type OnKey } from '../../client/optimistic-retry.ts'
+import { isConflict, isRejection } from '../../client/optimistic-retry.ts'
 import { copyOf } from '../model/actors/copy.ts'
 import { type Caller, callerOf, type Defer, dueSecond, shareTransactionId } from '../model/environment.ts'
+import { mergeRanges } from './merged-ranges.ts'
 
 export type Commit = (
   operations: readonly Operation[],
@@ -28,16 +29,18 @@ interface Part {
   readonly reject: (error: unknown) => void
 }
 
-/** The parts per batch, and the encoded size above which a part commits alone. */
-const batchLimits = { parts: 16, length: 10_000 }
+/** The parts per batch, also of a costlier two-phase commit, and the encoded size above which a part commits alone. */
+const batchLimits = { parts: 16, spanningParts: 128, length: 10_000 }
 
 export class CommitBatcher {
   readonly #commit: Commit
   readonly #groupOf: GroupOf | undefined
   readonly #defer: Defer
+  /** A bit for each group, so that a number stands for a set of them. An application has at most 16. */
+  readonly #groupBits = new Map<unknown, number>()
   #parts: Part[] = []
 
-  /** `groupOf`: if there are several. All operations of a part are in one group. */
+  /** `groupOf`: if there are several. */
   constructor(commit: Commit, groupOf?: GroupOf, defer: Defer = process.nextTick) {
     this.#defer = defer
     this.#groupOf = groupOf
@@ -57,18 +60,33 @@ export class CommitBatcher {
     const parts = this.#parts
     this.#parts = []
     if (parts.length === 1) return void this.#send(parts)
-    const groupOf = this.#groupOf
-    // [AP70] Parts of several groups would need a two-phase commit.
-    const groups = groupOf && Map.groupBy(parts, ({ operations }) => groupOf((operations[0] as OnKey).key))
-    for (const own of groups?.values() ?? [parts]) for (const batch of batchesOf(own)) void this.#send(batch)
+    // [AP70, TB21] A part must not come to depend on a group that it does not need.
+    const byGroups = this.#groupOf && Map.groupBy(parts, part => this.#groupsOf(part))
+    for (const [bits, own] of byGroups ?? [[1, parts] as const]) {
+      const isSpanning = (bits & (bits - 1)) !== 0
+      for (const batch of batchesOf(own, isSpanning ? batchLimits.spanningParts : batchLimits.parts))
+        void this.#send(batch, isSpanning && batch.length > 1)
+    }
   }
 
-  async #send(parts: readonly Part[]): Promise<void> {
+  #groupsOf({ operations }: Part): number {
+    let bits = 0
+    for (const { key } of operations) {
+      const group = this.#groupOf?.(key)
+      if (!this.#groupBits.has(group)) this.#groupBits.set(group, 1 << this.#groupBits.size)
+      bits |= this.#groupBits.get(group) as number
+    }
+    return bits
+  }
+
+  async #send(parts: readonly Part[], mayMerge = false): Promise<void> {
     const operations = parts.flatMap(part => part.operations)
+    const merged = mayMerge ? mergeRanges(operations, this.#groupOf as GroupOf) : undefined
     const caller = callerOf(parts)
     try {
-      const commit = this.#commit(operations, caller, parts.length > 1)
-      const results = await commit.finally(() => shareTransactionId(parts, caller))
+      const commit = this.#commit(merged?.operations ?? operations, caller, parts.length > 1)
+      const received = await commit.finally(() => shareTransactionId(parts, caller))
+      const results = merged?.positions.map(at => received[at] as OperationResult) ?? received
       let from = 0
       for (const { operations: own, resolve } of parts) {
         resolve(results.slice(from, from + own.length))
@@ -76,6 +94,8 @@ export class CommitBatcher {
       }
     } catch (error) {
       if (error instanceof Stalled) this.#retry(...parts.map(part => [part]))
+      // The rejection of a merged check does not show which part has caused it.
+      else if (merged !== undefined && isRejection(error)) this.#retry(parts)
       else this.#fail(parts, error)
     }
   }
@@ -91,7 +111,7 @@ export class CommitBatcher {
     const { reason, operation, message, trace } = error
     part.reject(new Refused(reason, operation - from, message, trace))
     const at = parts.indexOf(part)
-    // The earlier parts have passed their checks.
+    // The earlier parts have passed their checks in the group that has rejected the batch.
     this.#retry(parts.slice(0, at), parts.slice(at + 1))
   }
 
@@ -117,9 +137,10 @@ export function splitOrReject<One extends Pick<Part, 'reject'>>(
 /** Divides parts into batches of limited size with similar deadlines. */
 export function* batchesOf<One extends Pick<Part, 'caller'>>(
   parts: readonly One[],
+  size: number = batchLimits.parts,
 ): Iterable<readonly One[]> {
   for (const due of Map.groupBy(parts, ({ caller }) => dueSecond(caller)).values()) {
-    for (let at = 0; at < due.length; at += batchLimits.parts) yield due.slice(at, at + batchLimits.parts)
+    for (let at = 0; at < due.length; at += size) yield due.slice(at, at + size)
   }
 }
 

@@ -3,7 +3,13 @@
 import type { Operation, OperationResult, ScanAnswer, SessionRequest } from '@synod/actors'
 import { ClaimPolicy } from '../../client/claim-policy.ts'
 import { Refused, storageFull, Unavailable } from '../../client/errors.ts'
-import type { Committer, Found, OnKey, PrefetchedRows } from '../../client/optimistic-retry.ts'
+import {
+  type Committer,
+  type Found,
+  hasRanges,
+  type OnKey,
+  type PrefetchedRows,
+} from '../../client/optimistic-retry.ts'
 import type { AgeBound } from '../../client/read-options.ts'
 import { type CallResponse, readError, results } from '../../client/responses.ts'
 import { Session } from '../../client/session.ts'
@@ -266,9 +272,9 @@ export class Store {
     return this.#commitBatcher.commit(operations, caller)
   }
 
-  /** Like `commit`, but the rows may lie in several groups. */
+  /** Like `commit`, but the rows may lie in several groups. [TB21] It then shares a transaction only if it has queries. */
   commitAnywhere(operations: readonly Operation[], caller: Caller): Promise<readonly OperationResult[]> {
-    return this.spansGroups(operations)
+    return this.spansGroups(operations) && !operations.some(hasRanges)
       ? this.commitAlone(operations, caller, false)
       : this.commit(operations, caller)
   }

@@ -105,6 +105,15 @@ export class Planner {
     return this.#random.chance(0.2) ? { op: 'delete', key } : { op: 'update', key, fields: this.fields() }
   }
 
+  /** [TB22] Several of these usually have different actors, and sometimes the same value. */
+  uniqueWrite(): Step {
+    return {
+      op: 'update',
+      key: this.key(),
+      fields: { note: ++this.#notes, serial: this.#random.integer(1, 8) },
+    }
+  }
+
   transaction(code: Code): Step[] {
     const random = this.#random
     const step = (): Step[] => {

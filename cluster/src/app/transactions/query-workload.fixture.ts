@@ -149,6 +149,7 @@ class Workload {
     if (kind < 0.1) return several(() => this.submit(caller, [planner.call(key)], true))
     if (kind < 0.2) return several(() => this.submit(caller, [planner.write(key)]))
     if (kind < 0.3) return several(() => this.submit(caller, planner.transaction(caller.code)))
+    if (kind < 0.45) return several(() => this.submit(caller, [planner.uniqueWrite()], kind < 0.38))
     return this.submit(caller, planner.transaction(caller.code))
   }
 
