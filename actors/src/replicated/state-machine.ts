@@ -62,6 +62,8 @@ export interface ApplyContext {
   readonly history?: number
   /** For recordings, on the leader only: what a transaction changes. It has no effect. */
   readonly changed?: TellChange | undefined
+  /** Tells the host of a replica the value that a write replaces, if any. It has no effect. */
+  readonly onWrite?: (item: string, previous: Json | undefined) => void
 }
 
 /** Null stands for a missing value, undefined for one that is too long to be told. */

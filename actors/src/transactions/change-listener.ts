@@ -14,8 +14,8 @@ export interface ValueChange {
   readonly key: string
   /** Undefined if the key was deleted. */
   readonly value: Json | undefined
-  /** Whether the key had no value before. */
-  readonly isNew: boolean
+  /** The value before the command. Undefined if the key had none. */
+  readonly previous: Json | undefined
   /** The position of the command in the history of the group. */
   readonly index: number
 }
@@ -39,21 +39,21 @@ export function withChangeListener(machine: StateMachine, listener: ChangeListen
       const { index, history } = context
       if (index !== last + 1) listener.skipped(index, history)
       last = index
-      /** Item → whether it is new. */
-      const items = new Map<string, boolean>()
+      /** Item → its previous value. */
+      const items = new Map<string, Json | undefined>()
       const result = machine.apply(store, command, {
         ...context,
-        changed: (transaction, item, before, after) => {
-          context.changed?.(transaction, item, before, after)
-          if (!items.has(item)) items.set(item, before === null)
+        onWrite: (item, previous) => {
+          context.onWrite?.(item, previous)
+          if (!items.has(item)) items.set(item, previous)
         },
       })
       if (items.size > 0) {
         const changes: ValueChange[] = []
-        for (const [item, isNew] of items) {
+        for (const [item, previous] of items) {
           const slash = item.indexOf('/')
           const value = table.values(store).get(item)?.value
-          changes.push({ keyspace: item.slice(0, slash), key: item.slice(slash + 1), value, index, isNew })
+          changes.push({ keyspace: item.slice(0, slash), key: item.slice(slash + 1), value, index, previous })
         }
         listener.changed(changes, history)
       }

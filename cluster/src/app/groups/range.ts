@@ -5,6 +5,7 @@ import { heapSizeOf, sizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { actorIn, rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
+import type { ChangeFeed, Commit } from '../replica/change-feed.ts'
 import type { Group } from './groups.ts'
 
 export interface RangeName {
@@ -13,6 +14,8 @@ export interface RangeName {
   readonly keys: string
   /** Changes also include the rows of these types, such as counters. It needs cluster version 5. */
   readonly otherTypes?: readonly string[]
+  /** [SN8] The commits that change these types also have the rows that they replace. 0.6.0 ignores it. */
+  readonly countedTypes?: readonly string[]
 }
 
 export interface Range {
@@ -51,6 +54,12 @@ export function rangeOf({ type, keys, otherTypes }: RangeName): Range {
     has: ({ row }) => row === own,
     now: ({ feed }) => [feed.read(own)],
   }
+}
+
+/** A commit of the local feed, as the follower of this range receives it. */
+export function commitFor({ countedTypes = [] }: RangeName, feed: ChangeFeed, commit: Commit): Commit {
+  const isCounted = ({ row }: Change): boolean => countedTypes.includes(actorIn(row)?.type ?? '')
+  return countedTypes.length > 0 && commit.changes.some(isCounted) ? feed.withPreviousRows(commit) : commit
 }
 
 /** [OQ12] An update is in memory twice, as rows and as states, and objects are larger than their JSON. */

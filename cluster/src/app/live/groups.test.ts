@@ -3,7 +3,9 @@ import { z } from 'zod'
 import { keyIn } from '../app.fixture.ts'
 import { PublicError, query } from '../index.ts'
 import { numbered } from '../queries/deployments.fixture.ts'
+import { previousRowLimits } from '../replica/previous-rows.ts'
 import * as strict from '../strict.ts'
+import { overrideLimits } from '../workflows/workflows.fixture.ts'
 import { Lot, observe, playLive, sleep } from './live.fixture.ts'
 
 const [role, document] = [(id: string) => keyIn(0, id), (id: string) => keyIn(2, id)]
@@ -67,6 +69,7 @@ test('[LQ1] while two groups keep changing, only a query without alwaysConsisten
 })
 
 test('[SN7, LQ3] two large counts keep updating under steady writes to their type, and never go back', () => {
+  overrideLimits(previousRowLimits, { maxBytes: 0 })
   const counts = strict.query({
     run: db =>
       Promise.all(['new', 'sold'].map(name => db.count(Lot, 'byPrice', strict.range({ prefix: [name] })))),

@@ -16,6 +16,7 @@ import {
   simulate,
   type Transaction,
 } from '../index.ts'
+import type { ExtendedQueryDatabase } from '../model/reads.ts'
 import { overrideLimits, range } from '../workflows/workflows.fixture.ts'
 import { Lot, observe, sleep } from './live.fixture.ts'
 
@@ -38,6 +39,8 @@ const reads: ((db: Database) => Promise<unknown>)[] = [
   db => db.find(Lot, 'byPrice', { prefix: ['art'] }, { limit: 2 }),
   db => db.find(Lot, 'byPrice', { prefix: ['cars'], gte: 2 }, { limit: 1, reverse: true, counters: true }),
   db => db.find(Lot, 'byPrice', ['art', 1]),
+  db => (db as ExtendedQueryDatabase).count(Lot, 'byPrice', { prefix: ['art'], gte: 2 }),
+  db => db.find(Lot, 'byPrice', { prefix: ['art'] }, { offset: 1, limit: 1 }),
   async db => {
     const [first] = await db.find(Lot, 'byPrice', {}, { limit: 1 })
     await sleep(Math.random() * 30)

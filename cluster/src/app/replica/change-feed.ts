@@ -21,9 +21,14 @@ import { IndexDefinitions } from './index-definitions.ts'
 import { type ChangeHolder, RetainedChanges } from './retained-changes.ts'
 import { RunIndex, runIndex } from './run-index.ts'
 
+export interface RowChange extends Change {
+  /** [SN8] The row before the commit, or null if there was none. Absent unless it was requested, and is still known. */
+  readonly previous?: Row | null
+}
+
 /** What changed at once. Its place in the history of all actors is the same in every process. */
 export interface Commit extends LogPosition {
-  readonly changes: readonly Change[]
+  readonly changes: readonly RowChange[]
   /** Roughly the bytes of the rows. */
   readonly size: number
 }
@@ -72,7 +77,18 @@ export class ChangeFeed implements ChangeListener, ChangeHolder {
     if (point === undefined) return
     const changes = ours.map(({ key, value }) => ({ row: key, kept: value as unknown as Row | undefined }))
     const size = ours.reduce((sum, { value }) => sum + (value === undefined ? 0 : sizeOf(value)), 0)
-    this.#add({ changes, point, history, size })
+    const commit = { changes, point, history, size }
+    const previous = ours.map(value => (value.previous ?? null) as unknown as Row | null)
+    this.#history.previousRows.add(commit, previous)
+    this.#add(commit)
+  }
+
+  /** [SN8] A commit of this feed, with the rows that it has replaced if they are still known. */
+  withPreviousRows(commit: Commit): Commit {
+    const { rows, bytes = 0 } = this.#history.previousRows.of(commit) ?? {}
+    if (rows === undefined) return commit
+    const changes = commit.changes.map((change, at) => ({ ...change, previous: rows[at] ?? null }))
+    return { ...commit, changes, size: commit.size + bytes }
   }
 
   #add(commit: Commit): void {

@@ -2,6 +2,7 @@
 import { heapSizeOf } from '@synod/actors'
 import { ChurnMap, heapShares } from '@synod/runtime/protocol'
 import { oldLimitBytes } from '../../node/capacity/heap-limit.ts'
+import { PreviousRows } from './previous-rows.ts'
 
 export interface ChangeHolder {
   /** Only for comparing holders. 0 if it can release nothing. */
@@ -16,6 +17,7 @@ interface Retained {
 
 export class RetainedChanges {
   readonly holders = new Set<ChangeHolder>()
+  readonly previousRows = new PreviousRows()
   readonly #limitBytes = heapShares(oldLimitBytes()).changeBytes
   readonly #commits = new ChurnMap<Retained, { readonly bytes: number; holders: number }>()
   #bytes = 0

@@ -1,16 +1,20 @@
 /** Finds the queries that a change concerns, without visiting the other queries (../live/SPEC.md, LQ2). */
+import type { Actor } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
-import type { Change } from '../model/actors/row.ts'
+import { missingIn } from '../model/indexes/entry-changes.ts'
 import { trustedPositions } from '../model/indexes/index-values.ts'
 import type { Query } from '../queries/query.ts'
+import type { RowChange } from '../replica/change-feed.ts'
 import { type IntervalNode, IntervalTree } from './interval-tree.ts'
 
 /** Positions in an index, or keys if `index` is undefined. */
 export interface ReadRange extends Pick<Query, 'actor' | 'interval'> {
   readonly index: string | undefined
+  /** [SN8] Its entries were counted or skipped unread. It depends on the entries that a write adds or removes. */
+  readonly isCounted?: boolean
 }
 
-/** A change has only the new value of its row. So `rows` includes those in the index ranges, which detects the ones that leave. */
+/** `rows` includes those that were read in the index ranges, which detects the ones that leave. */
 export interface ReadSet {
   readonly rows: readonly string[]
   readonly ranges: readonly ReadRange[]
@@ -46,27 +50,37 @@ export class Dependencies<Owner> {
   }
 
   /** An owner may be visited more than once. */
-  visit(change: Change, visit: (owner: Owner) => void): void {
+  visit(change: RowChange, visit: (owner: Owner) => void): void {
     for (const owner of this.#byRow.get(change.row) ?? []) visit(owner)
     const { type = '', key = '' } = actorIn(change.row) ?? {}
-    for (const { actor, index, tree, nodes } of this.#byType.get(type) ?? []) {
-      const positions = index === undefined ? [key] : trustedPositions(actor, index, change)
+    for (const { actor, index, isCounted, tree, nodes } of this.#byType.get(type) ?? []) {
+      const positionsIn = isCounted ? changedPositions : trustedPositions
+      const positions = index === undefined ? [key] : positionsIn(actor, index, change)
       // A row whose index value cannot be computed is reported by every query of that index.
       if (positions === null) for (const { value } of nodes.values()) visit(value)
       else for (const position of positions) tree.visit(position, visit)
     }
   }
 
-  #indexOf({ actor, index }: ReadRange): RangeIndex<Owner> {
+  #indexOf({ actor, index, isCounted = false }: ReadRange): RangeIndex<Owner> {
     const indexes = this.#byType.get(actor.type) ?? new Set()
-    for (const known of indexes) if (known.actor === actor && known.index === index) return known
-    const added = { actor, index, tree: new IntervalTree<Owner>(), nodes: new Map() }
+    for (const known of indexes)
+      if (known.actor === actor && known.index === index && known.isCounted === isCounted) return known
+    const added = { actor, index, isCounted, tree: new IntervalTree<Owner>(), nodes: new Map() }
     this.#byType.set(actor.type, indexes.add(added))
     return added
   }
 }
 
-export function isAffected(reads: ReadSet, changes: Iterable<Change>): boolean {
+/** The entries that a change adds or removes. Null if they are unknown, as for a change from a member of 0.6.0. */
+function changedPositions(actor: Actor, index: string, change: RowChange): readonly string[] | null {
+  if (change.previous === undefined) return null
+  const before = trustedPositions(actor, index, { row: change.row, kept: change.previous ?? undefined })
+  const after = trustedPositions(actor, index, change)
+  return before && after && [...missingIn(before, after), ...missingIn(after, before)]
+}
+
+export function isAffected(reads: ReadSet, changes: Iterable<RowChange>): boolean {
   const dependencies = new Dependencies<true>()
   let isHit = false
   dependencies.add(true, reads)

@@ -19,8 +19,8 @@ import type { Query } from '../queries/query.ts'
 import { selectRemotely } from '../queries/remote-selection.ts'
 import type { Item, Selection } from '../queries/selection.ts'
 import { selectLocally } from '../queries/sources.ts'
-import type { Commit } from '../replica/change-feed.ts'
-import { keysWithPrefix, type Skip, through } from '../replica/seek.ts'
+import type { Commit, RowChange } from '../replica/change-feed.ts'
+import { type Skip, through } from '../replica/seek.ts'
 import type { Ticket } from '../watch/freshness.ts'
 import type { Tail } from '../watch/tail.ts'
 import type { Reader } from './database.ts'
@@ -75,12 +75,12 @@ export class Pass implements Reader {
   readonly #startTickets: ReadonlyMap<Source, Ticket>
   readonly #rows = new Set<string>()
   readonly #ranges: ReadRange[] = []
-  /** For each count of unread entries in one group: the rows whose change may remove one of them. */
+  /** The range of each count of unread entries in one group. */
   readonly #counted: ReadRange[] = []
   /** By range, limit and offset, so that a repeated read takes no further memory. */
   readonly #listings = new Map<string, Promise<Listing<object>>>()
   /** Every change since the start, in order. A row that has entered a range and left it again shows only in the earlier one. */
-  readonly #changes: Change[] = []
+  readonly #changes: RowChange[] = []
   readonly #changedRows = new Set<string>()
   readonly #changedTypes = new Set<string>()
   #changedBytes = 0
@@ -187,12 +187,11 @@ export class Pass implements Reader {
     const { store } = this.#ports.reads
     const { actor, index, interval } = query
     const needed = this.#groupsOf(query)
-    const at = this.#ranges.push({ actor, index, interval }) - 1
+    const range = { actor, index, interval, isCounted: false }
+    this.#ranges.push(range)
     const read: OffsetPorts['read'] = async (rest, size, skip) => {
       const selections = await Promise.all(needed.map(group => this.#select(group, rest, size, skip)))
-      // The skipped rows are unknown, so any change of the type may take one of them out of the range.
-      if (index !== undefined && typeof selections[0]?.skipped === 'number')
-        this.#ranges.push({ actor, index: undefined, interval: keysWithPrefix('') })
+      if (typeof selections[0]?.skipped === 'number') range.isCounted = true
       return selections
     }
     let end = ''
@@ -208,7 +207,7 @@ export class Pass implements Reader {
     )
     const page = pageOf<object>(query, merged, limit, undefined, onItem)
     for (const { key } of page.unreadable) this.#rows.add(rowKey(actor.type, key))
-    if (page.next !== undefined) this.#ranges[at] = { actor, index, interval: through(interval, end) }
+    if (page.next !== undefined) range.interval = through(interval, end)
     return page
   }
 
@@ -231,11 +230,7 @@ export class Pass implements Reader {
       for (const unknown of selection.unknown) this.#rows.add(rowKey(actor.type, unknown.key))
       if (selection.skipped === undefined) this.#ranges.push({ actor, index, interval: rest.interval })
       else if (selection.skipped !== 'pending')
-        this.#counted.push({
-          actor,
-          index: undefined,
-          interval: index === undefined ? interval : keysWithPrefix(''),
-        })
+        this.#counted.push({ actor, index, interval, isCounted: true })
       return selection
     }
     const total = await count(query, (...step) => Promise.all(needed.map(group => select(group, ...step))))
@@ -291,7 +286,9 @@ export class Pass implements Reader {
       )
     }
     // Any changed row of the type may have left the range.
-    const selection = await this.#load(source, 'page', [type], read, () => this.#changedTypes.has(type))
+    const hasChanged = (): boolean => this.#changedTypes.has(type)
+    const isCounted = skip !== undefined && query.index !== undefined
+    const selection = await this.#load(source, 'page', [type], read, hasChanged, isCounted)
     account(selection)
     this.#hasLoadedPage ||= selection.skipped === undefined
     if (selection.skipped !== 'pending') this.#cache.pages.set(key, { type, group, selection })
@@ -311,13 +308,14 @@ export class Pass implements Reader {
     types: readonly string[],
     read: (tail: Tail, caller: Caller) => Result | Promise<Result>,
     hasChanged: () => boolean,
+    isCounted = false,
   ): Promise<Result> {
     try {
       await source.probe.starting
       if (this.#isOver) return await never()
       this.#use(source, kind)
       const dueAt = this.#ports.reads.store.environment.nowMs() + readTimeoutMs
-      const pending = read(source.follow(types), { dueAt })
+      const pending = read(source.follow(types, isCounted), { dueAt })
       if (hasChanged() || types.some(type => source.followedSince(type) > this.#startedAt))
         this.#moved.add(source)
       this.#onSupplied(source)

@@ -6,7 +6,9 @@ import type { Application } from '../application/application.ts'
 import { actor, counter, type Database, job } from '../index.ts'
 import type { ExtendedTransaction } from '../model/transaction.ts'
 import { Account, deploy, numbered, open } from '../queries/deployments.fixture.ts'
+import { previousRowLimits } from '../replica/previous-rows.ts'
 import { immortal, nodesFor, Process } from '../simulation/process.ts'
+import { overrideLimits } from '../workflows/workflows.fixture.ts'
 import { Source } from './source.ts'
 
 const Cell = actor({
@@ -211,8 +213,9 @@ test('[SN2] the test finds a result without its read points', async () => {
   await expect(readAcrossGroups()).rejects.toThrow(/without its cause|half of a transaction/)
 })
 
-test('[SN7] two large counts across groups agree under steady writes to their type', () =>
-  deploy({ replicas: 3, deadlineMs: 2_000 }, async ({ members: [writer], connect, environment }) => {
+test('[SN7] two large counts across groups agree under steady writes to their type', () => {
+  overrideLimits(previousRowLimits, { maxBytes: 0 })
+  return deploy({ replicas: 3, deadlineMs: 2_000 }, async ({ members: [writer], connect, environment }) => {
     const keys = numbered('k', 2_200)
     await open(writer, keys)
     await Promise.all(keys.slice(1_100).map(key => writer.get(Account, key).add(1)))
@@ -233,4 +236,5 @@ test('[SN7] two large counts across groups agree under steady writes to their ty
     for (let round = 0; round < 3; round++) expect(await client.query(sum)).toBe(keys.length)
     isOver = true
     await writes
-  }))
+  })
+})

@@ -24,6 +24,8 @@ export class Source {
   readonly #listener: Required<TailListener>
   /** With the time since which each is followed. */
   readonly #types = new Map<string, Ticket>()
+  /** [SN8] The types of which a query has counted or skipped index entries. */
+  readonly #countedTypes = new Set<string>()
   readonly #waiting = new Map<Ticket, PromiseWithResolvers<void>>()
   #tail: Tail | undefined
   /** Where the previous tail has stopped. A later one must not start before it. */
@@ -45,17 +47,19 @@ export class Source {
   }
 
   /** From now on, the listener receives the changes to these types. Throws `Unavailable`. */
-  follow(types: readonly string[]): Tail {
+  follow(types: readonly string[], isCounted = false): Tail {
     const { latest, isStale } = this.probe
     if (latest === undefined || isStale) throw this.#unavailable()
     const { freshness, fence } = this.#ports
     fence.requireOpen()
     freshness.requireVersion('app.query or a live query')
     const tail = this.#tail ?? this.#newTail(latest.point)
-    const { size } = this.#types
+    const size = this.#types.size + this.#countedTypes.size
     for (const type of types) if (!this.#types.has(type)) this.#types.set(type, freshness.now())
-    if (this.#types.size > size) {
-      tail.start({ type: '~', keys: '', otherTypes: [...this.#types.keys()] })
+    if (isCounted) for (const type of types) this.#countedTypes.add(type)
+    if (this.#types.size + this.#countedTypes.size > size) {
+      const counted = this.#countedTypes.size > 0 && { countedTypes: [...this.#countedTypes] }
+      tail.start({ type: '~', keys: '', otherTypes: [...this.#types.keys()], ...counted })
       this.catchUp()
     }
     return tail
@@ -82,6 +86,7 @@ export class Source {
     this.#tail?.stop()
     this.#tail = undefined
     this.#types.clear()
+    this.#countedTypes.clear()
     this.#settle()
   }
 

@@ -6,7 +6,7 @@ import type { NodeId } from '@synod/runtime/protocol'
 import { currentContext } from '../../client/async-context.ts'
 import { detached } from '../../client/tracing.ts'
 import type { Group } from '../groups/groups.ts'
-import { type RangeName, rangeOf } from '../groups/range.ts'
+import { commitFor, type RangeName, rangeOf } from '../groups/range.ts'
 import type { Received, RemoteClient } from '../groups/remote/client.ts'
 import { maxQueryWaitMs, type QueryOf, type QueryResponses } from '../groups/remote/protocol.ts'
 import type { Change } from '../model/actors/row.ts'
@@ -76,7 +76,7 @@ export class Tail {
   start(range: RangeName): void {
     this.stop()
     const unfollow = this.group.feed.follow({
-      changed: commit => run.isAttached && this.#receive(commit, commit.changes.some(run.has)),
+      changed: commit => run.isAttached && this.#receiveLocal(run, commit),
       skipped: point => {
         if (point <= this.point) return
         run.isAttached = false
@@ -175,9 +175,13 @@ export class Tail {
       const missed = feed.point <= this.point ? [] : feed.after({ point: this.point, history: undefined })
       if (missed === undefined) return
       run.isAttached = true
-      for (const commit of missed) this.#receive(commit, commit.changes.some(run.has))
+      for (const commit of missed) this.#receiveLocal(run, commit)
     }
     this.point = Math.max(this.point, feed.point)
+  }
+
+  #receiveLocal({ range, has }: Run, commit: Commit): void {
+    this.#receive(commitFor(range, this.group.feed, commit), commit.changes.some(has))
   }
 
   #receive(commit: Commit, isInRange: boolean): void {

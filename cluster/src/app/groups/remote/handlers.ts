@@ -28,7 +28,7 @@ import type { Mismatch } from '../../replica/scan-reports.ts'
 import { batchBytes, isSkipPending } from '../../replica/seek.ts'
 import type { Barriers } from '../barriers.ts'
 import type { Group } from '../groups.ts'
-import { maxSnapshotBytes, type Range, rangeOf, snapshotRows } from '../range.ts'
+import { commitFor, maxSnapshotBytes, type Range, rangeOf, snapshotRows } from '../range.ts'
 import {
   type AnyResponse,
   type GroupQuery,
@@ -205,7 +205,9 @@ async function changes(
     feed.notice()
     const commits = feed.after(place)?.filter(commit => commit.changes.some(range.has))
     if (commits === undefined) return { status: 'forgotten' }
-    const items = commits.map(commit => ({ ...commit, changes: commit.changes.filter(range.has) }))
+    const items = commits
+      .map(commit => commitFor(name, feed, commit))
+      .map(commit => ({ ...commit, changes: commit.changes.filter(range.has) }))
     return { status: 'ok', items, place: positionOf(feed), point: feed.point }
   }
   const now = since(after)
