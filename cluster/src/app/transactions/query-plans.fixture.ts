@@ -110,7 +110,7 @@ export class Planner {
     return {
       op: 'update',
       key: this.key(),
-      fields: { note: ++this.#notes, serial: this.#random.integer(1, 8) },
+      fields: { note: ++this.#notes, serial: this.#random.integer(1, 5) },
     }
   }
 

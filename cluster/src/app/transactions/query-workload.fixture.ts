@@ -146,10 +146,11 @@ class Workload {
     const [planner, kind] = [this.#planner, this.#random.next()]
     const key = planner.key()
     const several = (submit: () => Promise<void>) => Promise.all([submit(), submit(), submit()])
+    if (!caller.app.wiring.store.hasOneGroup && kind > 0.05 && kind < 0.17)
+      return several(() => this.submit(caller, [planner.uniqueWrite()], kind < 0.11))
     if (kind < 0.1) return several(() => this.submit(caller, [planner.call(key)], true))
     if (kind < 0.2) return several(() => this.submit(caller, [planner.write(key)]))
     if (kind < 0.3) return several(() => this.submit(caller, planner.transaction(caller.code)))
-    if (kind < 0.45) return several(() => this.submit(caller, [planner.uniqueWrite()], kind < 0.38))
     return this.submit(caller, planner.transaction(caller.code))
   }
 
