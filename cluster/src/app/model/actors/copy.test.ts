@@ -83,6 +83,8 @@ test('[AP4] a result with plain dates is copied in one pass, and any other date 
   const value = { at: new Date(5), big: 1n }
   expect(captureJson(value)?.value).toStrictEqual(value)
   expect(copyOf(value).at).not.toBe(value.at)
+  const shared = copyOf([value, value])
+  expect(shared[0]).toBe(shared[1])
   const marked = Object.assign(new Date(5), { zone: 'UTC' })
   expect(copyOf({ marked }).marked.zone).toBe('UTC')
 })

@@ -16,10 +16,19 @@ export function copyOf<T>(value: T): T {
   return (captureJson(value)?.value ?? copyWithin(value, new Map())) as T
 }
 
-/** Undefined unless the value is plain JSON, apart from dates and bigints. Other values keep their classes, undefined fields and shared parts. */
+/** Undefined unless the value is plain JSON, or a tree that also has dates and bigints. Other values keep their classes, undefined fields and shared parts. */
 export function captureJson(value: unknown): Captured | undefined {
   const copy = tryCapture(value)
-  return copy instanceof Unstorable || copy.isNormalized ? undefined : copy
+  if (copy instanceof Unstorable || copy.isNormalized) return undefined
+  return copy.hasTags && hasSharedPart(value, new Set()) ? undefined : copy
+}
+
+function hasSharedPart(value: unknown, seen: Set<object>): boolean {
+  if (typeof value !== 'object' || value === null) return false
+  if (seen.has(value)) return true
+  seen.add(value)
+  for (const name in value) if (hasSharedPart(Reflect.get(value, name), seen)) return true
+  return false
 }
 
 /** A faster `copyOf` for the library's own values, which have no cycles, but often have undefined fields. */
