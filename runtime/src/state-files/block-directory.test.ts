@@ -82,6 +82,15 @@ test('[DF30, DF35] the directory takes at most a quarter of the cache budget', a
   expect(files.budget.cacheBytes).toBeGreaterThanOrEqual(45_000)
 })
 
+test('[DF35] a directory that is too small for one run rarely loads one', async () => {
+  const { file, misses } = await warmFile({ heapBytes: 6 * 8_000 })
+  const statements = vi.spyOn(Object.getPrototypeOf(new Sqlite(':memory:').prepare('SELECT 1')), 'get')
+  onTestFinished(() => statements.mockRestore())
+  expect(rowsOf(file)).toEqual(rowsWith('old'))
+  expect(misses.mock.calls.length).toBeGreaterThan(400)
+  expect(statements.mock.calls.length).toBeLessThanOrEqual(misses.mock.calls.length + 1)
+})
+
 test.for([6 * 60_000, 120e6])('[DF1, DF35] reads match a map with a heap of %i bytes', async heapBytes => {
   const random = seededRandom(process.env.SYNOD_TEST_SEED ?? 1)
   const below = (limit: number) => Math.floor(random.next() * limit)

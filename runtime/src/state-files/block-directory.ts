@@ -56,7 +56,7 @@ export class BlockDirectory {
   #checksums = new Uint32Array(0)
   #slots = 0
   #maxBytes = 0
-  #misses = 0
+  #missesUntilLoad = missesPerLoad
   #evictions = 0
   #statements: Statements | undefined
 
@@ -100,11 +100,10 @@ export class BlockDirectory {
   /** After a miss, takes the block that SQLite's index has found, and its entry in the checksum table. */
   learn(database: Database, { low }: StoredBlock, id: number, checksum: unknown): void {
     this.#expect(id, checksum)
-    if (this.#idOf(low, false) === id || this.#slots <= 1) return
-    const isFull = this.bytes >= 0.9 * this.#maxBytes
-    if (++this.#misses < (isFull ? missesPerReplacement : missesPerLoad)) return
-    this.#misses = 0
+    if (this.#slots <= 1 || this.#idOf(low, false) === id || --this.#missesUntilLoad > 0) return
     this.#load(database, low)
+    this.#missesUntilLoad = this.bytes > this.#maxBytes ? missesPerReplacement : missesPerLoad
+    this.#evict()
   }
 
   #expect(id: number, checksum: unknown): void {
@@ -166,7 +165,6 @@ export class BlockDirectory {
     this.#runs.splice(at, 0, { fences, cells })
     this.#lows.splice(at, 0, fences.toString('latin1', 0, cells[2]))
     this.#runBytes += bytesOf({ fences, cells })
-    this.#evict()
   }
 
   #evict(): void {
