@@ -26,6 +26,7 @@ import {
 import { FileRewrite } from './rewrite.ts'
 import {
   checksumTable,
+  limitPageCache,
   openingFiles,
   pageBytes,
   pageSizeOf,
@@ -38,6 +39,8 @@ import { markerPath, writeMarker } from './sync-marker.ts'
 const maxBufferedBytes = 8 << 20
 const bufferedKeyBytes = 128
 const pageCacheBytes = 1 << 20
+/** Scattered changes return to the pages of the checksum table. A smaller cache writes these to the log many times. */
+const transactionCacheBytes = 8 << 20
 /** A log of this many times the checkpoint size is truncated at once, instead of by the next commit. */
 const oversizeFactor = 32
 const minZeroedBytes = 256 << 10
@@ -295,8 +298,10 @@ export class FileWriter {
       if (this.#writtenGroups === 0) this.#markJournal({ isComplete: false })
       if (supports(this.#level, 'checksumTables')) this.#addChecksumTable()
       const { database, writer } = this.#connect()
-      if (!database.inTransaction)
+      if (!database.inTransaction) {
         writer.maxZeroedBytes = Math.max(minZeroedBytes, freeBytesAt(this.#dataFolder) / 4)
+        limitPageCache(database, transactionCacheBytes)
+      }
       const commit = group.at(-1)?.commit === true
       writer.write(unpackBatches(group, commit))
       this.#writtenGroups++
@@ -306,6 +311,7 @@ export class FileWriter {
       this.#writtenGroups = 0
       this.#requireFiles()
       this.#markJournal({ isComplete: true })
+      limitPageCache(database, pageCacheBytes)
       database.pragma('shrink_memory')
       response = {
         space: fileSpace(database),
