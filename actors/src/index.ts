@@ -130,6 +130,7 @@ export { orders, payment, stock } from './shop/shop.ts'
 export type { Audit } from './transactions/audit.ts'
 export {
   type ChangeListener,
+  heapSizeAt,
   type ValueChange,
   type ValueReader,
   valueAt,

@@ -1,11 +1,13 @@
 /** Reports to a replica's host the values that each command changes, in order. */
+
 import type { Json } from '@synod/runtime/protocol'
 import { assert } from '@synod/runtime/protocol'
 import type { ReadonlyStore, StateMachine } from '../replicated/state-machine.ts'
-import { tableNamed } from '../replicated/store/data.ts'
+import { Entry, lookUp, tableNamed, valueIn } from '../replicated/store/data.ts'
 import type { IndexDefinition } from '../replicated/store/indexes.ts'
 import { type ReadPlan, RowReader } from '../replicated/store/row-reader.ts'
 import { dataOf } from '../replicated/store/store.ts'
+import { heapSizeOf } from '../replicated/store/stored-value.ts'
 import { sizeOf } from './limits.ts'
 import { type Stored, table } from './rows.ts'
 
@@ -14,8 +16,10 @@ export interface ValueChange {
   readonly key: string
   /** Undefined if the key was deleted. */
   readonly value: Json | undefined
-  /** The value before the command. Undefined if the key had none. */
-  readonly previous: Json | undefined
+  /** Whether the key had no value before. */
+  readonly isNew: boolean
+  /** The value before the command. */
+  readonly previous?: Json | undefined
   /** The position of the command in the history of the group. */
   readonly index: number
 }
@@ -53,7 +57,8 @@ export function withChangeListener(machine: StateMachine, listener: ChangeListen
         for (const [item, previous] of items) {
           const slash = item.indexOf('/')
           const value = table.values(store).get(item)?.value
-          changes.push({ keyspace: item.slice(0, slash), key: item.slice(slash + 1), value, index, previous })
+          const [keyspace, key] = [item.slice(0, slash), item.slice(slash + 1)]
+          changes.push({ keyspace, key, value, index, isNew: (previous ?? null) === null, previous })
         }
         listener.changed(changes, history)
       }
@@ -67,6 +72,14 @@ export function valueAt(
   { keyspace, key }: Pick<ValueChange, 'keyspace' | 'key'>,
 ): { readonly value: Json; readonly version: number } | undefined {
   return table.values(store).get(`${keyspace}/${key}`)
+}
+
+/** The estimated heap size of a value of a live store, which a row in memory keeps with it. */
+export function heapSizeAt(store: ReadonlyStore, name: string): number {
+  const data = dataOf(store)
+  assert(data !== undefined, 'sizes are read from a live store')
+  const row = lookUp(data, tableNamed(data, 'v'), name)
+  return (row instanceof Entry && row.valueBytes) || heapSizeOf(valueIn(row))
 }
 
 /** Its names are `<keyspace>/<key>`, and its `size` is the `sizeOf` of the value. */

@@ -190,7 +190,7 @@ export class ActorCalls {
   ): Promise<Result> {
     const { isHere, feed } = this.#groups.of(row)
     const queues = this.#readQueues[kind]
-    const queue = isHere ? queues.forSize(heapSizeOf(feed.kept(row)?.row?.state)) : undefined
+    const queue = isHere ? queues.forSize(feed.heapSizeOf(row)) : undefined
     return queue === undefined ? read() : queues.run(queue, caller, read)
   }
 

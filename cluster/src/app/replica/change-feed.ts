@@ -1,6 +1,7 @@
 /** The changes of the actors of a group, as the replica in this process applies them: for subscriptions, and for timers. */
 import {
   type ChangeListener,
+  heapSizeAt,
   type IndexDefinition,
   type IndexReader,
   indexOf,
@@ -188,6 +189,18 @@ export class ChangeFeed implements ChangeListener, ChangeHolder {
     } catch (error) {
       // The host has seen it too, and restarts the replica or ends the node.
       if (error instanceof StorageError) return undefined
+      throw error
+    }
+  }
+
+  /** The heap size of the row that `kept` would return, or 0. */
+  heapSizeOf(row: string): number {
+    const { store } = this
+    try {
+      return store === undefined ? 0 : heapSizeAt(store, `${keyspace}/${row}`)
+    } catch (error) {
+      // As in `kept`, the host has seen it too.
+      if (error instanceof StorageError) return 0
       throw error
     }
   }
