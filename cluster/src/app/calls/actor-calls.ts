@@ -36,6 +36,7 @@ import {
   stateWithCounters,
   storedActorOf,
 } from '../model/actors/stored-actor.ts'
+import { collectionsOf } from '../model/collections/fields.ts'
 import { type Caller, callerOf, dueSecond, shareTransactionId } from '../model/environment.ts'
 import type { Obligations } from '../model/indexes/entry-changes.ts'
 import {
@@ -484,11 +485,13 @@ export class ActorCalls {
   }
 }
 
-/** A due timer, a schema and a hidden counter would each change the result. */
-function isRecordRead({ definition }: Actor, method: Method | undefined): boolean {
-  const { on, timers, schema, enumerableCounters } = definition
+/** A due timer, a schema and a hidden counter would each change the result. A draft also puts counters before collections. */
+function isRecordRead(actor: Actor, method: Method | undefined): boolean {
+  const { on, timers, schema, enumerableCounters } = actor.definition
   if (method === undefined || recordMethodOf(on[method.name]) !== 'get') return false
-  return timers === undefined && schema?.args?.[method.name] === undefined && enumerableCounters !== false
+  if (countersOf(actor).length > 0 && (enumerableCounters === false || collectionsOf(actor).length > 0))
+    return false
+  return timers === undefined && schema?.args?.[method.name] === undefined
 }
 
 /** Counters change without the row's version, and a timer may have become due during the read. */

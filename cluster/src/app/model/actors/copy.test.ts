@@ -80,9 +80,10 @@ test('[AP4] copyTree keeps undefined fields, and shares no object with the origi
 })
 
 test('[AP4] a result with plain dates is copied in one pass, and any other date keeps its fields', () => {
-  const value = { at: new Date(5), big: 1n }
+  const value = { at: new Date(5), list: [1] }
   expect(captureJson(value)?.value).toStrictEqual(value)
   expect(copyOf(value).at).not.toBe(value.at)
+  expect(copyOf(Object.defineProperty([value], 'next', { value: 'a' }))).toHaveProperty('next', 'a')
   const shared = copyOf([value, value])
   expect(shared[0]).toBe(shared[1])
   const marked = Object.assign(new Date(5), { zone: 'UTC' })

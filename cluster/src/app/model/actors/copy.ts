@@ -16,19 +16,23 @@ export function copyOf<T>(value: T): T {
   return (captureJson(value)?.value ?? copyWithin(value, new Map())) as T
 }
 
-/** Undefined unless the value is plain JSON, or a tree that also has dates and bigints. Other values keep their classes, undefined fields and shared parts. */
+/** Undefined unless the value is plain JSON, or a tree that also has dates. Other values keep their classes, undefined fields and shared parts. */
 export function captureJson(value: unknown): Captured | undefined {
   const copy = tryCapture(value)
   if (copy instanceof Unstorable || copy.isNormalized) return undefined
-  return copy.hasTags && hasSharedPart(value, new Set()) ? undefined : copy
+  return !copy.hasTags || isPlainTree(value, new Set()) ? copy : undefined
 }
 
-function hasSharedPart(value: unknown, seen: Set<object>): boolean {
-  if (typeof value !== 'object' || value === null) return false
-  if (seen.has(value)) return true
+/** False if a capture would separate shared parts, drop a hidden property such as the `next` of a page, or miss the size of a bigint. */
+function isPlainTree(value: unknown, seen: Set<object>): boolean {
+  if (typeof value !== 'object' || value === null) return typeof value !== 'bigint'
+  if (seen.has(value)) return false
   seen.add(value)
-  for (const name in value) if (hasSharedPart(Reflect.get(value, name), seen)) return true
-  return false
+  const isArray = Array.isArray(value)
+  if (isArray && Object.getPrototypeOf(value) !== Array.prototype) return false
+  const parts: readonly unknown[] = isArray ? value : Object.values(value)
+  const hasOnlyParts = Reflect.ownKeys(value).length === parts.length + Number(isArray)
+  return hasOnlyParts && parts.every(part => isPlainTree(part, seen))
 }
 
 /** A faster `copyOf` for the library's own values, which have no cycles, but often have undefined fields. */

@@ -149,9 +149,11 @@ export class Draft {
     return this.#stored.row
   }
 
-  /** What the commit changes in each index. */
+  /** What the commit changes in each index. An equal row is not written, so its entries are not computed. */
   get entryChanges(): readonly EntryChange[] {
-    return this.#indexes?.to(this.#row) ?? []
+    return this.#indexes !== undefined && this.#differ(this.#row, this.storedRow)
+      ? this.#indexes.to(this.#row)
+      : []
   }
 
   /** Most calls find a stored state, and never need this. */
@@ -332,8 +334,7 @@ export class Draft {
         obligations: this.obligations,
       })
     this.#mustStore ||= isWritten || (alwaysStore && needsRow && isChanged)
-    // An equal row keeps its identity, which spares the commit from computing its index entries.
-    if (isChanged || row === undefined) this.#row = row ?? this.#placeholder(scheduled.outbox)
+    this.#row = row ?? this.#placeholder(scheduled.outbox)
     this.#counters?.add(counters)
   }
 

@@ -130,14 +130,14 @@ test('[AP212] a record sets its counters and replaces its collections', async ()
 test('[AP213] get needs no draft, gives each caller a copy, and keeps its place among the calls', async () => {
   const Post = actor({
     type: 'posts',
-    state: () => ({ at: new Date(0), tags: ['a'], views: counter(3), log: collection<number>() }),
+    state: () => ({ at: new Date(0), tags: ['a'], views: counter(3) }),
   })
   const drafts = vi.spyOn(Draft.prototype, 'run')
   onTestFinished(() => drafts.mockRestore())
   await play([Post], async ({ apps: [app, other] }) => {
     const post = app.get(Post, 'a')
     expect(await post.get()).toBeUndefined()
-    const created = await other.get(Post, 'a').create({ at: new Date(5), views: 4, log: [1, 2] })
+    const created = await other.get(Post, 'a').create({ at: new Date(5), views: 4 })
     const [one, two] = await Promise.all([post.get(), post.get()])
     expect([one, two]).toEqual([created, created])
     expect(one?.at).not.toBe(two?.at)
@@ -177,4 +177,20 @@ test('[AP213] get fires a due timer first, and a method that changes nothing com
     },
     [Timed],
   )
+})
+
+test('[AP213] get and a later method keep the order of the fields', async () => {
+  const Board = actor({
+    type: 'boards',
+    state: () => ({ columns: { todo: 1, done: 2 }, title: '', log: collection<number>(), views: counter() }),
+  })
+  await play([Board], async ({ apps: [app] }) => {
+    await app.get(Board, 'a').create()
+    const updated = await app.transaction(async tx => {
+      await tx.get(Board, 'a').update({ columns: { done: 2, todo: 1 } })
+      return tx.get(Board, 'a').update({ title: 'x' })
+    })
+    expect(Object.keys(updated.columns)).toEqual(['done', 'todo'])
+    expect(JSON.stringify(await app.get(Board, 'a').get())).toBe(JSON.stringify(updated))
+  })
 })
