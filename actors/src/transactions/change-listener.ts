@@ -8,7 +8,7 @@ import type { IndexDefinition } from '../replicated/store/indexes.ts'
 import { type ReadPlan, RowReader } from '../replicated/store/row-reader.ts'
 import { dataOf } from '../replicated/store/store.ts'
 import { heapSizeOf } from '../replicated/store/stored-value.ts'
-import { sizeOf } from './limits.ts'
+import { limits, sizeOf } from './limits.ts'
 import { type Stored, table } from './rows.ts'
 
 export interface ValueChange {
@@ -80,6 +80,15 @@ export function heapSizeAt(store: ReadonlyStore, name: string): number {
   assert(data !== undefined, 'sizes are read from a live store')
   const row = lookUp(data, tableNamed(data, 'v'), name)
   return (row instanceof Entry && row.valueBytes) || heapSizeOf(valueIn(row))
+}
+
+/** [RM24] The `sizeOf` of a value that has just been read. A row in memory keeps it. */
+export function keptSizeOf(store: ReadonlyStore, name: string, value: Json, enough: number): number {
+  const row = dataOf(store)?.tables.get('v')?.rows.get(name)
+  if (!(row instanceof Entry)) return sizeOf(value, enough)
+  row.measuredSize ||= sizeOf(value)
+  // The kept size is only a lower bound for a value that predates the limit.
+  return row.measuredSize > limits.valueBytes ? sizeOf(value, enough) : row.measuredSize
 }
 
 /** Its names are `<keyspace>/<key>`, and its `size` is the `sizeOf` of the value. */

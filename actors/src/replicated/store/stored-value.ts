@@ -18,6 +18,8 @@ export interface Detached {
 const minSliceLength = 13
 /** A longer string is not a slice of a much larger one. */
 const maxSliceLength = 6_000
+/** Dates and IDs are read character by character, and a slice costs each of those reads a further miss of the CPU cache. */
+const maxFlatLength = 40
 const maxDepth = 100
 /** Objects with more fields are usually hash tables. */
 const maxFastFields = 16
@@ -105,6 +107,7 @@ function copyOfString(text: string, size: Detached): string | typeof notPlain {
   const { length } = text
   size.bytes += stringBytes(text)
   if (length < minSliceLength) return text
+  if (length <= maxFlatLength) return detachedName(text)
   // Slicing flattens the concatenation into new memory.
   return length > maxSliceLength ? text : ` ${text}`.slice(1)
 }

@@ -2,10 +2,12 @@
  * Linearizable reads without a log write. A read first gets a read point from the quorum. Then all shares prepared on
  * its keys must finish, because they may already be decided and acknowledged. Shares prepared later do not delay it.
  */
+
 import type { Address, Request } from '@synod/runtime/protocol'
 import type { ReadonlyStore, Seat } from '../../replicated/state-machine.ts'
+import { keptSizeOf } from '../change-listener.ts'
 import { known, recordOf } from '../dedup/exactly-once.ts'
-import { limits, sizeOf } from '../limits.ts'
+import { limits } from '../limits.ts'
 import type { KeysRead, KeysScanned, Lookup, ReadKeys, ScanKeys, TxKey } from '../messages.ts'
 import { assignmentOf, table, txKey } from '../rows.ts'
 import { scanValues } from '../scan-values.ts'
@@ -160,8 +162,9 @@ export function keysRead(store: ReadonlyStore, { tag, keys }: ReadKeys): KeysRea
   const values: KeysRead['values'][number][] = []
   let room: number = limits.resultBytes
   for (const { keyspace, key } of keys) {
-    const stored = table.values(store).get(`${keyspace}/${key}`)
-    if (stored !== undefined && keys.length > 1) room -= sizeOf(stored.value, room)
+    const name = `${keyspace}/${key}`
+    const stored = table.values(store).get(name)
+    if (stored !== undefined && keys.length > 1) room -= keptSizeOf(store, name, stored.value, room)
     if (room < 0) break
     values.push(stored === undefined ? missing : { value: stored.value, version: stored.version })
   }

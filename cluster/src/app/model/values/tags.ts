@@ -54,14 +54,24 @@ export function tag(value: unknown): Json {
 export function untag(json: unknown, subject?: string): unknown {
   if (typeof json !== 'object' || json === null) return json
   if (Array.isArray(json)) return json.map(part => untag(part, subject))
-  const names = Object.keys(json)
-  const date = names.length === 1 && names[0] === '$date' ? parseTag('$date', (json as Fields).$date) : null
-  if (date !== null) return date
-  for (const name of names) if (name[0] === '$' || name === '__proto__') return untagSpecial(json, subject)
-  // Spread syntax keeps the layout of the object, which is faster than adding its fields.
-  const copy: Fields = { ...json }
-  for (const name of names) if (typeof copy[name] === 'object') copy[name] = untag(copy[name], subject)
-  return copy
+  // Spread syntax keeps the layout of the object.
+  let copy: Fields | undefined
+  for (const name in json) {
+    if (name[0] === '$' || name === '__proto__') return dateIn(json as Fields) ?? untagSpecial(json, subject)
+    // biome-ignore lint/suspicious/noPrototypeBuiltins: V8 removes this form of the test from a `for in` loop.
+    if (!Object.prototype.hasOwnProperty.call(json, name)) continue
+    const part = (json as Fields)[name]
+    if (typeof part !== 'object' || part === null) continue
+    copy ??= { ...json }
+    copy[name] = untag(part, subject)
+  }
+  return copy ?? { ...json }
+}
+
+/** The most common tag needs none of the arrays of `untagSpecial`. */
+function dateIn(json: Fields): Date | null {
+  for (const name in json) if (name !== '$date') return null
+  return typeof json.$date === 'string' ? parseDate(json.$date) : null
 }
 
 /** For an object that may be a tag, or have escaped keys. */
