@@ -47,6 +47,8 @@ export const mostKept = { changes: 10_000, bytes: 32 << 20 } as const
 
 export class ChangeFeed implements ChangeListener, ChangeHolder {
   readonly definitions = new IndexDefinitions()
+  /** [SN8] Set by the first follower that counts. Until then, no write pays for it. */
+  keepsPreviousRows = false
   readonly #replica: () => ReplicaData | undefined
   readonly #followers = new Set<Follower>()
   readonly #recent: Commit[] = []
@@ -79,8 +81,10 @@ export class ChangeFeed implements ChangeListener, ChangeHolder {
     const changes = ours.map(({ key, value }) => ({ row: key, kept: value as unknown as Row | undefined }))
     const size = ours.reduce((sum, { value }) => sum + (value === undefined ? 0 : sizeOf(value)), 0)
     const commit = { changes, point, history, size }
-    const previous = ours.map(value => (value.previous ?? null) as unknown as Row | null)
-    this.#history.previousRows.add(commit, previous)
+    if (this.keepsPreviousRows) {
+      const previous = ours.map(value => (value.previous ?? null) as unknown as Row | null)
+      this.#history.previousRows.add(commit, previous)
+    }
     this.#add(commit)
   }
 

@@ -75,6 +75,7 @@ export class Tail {
   /** Continues after `point`, in place of any earlier range. */
   start(range: RangeName): void {
     this.stop()
+    this.group.feed.keepsPreviousRows ||= range.countedTypes !== undefined
     const unfollow = this.group.feed.follow({
       changed: commit => run.isAttached && this.#receiveLocal(run, commit),
       skipped: point => {

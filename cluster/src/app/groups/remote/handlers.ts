@@ -197,6 +197,7 @@ async function changes(
 ): Promise<QueryResponses['changes'] | undefined> {
   const { feed } = group
   const range = rangeOf(name)
+  feed.keepsPreviousRows ||= name.countedTypes !== undefined
   const dueAt = environment.nowMs() + Math.min(waitMs, maxQueryWaitMs)
   await awaitPosition(group, after.point, dueAt - environment.nowMs(), environment)
   const since = (place: LogPosition): QueryResponses['changes'] | undefined => {
