@@ -81,7 +81,7 @@ export function slowNode(overview: HealthInput): Slow | undefined {
   return slowNodes(overview)[0] ?? laggingNode(overview)
 }
 
-function laggingNode({ atMs, nodes, groups }: HealthInput): Slow | undefined {
+export function laggingNode({ atMs, nodes, groups }: HealthInput): Slow | undefined {
   for (const [id, { behindSinceMs = atMs }] of inPlace(nodes)) {
     if (atMs - behindSinceMs <= healthRules.ReplicaLagging.threshold * 1_000) continue
     const lacks = inPlace(groups).flatMap(([group, { behind }]) =>

@@ -14,7 +14,7 @@ import { delayedCommits, impairments, messageLoss } from './impairments.ts'
 import { downNodes, missing, separationOf } from './missing.ts'
 import { failureOutcomes } from './outcomes.ts'
 import { remediesFor } from './remedies.ts'
-import { slowNode, slowNodes } from './slow.ts'
+import { laggingNode, slowNode, slowNodes } from './slow.ts'
 import { violated } from './violations.ts'
 
 type Rule = (overview: HealthInput) => HealthStatus | undefined
@@ -41,6 +41,8 @@ export function healthStatusOf(all: HealthInput): HealthStatus {
     if (rule === violated)
       independent.unshift(unavailable(overview) ?? leaderless(overview) ?? down(overview))
     if (rule === fenced) independent.unshift(unavailable(overview))
+    // Lost messages do not show which node is missing data because of them.
+    if (rule === messageLoss) independent.unshift(laggingNode(overview))
     const also = independent.flatMap(other => other?.headline ?? []).filter(text => text !== status.headline)
     return also.length === 0 ? status : { ...status, also }
   }
