@@ -46,7 +46,9 @@ test('[NP6] pages warn of a dead node, and still list the requests that it serve
   const notice = page.getByRole('status', { name: 'Data sources' })
   await page.goto('/nodes')
   // Only an application has a link to Workflows.
-  for (const { path, title } of pages.filter(({ path }) => !['/', '/lab', '/workflows'].includes(path))) {
+  for (const { path, title } of pages.filter(
+    ({ path }) => !['/', '/lab', '/workflows', '/functions'].includes(path),
+  )) {
     await page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name: title }).click()
     await expect(page).toHaveURL(new RegExp(path))
     await expect(notice).toContainText('No current data from n1.')

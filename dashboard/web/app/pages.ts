@@ -7,6 +7,7 @@ export const pages = [
   { path: '/score', to: '/score', title: 'Timeline', key: 's' },
   { path: '/incidents', to: '/incidents', title: 'Incidents', key: 'i' },
   { path: '/data', to: '/data', title: 'Data', key: 'd' },
+  { path: '/functions', to: '/functions', title: 'Functions', key: 'u' },
   { path: '/workflows', to: '/workflows', title: 'Workflows', key: 'w' },
   { path: '/transactions', to: '/transactions', title: 'Transactions', key: 't' },
   { path: '/groups', to: '/groups/{-$group}/{-$slot}', title: 'Groups', key: 'g' },
@@ -21,6 +22,7 @@ type Page = (typeof pages)[number]
 /** The dashboard cannot inject faults into an application, and the lab does not concern it. */
 const applicationPaths: readonly Page['path'][] = [
   '/',
+  '/functions',
   '/data',
   '/workflows',
   '/traces',
@@ -46,6 +48,6 @@ export function showsApplication(overview: Overview | undefined): boolean {
 export function pagesFor(overview: Overview | undefined, pathname = '/'): Page[] {
   const offered = showsApplication(overview)
     ? applicationPaths.flatMap(path => pages.filter(page => page.path === path))
-    : pages.filter(({ path }) => path !== '/workflows')
+    : pages.filter(({ path }) => path !== '/workflows' && path !== '/functions')
   return [...new Set([...offered, ...pages.filter(page => isCurrent(page, pathname))])]
 }

@@ -36,6 +36,10 @@ const tree = root.addChildren([
     lazyRouteComponent(() => import('../pages/data/data.tsx'), 'Data'),
   ),
   route(
+    '/functions',
+    lazyRouteComponent(() => import('../pages/functions/functions.tsx'), 'Functions'),
+  ),
+  route(
     '/workflows',
     lazyRouteComponent(() => import('../pages/workflows/workflows.tsx'), 'Workflows'),
   ),
