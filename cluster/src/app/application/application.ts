@@ -24,6 +24,7 @@ import type {
 import { checkKey } from '../model/actors/keys.ts'
 import { refTo } from '../model/actors/ref.ts'
 import type { Caller } from '../model/environment.ts'
+import { type CallOptions, givenName, methodName, readName } from '../model/function-names.ts'
 import type { IndexRange } from '../model/indexes/range.ts'
 import {
   type RunResult,
@@ -102,16 +103,22 @@ export class Application {
           `${actor.type}.${method.name}`,
           key,
           caller => this.#wiring.actorCalls.call(this.#wiring.registry.require(actor), key, method, caller),
-          { argumentBytes },
+          { argumentBytes, function: methodName(actor.type, method.name) },
         ),
       ),
     )
   }
 
   /** Runs `body` as a serializable transaction, which can also query. After a conflict it runs again, so it must have no side effects. */
-  transaction<Result>(body: (tx: ExtendedTransaction) => Promise<Result>): Promise<Result> {
+  transaction<Result>(
+    body: (tx: ExtendedTransaction) => Promise<Result>,
+    options?: CallOptions,
+  ): Promise<Result> {
     return withCallSite(() =>
-      this.#wiring.calls.run('transaction', '', this.#wiring.transact(body), { kind: 'transaction' }),
+      this.#wiring.calls.run('transaction', '', this.#wiring.transact(body), {
+        kind: 'transaction',
+        function: givenName('transaction', options),
+      }),
     )
   }
 
@@ -183,8 +190,15 @@ export class Application {
   }
 
   /** Runs a transaction with an idempotency key. Repeating the key returns the first result, until the key expires. */
-  once<Result>(key: string, body: (tx: ExtendedTransaction) => Promise<Result>): Promise<Result> {
-    return withCallSite(() => this.#wiring.pacer.pace(() => this.#wiring.stepTransactions.once(key, body)))
+  once<Result>(
+    key: string,
+    body: (tx: ExtendedTransaction) => Promise<Result>,
+    options?: CallOptions,
+  ): Promise<Result> {
+    const { pacer, stepTransactions } = this.#wiring
+    return withCallSite(() =>
+      pacer.pace(() => stepTransactions.once(key, body, givenName('transaction', options))),
+    )
   }
 
   /**
@@ -262,7 +276,9 @@ export class Application {
     const { calls, actorCalls, registry, store } = this.#wiring
     const read = (caller: Caller) =>
       readState(store, actorCalls, registry.prefer(actor), key, options, caller)
-    return withCallSite(() => calls.run(`${actor.type} read`, key, read))
+    return withCallSite(() =>
+      calls.run(`${actor.type} read`, key, read, { function: readName(actor, 'read') }),
+    )
   }
 
   /**
@@ -280,7 +296,9 @@ export class Application {
     const { calls, registry } = this.#wiring
     const read = (caller: Caller) =>
       list(this.#wiring.listPorts, registry.prefer(actor), prefix, options, caller)
-    return withCallSite(() => calls.run(`${actor.type} list`, prefix, read)) as Promise<never>
+    return withCallSite(() =>
+      calls.run(`${actor.type} list`, prefix, read, { function: readName(actor, 'list') }),
+    ) as Promise<never>
   }
 
   /**
@@ -299,7 +317,9 @@ export class Application {
     const read = (caller: Caller) =>
       find(this.#wiring.listPorts, registry.require(actor), index, value, options, caller)
     return withCallSite(() =>
-      calls.run(`${actor.type} find`, typeof value === 'object' ? index : `${index} ${value}`, read),
+      calls.run(`${actor.type} find`, typeof value === 'object' ? index : `${index} ${value}`, read, {
+        function: readName(actor, 'find', index),
+      }),
     ) as Promise<never>
   }
 
@@ -321,10 +341,15 @@ export class Application {
     const { calls, registry, pacer, listPorts } = this.#wiring
     // Each step has its own deadline.
     const read: OffsetPorts['read'] = (query, limit, skip) =>
-      calls.run(`${actor.type} count`, scope, async caller => {
-        const { selections } = await select(listPorts, { query, limit, skip, bound: undefined, caller })
-        return selections
-      })
+      calls.run(
+        `${actor.type} count`,
+        scope,
+        async caller => {
+          const { selections } = await select(listPorts, { query, limit, skip, bound: undefined, caller })
+          return selections
+        },
+        { function: readName(actor, 'count', match.length > 0 ? scope : undefined) },
+      )
     return withCallSite(() => pacer.pace(() => count(countQuery(registry, actor, scope, match), read)))
   }
 
@@ -335,7 +360,9 @@ export class Application {
   exists(actor: Actor, key: string): Promise<boolean> {
     const { calls, registry, store } = this.#wiring
     const read = (caller: Caller): Promise<boolean> => exists(store, registry.prefer(actor), key, caller)
-    return withCallSite(() => calls.run(`${actor.type} exists`, key, read))
+    return withCallSite(() =>
+      calls.run(`${actor.type} exists`, key, read, { function: readName(actor, 'exists') }),
+    )
   }
 
   /**
@@ -345,9 +372,14 @@ export class Application {
    * @example
    * const page = await app.query(async db => ({ total: await db.count(Lot), lots: await db.list(Lot, '', { limit: 20 }) }))
    */
-  query<Result>(body: (db: Database) => Result | PromiseLike<Result>): Promise<Result> {
+  query<Result>(
+    body: (db: Database) => Result | PromiseLike<Result>,
+    options?: CallOptions,
+  ): Promise<Result> {
     const { calls, queries } = this.#wiring
-    return withCallSite(() => calls.run('query', '', caller => queries.run(body, caller)))
+    return withCallSite(() =>
+      calls.run('query', '', caller => queries.run(body, caller), { function: givenName('query', options) }),
+    )
   }
 
   /**
@@ -363,9 +395,9 @@ export class Application {
     const { calls, registry, listPorts } = this.#wiring
     const read = (caller: Caller) =>
       fetchEntries(listPorts, { actor: registry.prefer(actor), key, field }, options, caller)
-    return withCallSite(() => calls.run(`${actor.type} entries`, key, read)) as Promise<
-      EntryPage<EntryOf<Type, Name>>
-    >
+    return withCallSite(() =>
+      calls.run(`${actor.type} entries`, key, read, { function: readName(actor, 'entries') }),
+    ) as Promise<EntryPage<EntryOf<Type, Name>>>
   }
 
   /**
@@ -410,7 +442,7 @@ export interface App
    * Runs `body` as a serializable transaction: all of its changes commit, or none do. After a conflict the body runs
    * again, so it must have no side effects. If it throws, no changes are applied.
    */
-  transaction<Result>(body: (tx: Transaction) => Promise<Result>): Promise<Result>
+  transaction<Result>(body: (tx: Transaction) => Promise<Result>, options?: CallOptions): Promise<Result>
   /**
    * Runs a transaction with an idempotency key. Repeating the key returns the first result, on any process, until the
    * key expires (by default after 24 hours). If the body throws, no changes are applied, and the key remains unused.
@@ -419,7 +451,11 @@ export interface App
    * Throws `ResultExpired` if the key is known but its large result has expired, and `CapacityExceeded` if no more
    * keys can be stored.
    */
-  once<Result>(key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result>
+  once<Result>(
+    key: string,
+    body: (tx: Transaction) => Promise<Result>,
+    options?: CallOptions,
+  ): Promise<Result>
   /** Inspects, cancels and retries the sagas of all processes. */
   readonly sagas: SagaControl
   /** Pauses, resumes and drains queues, and changes their limits. */

@@ -343,7 +343,8 @@ export class Wiring {
       cluster,
       pacer: this.pacer,
       awaitVersion: versionWait(environment),
-      run: (name, key, body) => calls.run(name, key, this.transact(body), { kind: 'transaction' }),
+      run: (name, key, body, named) =>
+        calls.run(name, key, this.transact(body), { kind: 'transaction', function: named }),
     })
     this.engine = new SagaEngine(registry, {
       transactions: this.stepTransactions,

@@ -4,6 +4,7 @@ import { type CallSpan, databaseSpan, isTracing, traceCall } from '../../client/
 import type { OpenRequest } from '../../node/gateway/request-recorder.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import type { Caller } from '../model/environment.ts'
+import type { FunctionName } from '../model/function-names.ts'
 import type { CallLog } from './call-log.ts'
 import { refuseInBody } from './nested-calls.ts'
 import { type CallCost, OpenCalls, type OpenCallsPorts } from './open-calls.ts'
@@ -15,6 +16,11 @@ export interface CallRunnerPorts extends OpenCallsPorts {
   readonly spanAttributes: Attributes | undefined
   /** Resolves to the deadline of a call, once it can start. */
   begin(waitedMs: number): Promise<number>
+}
+
+export interface CallDetails extends CallCost {
+  /** The application's function that the call runs. Calls such as `sagas.status` have none. */
+  readonly function?: FunctionName | undefined
 }
 
 type Call<Result> = (caller: Caller) => Promise<Result>
@@ -33,14 +39,14 @@ export class CallRunner {
     name: string,
     key: string,
     call: Call<Result>,
-    cost?: CallCost,
+    details?: CallDetails,
     spanName: string = name,
   ): Promise<Result> {
     const { spanAttributes } = this.#ports
-    if (spanAttributes === undefined || !isTracing()) return this.admit(name, key, call, undefined, cost)
+    if (spanAttributes === undefined || !isTracing()) return this.admit(name, key, call, undefined, details)
     const [, type, operation = spanName] = /^(.+)[. ](.+)$/.exec(spanName) ?? []
     const options = databaseSpan(operation, type, spanAttributes)
-    return traceCall(spanName, options, span => this.admit(name, key, call, span, cost))
+    return traceCall(spanName, options, span => this.admit(name, key, call, span, details))
   }
 
   /** [OT4] A timer starts its own trace. */
@@ -64,12 +70,12 @@ export class CallRunner {
     key: string,
     call: Call<Result>,
     span?: CallSpan,
-    cost?: CallCost,
+    details?: CallDetails,
   ): Promise<Result> {
     return this.#open.run(waitedMs => {
       refuseInBody(this.#ports.cluster, name)
       return this.record(name, key, call, span, waitedMs)
-    }, cost)
+    }, details)
   }
 
   /** Like `admit`, but also works while the process leaves. */

@@ -1,10 +1,12 @@
 /** Runs the transactions that a call makes through `context.transaction` or `once`, and records them with its run (SG50 to SG53). */
+
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { inspect } from 'node:util'
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import { DefiniteError, Unavailable } from '../../client/errors.ts'
 import type { CallPacer } from '../calls/call-pacer.ts'
 import { markRecordedWithRun } from '../model/erasure/tombstones.ts'
+import type { FunctionName } from '../model/function-names.ts'
 import { type OnceActor, runOnce, stepResultKey } from '../model/idempotency/once.ts'
 import { ResultExpired, resultExpired } from '../model/idempotency/records.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
@@ -39,8 +41,13 @@ export interface StepTransactionPorts {
   readonly cluster: object
   readonly awaitVersion: VersionWait
   readonly pacer: Pick<CallPacer, 'pace'>
-  /** Runs a transaction as a call of the application. */
-  run<Result>(name: string, key: string, body: (tx: ExtendedTransaction) => Promise<Result>): Promise<Result>
+  /** Runs a transaction as a call of the application. Without `named`, it is part of the running step. */
+  run<Result>(
+    name: string,
+    key: string,
+    body: (tx: ExtendedTransaction) => Promise<Result>,
+    named?: FunctionName,
+  ): Promise<Result>
 }
 
 /** An attempt of a call, for as long as its function runs. */
@@ -192,11 +199,15 @@ export class StepTransactions {
   }
 
   /** Implements `app.once`. A key of the calling attempt is recorded with its run, and any other key on its own. */
-  once<Result>(key: string, body: (tx: ExtendedTransaction) => Promise<Result>): Promise<Result> {
+  once<Result>(
+    key: string,
+    body: (tx: ExtendedTransaction) => Promise<Result>,
+    named: FunctionName,
+  ): Promise<Result> {
     const { cluster, attempt } = currentAttempt.getStore() ?? {}
     if (cluster === this.#ports.cluster && attempt?.hasKey(key))
       return attempt.track(this.#onceInRun(attempt, key, body))
-    return this.#onceAlone(key, body).catch((error: unknown) => {
+    return this.#onceAlone(key, body, named).catch((error: unknown) => {
       // A step can lose its async context, for example in a connection pool. Its retry still needs the recorded result.
       const owner = error instanceof ResultExpired && [...this.#running].find(one => one.hasRecordOf(key))
       if (!owner) throw error
@@ -204,8 +215,12 @@ export class StepTransactions {
     })
   }
 
-  #onceAlone<Result>(key: string, body: (tx: ExtendedTransaction) => Promise<Result>): Promise<Result> {
-    return this.#ports.run('once', key, tx => runOnce(tx, this.#ports.records, key, body))
+  #onceAlone<Result>(
+    key: string,
+    body: (tx: ExtendedTransaction) => Promise<Result>,
+    named?: FunctionName,
+  ): Promise<Result> {
+    return this.#ports.run('once', key, tx => runOnce(tx, this.#ports.records, key, body), named)
   }
 
   async #onceInRun<Result>(

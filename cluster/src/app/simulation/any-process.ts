@@ -9,6 +9,7 @@ import { scheduleMethods } from '../jobs/schedules.ts'
 import type { LiveHost } from '../live/serve.ts'
 import type { Actor, IndexOf, Methods, Ref, ValueOf } from '../model/actors/definition.ts'
 import { refTo } from '../model/actors/ref.ts'
+import type { CallOptions } from '../model/function-names.ts'
 import type { IndexRange } from '../model/indexes/range.ts'
 import type { FoundState, ListedState, Listing, ListOptionsWith, ReadResult } from '../model/reads.ts'
 import type { ResultsOf, RunInput, Saga, Steps } from '../model/sagas/definition.ts'
@@ -36,8 +37,8 @@ export class AnyProcess implements ExtendedApplication, LiveHost {
     this.#program.calling(this.#one().application.entries(...args))
   readonly exists: ExtendedApplication['exists'] = (...args) =>
     this.#program.calling(this.#one().application.exists(...args))
-  readonly query: ExtendedApplication['query'] = body =>
-    this.#program.calling(this.#one().application.query(body))
+  readonly query: ExtendedApplication['query'] = (body, options) =>
+    this.#program.calling(this.#one().application.query(body, options))
   readonly check: ExtendedApplication['check'] = options =>
     this.#program.calling(this.#one().application.check(options))
   readonly migrate: ExtendedApplication['migrate'] = options =>
@@ -85,12 +86,19 @@ export class AnyProcess implements ExtendedApplication, LiveHost {
     })
   }
 
-  transaction<Result>(body: (tx: ExtendedTransaction) => Promise<Result>): Promise<Result> {
-    return this.#program.calling(this.#one().application.transaction(body))
+  transaction<Result>(
+    body: (tx: ExtendedTransaction) => Promise<Result>,
+    options?: CallOptions,
+  ): Promise<Result> {
+    return this.#program.calling(this.#one().application.transaction(body, options))
   }
 
-  once<Result>(key: string, body: (tx: ExtendedTransaction) => Promise<Result>): Promise<Result> {
-    return this.#program.calling(this.#one().application.once(key, body))
+  once<Result>(
+    key: string,
+    body: (tx: ExtendedTransaction) => Promise<Result>,
+    options?: CallOptions,
+  ): Promise<Result> {
+    return this.#program.calling(this.#one().application.once(key, body, options))
   }
 
   run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<ResultsOf<Saga<Of>>> {

@@ -1,0 +1,127 @@
+/** The names under which an application's functions are traced and counted (../calls/SPEC.md, FN1 to FN3). */
+import { inspect } from 'node:util'
+import { usageError } from '@synod/runtime/protocol'
+import { type OptionCheck, warnOnUnknownOptions } from '../../config/unknown-options.ts'
+
+export type FunctionKind = 'method' | 'query' | 'mutation' | 'transaction' | 'job' | 'workflow' | 'saga'
+
+/** A process has one object for each kind and name, so it can be the key of a `Map`. */
+export interface FunctionName {
+  readonly kind: FunctionKind
+  readonly name: string
+}
+
+/** The options of `transaction`, `once` and `query`. */
+export interface CallOptions {
+  /**
+   * Names the call in traces and on the dashboard, like `checkout`: 1 to 100 characters. Use a constant, without keys or
+   * values. A process distinguishes 200 such names, and shows further ones as `(other)`.
+   */
+  readonly name?: string | undefined
+}
+
+export const functionNameLimits = {
+  /** Of the option `name`. */
+  length: 100,
+  /** Names from that option. They have their own limit, so that computed ones cannot displace those of definitions. */
+  given: 200,
+  defined: 2_000,
+}
+
+/** Replaces the names beyond a limit. */
+export const otherFunctions = '(other)'
+
+type ReadOperation = 'read' | 'exists' | 'entries' | 'list' | 'find' | 'count' | 'watch'
+type Origin = 'given' | 'defined'
+
+const used: Record<Origin, number> = { given: 0, defined: 0 }
+const byKind = new Map<FunctionKind, Map<string, FunctionName>>()
+// These tables find a name by its parts, because joining them would allocate a string for each call.
+const methods = new Map<string, Map<string, FunctionName>>()
+const reads = new Map<ReadOperation, Map<string, Map<string, FunctionName>>>()
+
+/** For a live query or a mutation, `name` is its key in the API. For a run, it is its type. */
+export function functionName(kind: FunctionKind, name: string, origin: Origin = 'defined'): FunctionName {
+  const names = tableIn(byKind, kind)
+  const known = names.get(name)
+  if (known !== undefined) return known
+  if (name !== otherFunctions) {
+    if (used[origin] >= functionNameLimits[origin]) return functionName(kind, otherFunctions)
+    used[origin]++
+  }
+  const added = { kind, name }
+  names.set(name, added)
+  return added
+}
+
+/** Like `wallets.withdraw`. */
+export function methodName(type: string, method: string): FunctionName {
+  return (
+    methods.get(type)?.get(method) ??
+    remember(methods, type, method, functionName('method', `${type}.${method}`))
+  )
+}
+
+interface ReadType {
+  readonly type: string
+  readonly definition: { readonly index?: object | undefined }
+}
+
+/** Like `issues.list` or `issues.find(recent)`. It omits an index that the type lacks, which may come from a request. */
+export function readName(
+  { type, definition }: ReadType,
+  operation: ReadOperation,
+  given?: string,
+): FunctionName {
+  const index = typeof given === 'string' && Object.hasOwn(definition.index ?? {}, given) ? given : ''
+  const types = tableIn(reads, operation)
+  const known = types.get(type)?.get(index)
+  if (known !== undefined) return known
+  const name = `${type}.${operation}${index === '' ? '' : `(${index})`}`
+  return remember(types, type, index, functionName('query', name))
+}
+
+interface RunType {
+  readonly type: string
+  readonly workflow?: unknown
+  readonly specs: readonly { readonly isJob?: boolean | undefined }[]
+}
+
+export function runName({ type, workflow, specs }: RunType): FunctionName {
+  return functionName(workflow !== undefined ? 'workflow' : specs[0]?.isJob ? 'job' : 'saga', type)
+}
+
+const checkOptions: OptionCheck = warnOnUnknownOptions<CallOptions>('transaction', { name: true })
+
+/** Without the option `name`, the name is the kind. Throws a `TypeError` for an invalid name. */
+export function givenName(kind: 'transaction' | 'query', options: CallOptions | undefined): FunctionName {
+  if (options !== undefined) checkOptions(options, kind)
+  const name: unknown = options?.name
+  if (name === undefined) return functionName(kind, kind)
+  const { length } = functionNameLimits
+  if (typeof name === 'string' && name.length <= length && /^[^\p{Cc}\p{Cs}]+$/u.test(name))
+    return functionName(kind, name, 'given')
+  throw usageError(
+    `the name of a ${kind} is ${inspect(name, { maxStringLength: length })}: use 1 to ${length} printable characters, ` +
+      `as in { name: 'checkout' }; the ${kind} has not run`,
+  )
+}
+
+function remember(
+  table: Map<string, Map<string, FunctionName>>,
+  type: string,
+  part: string,
+  found: FunctionName,
+): FunctionName {
+  if (found.name !== otherFunctions) tableIn(table, type).set(part, found)
+  return found
+}
+
+function tableIn<Key, Value>(tables: Map<Key, Map<string, Value>>, key: Key): Map<string, Value> {
+  let table = tables.get(key)
+  if (table === undefined) {
+    table = new Map()
+    tables.set(key, table)
+  }
+  return table
+}
