@@ -6,7 +6,6 @@ import { test } from './cluster.ts'
 const pages = {
   Live: '/',
   Timeline: '/score',
-  Transactions: '/transactions',
   Groups: '/groups/orders.0',
   Actors: '/actors',
   Faults: '/faults',

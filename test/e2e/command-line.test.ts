@@ -7,7 +7,7 @@ import { type Cluster, test } from './cluster.ts'
 test('the pages say the same as the command line, in trouble and after it', async ({ cluster, page }) => {
   /** `wanted`: by the title of a page. */
   const agree = async (wanted: Readonly<Record<keyof typeof claims, unknown>>) => {
-    for (const title of ['Transactions', 'Groups', 'Live'] as const) {
+    for (const title of ['Traces', 'Groups', 'Live'] as const) {
       await page.getByRole('link', { name: title, exact: true }).click()
       await expect(async () => {
         const { shown, told } = claims[title]
@@ -23,20 +23,19 @@ test('the pages say the same as the command line, in trouble and after it', asyn
   await cluster.run('fault', 'drop', '--type', 'preVote')
   const fault = { kind: 'crash', node, messageType: 'vote', group: 'orders.0' }
   const ordered = page.request.post('/api/order', { data: { fault }, headers: { origin: cluster.dashboard } })
-  await agree({ Transactions: 1, Groups: expect.objectContaining({ 'orders.0': 'none' }), Live: 2 })
+  await agree({ Traces: 1, Groups: expect.objectContaining({ 'orders.0': 'none' }), Live: 2 })
   await cluster.run('fault', 'reset')
-  await agree({ Transactions: 0, Groups: expect.not.objectContaining({ 'orders.0': 'none' }), Live: 3 })
+  await agree({ Traces: 0, Groups: expect.not.objectContaining({ 'orders.0': 'none' }), Live: 3 })
   expect((await ordered).ok()).toBe(true)
 })
 
 /** By the title of a page. */
 const claims = {
   /** How many transactions are in doubt. */
-  Transactions: {
+  Traces: {
     async shown(page: Page) {
-      await expect(page.getByRole('heading', { name: /in doubt/i })).toBeVisible()
-      const [title = '0'] = await page.getByRole('rowheader', { name: 'In doubt' }).allTextContents()
-      return Number(/\d+/.exec(title)?.[0])
+      const title = await page.getByRole('heading', { name: /in doubt/ }).textContent()
+      return Number(/^\d+/.exec(title ?? '')?.[0] ?? 0)
     },
     async told(cluster: Cluster) {
       const groups = (await toldBy(cluster, 'txns')) as readonly GroupTransactions[]

@@ -47,25 +47,25 @@ async function checkLayout(page: Page, name: string): Promise<void> {
   }
 }
 
-test('[IC10] completed transactions can be paged', async ({ page, cluster }) => {
-  for (let index = 0; index < 30; index++) expect(await put(cluster, `key${index}x`)).toBe(200)
-  await page.goto('/transactions')
-  const rows = page.getByRole('table', { name: 'Transactions' }).getByText(/key\d+x/)
+test('[IC10] completed requests can be paged', async ({ page, cluster }) => {
+  for (let index = 0; index < 130; index++) expect(await put(cluster, `key${index}x`)).toBe(200)
+  await page.goto('/traces?sort=newest')
+  const rows = page.getByRole('table', { name: 'Requests' }).getByText(/key\d+x/)
   const keys = (first: number, length: number) =>
     Array.from({ length }, (_, index) => new RegExp(`key${first - index}x`))
   const older = page.getByRole('button', { name: 'Older' })
-  await expect(rows).toHaveText(keys(29, 12))
-  await checkLayout(page, 'transactions')
+  await expect(rows).toHaveText(keys(129, 60))
+  await checkLayout(page, 'requests')
   await older.click()
-  await expect(rows).toHaveText(keys(17, 12))
-  await put(cluster, 'key30x')
+  await expect(rows).toHaveText(keys(69, 60))
+  await put(cluster, 'key130x')
   await older.click()
-  await expect(rows).toHaveText(keys(5, 6))
+  await expect(rows).toHaveText(keys(9, 10))
   await expect(older).toBeDisabled()
   await page.getByRole('button', { name: 'Newer' }).click()
-  await expect(rows).toHaveText(keys(17, 12))
-  await page.getByRole('button', { name: 'Newest' }).click()
-  await expect(rows).toHaveText(keys(30, 12))
+  await expect(rows).toHaveText(keys(69, 60))
+  await page.getByRole('button', { name: 'Newest', exact: true }).click()
+  await expect(rows).toHaveText(keys(130, 60))
 })
 
 test('[IC4] [IC5] SIGSTOP of a majority is reported with its cause, failures and traces', async ({

@@ -43,13 +43,11 @@ test('the first visit: an order, its story, its trace, and back', async ({ clust
   const changed = page.getByRole('region', { name: 'Changes' }).getByRole('listitem')
   await expect(changed.filter({ hasText: 'payment/' })).toContainText('100 → 74')
 
-  await page.getByRole('link', { name: 'Show spans' }).click()
+  await page.getByRole('button', { name: 'Show spans' }).click()
   const spans = page.getByRole('region', { name: 'Trace' }).getByRole('listitem')
   await expect(spans.filter({ hasText: 'submit to orders.0' }).first()).toBeVisible()
   await expect(spans.filter({ hasText: 'vote' })).not.toHaveCount(0)
 
-  await page.goBack()
-  await heading(page, /^Checkout .* committed in/)
   // The story has shown its own moment, which nobody has chosen.
   await page.getByRole('link', { name: 'Live', exact: true }).click()
   await heading(page, 'Healthy.')
@@ -111,17 +109,14 @@ test('the coordinator dies after prepare: a checkout is in doubt, and then settl
   await page.getByRole('button', { name: 'Repeat and kill n1' }).click()
   await page.getByRole('menuitem', { name: 'before the commit decision' }).click()
 
-  await page.getByRole('link', { name: 'Transactions', exact: true }).click()
-  await expect(page.getByRole('rowheader', { name: 'In doubt 1' })).toBeVisible()
-  const doubtful = page.getByRole('row').filter({ hasText: 'stock.0: prepared' })
+  await page.getByRole('link', { name: 'Traces', exact: true }).click()
+  await heading(page, '1 transaction in doubt')
+  const doubtful = page.getByRole('listitem').filter({ hasText: 'stock.0: prepared' })
   await expect(doubtful).toHaveCount(1)
 
   await page.getByRole('button', { name: 'Clear injected faults' }).click()
   await heading(page, 'No transactions in doubt')
   await expect(doubtful).toHaveCount(0)
-  // If the client has given up by then, nobody wants it committed any more.
-  const settled = page.getByRole('row').filter({ hasText: /stock\.0: (committed|aborted)/ })
-  await expect(settled.first()).toBeVisible()
 })
 
 test('a node is paused on the map, and resumed', async ({ page }) => {

@@ -39,11 +39,10 @@ test(`no page overflows at ${width} px`, async ({ page }) => {
   await page.goto('/')
   await page.getByRole('button', { name: 'Place an order' }).click()
   await page.getByRole('link', { name: /^Paid/ }).click()
-  await page.waitForURL('**/transactions/*')
+  await page.waitForURL('**/traces/*')
   const request = page.url()
-  const trace = request.replace('/transactions/', '/traces/')
   const range = `/score?from=${Date.now() - 20_000}&to=${Date.now()}`
-  for (const path of [request, trace, range, ...pages.map(({ path }) => path), ...details]) {
+  for (const path of [request, '/traces?sort=newest', range, ...pages.map(({ path }) => path), ...details]) {
     await page.goto(path)
     await expectNoOverflow(page)
   }

@@ -52,8 +52,7 @@ test('[NP6] pages warn of a dead node, and still list the requests that it serve
     await page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name: title }).click()
     await expect(page).toHaveURL(new RegExp(path))
     await expect(notice).toContainText('No current data from n1.')
-    if (path === '/transactions' || path === '/traces')
-      await expect(page.getByRole('main')).toContainText('colour')
+    if (path === '/traces') await expect(page.getByRole('main')).toContainText('colour')
   }
   await cluster.run('fault', 'reset')
   await expect(notice).toBeHidden()

@@ -1,4 +1,4 @@
-/** The pages that list what a cluster does: transactions, groups and their logs, actors, and traces. */
+/** The pages that list what a cluster does: requests, groups and their logs, and runtime actors. */
 import { expect, type Page } from '@playwright/test'
 import { test } from './cluster.ts'
 
@@ -8,14 +8,21 @@ test.beforeAll(({ cluster }) => cluster.run('order', 'demo'))
 
 const rowWith = (page: Page, text: RegExp) => page.getByRole('row').filter({ hasText: text }).first()
 
-test('a checkout is listed with the groups that committed it, and opens its story', async ({ page }) => {
-  await page.goto('/transactions')
+test('[DB29] the paths of the Transactions page lead to Traces, with their parameters', async ({ page }) => {
+  await page.goto('/transactions?win=60000&group=stock.0')
+  await expect(page).toHaveURL(/\/traces\?(?=.*win=60000)(?=.*group=stock.0)(?=.*sort=newest)/)
   await expect(page.getByRole('heading', { name: 'No transactions in doubt' })).toBeVisible()
-  await page.getByRole('button', { name: 'Place an order' }).click()
-  await expect(page.getByRole('link', { name: /^Paid/ })).toBeVisible()
-  const row = rowWith(page, /^checkout .*orders\.0: committed.*stock\.0: committed/)
-  await row.getByRole('button').click()
-  await page.waitForURL(/\/transactions\/[0-9a-f]{32}/)
+  await rowWith(page, /checkout /)
+    .getByRole('button')
+    .click()
+  await page.waitForURL(/\/traces\/[0-9a-f]{32}.*at=\d+/)
+  const url = new URL(page.url())
+  await page.goto(url.href.replace('/traces/', '/transactions/'))
+  await expect(page.getByRole('heading', { level: 1, name: /^Checkout/ })).toBeVisible()
+  expect(new URL(page.url()).pathname).toBe(url.pathname)
+  expect(new URL(page.url()).searchParams.get('at')).toBe(url.searchParams.get('at'))
+  await page.getByRole('link', { name: 'Traces', exact: true }).click()
+  await expect(page.getByRole('table', { name: 'Requests' })).toBeVisible()
 })
 
 test('the newest slots of a log are applied everywhere; one of them names its request', async ({ page }) => {
@@ -62,11 +69,9 @@ test('actors are found by their names, and inspected with the keyboard', async (
 
 test('a checkout is shown as a waterfall; without --jaeger there is no link to it', async ({ page }) => {
   // The demo checks out twice, and its second checkout only reads. So this test has an order of its own.
-  await page.goto('/transactions')
+  await page.goto('/traces')
   await page.getByRole('button', { name: 'Place an order' }).click()
   await page.getByRole('link', { name: /^Paid/ }).click()
-  await page.waitForURL(/\/transactions\/[0-9a-f]{32}/)
-  await page.goto(new URL(page.url()).pathname.replace('transactions', 'traces'))
   const trace = page.getByRole('region', { name: 'Trace' })
   const order = (await trace.getByRole('heading', { name: /checkout/ }).textContent())?.split('~')[1]
   await page.goto('/traces')

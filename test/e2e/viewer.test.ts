@@ -9,11 +9,10 @@ test.beforeAll(({ cluster }) => cluster.run('order', 'demo'))
 const pages: Readonly<Record<string, readonly (string | RegExp)[]>> = {
   Live: ['Place an order', 'Start load', 'Clear injected faults'],
   Timeline: ['Clear injected faults'],
-  Transactions: ['Place an order'],
   Groups: [/^Make n\d leader$/],
   Actors: ['Clear injected faults'],
   Faults: ['Inject', 'Run scenario'],
-  Traces: ['Clear injected faults'],
+  Traces: ['Place an order', 'Clear injected faults'],
 }
 
 const actions = [

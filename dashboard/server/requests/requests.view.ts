@@ -1,9 +1,11 @@
-/** The requests of some time, the longest first. */
+/** The requests of some time, the longest or the newest first. */
 import { outcomeOf } from '@synod/cluster/cli'
-import { isServerError } from '@synod/cluster/recording'
+import { isServerError, type RequestQuery } from '@synod/cluster/recording'
 import { z } from 'zod'
 import { nameOfRequest } from '../../shared/request-names.ts'
+import { cursorOf, cursorPattern, newestFirst, pageBefore } from '../transactions/paging.ts'
 import { view } from '../views/view.ts'
+import type { Found, Requests } from './requests.ts'
 
 export interface RequestRow {
   readonly trace: string
@@ -25,6 +27,8 @@ export interface RequestsView {
   readonly found: number
   /** Nodes whose part is missing. */
   readonly missing: readonly string[]
+  /** With `order=newest`: the `before` of the next page. Absent on the last page. */
+  readonly older?: string | undefined
 }
 
 const shown = 60
@@ -41,21 +45,25 @@ export const requests = view({
     /** The type of an actor or a run. It narrows the requests that the other filters have selected. */
     type: z.string().min(1).max(100).optional(),
     order: z.enum(['longest', 'newest']).default('longest'),
+    /** [IC10] Continues a list of the newest after this cursor. `found` then counts only the page. */
+    before: z.string().regex(cursorPattern).optional(),
   }),
   everyMs: 2_000,
   async read(
-    { at, lastMs, slowerThanMs, only, about, type, order },
+    { at, lastMs, slowerThanMs, only, about, type, order, before },
     { cluster, requests: known },
   ): Promise<RequestsView> {
     const toMs = at ?? cluster.nowMs
-    const { requests, found, missing } = await known.find({
+    const filter = {
       fromMs: toMs - lastMs,
-      toMs,
-      order,
-      limit: shown,
       about,
       ...(only === 'failed' ? { failed: true } : { slowerThanMs }),
-    })
+    }
+    const { requests, found, missing, older } = await pageOf(
+      known,
+      { ...filter, toMs, order, limit: shown },
+      before,
+    )
     const rows = requests.map((request): [string, RequestRow] => {
       const { spanId, traceId, node, outcome, atMs, tookMs } = request
       const hasFailed = outcome !== 'ok'
@@ -73,6 +81,27 @@ export const requests = view({
     const matches = rows.filter(
       ([, { title }]) => type === undefined || title.startsWith(`${type}.`) || title.startsWith(`${type} `),
     )
-    return { requests: Object.fromEntries(matches), found: found - rows.length + matches.length, missing }
+    return {
+      requests: Object.fromEntries(matches),
+      found: found - rows.length + matches.length,
+      missing,
+      older,
+    }
   },
 })
+
+async function pageOf(
+  known: Requests,
+  query: RequestQuery,
+  before: string | undefined,
+): Promise<Found & Pick<RequestsView, 'older'>> {
+  if (before === undefined) {
+    const first = await known.find(query)
+    const last = query.order === 'newest' ? first.requests.toSorted(newestFirst)[shown - 1] : undefined
+    return { ...first, older: last && cursorOf(last) }
+  }
+  const find = ({ toMs, limit }: RequestQuery): Promise<Found> =>
+    known.find({ ...query, order: 'newest', toMs, limit })
+  const page = await pageBefore({ find }, before, () => true, shown)
+  return { ...page, found: page.requests.length }
+}

@@ -19,7 +19,7 @@ test.each([1, 97, 2_900])(
     })
     const seen: string[] = []
     for (let cursor: string | undefined = '9001_'; cursor !== undefined; ) {
-      const page = await pageBefore({ find }, cursor, () => true)
+      const page = await pageBefore({ find }, cursor, ({ route }) => route === 'PUT /kv')
       seen.push(...page.requests.map(({ spanId }) => spanId))
       cursor = page.older
     }

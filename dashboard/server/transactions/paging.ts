@@ -1,5 +1,5 @@
-/** Keyset pagination of completed transactions, by start time and then span ID. */
-import { type FoundRequest, isRead } from '@synod/cluster/cli'
+/** Keyset pagination of completed requests, by start time and then span ID. */
+import type { FoundRequest } from '@synod/cluster/cli'
 import type { Requests } from '../requests/requests.ts'
 
 export const pageSize = 12
@@ -33,6 +33,7 @@ export async function pageBefore(
   source: Pick<Requests, 'find'>,
   cursor: string,
   isWanted: (request: FoundRequest) => boolean,
+  size: number = pageSize,
 ): Promise<Page> {
   const [time, spanId = ''] = cursor.split('_')
   let position: Position = { atMs: Number(time), spanId }
@@ -53,10 +54,10 @@ export async function pageBefore(
     // The limit may have split the requests that share the oldest timestamp. The next batch has all of them.
     const complete = older.filter(({ atMs }) => isLast || atMs !== older.at(-1)?.atMs)
     const scanned = complete.length > 0 ? complete : older
-    matches.push(...scanned.filter(one => !isRead(one) && isWanted(one)))
+    matches.push(...scanned.filter(isWanted))
     position = scanned.at(-1) ?? { atMs: toMs - 1, spanId: 'f'.repeat(17) }
-    const page = { requests: matches.slice(0, pageSize), missing }
-    if (matches.length > pageSize) return { ...page, older: cursorOf(page.requests.at(-1) ?? position) }
+    const page = { requests: matches.slice(0, size), missing }
+    if (matches.length > size) return { ...page, older: cursorOf(page.requests.at(-1) ?? position) }
     if (isLast) return page
     if (batch === maxBatches) return { ...page, older: cursorOf(position) }
   }

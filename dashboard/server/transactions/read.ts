@@ -50,14 +50,19 @@ interface Session {
 const mostRequests = 250
 const endedWithinMs = 300_000
 
-export async function readTransactions({ cluster, requests }: Sources): Promise<TransactionsNow> {
+export async function readTransactions(
+  { cluster, requests }: Sources,
+  withEnded: boolean,
+): Promise<TransactionsNow> {
   const atMs = Date.now()
   const [found, groups] = await Promise.all([cluster.running(), ledGroups(cluster)])
   const [sessions, leaders, { ended, logged }] = await Promise.all([
     askAll<Session>(found, '/inspect/session/main?rows=false'),
     transactionsOf(found, groups),
     // In this order: the log has all that ended before it was read.
-    endedUntil(requests, atMs).then(async ended => ({ ended, logged: await loggedIn(found, groups) })),
+    withEnded
+      ? endedUntil(requests, atMs).then(async ended => ({ ended, logged: await loggedIn(found, groups) }))
+      : { ended: [], logged: new Map() },
   ])
   return {
     atMs,

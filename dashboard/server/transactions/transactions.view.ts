@@ -1,4 +1,5 @@
 /** The transactions that run, wait or are in doubt, and the last that ended. */
+import { isRead } from '@synod/cluster/cli'
 import { z } from 'zod'
 import { type Sources, Unreadable, view } from '../views/view.ts'
 import { cursorOf, cursorPattern, pageBefore, pageSize } from './paging.ts'
@@ -33,22 +34,25 @@ export const transactions = view({
     at: z.coerce.number().optional(),
     /** Only those that touch this group. */
     group: z.string().optional(),
-    only: z.enum(['checkouts', 'others']).optional(),
+    /** `open` omits the completed ones, and so does not read the logs of the groups. */
+    only: z.enum(['checkouts', 'others', 'open']).optional(),
     /** Returns only completed transactions, from this cursor on. */
     before: z.string().regex(cursorPattern).optional(),
   }),
   everyMs: 1_000,
   isFinal: (_: TransactionsView, { before }) => before !== undefined,
   async read({ at, group, only, before }, sources): Promise<TransactionsView> {
-    const isOfKind = ({ title }: TransactionRow) =>
-      only === undefined || title.startsWith('checkout') === (only === 'checkouts')
+    const isOfKind = ({ title, state }: TransactionRow) =>
+      only === 'open'
+        ? state !== 'ended'
+        : only === undefined || title.startsWith('checkout') === (only === 'checkouts')
     if (before !== undefined) {
       if (group !== undefined)
         throw new Unreadable(400, 'the groups of older transactions are not recorded: omit `group`')
       return olderPage(sources, before, isOfKind)
     }
     if (at !== undefined) return past(sources, at, isOfKind)
-    const told = await readTransactions(sources)
+    const told = await readTransactions(sources, only !== 'open')
     if (told.nodes === 0) throw new Unreadable(503, 'No node is available.')
     const isWanted = (row: TransactionRow) => isOfKind(row) && (group === undefined || group in row.groups)
     const open = [...openRows(told)].filter(([, row]) => isWanted(row))
@@ -110,8 +114,10 @@ async function olderPage(
   isWanted: (row: TransactionRow) => boolean,
 ): Promise<TransactionsView> {
   const unlogged = { logged: new Map() }
-  const { requests, older, missing } = await pageBefore(sources.requests, before, request =>
-    isWanted(endedRow(request, unlogged)),
+  const { requests, older, missing } = await pageBefore(
+    sources.requests,
+    before,
+    request => !isRead(request) && isWanted(endedRow(request, unlogged)),
   )
   return {
     atMs: sources.cluster.nowMs,

@@ -1,7 +1,7 @@
 import { Link, useRouterState } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import { useView } from '../feed/index.ts'
-import { isCurrent, pagesFor } from './pages.ts'
+import { isCurrent, noParams, pagesFor } from './pages.ts'
 import { State } from './state.tsx'
 
 export function Header(): ReactNode {
@@ -27,8 +27,7 @@ export function Header(): ReactNode {
             <Link
               key={own}
               to={to}
-              // Nodes and Actors both have a `node` parameter, which the link would inherit.
-              params={{ node: undefined, type: undefined, name: undefined }}
+              params={noParams}
               // The moment that a reader has chosen stays; what a page has chosen does not. Live is now.
               search={({ at, from, to: until, win }) =>
                 isOfStory || own === '/' ? { win } : { at, from, to: until, win }

@@ -9,13 +9,15 @@ export const pages = [
   { path: '/data', to: '/data', title: 'Data', key: 'd' },
   { path: '/functions', to: '/functions', title: 'Functions', key: 'u' },
   { path: '/workflows', to: '/workflows', title: 'Workflows', key: 'w' },
-  { path: '/transactions', to: '/transactions', title: 'Transactions', key: 't' },
+  { path: '/traces', to: '/traces/{-$trace}', title: 'Traces', key: 't' },
   { path: '/groups', to: '/groups/{-$group}/{-$slot}', title: 'Groups', key: 'g' },
   { path: '/actors', to: '/actors/{-$node}/{-$type}/{-$name}', title: 'Actors', key: 'a' },
   { path: '/faults', to: '/faults/{-$story}', title: 'Faults', key: 'f' },
-  { path: '/traces', to: '/traces/{-$trace}', title: 'Traces', key: 'r' },
   { path: '/lab', to: '/lab', title: 'Lab', key: 'b' },
 ] as const
+
+/** A link to a page would otherwise inherit the parameters of the current path. */
+export const noParams = { node: undefined, type: undefined, name: undefined, trace: undefined }
 
 type Page = (typeof pages)[number]
 
@@ -26,7 +28,6 @@ const applicationPaths: readonly Page['path'][] = [
   '/data',
   '/workflows',
   '/traces',
-  '/transactions',
   '/actors',
   '/nodes',
   '/incidents',

@@ -44,14 +44,6 @@ const tree = root.addChildren([
     lazyRouteComponent(() => import('../pages/workflows/workflows.tsx'), 'Workflows'),
   ),
   route(
-    '/transactions',
-    lazyRouteComponent(() => import('../pages/transactions/transactions.tsx'), 'Transactions'),
-  ),
-  route(
-    '/transactions/$id',
-    lazyRouteComponent(() => import('../pages/request-trace/page.tsx'), 'RequestTracePage'),
-  ),
-  route(
     '/groups/{-$group}/{-$slot}',
     lazyRouteComponent(() => import('../pages/groups/groups.tsx'), 'Groups'),
   ),
@@ -66,6 +58,10 @@ const tree = root.addChildren([
   route(
     '/traces/{-$trace}',
     lazyRouteComponent(() => import('../pages/traces/traces.tsx'), 'Traces'),
+  ),
+  route(
+    '/transactions/{-$trace}',
+    lazyRouteComponent(() => import('./redirects.tsx'), 'FromTransactions'),
   ),
   route(
     '/lab',

@@ -9,7 +9,7 @@ import { readView, useView } from '../feed/index.ts'
 import { kinds } from '../pages/faults/draft.ts'
 import { parseRunId } from '../pages/workflows/run-parts.tsx'
 import { useTimeSelection } from '../time-selection/selection.ts'
-import { pagesFor, showsApplication } from './pages.ts'
+import { noParams, pagesFor, showsApplication } from './pages.ts'
 
 interface Found {
   readonly words: string
@@ -100,7 +100,7 @@ function usePlaces(): readonly Found[] {
   const titles = pagesFor(value).map(({ title, to }) => ({
     words: title,
     note: 'page',
-    open: () => void navigate({ to }),
+    open: () => void navigate({ to, params: noParams }),
   }))
   return [...groups, ...nodes, ...titles, ...(showsApplication(value) ? [] : faults)]
 }
@@ -147,7 +147,7 @@ function useRecorded(text: string): Recorded {
     ...Object.entries(requests).map(([id, { title, atMs }]) => ({
       words: title,
       note: timeOfDay(atMs),
-      open: () => void navigate({ to: '/transactions/$id', params: { id } }),
+      open: () => void navigate({ to: '/traces/{-$trace}', params: { trace: id } }),
     })),
     ...Object.values(actors).map(name => ({
       words: printable(name),

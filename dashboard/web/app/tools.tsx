@@ -4,7 +4,7 @@ import { lazy, type ReactNode, Suspense, useState } from 'react'
 import { useReport } from '../components/report.tsx'
 import { act, useView } from '../feed/index.ts'
 import { useKeys } from '../keys/keys.ts'
-import { pagesFor, showsApplication } from './pages.ts'
+import { noParams, pagesFor, showsApplication } from './pages.ts'
 
 const loadSearch = () => import('./search.tsx')
 const loadKeys = () => import('./keys-dialog.tsx')
@@ -27,8 +27,9 @@ export function Tools(): ReactNode {
     ...pagesFor(overview).map(({ key, title, to }) => ({
       key: `g ${key}`,
       words: title,
-      act: () => void navigate({ to }),
+      act: () => void navigate({ to, params: noParams }),
     })),
+    { key: 'g r', words: 'Traces', act: () => void navigate({ to: '/traces/{-$trace}', params: noParams }) },
     ...(showsApplication(overview) ? [] : [{ key: 'R', words: 'clear injected faults', act: clearFaults }]),
     { key: '?', words: 'show keyboard shortcuts', act: () => setOpen('keys') },
   ])

@@ -43,8 +43,8 @@ export function OrderButton({ kind = 'plain', link = 'beside', ordered }: Props)
       </Button>
       {last !== undefined && (
         <Link
-          to="/transactions/$id"
-          params={{ id: last.trace }}
+          to="/traces/{-$trace}"
+          params={{ trace: last.trace }}
           className={`underline ${link === 'above' ? 'absolute bottom-full left-0 w-32 pb-2' : 'order-last self-center whitespace-nowrap'}`}
         >
           {last.outcome === 'paid'

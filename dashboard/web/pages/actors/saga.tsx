@@ -102,8 +102,8 @@ function StepName({ name, request }: { readonly name: string; readonly request: 
   if (request === undefined) return name
   return (
     <Link
-      to="/transactions/$id"
-      params={{ id: request.trace }}
+      to="/traces/{-$trace}"
+      params={{ trace: request.trace }}
       className="underline underline-offset-2"
       title={`On ${request.node}`}
     >

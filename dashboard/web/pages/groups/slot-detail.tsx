@@ -29,8 +29,8 @@ export function SlotDetail({ group, slot, log, members }: Props): ReactNode {
               </span>
               {view.request && (
                 <Link
-                  to="/transactions/$id"
-                  params={{ id: view.request.trace }}
+                  to="/traces/{-$trace}"
+                  params={{ trace: view.request.trace }}
                   search={before => before}
                   className="underline underline-offset-2"
                 >

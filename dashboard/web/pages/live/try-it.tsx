@@ -66,7 +66,7 @@ function FirstVisit({ overview, done, order, hide }: FirstVisitProps): ReactNode
             {done[name] === undefined ? place + 1 : <Sign level="fine" size={11} />}
           </span>
           {name === 'story' && order !== undefined ? (
-            <Link to="/transactions/$id" params={{ id: order.trace }} className="underline hover:text-ink">
+            <Link to="/traces/{-$trace}" params={{ trace: order.trace }} className="underline hover:text-ink">
               {words}
             </Link>
           ) : name === 'kill' && leader !== undefined ? (

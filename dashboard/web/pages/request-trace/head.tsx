@@ -1,5 +1,5 @@
 /** The header of a request trace: its outcome, links to adjacent traces, and the repeat menu. */
-import { Link, useNavigate } from '@tanstack/react-router'
+import { useNavigate } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import { Button } from '../../components/button.tsx'
@@ -34,13 +34,7 @@ export function Head({ trace, problem }: Props): ReactNode {
       <div className="flex flex-wrap gap-2 pt-0.5">
         <AdjacentButton trace={trace} to="previous" label="Previous" />
         <AdjacentButton trace={trace} to="next" label="Next" />
-        <Link
-          to="/traces/{-$trace}"
-          params={{ trace: traceId }}
-          className="flex h-[26px] items-center rounded-control border border-edge px-2.5 font-medium hover:border-ink"
-        >
-          Show spans
-        </Link>
+        <Button onClick={() => document.getElementById('spans')?.scrollIntoView()}>Show spans</Button>
         <RunAgainMenu trace={trace} />
       </div>
     </div>
@@ -59,8 +53,8 @@ function AdjacentButton({ trace: { traceId, beganAt }, to, label }: AdjacentProp
   const open = async () => {
     const { trace, at } = await readView('beside', { trace: traceId, at: beganAt, to })
     await navigate({
-      to: '/transactions/$id',
-      params: { id: trace },
+      to: '/traces/{-$trace}',
+      params: { trace },
       search: ({ win }) => ({ win, at: Math.round(at) }),
       state: true,
     })

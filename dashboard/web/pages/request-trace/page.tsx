@@ -1,17 +1,18 @@
-/** `/transactions/:id`: a request trace, from the request's arrival until the last group has the decision. */
-import { useNavigate, useParams } from '@tanstack/react-router'
+/** `/traces/:id`: one request, from its arrival until the last group has the decision, and its spans. */
+import { useNavigate } from '@tanstack/react-router'
 import { type ReactNode, useEffect, useRef, useState } from 'react'
 import type { RequestTrace as TraceView } from '../../../shared/request-trace/request-trace.ts'
-import { Loading, Problem } from '../../components/panel.tsx'
+import { Loading } from '../../components/panel.tsx'
 import { useView } from '../../feed/index.ts'
+import { useFilters } from '../../hooks/filters.ts'
 import { visited } from '../../hooks/visited.ts'
 import { useTimeSelection } from '../../time-selection/selection.ts'
+import { Waterfall } from '../traces/waterfall.tsx'
 import { Head } from './head.tsx'
 import { Narrative } from './narrative.tsx'
 import { Picture } from './picture.tsx'
 
-export function RequestTracePage(): ReactNode {
-  const { id = '' } = useParams({ strict: false })
+export function RequestTracePage({ id }: { readonly id: string }): ReactNode {
   const near = useInitialTime(id)
   const { value, problem } = useView('story', near === undefined ? { id } : { id, near })
   const trace = useLast(id, value)
@@ -27,13 +28,14 @@ export function RequestTracePage(): ReactNode {
         {problem === undefined ? (
           <Loading reading="Loading recordings" lines={8} />
         ) : (
-          <Problem title="This request trace is unavailable.">{problem}</Problem>
+          // The trace store keeps the spans for longer than the nodes keep their recordings.
+          <Waterfall id={id} near={near} />
         )}
       </div>
     )
   }
   return (
-    <div className="px-6 pt-2.5">
+    <div className="px-6 pt-2.5 pb-4">
       <Head trace={trace} problem={problem} />
       <div className="mt-1 grid grid-cols-1 gap-x-9 gap-y-6 min-[1100px]:grid-cols-[minmax(0,1fr)_284px]">
         <Picture trace={trace} />
@@ -41,6 +43,7 @@ export function RequestTracePage(): ReactNode {
           <Narrative trace={trace} />
         </div>
       </div>
+      {trace.ending !== 'running' && <Waterfall id={trace.traceId} near={Math.floor(trace.beganAt)} />}
     </div>
   )
 }
@@ -55,8 +58,8 @@ function useLast(id: string, value: TraceView | undefined): TraceView | undefine
   useEffect(() => {
     if (finalId === undefined) return
     void navigate({
-      to: '/transactions/$id',
-      params: { id: finalId },
+      to: '/traces/{-$trace}',
+      params: { trace: finalId },
       replace: true,
       search: ({ win, at }) => ({ win, at }),
       state: true,
@@ -67,7 +70,9 @@ function useLast(id: string, value: TraceView | undefined): TraceView | undefine
 
 /** The time in the URL when the trace was opened. Selecting another time does not reload the trace. */
 function useInitialTime(id: string): number | undefined {
-  const { at } = useTimeSelection()
+  const selection = useTimeSelection()
+  const [{ near }] = useFilters<'near'>()
+  const at = Number(near) || selection.at
   const [first, keep] = useState({ id, at })
   if (first.id !== id) keep({ id, at })
   return first.id === id ? first.at : at

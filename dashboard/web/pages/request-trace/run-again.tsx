@@ -53,8 +53,8 @@ export function useOrderAndKill() {
         // A user who has opened another page meanwhile stays there.
         if (router.state.location.pathname !== pathname) return
         await router.navigate({
-          to: '/transactions/$id',
-          params: { id: trace },
+          to: '/traces/{-$trace}',
+          params: { trace },
           search: ({ win }) => ({ win, at: Math.round(atMs) }),
           // The user did not select this time.
           state: { isOfStory: true },

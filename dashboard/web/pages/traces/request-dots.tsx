@@ -1,6 +1,5 @@
 /** Above the score: a dot for each request, higher if it took longer. */
 import type { ReactNode } from 'react'
-import type { RequestRow } from '../../../server/requests/requests.view.ts'
 import { useView } from '../../feed/index.ts'
 import { useTimeSelection } from '../../time-selection/selection.ts'
 import { useTimeline } from '../../timeline/context.tsx'
@@ -23,17 +22,10 @@ const yOf = (ms: number) => {
   return Math.min(height - 4, Math.max(9, height - 10 - share * (height - 22)))
 }
 
-interface Props {
-  readonly rows: readonly RequestRow[]
-  /** A trace. */
-  readonly chosen: string | undefined
-}
-
-export function RequestDots({ rows, chosen }: Props): ReactNode {
+export function RequestDots(): ReactNode {
   const { query } = useTimeSelection()
   const { axis } = useTimeline()
   const { value, problem } = useView('dots', { ...query, lastMs: axis.windowMs })
-  const marked = rows.find(({ trace }) => trace === chosen)
   return (
     <TimelineRow height={height} aside={<Scale oneIn={value?.oneIn ?? 1} problem={problem} />}>
       {x => {
@@ -50,15 +42,6 @@ export function RequestDots({ rows, chosen }: Props): ReactNode {
             <path d={path('fast')} stroke="var(--rule2)" strokeWidth="3" />
             <path d={path('slow')} stroke="var(--warn)" strokeWidth="4.5" />
             <path d={path('failed', cross)} stroke="var(--bad)" strokeWidth="1.5" />
-            {marked !== undefined && (
-              <circle
-                cx={x(marked.atMs)}
-                cy={yOf(marked.tookMs)}
-                r="6"
-                stroke="var(--ink)"
-                strokeWidth="1.5"
-              />
-            )}
           </g>
         )
       }}

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { foldedRows } from './request-list.tsx'
 
 const request = (trace: string, title: string, tookMs: number, ended = 'ok') => {
-  return { trace, title, tookMs, ended, node: 'n1', hasFailed: ended !== 'ok', atMs: 0 }
+  return { id: trace, others: 0, trace, title, tookMs, ended, node: 'n1', hasFailed: ended !== 'ok', atMs: 0 }
 }
 const requests = {
   a: request('a', 'read kv/x', 3),
@@ -11,9 +11,7 @@ const requests = {
   d: request('d', 'checkout 7', 4),
 }
 
-test('requests that repeat each other are one row with the slowest, until one of them is open', () => {
-  const idsOf = (opened?: string) => foldedRows(requests, opened).map(({ id, others }) => `${id} ${others}`)
-  expect(idsOf()).toEqual(['b 1', 'c 0', 'd 0'])
-  expect(idsOf('d')).toEqual(idsOf())
-  expect(idsOf('a')).toEqual(['a 0', 'b 0', 'c 0', 'd 0'])
+test('requests that repeat each other are one row with the slowest', () => {
+  const rows = foldedRows(Object.values(requests))
+  expect(rows.map(({ id, others }) => `${id} ${others}`)).toEqual(['b 1', 'c 0', 'd 0'])
 })

@@ -1,5 +1,5 @@
 import { useNavigate } from '@tanstack/react-router'
-import type { ReactNode } from 'react'
+import { type ReactNode, useState } from 'react'
 import type { RequestRow, RequestsView } from '../../../server/requests/requests.view.ts'
 import { durationText, timeOfDay } from '../../components/numbers.ts'
 import { Empty } from '../../components/panel.tsx'
@@ -59,11 +59,9 @@ const columns: readonly Column<Row>[] = [
   },
 ]
 
-/** Requests that repeat each other are one row, with the slowest of them, until one of them is `opened`. */
-export function foldedRows(requests: RequestsView['requests'], opened: string | undefined): readonly Row[] {
-  const all = Object.entries(requests).map(([id, request]): Row => ({ ...request, id, others: 0 }))
+/** Requests that repeat each other are one row, with the slowest of them. */
+export function foldedRows(all: readonly Row[]): readonly Row[] {
   return [...Map.groupBy(all, ({ title, ended }) => `${title}\n${ended}`).values()].flatMap(alike => {
-    if (alike.some(({ trace }) => trace === opened)) return alike
     const [slowest] = alike.toSorted((one, other) => other.tookMs - one.tookMs)
     return slowest === undefined ? [] : [{ ...slowest, others: alike.length - 1 }]
   })
@@ -71,16 +69,23 @@ export function foldedRows(requests: RequestsView['requests'], opened: string | 
 
 interface Props {
   readonly view: RequestsView
-  /** Traces: the one that is shown, and the one that the reader has opened. */
-  readonly chosen: string | undefined
-  readonly opened: string | undefined
+  /** Lists every request by time, instead of the slowest of each kind by duration. */
+  readonly isNewest: boolean
 }
 
-export function RequestList({ view: { requests, found, missing }, chosen, opened }: Props): ReactNode {
+export function RequestList({ view: { requests, found, missing, older }, isNewest }: Props): ReactNode {
   const navigate = useNavigate()
-  const rows = foldedRows(requests, opened)
+  const [chosen, setChosen] = useState<string>()
+  const all = Object.entries(requests).map(([id, request]): Row => ({ ...request, id, others: 0 }))
+  const rows = isNewest ? all : foldedRows(all)
   if (rows.length === 0) {
-    return <Empty title="No matching requests.">Widen the time range or lower the minimum duration.</Empty>
+    return (
+      <Empty title="No matching requests.">
+        {older === undefined
+          ? 'Widen the time range or lower the minimum duration.'
+          : 'Select Older to search further.'}
+      </Empty>
+    )
   }
   return (
     <>
@@ -90,16 +95,16 @@ export function RequestList({ view: { requests, found, missing }, chosen, opened
       <Table
         label="Requests"
         columns={columns}
-        sections={[{ rows, more: found - Object.keys(requests).length }]}
+        sections={[{ rows, more: isNewest ? 0 : found - all.length }]}
         idOf={({ id }) => id}
-        sortedBy={{ head: 'duration', isDescending: true }}
-        chosen={rows.find(({ trace }) => trace === chosen)?.id}
-        choose={({ trace }) =>
+        sortedBy={{ head: isNewest ? 'time' : 'duration', isDescending: true }}
+        chosen={chosen}
+        choose={({ id }) => setChosen(id)}
+        open={({ trace, atMs }) =>
           void navigate({
             to: '/traces/{-$trace}',
             params: { trace },
-            search: before => ({ ...before, scope: undefined }),
-            replace: true,
+            search: ({ at, from, to, win }) => ({ at, from, to, win, near: atMs }),
           })
         }
       />

@@ -1,20 +1,27 @@
-/** Requests, found by a sentence; one of them as a waterfall, with everything that happened meanwhile. */
+/** The list of requests beside the open transactions, or the trace that the URL names. */
 import { useParams } from '@tanstack/react-router'
-import type { ReactNode } from 'react'
+import { type ReactNode, useState } from 'react'
 import { Button } from '../../components/button.tsx'
 import { counted, durationText, timeOfDay } from '../../components/numbers.ts'
+import { OrderButton } from '../../components/order-button.tsx'
 import { Choice, Sentence } from '../../components/sentence.tsx'
 import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
 import { maxWindowMs, useTimeSelection } from '../../time-selection/selection.ts'
+import { RequestTracePage } from '../request-trace/page.tsx'
+import { OpenTransactions } from './open-transactions.tsx'
 import { RequestDots } from './request-dots.tsx'
 import { RequestList } from './request-list.tsx'
-import { RunWaterfall, Waterfall } from './waterfall.tsx'
+import { RunWaterfall } from './waterfall.tsx'
 
 const kinds = [
   { value: 'all', words: 'All requests' },
   { value: 'failed', words: 'Failed requests' },
+] as const
+const orders = [
+  { value: 'slowest', words: 'slowest first' },
+  { value: 'newest', words: 'newest first' },
 ] as const
 const times = [60_000, 300_000, 900_000, 3_600_000, 86_400_000]
 const durations = [0, 10, 50, 100, 500, 1_000]
@@ -29,9 +36,15 @@ function numberOf(text: string | undefined, known: readonly number[], fallback: 
 
 export function Traces(): ReactNode {
   const { trace } = useParams({ strict: false })
+  const [{ scope }] = useFilters<'scope'>()
+  if (trace === undefined) return <Requests />
+  return scope === 'run' ? <RunWaterfall id={trace} /> : <RequestTracePage id={trace} />
+}
+
+function Requests(): ReactNode {
   const { isLive, query, from, to } = useTimeSelection()
-  const [{ only, last, over, near, about, type, scope }, choose] = useFilters<
-    'only' | 'last' | 'over' | 'near' | 'about' | 'type' | 'scope'
+  const [{ only, last, over, about, type, sort }, choose] = useFilters<
+    'only' | 'last' | 'over' | 'about' | 'type' | 'sort'
   >()
   const key = String(about ?? '')
   const isFailed = only === 'failed'
@@ -41,15 +54,16 @@ export function Traces(): ReactNode {
   const time = isRange
     ? { at: to, lastMs: Math.min(Math.max(to - from, 1_000), maxWindowMs) }
     : { ...query, lastMs }
-  const news = useView('requests', {
+  const isNewest = sort === 'newest'
+  const filter = {
     ...time,
     slowerThanMs,
-    ...(isFailed && { only: 'failed' }),
+    ...(isFailed && { only: 'failed' as const }),
+    ...(isNewest && { order: 'newest' as const }),
     ...(key !== '' && { about: key, type: String(type ?? '') || undefined }),
-  })
-  const rows = Object.values(news.value?.requests ?? {}).sort((one, other) => other.tookMs - one.tookMs)
-  const isRun = trace !== undefined && scope === 'run'
-  const shown = trace ?? rows[0]?.trace
+  }
+  const [cursors, setCursors] = useCursors(JSON.stringify(filter))
+  const news = useView('requests', { ...filter, before: cursors.at(-1) })
   return (
     <div className="px-6 pt-3 pb-4">
       <div className="flex flex-wrap items-baseline gap-x-3 pb-2">
@@ -90,6 +104,13 @@ export function Traces(): ReactNode {
               />
             </>
           )}
+          {', '}
+          <Choice
+            label="Sort"
+            value={isNewest ? 'newest' : 'slowest'}
+            options={orders}
+            choose={sort => choose({ sort })}
+          />
         </Sentence>
         {key !== '' && (
           <span className="wrap-anywhere">
@@ -97,28 +118,58 @@ export function Traces(): ReactNode {
             <Button onClick={() => choose({ about: undefined, type: undefined })}>Show all keys</Button>
           </span>
         )}
-        <span className="text-ink2">{news.value && counted(news.value.found, 'request')}</span>
+        <span className="text-ink2">{news.value && !isNewest && counted(news.value.found, 'request')}</span>
+        <div className="ml-auto flex flex-row-reverse gap-4">
+          <OrderButton />
+        </div>
       </div>
       <Losses />
-      <div className="grid grid-cols-1 gap-x-11 gap-y-6 min-[1100px]:grid-cols-[464px_minmax(0,1fr)]">
+      <div className="grid grid-cols-1 gap-x-11 gap-y-6 min-[1100px]:grid-cols-[minmax(0,1fr)_380px]">
         <div className="relative min-w-0 overflow-x-auto">
           <ViewBoundary news={news} reading="Loading requests" lines={14}>
-            {view => <RequestList view={view} chosen={shown} opened={trace} />}
+            {view => <RequestList key={sort} view={view} isNewest={isNewest} />}
           </ViewBoundary>
+          {isNewest && <Pager cursors={cursors} older={news.value?.older} setCursors={setCursors} />}
         </div>
-        <div className="min-w-0 border-rule min-[1100px]:-ml-5 min-[1100px]:border-l min-[1100px]:pl-5">
-          {isRun && <RunWaterfall id={trace} />}
-          {shown !== undefined && !isRun && (
-            <Waterfall
-              key={shown}
-              id={shown}
-              near={rows.find(row => row.trace === shown)?.atMs ?? (Number(near) || undefined)}
-            />
-          )}
-        </div>
+        <OpenTransactions />
       </div>
-      <RequestDots chosen={shown} rows={rows} />
+      <RequestDots />
     </div>
+  )
+}
+
+type Cursors = readonly string[]
+
+/** The cursors of the pages after the first, up to the current one. A different `query` starts at the first page. */
+function useCursors(query: string): readonly [Cursors, (cursors: Cursors) => void] {
+  const [state, setState] = useState({ query, cursors: [] as Cursors })
+  if (state.query !== query) setState({ query, cursors: [] })
+  return [state.cursors, cursors => setState({ query, cursors })]
+}
+
+interface PagerProps {
+  readonly cursors: Cursors
+  readonly older: string | undefined
+  readonly setCursors: (cursors: Cursors) => void
+}
+
+function Pager({ cursors, older, setCursors }: PagerProps): ReactNode {
+  return (
+    <nav aria-label="Pagination" className="flex items-center gap-2 pt-3">
+      <Button disabled={cursors.length === 0} onClick={() => setCursors([])}>
+        Newest
+      </Button>
+      <Button disabled={cursors.length === 0} onClick={() => setCursors(cursors.slice(0, -1))}>
+        Newer
+      </Button>
+      <Button
+        disabled={older === undefined}
+        onClick={() => older !== undefined && setCursors([...cursors, older])}
+      >
+        Older
+      </Button>
+      <span className="text-ink2">Page {cursors.length + 1}</span>
+    </nav>
   )
 }
 

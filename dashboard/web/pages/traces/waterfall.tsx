@@ -1,5 +1,4 @@
 /** One trace: a line for each piece of work, all on one time axis on which long silences are folded. */
-import { Link } from '@tanstack/react-router'
 import { type CSSProperties, type ReactNode, useMemo } from 'react'
 import type { TraceLine, TraceView } from '../../../server/requests/trace.view.ts'
 import { lookOf } from '../../components/groups.tsx'
@@ -20,7 +19,7 @@ interface Props {
 export function Waterfall({ id, near }: Props): ReactNode {
   const news = useView('trace', { id, ...(near !== undefined && { near }) })
   return (
-    <section aria-label="Trace">
+    <section id="spans" aria-label="Trace" className="mt-4">
       <ViewBoundary news={news} reading="Loading the trace" lines={8}>
         {trace => (
           <>
@@ -39,11 +38,12 @@ export function Waterfall({ id, near }: Props): ReactNode {
 export function RunWaterfall({ id }: Pick<Props, 'id'>): ReactNode {
   const news = useView('runTrace', { id })
   return (
-    <section aria-label="Trace">
+    <section aria-label="Trace" className="px-6 pt-3 pb-4">
+      <h1 className="sr-only">Trace of a run</h1>
       <ViewBoundary news={news} reading="Loading the trace" lines={8}>
         {trace => (
           <>
-            <Head trace={trace} isRun />
+            <Head trace={trace} />
             <div className="overflow-x-auto">
               <Lines trace={trace} />
             </div>
@@ -57,7 +57,7 @@ export function RunWaterfall({ id }: Pick<Props, 'id'>): ReactNode {
 const likeButton =
   'flex h-[26px] shrink-0 items-center rounded-control border border-edge px-2.5 font-medium hover:border-ink'
 
-function Head({ trace, isRun }: { readonly trace: TraceView; readonly isRun?: true }): ReactNode {
+function Head({ trace }: { readonly trace: TraceView }): ReactNode {
   const { title, explanation, missing, isStored, jaeger } = trace
   return (
     <>
@@ -65,16 +65,6 @@ function Head({ trace, isRun }: { readonly trace: TraceView; readonly isRun?: tr
         <h2 className="min-w-0 flex-1 truncate font-semibold text-sentence" title={title}>
           {title}
         </h2>
-        {!isStored && !isRun && (
-          <Link
-            to="/transactions/$id"
-            params={{ id: trace.trace }}
-            search={before => before}
-            className={likeButton}
-          >
-            Request trace
-          </Link>
-        )}
         {jaeger !== undefined && (
           <a href={jaeger} target="_blank" rel="noreferrer" className={likeButton}>
             Open in Jaeger
@@ -89,7 +79,7 @@ function Head({ trace, isRun }: { readonly trace: TraceView; readonly isRun?: tr
             The trace is incomplete: no response from {missing.join(' and ')}.
           </span>
         )}
-        {isStored && ' The recording has expired, so the critical path is not marked.'}
+        {isStored && ' The recording has expired, so messages and the critical path are not shown.'}
       </p>
     </>
   )
