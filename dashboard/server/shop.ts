@@ -9,7 +9,7 @@ import {
   type GuardedApplication,
   type Health,
   logToStderr,
-  type NodeStatusReport,
+  probeNode,
   problem,
   shopDeadlineMs,
 } from '@synod/cluster/edge'
@@ -17,7 +17,6 @@ import { Hono } from 'hono'
 import { getJson } from './cluster/ask-node.ts'
 import type { Cluster } from './cluster/cluster.ts'
 
-const probeTimeoutMs = 1_000
 const listTimeoutMs = 5_000
 
 /** `deadlineMs` is the nodes' setting. */
@@ -31,14 +30,8 @@ export function shopApplication(cluster: Cluster, deadlineMs = 10_000): GuardedA
     const view = (await getJson(`${launcher}/api/cluster`, cluster.adminToken, listTimeoutMs)) as ClusterView
     return view.nodes.filter(({ state }) => state === 'ready')
   }
-  // A node stays ready when it is cut off from the others, so its view of the leaders is needed too.
-  const probe = async ({ url }: Backend): Promise<Health> => {
-    const get = (path: string): Promise<unknown> => getJson(url + path, cluster.adminToken, probeTimeoutMs)
-    const [, now] = await Promise.all([get('/readyz'), get('/admin/now')])
-    const replicas = (now as NodeStatusReport).groups.flatMap(({ member }) => member ?? [])
-    const reachesLeaders = replicas.length > 0 && replicas.every(one => one.leaderlessForMs === undefined)
-    return reachesLeaders ? 'healthy' : 'degraded'
-  }
+  const probe = ({ url }: Backend): Promise<Health> =>
+    probeNode((path, timeoutMs) => getJson(url + path, cluster.adminToken, timeoutMs))
   const forwarder = new Forwarder({
     backends: new Backends({ list, probe }, ({ message }) =>
       logToStderr(`cannot list the nodes for the shop: the launcher ${message}`),

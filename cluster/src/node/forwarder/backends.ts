@@ -14,6 +14,8 @@ export interface BackendSource {
   list(): Promise<readonly Backend[]>
   /** A rejection means `down`. */
   probe(backend: Backend): Promise<Health>
+  /** For a source that knows at once, and not only at the next `list`, that a backend has stopped. */
+  isListed?(backend: Backend): boolean
 }
 
 export interface BackendState extends Backend {
@@ -57,14 +59,23 @@ export class Backends {
     return this.#usable.promise
   }
 
+  /** Asks the backend now. Never rejects. */
+  probe(backend: Backend): Promise<Health> {
+    return this.#source.probe(backend).catch((): Health => 'down')
+  }
+
+  get #listed(): readonly BackendState[] {
+    return this.#states.filter(state => this.#source.isListed?.(state) ?? true)
+  }
+
   get #isAllDown(): boolean {
-    return this.#states.every(({ health }) => health === 'down')
+    return this.#listed.every(({ health }) => health === 'down')
   }
 
   /** The healthiest backend that has not been tried, and among equals the least busy one. */
   choose(tried: ReadonlySet<string>): BackendState | undefined {
     const withHealth = (health: Health): BackendState[] =>
-      this.#states.filter(state => state.health === health && !tried.has(state.url))
+      this.#listed.filter(state => state.health === health && !tried.has(state.url))
     const healthy = withHealth('healthy')
     // If every probe has failed, this process may be the slow one.
     const usable = healthy.length > 0 ? healthy : withHealth(this.#isAllDown ? 'down' : 'degraded')
@@ -88,7 +99,7 @@ export class Backends {
     }
     await Promise.all(
       this.#states.map(async state => {
-        state.health = await this.#source.probe(state).catch((): Health => 'down')
+        state.health = await this.probe(state)
         if (state.health === 'healthy') this.#usable.resolve()
       }),
     )

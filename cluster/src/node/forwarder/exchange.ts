@@ -1,7 +1,12 @@
 /** One attempt of the forwarder: sends the caller's request to one backend, and waits for the head of its response. */
-import http, { type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from 'node:http'
+import http, {
+  type ClientRequest,
+  type IncomingMessage,
+  type OutgoingHttpHeaders,
+  type ServerResponse,
+} from 'node:http'
 import https from 'node:https'
-import { isIP } from 'node:net'
+import { isIP, type Socket } from 'node:net'
 import { describeTlsError } from '@synod/runtime/tls-errors'
 import { isLocal } from '../http/auth/access.ts'
 import { callerOf } from '../http/server.ts'
@@ -9,6 +14,7 @@ import { agentOptions, forwardedFor, hopHeaders, whenConnected, without } from '
 
 export type Attempt =
   | { readonly outcome: 'response'; readonly reply: IncomingMessage }
+  | { readonly outcome: 'upgrade'; readonly reply: IncomingMessage; readonly socket: Socket }
   | { readonly outcome: 'not-sent' | 'no-response'; readonly cause: string }
 
 const plainAgent = new http.Agent(agentOptions)
@@ -21,12 +27,21 @@ export function hasBody({ headers }: IncomingMessage): boolean {
   return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) !== 0
 }
 
+export interface ExchangeOptions {
+  /** May be infinite. */
+  readonly timeoutMs: number
+  /** Only for a WebSocket handshake, which fails if this finds the backend down. */
+  readonly isDown?: (() => Promise<boolean>) | undefined
+}
+
+const handshakeProbeMs = 500
+
 /** The request to the backend ends with `response`, or after `timeoutMs`, even if its response has begun. */
 export function exchange(
   request: IncomingMessage,
   response: ServerResponse,
   backendUrl: string,
-  timeoutMs: number,
+  { timeoutMs, isDown }: ExchangeOptions,
 ): Promise<Attempt> {
   const url = new URL(backendUrl)
   const isSecure = url.protocol === 'https:'
@@ -35,12 +50,13 @@ export function exchange(
     method: request.method,
     // Not resolved as a URL: the backend must check the path that the caller sent.
     path: request.url,
-    headers: headersFor(request),
+    headers: { ...headersFor(request), ...(isDown && { connection: 'Upgrade', upgrade: 'websocket' }) },
     agent: isSecure ? secureAgent : plainAgent,
     // By default, the certificate would be verified against the caller's `Host`.
     servername: isIP(name) === 0 ? name : '',
   })
-  const timer = setTimeout(() => upstream.destroy(new Error(`timed out after ${timeoutMs} ms`)), timeoutMs)
+  const timeOut = (): void => void upstream.destroy(new Error(`timed out after ${timeoutMs} ms`))
+  const timer = Number.isFinite(timeoutMs) ? setTimeout(timeOut, timeoutMs) : undefined
   const abort = (): void => void upstream.destroy()
   // A caller that closes its side may have left, or may still be reading. The backend decides, as it would directly.
   const halfClose = (): void => void upstream.socket?.end()
@@ -61,11 +77,28 @@ export function exchange(
   })
   return new Promise(resolve => {
     upstream.once('response', reply => resolve({ outcome: 'response', reply }))
+    if (isDown !== undefined) {
+      failWhenDown(upstream, isDown)
+      upstream.once('upgrade', (reply, socket, head) => {
+        socket.on('error', () => socket.destroy()).unshift(head)
+        resolve({ outcome: 'upgrade', reply, socket })
+      })
+    }
     upstream.on('error', (error: NodeJS.ErrnoException) => {
       const cause = describeTlsError(error) ?? (error.message || String(error.code))
       resolve({ outcome: isSent ? 'no-response' : 'not-sent', cause })
     })
   })
+}
+
+/** [FW8] A paused process accepts the connection, and never responds. */
+function failWhenDown(upstream: ClientRequest, isDown: () => Promise<boolean>): void {
+  const timer = setTimeout(async () => {
+    // Destroying a request that has been upgraded has no effect.
+    if (await isDown()) upstream.destroy(new Error('its readiness probe failed'))
+    else if (!upstream.destroyed) timer.refresh()
+  }, handshakeProbeMs)
+  upstream.once('close', () => clearTimeout(timer))
 }
 
 /** [FW1] `Host`, `Origin` and credentials are unchanged, and a remote caller does not become a local one. */

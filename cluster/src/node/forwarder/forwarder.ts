@@ -1,15 +1,19 @@
 /** One address for several equivalent servers. It never repeats a request that may have taken effect (SPEC.md). */
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { type ProblemType, problemText } from '../gateway/problem.ts'
 import { droppedFromResponse, without } from '../http/upstream.ts'
-import type { Backends } from './backends.ts'
+import type { BackendState, Backends } from './backends.ts'
 import { type Attempt, exchange, hasBody } from './exchange.ts'
+import { responseOn, tunnel } from './tunnel.ts'
 
 export interface ForwarderOptions {
   readonly backends: Backends
-  /** The time after which a backend gives up on this request, and responds with an error. */
+  /** The time after which a backend gives up on this request, and responds with an error. May be infinite. */
   deadlineMs(request: IncomingMessage): number
+  /** [FW6] The backends run unknown code, so neither a method nor a response shows that a request had no effect. */
+  readonly isOpaque?: boolean
   /** How much longer than its deadline a backend may take. */
   readonly graceMs?: number
   /** Each open request holds two sockets and their stream buffers. */
@@ -24,11 +28,21 @@ export class Forwarder {
   #openRequests = 0
 
   constructor(options: ForwarderOptions) {
-    this.#options = { graceMs: 5_000, maxRequests: 4_096, ...options }
+    this.#options = { isOpaque: false, graceMs: 5_000, maxRequests: 4_096, ...options }
   }
 
   /** Never rejects. */
-  async forward(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  forward(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    return this.#admit(request, response, false)
+  }
+
+  /** [FW7] Takes the arguments of a server's `upgrade` event for a WebSocket handshake. Never rejects. */
+  upgrade(request: IncomingMessage, socket: Socket, head: Buffer): Promise<void> {
+    socket.unshift(head)
+    return this.#admit(request, responseOn(request, socket), true)
+  }
+
+  async #admit(request: IncomingMessage, response: ServerResponse, isUpgrade: boolean): Promise<void> {
     const { maxRequests } = this.#options
     if (this.#openRequests >= maxRequests)
       return reject(response, 503, 'overloaded', `${maxRequests} requests are already being forwarded`)
@@ -38,13 +52,13 @@ export class Forwarder {
       // The connection can carry the next request only after the rest of this body.
       request.unpipe().resume()
     })
-    await this.#tryBackends(request, response).catch((error: Error) =>
+    await this.#tryBackends(request, response, isUpgrade).catch((error: Error) =>
       reject(response, 504, 'outcome-unknown', `forwarding the request failed: ${error.message}`),
     )
   }
 
-  async #tryBackends(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { backends, graceMs } = this.#options
+  async #tryBackends(request: IncomingMessage, response: ServerResponse, isUpgrade: boolean): Promise<void> {
+    const { backends, graceMs, isOpaque } = this.#options
     const deadlineMs = this.#options.deadlineMs(request)
     await backends.refresh()
     const retryUntilMs = performance.now() + deadlineMs
@@ -60,25 +74,22 @@ export class Forwarder {
     while (backend !== undefined) {
       const { id, url } = backend
       tried.add(url)
-      backend.openRequests += 1
-      let attempt: Attempt
-      try {
-        attempt = await exchange(request, response, url, deadlineMs + graceMs)
-      } finally {
-        backend.openRequests -= 1
-      }
+      const attempt = await this.#attempt(request, response, backend, deadlineMs + graceMs, isUpgrade)
+      if (attempt.outcome === 'upgrade') return tunnel(request.socket, attempt.socket, attempt.reply)
       isBodyUsed = attempt.outcome !== 'not-sent' && hasBody(request)
       if (attempt.outcome === 'response') {
         const { reply } = attempt
-        if (!isSmallRejection(reply)) return send(reply, response)
+        if (isOpaque || !isSmallRejection(reply)) return send(reply, response)
         const body = await buffer(reply)
         backend = isUnavailable(body) ? next() : undefined
         if (backend === undefined) return send(reply, response, body)
         failures.push(`${id} is unavailable`)
       } else {
         if (!response.destroyed) backend.health = 'down'
-        if (attempt.outcome === 'no-response' && request.method !== 'GET' && request.method !== 'HEAD') {
-          const detail = `${id} did not respond (${attempt.cause}), and the request was not repeated; check its effect, or repeat it if it has an Idempotency-Key`
+        const isSafe = !isOpaque && (request.method === 'GET' || request.method === 'HEAD')
+        if (attempt.outcome === 'no-response' && !isSafe) {
+          const condition = isOpaque ? 'is idempotent' : 'has an Idempotency-Key'
+          const detail = `${id} did not respond (${attempt.cause}), and the request was not repeated; check its effect, or repeat it if it ${condition}`
           return reject(response, 504, 'outcome-unknown', detail)
         }
         failures.push(`${id}: ${attempt.cause}`)
@@ -86,6 +97,22 @@ export class Forwarder {
       }
     }
     reject(response, 503, 'unavailable', ['no node can serve the request', ...failures].join('; '))
+  }
+
+  async #attempt(
+    request: IncomingMessage,
+    response: ServerResponse,
+    backend: BackendState,
+    timeoutMs: number,
+    isUpgrade: boolean,
+  ): Promise<Attempt> {
+    const isDown = async (): Promise<boolean> => (await this.#options.backends.probe(backend)) === 'down'
+    backend.openRequests += 1
+    try {
+      return await exchange(request, response, backend.url, { timeoutMs, ...(isUpgrade && { isDown }) })
+    } finally {
+      backend.openRequests -= 1
+    }
   }
 }
 
@@ -109,6 +136,8 @@ function isUnavailable(body: Buffer): boolean {
 function send(reply: IncomingMessage, response: ServerResponse, body?: Buffer): void {
   if (response.destroyed) return void reply.destroy()
   response.writeHead(reply.statusCode ?? 502, without(reply.headers, droppedFromResponse))
+  // The first event of a stream may come much later.
+  if (reply.headers['content-length'] === undefined) response.flushHeaders()
   if (body !== undefined) response.end(body)
   // Closing the connection is the only way to tell the caller that the response is incomplete.
   else reply.on('error', () => response.destroy()).pipe(response)
