@@ -77,6 +77,11 @@ const maxReserveMs = 250
 /** [TQ8] A single retry can also fail because its hold was wounded, or because it has read another range. */
 const failedRetriesBeforeTypeLock = 2
 
+/** Whether the attempt that received these rows holds locks on the reads of the previous one. */
+export function isUnderHold(prefetched: PrefetchedRows): boolean {
+  return prefetched === underHold
+}
+
 /** `contended`: keys to claim from the first attempt on. `earlier`: the operations of an attempt that has failed before. */
 export async function untilCommitted<Result>(
   attempt: (prefetched: PrefetchedRows) => Promise<Attempt<Result>>,

@@ -16,6 +16,7 @@ import {
   type Attempt,
   checksOf,
   type Found,
+  isUnderHold,
   type OnKey,
   type PrefetchedRows,
   qualifiedKey,
@@ -116,7 +117,7 @@ interface Executed {
 export type UniqueLookup = (
   entries: readonly UniqueEntry[],
   caller: Caller,
-  mayBeStale: boolean,
+  mode: { readonly mayBeStale: boolean; readonly isHeld: boolean },
 ) => Promise<{ readonly checks: readonly Operation[]; readonly duplicates: readonly UniqueEntry[] }>
 
 export interface UniquePorts {
@@ -368,10 +369,10 @@ export class ActorCalls {
     if (reloaded !== undefined) return reloaded
     const time = entry.group.timeFor(stored.row, caller)
     if (time !== undefined) await time
-    const mayBeStale = !batch.hasLookedUp
+    const mode = { mayBeStale: !batch.hasLookedUp, isHeld: isUnderHold(prefetched) }
     const checks: Operation[] = []
     const lookUp = async (entries: readonly UniqueEntry[]): Promise<readonly UniqueEntry[]> => {
-      const found = await this.#unique.lookUp(entries, caller, mayBeStale)
+      const found = await this.#unique.lookUp(entries, caller, mode)
       batch.hasLookedUp = true
       checks.push(...found.checks)
       return found.duplicates

@@ -83,13 +83,14 @@ export class ReadPoints {
     return new Map(targets.map(({ group, point }) => [group, point]))
   }
 
+  /** A barrier that waits for the commands that the group has committed, but not for its prepared transactions. */
+  commitBarrier(group: Group): Barrier {
+    return { prefix: nowhereIn(group, this.#ports.groups).key, maxAgeMs: 0 }
+  }
+
   /** Like `all` for one group, but it does not wait for prepared transactions, whose coordinators may be unavailable. */
   readonly of = async (group: Group, caller: Caller): Promise<number> => {
-    const target = await this.#get(
-      group,
-      { prefix: nowhereIn(group, this.#ports.groups).key, maxAgeMs: 0 },
-      caller,
-    )
+    const target = await this.#get(group, this.commitBarrier(group), caller)
     await this.#awaitLocally(target, caller)
     return target.point
   }

@@ -1,6 +1,6 @@
 /** [MG6, MG7] Rewrites outdated rows in batches of conditional writes. */
 import type { Operation } from '@synod/actors'
-import { type Attempt, type Found, untilCommitted } from '../../client/optimistic-retry.ts'
+import { type Attempt, type Found, isUnderHold, untilCommitted } from '../../client/optimistic-retry.ts'
 import type { RowChange } from '../budget/commit-growth.ts'
 import { commitOperations } from '../calls/commit-operations.ts'
 import type { Actor } from '../model/actors/definition.ts'
@@ -163,11 +163,12 @@ export class Rewriter {
   async #commitAlone({ actor, key, rowKey }: Rewrite): Promise<void> {
     const { lists } = this.#ports
     const rows = [{ keyspace, key: rowKey }]
-    const attempt = async (found: Found, caller: Caller): Promise<Attempt<Outcome>> => {
+    const attempt = async (found: Found, caller: Caller, isHeld: boolean): Promise<Attempt<Outcome>> => {
       const plan = found.version === 0 ? undefined : this.#plan(actor, key, { key: rowKey, ...found })
       if (plan === undefined || 'error' in plan) return { result: plan ?? 'superseded', operations: [] }
       await this.#admit([plan], caller)
-      const { checks, duplicates } = await uniqueLookup(lists)(plan.uniqueEntries, caller, false)
+      const mode = { mayBeStale: false, isHeld }
+      const { checks, duplicates } = await uniqueLookup(lists)(plan.uniqueEntries, caller, mode)
       const error = violationOf(duplicates)
       if (error !== undefined) return { result: { kind: 'write', error }, operations: [] }
       return { result: 'rewritten', operations: [...checks, ...plan.operations] }
@@ -175,7 +176,7 @@ export class Rewriter {
     const commit = (caller: Caller, earlier?: number): Promise<Outcome> =>
       untilCommitted(async claimed => {
         const [found] = foundIn(claimed, rows) ?? (await lists.store.readRows(rows, caller))
-        return attempt(found as Found, caller)
+        return attempt(found as Found, caller, isUnderHold(claimed))
       }, lists.store.committer(caller)).catch(async (error: unknown) =>
         commit(caller, await this.#ports.record.recover(error, [actor], caller, earlier)),
       )

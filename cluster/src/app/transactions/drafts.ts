@@ -3,7 +3,7 @@
 import { defaultSessionLimits, type Operation, type Predicate } from '@synod/actors'
 import { assert, supports, usageError } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
-import type { Found, OnKey, PrefetchedRows } from '../../client/optimistic-retry.ts'
+import { type Found, isUnderHold, type OnKey, type PrefetchedRows } from '../../client/optimistic-retry.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { Pace } from '../budget/time-slices.ts'
@@ -186,6 +186,7 @@ export class Drafts implements ExtendedTransaction {
         registry,
         pace,
         mayBeStale: guess !== undefined,
+        isHeld: isUnderHold(ahead),
         read: async row => {
           const rows = [{ keyspace, key: row }]
           return guess?.(row, true) ?? ((foundIn(ahead, rows) ?? (await read(rows, true)))[0] as Found)

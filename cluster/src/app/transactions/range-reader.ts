@@ -29,6 +29,8 @@ export interface RangeReaderPorts {
   readonly caller: Caller
   /** [TB2] Whether the local replica is read as it is, without a read point. */
   readonly mayBeStale: boolean
+  /** [TQ10] Whether the attempt holds locks, for which a prepared transaction may be waiting in another group. */
+  readonly isHeld?: boolean
 }
 
 export interface Page {
@@ -203,7 +205,7 @@ export class RangeReader {
   }
 
   async #selectIn(read: Read, group: Group, page: Omit<PageRequest, 'caller'>): Promise<Selection> {
-    const { lists, caller, mayBeStale } = this.#ports
+    const { lists, caller, mayBeStale, isHeld } = this.#ports
     const { actor, index, prefix } = page.query
     const request = { ...page, caller }
     const onRead = (position: number): void =>
@@ -215,8 +217,10 @@ export class RangeReader {
       onRead(group.feed.point)
       return selectLocally(group, request)
     }
-    const targets = lists.readPoints.barriers({ prefix: prefix === '' ? '' : rowKey(actor.type, prefix) })
-    const target = targets.find(one => one.group === group) as BarrierTarget
+    const scope = { prefix: prefix === '' ? '' : rowKey(actor.type, prefix) }
+    const target: BarrierTarget = isHeld
+      ? { group, barrier: lists.readPoints.commitBarrier(group), ageMs: 0 }
+      : (lists.readPoints.barriers(scope).find(one => one.group === group) as BarrierTarget)
     const selection = await selectRemotely(lists.members, target, request)
     assert(target.passedAt !== undefined, 'a selection has passed its barrier')
     onRead(target.passedAt)

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import { actor, UniqueViolation, unique } from '../index.ts'
-import { deploy, numbered } from '../queries/deployments.fixture.ts'
+import { Account, deploy, numbered } from '../queries/deployments.fixture.ts'
 
 const User = actor({ type: 'users', state: () => ({ email: '' }), index: { email: unique('email') } })
 
@@ -34,4 +34,32 @@ test('[TB22] [UQ1] each value has one owner, whether its rivals share a commit o
     }
     const emails = (await members[0].list(User, '')).map(({ state }) => state.email)
     expect([emails.length, new Set(emails).size]).toEqual([60, 60])
+  }))
+
+test('[TQ10] a query under a hold does not wait for prepared writers that wait for the hold', () =>
+  deploy({ actors: [User, Account], replicas: 3 }, async ({ members: [app, other], environment }) => {
+    await app.get(Account, 'held').add(1)
+    await environment.sleep(2_000)
+    // It writes in all groups, so it is prepared in some while it waits in that of the held account.
+    const write = () =>
+      other.transaction(async tx => {
+        for (const key of [...numbered('w', 30), 'held']) await tx.get(Account, key).add(1)
+      })
+    const attempts = [Promise.withResolvers(), Promise.withResolvers()]
+    const rivals = Promise.all([
+      attempts[0].promise.then(() => other.get(Account, 'held').add(1)),
+      attempts[1].promise.then(write),
+    ])
+    const queryMs = []
+    await app.transaction(async tx => {
+      await tx.read(Account, 'held')
+      attempts[queryMs.length]?.resolve()
+      await environment.sleep(50)
+      const startedMs = environment.nowMs()
+      await tx.get(User, 'counted').create({ email: `${await tx.count(User, '')}` })
+      queryMs.push(environment.nowMs() - startedMs)
+    })
+    await rivals
+    expect(queryMs).toHaveLength(2)
+    expect(queryMs[1]).toBeLessThan(50)
   }))

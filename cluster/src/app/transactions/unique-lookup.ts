@@ -20,16 +20,16 @@ class UncheckedValue extends DefiniteError {}
 
 /** For method calls. The stored entry of their own actor is no duplicate, so they need no view of their writes. */
 export function uniqueLookup(lists: ListPorts): UniqueLookup {
-  const lookUp: UniqueLookup = async (entries, caller, mayBeStale) => {
-    const ranges = new RangeReader({ lists, caller, mayBeStale })
+  const lookUp: UniqueLookup = async (entries, caller, mode) => {
+    const ranges = new RangeReader({ lists, caller, ...mode })
     const distinct = new Map(entries.map(entry => [`${entry.index} ${entry.value}${entry.key}`, entry]))
     try {
       const duplicates = await duplicatesAmong(ranges, new OwnWrites(), [...distinct.values()])
       return { checks: ranges.checks, duplicates }
     } catch (error) {
       // No commit validates this error, and the actor may have been deleted since.
-      if (mayBeStale && (error instanceof NewerState || error instanceof UncheckedValue))
-        return lookUp(entries, caller, false)
+      if (mode.mayBeStale && (error instanceof NewerState || error instanceof UncheckedValue))
+        return lookUp(entries, caller, { ...mode, mayBeStale: false })
       throw error
     }
   }
