@@ -168,6 +168,18 @@ tests:
           - exp_labels: { severity: warning, type: reports }
             exp_annotations:
               summary: a schedule of type reports starts no runs; see `synod saga list`
+  - name: a release lacks a unique function of users
+    interval: 1m
+    input_series:
+      - { series: 'synod_app_constraints_missing{type="users"}', values: "0 0 1x10" }
+    alert_rule_test:
+      - { alertname: ConstraintMissing, eval_time: 1m }
+      - alertname: ConstraintMissing
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, type: users }
+            exp_annotations:
+              summary: members cannot write users, because their code lacks a unique constraint; see `synod app constraints`
   - name: backups move to another node after 10 minutes, and stop after 50
     interval: 1m
     input_series:

@@ -500,13 +500,13 @@ export class Wiring {
     return this.constraints.declareAll([...this.registry.actors.values()], checkTimeoutMs)
   }
 
-  /** [UQ11] */
+  /** [UQ11] Warns at startup, because the first rejected write may come much later. */
   async reportConstraints(): Promise<void> {
     const entries = await this.constraints.read({ dueAt: this.store.environment.nowMs() + checkTimeoutMs })
     for (const actor of this.registry.actors.values()) warnOfConstraints(entries, actor, this.#warn)
   }
 
-  /** [UQ9] */
+  /** [UQ9] Builds the indexes of recorded constraints, which writers check even if their code lacks them. */
   #defineRecordedIndexes(): void {
     for (const actor of this.registry.actors.values()) {
       const recorded = this.constraints.known.obligationsOf(actor)?.actor

@@ -124,7 +124,7 @@ export interface UniquePorts {
   readonly lookUp: UniqueLookup
   /** [UQ3] Returns a promise if the constraints of the draft's type must be recorded before its commit. */
   beforeWrite(draft: Draft, caller: Caller): Promise<void> | undefined
-  /** [UQ9] */
+  /** [UQ9] The recorded constraints that a write must obey, although its definition lacks them. */
   obligationsOf(actor: Actor): Obligations | undefined
   /** [UQ10] Throws unless the write should run again. The next call for the same write gets the result as `earlier`. */
   recover(error: unknown, actors: readonly Actor[], caller: Caller, earlier?: number): Promise<number>

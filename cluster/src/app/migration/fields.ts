@@ -190,7 +190,7 @@ export class FieldCheck {
     }
   }
 
-  /** [MG15] */
+  /** [MG15] The entries of an undeclared collection stay on disk, and no method can reach them. */
   #checkCollections(key: string, { collections = {} }: Row): void {
     for (const [name, { length }] of Object.entries(collections)) {
       if (length === 0 || collectionsOf(this.#actor).includes(name)) continue
@@ -199,7 +199,7 @@ export class FieldCheck {
     }
   }
 
-  /** [MG16] */
+  /** [MG16] Reports a value whose type differs from that of its default, because methods would misread it. */
   #checkType({ key, storedRow }: Place, path: readonly string[], value: unknown, initial: unknown): void {
     const isRedeclared =
       this.#history.isRedeclared(path, initial, storedRow.form ?? 1) &&

@@ -142,7 +142,7 @@ export class Selection {
     return [...this.#unknown.values(), ...ofVersions]
   }
 
-  /** [FI7] */
+  /** [FI7] One for each newer version of the rows whose entries this code cannot compute. */
   get versionErrors(): Error[] {
     const { actor, index } = this.#query
     return [...this.versions].flatMap(version => versionError(actor, index as string, version) ?? [])

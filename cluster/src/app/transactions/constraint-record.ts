@@ -51,7 +51,7 @@ export class ConstraintRecord {
     return entriesOfRecord((await this.#readFirst(caller)).value)
   }
 
-  /** [UQ8] */
+  /** [UQ8] Each group marks its own violations, so all copies are read. */
   readMarks(caller: Caller): Promise<Json[]> {
     const read = async (key: string): Promise<Json> =>
       (await this.#lists.store.readRows([{ keyspace, key }], caller))[0]?.value ?? null

@@ -94,7 +94,7 @@ export interface DraftPorts {
   readonly sagas: SagaCommands
   readonly caller: Caller
   readonly backlogs: TransactionBacklogs
-  /** [UQ9] */
+  /** [UQ9] The recorded constraints that a write must obey, although its definition lacks them. */
   readonly obligationsOf: (actor: Actor) => Obligations | undefined
   /** The cluster version. */
   readonly level: () => number

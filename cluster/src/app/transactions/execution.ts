@@ -63,7 +63,7 @@ interface Run<Result> extends Attempt<CallResult<Result>> {
   readonly waitedMs: number
   /** The time for which it computed. */
   readonly busyMs: number
-  /** [TQ7] */
+  /** [TQ7] Repeats the queries, and returns the operations with later positions for the unchanged ones. */
   refreshed(): Promise<readonly Operation[]>
 }
 

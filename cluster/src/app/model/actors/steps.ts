@@ -199,7 +199,7 @@ export function runSteps(actor: Actor, original: object, row: Row, required: rea
   return state
 }
 
-/** [MT2] */
+/** [MT2] The value that a step receives for a field, which the row may lack. */
 function inputOf(
   actor: Actor,
   step: Step,
