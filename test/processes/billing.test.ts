@@ -30,8 +30,17 @@ function edit(file: string, change: (text: string) => string) {
 }
 
 async function launch(name: string) {
-  const env = { ...process.env, SECRET: 'the secret of this test', SYNOD_TOKEN: token }
-  const args = name === 'worker' ? ['worker.ts'] : ['server.ts', name]
+  const portOf = (member: string) => base + 1 + names.indexOf(member)
+  const members = Object.fromEntries(names.map(member => [member, `127.0.0.1:${portOf(member)}`]))
+  const options = JSON.stringify({ name, members, data: `data/${name}`, secret: 'the secret of this test' })
+  const env = {
+    ...process.env,
+    PORT: `${portOf(name)}`,
+    WORKER: 'false',
+    SYNOD_OPTIONS: options,
+    SYNOD_TOKEN: token,
+  }
+  const args = [name === 'worker' ? 'worker.ts' : 'server.ts']
   const child = spawn(process.execPath, args, { cwd: folder, env, stdio: ['ignore', 'pipe', 'inherit'] })
   running.set(name, child)
   const lines = createInterface(child.stdout).on('line', line => {
@@ -80,9 +89,7 @@ beforeAll(async () => {
   )
   await run('npm', 'install', '--prefer-offline', '--no-audit', '--no-fund')
   base = await freeBasePort()
-  for (const file of ['server.ts', 'worker.ts']) {
-    edit(file, text => text.replace(/\b300([1-3])\b/g, (_, digit) => `${base + Number(digit)}`))
-  }
+  edit('worker.ts', text => text.replace(/\b300([1-3])\b/g, (_, digit) => `${base + Number(digit)}`))
   // One account renews every second, and the others not during the test. Invoices are due at once.
   const distant = `0 0 1 ${((new Date().getUTCMonth() + 6) % 12) + 1} *`
   edit('actors.ts', text =>

@@ -23,14 +23,11 @@ const url = (at: number) => `http://127.0.0.1:${base + at}`
 beforeAll(async () => {
   base = await freeBasePort()
   cpSync(join(root, 'cluster', 'examples', 'delivery'), folder, { recursive: true })
-  for (const file of ['server.ts', 'payments.ts']) {
-    const text = readFileSync(join(folder, file), 'utf8')
-    const ours = text.replace(/\b300([1-3])\b/g, (_, digit) => `${base + Number(digit)}`)
-    writeFileSync(join(folder, file), ours.replace('3009', `${base + 4}`))
-  }
+  const payments = join(folder, 'payments.ts')
+  writeFileSync(payments, readFileSync(payments, 'utf8').replace('3009', `${base + 4}`))
   linkLibrary(folder)
   launch('payments', ['payments.ts'])
-  for (const name of names) launch(name, ['server.ts', name])
+  for (const name of names) launch(name, ['server.ts'])
   door = new LoadBalancer(await ensureServer('nginx'), base, 'cluster/examples/delivery/nginx.conf')
   await door.ready()
   await until('all take part', async () => (await Promise.all([1, 2, 3].map(isReady))).every(Boolean))
@@ -42,7 +39,10 @@ afterAll(async () => {
 })
 
 function launch(name: string, args: readonly string[]): void {
-  const env = { ...process.env, PORT: `${base + names.indexOf(name) + 1}` }
+  const portOf = (member: string) => base + 1 + names.indexOf(member)
+  const members = Object.fromEntries(names.map(member => [member, `127.0.0.1:${portOf(member)}`]))
+  const options = JSON.stringify({ name, members, data: `data/${name}`, secret: 'the secret of this test' })
+  const env = { ...process.env, PORT: `${portOf(name)}`, PAYMENTS_URL: url(4), SYNOD_OPTIONS: options }
   running.set(
     name,
     spawn(process.execPath, args, { cwd: folder, env, stdio: ['ignore', 'ignore', 'inherit'] }),
@@ -107,7 +107,7 @@ test('no order is lost, none is placed or paid twice, and nothing stays reserved
     // The others are in progress.
     await Promise.race(begun)
     await kill(name)
-    launch(name, ['server.ts', name])
+    launch(name, ['server.ts'])
     await until(`${name} is back`, () => isReady(at + 1))
   }
   const answers = await Promise.all(ends)

@@ -5,7 +5,7 @@ interface Charge {
   readonly amount: number
 }
 
-/** By idempotency key, because a step can run again after a crash. */
+/** By idempotency key, because a step can run again after a crash. Unlike a real provider's, each process has its own. */
 export const mockCharges = new Map<string, Charge>()
 
 /** Resolves to false if the card is declined, which happens above $1,000. */

@@ -1,5 +1,7 @@
 /** One port serves the page, the sign-in, the live queries, and the other members. */
+import { execFile } from 'node:child_process'
 import { createServer } from 'node:http'
+import { promisify } from 'node:util'
 import { getRequestListener } from '@hono/node-server'
 import { serveStatic } from '@hono/node-server/serve-static'
 import { Hono } from 'hono'
@@ -18,14 +20,18 @@ const app = await join({
   server,
   ...optionsFromEnvironment(),
 })
-const baseURL = process.env.BETTER_AUTH_URL ?? `http://127.0.0.1:${port}`
-const { auth, authenticate } = createAuth(app, { baseURL })
+// `npm run cluster` sets this to the one address of its three processes.
+const serviceUrl = process.env.SYNOD_SERVICE_URL
+const baseURL = process.env.BETTER_AUTH_URL ?? serviceUrl ?? `http://127.0.0.1:${port}`
+const trustedOrigins = [baseURL.replace('//127.0.0.1:', '//localhost:')]
+const { auth, authenticate } = createAuth(app, { baseURL, trustedOrigins })
 serve(app, { server, api, authenticate })
 
 const routes = new Hono().all('/api/auth/*', c => auth.handler(c.req.raw))
 const respond = getRequestListener(routes.fetch)
-if (process.env.NODE_ENV === 'production') {
-  routes.use(serveStatic({ root: 'dist' }))
+const isProduction = process.env.NODE_ENV === 'production'
+if (isProduction || serviceUrl !== undefined) {
+  routes.use(serveStatic({ root: isProduction ? 'dist' : await buildPage() }))
   server.on('request', respond)
 } else {
   const vite = await import('vite')
@@ -35,6 +41,17 @@ if (process.env.NODE_ENV === 'production') {
   )
 }
 
+/**
+ * Several Vite servers cannot share an address, because each has its own module URLs and WebSocket token. Builds of the same
+ * source are identical. Each process has its own folder, so that a restart does not rewrite files that another one serves.
+ */
+async function buildPage(): Promise<string> {
+  const folder = `node_modules/.cache/page-${port}`
+  const build = ['node_modules/vite/bin/vite.js', 'build', '--outDir', `../${folder}`]
+  await promisify(execFile)(process.execPath, build)
+  return folder
+}
+
 async function shutDown(): Promise<void> {
   server.close()
   await app.leave()
@@ -42,4 +59,4 @@ async function shutDown(): Promise<void> {
 }
 process.on('SIGTERM', shutDown).on('SIGINT', shutDown)
 
-server.listen(port, process.env.HOST ?? '127.0.0.1', () => console.log(`http://127.0.0.1:${port}`))
+server.listen(port, process.env.HOST ?? '127.0.0.1', () => console.log(baseURL))

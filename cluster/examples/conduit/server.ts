@@ -1,14 +1,17 @@
 /** One port serves the API and the other members. */
-import { randomBytes } from 'node:crypto'
+import { createHmac, randomBytes } from 'node:crypto'
 import { createServer } from 'node:http'
 import { getRequestListener } from '@hono/node-server'
 import { join, optionsFromEnvironment } from 'synod/strict'
 import { model } from './data.ts'
 import { routes } from './routes.ts'
 
-const secret = process.env.TOKEN_SECRET || randomBytes(32).toString('hex')
-if (!process.env.TOKEN_SECRET)
-  console.warn('TOKEN_SECRET is not set, so only this process accepts its tokens')
+const options = optionsFromEnvironment()
+// The members of a cluster must accept each other's tokens, so the default is derived from the secret that they share.
+const derived = options.secret && createHmac('sha256', options.secret).update('conduit tokens').digest('hex')
+const shared = process.env.TOKEN_SECRET || derived
+const secret = shared || randomBytes(32).toString('hex')
+if (!shared) console.warn('TOKEN_SECRET is not set, so only this process accepts its tokens')
 
 const server = createServer()
 const app = await join({
@@ -17,7 +20,7 @@ const app = await join({
   server,
   // Traces would otherwise contain password hashes.
   recordValues: false,
-  ...optionsFromEnvironment(),
+  ...options,
 })
 server.on('request', getRequestListener(routes(app, secret).fetch))
 

@@ -7,7 +7,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Payments } from './actors.ts'
 
-export const paymentsPort = 3009
+const paymentsPort = 3009
 /** The timeout of a request to the payment service. */
 const answerWithinMs = 2_000
 

@@ -31,7 +31,7 @@ const server = createServer((request, response) => {
   )
 })
 
-// In production, the environment adds the other members, TLS and backups.
+// With `npm run cluster` and in production, the environment adds the other members, TLS and backups.
 const app = await join({
   actors: [Counter],
   data: process.env.DATA ?? 'data',

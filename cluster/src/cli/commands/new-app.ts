@@ -95,6 +95,7 @@ export const newApp: CommandDefinition = {
         const steps = [`cd ${quoted(folder)}`, 'npm install', 'npm start']
         print([`Created ${what} in ${folder}. To run it:`, ...steps.map(step => `  ${step}`)].join('\n'))
         print('Then open its dashboard from a second terminal:\n  npm run dashboard')
+        print('Or run it in three processes, with a dashboard that injects faults:\n  npm run cluster')
       })
   },
 }
