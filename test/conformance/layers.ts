@@ -274,7 +274,16 @@ export const trees: Readonly<Record<string, SourceTree>> = {
       },
       launcher: {
         holds: 'the parent of the processes of a local cluster; causes their faults',
-        imports: ['process', 'config', 'backup', 'node/logging', 'node/gateway', 'node/http', 'node/admin'],
+        imports: [
+          'process',
+          'config',
+          'backup',
+          'node/logging',
+          'node/gateway',
+          'node/http',
+          'node/admin',
+          'node/forwarder',
+        ],
       },
       'verify/checkers': { holds: 'linearizability and serializability checkers', imports: [] },
       verify: { holds: 'consistency checks', imports: ['process', 'backup', 'node/status'] },

@@ -52,7 +52,17 @@ export interface BackupSettings {
   /** For a single process with a bucket: it passes its data to a replacement that starts while it runs. Default: false. */
   readonly handover?: boolean
 }
+/** The application that a launcher runs instead of the shop. */
+export interface AppSettings {
+  /** The path of its main file, from `cwd`. */
+  readonly program: string
+  /** Its working directory, as an absolute path. */
+  readonly cwd: string
+  /** Undefined: the port after those of the initial members. */
+  readonly servicePort?: number | undefined
+}
 export interface ClusterConfig extends Settings {
+  readonly app?: AppSettings | undefined
   /** Undefined: created at the first start and kept in the data folder. */
   readonly cluster: string | undefined
   readonly nodes: number

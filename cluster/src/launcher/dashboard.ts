@@ -12,7 +12,7 @@ import { baseUrl } from './addresses.ts'
 import type { DashboardSettings } from './dashboard-settings.ts'
 import { dashboardFiles } from './data/dashboard-files.ts'
 import { dashboardFile, dashboardFolder } from './data/data-folder.ts'
-import { NodeProcess, type NodeSpec, type Note } from './node-process.ts'
+import { NodeProcess, type NodeSpec, type Note, ownProgram } from './node-process.ts'
 import { stillStarting, writeJson } from './running.ts'
 
 /** Started by its path: this package imports no code of the dashboard, and an installation may lack it. */
@@ -100,10 +100,8 @@ function specOf(program: string, config: Place, configure: () => void): NodeSpec
   const configFile = dashboardFile(config.data)
   return {
     id: 'dashboard',
-    program,
+    program: ownProgram({ file: program, configFile, flags: dashboardFlags }),
     url: baseUrl(config),
-    configFile,
-    flags: dashboardFlags,
     configure,
     logFile: join(folder, dashboardFiles.log),
     listen: { host: config.host, port: config.port },

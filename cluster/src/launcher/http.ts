@@ -44,6 +44,8 @@ export interface LauncherPort {
   view(): ClusterView & { readonly data: string }
   /** Starts one more node, which joins the running cluster. */
   join(isReadReplica?: boolean): Promise<NodeStatus>
+  /** Replaces the process of a node, and resolves when the new one is ready. */
+  restart?(id: string): Promise<NodeStatus>
   /** Undefined unless the cluster was started with faults. */
   readonly faults: Faults | undefined
   readonly feed: LauncherEvents
@@ -57,6 +59,7 @@ export function launcherApp(launcher: LauncherPort, audit?: Log): Hono {
   app.use(bodyLimit({ maxSize: mostBodyBytes, onError }))
   app.get('/api/cluster', c => c.json(launcher.view()))
   app.post('/api/nodes', async c => c.json(await launcher.join(c.req.query('readReplica') === 'true')))
+  app.post('/api/nodes/:id/restart', async c => c.json(await launcher.restart?.(c.req.param('id'))))
   app.get('/api/events', c => c.json(askedEvents(c, launcher.feed.events)))
   app.get('/api/recording', c => sendRecording(c, launcher))
   const { faults, secrets } = launcher

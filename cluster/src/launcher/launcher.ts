@@ -9,17 +9,19 @@ import type { ClusterConfig } from '../config/config.ts'
 import { mapOf } from '../config/shard-map.ts'
 import { trustCaFile } from '../config/tls-client.ts'
 import { auditFile } from '../node/admin/audit-log.ts'
+import { createService, type Service } from '../node/forwarder/service.ts'
 import { Access } from '../node/http/auth/access.ts'
 import { RemoteTokens } from '../node/http/auth/remote-tokens.ts'
 import { door, guardedServer } from '../node/http/guarded-server.ts'
 import { listen } from '../node/http/listen.ts'
 import { isConverting } from '../process/conversion-marker.ts'
 import { writeDurably } from '../process/durable-file.ts'
-import { Failure } from '../process/failure.ts'
+import { exitCode, Failure } from '../process/failure.ts'
 import { heapFlags, nodeFlags } from '../process/node-flags.ts'
 import { processId } from '../process/process-id.ts'
 import { logToStderr } from '../text/printable.ts'
-import { baseUrl, nodePort, reachable } from './addresses.ts'
+import { baseUrl, nodePort, reachable, servicePort, serviceUrl } from './addresses.ts'
+import { memberSpec } from './application/member-spec.ts'
 import { Dashboard, dashboardProgram } from './dashboard.ts'
 import * as folder from './data/data-folder.ts'
 import { Replacement } from './data/replacement.ts'
@@ -39,7 +41,14 @@ import {
   processTls,
   scheduleRenewal,
 } from './local-ca.ts'
-import { NodeProcess, type NodeStatus, type Note, nodeProgram } from './node-process.ts'
+import {
+  NodeProcess,
+  type NodeSpec,
+  type NodeStatus,
+  type Note,
+  nodeProgram,
+  ownProgram,
+} from './node-process.ts'
 import { nodeLog, nodeYaml } from './node-yaml.ts'
 import { refuseTakenPorts, tryPort } from './port.ts'
 import { forgetRunning, type RunningCluster, writeRunning } from './running.ts'
@@ -56,6 +65,8 @@ export interface StartOptions extends DataOptions {
   readonly begin?: boolean
   /** The program of the dashboard, if it is not the usual one. With `false`, no dashboard starts. */
   readonly dashboard?: string | false
+  /** Receives each line that the members of an application print. */
+  readonly output?: (line: string) => void
 }
 
 export class Launcher {
@@ -70,6 +81,8 @@ export class Launcher {
   readonly faults: Faults | undefined
   readonly feed: LauncherEvents
   readonly #server: Server
+  readonly #service: Service | undefined
+  readonly #output: StartOptions['output']
   #layout: folder.FolderLayout
   readonly #waiting = new Set<() => void>()
   #stopRenewal: (() => void) | undefined
@@ -101,10 +114,13 @@ export class Launcher {
       refuseEnded(end)
       launcher = new Launcher(settled, options)
       await listen(launcher.#server, '127.0.0.1', 0)
+      if (launcher.#service !== undefined)
+        await listen(launcher.#service.server, config.host, servicePort(config), '--service-port')
       await launcher.#startProcesses(options, end)
       await launcher.dashboard.settled(end)
       refuseEnded(end)
       folder.keepPort(config.data, config.port)
+      if (config.app !== undefined) folder.keepApp(config.data, config.app)
       saveSettings(config.data)
       replacement.commit()
       if (hosts !== undefined) launcher.#stopRenewal = scheduleRenewal(config.data, hosts)
@@ -117,8 +133,9 @@ export class Launcher {
     }
   }
 
-  private constructor(config: ClusterConfig, { dashboard = dashboardProgram, begin }: StartOptions) {
+  private constructor(config: ClusterConfig, { dashboard = dashboardProgram, begin, output }: StartOptions) {
     this.config = config
+    this.#output = output
     this.feed = new LauncherEvents(folder.openTape(config.data))
     const layout = folder.settleLayout(config.data, config)
     this.secrets = new Secrets(folder.settleSecret(config.data), {
@@ -158,10 +175,16 @@ export class Launcher {
     )
     this.#layout = layout
     this.nodes = [...layout.nodes, ...(layout.later ?? [])].map(id => this.#processOf(id, begin))
+    const ready = (): NodeSpec[] =>
+      this.nodes.filter(({ state }) => state === 'ready').map(({ spec }) => spec)
+    this.#service = config.app && createService({ members: ready, adminToken: () => this.adminToken })
     const noteFault: Note = (name, attributes) => this.feed.note('fault', name, attributes)
     if (config.faults) {
       const members = layout.nodes.map(id => ({ id }))
-      const groups = Object.keys(mapOf({ members, keyspaces: layout.keyspaces }).groups)
+      // The program chooses how many groups it has. They are numbered from this one on.
+      const groups = config.app
+        ? ['app.0']
+        : Object.keys(mapOf({ members, keyspaces: layout.keyspaces }).groups)
       this.faults = new Faults(
         this.nodes,
         groups,
@@ -180,6 +203,19 @@ export class Launcher {
   }
 
   #processOf(id: string, begin?: boolean): NodeProcess {
+    const { config, secrets } = this
+    const { app } = config
+    const layout = (): folder.FolderLayout => this.#layout
+    return new NodeProcess(
+      app
+        ? memberSpec(id, { config, app, layout, secrets, begin, output: this.#output })
+        : this.#specOf(id, begin),
+      changed => this.#changed(changed),
+      (name, attributes) => this.feed.note(id, name, attributes),
+    )
+  }
+
+  #specOf(id: string, begin?: boolean): NodeSpec {
     const { config } = this
     const statusPage = this.dashboard.child?.spec.url
     const { nodes, later = [] } = this.#layout
@@ -196,30 +232,48 @@ export class Launcher {
     const logFile = join(own, nodeLog)
     const listen = { host: config.host, port }
     const flags = [...nodeFlags, ...heapFlags(nodes.length + later.length)]
-    const { restart } = config
-    return new NodeProcess(
-      { id, program: nodeProgram, url, configFile, flags, configure, logFile, listen, restart, begin },
-      changed => this.#changed(changed),
-      (name, attributes) => this.feed.note(id, name, attributes),
-    )
+    const program = ownProgram({ file: nodeProgram, configFile, flags, begin })
+    return { id, program, url, configure, logFile, listen, restart: config.restart }
   }
 
   /** Starts one more node, which joins the running cluster. Resolves when it is ready. */
   async join(isReadReplica = false): Promise<NodeStatus> {
+    if (isReadReplica && this.config.app)
+      throw new Failure('an application has no read replicas', exitCode.usage)
     const index = this.nodes.length
     await tryPort(this.config.host, nodePort(this.config, index))
     this.#layout = folder.addNode(this.config.data, this.#layout, isReadReplica)
     const node = this.#processOf(this.#layout.later?.at(-1) as string)
     this.nodes.push(node)
+    return this.#startNode(node)
+  }
+
+  /** Replaces the process of a node, or starts one that is down. Resolves when it is ready. */
+  async restart(id: string): Promise<NodeStatus> {
+    const node = this.node(id)
+    if (node === undefined) throw new Failure(`there is no node ${id}`, exitCode.usage)
+    await node.stop(stopWithinMs, 'rolling restart')
+    return this.#startNode(node)
+  }
+
+  async #startNode(node: NodeProcess): Promise<NodeStatus> {
     node.start()
-    const deadline = performance.now() + readyWithinMs
+    let deadline = performance.now() + readyWithinMs
     while (node.state !== 'ready') {
-      if (node.state === 'refused' || isHopeless(node)) throw new Failure(whyNot(node))
+      if (this.#hasFailed(node) || isHopeless(node)) throw new Failure(whyNot(node))
+      if (isConverting(join(this.config.data, node.spec.id))) deadline = performance.now() + readyWithinMs
       const left = deadline - performance.now()
       if (left <= 0) throw new Failure(`${node.spec.id} is not ready yet; see ${node.spec.logFile}`)
-      await this.#change(left)
+      await this.#change(Math.min(left, conversionPollMs))
     }
     return node.status()
+  }
+
+  /** A node of the shop that waits for its next attempt may still succeed. A program would fail in the same way. */
+  #hasFailed({ state }: NodeProcess): boolean {
+    return (
+      state === 'refused' || state === 'stopped' || (state === 'waiting' && this.config.app !== undefined)
+    )
   }
 
   view(): ClusterView & { readonly data: string } {
@@ -256,6 +310,7 @@ export class Launcher {
       dashboardProcess: child?.process,
       dashboardProblem: problem,
       shop: problem === undefined && folder.hasShopIn(this.#layout) ? this.baseUrl : undefined,
+      service: this.config.app && serviceUrl(this.config),
       launcherUrl: this.url,
       data: this.config.data,
       launcher: processId(process.pid),
@@ -286,6 +341,7 @@ export class Launcher {
       ...this.nodes.map(node => node.end(nodeTimeoutMs)),
       this.dashboard.child?.end(stopWithinMs),
     ])
+    this.#service?.close()
     for (const warning of shutdownWarnings(this.config.data)) console.error(warning)
     this.feed.close()
     forgetRunning(this.config.data)
@@ -303,8 +359,8 @@ export class Launcher {
       refuseEnded(end)
       if (this.#unnoted !== undefined) throw this.#unnoted
       if (this.nodes.some(isHopeless)) return
-      const away = this.nodes.filter(node => node.state === 'refused' || node.state === 'waiting')
-      const [broken] = away
+      const away = this.nodes.filter(node => this.#hasFailed(node) || node.state === 'waiting')
+      const broken = away.find(node => node.state === 'refused') ?? away[0]
       if (begin === true && away.length < this.nodes.length / 2) {
         if (this.nodes.every(node => node.state === 'ready' || away.includes(node))) return
       } else if (broken !== undefined) throw noSpaceOn(this.config.data) ?? new Failure(whyNot(broken))
@@ -370,7 +426,8 @@ function isHopeless({ state, detail }: NodeProcess): boolean {
 
 function whyNot(node: NodeProcess): string {
   if (node.state === 'refused' || isHopeless(node)) return `${node.spec.id}: ${node.detail}`
-  return `${node.spec.id} did not start (${node.detail}):\n${tail(node.spec.logFile, 12)}`
+  const { id, program, logFile } = node.spec
+  return `${id} did not start (${node.detail}):\n${program.lastOutput?.() ?? tail(logFile, 12)}`
 }
 
 function tail(file: string, lines: number): string {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { NodeProcess } from './node-process.ts'
+import { NodeProcess, ownProgram } from './node-process.ts'
 
 /** A program that says, when it is stopped, that it cannot start. */
 const refusing = `
@@ -21,9 +21,7 @@ async function running(): Promise<NodeProcess> {
     {
       id: 'n1',
       url: '',
-      program,
-      configFile: program,
-      flags: [],
+      program: ownProgram({ file: program, configFile: program, flags: [] }),
       configure: () => undefined,
       logFile: join(folder, 'log'),
       listen: { host: '127.0.0.1', port: 1 },

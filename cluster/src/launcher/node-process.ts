@@ -19,22 +19,29 @@ import { takenNow, tryPort } from './port.ts'
 
 export type NodeState = 'starting' | 'ready' | 'paused' | 'waiting' | 'killed' | 'refused' | 'stopped'
 
+/** Creates the processes of one node. */
+export interface Program {
+  spawn(
+    node: NodeProcess,
+    faults: readonly FaultRequest[],
+    heard: (message: ToLauncher) => void,
+  ): ChildProcess
+  /** The last lines that the latest process has printed. Default: the end of the log file. */
+  lastOutput?(): string
+}
+
 export interface NodeSpec {
   readonly id: string
   readonly url: string
-  readonly program: string
-  /** The program's first argument. */
-  readonly configFile: string
-  /** Flags for V8. */
-  readonly flags: readonly string[]
+  readonly program: Program
   /** Writes the configuration file again, with its folder. */
   readonly configure: () => void
   readonly logFile: string
   readonly listen: { readonly host: string; readonly port: number }
   /** Whether to restart the node after an unexpected exit. */
   readonly restart: boolean
-  /** Whether a new cluster may begin without the members that are missing. */
-  readonly begin?: boolean | undefined
+  /** After this many unexpected exits in a row, the node stays down. Default: no limit. */
+  readonly maxFailures?: number
 }
 export interface NodeStatus {
   readonly id: string
@@ -52,6 +59,8 @@ export const nodeProgram = fileURLToPath(new URL('../node/main.ts', import.meta.
 const firstBackoffMs = 1000
 const longestBackoffMs = 30_000
 const portLookMs = 1000
+/** A process that was ready for this long has ended a series of failures. */
+const stableAfterMs = 60_000
 
 /** Tells what happened to the process, for the story of the cluster. */
 export type Note = (name: string, attributes: Readonly<Record<string, Json>>) => void
@@ -75,6 +84,7 @@ export class NodeProcess {
   /** The reason that the process reported before it ended. */
   #failure = ''
   #restarts = 0
+  #failuresInRow = 0
   #backoffMs = firstBackoffMs
   #retry: NodeJS.Timeout | undefined
   #killsBefore = 0
@@ -129,7 +139,7 @@ export class NodeProcess {
     clearTimeout(this.#retry)
     let child: ChildProcess
     try {
-      child = spawnNode(this.spec, this.firstFaults())
+      child = this.spec.program.spawn(this, this.firstFaults(), message => this.#heard(message))
     } catch (error) {
       // An error thrown from here would end the launcher, and with it the nodes that serve.
       this.#startLater(`cannot start: ${errorMessage(error)}`)
@@ -142,7 +152,6 @@ export class NodeProcess {
     this.#killsBefore = memoryKills()
     this.#note('starts', { pid: child.pid ?? null })
     this.#set('starting', '')
-    child.on('message', message => this.#heard(message as ToLauncher))
     child.once('error', error => this.#ended(child, error.message))
     // After its last message, unlike `exit`.
     child.once('close', (code, signal) => this.#ended(child, signal ?? `exit code ${code}`))
@@ -177,6 +186,7 @@ export class NodeProcess {
   async stop(withinMs: number, why = 'stopped'): Promise<void> {
     clearTimeout(this.#retry)
     this.#stopWhy = why
+    this.#failuresInRow = 0
     const child = this.#child
     this.#set('stopped', '')
     if (child === undefined) return
@@ -241,6 +251,7 @@ export class NodeProcess {
       if (this.#state === 'waiting') this.start()
       return
     }
+    if (this.#state === 'ready' && Date.now() - this.#sinceMs >= stableAfterMs) this.#failuresInRow = 0
     const why = exitReason(how, this.spec.logFile, this.#killsBefore) + this.#failure
     this.#note('ended', { why, how })
     this.#startLater(`died of ${how}${this.#failure}`)
@@ -251,8 +262,19 @@ export class NodeProcess {
       this.#set('stopped', why)
       return
     }
+    if (this.#givesUp(why)) return
     this.#set('waiting', `${why}; restarting in ${this.#backoffMs / 1000} s`)
     this.#startAfterDelay()
+  }
+
+  /** Counts a failure, and stops the node if it was the last one allowed. */
+  #givesUp(why: string): boolean {
+    const { maxFailures = Number.POSITIVE_INFINITY, logFile } = this.spec
+    this.#failuresInRow += 1
+    if (this.#failuresInRow < maxFailures) return false
+    const remedy = `see ${logFile}, and start it again with upgrade --restart`
+    this.#set('stopped', `${why}; not restarted after ${maxFailures} failures in a row; ${remedy}`)
+    return true
   }
 
   #startAfterDelay(): void {
@@ -268,6 +290,7 @@ export class NodeProcess {
     const { restart } = this.spec
     if (this.isPortTaken) this.#waitForPort()
     else if (restart) {
+      if (this.#givesUp(this.#detail)) return
       this.#set('refused', `${this.#detail}; retrying in ${this.#backoffMs / 1000} s`)
       this.#startAfterDelay()
     } else this.#changed(this)
@@ -303,21 +326,33 @@ export class NodeProcess {
   }
 }
 
-/** A node whose folder was deleted starts with an empty one, and recovers from the others. */
-function spawnNode(
-  { program, configFile, flags, configure, logFile, begin }: NodeSpec,
-  faults: readonly FaultRequest[],
-): ChildProcess {
-  if (!existsSync(configFile)) configure()
-  const output = openOutput(logFile)
-  try {
-    return spawn(process.execPath, [...flags, program, configFile, ...(begin ? ['--begin'] : [])], {
-      // Not the launcher's working directory: that folder may be gone, and then no process can start in it.
-      cwd: dirname(configFile),
-      stdio: ['ignore', output, output, 'ipc'],
-      env: { ...nodeEnvironment, ...process.env, ...withFirstFaults(faults) },
-    })
-  } finally {
-    if (output !== 'ignore') closeSync(output)
+export interface OwnProgramOptions {
+  readonly file: string
+  /** The program's first argument. */
+  readonly configFile: string
+  /** Flags for V8. */
+  readonly flags: readonly string[]
+  /** Whether a new cluster may begin without the members that are missing. */
+  readonly begin?: boolean | undefined
+}
+
+/** A node of the shop, or the dashboard. */
+export function ownProgram({ file, configFile, flags, begin }: OwnProgramOptions): Program {
+  return {
+    spawn({ spec }, faults, heard) {
+      // A node whose folder was deleted starts with an empty one, and recovers from the others.
+      if (!existsSync(configFile)) spec.configure()
+      const output = openOutput(spec.logFile)
+      try {
+        return spawn(process.execPath, [...flags, file, configFile, ...(begin ? ['--begin'] : [])], {
+          // Not the launcher's working directory: that folder may be gone, and then no process can start in it.
+          cwd: dirname(configFile),
+          stdio: ['ignore', output, output, 'ipc'],
+          env: { ...nodeEnvironment, ...process.env, ...withFirstFaults(faults) },
+        }).on('message', message => heard(message as ToLauncher))
+      } finally {
+        if (output !== 'ignore') closeSync(output)
+      }
+    },
   }
 }

@@ -67,11 +67,12 @@ test('waits for a port that another process holds, and starts when it is free', 
 })
 
 test('a node that refused to start comes back once the reason is solved', async () => {
-  const config = readFileSync(node.spec.configFile)
-  writeFileSync(node.spec.configFile, 'nod: n1')
+  const file = join(data, 'n1', 'node.yaml')
+  const config = readFileSync(file)
+  writeFileSync(file, 'nod: n1')
   kill()
   await isNow('refused')
   await expect.poll(() => node.detail).toMatch(/; retrying in \d+ s$/)
-  writeFileSync(node.spec.configFile, config)
+  writeFileSync(file, config)
   await isNow('ready')
 })

@@ -4,6 +4,7 @@ import type { ClusterConfig } from '../config/config.ts'
 import { listen } from '../node/http/listen.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { portHolder } from '../process/port-holder.ts'
+import { servicePort } from './addresses.ts'
 import type { NodeSpec } from './node-process.ts'
 
 /** Listens for a moment. Throws a `Failure` that names the process holding the port. */
@@ -14,10 +15,8 @@ export async function tryPort(host: string, port: number, option?: string): Prom
 }
 
 /** Throws `Failure` if a port is taken. If a process takes a port a moment later, the listener reports it. */
-export async function refuseTakenPorts(
-  { host, port, nodes, otlpPort }: ClusterConfig,
-  hasDashboard: boolean,
-): Promise<void> {
+export async function refuseTakenPorts(config: ClusterConfig, hasDashboard: boolean): Promise<void> {
+  const { host, port, nodes, otlpPort } = config
   // Only the dashboard listens on the base port and on the port for traces.
   for (let index = hasDashboard ? 0 : 1; index <= nodes; index++) {
     try {
@@ -27,6 +26,7 @@ export async function refuseTakenPorts(
       throw error
     }
   }
+  if (config.app !== undefined) await checkServicePort(config, hasDashboard)
   if (otlpPort === undefined || !hasDashboard) return
   if (otlpPort >= port && otlpPort <= port + nodes) {
     const whose =
@@ -34,6 +34,19 @@ export async function refuseTakenPorts(
     throw new Failure(`${otlpPort} is ${whose}; choose another port with --otlp-port`, exitCode.usage)
   }
   await tryPort(host, otlpPort, '--otlp-port')
+}
+
+async function checkServicePort(config: ClusterConfig, hasDashboard: boolean): Promise<void> {
+  const port = servicePort(config)
+  const index = port - config.port
+  if (index >= (hasDashboard ? 0 : 1) && index <= config.nodes) {
+    const owner = index === 0 ? 'the dashboard' : `n${index}`
+    throw new Failure(
+      `${port} is the port of ${owner}; choose another port with --service-port`,
+      exitCode.usage,
+    )
+  }
+  await tryPort(config.host, port, '--service-port')
 }
 
 /**

@@ -20,6 +20,8 @@ export interface RunningCluster {
   readonly dashboardProblem?: string | undefined
   /** The URL that forwards the shop's routes. Absent without a dashboard, or without a shop. */
   readonly shop?: string | undefined
+  /** The URL that forwards to the members of an application. Absent unless the launcher runs one. */
+  readonly service?: string | undefined
   /** The URL of the launcher's API, only for this machine. Absent in earlier versions, which had it on the base port. */
   readonly launcherUrl?: string
   readonly data: string

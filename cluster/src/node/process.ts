@@ -18,17 +18,12 @@ import { serveTls } from './http/tls-server.ts'
 import { type Log, logTo } from './logging/log.ts'
 import { LogOutput } from './logging/log-output.ts'
 import { withStandardError } from './logging/standard-error.ts'
+import { reportReadiness } from './report-readiness.ts'
 
 /** How long a stop may take before the process ends anyway. */
 const stopWithinMs = 4000
 /** How long a stop waits for the answers to requests that were already accepted. */
 const drainWithinMs = 2000
-
-/** How long a start waits for the leaders of all groups before it counts as ready without them. */
-const ledWithinMs = 3000
-/** If none of them has one after this time, the launcher tells its user. */
-const leaderWithinMs = 30_000
-const lookAgainMs = 200
 
 /** Runs until the process ends, and never throws. `parts` is for tests. */
 export async function runNode(file: string, base: string, parts: Parts = {}): Promise<void> {
@@ -102,15 +97,10 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
     hopeless,
     port: { open, close: door.close },
   })
-  // A launcher also starts the nodes that have left, and must not wait for a rejected one.
-  void hosted.whenRejected.then(() => parent.tell({ type: 'ready' }))
-  await hosted.whenReady
-  await hosted.whenLed(ledWithinMs)
-  const late = setTimeout(() => hopeless('no group has a leader; see: synod status'), leaderWithinMs)
-  while (!hosted.hasHeardLeader()) await new Promise(resolve => setTimeout(resolve, lookAgainMs))
-  clearTimeout(late)
-  log('info', 'ready', {})
-  parent.tell({ type: 'ready' })
+  await reportReadiness(hosted, message => {
+    if (message.type === 'ready') log('info', 'ready', {})
+    parent.tell(message)
+  })
 }
 
 /** Nodes call each other by these names, so nobody else could have pointed them here. */

@@ -48,7 +48,10 @@ import { watchLinks } from './status/link-watch.ts'
 import { type WatchOptions, watch } from './status/observer.ts'
 
 /** `openStorage`: a test can replace the disk with one that is slow, full or forgetful. */
-export type ActorParts = Pick<NodeOptions, 'openStorage' | 'begin' | 'port' | 'tlsAgent'> & {
+export type ActorParts = Pick<
+  NodeOptions,
+  'openStorage' | 'begin' | 'port' | 'tlsAgent' | 'faults' | 'onCrash'
+> & {
   /** Who gets the changes of all values that this node's replica of a group applies. */
   readonly changes?: ((group: string) => ChangeListener | undefined) | undefined
   /** Called when the position of a replica changes. */

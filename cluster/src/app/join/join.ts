@@ -7,6 +7,7 @@ import { deferredApp, deferredMethod, isBuilding } from '../application/build-ph
 import { mergeRunTypes } from '../application/run-types.ts'
 import { explainBusyStore, lockFolder } from './join-folder.ts'
 import { configOf, type JoinOptions } from './join-options.ts'
+import { LaunchedMember } from './launched.ts'
 import {
   checkLeaveOptions,
   type ExtendedJoined,
@@ -54,6 +55,7 @@ async function openOnFirstUse(open: () => Promise<ExtendedJoined>): Promise<Exte
 
 async function openMember(given: JoinOptions): Promise<ExtendedJoined> {
   const options = mergeRunTypes('join', given)
+  const launched = LaunchedMember.of(options)
   const config = configOf(options)
   writableFolder(config.data)
   const folder = realpathSync(config.data)
@@ -69,7 +71,7 @@ async function openMember(given: JoinOptions): Promise<ExtendedJoined> {
     // A process without `members` has no peers, and no address that its certificate must cover.
     const tls = config.tls && (await loadTls(config.tls, options.members && config.listen.host))
     const member = new Member(options, config, resources, tls)
-    const app = await member.start(options)
+    const app = await member.start(options, launched)
     started.resolve(member)
     return app
   } catch (error) {

@@ -38,6 +38,7 @@ import { type BackupOptions, backupOptionsOf, locationOf } from './backup-option
 import { ClientService } from './client-service.ts'
 import { requireInitialMembers, withResultBudget } from './join-folder.ts'
 import { type JoinOptions, path, restoreOf } from './join-options.ts'
+import type { LaunchedMember } from './launched.ts'
 import { MemberTls } from './member-tls.ts'
 import { mount } from './mount.ts'
 import { AlreadyJoined } from './open-folders.ts'
@@ -171,7 +172,7 @@ export class Member {
     defineIndexes(this.#replicas, options.actors)
   }
 
-  async start(options: JoinOptions): Promise<ExtendedJoined> {
+  async start(options: JoinOptions, launched?: LaunchedMember): Promise<ExtendedJoined> {
     // [AP92] Until `join` resolves, a fatal error rejects it.
     const failure = Promise.withResolvers<{ readonly error: unknown }>()
     let reportFatal = (error: unknown): void => failure.resolve({ error })
@@ -184,6 +185,7 @@ export class Member {
       finalizeUpgrade: options.finalizeUpgrade,
       mayHaveUnlistedPeers: this.#hasPeers,
       restore: restoreOf(options),
+      ...launched?.parts(),
     })
     this.#hosted = hosted
     this.#resources.add(() => hosted.stop(stopReason))
@@ -207,6 +209,7 @@ export class Member {
     reportFatal = error => this.#onFatal(error)
     void failure.promise.then(({ error }) => reportFatal(error))
     startBackgroundWork(started.resolve)
+    launched?.report(hosted, () => this.#ending !== undefined)
     return app
   }
 

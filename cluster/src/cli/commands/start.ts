@@ -4,6 +4,7 @@ import { fork } from 'node:child_process'
 import { closeSync, statSync } from 'node:fs'
 import { getCompileCacheDir } from 'node:module'
 import { fileURLToPath } from 'node:url'
+import { stripVTControlCharacters } from 'node:util'
 import type { Command } from 'commander'
 import {
   atHelp,
@@ -36,13 +37,16 @@ import { checkListenAddress } from '../../node/http/auth/listen-check.ts'
 import { loginLink } from '../../node/http/auth/signed-sessions.ts'
 import { exitCode, Failure, writableFolder } from '../../process/failure.ts'
 import { duration } from '../../text/format.ts'
-import { moment, wholeNumber, withToken } from '../arguments.ts'
+import { appOf } from '../app-options.ts'
+import { moment, wholeNumber, within, withToken } from '../arguments.ts'
 import { outliveReader } from '../closed-pipe.ts'
 import type { CommandDefinition } from '../command.ts'
 import { colour, print, printError, printJson } from '../output.ts'
 import { type TlsOptions, tlsOptions, tlsSettingsOf } from '../tls-options.ts'
 
 interface Options extends TlsOptions {
+  readonly app?: string
+  readonly servicePort?: number
   readonly tls?: boolean
   readonly nodes?: number
   readonly port?: number
@@ -70,6 +74,7 @@ interface Options extends TlsOptions {
 export const start: CommandDefinition = {
   examples: [
     'start',
+    'start --app server.ts --faults',
     'start --nodes 5 --port 9000 --faults',
     'start --tls',
     'start --detach --json --data /tmp/shop',
@@ -78,6 +83,15 @@ export const start: CommandDefinition = {
   ],
   define(command: Command) {
     command
+      .option(
+        '--app <file>',
+        'run this program as each node, instead of the shop (default: that of the last start)',
+      )
+      .option(
+        '--service-port <port>',
+        "with --app: the port that forwards to the ready nodes (default: the one after the nodes')",
+        within(1, 65_535),
+      )
       .option('--nodes <n>', 'number of nodes: 1, 3 or 5 (default: 3)', wholeNumber)
       .option(
         '--port <port>',
@@ -145,8 +159,9 @@ async function act(options: Options, remedy: string): Promise<void> {
   }
   // A detached cluster loads this in another process.
   const { Launcher } = await import('../../launcher/launcher.ts')
-  const launcher = await Launcher.start(config, { ...how, report: printError }, end)
   outliveReader()
+  const output = (line: string): void => (json === true ? printError : print)(stripVTControlCharacters(line))
+  const launcher = await Launcher.start(config, { ...how, report: printError, output }, end)
   report(launcher.running())
   await runUntil(end, launcher, () => json !== true && print('stopping …'))
 }
@@ -213,8 +228,9 @@ function configOf(options: Options): ClusterConfig {
   if (config.advice !== undefined) printError(config.advice)
   new Replacement(config.data).recover()
   const layout = options.config === undefined && options.fresh !== true ? readLayout(config.data) : undefined
-  if (layout === undefined) return config
-  return { ...config, nodes: nodes ?? layout.nodes.length, keyspaces: layout.keyspaces }
+  const app = appOf(options, config)
+  if (layout === undefined) return { ...config, app }
+  return { ...config, app, nodes: nodes ?? layout.nodes.length, keyspaces: layout.keyspaces }
 }
 
 function lastSecuritySettings(data: string): { tls?: unknown; access?: { requireToken?: boolean } } {
@@ -231,19 +247,22 @@ function lastSecuritySettings(data: string): { tls?: unknown; access?: { require
 const linkOf = ({ dashboard, adminToken }: RunningCluster) => loginLink(dashboard, adminToken, 'operator')
 
 function summary(running: RunningCluster) {
-  const { dashboard, dashboardProblem, shop = null, nodes, data, trouble, caFile } = running
+  const { dashboard, dashboardProblem, shop = null, service, nodes, data, trouble, caFile } = running
   const [page, link] = dashboardProblem === undefined ? [dashboard, linkOf(running)] : [null, null]
   // A node that died a moment ago has no process. Its 0 would mean the caller's own group to `kill`.
   const told = nodes.map(({ id, url, process: { pid } }) => ({ id, url, pid: pid === 0 ? null : pid }))
-  return { dashboard: page, link, shop, nodes: told, data, trouble, caFile }
+  return { dashboard: page, link, shop, service, nodes: told, data, trouble, caFile }
 }
 
 function welcome(running: RunningCluster, tookMs: number, isDetached: boolean): string {
   const first = running.nodes[0]?.url ?? running.dashboard
   const curl = running.caFile === undefined ? 'curl' : `curl --cacert ${quoted(running.caFile)}`
-  const example = lastSecuritySettings(running.data).access?.requireToken
-    ? clusterLine('kv', 'put', 'greeting', 'hello', ...dataOption(running.data))
-    : `${curl} -X PUT ${first}/kv/kv/greeting -d '"hello"'`
+  const example =
+    running.service !== undefined
+      ? `curl ${running.service}`
+      : lastSecuritySettings(running.data).access?.requireToken
+        ? clusterLine('kv', 'put', 'greeting', 'hello', ...dataOption(running.data))
+        : `${curl} -X PUT ${first}/kv/kv/greeting -d '"hello"'`
   const nodes = running.nodes.map(
     ({ id, url, process: { pid } }) => `  ${id.padEnd(9)} ${url}   process ${pid}`,
   )
@@ -256,6 +275,7 @@ function welcome(running: RunningCluster, tookMs: number, isDetached: boolean): 
       ? `  dashboard ${linkOf(running)}`
       : `  dashboard ${running.dashboardProblem}${running.dashboardProblem === stillStarting ? linkHint : ''}`,
     ...(running.shop === undefined ? [] : [`  shop      ${running.shop}`]),
+    ...(running.service === undefined ? [] : [`  service   ${running.service}`]),
     ...nodes,
     `  data      ${running.data}`,
     ...(running.caFile === undefined ? [] : [`  CA        ${running.caFile}`]),

@@ -1,7 +1,7 @@
 /**
  * The data folder of a local cluster: the layout it was created with, the cluster that runs on it, and the secret.
  *
- *   layout.json    the layout of the data: cluster id, nodes, keyspaces; a configuration must fit it
+ *   layout.json    the layout of the data: cluster id, nodes, keyspaces or application; a configuration must fit it
  *   cluster.json   the cluster that runs here now: its addresses and processes (mode 0600: holds the admin token)
  *   launcher.lock  the launcher's process
  *   port           the base port of the last start, which the next one uses again
@@ -15,12 +15,12 @@
 
 import { randomBytes } from 'node:crypto'
 import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { basename, join, relative, resolve } from 'node:path'
 import { shopKeyspaces } from '@synod/actors'
 import { EventLog } from '@synod/runtime/host'
 import { isSystemEntry, restrictFolder } from '@synod/runtime/private-files'
 import { clusterLine } from '../../config/command.ts'
-import type { ClusterConfig, KeyspaceSettings } from '../../config/config.ts'
+import type { AppSettings, ClusterConfig, KeyspaceSettings } from '../../config/config.ts'
 import { changedSettings, written } from '../../config/keyspaces.ts'
 import { firstPort } from '../../config/schema.ts'
 import { createDurably, writeDurably } from '../../process/durable-file.ts'
@@ -42,6 +42,8 @@ export interface FolderLayout {
   /** Those of `later` that joined as read replicas. The shard map has their current role. */
   readonly readReplicas?: readonly string[]
   readonly keyspaces: Readonly<Record<string, KeyspaceSettings>>
+  /** The application whose data this is. `cwd` is relative to the folder, so that a project can be moved or copied. */
+  readonly app?: AppSettings
 }
 const files = {
   layout: 'layout.json',
@@ -191,7 +193,10 @@ export function settleLayout(data: string, config: ClusterConfig): FolderLayout 
   if (layout === undefined) {
     refuseApplicationFolders(data, nodes)
     const cluster = config.cluster ?? `synod-${randomBytes(4).toString('hex')}`
-    const made: FolderLayout = { format: 1, cluster, nodes, keyspaces: config.keyspaces }
+    const made: FolderLayout =
+      config.app === undefined
+        ? { format: 1, cluster, nodes, keyspaces: config.keyspaces }
+        : { format: 1, cluster: 'app', nodes, keyspaces: {}, app: storedApp(config.data, config.app) }
     writeJson(path, made)
     return made
   }
@@ -201,6 +206,20 @@ export function settleLayout(data: string, config: ClusterConfig): FolderLayout 
     `${data} was created ${misfit}, or use another --data, or --fresh, which deletes the data`,
     exitCode.usage,
   )
+}
+
+function storedApp(data: string, app: AppSettings): AppSettings {
+  return { ...app, cwd: relative(data, app.cwd) }
+}
+
+/** The application of the folder's last start. Undefined for the shop, and in a new folder. */
+export function lastApp(data: string): AppSettings | undefined {
+  const app = readLayout(data)?.app
+  return app && { ...app, cwd: resolve(data, app.cwd) }
+}
+
+export function keepApp(data: string, app: AppSettings): void {
+  writeJson(join(data, files.layout), { ...readLayout(data), app: storedApp(data, app) })
 }
 
 /** Notes one more node, the last of `later`. */
@@ -216,9 +235,14 @@ export function addNode(data: string, layout: FolderLayout, isReadReplica = fals
 
 /** How the folder was created, and which settings fit it. */
 function misfitOf(layout: FolderLayout, nodes: readonly string[], config: ClusterConfig): string | undefined {
+  if (layout.app === undefined && config.app !== undefined)
+    return 'without --app, so it holds no data of your application; omit --app'
+  if (layout.app !== undefined && config.app === undefined)
+    return `for the application ${layout.app.program}; use --app`
   if (layout.nodes.length !== nodes.length) {
     return `with nodes: ${layout.nodes.length}, not ${nodes.length}; use the same number`
   }
+  if (layout.app !== undefined) return undefined
   if (config.cluster !== undefined && config.cluster !== layout.cluster) {
     return `for cluster ${layout.cluster}, not ${config.cluster}; use the same name`
   }

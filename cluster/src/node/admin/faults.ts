@@ -53,8 +53,11 @@ export function withFirstFaults(rules: readonly FaultRequest[]): Readonly<Record
 }
 
 export function firstFaults(environment: NodeJS.ProcessEnv, nowMs: number): readonly NodeFaultRule[] {
-  const rules = parse(z.array(ruleSchema), JSON.parse(environment[firstFaultsVariable] ?? '[]'))
-  return rules.map(rule => ruleOf(rule, nowMs))
+  return faultRules(JSON.parse(environment[firstFaultsVariable] ?? '[]'), nowMs)
+}
+
+export function faultRules(requests: unknown, nowMs: number): readonly NodeFaultRule[] {
+  return parse(z.array(ruleSchema), requests).map(rule => ruleOf(rule, nowMs))
 }
 
 export interface FaultyNode {
