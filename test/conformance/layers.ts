@@ -250,6 +250,7 @@ export const trees: Readonly<Record<string, SourceTree>> = {
           'config',
           'recording',
           'backup',
+          'node/metrics',
           'node/logging',
           'node/cluster-version',
           'node/capacity',

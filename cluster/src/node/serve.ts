@@ -1,4 +1,5 @@
 /** Opens a started node to clients and operators: HTTP, `/admin` and the socket of the client library. */
+
 import type { GuardedConstraint } from '@synod/actors'
 import { anchorsOf, hasShop } from '@synod/actors'
 import { type NodeId, nodeId } from '@synod/runtime/protocol'
@@ -20,12 +21,13 @@ import { Relay } from './http/relay.ts'
 import { type NodeServer, pathOf } from './http/server.ts'
 import { type Log, logMetrics } from './logging/log.ts'
 import type { LogOutput } from './logging/log-output.ts'
-import { recentLines } from './logging/recent-lines.ts'
+import { recentLines, redact } from './logging/recent-lines.ts'
 import { AppMember } from './members/app-member.ts'
 import { leadsDirectory } from './members/directory.ts'
 import { isQuiet, place } from './members/place.ts'
 import { Planner } from './members/planner.ts'
 import { changeWitnesses } from './members/witnesses.ts'
+import { FunctionWindows } from './metrics/function-windows.ts'
 import type { Latencies } from './metrics/latencies.ts'
 import { clusterInfo, type Metric } from './metrics/metric.ts'
 import { recorderMetrics } from './metrics/recorder-metrics.ts'
@@ -72,6 +74,7 @@ export interface Served {
   readonly calls: {
     readonly edge: RequestRecorder
     readonly latencies: Latencies
+    readonly functions: FunctionWindows
     readonly dashboard: DashboardAddress
     attach(application: ApplicationAdmin): void
     /** Serves the application's own requests on the client socket. */
@@ -278,6 +281,12 @@ export function serve(
   })
   const rotation = new SecretRotation(config, () => running.links(), log)
   const secrets = [config.secret, config.acceptedSecret].flatMap(key => (key ? [key, adminToken(key)] : []))
+  const functions = new FunctionWindows({
+    monotonicMs: () => performance.now(),
+    wallMs: () => Date.now(),
+    visible: message =>
+      config.recordValues === false ? undefined : redact(message, [...secrets, config.token]),
+  })
   const admin = adminApp({
     secret: () => rotation.status(),
     ...ports,
@@ -301,6 +310,7 @@ export function serve(
     pendingConstraints: () => application?.pendingConstraints(),
     stuck: limit => application?.stuck(limit) ?? { sagas: [], count: 0 },
     sagas: () => application?.sagas,
+    functions,
     log,
     backups: backups.source,
     recordings,
@@ -325,6 +335,7 @@ export function serve(
     calls: {
       edge,
       latencies: metrics.calls,
+      functions,
       dashboard,
       attach,
       attachClients,

@@ -20,6 +20,7 @@ import {
   storedActor,
   storedValue,
 } from '../data/data.view.ts'
+import { functions } from '../functions/functions.view.ts'
 import { heat } from '../groups/heat.view.ts'
 import { log } from '../groups/log.view.ts'
 import { shards } from '../groups/shards.view.ts'
@@ -51,6 +52,7 @@ export const views = {
   commandLine,
   dots,
   entries,
+  functions,
   heat,
   incidents,
   indexes,

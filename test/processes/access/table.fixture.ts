@@ -47,7 +47,7 @@ export const ofNodes = {
     GET /admin/level      POST /admin/level                    GET /admin/plan       POST /admin/place
     POST /admin/nodes     PUT /admin/keyspaces/:name           DELETE /admin/keyspaces/:name
     POST /admin/move      POST /admin/split     POST /admin/merge
-    GET /admin/balance    POST /admin/balance                  GET /admin/logs
+    GET /admin/balance    POST /admin/balance                  GET /admin/logs       GET /admin/functions
     GET /admin/tokens     GET /admin/token-table               ALL /admin/*
     PUT /admin/tokens/:name                  DELETE /admin/tokens/:name
     POST /admin/tokens/enable

@@ -346,6 +346,10 @@ export class Application {
         scope,
         async caller => {
           const { selections } = await select(listPorts, { query, limit, skip, bound: undefined, caller })
+          if (caller.usage !== undefined) {
+            caller.usage.rowsRead = selections.reduce((sum, { items }) => sum + items.length, 0)
+            caller.usage.rowsReturned = 1
+          }
           return selections
         },
         { function: readName(actor, 'count', match.length > 0 ? scope : undefined) },

@@ -16,6 +16,7 @@ import { CallRunner } from '../calls/call-runner.ts'
 import { type CounterCheck, checkLegacyCounters } from '../calls/compat/legacy-counters.ts'
 import { DropRecorder } from '../calls/dropped-runs.ts'
 import { FenceGuard } from '../calls/fence-guard.ts'
+import { type CountsListener, FunctionStats } from '../calls/function-stats.ts'
 import { checkInitialStates } from '../calls/initial-state.ts'
 import { LargeStateQueues } from '../calls/large-states.ts'
 import { asBody } from '../calls/nested-calls.ts'
@@ -112,6 +113,8 @@ export interface ApplicationPorts extends WorkerOptions {
   readonly budget?: Budget | undefined
   /** Records the calls. */
   readonly log?: Pick<CallLog, 'run'> | undefined
+  /** Without it, the functions are not counted, as in a simulation. */
+  readonly onFunctionCounts?: CountsListener | undefined
   /** The attributes of all spans. Without them it creates no spans, as in a simulation (OT9). */
   readonly spanAttributes?: Attributes | undefined
   /** Writes to the log of the process. */
@@ -143,6 +146,7 @@ export class Wiring {
   readonly groups: Groups
   readonly store: Store
   readonly calls: CallRunner
+  readonly stats: FunctionStats | undefined
   readonly pacer: CallPacer
   readonly fence: FenceGuard
   readonly actorCalls: ActorCalls
@@ -202,6 +206,7 @@ export class Wiring {
     this.log = log
     this.level = level
     this.spanAttributes = spanAttributes
+    this.stats = ports.onFunctionCounts && new FunctionStats(environment, ports.onFunctionCounts)
     this.pacer = new CallPacer(environment)
     this.fence = new FenceGuard(node.fence, this.pacer)
     this.#deadlineMs = deadlineMs
@@ -279,6 +284,7 @@ export class Wiring {
       fence: this.fence,
       cluster: this.cluster,
       log: callLog,
+      stats: this.stats,
       spanAttributes,
       environment,
       deadlineMs,
@@ -348,6 +354,7 @@ export class Wiring {
     })
     this.engine = new SagaEngine(registry, {
       transactions: this.stepTransactions,
+      stats: this.stats,
       pacer: this.pacer,
       sendRenewals: renewals => {
         this.remote.notify(groups.all[0], { type: 'work', types: [], limit: 0, renewals })
@@ -627,6 +634,7 @@ export class Wiring {
     const ended = this.calls.end()
     await Promise.all([this.#leases.leave(), this.engine.leave()])
     await ended
+    this.stats?.flush()
     await this.drops.end()
   }
 

@@ -328,7 +328,10 @@ export class ActorCalls {
     const mayGuess = remote !== undefined && this.#remoteWriters.has(remote) && !mustClaim
     let candidate = cached ?? (mayGuess ? await this.#guess(batch) : undefined)
     const cachedVersion = cached?.version
+    let isRetry = false
     const attempt = (prefetched: PrefetchedRows): Promise<Attempt<Executed>> => {
+      if (isRetry) for (const { caller } of batch.calls) if (caller.usage) caller.usage.retries += 1
+      isRetry = true
       const claimed = prefetched.get(qualifiedKey(at))
       if (claimed !== undefined) {
         entry.isContended = claimed.version !== cachedVersion

@@ -1,4 +1,5 @@
 /** The calls of an application in the recording and the metrics of its node (../SPEC.md, AP13). */
+
 import { hexOf } from '@synod/runtime/host'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { type Traced, withTrace } from '../../client/trace-hint.ts'
@@ -6,6 +7,7 @@ import { type CallSpan, callerTrace } from '../../client/tracing.ts'
 import type { DashboardAddress } from '../../node/gateway/dashboard-address.ts'
 import type { OpenRequest, RequestRecorder } from '../../node/gateway/request-recorder.ts'
 import type { Latencies, RequestOutcome } from '../../node/metrics/latencies.ts'
+import type { CallMeter } from './function-stats.ts'
 
 export interface CallLogPorts {
   /** Of this process, for commands. Undefined while it cannot be asked. */
@@ -28,20 +30,25 @@ export class CallLog {
     key: string,
     call: (open: OpenRequest) => Promise<Result>,
     span?: CallSpan,
+    meter?: CallMeter,
   ): Promise<Result> {
     const { edge, latencies, dashboard } = this.#ports
     const open = edge.begin(name, 'application', callerTrace(span))
     open.path = key
     let outcome: RequestOutcome = 'ok'
+    let result: Result | undefined
     try {
-      return await call(open)
+      result = await call(open)
+      return result
     } catch (error) {
+      meter?.fail(error)
       outcome = outcomeOf(error)
       open.outcome = outcome === 'unknown' ? 'outcome-unknown' : outcome
       throw traced(error, { trace: hexOf(open.trace), url: this.#ports.url(), statusPage: dashboard.url })
     } finally {
       edge.end(open)
       latencies.record(name, outcome, open.endedMs - open.beganMs)
+      meter?.end(open.endedMs - open.beganMs, result)
     }
   }
 }

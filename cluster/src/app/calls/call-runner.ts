@@ -1,4 +1,5 @@
 /** Gives each API call its span, its admission check, its entry in the recording, and its deadline. */
+
 import { type Attributes, SpanKind } from '@opentelemetry/api'
 import { type CallSpan, databaseSpan, isTracing, traceCall } from '../../client/tracing.ts'
 import type { OpenRequest } from '../../node/gateway/request-recorder.ts'
@@ -6,12 +7,14 @@ import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import type { Caller } from '../model/environment.ts'
 import type { FunctionName } from '../model/function-names.ts'
 import type { CallLog } from './call-log.ts'
+import { CallMeter, type FunctionStats } from './function-stats.ts'
 import { refuseInBody } from './nested-calls.ts'
 import { type CallCost, OpenCalls, type OpenCallsPorts } from './open-calls.ts'
 
 export interface CallRunnerPorts extends OpenCallsPorts {
   readonly cluster: object
   readonly log: Pick<CallLog, 'run'> | undefined
+  readonly stats?: FunctionStats | undefined
   /** Undefined if the application creates no spans. */
   readonly spanAttributes: Attributes | undefined
   /** Resolves to the deadline of a call, once it can start. */
@@ -24,6 +27,8 @@ export interface CallDetails extends CallCost {
 }
 
 type Call<Result> = (caller: Caller) => Promise<Result>
+
+const runKinds: ReadonlySet<FunctionName['kind']> = new Set(['job', 'workflow', 'saga'])
 
 export class CallRunner {
   readonly #ports: CallRunnerPorts
@@ -74,7 +79,7 @@ export class CallRunner {
   ): Promise<Result> {
     return this.#open.run(waitedMs => {
       refuseInBody(this.#ports.cluster, name)
-      return this.record(name, key, call, span, waitedMs)
+      return this.record(name, key, call, span, waitedMs, details?.function)
     }, details)
   }
 
@@ -85,11 +90,14 @@ export class CallRunner {
     call: Call<Result>,
     span?: CallSpan,
     waitedMs = 0,
+    named?: FunctionName,
   ): Promise<Result> {
-    const { log, begin } = this.#ports
+    const { log, stats, begin } = this.#ports
+    // [FC4] The worker counts a run, not the call that waits for it.
+    const usage = stats && named && !runKinds.has(named.kind) ? new CallMeter(stats, named) : undefined
     const start = async (open?: OpenRequest): Promise<Result> =>
-      call({ dueAt: await begin(waitedMs), open, spans: span && [span] })
-    return log === undefined ? start() : log.run(name, key, start, span)
+      call({ dueAt: await begin(waitedMs), open, spans: span && [span], usage })
+    return log === undefined ? start() : log.run(name, key, start, span, usage)
   }
 
   /** Like `admit`, but leaves no entry in the recording. */

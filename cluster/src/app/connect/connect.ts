@@ -17,7 +17,7 @@ import type { Saga } from '../model/sagas/definition.ts'
 import { type WorkerOptions, workerSettings } from '../sagas/worker-options.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { MemberPool } from './member-pool.ts'
-import { CallTimer, clientMetrics } from './metrics.ts'
+import { CallTimer, clientMetrics, reportCounts } from './metrics.ts'
 import { clientPorts, readOnly } from './remote-node.ts'
 import { SocketLink } from './socket-link.ts'
 
@@ -116,6 +116,7 @@ async function openClient(given: ConnectionOptions): Promise<ExtendedConnected> 
     if (worker === true && !info.canWrite) throw new AccessDenied(readOnly)
     const warn = warningsTo(toLogger, () => logger !== undefined)
     const calls = new CallTimer(environment)
+    let reported: Promise<void> | undefined
     const app = new Application({
       ...clientPorts(pool, info, environment),
       actors,
@@ -126,6 +127,9 @@ async function openClient(given: ConnectionOptions): Promise<ExtendedConnected> 
       leaseMs: options.leaseMs,
       spanAttributes: {},
       log: calls,
+      onFunctionCounts: counts => {
+        reported = reportCounts(pool, token, counts)
+      },
       logger: log,
       warn,
       started: new Promise(resolve => startBackgroundWork(resolve)),
@@ -145,6 +149,7 @@ async function openClient(given: ConnectionOptions): Promise<ExtendedConnected> 
       closing ??= app.wiring
         .end()
         .then(() => recorded)
+        .then(() => reported)
         .finally(release)
       return closing
     }

@@ -1,4 +1,5 @@
 /** The member's side of `connect`: responds to handshakes, and forwards queries to replicas. */
+
 import type { NodeId } from '@synod/runtime/protocol'
 import { z } from 'zod'
 import type { RestoredTimeline } from '../../config/history.ts'
@@ -6,6 +7,8 @@ import { fencedRejection } from '../../node/gateway/fenced.ts'
 import { parse } from '../../node/gateway/parse.ts'
 import { hasPermission } from '../../node/gateway/permissions.ts'
 import { type Principal, scopeOf } from '../../node/gateway/principal.ts'
+import { reportedCounts } from '../../node/metrics/function-counts.ts'
+import type { CountsListener } from '../calls/function-stats.ts'
 import type { GroupInfo, MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
 import { type ResponseChunk, serverAddress } from '../groups/remote/server.ts'
 import { keyspace } from '../model/actors/keys.ts'
@@ -24,6 +27,7 @@ export interface ClientServicePorts {
   level(): number
   reachablePeers(): readonly NodeId[]
   clockOf?(group: string): GroupInfo['clock']
+  readonly onFunctionCounts?: CountsListener
 }
 
 /** [CN8] Half of the requests that a node may have open. Most are long polls, so admission control does not count them. */
@@ -35,7 +39,7 @@ const handoverNoticeMs = 6_000
 const handshakeWaitMs = 1_000
 
 const requestSchema = z.discriminatedUnion('type', [
-  z.object({ type: z.literal('app.hello') }),
+  z.object({ type: z.literal('app.hello'), functions: reportedCounts.optional() }),
   z.object({
     type: z.literal('app.forward'),
     to: z.string(),
@@ -103,6 +107,7 @@ export class ClientService {
         type: 'denied',
         detail: `token ${token.name} lacks ${access} permission on keyspace ${keyspace}`,
       }
+    if ('functions' in request && request.functions) this.#ports.onFunctionCounts?.(request.functions)
     if (request.type === 'app.hello') await this.#ports.fence?.whenCurrent?.()
     // Half of the deadline remains for the request itself.
     const renewed = this.#ports.fence?.whenRenewed?.(

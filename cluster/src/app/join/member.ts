@@ -26,6 +26,7 @@ import { warningsTo, withLogger } from '../application/logger.ts'
 import { environment, releasableTimers } from '../application/releasable-timers.ts'
 import { runStartupCheck } from '../application/startup-check.ts'
 import { CallLog } from '../calls/call-log.ts'
+import type { CountsListener } from '../calls/function-stats.ts'
 import { refuseOtherLayout } from '../groups/layout.ts'
 import { remoteServer } from '../groups/remote/server.ts'
 import type { SessionNode } from '../model/environment.ts'
@@ -222,6 +223,7 @@ export class Member {
     const ask: SessionNode['ask'] = (to, message, timeoutMs, open) =>
       calls.edge.asking(open, () => detached(() => running.ask(to, message, timeoutMs)))
     const shared = { replicas: this.#replicas, clusterId: calls.clusterId, level: () => running.writtenLevel }
+    const onFunctionCounts: CountsListener = counts => calls.functions.add(counts)
     const app = new Application({
       ...shared,
       actors,
@@ -244,6 +246,7 @@ export class Member {
         return wait === undefined ? part.notReadyReason() : waitText(node, wait)
       },
       log: new CallLog({ ...calls, url: () => urlOf(this.#config, this.#server) }),
+      onFunctionCounts,
       spanAttributes: {
         'synod.node': node,
         'server.address': host,
@@ -259,6 +262,7 @@ export class Member {
       node,
       ask,
       fence,
+      onFunctionCounts,
       timeline: hosted.timeline,
       clockOf: group => app.wiring.clockOf(group),
       idempotency: idempotencyLimits(idempotency),

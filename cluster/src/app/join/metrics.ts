@@ -48,7 +48,7 @@ export function applicationMetrics(wiring: Application['wiring']): Metric[] {
       'Sagas with a parked step, or without progress for a minute',
       count(({ stuck }) => stuck),
     ),
-    ...workerMetrics({ engine, retention }),
+    ...workerMetrics(wiring),
     ...telemetryOf(wiring).metrics(),
     ...queueMetrics(local),
     ...scheduleMetrics(local),
@@ -88,7 +88,8 @@ export function applicationMetrics(wiring: Application['wiring']): Metric[] {
 export function workerMetrics({
   engine,
   retention,
-}: Pick<Application['wiring'], 'engine' | 'retention'>): Metric[] {
+  stats,
+}: Pick<Application['wiring'], 'engine' | 'retention' | 'stats'>): Metric[] {
   const events = (name: keyof SagaCounters): Sample[] =>
     Array.from(engine.counters, ([type, counters]) => ({ labels: { type }, value: counters[name] }))
   return [
@@ -105,6 +106,7 @@ export function workerMetrics({
       'New keys rejected at capacity',
       retention.counters.rejectedKeys,
     ),
+    ...(stats?.metrics() ?? []),
   ]
 }
 

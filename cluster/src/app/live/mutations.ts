@@ -6,12 +6,13 @@ import { encode, type MutateRequest } from '../../browser/protocol.ts'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Application } from '../application/application.ts'
 import { NewerState } from '../model/actors/row.ts'
+import type { FunctionName } from '../model/function-names.ts'
 import { decodeOnce, runOnce } from '../model/idempotency/once.ts'
 import { mutationKeyInfix, ResultExpired } from '../model/idempotency/records.ts'
 import type { Drafts } from '../transactions/drafts.ts'
 import { type AnyFunction, type LiveCaller, query } from './definition.ts'
 import type { EndpointLog } from './endpoint-log.ts'
-import { type Api, invoke, RequestError, subjectOf } from './outcomes.ts'
+import { type Api, functionOf, invoke, RequestError, subjectOf } from './outcomes.ts'
 import type { Lane } from './scheduler.ts'
 import { telemetryOf } from './telemetry.ts'
 import type { Validations } from './validations.ts'
@@ -62,7 +63,7 @@ export async function runMutation(
   // The key starts with the user, so that `erase` deletes the stored results with the tenant.
   const scopedKey = caller.user + mutationKeyInfix + key
   // Even the name is checked only after the key, because a deployment may have removed a mutation that has committed.
-  const once = async (body: (tx: Drafts) => Promise<string>): Promise<string> => {
+  const once = async (body: (tx: Drafts) => Promise<string>, named?: FunctionName): Promise<string> => {
     const { wiring } = app
     const inTime = (tx: Drafts): Promise<string> => {
       if (Date.now() <= expiresAt) return body(tx)
@@ -73,11 +74,17 @@ export async function runMutation(
     const attempt = wiring.transact(tx =>
       runOnce(tx, wiring.once, scopedKey, () => inTime(tx), keyRetentionMs(app)),
     )
-    return wiring.calls.run('once', scopedKey, attempt, { kind: 'transaction' })
+    return wiring.calls.run('once', scopedKey, attempt, { kind: 'transaction', function: named })
   }
   const call = async (tx: Drafts): Promise<string> => {
-    const running = invoke(api, 'mutation', request, tx, caller, args =>
-      validations.admit(args, { lane, pace: tx.pace }),
+    const running = invoke(
+      api,
+      'mutation',
+      request,
+      tx,
+      caller,
+      args => validations.admit(args, { lane, pace: tx.pace }),
+      tx.usage,
     )
     if (client === undefined || !isOrdered(api, request)) return running
     const record = tx.get(app.wiring.once, sequenceKey(caller, client))
@@ -90,7 +97,7 @@ export async function runMutation(
     return outcome
   }
   try {
-    return await telemetryOf(app.wiring).measure(subject, () => once(call))
+    return await telemetryOf(app.wiring).measure(subject, () => once(call, functionOf(api, 'mutation', name)))
   } catch (error) {
     const verdict = verdictOf(error, name)
     if (typeof verdict === 'object')

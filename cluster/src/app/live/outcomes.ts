@@ -1,4 +1,5 @@
 /** Calls a function with the arguments from a browser, and encodes its outcome (SPEC.md, LQ12). */
+
 import { errorMessage } from '@synod/runtime/protocol'
 import {
   type ArgumentIssue,
@@ -7,7 +8,10 @@ import {
   type Failure,
   type LiveErrorCode,
 } from '../../browser/protocol.ts'
+import { returnedRows } from '../calls/function-stats.ts'
 import { Invalid, type Issue, keysOf, validateArguments, validValue } from '../model/actors/schema.ts'
+import type { CallUsage } from '../model/environment.ts'
+import { type FunctionName, functionName } from '../model/function-names.ts'
 import type { AnyFunction, LiveCaller } from './definition.ts'
 import type { LiveLimits } from './options.ts'
 import type { Permit } from './validations.ts'
@@ -46,6 +50,7 @@ export async function invoke(
   access: object,
   caller: LiveCaller,
   admit: (args: string) => Promise<Permit> | undefined,
+  usage?: CallUsage,
 ): Promise<string> {
   const target = functions.get(name)
   if (target?.kind !== kind) throw new RequestError('NOT_FOUND', `the server has no ${kind} named ${name}`)
@@ -55,7 +60,9 @@ export async function invoke(
   try {
     const parsed = await parseArgs(target, name, args)
     permit?.onValidated()
-    text = encode({ data: await target.run(access as never, caller, parsed as never) })
+    const data = await target.run(access as never, caller, parsed as never)
+    text = encode({ data })
+    if (usage !== undefined && usage.rowsRead > 0) usage.rowsReturned = returnedRows(data)
   } finally {
     permit?.release()
   }
@@ -104,4 +111,9 @@ function publicIssue(issue: Issue): ArgumentIssue {
 /** Names a call in logs and metrics, where a browser must not be able to add names. */
 export function subjectOf({ functions }: Api, kind: AnyFunction['kind'], name: string): string {
   return `${kind} ${functions.has(name) ? name : '(unknown)'}`
+}
+
+/** [FN1] As in `subjectOf`, a browser cannot add names. */
+export function functionOf({ functions }: Api, kind: AnyFunction['kind'], name: string): FunctionName {
+  return functionName(kind, functions.get(name)?.kind === kind ? name : '(unknown)')
 }

@@ -4,6 +4,7 @@ import { errorMessage } from '@synod/runtime/protocol'
 import { encode } from '../../browser/protocol.ts'
 import { Unavailable } from '../../client/errors.ts'
 import type { Wiring } from '../application/wiring.ts'
+import { CallMeter } from '../calls/function-stats.ts'
 import type { Commit } from '../replica/change-feed.ts'
 import { bytesOf, Dependencies } from '../snapshots/dependencies.ts'
 import type { PassPorts } from '../snapshots/pass.ts'
@@ -11,7 +12,7 @@ import { Source } from '../snapshots/source.ts'
 import type { Ticket } from '../watch/freshness.ts'
 import type { EndpointLog } from './endpoint-log.ts'
 import { LiveQuery, maxRetryTicks, type Subscriber } from './live-query.ts'
-import { type Api, type Call, RequestError, subjectOf } from './outcomes.ts'
+import { type Api, type Call, functionOf, RequestError, subjectOf } from './outcomes.ts'
 import { ReadBudget } from './read-budget.ts'
 import { Rendezvous } from './rendezvous.ts'
 import { nextResult } from './result.ts'
@@ -170,7 +171,7 @@ export class LiveQueries {
     this.all.delete(query)
     this.#scheduler.delete(query)
     this.#retries.delete(query)
-    this.#runs.get(query)?.abort('it has no subscribers')
+    this.#runs.get(query)?.abandon()
     this.#dependencies.delete(query, query.reads)
     this.bytes -= query.bytes
     clearTimeout(query.expiry)
@@ -245,9 +246,14 @@ export class LiveQueries {
       // The span and the metrics record it.
       if (typeof returned !== 'string') throw returned.error
     }
+    const { stats } = this.#wiring
+    const meter = stats && new CallMeter(stats, functionOf(this.#api, 'query', query.name))
+    run.usage = meter
     try {
-      await telemetryOf(this.#wiring).measure(subjectOf(this.#api, 'query', query.name), () =>
-        run.execute(this.#api, query, caller, publish),
+      await telemetryOf(this.#wiring).measure(
+        subjectOf(this.#api, 'query', query.name),
+        () => run.execute(this.#api, query, caller, publish),
+        meter,
       )
     } catch (error) {
       if (this.#runs.get(query) !== run) return

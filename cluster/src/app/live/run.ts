@@ -1,7 +1,9 @@
 /** Calls a query function until its reads form a snapshot (SPEC.md, LQ1), and reports when it reads its caller (LQ4). */
+
 import { Unavailable } from '../../client/errors.ts'
 import type { Wiring } from '../application/wiring.ts'
 import { Pace } from '../budget/time-slices.ts'
+import type { CallMeter } from '../calls/function-stats.ts'
 import { asBody } from '../calls/nested-calls.ts'
 import { NewerState } from '../model/actors/row.ts'
 import type { Database } from '../model/reads.ts'
@@ -43,6 +45,8 @@ export class Run {
   hasTimedOut = false
   /** [SN7] Set if the leaders have validated the result. It may then be newer than the sources. */
   validatedAt: Ticket | undefined
+  /** Set before `execute`, if the application counts its functions. */
+  usage: CallMeter | undefined
   readonly #owner: RunOwner
   readonly #wiring: Wiring
   readonly #aborted = Promise.withResolvers<Returned>()
@@ -58,6 +62,11 @@ export class Run {
   abort(reason: string): void {
     this.pass.failure ??= new Unavailable(reason)
     this.#aborted.resolve('')
+  }
+
+  abandon(): void {
+    if (this.usage) this.usage.isAbandoned = true
+    this.abort('it has no subscribers')
   }
 
   onTick(): void {
@@ -77,6 +86,7 @@ export class Run {
     const { since } = this.#owner
     for (let count = 0, hasMet = false; count < maxPasses; count++) {
       if (count > 0) {
+        if (this.usage) this.usage.retries += 1
         this.pass = this.pass.next()
         this.startPosition = this.#owner.position()
       }
@@ -86,7 +96,7 @@ export class Run {
         api,
         call,
         caller,
-        databaseOf(pass, { registry, lists }, pace),
+        databaseOf(pass, { registry, lists }, pace, this.usage),
         pace,
       )
       pass.close()
@@ -106,6 +116,7 @@ export class Run {
     const pace = this.#newPace()
     const reads = this.#wiring.validatedReads(pace, {
       dueAt: store.environment.nowMs() + validationTimeoutMs,
+      usage: this.usage,
     })
     if (reads !== undefined) {
       const startedAt = freshness.now()
@@ -130,8 +141,14 @@ export class Run {
       this.#wiring.cluster,
       pace,
       () =>
-        invoke(api, 'query', call, db, this.#observe(caller), args =>
-          validations.admit(args, { lane, pace, onWait }),
+        invoke(
+          api,
+          'query',
+          call,
+          db,
+          this.#observe(caller),
+          args => validations.admit(args, { lane, pace, onWait }),
+          this.usage,
         ),
       true,
     )

@@ -1,4 +1,5 @@
 /** The spans and metrics of an application's endpoints (SPEC.md, LQ15). */
+
 import { SpanKind } from '@opentelemetry/api'
 import type { LiveErrorCode } from '../../browser/protocol.ts'
 import { isTracing, traceCall } from '../../client/tracing.ts'
@@ -6,6 +7,7 @@ import { Latencies } from '../../node/metrics/latencies.ts'
 import { counter, gauge, type Metric } from '../../node/metrics/metric.ts'
 import type { Wiring } from '../application/wiring.ts'
 import { outcomeOf } from '../calls/call-log.ts'
+import type { CallMeter } from '../calls/function-stats.ts'
 
 export type Usage = Record<
   'connections' | 'subscriptions' | 'staleSubscriptions' | 'queries' | 'bytes',
@@ -35,7 +37,7 @@ export class Telemetry {
     this.#disconnects.set(code, (this.#disconnects.get(code) ?? 0) + 1)
   }
 
-  async measure<Result>(call: string, run: () => Promise<Result>): Promise<Result> {
+  async measure<Result>(call: string, run: () => Promise<Result>, meter?: CallMeter): Promise<Result> {
     const { spanAttributes: attributes, store } = this.#wiring
     const startMs = store.environment.nowMs()
     try {
@@ -47,7 +49,10 @@ export class Telemetry {
       return result
     } catch (error) {
       this.#latencies.record(call, outcomeOf(error), store.environment.nowMs() - startMs)
+      meter?.fail(error)
       throw error
+    } finally {
+      meter?.end(store.environment.nowMs() - startMs)
     }
   }
 

@@ -25,6 +25,20 @@ export interface Caller {
   readonly open?: OpenRequest | undefined
   /** The span of the call, or those of all calls in a batch, starting with the one that `open` belongs to. */
   readonly spans?: readonly CallSpan[] | undefined
+  /** Undefined unless the call is counted as a function. A batch has none. */
+  readonly usage?: CallUsage | undefined
+}
+
+/** [FC2, FC3] The work of one call, which the layers below it add up. */
+export interface CallUsage {
+  retries: number
+  rowsRead: number
+  /** Set if the result of the call is not the value that the application's code has returned. */
+  rowsReturned: number | undefined
+}
+
+export function addRowsRead(usage: CallUsage | undefined, rows: number): void {
+  if (usage !== undefined) usage.rowsRead += rows
 }
 
 /** [OT3] The caller for a batch. The nodes record its work under one call, preferably a sampled one. */

@@ -2,7 +2,9 @@
  * [OQ21] Counts the actors that `list` or `find` would return. Each group skips all of its matches, and reports their
  * number. If a group cannot, the matches are read page by page, so that the memory use is bounded.
  */
+
 import { DefiniteError } from '../../client/errors.ts'
+import { addRowsRead, type CallUsage } from '../model/environment.ts'
 import { beyond, type Skip } from '../replica/seek.ts'
 import type { OffsetPorts } from './offset.ts'
 import type { Query } from './query.ts'
@@ -23,22 +25,27 @@ interface Counted {
   readonly next?: Step
 }
 
-export async function count(query: Query, read: OffsetPorts['read']): Promise<number> {
+export async function count(query: Query, read: OffsetPorts['read'], usage?: CallUsage): Promise<number> {
   let total = 0
   for (let next: Step | undefined = { query, skip: skipAll }; next !== undefined; ) {
-    const counted = await countStep(read, next)
+    const counted = await countStep(read, next, usage)
     total += counted.count
     next = counted.next
   }
   return total
 }
 
-async function countStep(read: OffsetPorts['read'], { query, skip }: Step): Promise<Counted> {
+async function countStep(
+  read: OffsetPorts['read'],
+  { query, skip }: Step,
+  usage?: CallUsage,
+): Promise<Counted> {
   const limit = countLimits.pageRows
   const selections = await read(query, limit, skip)
   const merged = merge(selections, query.interval)
   requireKnownValues(query, merged)
   const { items } = merged
+  addRowsRead(usage, items.length)
   // The replica keeps what it has counted, so the next step continues there.
   if (selections.some(({ skipped }) => skipped === 'pending')) return { count: 0, next: { query, skip } }
   if (selections.every(({ isComplete }) => isComplete))

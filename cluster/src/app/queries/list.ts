@@ -5,7 +5,7 @@ import { ageBoundOf } from '../../client/read-options.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import { warnOnce } from '../../config/warnings.ts'
 import type { Actor, Methods, StateOf } from '../model/actors/definition.ts'
-import type { Caller } from '../model/environment.ts'
+import { addRowsRead, type Caller } from '../model/environment.ts'
 import type { Listed, Listing, ListOptions, ListOptionsWith, Unreadable } from '../model/reads.ts'
 import { intersect, maxPageBytes } from '../replica/seek.ts'
 import { type OffsetPorts, selectAtOffset } from './offset.ts'
@@ -71,6 +71,7 @@ async function run<State extends object>(
   caller: Caller,
 ): Promise<Listing<State>> {
   const page = await readPage<State>(ports, query, options, caller)
+  addRowsRead(caller.usage, page.length)
   ports.omissions.check(query.actor, page.unreadable, options.allowIncomplete)
   if (options.counters === true)
     await addCounters(ports.store, query.actor, page, ageBoundOf(options), caller)
@@ -95,7 +96,7 @@ async function readPage<State extends object>(
   const canSkip = query.prefix !== '' || ports.groups.all.length === 1
   const merged = await selectAtOffset(
     { environment: ports.store.environment, read },
-    { query, limit, offset: tolerantOffset(options), canSkip, dueAt: caller.dueAt },
+    { query, limit, offset: tolerantOffset(options), canSkip, dueAt: caller.dueAt, usage: caller.usage },
   )
   return pageOf(query, merged, limit, bound && ageMs)
 }

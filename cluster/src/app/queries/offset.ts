@@ -1,6 +1,6 @@
 /** [OQ24] Finds the rows that follow the first `offset` of a query: by entry counts if possible, or else by reading them. */
 import { Unavailable } from '../../client/errors.ts'
-import type { Environment } from '../model/environment.ts'
+import { addRowsRead, type CallUsage, type Environment } from '../model/environment.ts'
 import { beyond, type Skip } from '../replica/seek.ts'
 import type { Query } from './query.ts'
 import { type Item, leadingItems, type Merged, merge, type Selection } from './selection.ts'
@@ -15,6 +15,8 @@ export interface OffsetRequest {
   /** Counts do not tell how the rows of several groups interleave, so this must be false for those. */
   readonly canSkip: boolean
   readonly dueAt: number
+  /** Counts the rows that are read and passed over. */
+  readonly usage?: CallUsage | undefined
 }
 
 export interface OffsetPorts {
@@ -43,6 +45,7 @@ export async function selectAtOffset(ports: OffsetPorts, request: OffsetRequest)
     if (skipped !== 'pending') {
       const { count, end } = leadingItems(items, size)
       const passed = items.slice(0, Math.min(count, offset))
+      addRowsRead(request.usage, passed.length)
       for (const item of passed) ports.onSkipped?.(item)
       if (end === 'range' || (end === 'limit' && includesPage)) return { items: items.slice(offset), unknown }
       query = { ...query, interval: beyond(query.interval, (passed.at(-1) as Item).position) }

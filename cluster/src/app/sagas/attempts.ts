@@ -42,6 +42,7 @@ import { Invocation } from './invocation.ts'
 import type { JournalClient } from './journal-client.ts'
 import type { SagaName } from './journal-store.ts'
 import type { Planner } from './planner.ts'
+import type { RunStats } from './run-stats.ts'
 import { RunningAttempt, type StepTransactions } from './step-transactions.ts'
 
 export interface AttemptPorts {
@@ -66,6 +67,7 @@ export interface AttemptPorts {
   /** [SG54] Keeps the leases of this process while calls block its event loop. */
   trackCall(): () => void
   count(event: 'completed' | 'failedAttempt'): void
+  readonly stats?: RunStats | undefined
   onError(error: unknown): void
 }
 
@@ -124,7 +126,8 @@ export class Attempts {
     const { environment, shutdownMs, traced, startSpan, planner, transactions } = this.ports
     const span = startSpan(task)
     const timeoutMs = options.timeoutMs ?? defaultTimeoutMs(step)
-    let timeoutAtMs = environment.nowMs() + timeoutMs
+    const startMs = environment.nowMs()
+    let timeoutAtMs = startMs + timeoutMs
     let overdueAtMs: number | undefined
     const onProgress = (): void => {
       if (options.timeoutMs === undefined && overdueAtMs === undefined)
@@ -167,6 +170,8 @@ export class Attempts {
       await client.waitRenewing(fence, Math.min(...times.filter(ms => ms > nowMs)))
     }
     untrack()
+    if (step.isJob && !(call.error instanceof Postponed))
+      this.ports.stats?.onJobAttempt(call, environment.nowMs() - startMs, earlierAttempts(step, true) > 0)
     if (!call.hasSucceeded) span?.fail(call.abortReason ?? call.error)
     span?.end()
     const result = task.type === 'execute' && call.end && 'value' in call.end ? call.end.value : undefined
@@ -293,6 +298,7 @@ export class Attempts {
     const stack = kind === 'interrupted' ? undefined : stackOf(error)
     if (!(error instanceof Fenced)) {
       this.ports.count('failedAttempt')
+      this.ports.stats?.onFailedAttempt(error)
       const what = `${isForward ? 'step' : 'the compensation of step'} ${step.name}`
       if (step.error !== failed.message) this.warn(`${what} failed: ${failed.message}`, stack)
     }

@@ -5,10 +5,12 @@ import { type CallSpan, inSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
 import type { ApplicationBudget } from '../budget/application-budget.ts'
 import type { CallPacer } from '../calls/call-pacer.ts'
+import type { FunctionStats } from '../calls/function-stats.ts'
 import type { LaneCapacity } from '../groups/remote/client-protocol.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import type { Row } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
+import { runName } from '../model/function-names.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 import type { Claim, SagaEvent } from '../model/sagas/events.ts'
@@ -32,6 +34,7 @@ import { Outcomes } from './outcomes.ts'
 import { type OverdueLeasePorts, OverdueLeases } from './overdue-leases.ts'
 import { type Planner, stepListPlanner } from './planner.ts'
 import { Quarantine } from './quarantine.ts'
+import { RunStats } from './run-stats.ts'
 import { firstTask, queuesOf } from './start-request.ts'
 import type { StepTransactions } from './step-transactions.ts'
 import { Worker } from './worker.ts'
@@ -40,6 +43,7 @@ import { defaultDrainMs, type WorkerOptions, workerSettings } from './worker-opt
 export interface SagaEnginePorts extends WorkerOptions {
   readonly store: JournalStore
   readonly transactions: StepTransactions
+  readonly stats?: FunctionStats | undefined
   readonly pacer: Pick<CallPacer, 'pause'>
   readonly sendRenewals: OverdueLeasePorts['send']
   readonly afterContinuations: OverdueLeasePorts['afterContinuations']
@@ -341,6 +345,7 @@ export class SagaEngine {
         spanAttributes &&
         startStepSpan(saga.type, client.journal, task, { context, isAwaited }, spanAttributes),
       report: (failed, span) => this.#report(saga, key, failed, span),
+      stats: this.#statsOf(saga),
       count: event => void this.#countersOf(saga.type)[event]++,
       onError,
     })
@@ -413,12 +418,8 @@ export class SagaEngine {
   }
 
   /** [SG14] */
-  async #report(
-    { type, onFailure }: Saga,
-    key: string,
-    journal: StoredJournal,
-    span?: CallSpan,
-  ): Promise<void> {
+  async #report(saga: Saga, key: string, journal: StoredJournal, span?: CallSpan): Promise<void> {
+    const { type, onFailure } = saga
     const { log } = this.#ports
     const status = statusOf(type, key, journal)
     const { state, failure, waitingFor } = status
@@ -428,6 +429,8 @@ export class SagaEngine {
     const isCounted = journal.isReportDeferred === true
     if (failure !== undefined && !isCounted) this.#countersOf(type).failed += 1
     if (isParked && !isCounted) this.#countersOf(type).parked += 1
+    if (isParked && !isCounted) this.#statsOf(saga)?.onError(`parked at ${waitingFor}`)
+    else if (!isCounted) this.#statsOf(saga)?.onOutcome(journal)
     const fields = { saga: type, key, state, ...(status.stack && { stack: status.stack }) }
     const texts = [
       ...(failure === undefined ? [] : [`failed at step ${failure.step}: ${failure.message}`]),
@@ -451,6 +454,11 @@ export class SagaEngine {
       span?.fail(error)
       log('error', `${nounOf(journal)} ${type} ${key}: onFailure threw: ${messageOf(error)}`, fields)
     }
+  }
+
+  #statsOf(saga: Saga): RunStats | undefined {
+    const { stats } = this.#ports
+    return stats && new RunStats(stats, runName(saga))
   }
 
   #countersOf(type: string): SagaCounters {

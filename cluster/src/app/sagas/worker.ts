@@ -241,7 +241,9 @@ export class Worker {
     if (client.callBytes > 0 && client.journal.lease === null) this.#releaseExcept([])
     client.callBytes = 0
     const isCompleted = failure === null && isFinished(client.journal)
-    if (isCompleted && attempt === fence.attempt) this.#ports.count('completed')
+    if (!isCompleted || attempt !== fence.attempt) return
+    this.#ports.count('completed')
+    this.#ports.stats?.onOutcome(client.journal)
   }
 
   async #execute(task: Task, fence: Fence): Promise<void> {

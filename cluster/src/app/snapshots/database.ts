@@ -10,8 +10,15 @@ import { checkKey, rowKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import { stateOf } from '../model/actors/row.ts'
 import { counterValues, rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
+import { addRowsRead, type CallUsage } from '../model/environment.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
-import type { ExtendedQueryDatabase, Listed, Listing, LiveListOptions } from '../model/reads.ts'
+import type {
+  EntriesOptions,
+  ExtendedQueryDatabase,
+  Listed,
+  Listing,
+  LiveListOptions,
+} from '../model/reads.ts'
 import { copyValue } from '../model/values/value.ts'
 import { readEntries } from '../queries/entries.ts'
 import { bounded, checkListOptions, isOffset } from '../queries/list.ts'
@@ -23,8 +30,8 @@ import type { ListPorts } from '../queries/sources.ts'
 
 export interface Reader {
   rows(keys: readonly OnKey[]): Promise<readonly Found[]>
-  page(query: Query, limit: number, offset: number): Promise<Listing<object>>
-  count(query: Query): Promise<number>
+  page(query: Query, limit: number, offset: number, usage?: CallUsage): Promise<Listing<object>>
+  count(query: Query, usage?: CallUsage): Promise<number>
   /** The pages with unreadable actors that the function has not asked about. */
   readonly incomplete: Set<Listing<object>>
   expiresAtMs: number
@@ -48,6 +55,7 @@ export function databaseOf(
   reader: Reader,
   { registry, lists }: DatabasePorts,
   pacing: Pacing,
+  usage?: CallUsage,
 ): ExtendedQueryDatabase {
   /** Calls `read` synchronously if it can, so that a read sees exactly the writes that its transaction has made before it. */
   function withDefaults<Result>(actor: Actor, read: (actor: Actor) => Promise<Result>): Promise<Result> {
@@ -82,8 +90,9 @@ export function databaseOf(
       throw rangeError(`the offset of ${method} is ${inspect(offset)}: use an integer of 0 or more`)
     const query = bounded(queryFor, options)
     const page = await withDefaults(query.actor, () =>
-      reader.page(query, options.limit ?? longestList + 1, offset),
+      reader.page(query, options.limit ?? longestList + 1, offset, usage),
     )
+    addRowsRead(usage, page.length)
     lists.omissions.check(query.actor, page.unreadable, options.allowIncomplete)
     // The function may change its states, and a later pass reads the same page.
     const copy = copyValue(page) as Listed<object>[]
@@ -99,6 +108,7 @@ export function databaseOf(
 
   async function read(actor: Actor, key: string): Promise<never> {
     checkKey(actor.type, key)
+    addRowsRead(usage, 1)
     const { row, counters } = storedActorOf(actor, await withDefaults(actor, () => rows(rowsOf(actor, key))))
     return {
       state: { ...stateOf(actor, rowKey(actor.type, key), row), ...counterValues(actor, key, counters) },
@@ -107,7 +117,13 @@ export function databaseOf(
 
   async function count(actor: Actor, scope: string, match: readonly unknown[]): Promise<number> {
     const query = countQuery(registry, actor, scope, match)
-    return withDefaults(query.actor, () => reader.count(query))
+    return withDefaults(query.actor, () => reader.count(query, usage))
+  }
+
+  async function entries(actor: Actor, key: string, field: string, options: EntriesOptions): Promise<object> {
+    const page = await readEntries(store, { actor, key, field }, options, caller)
+    addRowsRead(usage, page.entries.length)
+    return page
   }
 
   async function paced(result: Promise<unknown>): Promise<unknown> {
@@ -129,16 +145,13 @@ export function databaseOf(
         paced(select('find', paging => findQuery(registry.require(actor), index, value, paging), options)),
       ),
     entries: (actor, key, field, options = {}) =>
-      handled(
-        paced(
-          withDefaults(registry.prefer(actor), own =>
-            readEntries(store, { actor: own, key, field }, options, caller),
-          ),
-        ),
-      ),
+      handled(paced(withDefaults(registry.prefer(actor), own => entries(own, key, field, options)))),
     count: (actor: Actor, scope: string = '', ...match: unknown[]) =>
       handled(paced(count(actor, scope, match))),
-    exists: (actor, key) => handled(paced(exists(store, registry.prefer(actor), key, caller))),
+    exists(actor, key) {
+      addRowsRead(usage, 1)
+      return handled(paced(exists(store, registry.prefer(actor), key, caller)))
+    },
     runStatus: (type, key) => handled(paced(readRunStatus(rows, type, key))),
     expiresAt(time) {
       if (Number.isNaN(Number(time)))

@@ -10,7 +10,7 @@ import { loadNewerVersions } from '../calls/version-record.ts'
 import type { Group } from '../groups/groups.ts'
 import { actorIn, rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
-import type { Caller } from '../model/environment.ts'
+import type { Caller, CallUsage } from '../model/environment.ts'
 import type { Listing } from '../model/reads.ts'
 import { count, countLimits } from '../queries/count.ts'
 import { pageOf } from '../queries/list.ts'
@@ -173,17 +173,17 @@ export class Pass implements Reader {
     return keys.map(({ key }) => rows.get(key) as Found)
   }
 
-  page(query: Query, limit: number, offset: number): Promise<Listing<object>> {
+  page(query: Query, limit: number, offset: number, usage?: CallUsage): Promise<Listing<object>> {
     this.#requireMemory()
     const key = JSON.stringify([query.actor.type, query.index, query.prefix, query.interval, limit, offset])
     const known = this.#listings.get(key)
     if (known !== undefined) return known
-    const listing = this.#readPage(query, limit, offset)
+    const listing = this.#readPage(query, limit, offset, usage)
     this.#listings.set(key, listing)
     return listing
   }
 
-  async #readPage(query: Query, limit: number, offset: number): Promise<Listing<object>> {
+  async #readPage(query: Query, limit: number, offset: number, usage?: CallUsage): Promise<Listing<object>> {
     const { store } = this.#ports.reads
     const { actor, index, interval } = query
     const needed = this.#groupsOf(query)
@@ -203,7 +203,7 @@ export class Pass implements Reader {
     const canSkip = needed.length === 1 && (this.#number === 0 || offset > offsetLimits.pageRows)
     const merged = await selectAtOffset(
       { environment: store.environment, read, onSkipped: onItem },
-      { query, limit, offset, canSkip, dueAt: Number.POSITIVE_INFINITY },
+      { query, limit, offset, canSkip, dueAt: Number.POSITIVE_INFINITY, usage },
     )
     const page = pageOf<object>(query, merged, limit, undefined, onItem)
     for (const { key } of page.unreadable) this.#rows.add(rowKey(actor.type, key))
@@ -212,7 +212,7 @@ export class Pass implements Reader {
   }
 
   /** [SN4] */
-  async count(query: Query): Promise<number> {
+  async count(query: Query, usage?: CallUsage): Promise<number> {
     const { actor, index, interval } = query
     const { smallCounts } = this.#cache
     const needed = this.#groupsOf(query)
@@ -233,7 +233,11 @@ export class Pass implements Reader {
         this.#counted.push({ actor, index, interval, isCounted: true })
       return selection
     }
-    const total = await count(query, (...step) => Promise.all(needed.map(group => select(group, ...step))))
+    const total = await count(
+      query,
+      (...step) => Promise.all(needed.map(group => select(group, ...step))),
+      usage,
+    )
     if (total < countLimits.pageRows) smallCounts.add(key)
     return total
   }

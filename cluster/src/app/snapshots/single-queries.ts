@@ -4,7 +4,7 @@ import { Unavailable } from '../../client/errors.ts'
 import { Pace, type TimeSlicer } from '../budget/time-slices.ts'
 import { asBody } from '../calls/nested-calls.ts'
 import { maxSnapshotBytes } from '../groups/range.ts'
-import type { Caller } from '../model/environment.ts'
+import type { Caller, CallUsage } from '../model/environment.ts'
 import type { Database } from '../model/reads.ts'
 import type { Ticket } from '../watch/freshness.ts'
 import { type DatabasePorts, databaseOf } from './database.ts'
@@ -32,6 +32,7 @@ interface Run {
   pass: Pass
   /** Whether changes have invalidated one of its passes. */
   isContended: boolean
+  readonly usage: CallUsage | undefined
   /** Resolves at the deadline. */
   readonly expired: Promise<undefined>
 }
@@ -93,7 +94,7 @@ export class SingleQueries {
     const { promise: expired, resolve } = Promise.withResolvers<undefined>()
     const cancel = environment.schedule(dueAt - environment.nowMs(), () => resolve(undefined))
     this.#activate()
-    const run: Run = { pass: new Pass(this.#passPorts), isContended: false, expired }
+    const run: Run = { pass: new Pass(this.#passPorts), isContended: false, usage: caller.usage, expired }
     this.#runs.add(run)
     try {
       for (let pauseMs: number = backoffMs.first; ; pauseMs = Math.min(2 * pauseMs, backoffMs.max)) {
@@ -119,9 +120,15 @@ export class SingleQueries {
   async #attempt<Result>(run: Run, body: Body<Result>, since: Ticket): Promise<Outcome<Result> | Error> {
     const { cluster, slicer } = this.#ports
     for (let count = 0; count < maxPasses; count++) {
-      const { pass, expired } = run
+      const { pass, usage, expired } = run
+      if (count > 0 && usage) usage.retries += 1
       const pace = new Pace(slicer)
-      const called = asBody(cluster, pace, async () => body(databaseOf(pass, this.#ports, pace)), true).then(
+      const called = asBody(
+        cluster,
+        pace,
+        async () => body(databaseOf(pass, this.#ports, pace, usage)),
+        true,
+      ).then(
         value => ({ value }),
         (error: unknown) => ({ error }),
       )

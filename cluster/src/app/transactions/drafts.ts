@@ -126,6 +126,10 @@ export class Drafts implements ExtendedTransaction {
     return this.#ports.pace
   }
 
+  get usage(): Caller['usage'] {
+    return this.#ports.caller.usage
+  }
+
   get<On extends Methods>(given: Actor<On>, key: string): Ref<On> {
     const actor = this.#ports.registry.prefer(given)
     checkKey(actor.type, key)

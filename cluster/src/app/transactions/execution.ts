@@ -269,6 +269,7 @@ class Execution<Result> {
     const claimed = this.#claimed
     this.#claimed = undefined
     taking.end()
+    if (this.#last !== undefined && caller.usage) caller.usage.retries += 1
     this.#hasGuessed = false
     const startedMs = store.tickMs()
     let readMs = 0

@@ -30,7 +30,7 @@ export class TransactionQueries {
     this.#ports = ports
     this.#ranges = new RangeReader(ports)
     this.#reader = new TransactionReader({ read, requireOpen, ranges: this.#ranges, own: this.#own })
-    this.database = databaseOf(this.#reader, ports, pace)
+    this.database = databaseOf(this.#reader, ports, pace, ports.caller.usage)
     for (const draft of opened) this.onRun(draft)
   }
 

@@ -99,6 +99,7 @@ export class RangeReader {
         query,
         limit,
         offset,
+        usage: this.caller.usage,
         canSkip: needed.length === 1 && own.length === 0,
         dueAt: this.#ports.caller.dueAt,
       },
@@ -123,10 +124,13 @@ export class RangeReader {
 
   async count(query: Query, own: readonly OwnChange[]): Promise<number> {
     const read = await this.#begin(query)
-    const stored = await count(query, (rest, limit, skip) =>
-      Promise.all(
-        this.#groupsOf(query).map(group => this.#select(read, group, { query: rest, limit, skip })),
-      ),
+    const stored = await count(
+      query,
+      (rest, limit, skip) =>
+        Promise.all(
+          this.#groupsOf(query).map(group => this.#select(read, group, { query: rest, limit, skip })),
+        ),
+      this.caller.usage,
     )
     read.isRepeatable = async reader => (await reader.count(query, [])) === stored
     return own.reduce((sum, { added, removed }) => sum + added - removed, stored)

@@ -69,6 +69,7 @@ function appWith({ answers = {}, faults = true }: Given = {}) {
   const dashboard = new DashboardAddress(undefined, () => 0)
   const members = [{ id: 'n1', url: 'http://127.0.0.1:8001' }]
   const app = adminApp({
+    functions: { report: () => ({ coveredMs: 0, functions: [] }) },
     mismatch: { set: () => undefined, clear: () => true },
     node,
     tokens: {} as never,

@@ -26,6 +26,7 @@ import type { ClusterVersion } from '../cluster-version/cluster-version.ts'
 import type { DashboardAddress } from '../gateway/dashboard-address.ts'
 import { principalIn } from '../gateway/http-request.ts'
 import type { GatewayNode } from '../gateway/node.ts'
+import { parse } from '../gateway/parse.ts'
 import { HttpProblem, problem } from '../gateway/problem.ts'
 import { deleteKeyspace, putKeyspace } from '../keyspaces/keyspaces.ts'
 import type { LogLine } from '../logging/recent-lines.ts'
@@ -34,6 +35,7 @@ import type { Step } from '../members/next-step.ts'
 import { changeNode, type NodesPorts } from '../members/nodes.ts'
 import { isQuiet, type MembersPorts, placeGroup } from '../members/place.ts'
 import { areWitnessesSettled } from '../members/witnesses.ts'
+import { type FunctionWindows, functionsQuery } from '../metrics/function-windows.ts'
 import { switchBalance, tellBalance } from '../shards/balance.ts'
 import { moveShard } from '../shards/move.ts'
 import type { ShardsPorts } from '../shards/ports.ts'
@@ -100,6 +102,7 @@ export interface AdminOptions
   readonly mismatch: Pick<MismatchRecord, 'set' | 'clear'>
   readonly events: EventSource
   readonly logLines: () => Promise<readonly LogLine[]>
+  readonly functions: Pick<FunctionWindows, 'report'>
   readonly fullness: () => CapacityStatus
   readonly residentBytes: () => number
   /** By the local replica. Undefined without an application. */
@@ -140,6 +143,7 @@ export function adminApp(options: AdminOptions): Hono {
       (error: Error) => problem(c, 503, 'unavailable', `cannot read the log: ${error.message}`),
     ),
   )
+  app.get('/functions', c => c.json(options.functions.report(parse(functionsQuery, c.req.query()).windowMs)))
   app.get('/recording', c => {
     const dashboard = c.req.query('dashboard')
     // [TK14] Other callers see this address in their error messages.

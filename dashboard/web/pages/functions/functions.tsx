@@ -1,4 +1,5 @@
 /** The functions of an application, and the processes that run them. */
+
 import { isApplication } from '@synod/cluster/overview'
 import { memo, type ReactNode } from 'react'
 import { LiveOnly } from '../../components/live-only.tsx'
@@ -6,6 +7,7 @@ import { Empty } from '../../components/panel.tsx'
 import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useTimeSelection } from '../../time-selection/selection.ts'
+import { FunctionTable } from './function-table.tsx'
 
 export function Functions(): ReactNode {
   return (
@@ -37,4 +39,10 @@ function Content(): ReactNode {
 }
 
 /** Memoized, because the overview changes four times a second. */
-const Application = memo((): ReactNode => <div className="flex flex-col gap-6" />)
+const Application = memo(
+  (): ReactNode => (
+    <div className="flex flex-col gap-6">
+      <FunctionTable />
+    </div>
+  ),
+)

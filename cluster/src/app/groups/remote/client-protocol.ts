@@ -5,6 +5,7 @@ import type { NodeId } from '@synod/runtime/protocol'
 import type { CallResponse } from '../../../client/responses.ts'
 import type { Denied } from '../../../client/retry-decision.ts'
 import type { Lineage } from '../../../config/history.ts'
+import type { FunctionCounts } from '../../../node/metrics/function-counts.ts'
 import type { Change } from '../../model/actors/row.ts'
 import type { IdempotencyLimits } from '../../model/idempotency/records.ts'
 import type { QueueLease } from '../../model/queues/leases.ts'
@@ -14,8 +15,8 @@ import type { ResponseChunk, ServerRequest } from './server.ts'
 
 export type ClientRequest =
   | SessionRequest
-  /** The handshake. It is repeated to follow leaders and membership. */
-  | { readonly type: 'app.hello' }
+  /** The handshake. It is repeated to follow leaders and membership, and to report the client's calls (FC6). */
+  | { readonly type: 'app.hello'; readonly functions?: readonly FunctionCounts[] }
   /** A query for the replica on the member `to`. */
   | { readonly type: 'app.forward'; readonly to: NodeId; readonly message: ServerRequest }
 
