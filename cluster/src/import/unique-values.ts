@@ -107,7 +107,7 @@ export class UniqueValues {
     const lookUp = uniqueLookup(this.#wiring.listPorts)
     while (entries.length > 0) {
       const some = entries.splice(0, transactionLimits.ranges)
-      const found = await this.#call(caller => lookUp(some, caller, false))
+      const found = await this.#call(caller => lookUp(some, caller, { mayBeStale: false, isHeld: false }))
       checks.push(...found.checks)
       for (const entry of found.duplicates) report(entry as ImportedEntry, 'a stored actor')
     }

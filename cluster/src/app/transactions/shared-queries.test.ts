@@ -45,12 +45,12 @@ test('[TQ10] a query under a hold does not wait for prepared writers that wait f
       other.transaction(async tx => {
         for (const key of [...numbered('w', 30), 'held']) await tx.get(Account, key).add(1)
       })
-    const attempts = [Promise.withResolvers(), Promise.withResolvers()]
+    const attempts = [Promise.withResolvers<void>(), Promise.withResolvers<void>()] as const
     const rivals = Promise.all([
       attempts[0].promise.then(() => other.get(Account, 'held').add(1)),
       attempts[1].promise.then(write),
     ])
-    const queryMs = []
+    const queryMs: number[] = []
     await app.transaction(async tx => {
       await tx.read(Account, 'held')
       attempts[queryMs.length]?.resolve()
