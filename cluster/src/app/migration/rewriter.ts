@@ -137,9 +137,11 @@ export class Rewriter {
     const batches = [...byGroup.values()].flatMap(own =>
       batchesOf(own, (rate ?? Number.POSITIVE_INFINITY) / 10),
     )
-    if (rate === undefined) return void (await Promise.all(batches.map(batch => this.#commit(batch))))
+    // Writes of nondeterministic unique values all conflict with each other, so n concurrent ones would take n² attempts.
+    if (rate === undefined && rewrites.every(({ uniqueEntries }) => uniqueEntries.length === 0))
+      return void (await Promise.all(batches.map(batch => this.#commit(batch))))
     for (const batch of batches)
-      await Promise.all([this.#commit(batch), store.environment.sleep((1_000 * batch.length) / rate)])
+      await Promise.all([this.#commit(batch), rate && store.environment.sleep((1_000 * batch.length) / rate)])
   }
 
   /** A rejected batch has had no effect. Its halves are retried, until the row that caused the rejection is alone. */

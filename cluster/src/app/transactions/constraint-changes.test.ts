@@ -1,5 +1,5 @@
 /** Constraints across deployments that change, rename and remove their indexes. */
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { actor, counter, job, Refused, saga, UniqueViolation, unique, workflow } from '../index.ts'
 import { deploy, numbered } from '../queries/deployments.fixture.ts'
@@ -255,7 +255,9 @@ test('[UQ1] actors that lack a field with a random default stop neither writes n
     await Promise.all(numbered('k', 150).map(key => old.get(Plain, key).create({})))
     await app.get(Next, 'a').create({ token: 1 } as never)
     await expect(app.get(Next, 'b').create({ token: 1 } as never)).rejects.toThrow(UniqueViolation)
+    const commits = vi.spyOn(app.wiring.store, 'commitAlone')
     expect((await app.migrate()).problems).toEqual([])
+    expect(commits.mock.calls.length).toBeLessThan(2 * 150)
     expect(await stateOf(app)).toBe('enforced')
   })
 })
