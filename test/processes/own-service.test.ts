@@ -5,7 +5,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { readLayout } from '../../cluster/src/config/stored-layout.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { asOwner } from '../as-owner.fixture.ts'
@@ -46,6 +46,7 @@ const testedElsewhere = [
 ]
 /** The code blocks that no test has used yet. Installation and bundling (`bash` blocks) have their own test files. */
 const unused = new Set<Block>()
+let isClusterRunning = false
 let url: (name: string) => string
 
 beforeAll(async () => {
@@ -65,6 +66,7 @@ beforeAll(async () => {
   install()
 })
 afterAll(async () => {
+  if (isClusterRunning) await command('npx synod stop')
   await Promise.all([...servers.keys()].map(name => stop(name, 'SIGKILL')))
   rmSync(folder, { recursive: true })
 })
@@ -102,13 +104,18 @@ async function follow(page: string, matches: (block: Block) => boolean = () => t
   }
 }
 
-/** Inserts each added line after the context line above it. */
+/** Inserts each added line after the context line above it, and deletes each removed line. */
 function patch(diff: string): void {
   const file = join(folder, diff.slice('// '.length, diff.indexOf('\n')))
   for (const [, context = '', added] of diff.matchAll(/^ (.*\n)\+(.*\n)/gm)) {
     const source = readFileSync(file, 'utf8')
     expect(source).toContain(context)
     writeFileSync(file, source.replace(context, context + added))
+  }
+  for (const [, removed = ''] of diff.matchAll(/^-(.*\n)/gm)) {
+    const source = readFileSync(file, 'utf8')
+    expect(source).toContain(removed)
+    writeFileSync(file, source.replace(removed, ''))
   }
 }
 
@@ -119,19 +126,13 @@ function save(text: string): void {
 }
 
 async function command(line: string): Promise<void> {
-  const [, variable, value] = /^export (\w+)='(.*)'$/.exec(line) ?? []
-  const [, file = '', server] = /^node (\w+\.ts) (\w+) &$/.exec(line) ?? []
-  const [, dashboard] = /^npx synod (dashboard.*) &$/.exec(line) ?? []
-  if (variable !== undefined) env[variable] = value
-  else if (line === 'kill -9 %1') await stop('n1', 'SIGKILL')
-  else if (server !== undefined) await startFile(file, server)
-  else if (dashboard !== undefined) await showDashboard(dashboard.split(' '))
-  else {
-    const [text = '', expected] = line.split(/ +# /)
-    const ours = text.replace('npx synod', `node ${main}`).replace(/^curl /, 'curl -s ')
-    const { stdout } = await run('sh', ['-c', ours], { cwd: folder, env })
-    if (expected !== undefined) expect(stdout.trim(), line).toBe(expected)
-  }
+  const [text = '', expected] = line.split(/ +# /)
+  // From a clone, the default data folder is in the repository instead of the project.
+  const data = /^npx synod (?!.*--url)/.test(text) ? ` --data ${join(folder, '.synod')}` : ''
+  const ours = (text + data).replace('npx synod', `node ${main}`).replace(/^curl /, 'curl -s ')
+  const { stdout } = await run('sh', ['-c', ours], { cwd: folder, env })
+  if (/^npx synod (start|stop)/.test(text)) isClusterRunning = text.startsWith('npx synod start')
+  if (expected !== undefined) expect(stdout.trim(), line).toBe(expected)
 }
 
 function launch(name: string, ...args: readonly string[]): void {
@@ -144,21 +145,9 @@ function launch(name: string, ...args: readonly string[]): void {
   servers.set(name, child)
 }
 
-/** Resolves when the process takes requests, like a reader who starts it and then types the next command. */
-async function startFile(file: string, name: string): Promise<void> {
-  launch(name, file, name)
-  await until(`${name} listens`, () => fetch(`${url(name)}/_synod/healthz`).then(({ ok }) => ok))
-}
-
-const start = (name: string): Promise<void> => startFile('server.ts', name)
-
-async function showDashboard(options: readonly string[]): Promise<void> {
-  launch('n5', main, ...options, '--port', new URL(url('n5')).port)
-  await until('the dashboard shows the service', async () => {
-    return (await get('n5', '/api/views/overview')).includes('"cluster":"app"')
-  })
-  await stop('n5', 'SIGTERM')
-}
+const kill = (name: string) => command(`npx synod fault kill ${name}`)
+const startCluster = () =>
+  command(`npx synod start --app server.ts --faults --port ${new URL(url('n0')).port} --detach`)
 
 async function stop(name: string, signal: NodeJS.Signals): Promise<void> {
   const server = servers.get(name)
@@ -169,13 +158,16 @@ async function stop(name: string, signal: NodeJS.Signals): Promise<void> {
 }
 
 async function restart(name: string): Promise<void> {
-  await stop(name, 'SIGTERM')
-  await start(name)
+  await command(`npx synod fault restart ${name}`)
   await ready(name)
 }
 
 const get = async (name: string, path: string) => (await asOwner(url(name) + path)).text()
-const isReady = (name: string) => fetch(`${url(name)}/_synod/readyz`).then(({ ok }) => ok)
+const isReady = (name: string) =>
+  fetch(`${url(name)}/_synod/readyz`).then(
+    ({ ok }) => ok,
+    () => false,
+  )
 const ready = (...which: readonly string[]) =>
   until(`${which} take part`, async () => (await Promise.all(which.map(isReady))).every(Boolean))
 
@@ -201,25 +193,23 @@ test('three processes sell seats, and a subscription resumes on another process'
     shown += text
   })
   await until('the page shows its seat', async () => shown.endsWith('abba/a1,abba/a2 is current\n'))
-  await stop('n1', 'SIGKILL')
+  await kill('n1')
   await until('the page is current again', async () => /outdated\n.*a2 is current\n$/.test(shown))
   await stop('page', 'SIGKILL')
-  await start('n1')
-  await ready('n1')
+  await restart('n1')
 })
 
 test('the service tolerates a crash', async () => {
-  await follow('tutorial/three-processes', ({ title }) => title === 'Kill a process')
+  await follow('tutorial/three-processes', ({ title }) => title === 'Kill the leader')
   await ready(...names)
+})
+
+test('a rolling restart deploys a change, and rolls it back', async () => {
+  await follow('tutorial/three-processes', ({ title }) => title === 'Deploy a change, and roll it back')
 })
 
 test('a client connects with a token', async () => {
   await follow('how-to/connect', ({ title }) => title === 'Connect')
-})
-
-test('a fourth process joins, and leaves', async () => {
-  await follow('tutorial/three-processes', ({ title }) => title === 'Add or remove a process')
-  await stop('n4', 'SIGTERM')
 })
 
 test('a new version takes over, one process after the other', async () => {
@@ -235,35 +225,49 @@ test('a new version takes over, one process after the other', async () => {
 })
 
 test('a lost disk is filled by the others, and a backup brings back everything', async () => {
-  await stop('n3', 'SIGTERM')
-  rmSync(join(folder, 'data', 'n3'), { recursive: true })
-  await start('n3')
-  await ready('n3')
-  await Promise.all(names.map(name => stop(name, 'SIGTERM')))
-  cpSync(join(folder, 'data'), join(folder, 'backup'), { recursive: true })
-  await Promise.all(names.map(start))
+  const data = join(folder, '.synod')
+  await kill('n3')
+  rmSync(join(data, 'n3'), { recursive: true })
+  await restart('n3')
+  await command('npx synod stop')
+  cpSync(data, join(folder, 'backup'), { recursive: true })
+  await startCluster()
   const before = await get('n1', '/add?user=cem')
-  await Promise.all(names.map(name => stop(name, 'SIGTERM')))
-  rmSync(join(folder, 'data'), { recursive: true })
-  cpSync(join(folder, 'backup'), join(folder, 'data'), { recursive: true })
-  await Promise.all(names.map(start))
+  await command('npx synod stop')
+  rmSync(data, { recursive: true })
+  cpSync(join(folder, 'backup'), data, { recursive: true })
+  await startCluster()
   expect(await get('n1', '/add?user=cem')).toBe(before)
-  await ready(...names)
-  await follow('tutorial/three-processes', ({ title }) => title === 'Monitor the service')
+})
+
+test('a fourth process joins and leaves, and the cluster stops', async () => {
+  await follow('tutorial/three-processes')
 })
 
 test('[AP116] one process with data grows to three, which then tolerate its failure', async () => {
-  await Promise.all(names.map(name => stop(name, 'SIGTERM')))
-  const server = readFileSync(join(folder, 'server.ts'), 'utf8')
-  writeFileSync(join(folder, 'mistake.ts'), server.replace(/data: .*/, "data: 'data/first',"))
-  await expect(command('node mistake.ts n1')).rejects.toThrow(
+  const guide = readFileSync(join(root, 'docs/how-to/deploy.md'), 'utf8')
+  const [, json = ''] = /## Grow from one process\n.*?```json\n(.*?)```/s.exec(guide) ?? []
+  const { members, later } = JSON.parse(
+    json.replace(/10\.0\.0\.(\d):3000/g, (_, at) => new URL(url(`n${at}`)).host),
+  )
+  const useOptions = (name: string, lists: object) => {
+    const data = name === 'n1' ? 'data/first' : `data/first-${name}`
+    env.SYNOD_OPTIONS = JSON.stringify({ name, data, secret: 'the secret of this test', ...lists })
+  }
+  onTestFinished(() => void delete env.SYNOD_OPTIONS)
+  useOptions('n1', { members: { ...members, ...later } })
+  await expect(command('node server.ts')).rejects.toThrow(
     "members: { n1: 'host:port' }, and add the others with later: { n2: 'host:port', n3: 'host:port' }",
   )
-  await follow('tutorial/three-processes')
+  for (const name of names) {
+    useOptions(name, { members, later })
+    launch(name, 'server.ts')
+  }
+  await ready(...names)
   const groups = () => Object.values(readLayout(join(folder, 'data/first-n2'))?.present?.groups ?? {})
   await expect.poll(() => Math.min(...groups().map(({ members }) => members.length))).toBe(3)
   await stop('n1', 'SIGKILL')
-  await expect.poll(() => get('n2', '/')).toBe('200\n')
+  await expect.poll(() => get('n2', '/balance?user=ann')).toBe('200\n')
 })
 
 test('[AP115] of the node:cluster workers that start together, one joins, and the others are told to connect', async () => {

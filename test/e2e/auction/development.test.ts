@@ -76,7 +76,8 @@ test('the tutorial adds a live query, and Vite updates the open page', async ({ 
 test('the list is paged and filtered, shows a rejection, and is accessible in both themes', async ({
   browser,
 }) => {
-  const page = await signUp(browser, url, 'ann')
+  // Both names of this machine are trusted origins.
+  const page = await signUp(browser, `http://localhost:${port}`, 'ann')
   for (let count = 1; count <= 7; count++) await offer(page, `Print ${count}`)
   await expect(page.getByRole('listitem')).toHaveCount(6)
   await page.getByRole('button', { name: 'Show more' }).click()
