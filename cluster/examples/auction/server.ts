@@ -1,7 +1,6 @@
 /** One port serves the page, the sign-in, the live queries, and the other members. */
-import { execFile } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import { createServer } from 'node:http'
-import { promisify } from 'node:util'
 import { getRequestListener } from '@hono/node-server'
 import { serveStatic } from '@hono/node-server/serve-static'
 import { Hono } from 'hono'
@@ -29,9 +28,10 @@ serve(app, { server, api, authenticate })
 
 const routes = new Hono().all('/api/auth/*', c => auth.handler(c.req.raw))
 const respond = getRequestListener(routes.fetch)
-const isProduction = process.env.NODE_ENV === 'production'
-if (isProduction || serviceUrl !== undefined) {
-  routes.use(serveStatic({ root: isProduction ? 'dist' : await buildPage() }))
+// Several Vite servers cannot share an address, because each has its own module URLs and WebSocket token.
+if (process.env.NODE_ENV === 'production' || serviceUrl !== undefined) {
+  if (!existsSync('dist')) throw new Error('the page has not been built: run npm run build')
+  routes.use(serveStatic({ root: 'dist' }))
   server.on('request', respond)
 } else {
   const vite = await import('vite')
@@ -39,17 +39,6 @@ if (isProduction || serviceUrl !== undefined) {
   server.on('request', (request, response) =>
     (request.url?.startsWith('/api/auth/') ? respond : middlewares)(request, response),
   )
-}
-
-/**
- * Several Vite servers cannot share an address, because each has its own module URLs and WebSocket token. Builds of the same
- * source are identical. Each process has its own folder, so that a restart does not rewrite files that another one serves.
- */
-async function buildPage(): Promise<string> {
-  const folder = `node_modules/.cache/page-${port}`
-  const build = ['node_modules/vite/bin/vite.js', 'build', '--outDir', `../${folder}`]
-  await promisify(execFile)(process.execPath, build)
-  return folder
 }
 
 async function shutDown(): Promise<void> {

@@ -132,6 +132,7 @@ function extendManifest(file: string, example: string): void {
     Object.assign(manifest.dependencies, { '@hono/node-server': '2.1.8', hono: '4.13.19' })
   if (example === 'auction') {
     manifest.scripts.build = 'vite build'
+    manifest.scripts.precluster = 'vite build'
     manifest.dependencies['better-auth'] = '1.7.30'
     Object.assign(manifest.devDependencies, {
       '@types/react': '19.3.4',
