@@ -1,7 +1,8 @@
-/** A rolling restart of a local cluster's nodes, and then its dashboard, into the release that is installed now. */
+/** A rolling restart of a local cluster's nodes, and then its dashboard, into the release and the code that are installed now. */
 
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { outputLog } from '../launcher/application/program.ts'
 import type { ClusterView } from '../launcher/http.ts'
 import { type RunningCluster, type RunningNodeEntry, readRunning } from '../launcher/running.ts'
 import type { LeadershipRequest } from '../node/admin/leadership.ts'
@@ -12,12 +13,17 @@ import { isConverting } from '../process/conversion-marker.ts'
 import { Failure } from '../process/failure.ts'
 import { isAlive, type ProcessId, signal } from '../process/process-id.ts'
 import { askOne } from './ask-nodes.ts'
-import { type FoundCluster, getJson, request } from './find-cluster.ts'
+import { answerOf, type FoundCluster, getJson, request } from './find-cluster.ts'
 import { overviewOf } from './observer.ts'
 
 /** A node with much data must replay its log first. */
 const readyWithinMs = 180_000
 const pollMs = 200
+
+interface Watched extends FoundCluster {
+  /** Throws `Failure` if a member has exited by itself. */
+  readonly checkExits?: () => Promise<void>
+}
 
 /** Restarts `found.nodes`, except read replicas that are down. Throws `Failure` as soon as a process does not come back. */
 export async function rollingRestart(
@@ -34,19 +40,57 @@ export async function rollingRestart(
         : 'a single-node cluster is unavailable during a restart'
     throw new Failure(`${why}: stop and start the cluster`)
   }
-  for (const { id } of nodes) {
+  const isApplication = running(data).service !== undefined
+  const repaired = isApplication ? await startDownMembers(found, data, report) : []
+  const watched: Watched = { ...found, ...(isApplication && { checkExits: await watchExits(found, data) }) }
+  for (const { id } of nodes.filter(node => !repaired.includes(node.id))) {
     if (isDownReadReplica(await overviewOf(found), id)) {
       report(
         `${id} skipped: the read replica is not ready; restart or drain it before you finalize an upgrade`,
       )
       continue
     }
-    await restartNode(found, data, id)
+    await restartNode(watched, data, id)
     report(`${id} restarted`)
   }
   if (running(data).dashboardProcess === undefined) return
   await restartDashboard(found, data)
   report('the dashboard restarted')
+}
+
+/** [LA7] A failed deployment leaves a member down, and the cluster cannot become healthy before that one runs again. */
+async function startDownMembers(
+  found: FoundCluster,
+  data: string,
+  report: (line: string) => void,
+): Promise<string[]> {
+  const { nodes } = await viewOf(found)
+  const down = found.nodes
+    .map(({ id }) => id)
+    .filter(id => nodes.find(node => node.id === id)?.state !== 'ready')
+  // Together, because none becomes ready without a majority.
+  await Promise.all(down.map(id => restartProcess(data, id)))
+  for (const id of down) report(`${id} restarted`)
+  return down
+}
+
+/** [LA7] New code that starts, and crashes a moment later, must not reach the remaining members. */
+async function watchExits(found: FoundCluster, data: string): Promise<() => Promise<void>> {
+  const before = new Map((await viewOf(found)).nodes.map(({ id, restarts }) => [id, restarts]))
+  return async () => {
+    const failed = (await viewOf(found)).nodes.find(
+      ({ id, state, restarts }) => state === 'waiting' || restarts > (before.get(id) ?? restarts),
+    )
+    if (failed === undefined) return
+    const { id } = failed
+    throw new Failure(
+      `${id} exited after it had started; see ${join(data, id, outputLog)}\n\n${stoppedAt(id)}`,
+    )
+  }
+}
+
+async function viewOf({ launcher, token }: FoundCluster): Promise<ClusterView> {
+  return (await getJson(`${launcher}/api/cluster`, token)) as ClusterView
 }
 
 export async function countVoters(found: FoundCluster): Promise<number> {
@@ -63,13 +107,13 @@ export async function restartDashboard(found: FoundCluster, data: string): Promi
   if (dashboardProcess === undefined) return
   signal(dashboardProcess, 'SIGTERM')
   await until('the dashboard has restarted', async () => {
-    const { dashboard } = (await getJson(`${found.launcher}/api/cluster`, found.token)) as ClusterView
+    const { dashboard } = await viewOf(found)
     return dashboard?.state === 'ready' && dashboard.pid !== dashboardProcess.pid
   })
 }
 
 /** Transfers the node's leaderships away for the restart, and back afterwards. */
-export async function restartNode(found: FoundCluster, data: string, id: string): Promise<void> {
+export async function restartNode(found: Watched, data: string, id: string): Promise<void> {
   const overview = await untilHealthy(found, `before the restart of ${id}`)
   if (isDownReadReplica(overview, id)) {
     throw new Failure(
@@ -84,8 +128,13 @@ export async function restartNode(found: FoundCluster, data: string, id: string)
   await untilHealthy(found, `after the restart of ${id}`, id, join(data, id))
   // [ND21] The status reports a lagging replica only after two seconds.
   const readyz = `${found.nodes.find(node => node.id === id)?.url}/readyz`
-  await until(`${id} has caught up`, async () => (await request(readyz, { token: found.token })).ok)
-  for (const group of led) await transferLeadership(found, group, id)
+  try {
+    await until(`${id} has caught up`, async () => (await request(readyz, { token: found.token })).ok)
+    for (const group of led) await transferLeadership(found, group, id)
+  } finally {
+    // An exit is the better explanation of a request that failed.
+    await found.checkExits?.()
+  }
 }
 
 /** A running node keeps its previous certificate if the files are invalid, but it cannot start with them. */
@@ -98,9 +147,24 @@ async function requireUsableCertificate(found: FoundCluster, id: string): Promis
 }
 
 export async function restartProcess(data: string, id: string): Promise<void> {
+  if (running(data).service !== undefined) return restartMember(data, id)
   const old = entry(data, id).process
   signal(old, 'SIGTERM')
   await until(`${id} restarted`, () => !isAlive(old) && isNew(entry(data, id).process, old))
+}
+
+/** The launcher restarts the process of an application itself, because it has the output of a start that fails. */
+async function restartMember(data: string, id: string): Promise<void> {
+  const { launcherUrl, adminToken: token } = running(data)
+  const url = `${launcherUrl}/api/nodes/${id}/restart`
+  const response = await request(url, { method: 'POST', token, timeoutMs: readyWithinMs })
+  await answerOf(response, url).catch(({ message }: Error) => {
+    throw new Failure(`${message}\n\n${stoppedAt(id)}`)
+  })
+}
+
+function stoppedAt(id: string): string {
+  return `The rolling restart stopped at ${id}, and the other members keep running. Correct or revert the code, and repeat the command.`
 }
 
 function running(data: string): RunningCluster {
@@ -139,7 +203,7 @@ function transferLeadership({ nodes, token }: FoundCluster, group: string, to: s
 
 /** Ignores read replicas other than `restarted`, because no quorum depends on them. */
 export async function untilHealthy(
-  found: FoundCluster,
+  found: Watched,
   when: string,
   restarted?: string,
   folder?: string,
@@ -148,6 +212,7 @@ export async function untilHealthy(
   await until(
     `the cluster is healthy ${when}`,
     async () => {
+      await found.checkExits?.()
       overview = await overviewOf(found)
       // Failing backups, alerts and checks do not make a restart unsafe, and a restart may be their remedy.
       const { backup: _backup, alerts: _alerts, proof: _proof, verdict, ...availability } = overview

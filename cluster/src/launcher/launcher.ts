@@ -59,6 +59,8 @@ import { refuseEnded } from './signals.ts'
 const readyWithinMs = 120_000
 const conversionPollMs = 5000
 const stopWithinMs = 5000
+const programHint =
+  '\n\nThe program must call join with its server and ...optionsFromEnvironment(), listen on process.env.PORT, and keep running.'
 
 export interface StartOptions extends DataOptions {
   /** A majority is enough, also for a new cluster. */
@@ -181,10 +183,9 @@ export class Launcher {
     const noteFault: Note = (name, attributes) => this.feed.note('fault', name, attributes)
     if (config.faults) {
       const members = layout.nodes.map(id => ({ id }))
-      // The program chooses how many groups it has. They are numbered from this one on.
-      const groups = config.app
-        ? ['app.0']
-        : Object.keys(mapOf({ members, keyspaces: layout.keyspaces }).groups)
+      const groups = Object.keys(mapOf({ members, keyspaces: layout.keyspaces }).groups)
+      // A program chooses how many groups it has. They are numbered from this one on.
+      if (config.app !== undefined) groups.push('app.0')
       this.faults = new Faults(
         this.nodes,
         groups,
@@ -260,7 +261,8 @@ export class Launcher {
     node.start()
     let deadline = performance.now() + readyWithinMs
     while (node.state !== 'ready') {
-      if (this.#hasFailed(node) || isHopeless(node)) throw new Failure(whyNot(node))
+      if (this.#hasFailed(node) || node.state === 'killed' || isHopeless(node))
+        throw new Failure(whyNot(node))
       if (isConverting(join(this.config.data, node.spec.id))) deadline = performance.now() + readyWithinMs
       const left = deadline - performance.now()
       if (left <= 0) throw new Failure(`${node.spec.id} is not ready yet; see ${node.spec.logFile}`)
@@ -363,7 +365,10 @@ export class Launcher {
       const broken = away.find(node => node.state === 'refused') ?? away[0]
       if (begin === true && away.length < this.nodes.length / 2) {
         if (this.nodes.every(node => node.state === 'ready' || away.includes(node))) return
-      } else if (broken !== undefined) throw noSpaceOn(this.config.data) ?? new Failure(whyNot(broken))
+      } else if (broken !== undefined) {
+        const needsHint = this.config.app !== undefined && broken.state !== 'refused'
+        throw noSpaceOn(this.config.data) ?? new Failure(whyNot(broken) + (needsHint ? programHint : ''))
+      }
       if (this.nodes.some(({ spec }) => isConverting(join(this.config.data, spec.id))))
         deadline = performance.now() + readyWithinMs
       const left = deadline - performance.now()
@@ -373,8 +378,8 @@ export class Launcher {
   }
 
   #lateNodes(): string {
-    const late = this.nodes.filter(node => node.state !== 'ready').map(node => node.spec.id)
-    return `${late.join(', ')} not ready within ${readyWithinMs / 1000} s; see ${join(this.config.data, 'n1', nodeLog)}`
+    const late = this.nodes.filter(node => node.state !== 'ready').map(({ spec }) => spec)
+    return `${late.map(({ id }) => id).join(', ')} not ready within ${readyWithinMs / 1000} s; see ${late[0]?.logFile}`
   }
 
   #change(withinMs: number): Promise<void> {
@@ -427,7 +432,8 @@ function isHopeless({ state, detail }: NodeProcess): boolean {
 function whyNot(node: NodeProcess): string {
   if (node.state === 'refused' || isHopeless(node)) return `${node.spec.id}: ${node.detail}`
   const { id, program, logFile } = node.spec
-  return `${id} did not start (${node.detail}):\n${program.lastOutput?.() ?? tail(logFile, 12)}`
+  const output = program.lastOutput?.() ?? tail(logFile, 12)
+  return `${id} did not start (${node.lastFailure || node.detail || node.state})${output && `:\n${output}`}`
 }
 
 function tail(file: string, lines: number): string {

@@ -91,6 +91,7 @@ export class NodeProcess {
   #stopWhy = ''
   #isOver = false
   #crash: string | undefined
+  #lastFailure = ''
 
   constructor(spec: NodeSpec, changed: (node: NodeProcess) => void, note: Note) {
     this.spec = spec
@@ -111,6 +112,10 @@ export class NodeProcess {
 
   get detail(): string {
     return this.#detail
+  }
+  /** Why the latest process could not start or has died. Empty while it runs. */
+  get lastFailure(): string {
+    return this.#lastFailure
   }
   /** The id of the fault that killed the process at a certain step, until it starts again. */
   get crash(): string | undefined {
@@ -148,6 +153,7 @@ export class NodeProcess {
     this.#child = child
     this.#id = child.pid === undefined ? undefined : processId(child.pid)
     this.#failure = ''
+    this.#lastFailure = ''
     this.#crash = undefined
     this.#killsBefore = memoryKills()
     this.#note('starts', { pid: child.pid ?? null })
@@ -258,6 +264,7 @@ export class NodeProcess {
   }
 
   #startLater(why: string): void {
+    this.#lastFailure = why
     if (!this.spec.restart) {
       this.#set('stopped', why)
       return

@@ -31,7 +31,10 @@ export const upgrade: CommandDefinition = {
   examples: ['upgrade', 'upgrade --restart', 'upgrade --confirm'],
   define(command) {
     whereOptions(command)
-      .option('--restart', 'perform a rolling restart of the local nodes with the installed release')
+      .option(
+        '--restart',
+        'perform a rolling restart of the local nodes with the installed release, and the current code of an application',
+      )
       .option('--confirm', 'finalize the upgrade: enable the new features and disable rollback')
       .option('--hold', 'keep nodes of release 0.2.0 from finalizing their upgrade after 24 hours')
       .option('--json', 'print JSON')
