@@ -21,7 +21,7 @@ export const noParams = { node: undefined, type: undefined, name: undefined, tra
 
 type Page = (typeof pages)[number]
 
-/** The dashboard cannot inject faults into an application, and the lab does not concern it. */
+/** The lab does not concern an application, and Faults is offered only if its launcher allows them. */
 const applicationPaths: readonly Page['path'][] = [
   '/',
   '/functions',
@@ -33,6 +33,7 @@ const applicationPaths: readonly Page['path'][] = [
   '/incidents',
   '/score',
   '/groups',
+  '/faults',
 ]
 
 export function isCurrent({ path }: Page, pathname: string): boolean {
@@ -48,7 +49,9 @@ export function showsApplication(overview: Overview | undefined): boolean {
 /** The pages that apply to this cluster, in order. The page at `pathname` is always included. */
 export function pagesFor(overview: Overview | undefined, pathname = '/'): Page[] {
   const offered = showsApplication(overview)
-    ? applicationPaths.flatMap(path => pages.filter(page => page.path === path))
+    ? applicationPaths
+        .filter(path => path !== '/faults' || overview?.faultsAllowed)
+        .flatMap(path => pages.filter(page => page.path === path))
     : pages.filter(({ path }) => path !== '/workflows' && path !== '/functions')
   return [...new Set([...offered, ...pages.filter(page => isCurrent(page, pathname))])]
 }

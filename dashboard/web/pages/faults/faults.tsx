@@ -1,6 +1,7 @@
 /** Breaks something on purpose, and shows what is broken. */
-import { isApplication, type Overview } from '@synod/cluster/overview'
+import type { Overview } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
+import { showsApplication } from '../../app/pages.ts'
 import { Head, Loading, Unavailable } from '../../components/panel.tsx'
 import { onlyRecorded, useWhyNoFault } from '../../feed/access.ts'
 import { useAnswer } from '../../feed/answer.ts'
@@ -22,7 +23,8 @@ export function Faults(): ReactNode {
       </div>
     )
   }
-  if (isApplication(overview)) return <OfApplication overview={overview} />
+  const isApplication = showsApplication(overview)
+  if (isApplication && !overview.faultsAllowed) return <OfApplication overview={overview} />
   return (
     <div className="px-6">
       <BreakSomething overview={overview} why={why} />
@@ -32,7 +34,7 @@ export function Faults(): ReactNode {
         !overview.faultsAllowed && <NotAllowed />
       )}
       <div className="grid grid-cols-1 gap-9 pt-5 min-[1100px]:grid-cols-[minmax(0,1fr)_368px]">
-        <Scenarios overview={overview} why={why} />
+        {isApplication ? <NoScenarios /> : <Scenarios overview={overview} why={why} />}
         <div className="relative flex flex-col gap-6 before:absolute before:inset-y-0 before:-left-[18px] before:border-rule min-[1100px]:before:border-l">
           <ActiveFaults overview={overview} why={why} />
           <section>
@@ -47,15 +49,25 @@ export function Faults(): ReactNode {
   )
 }
 
-/** Its processes belong to somebody else than a launcher, so nothing here can break them. */
+function NoScenarios(): ReactNode {
+  return (
+    <p className="max-w-[640px] text-ink2">
+      Use your service while a fault is active. Afterwards, <code className="font-code">synod verify</code>{' '}
+      checks that the replicas agree. The scripted fault scenarios need the example shop.
+    </p>
+  )
+}
+
+/** An application that was started without `--faults`, or without a launcher. */
 function OfApplication({ overview }: { readonly overview: Overview }): ReactNode {
   return (
     <div className="grid grid-cols-1 gap-9 px-6 min-[1100px]:grid-cols-[minmax(0,1fr)_368px]">
       <div className="max-w-[640px]">
         <h1 className="py-3 text-title">Inject a fault</h1>
         <p className="text-lead text-ink2">
-          The dashboard does not manage application processes. Stop one with{' '}
-          <code className="font-code">kill -9</code> and watch the failover here.
+          To inject faults here, run the application with{' '}
+          <code className="font-code">synod start --app server.ts --faults</code>. Otherwise, stop a process
+          with <code className="font-code">kill -9</code> and watch the failover.
         </p>
         <p className="mt-3 text-lead text-ink2">
           In tests, <code className="font-code">simulate</code> runs your actors under simulated node, disk
