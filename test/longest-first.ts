@@ -35,6 +35,8 @@ const longest = [
     'story',
     'upgrade',
     'starts',
+    'launched-app-start',
+    'launched-app-faults',
     'backup',
     'nodes',
   ],

@@ -42,7 +42,7 @@ test('[LA4] the service avoids a member with a fault, and a restarted member kee
   await fault('restart', 'n2')
   await expect.poll(() => project.states()).toEqual(allReady)
   const rules = await (await faultsAt(port + 2, readRunning(project.data)?.adminToken)).json()
-  expect(rules.map(({ action }) => action).sort()).toEqual(['delay', 'slow-disk'])
+  expect((rules as { action: string }[]).map(({ action }) => action).sort()).toEqual(['delay', 'slow-disk'])
 
   await fault('crash', 'n3', '--at', 'accept', '--group', 'app.0')
   await project.cli('lead', 'app.0', 'n1')

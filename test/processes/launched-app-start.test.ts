@@ -13,7 +13,7 @@ test('[LA1] three members serve at one address, and a start without --app runs t
   const service = `http://127.0.0.1:${project.port + 4}`
   const started = JSON.parse((await project.start('--app', 'server.mjs')).stdout)
   expect(started).toMatchObject({ service, shop: null, data: project.data })
-  expect(started.nodes.map(({ url }) => url)).toEqual(
+  expect(started.nodes.map(({ url }: { url: string }) => url)).toEqual(
     [1, 2, 3].map(index => `http://127.0.0.1:${project.port + index}/_synod`),
   )
   expect(await project.visit()).toMatchObject({ count: 1, service })

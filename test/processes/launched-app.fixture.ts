@@ -1,6 +1,6 @@
 /** A project with a small application, which `start --app` runs from the project's folder. */
 import { execFile } from 'node:child_process'
-import { mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -63,7 +63,8 @@ export class Project {
   static async create(source: Source = {}): Promise<Project> {
     const project = new Project()
     project.port = await freeBasePort()
-    writeFileSync(join(project.folder, 'package.json'), '{}')
+    // Otherwise the commands of a clone use the folder of the repository.
+    mkdirSync(project.data)
     project.write(source)
     onTestFinished(async () => {
       await project.cli('stop')

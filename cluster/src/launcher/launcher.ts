@@ -84,7 +84,7 @@ export class Launcher {
   readonly feed: LauncherEvents
   readonly #server: Server
   readonly #service: Service | undefined
-  readonly #output: StartOptions['output']
+  readonly #options: StartOptions
   #layout: folder.FolderLayout
   readonly #waiting = new Set<() => void>()
   #stopRenewal: (() => void) | undefined
@@ -135,9 +135,10 @@ export class Launcher {
     }
   }
 
-  private constructor(config: ClusterConfig, { dashboard = dashboardProgram, begin, output }: StartOptions) {
+  private constructor(config: ClusterConfig, options: StartOptions) {
     this.config = config
-    this.#output = output
+    this.#options = options
+    const { dashboard = dashboardProgram, begin } = options
     this.feed = new LauncherEvents(folder.openTape(config.data))
     const layout = folder.settleLayout(config.data, config)
     this.secrets = new Secrets(folder.settleSecret(config.data), {
@@ -206,11 +207,10 @@ export class Launcher {
   #processOf(id: string, begin?: boolean): NodeProcess {
     const { config, secrets } = this
     const { app } = config
+    const { output, report } = this.#options
     const layout = (): folder.FolderLayout => this.#layout
     return new NodeProcess(
-      app
-        ? memberSpec(id, { config, app, layout, secrets, begin, output: this.#output })
-        : this.#specOf(id, begin),
+      app ? memberSpec(id, { config, app, layout, secrets, begin, output, report }) : this.#specOf(id, begin),
       changed => this.#changed(changed),
       (name, attributes) => this.feed.note(id, name, attributes),
     )

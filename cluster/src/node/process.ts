@@ -97,10 +97,8 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
     hopeless,
     port: { open, close: door.close },
   })
-  await reportReadiness(hosted, message => {
-    if (message.type === 'ready') log('info', 'ready', {})
-    parent.tell(message)
-  })
+  await reportReadiness(hosted, parent.tell)
+  log('info', 'ready', {})
 }
 
 /** Nodes call each other by these names, so nobody else could have pointed them here. */

@@ -101,12 +101,21 @@ function requireLocal(nodes: readonly NodeAt[]): void {
   )
 }
 
+function rejectApplication(nodes: readonly NodeAt[]): void {
+  if (!nodes.some(({ url }) => url.endsWith('/_synod'))) return
+  throw new Failure(
+    'the workloads of load need the example shop, and this cluster runs an application; send requests to its own routes instead',
+    exitCode.usage,
+  )
+}
+
 async function act(name: string, options: Options): Promise<void> {
   const kind = kindOf(name, options)
   const found = await findCluster(options)
   const { token } = found
   // A port forward is local too, so the advertised addresses also count.
   requireLocal(found.nodes)
+  if (options.keyspace === undefined) rejectApplication(found.nodes)
   const nodes = await clientNodes(found.nodes, token)
   requireLocal(nodes)
   const history = options.history === undefined ? undefined : new HistoryWriter(resolve(options.history))

@@ -22,6 +22,7 @@ export interface MemberContext {
   readonly begin: boolean | undefined
   /** Receives each line of the program's output, after the member's name. */
   readonly output: ((line: string) => void) | undefined
+  readonly report: ((line: string) => void) | undefined
 }
 
 export function memberSpec(id: string, context: MemberContext): NodeSpec {
@@ -31,7 +32,11 @@ export function memberSpec(id: string, context: MemberContext): NodeSpec {
   return {
     id,
     url: baseUrl({ ...config, port: listen.port }) + memberPath,
-    program: new MemberProgram(settings, line => context.output?.(`${id} | ${line}`)),
+    program: new MemberProgram(
+      settings,
+      line => context.output?.(`${id} | ${line}`),
+      line => context.report?.(`${id}: ${line}`),
+    ),
     // Each process gets the current settings in its environment.
     configure: () => undefined,
     logFile,

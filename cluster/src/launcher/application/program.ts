@@ -32,6 +32,8 @@ export interface MemberSettings {
 
 /** The time that a program has for calling `join`, and then for listening. */
 const stepTimeoutMs = 30_000
+/** After this time, the user learns which step the launcher is waiting for. */
+const noticeAfterMs = 5000
 const timeouts = {
   join:
     `the program has not called join within ${stepTimeoutMs / 1000} s; it must call it at startup, ` +
@@ -49,9 +51,12 @@ const lastOutputMs = 1000
 export class MemberProgram implements Program {
   readonly #settings: () => MemberSettings
   readonly #print: (line: string) => void
+  readonly #notify: (line: string) => void
   #lastLines: string[] = []
 
-  constructor(settings: () => MemberSettings, print: (line: string) => void) {
+  /** `print` receives the program's output, and `notify` the launcher's remarks on it. */
+  constructor(settings: () => MemberSettings, print: (line: string) => void, notify: (line: string) => void) {
+    this.#notify = notify
     this.#settings = settings
     this.#print = print
   }
@@ -82,9 +87,9 @@ export class MemberProgram implements Program {
     })
     this.#lastLines = []
     if (child.pid === undefined) return child
-    startWatchdog(child, line => this.#print(line))
+    startWatchdog(child, this.#notify)
     this.#collectOutput(child, logFile)
-    followStartup(child, greeting, node, heard)
+    followStartup(child, greeting, node, heard, this.#notify)
     child.once('exit', () => {
       const close = (): void => {
         for (const stream of child.stdio) stream?.destroy()
@@ -124,14 +129,16 @@ function environmentOf(settings: MemberSettings): NodeJS.ProcessEnv {
  * [LA6] Kills the program's process group when the program or the launcher has exited: either one closes the shell's
  * input. The program could not do this itself while it is paused, or in an endless loop.
  */
-function startWatchdog(child: ChildProcess, print: (line: string) => void): void {
+function startWatchdog(child: ChildProcess, notify: (line: string) => void): void {
   const script = 'read -r line; kill -s KILL -- "-$1"'
   const watchdog = spawn('/bin/sh', ['-c', script, 'synod-watchdog', String(child.pid)], {
     cwd: '/',
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
   })
-  watchdog.once('error', ({ message }) => print(`warning: this process can outlive its launcher: ${message}`))
+  watchdog.once('error', ({ message }) =>
+    notify(`warning: this process can outlive its launcher: ${message}`),
+  )
   child.once('exit', () => watchdog.stdin?.destroy())
 }
 
@@ -141,11 +148,15 @@ function followStartup(
   greeting: Greeting,
   node: NodeProcess,
   heard: (message: ToLauncher) => void,
+  notify: (line: string) => void,
 ): void {
   let timer: NodeJS.Timeout | undefined
+  let notice: NodeJS.Timeout | undefined
   const expect = (step: keyof typeof timeouts | undefined): void => {
     clearTimeout(timer)
+    clearTimeout(notice)
     if (step === undefined) return
+    notice = setTimeout(() => notify(`waiting for the program to call ${step}`), noticeAfterMs)
     timer = setTimeout(() => {
       if (node.state === 'paused') return expect(step)
       if (node.state !== 'starting') return
