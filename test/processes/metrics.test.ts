@@ -92,7 +92,7 @@ async function applicationMetrics() {
     await page.user.read()
     live.disconnect('guest')
     page.$close()
-    return (await scrape()).match(/^(# \w+ )?synod_(sagas|app_|live_).*\n/gm)?.join('') ?? ''
+    return (await scrape()).match(/^(# \w+ )?synod_(sagas|app_|live_|function_).*\n/gm)?.join('') ?? ''
   } finally {
     await orders.stop()
   }

@@ -88,13 +88,14 @@ export function bucketOf(ms: number): number {
 }
 
 /** In milliseconds, or undefined without calls. `share` is 0.99 for the 99th percentile. */
-export function percentile({ durations }: FunctionCounts, share: number): number | undefined {
+export function percentile({ durations, totalMs }: FunctionCounts, share: number): number | undefined {
   // Integer keys are listed in ascending order.
   const buckets = Object.entries(durations)
   let left = share * buckets.reduce((sum, [, count]) => sum + count, 0)
   for (const [bucket, count] of buckets) {
     left -= count
-    if (left <= 0) return 2 ** ((Number(bucket) + 0.5) / bucketsPerDoubling) / 1_000
+    // No call has taken longer than all of them together.
+    if (left <= 0) return Math.min(totalMs, 2 ** ((Number(bucket) + 0.5) / bucketsPerDoubling) / 1_000)
   }
   return undefined
 }

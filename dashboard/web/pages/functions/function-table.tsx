@@ -167,8 +167,8 @@ function Statistics({
   return (
     <>
       <p className="py-1 text-ink2">
-        {coveredMs > 0 && `Counted over ${durationText(coveredMs)}, in members and their clients. `}A call
-        returns one row for each item of the lists in its result, and at least one.
+        {coveredMs > 0 && `Counted over ${durationText(coveredMs)}, in members and their clients. `}“Read per
+        returned” is the number of rows that a function reads for each item of the lists in its result.
       </p>
       {Object.entries(missing).map(([member, problem]) => (
         <p key={member} className="flex items-center gap-2 py-1 text-warntext">
@@ -177,7 +177,7 @@ function Statistics({
       ))}
       {rows.length === 0 ? (
         <Empty
-          title={name === '' ? 'No function was called in this period.' : 'No function matches this name.'}
+          title={name === '' ? 'No call was counted in this period.' : 'No function matches this name.'}
         />
       ) : (
         <div className="relative overflow-x-auto">
