@@ -19,6 +19,8 @@ import { overviewOf } from './observer.ts'
 /** A node with much data must replay its log first. */
 const readyWithinMs = 180_000
 const pollMs = 200
+/** [LA7] How long a new process of an application must keep running before the next member follows. */
+const minReadyMs = 2000
 
 interface Watched extends FoundCluster {
   /** Throws `Failure` if a member has exited by itself. */
@@ -81,11 +83,7 @@ async function watchExits(found: FoundCluster, data: string): Promise<() => Prom
     const failed = (await viewOf(found)).nodes.find(
       ({ id, state, restarts }) => state === 'waiting' || restarts > (before.get(id) ?? restarts),
     )
-    if (failed === undefined) return
-    const { id } = failed
-    throw new Failure(
-      `${id} exited after it had started; see ${join(data, id, outputLog)}\n\n${stoppedAt(id)}`,
-    )
+    if (failed !== undefined) throw exitedEarly(data, failed.id)
   }
 }
 
@@ -124,6 +122,7 @@ export async function restartNode(found: Watched, data: string, id: string): Pro
   await requireUsableCertificate(found, id)
   const led = Object.entries(groups).flatMap(([group, { leader }]) => (leader === id ? [group] : []))
   for (const group of led) await transferLeadership(found, group, successor(groups, group, id))
+  await found.checkExits?.()
   await restartProcess(data, id)
   await untilHealthy(found, `after the restart of ${id}`, id, join(data, id))
   // [ND21] The status reports a lagging replica only after two seconds.
@@ -161,6 +160,15 @@ async function restartMember(data: string, id: string): Promise<void> {
   await answerOf(response, url).catch(({ message }: Error) => {
     throw new Failure(`${message}\n\n${stoppedAt(id)}`)
   })
+  const started = entry(data, id).process
+  await pause(minReadyMs)
+  if (!isAlive(started)) throw exitedEarly(data, id)
+}
+
+function exitedEarly(data: string, id: string): Failure {
+  return new Failure(
+    `${id} exited after it had started; see ${join(data, id, outputLog)}\n\n${stoppedAt(id)}`,
+  )
 }
 
 function stoppedAt(id: string): string {
