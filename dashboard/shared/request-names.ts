@@ -1,10 +1,12 @@
 /** What people who do not know the API call a request: in the title of its story, and shorter in lists. */
+import { type Origin, titleByOrigin } from '@synod/cluster/recording'
 
 export interface RequestTarget {
   /** `POST /orders/checkout/:order_id`; on the client socket `transact`. */
   readonly route: string
   /** `/orders/checkout/7`; on the client socket the first key. */
   readonly path: string
+  readonly origin?: Origin | undefined
 }
 
 const words: readonly (readonly [route: string, title: string, inList: string])[] = [
@@ -55,6 +57,8 @@ export function shortId(id: string): string {
 }
 
 function named(asked: RequestTarget, wordsIn: (entry: (typeof words)[number]) => string): string {
+  const byOrigin = titleByOrigin(asked)
+  if (byOrigin !== undefined) return byOrigin
   const { route, path } = asked
   const entry = words.find(([begin]) => route.startsWith(begin))
   if (entry === undefined) {

@@ -117,13 +117,23 @@ export class RecordedCluster implements Recorded {
   }
 }
 
-function parametersOf({ fromMs, toMs, about, slowerThanMs, failed, order, limit }: RequestQuery) {
+function parametersOf({
+  fromMs,
+  toMs,
+  about,
+  function: name,
+  slowerThanMs,
+  failed,
+  order,
+  limit,
+}: RequestQuery) {
   return new URLSearchParams({
     order,
     limit: String(limit),
     ...(fromMs > 0 && { from: String(fromMs) }),
     ...(Number.isFinite(toMs) && { to: String(toMs) }),
     ...(about !== undefined && { about }),
+    ...(name !== undefined && { function: name }),
     ...(slowerThanMs !== undefined && { slowerThanMs: String(slowerThanMs) }),
     ...(failed === true && { failed: 'true' }),
   })

@@ -5,6 +5,7 @@ import type { Recorded, Span } from '../admin-client/recorded.ts'
 import { Failure } from '../process/failure.ts'
 import type { FoundRequest } from '../recording/find-requests.ts'
 import { assemble, recordingOf, requestRecordsOf, rootsOf, type Trace } from '../recording/index.ts'
+import { isPartOfCall } from '../recording/origin.ts'
 import { timeOfDay } from './output.ts'
 
 export interface Followed {
@@ -47,7 +48,7 @@ export async function follow(
   // Whoever looks for an order wants its checkout, although the order was read since.
   const isFound = first?.requests.some(one => !isRead(one)) === true
   const { requests, found, sinceMs, missing } = isFound ? first : await findAbout(recorded, about)
-  const request = requests.find(one => !isRead(one)) ?? requests[0]
+  const request = longestCall(requests, about) ?? requests.find(one => !isRead(one)) ?? requests[0]
   if (request === undefined) {
     const found = await followTransaction(recorded, about, mostDetail)
     if (found !== undefined) return found
@@ -63,6 +64,14 @@ export async function follow(
     others: others.slice(0, mostOthers),
     more: found - 1,
   }
+}
+
+/** [TR17] The requests of a client's call have its trace ID, but only the call has the whole duration. */
+function longestCall(requests: readonly FoundRequest[], traceId: string): FoundRequest | undefined {
+  const calls = requests.filter(
+    one => one.traceId === traceId && one.origin !== undefined && !isPartOfCall(one),
+  )
+  return calls.sort((one, other) => other.tookMs - one.tookMs)[0]
 }
 
 const always = { fromMs: 0, toMs: Number.POSITIVE_INFINITY }

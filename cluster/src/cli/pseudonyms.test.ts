@@ -41,3 +41,10 @@ test('a key and a session have one name each, in paths and in notes, and another
   expect(Object.keys(promised ?? {})).toEqual([expect.stringMatching(/^stock\/k-[\da-f]{12}$/)])
   expect(new Pseudonyms().session('ann')).not.toBe(names.session('ann'))
 })
+
+test("the key of an application's call is replaced", () => {
+  for (const client of ['application', 'connect']) {
+    const request = { route: 'wallets.withdraw', path: 'alice', status: 0, client }
+    expect(new Pseudonyms().path(request as never)).not.toContain('alice')
+  }
+})

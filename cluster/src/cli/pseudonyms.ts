@@ -1,7 +1,9 @@
 /** Names for `record --anonymous`: equal within one file, so that stories can still be followed, and random otherwise. */
+
 import { createHmac, randomBytes } from 'node:crypto'
 import type { Json } from '@synod/runtime/protocol'
 import type { Anonymizer, Noted, Requested } from '@synod/runtime/recording'
+import { reportingClient } from '../recording/origin.ts'
 
 /** Attributes of notes that may quote keys. */
 const quoting: ReadonlySet<string> = new Set(['error', 'failed', 'key', 'items', 'problem'])
@@ -16,7 +18,10 @@ export class Pseudonyms implements Anonymizer {
   }
 
   /** Keeps the parts that the route has, and the keyspace. */
-  path({ route, path, status }: Requested): string {
+  path({ route, path, status, client }: Requested): string {
+    // The path of an application's call is a key, without a keyspace.
+    if (status === 0 && (client === 'application' || client === reportingClient))
+      return path && this.#key(path)
     const parts = path.split('/')
     // `kv/a` on the client socket
     if (status === 0 && !path.startsWith('/')) {

@@ -118,7 +118,7 @@ export function frameOf(requests: readonly Numbered[], now: number): Buffer {
   return frame
 }
 
-/** Up to 255 ASCII characters. */
+/** Up to 255 characters, each of which is one byte. */
 function writeText(frame: Buffer, at: number, text: string): number {
   frame[at] = 0xd9
   frame[at + 1] = text.length

@@ -1,7 +1,9 @@
 /** Says in one sentence where the time of a request went. */
 
 import { millisecondDigits, preciseDuration } from '../text/format.ts'
+import { reportingClient } from './origin.ts'
 import type { Segment, Spent } from './trace/critical-path.ts'
+import type { RequestRecords } from './trace/request-records.ts'
 import type { Wait } from './trace/waits.ts'
 
 export function sumsOf(path: readonly Segment[]): Readonly<Record<Spent, number>> {
@@ -23,6 +25,22 @@ export function explain(tookMs: number, path: readonly Segment[]): string {
   const unit = tookMs < 1_000 ? millisecondDigits : preciseDuration
   const parts = Object.entries({ network, disk, code, waiting }).filter(([, ms]) => ms >= leastMs)
   return `${preciseDuration(tookMs)}: ${parts.map(([spent, ms]) => `${unit(ms)} ${spent}`).join(', ')}`
+}
+
+/** [TR17] The records of a call lack the work that another call or process did for it, which would otherwise count as code. */
+export function explainRequest(
+  { root, beganMs, endedMs, events }: RequestRecords,
+  path: readonly Segment[],
+): string {
+  const tookMs = endedMs - beganMs
+  if (root.kind !== 'request' || root.label === undefined) return explain(tookMs, path)
+  const { sharedBy = 1, client } = root
+  const shared = sharedBy > 1 ? `; ${sharedBy} calls shared its commit` : ''
+  if (events.length > 0) return explain(tookMs, path) + shared
+  const took = preciseDuration(tookMs)
+  if (client === reportingClient) return `${took} in a client, including its requests to the cluster${shared}`
+  if (sharedBy > 1) return `${took}${shared}, whose work is in the trace of another one`
+  return `${took} in the application, including any calls and waits`
 }
 
 /** The longest waits, with their reasons. A request may wait for the same thing several times. */

@@ -76,3 +76,13 @@ test('a list is bounded, and counts the rest', () => {
   const both = joinFound([one, other], { ...usual, order: 'longest', limit: 2 })
   expect(both).toMatchObject({ requests: [{ tookMs: 6_000 }, { tookMs: 4_999 }], found: 5_001 })
 })
+
+test('[TR16] requests are found by their function, and internal ones are listed last', () => {
+  const labels = ['job mails', 'job mails', 'call mails', 'internal mails', 'unknown mails', undefined]
+  const requests = labels.map((label, at) => requested(at + 1, { label }))
+  const durations = (query: Partial<RequestQuery>) =>
+    found(requests, query).requests.map(({ tookMs }) => tookMs)
+  expect(durations({ function: 'mails', order: 'longest' })).toEqual([2, 1])
+  expect(durations({ order: 'longest' })).toEqual([6, 5, 3, 2, 1, 4])
+  expect(durations({ order: 'newest' })).toEqual([6, 5, 4, 3, 2, 1])
+})

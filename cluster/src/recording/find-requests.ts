@@ -1,17 +1,22 @@
 /** Finds requests in recordings: by trace, transaction or key, and the longest of some time. */
+
 import type { Requested } from '@synod/runtime/host'
 import { transactionKey } from './names.ts'
+import { isFunction, isPartOfCall, type Origin, originOf } from './origin.ts'
 
 /** Without conditions, all requests of the time. */
 export interface RequestQuery {
   /** Unix milliseconds. */
   readonly fromMs: number
   readonly toMs: number
-  /** A trace id, a transaction as `session:sequence`, a path, or a key in a path. */
+  /** A trace id, a span id, a transaction as `session:sequence`, a path, or a key in a path. */
   readonly about?: string | undefined
+  /** The name of the application's function that caused them. */
+  readonly function?: string | undefined
   /** With both of these, a request needs to fulfil only one. */
   readonly slowerThanMs?: number | undefined
   readonly failed?: boolean | undefined
+  /** `longest` lists Synod's background requests after all others. */
   readonly order: 'longest' | 'newest'
   readonly limit: number
 }
@@ -31,6 +36,8 @@ export interface FoundRequest {
   readonly atMs: number
   readonly tookMs: number
   readonly transaction?: string
+  /** Absent for the requests of other clients than an application's, and of 0.6.0. */
+  readonly origin?: Origin
   /** Its whole story was kept. */
   readonly kept: boolean
 }
@@ -89,12 +96,16 @@ export function joinFound(answers: readonly FoundRequests[], query: RequestQuery
 
 function inOrder(requests: readonly FoundRequest[], { order, limit }: RequestQuery): FoundRequest[] {
   const by = order === 'longest' ? ('tookMs' as const) : ('atMs' as const)
-  return [...requests].sort((one, other) => other[by] - one[by]).slice(0, limit)
+  const rank = ({ origin }: FoundRequest): number =>
+    Number(order === 'longest' && origin?.kind === 'internal')
+  return [...requests].sort((one, other) => rank(one) - rank(other) || other[by] - one[by]).slice(0, limit)
 }
 
-function isWanted({ fromMs, toMs, about, slowerThanMs, failed }: RequestQuery, request: Requested): boolean {
+function isWanted(query: RequestQuery, request: Requested): boolean {
+  const { fromMs, toMs, about, slowerThanMs, failed } = query
   if (request.atMs > toMs || request.atMs + request.tookMs < fromMs) return false
   if (about !== undefined && !isAbout(request, about)) return false
+  if (query.function !== undefined && !isOfFunction(request, query.function)) return false
   if (slowerThanMs === undefined && failed !== true) return true
   return (
     (slowerThanMs !== undefined && request.tookMs >= slowerThanMs) || (failed === true && hasFailed(request))
@@ -106,8 +117,19 @@ export function hasFailed({ status, outcome }: Pick<Requested, 'status' | 'outco
   return status === 0 ? outcome !== 'ok' : status >= 400
 }
 
-function isAbout({ traceId, path, subject }: Requested, about: string): boolean {
-  if (traceId === about || path === about || transactionKey(subject) === about) return true
+function isOfFunction({ label }: Requested, name: string): boolean {
+  const origin = originOf(label)
+  return origin?.name === name && isFunction(origin)
+}
+
+/** [TR17] The ID that opens this request. The trace ID of a client's request would open its call. */
+export function idOfRequest(request: FoundRequest): string {
+  return isPartOfCall(request) && request.origin?.kind !== 'internal' ? request.spanId : request.traceId
+}
+
+function isAbout({ traceId, spanId, path, subject }: Requested, about: string): boolean {
+  if (traceId === about || spanId === about || path === about || transactionKey(subject) === about)
+    return true
   return path.includes('/') && path.split('/').some(part => part === about || decoded(part) === about)
 }
 
@@ -126,5 +148,6 @@ function listed(request: Requested): FoundRequest {
   const { traceId, spanId, node, route, path, status, outcome, client, atMs, tookMs, kept } = request
   const transaction = transactionKey(request.subject)
   const common = { traceId, spanId, node, route, path, status, outcome, client, atMs, tookMs, kept }
-  return { ...common, ...(transaction !== undefined && { transaction }) }
+  const origin = originOf(request.label)
+  return { ...common, ...(transaction !== undefined && { transaction }), ...(origin && { origin }) }
 }

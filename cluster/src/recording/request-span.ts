@@ -1,6 +1,8 @@
 /** The root span of a request, as far as the request's own record describes it. */
+
 import type { Requested } from '@synod/runtime/host'
 import { transactionKey } from './names.ts'
+import { originAttributes, originOf } from './origin.ts'
 import type { Attributes, Span } from './span.ts'
 
 export const gatewayService = 'gateway'
@@ -27,6 +29,7 @@ export function rpcAttributes(method: string): Attributes {
 
 export function requestSpan(request: Requested): Span {
   const { traceId, spanId, parentId, node, atMs, route, status, client, tokenName, outcome } = request
+  const { sharedBy = 1 } = request
   const transaction = transactionKey(request.subject)
   const hasFailed = isServerError(request)
   const space = route.indexOf(' ')
@@ -48,6 +51,8 @@ export function requestSpan(request: Requested): Span {
             'http.route': route.slice(space + 1),
             'http.response.status_code': status,
           }),
+      ...originAttributes(originOf(request.label)),
+      ...(sharedBy > 1 && { 'synod.commit.calls': sharedBy }),
       'url.path': request.path,
       ...(client !== '' && { 'user_agent.name': client }),
       ...(tokenName !== undefined && { 'synod.token.name': tokenName }),

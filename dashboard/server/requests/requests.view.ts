@@ -1,6 +1,6 @@
 /** The requests of some time, the longest or the newest first. */
 import { outcomeOf } from '@synod/cluster/cli'
-import { isServerError, type RequestQuery } from '@synod/cluster/recording'
+import { idOfRequest, isServerError, type Origin, type RequestQuery } from '@synod/cluster/recording'
 import { z } from 'zod'
 import { nameOfRequest } from '../../shared/request-names.ts'
 import { cursorOf, cursorPattern, newestFirst, pageBefore } from '../transactions/paging.ts'
@@ -16,6 +16,8 @@ export interface RequestRow {
   readonly hasFailed: boolean
   /** Present if the cluster failed to serve it. */
   readonly isServerError?: true
+  /** Present if an application caused it: `method`, `job`, or `internal` for Synod's background work. */
+  readonly kind?: Origin['kind']
   readonly atMs: number
   readonly tookMs: number
 }
@@ -44,19 +46,22 @@ export const requests = view({
     about: z.string().min(1).max(1_000).optional(),
     /** The type of an actor or a run. It narrows the requests that the other filters have selected. */
     type: z.string().min(1).max(100).optional(),
+    /** The name of an application's function, like `wallets.withdraw`. */
+    function: z.string().min(1).max(200).optional(),
     order: z.enum(['longest', 'newest']).default('longest'),
     /** [IC10] Continues a list of the newest after this cursor. `found` then counts only the page. */
     before: z.string().regex(cursorPattern).optional(),
   }),
   everyMs: 2_000,
   async read(
-    { at, lastMs, slowerThanMs, only, about, type, order, before },
+    { at, lastMs, slowerThanMs, only, about, type, function: name, order, before },
     { cluster, requests: known },
   ): Promise<RequestsView> {
     const toMs = at ?? cluster.nowMs
     const filter = {
       fromMs: toMs - lastMs,
       about,
+      function: name,
       ...(only === 'failed' ? { failed: true } : { slowerThanMs }),
     }
     const { requests, found, missing, older } = await pageOf(
@@ -65,14 +70,21 @@ export const requests = view({
       before,
     )
     const rows = requests.map((request): [string, RequestRow] => {
-      const { spanId, traceId, node, outcome, atMs, tookMs } = request
+      const { spanId, node, outcome, atMs, tookMs, origin } = request
       const hasFailed = outcome !== 'ok'
-      const row = { trace: traceId, title: nameOfRequest(request), node, hasFailed, atMs: Math.round(atMs) }
+      const row = {
+        trace: idOfRequest(request),
+        title: nameOfRequest(request),
+        node,
+        hasFailed,
+        atMs: Math.round(atMs),
+      }
       return [
         spanId,
         {
           ...row,
           ...(isServerError(request) && { isServerError: true }),
+          ...(origin && { kind: origin.kind }),
           ended: hasFailed ? outcomeOf(request) : 'ok',
           tookMs: Math.round(tookMs * 10) / 10,
         },

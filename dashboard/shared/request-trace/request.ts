@@ -1,5 +1,7 @@
 /** Summarizes a request and its outcome for readers who do not know the API. */
+
 import type { Followed as Found } from '@synod/cluster/cli'
+import { isFailedStep } from '@synod/cluster/recording'
 import { titleOfRequest } from '../request-names.ts'
 
 export type Followed = Pick<Found, 'request' | 'trace' | 'missing'>
@@ -47,7 +49,9 @@ export function requestOf({ request, trace }: Followed, nowMs: number) {
   }
 }
 
-function endingOf({ outcome }: Followed['request'], hasCommitted: boolean): Ending {
+function endingOf(request: Followed['request'], hasCommitted: boolean): Ending {
+  const { outcome } = request
+  if (isFailedStep(request)) return 'failed'
   if (outcome === 'ok') return hasCommitted ? 'committed' : 'answered'
   return endings[outcome] ?? 'refused'
 }

@@ -45,3 +45,14 @@ test('the record of a request has all that its edge knows', () => {
   })
   expect(bare).toMatchObject({ parentId: undefined, sampled: false, subject: {} })
 })
+
+test('a label follows the subject', () => {
+  const { recorder, sink } = recorded()
+  recorder.request({ ...request, label: 'method wallets.withdraw', sharedBy: 3 })
+  recorder.request({ ...request, transaction: undefined, label: 'job mails' })
+  recorder.flush()
+  expect(sink.entries()).toMatchObject([
+    { label: 'method wallets.withdraw', sharedBy: 3, subject: { transaction: request.transaction } },
+    { label: 'job mails', sharedBy: 1 },
+  ])
+})

@@ -30,6 +30,12 @@ export interface EdgeRequest {
   outcome: string
   /** The id of its transaction, where the answer has one. */
   transaction: unknown
+  /** What caused it, like `method wallets.withdraw`. */
+  readonly label?: string | undefined
+  /** The number of calls that shared its commit. It is recorded only with a label. */
+  readonly sharedBy?: number | undefined
+  /** It is retained like a failed request. */
+  readonly isNotable?: boolean | undefined
 }
 
 const mostPathBytes = 200
@@ -56,7 +62,13 @@ export function writeRequest(block: BlockWriter, subject: SubjectWriter, request
   words[at + 15] = client === '' ? 0 : block.text(client)
   subject.flags = request.isSampled ? flags.sampled : 0
   const next = block.bytes(at + 16, request.path, mostPathBytes)
-  const end = subject.transaction(next, request.transaction)
+  let end = subject.transaction(next, request.transaction)
+  // These words follow the subject, where earlier releases do not look.
+  if (request.label !== undefined) {
+    subject.flags |= flags.labelled
+    words[end++] = request.sharedBy ?? 1
+    words[end++] = block.text(request.label)
+  }
   block.close(kinds.request, subject.flags, end)
 }
 

@@ -24,7 +24,10 @@ const weight = 1 / 256
 
 /** `asked`: by its caller. `failed`: or slow. `other`: for comparison. */
 export type RetentionReason = 'asked' | 'failed' | 'other'
-export type Retained = Pick<EdgeRequest, 'beganMs' | 'endedMs' | 'status' | 'outcome' | 'isSampled'>
+export type Retained = Pick<
+  EdgeRequest,
+  'beganMs' | 'endedMs' | 'status' | 'outcome' | 'isSampled' | 'isNotable'
+>
 
 export class Retention {
   /** Requests that mattered, and were not kept because too many did. */
@@ -83,14 +86,16 @@ export class Retention {
     return kind
   }
 
-  #kindOf({ beganMs, endedMs, status, outcome, isSampled }: Retained): RetentionReason {
+  #kindOf({ beganMs, endedMs, status, outcome, isSampled, isNotable }: Retained): RetentionReason {
     const tookMs = endedMs - beganMs
     const isSlow =
       tookMs > slowMs && tookMs > this.#usualMs * (this.#isResting ? pause.slowFactor : slowFactor)
     this.#usualMs += (tookMs - this.#usualMs) * weight
     const isRefused = status === 0 ? outcome !== 'ok' : status >= 400
     if (isSampled) return 'asked'
-    return isSlow || status >= 500 || (isRefused && tookMs > slowMs) ? 'failed' : 'other'
+    return isSlow || isNotable === true || status >= 500 || (isRefused && tookMs > slowMs)
+      ? 'failed'
+      : 'other'
   }
 
   #most(kind: RetentionReason, atMs: number): number {

@@ -23,7 +23,7 @@ import { isMarkerKey } from '../model/collections/format.ts'
 import type { Caller, SessionNode } from '../model/environment.ts'
 import { isErasureKey } from '../model/erasure/marker-format.ts'
 import { type OnceActor, onceType } from '../model/idempotency/once.ts'
-import { internalTypes } from '../model/internal-types.ts'
+import { internalTypes, purposeOf } from '../model/internal-types.ts'
 import { dedupeType, parseScheduleKey, scheduleType } from '../model/jobs/rows.ts'
 import { queueActor, queueType } from '../model/queues/queue-actor.ts'
 import { messageOf } from '../model/sagas/errors.ts'
@@ -108,10 +108,13 @@ export class BackgroundWork {
     const noChange = { op: 'delete', ...nowhereIn(group, groups), version: 0 } as const
     const garbage = new GarbageCollector(
       store,
-      batch => calls.admit('collect garbage', '', batch),
+      batch => calls.background('collect garbage', '', 'garbage collection', batch),
       budget.cleanup,
     )
-    const resumer = new ErasureResumer({ ...erasure, call: step => calls.admit('erase', '', step) })
+    const resumer = new ErasureResumer({
+      ...erasure,
+      call: step => calls.background('erase', '', 'resumed erasure', step),
+    })
     const expiry = new RunExpiry(group, store, async () => ({ dueAt: await begin() }))
     const fire = (row: string): Promise<TimerFailure | undefined> => {
       if (isMarkerKey(row)) return garbage.collect(row, () => mayLead && replica.leads)
@@ -341,7 +344,7 @@ export class BackgroundWork {
     const fire = transact<unknown>(tx =>
       type === scheduleType ? startDueRun(this.#ports, tx, key) : checkDedupeId(tx, journals, key),
     )
-    const warning = await calls.admit(`${type} timer`, key, fire)
+    const warning = await calls.background(`${type} timer`, key, purposeOf(type), fire)
     if (typeof warning === 'string') log('warn', warning)
   }
 
@@ -357,7 +360,7 @@ export class BackgroundWork {
     const fire = (caller: Caller) =>
       actorCalls.call(actor, key, undefined, caller) as Promise<TimerFailure | undefined>
     // These run no application code, and need no span.
-    if (actor.isInternal) return await calls.admit(`${type} timer`, key, fire)
+    if (actor.isInternal) return await calls.background(`${type} timer`, key, purposeOf(type), fire)
     const { feed, now } = groups.of(row)
     const stored = offered ?? feed.kept(row)?.row
     const transaction: OutboxPorts['transaction'] = (body, trace) => {

@@ -112,7 +112,7 @@ export interface ApplicationPorts extends WorkerOptions {
   /** That of the node, if this process has one. */
   readonly budget?: Budget | undefined
   /** Records the calls. */
-  readonly log?: Pick<CallLog, 'run'> | undefined
+  readonly log?: (Pick<CallLog, 'run'> & Partial<Pick<CallLog, 'sample'>>) | undefined
   /** Without it, the functions are not counted, as in a simulation. */
   readonly onFunctionCounts?: CountsListener | undefined
   /** The attributes of all spans. Without them it creates no spans, as in a simulation (OT9). */
@@ -173,6 +173,7 @@ export class Wiring {
   readonly subscriptions: Subscriptions
   readonly queries: SingleQueries
   readonly log: Log
+  readonly callLog: ApplicationPorts['log']
   readonly spanAttributes: Attributes | undefined
   readonly #deadlineMs: number
   readonly #warn: NonNullable<ApplicationPorts['warn']>
@@ -204,6 +205,7 @@ export class Wiring {
     const node = sessionNodes[0] as SessionNode
     this.#ports = ports
     this.log = log
+    this.callLog = callLog
     this.level = level
     this.spanAttributes = spanAttributes
     this.stats = ports.onFunctionCounts && new FunctionStats(environment, ports.onFunctionCounts)
@@ -349,8 +351,8 @@ export class Wiring {
       cluster,
       pacer: this.pacer,
       awaitVersion: versionWait(environment),
-      run: (name, key, body, named) =>
-        calls.run(name, key, this.transact(body), { kind: 'transaction', function: named }),
+      run: (name, key, body, origin) =>
+        calls.run(name, key, this.transact(body), { kind: 'transaction', ...origin }),
     })
     this.engine = new SagaEngine(registry, {
       transactions: this.stepTransactions,
@@ -377,8 +379,10 @@ export class Wiring {
       environment,
       log,
       spanAttributes,
-      traced: (name, key, run, span) => (callLog === undefined ? run() : callLog.run(name, key, run, span)),
-      transaction: (name, key, body, span) => calls.record(name, key, this.transact(body), span),
+      traced: (name, key, run, span, label) =>
+        callLog === undefined ? run() : callLog.run(name, key, run, span, undefined, label),
+      transaction: (name, key, body, span, label) =>
+        calls.record(name, key, this.transact(body), span, 0, { label }),
     })
     this.#leases = new LeasedJobs({
       engine: this.engine,

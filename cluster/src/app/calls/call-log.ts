@@ -5,8 +5,12 @@ import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { type Traced, withTrace } from '../../client/trace-hint.ts'
 import { type CallSpan, callerTrace } from '../../client/tracing.ts'
 import type { DashboardAddress } from '../../node/gateway/dashboard-address.ts'
+import type { Principal } from '../../node/gateway/principal.ts'
 import type { OpenRequest, RequestRecorder } from '../../node/gateway/request-recorder.ts'
 import type { Latencies, RequestOutcome } from '../../node/metrics/latencies.ts'
+import { isRun, originOf, reportingClient } from '../../recording/origin.ts'
+import type { CallReport } from '../groups/remote/client-protocol.ts'
+import { CallSampler } from './call-sampler.ts'
 import type { CallMeter } from './function-stats.ts'
 
 export interface CallLogPorts {
@@ -19,22 +23,25 @@ export interface CallLogPorts {
 
 export class CallLog {
   readonly #ports: CallLogPorts
+  readonly #sampler = new CallSampler()
 
   constructor(ports: CallLogPorts) {
     this.#ports = ports
   }
 
-  /** `name`: of the call, like `seats.hold`. `key`: of the actor. */
+  /** `name`: of the call, like `seats.hold`. `key`: of the actor. `label`: what caused it (../../recording/origin.ts). */
   async run<Result>(
     name: string,
     key: string,
     call: (open: OpenRequest) => Promise<Result>,
     span?: CallSpan,
     meter?: CallMeter,
+    label?: string,
   ): Promise<Result> {
     const { edge, latencies, dashboard } = this.#ports
     const open = edge.begin(name, 'application', callerTrace(span))
     open.path = key
+    open.label = label
     let outcome: RequestOutcome = 'ok'
     let result: Result | undefined
     try {
@@ -43,7 +50,8 @@ export class CallLog {
     } catch (error) {
       meter?.fail(error)
       outcome = outcomeOf(error)
-      open.outcome = outcome === 'unknown' ? 'outcome-unknown' : outcome
+      open.outcome = recordedOutcome(outcome)
+      open.isNotable = this.#isFailedRun(open)
       throw traced(error, { trace: hexOf(open.trace), url: this.#ports.url(), statusPage: dashboard.url })
     } finally {
       edge.end(open)
@@ -51,6 +59,47 @@ export class CallLog {
       meter?.end(open.endedMs - open.beganMs, result)
     }
   }
+
+  /** [FN6] Records a run of a live query, which has ended, if the sampler selects it. */
+  sample(label: string, tookMs: number, outcome: RequestOutcome, span?: CallSpan): void {
+    if (this.#sampler.admits(label, performance.now(), tookMs, outcome !== 'ok'))
+      recordEnded(this.#ports.edge, label, tookMs, outcome, span)
+  }
+
+  /** [FN6] Records a call that a client has reported. */
+  recordReported(report: CallReport, principal: Principal | undefined): void {
+    const { edge } = this.#ports
+    const { route, key, label, traceparent, outcome, tookMs, sharedBy } = report
+    const open = edge.begin(route, reportingClient, traceparent, principal)
+    Object.assign(open, { beganMs: open.beganMs - tookMs, path: key, label, outcome, sharedBy })
+    open.isNotable = this.#isFailedRun(open)
+    edge.end(open)
+  }
+
+  /** [FN7] Otherwise a step that fails at once would be retained only by chance, like any rejected call. */
+  #isFailedRun({ label = '', outcome }: OpenRequest): boolean {
+    return (
+      outcome !== 'ok' && isRun(originOf(label)) && this.#sampler.admits(label, performance.now(), 0, true)
+    )
+  }
+}
+
+export function recordEnded(
+  edge: RequestRecorder,
+  label: string,
+  tookMs: number,
+  outcome: RequestOutcome,
+  span: CallSpan | undefined,
+): void {
+  const open = edge.begin(label, 'application', callerTrace(span))
+  open.beganMs -= tookMs
+  open.label = label
+  open.outcome = recordedOutcome(outcome)
+  edge.end(open)
+}
+
+export function recordedOutcome(outcome: RequestOutcome): string {
+  return outcome === 'unknown' ? 'outcome-unknown' : outcome
 }
 
 /** Calls that share a commit fail with the same error, and each names its own trace. */

@@ -3,9 +3,10 @@
 import { type Attributes, SpanKind } from '@opentelemetry/api'
 import { type CallSpan, databaseSpan, isTracing, traceCall } from '../../client/tracing.ts'
 import type { OpenRequest } from '../../node/gateway/request-recorder.ts'
+import { originAttributes, originOf } from '../../recording/origin.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import type { Caller } from '../model/environment.ts'
-import type { FunctionName } from '../model/function-names.ts'
+import { type FunctionName, labelOf } from '../model/function-names.ts'
 import type { CallLog } from './call-log.ts'
 import { CallMeter, type FunctionStats } from './function-stats.ts'
 import { refuseInBody } from './nested-calls.ts'
@@ -24,6 +25,8 @@ export interface CallRunnerPorts extends OpenCallsPorts {
 export interface CallDetails extends CallCost {
   /** The application's function that the call runs. Calls such as `sagas.status` have none. */
   readonly function?: FunctionName | undefined
+  /** For traces, if the call is only a part of a function, or is background work. Default: the label of `function`. */
+  readonly label?: string | undefined
 }
 
 type Call<Result> = (caller: Caller) => Promise<Result>
@@ -50,7 +53,8 @@ export class CallRunner {
     const { spanAttributes } = this.#ports
     if (spanAttributes === undefined || !isTracing()) return this.admit(name, key, call, undefined, details)
     const [, type, operation = spanName] = /^(.+)[. ](.+)$/.exec(spanName) ?? []
-    const options = databaseSpan(operation, type, spanAttributes)
+    const origin = originOf(details?.label ?? labelOf(details?.function))
+    const options = databaseSpan(operation, type, { ...spanAttributes, ...originAttributes(origin) })
     return traceCall(spanName, options, span => this.admit(name, key, call, span, details))
   }
 
@@ -79,8 +83,13 @@ export class CallRunner {
   ): Promise<Result> {
     return this.#open.run(waitedMs => {
       refuseInBody(this.#ports.cluster, name)
-      return this.record(name, key, call, span, waitedMs, details?.function)
+      return this.record(name, key, call, span, waitedMs, details)
     }, details)
+  }
+
+  /** Like `admit`, for Synod's own work. `purpose` names its trace. */
+  background<Result>(name: string, key: string, purpose: string, call: Call<Result>): Promise<Result> {
+    return this.admit(name, key, call, undefined, { label: `internal ${purpose}` })
   }
 
   /** Like `admit`, but also works while the process leaves. */
@@ -90,14 +99,17 @@ export class CallRunner {
     call: Call<Result>,
     span?: CallSpan,
     waitedMs = 0,
-    named?: FunctionName,
+    details?: CallDetails,
   ): Promise<Result> {
     const { log, stats, begin } = this.#ports
+    const named = details?.function
     // [FC4] The worker counts a run, not the call that waits for it.
     const usage = stats && named && !runKinds.has(named.kind) ? new CallMeter(stats, named) : undefined
     const start = async (open?: OpenRequest): Promise<Result> =>
       call({ dueAt: await begin(waitedMs), open, spans: span && [span], usage })
-    return log === undefined ? start() : log.run(name, key, start, span, usage)
+    return log === undefined
+      ? start()
+      : log.run(name, key, start, span, usage, details?.label ?? labelOf(named))
   }
 
   /** Like `admit`, but leaves no entry in the recording. */

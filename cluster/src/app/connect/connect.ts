@@ -16,6 +16,7 @@ import { type Actor, byType } from '../model/actors/definition.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { type WorkerOptions, workerSettings } from '../sagas/worker-options.ts'
 import { AccessDenied } from '../store/access-errors.ts'
+import { callReporter } from './call-reports.ts'
 import { MemberPool } from './member-pool.ts'
 import { CallTimer, clientMetrics, reportCounts } from './metrics.ts'
 import { clientPorts, readOnly } from './remote-node.ts'
@@ -115,7 +116,7 @@ async function openClient(given: ConnectionOptions): Promise<ExtendedConnected> 
     const info = await pool.ready(deadlineMs)
     if (worker === true && !info.canWrite) throw new AccessDenied(readOnly)
     const warn = warningsTo(toLogger, () => logger !== undefined)
-    const calls = new CallTimer(environment)
+    const calls = new CallTimer(environment, callReporter(pool))
     let reported: Promise<void> | undefined
     const app = new Application({
       ...clientPorts(pool, info, environment),

@@ -25,6 +25,8 @@ export interface Link {
     timeoutMs: number,
     span?: CallSpan,
     maxWaitMs?: number,
+    /** Replaces the `traceparent` of `span`. */
+    context?: string,
   ): Promise<MemberResponse>
   /** Sends the queued requests without waiting for the event loop. */
   flush?(): void

@@ -1,4 +1,5 @@
 /** Takes the place of the local node in a client: sends each request to a member. */
+
 import type { SessionRequest } from '@synod/actors'
 import type { Answer } from '@synod/runtime/host'
 import { type Address, address, type NodeId, nodeId, nodeOf } from '@synod/runtime/protocol'
@@ -7,6 +8,7 @@ import type { CallResponse } from '../../client/responses.ts'
 import { type Denied, retryDecision } from '../../client/retry-decision.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import { permissionFor } from '../../node/gateway/permissions.ts'
+import type { OpenRequest } from '../../node/gateway/request-recorder.ts'
 import type { ApplicationPorts } from '../application/wiring.ts'
 import type { MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
 import type { ServerRequest } from '../groups/remote/server.ts'
@@ -15,6 +17,7 @@ import { Replica } from '../replica/replicas.ts'
 import { afterContinuations } from '../sagas/overdue-leases.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import type { AttemptOptions, SessionEndpoint } from '../store/session-client.ts'
+import { contextFor } from './call-reports.ts'
 import type { MemberPool } from './member-pool.ts'
 import { deposed } from './stall-detector.ts'
 
@@ -89,12 +92,15 @@ class RemoteNode implements SessionEndpoint {
     to: Address,
     message: unknown,
     timeoutMs: number,
-    _open?: unknown,
+    open?: OpenRequest,
     span?: CallSpan,
     options: AttemptOptions = {},
   ): Promise<Answer> {
     if (to === this.session)
-      return { outcome: 'answered', result: await this.#execute(message as SessionRequest, span, options) }
+      return {
+        outcome: 'answered',
+        result: await this.#execute(message as SessionRequest, open, span, options),
+      }
     const response = await this.#forward(nodeOf(to), message as ServerRequest, timeoutMs, options)
     return response?.type === 'forwarded'
       ? { outcome: 'answered', result: response.portion }
@@ -126,21 +132,30 @@ class RemoteNode implements SessionEndpoint {
   /** One attempt. A failure makes the pool prefer another member for the next one. */
   async #execute(
     request: SessionRequest,
+    open: OpenRequest | undefined,
     span: CallSpan | undefined,
     { isRetry, maxWaitMs }: AttemptOptions,
   ): Promise<CallResponse | Denied> {
     const pool = this.#pool
     if (pool.access.aborted) return { type: 'denied', detail: pool.access.reason.message }
-    const group = pool.groupOf(firstRow(request))
+    const row = firstRow(request)
+    const group = pool.groupOf(row)
     const member = pool.forGroup(group)
     if (member === undefined) return { type: 'noAnswer', sent: false, trouble: pool.problems }
     if (!member.info.canWrite && isWrite(request)) return { type: 'denied', detail: readOnly }
-    const pending = member.link.request(request, request.deadlineMs, span, maxWaitMs)
+    const context = member.info.recordsCalls && contextFor(open, span, row)
+    const pending = member.link.request(request, request.deadlineMs, span, maxWaitMs, context)
     const response = (await member.stalls.race(pending, group, isRetry)) as CallResponse | Denied
     if (response !== deposed) pool.report(member, retryDecision(response, false) === 'final')
     if (response.type === 'noAnswer' && request.type === 'read' && request.claim && !request.claim.over) {
       // [CN14]
-      void member.link.request({ ...request, claim: { ...request.claim, over: true } }, request.deadlineMs)
+      void member.link.request(
+        { ...request, claim: { ...request.claim, over: true } },
+        request.deadlineMs,
+        undefined,
+        0,
+        context,
+      )
     }
     return response
   }

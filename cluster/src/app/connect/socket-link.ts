@@ -44,9 +44,10 @@ export class SocketLink implements Link {
     timeoutMs: number,
     span?: CallSpan,
     maxWaitMs = 0,
+    context: string | undefined = span && callerTrace(span),
   ): Promise<MemberResponse> {
     return new Promise(resolve => {
-      const encoded = encode(request, span)
+      const encoded = encode(request, span, context)
       if ('type' in encoded) return resolve(encoded)
       const done: Done = answer => {
         const response = answer as MemberResponse
@@ -71,17 +72,15 @@ export class SocketLink implements Link {
 }
 
 /** Returns the rejection if the request exceeds a limit of the socket. */
-function encode(request: ClientRequest, span: CallSpan | undefined): Request | MemberResponse {
+function encode(
+  request: ClientRequest,
+  span: CallSpan | undefined,
+  context: string | undefined,
+): Request | MemberResponse {
   // The deadline must be the last field.
   const { deadlineMs: _, ...fields } = { deadlineMs: 0, ...request }
   try {
-    return requestOf(
-      { ...fields, deadlineMs: toBeFilledIn },
-      undefined,
-      span && callerTrace(span),
-      undefined,
-      span,
-    )
+    return requestOf({ ...fields, deadlineMs: toBeFilledIn }, undefined, context, undefined, span)
   } catch (error) {
     if (error instanceof Refused) {
       const { reason, operation, message: detail } = error

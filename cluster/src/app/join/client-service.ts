@@ -9,7 +9,13 @@ import { hasPermission } from '../../node/gateway/permissions.ts'
 import { type Principal, scopeOf } from '../../node/gateway/principal.ts'
 import { reportedCounts } from '../../node/metrics/function-counts.ts'
 import type { CountsListener } from '../calls/function-stats.ts'
-import type { GroupInfo, MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
+import {
+  type CallReport,
+  callReportLimits,
+  type GroupInfo,
+  type MemberInfo,
+  type MemberResponse,
+} from '../groups/remote/client-protocol.ts'
 import { type ResponseChunk, serverAddress } from '../groups/remote/server.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import type { Environment, SessionNode } from '../model/environment.ts'
@@ -28,6 +34,7 @@ export interface ClientServicePorts {
   reachablePeers(): readonly NodeId[]
   clockOf?(group: string): GroupInfo['clock']
   readonly onFunctionCounts?: CountsListener
+  recordCall?(report: CallReport, principal: Principal | undefined): void
 }
 
 /** [CN8] Half of the requests that a node may have open. Most are long polls, so admission control does not count them. */
@@ -38,8 +45,19 @@ const reservedQueries = 1_000
 const handoverNoticeMs = 6_000
 const handshakeWaitMs = 1_000
 
+const reportedText = z.string().max(callReportLimits.textLength)
 const requestSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('app.hello'), functions: reportedCounts.optional() }),
+  z.object({
+    type: z.literal('app.call'),
+    route: reportedText.min(1),
+    key: reportedText,
+    label: reportedText.min(1),
+    traceparent: reportedText,
+    outcome: z.enum(['ok', 'refused', 'unavailable', 'outcome-unknown']),
+    tookMs: z.number().min(0).max(callReportLimits.tookMs),
+    sharedBy: z.int32().min(1),
+  }),
   z.object({
     type: z.literal('app.forward'),
     to: z.string(),
@@ -108,6 +126,10 @@ export class ClientService {
         detail: `token ${token.name} lacks ${access} permission on keyspace ${keyspace}`,
       }
     if ('functions' in request && request.functions) this.#ports.onFunctionCounts?.(request.functions)
+    if (request.type === 'app.call') {
+      this.#ports.recordCall?.(request, principal)
+      return { type: 'recorded' }
+    }
     if (request.type === 'app.hello') await this.#ports.fence?.whenCurrent?.()
     // Half of the deadline remains for the request itself.
     const renewed = this.#ports.fence?.whenRenewed?.(
@@ -174,5 +196,6 @@ export function memberInfo(ports: Omit<ClientServicePorts, 'ask'>, canWrite: boo
     idempotency,
     canWrite,
     isIsolated,
+    ...(ports.recordCall && { recordsCalls: true }),
   }
 }

@@ -224,6 +224,7 @@ export class Member {
       calls.edge.asking(open, () => detached(() => running.ask(to, message, timeoutMs)))
     const shared = { replicas: this.#replicas, clusterId: calls.clusterId, level: () => running.writtenLevel }
     const onFunctionCounts: CountsListener = counts => calls.functions.add(counts)
+    const callLog = new CallLog({ ...calls, url: () => urlOf(this.#config, this.#server) })
     const app = new Application({
       ...shared,
       actors,
@@ -245,7 +246,7 @@ export class Member {
         const wait = running.waitsFor()
         return wait === undefined ? part.notReadyReason() : waitText(node, wait)
       },
-      log: new CallLog({ ...calls, url: () => urlOf(this.#config, this.#server) }),
+      log: callLog,
       onFunctionCounts,
       spanAttributes: {
         'synod.node': node,
@@ -264,6 +265,7 @@ export class Member {
       fence,
       onFunctionCounts,
       timeline: hosted.timeline,
+      recordCall: (report, principal) => callLog.recordReported(report, principal),
       clockOf: group => app.wiring.clockOf(group),
       idempotency: idempotencyLimits(idempotency),
       reachablePeers: () => running.links().flatMap(({ peer, reachable }) => (reachable ? [peer] : [])),

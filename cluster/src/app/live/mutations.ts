@@ -74,7 +74,11 @@ export async function runMutation(
     const attempt = wiring.transact(tx =>
       runOnce(tx, wiring.once, scopedKey, () => inTime(tx), keyRetentionMs(app)),
     )
-    return wiring.calls.run('once', scopedKey, attempt, { kind: 'transaction', function: named })
+    return wiring.calls.run('once', scopedKey, attempt, {
+      kind: 'transaction',
+      function: named,
+      label: subject,
+    })
   }
   const call = async (tx: Drafts): Promise<string> => {
     const running = invoke(

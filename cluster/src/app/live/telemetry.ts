@@ -2,9 +2,10 @@
 
 import { SpanKind } from '@opentelemetry/api'
 import type { LiveErrorCode } from '../../browser/protocol.ts'
-import { isTracing, traceCall } from '../../client/tracing.ts'
-import { Latencies } from '../../node/metrics/latencies.ts'
+import { type CallSpan, isTracing, traceCall } from '../../client/tracing.ts'
+import { Latencies, type RequestOutcome } from '../../node/metrics/latencies.ts'
 import { counter, gauge, type Metric } from '../../node/metrics/metric.ts'
+import { originAttributes, originOf } from '../../recording/origin.ts'
 import type { Wiring } from '../application/wiring.ts'
 import { outcomeOf } from '../calls/call-log.ts'
 import type { CallMeter } from '../calls/function-stats.ts'
@@ -38,21 +39,27 @@ export class Telemetry {
   }
 
   async measure<Result>(call: string, run: () => Promise<Result>, meter?: CallMeter): Promise<Result> {
-    const { spanAttributes: attributes, store } = this.#wiring
+    const { spanAttributes: common, store, callLog } = this.#wiring
     const startMs = store.environment.nowMs()
+    let outcome: RequestOutcome = 'ok'
+    let span: CallSpan | undefined
     try {
-      const isTraced = attributes !== undefined && isTracing()
-      const result = await (isTraced
-        ? traceCall(call, { kind: SpanKind.SERVER, root: true, attributes }, run)
-        : run())
-      this.#latencies.record(call, 'ok', store.environment.nowMs() - startMs)
-      return result
+      if (common === undefined || !isTracing()) return await run()
+      const attributes = { ...common, ...originAttributes(originOf(call)) }
+      return await traceCall(call, { kind: SpanKind.SERVER, root: true, attributes }, started => {
+        span = started
+        return run()
+      })
     } catch (error) {
-      this.#latencies.record(call, outcomeOf(error), store.environment.nowMs() - startMs)
       meter?.fail(error)
+      outcome = outcomeOf(error)
       throw error
     } finally {
-      meter?.end(store.environment.nowMs() - startMs)
+      const tookMs = store.environment.nowMs() - startMs
+      this.#latencies.record(call, outcome, tookMs)
+      meter?.end(tookMs)
+      // A mutation is recorded as its transaction.
+      if (call.startsWith('query ')) callLog?.sample?.(call, tookMs, outcome, span)
     }
   }
 

@@ -25,6 +25,8 @@ export interface Caller {
   readonly open?: OpenRequest | undefined
   /** The span of the call, or those of all calls in a batch, starting with the one that `open` belongs to. */
   readonly spans?: readonly CallSpan[] | undefined
+  /** The number of calls in a batch. Default: 1. */
+  readonly calls?: number | undefined
   /** Undefined unless the call is counted as a function. A batch has none. */
   readonly usage?: CallUsage | undefined
 }
@@ -46,7 +48,9 @@ export function callerOf(parts: readonly { readonly caller: Caller }[]): Caller 
   let dueAt = Number.NEGATIVE_INFINITY
   let cause: Caller | undefined
   let spans: CallSpan[] | undefined
+  let calls = 0
   for (const { caller } of parts) {
+    calls += caller.calls ?? 1
     dueAt = Math.max(dueAt, caller.dueAt)
     const isCause = cause === undefined || priorityOf(caller) > priorityOf(cause)
     if (isCause) cause = caller
@@ -56,16 +60,20 @@ export function callerOf(parts: readonly { readonly caller: Caller }[]): Caller 
   }
   const ids = cause?.spans?.[0]?.ids
   if (ids !== undefined) for (const span of spans ?? []) span.link(ids, 'batch')
-  return { dueAt, open: cause?.open, spans }
+  return { dueAt, open: cause?.open, spans, calls }
 }
 
 /** Records the transaction of a batch in each of its calls. */
 export function shareTransactionId(parts: readonly { readonly caller: Caller }[], { open }: Caller): void {
-  for (const { caller } of parts) if (caller.open !== undefined) caller.open.transaction = open?.transaction
+  for (const { caller } of parts) {
+    if (caller.open === undefined) continue
+    caller.open.transaction = open?.transaction
+    caller.open.sharedBy = open?.sharedBy
+  }
 }
 
 function priorityOf({ open }: Caller): number {
-  return open === undefined ? 0 : open.isSampled ? 2 : 1
+  return open === undefined ? 0 : open.isSampled ? 3 : open.label?.startsWith('internal ') ? 1 : 2
 }
 
 /** Calls share a commit only if their deadlines are in the same second, so that none waits much longer than its own. */

@@ -42,7 +42,7 @@ test('[FN2] a call with an invalid name is rejected before its body runs', async
   await simulate({ actors: [Issue], seeds: 1, faults: false }, async app => {
     let runs = 0
     const body = async () => ++runs
-    for (const name of ['', 'x'.repeat(101), 'a\nb', '\ud800', 7 as never]) {
+    for (const name of ['', 'x'.repeat(61), 'a\nb', '\ud800', 7 as never]) {
       await expect(app.transaction(body, { name })).rejects.toThrow('the name of a transaction is')
       await expect(app.once('key', body, { name })).rejects.toThrow('the name of a transaction is')
     }

@@ -1,9 +1,11 @@
 /** The names under which an application's functions are traced and counted (../calls/SPEC.md, FN1 to FN3). */
+
 import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
 import { type OptionCheck, warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import type { FunctionKind } from '../../recording/origin.ts'
 
-export type FunctionKind = 'method' | 'query' | 'mutation' | 'transaction' | 'job' | 'workflow' | 'saga'
+export type { FunctionKind }
 
 /** A process has one object for each kind and name, so it can be the key of a `Map`. */
 export interface FunctionName {
@@ -14,15 +16,15 @@ export interface FunctionName {
 /** The options of `transaction`, `once` and `query`. */
 export interface CallOptions {
   /**
-   * Names the call in traces and on the dashboard, like `checkout`: 1 to 100 characters. Use a constant, without keys or
+   * Names the call in traces and on the dashboard, like `checkout`: 1 to 60 characters. Use a constant, without keys or
    * values. A process distinguishes 200 such names, and shows further ones as `(other)`.
    */
   readonly name?: string | undefined
 }
 
 export const functionNameLimits = {
-  /** Of the option `name`. */
-  length: 100,
+  /** Of the option `name`. In any script, a label then fits into a record. */
+  length: 60,
   /** Names from that option. They have their own limit, so that computed ones cannot displace those of definitions. */
   given: 200,
   defined: 2_000,
@@ -36,6 +38,7 @@ type Origin = 'given' | 'defined'
 
 const used: Record<Origin, number> = { given: 0, defined: 0 }
 const byKind = new Map<FunctionKind, Map<string, FunctionName>>()
+const labels = new Map<FunctionName, string>()
 // These tables find a name by its parts, because joining them would allocate a string for each call.
 const methods = new Map<string, Map<string, FunctionName>>()
 const reads = new Map<ReadOperation, Map<string, Map<string, FunctionName>>>()
@@ -51,7 +54,13 @@ export function functionName(kind: FunctionKind, name: string, origin: Origin = 
   }
   const added = { kind, name }
   names.set(name, added)
+  labels.set(added, `${kind} ${name}`)
   return added
+}
+
+/** The form in recordings, like `method wallets.withdraw` (../../recording/origin.ts). */
+export function labelOf(named: FunctionName | undefined): string | undefined {
+  return named && labels.get(named)
 }
 
 /** Like `wallets.withdraw`. */

@@ -3,6 +3,7 @@
 import type { Attributes } from '@opentelemetry/api'
 import { type CallSpan, inSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
+import { originAttributes } from '../../recording/origin.ts'
 import type { ApplicationBudget } from '../budget/application-budget.ts'
 import type { CallPacer } from '../calls/call-pacer.ts'
 import type { FunctionStats } from '../calls/function-stats.ts'
@@ -10,7 +11,7 @@ import type { LaneCapacity } from '../groups/remote/client-protocol.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import type { Row } from '../model/actors/row.ts'
 import type { Environment } from '../model/environment.ts'
-import { runName } from '../model/function-names.ts'
+import { labelOf, runName } from '../model/function-names.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 import type { Claim, SagaEvent } from '../model/sagas/events.ts'
@@ -61,12 +62,19 @@ export interface SagaEnginePorts extends WorkerOptions {
   /** Undefined if the application creates no spans. */
   readonly spanAttributes: Attributes | undefined
   /** `name`: for the trace, like `orders.charge`. */
-  traced<Result>(name: string, key: string, run: () => Promise<Result>, span?: CallSpan): Promise<Result>
+  traced<Result>(
+    name: string,
+    key: string,
+    run: () => Promise<Result>,
+    span?: CallSpan,
+    label?: string,
+  ): Promise<Result>
   transaction<Result>(
     name: string,
     key: string,
     body: (tx: ExtendedTransaction) => Promise<Result>,
     span?: CallSpan,
+    label?: string,
   ): Promise<Result>
 }
 
@@ -296,12 +304,14 @@ export class SagaEngine {
       const text = `its journal could not be updated, and another worker will retry: ${messageOf(error)}`
       log('warn', `${nounOf(client.journal)} ${saga.type} ${key}: ${text}`, { saga: saga.type, key })
     }
+    const named = runName(saga)
+    const label = labelOf(named)
     const client = new JournalClient(
       {
         environment,
         apply: (batch, tx) => store.apply(name, batch, tx),
         readWithArgs: () => store.readWithArgs(name),
-        transaction: (step, span, body) => inSpan(span, () => transaction(step, key, body, span)),
+        transaction: (step, span, body) => inSpan(span, () => transaction(step, key, body, span, label)),
         onCommitted: committed => group.journals.publish(row, committed),
         leaseMs: this.#settings.leaseMs,
         handoverLeaseMs: () => this.#handoverLeaseMs,
@@ -340,10 +350,16 @@ export class SagaEngine {
       usesLanes: () => store.supportsWorkflows(),
       notify: (tx, child) => notifyParent(store, tx, key, child),
       shutdownMs: () => this.#shutdownMs,
-      traced: (step, span, run) => inSpan(span, () => traced(step, key, run, span)),
+      traced: (step, span, run) => inSpan(span, () => traced(step, key, run, span, label)),
       startSpan: task =>
         spanAttributes &&
-        startStepSpan(saga.type, client.journal, task, { context, isAwaited }, spanAttributes),
+        startStepSpan(
+          saga.type,
+          client.journal,
+          task,
+          { context, isAwaited },
+          { ...spanAttributes, ...originAttributes(named) },
+        ),
       report: (failed, span) => this.#report(saga, key, failed, span),
       stats: this.#statsOf(saga),
       count: event => void this.#countersOf(saga.type)[event]++,

@@ -5,8 +5,9 @@ import { inspect } from 'node:util'
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import { DefiniteError, Unavailable } from '../../client/errors.ts'
 import type { CallPacer } from '../calls/call-pacer.ts'
+import type { CallDetails } from '../calls/call-runner.ts'
 import { markRecordedWithRun } from '../model/erasure/tombstones.ts'
-import type { FunctionName } from '../model/function-names.ts'
+import { type FunctionName, functionName, labelOf } from '../model/function-names.ts'
 import { type OnceActor, runOnce, stepResultKey } from '../model/idempotency/once.ts'
 import { ResultExpired, resultExpired } from '../model/idempotency/records.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
@@ -41,12 +42,12 @@ export interface StepTransactionPorts {
   readonly cluster: object
   readonly awaitVersion: VersionWait
   readonly pacer: Pick<CallPacer, 'pace'>
-  /** Runs a transaction as a call of the application. Without `named`, it is part of the running step. */
+  /** Runs a transaction as a call of the application. */
   run<Result>(
     name: string,
     key: string,
     body: (tx: ExtendedTransaction) => Promise<Result>,
-    named?: FunctionName,
+    origin: CallDetails,
   ): Promise<Result>
 }
 
@@ -75,6 +76,11 @@ export class RunningAttempt {
 
   get label(): string {
     return `${nounOf(this.client.journal)} ${this.run.type} ${this.run.key}`
+  }
+
+  /** Its transactions are traced as parts of its run. */
+  get origin(): CallDetails {
+    return { label: labelOf(functionName(nounOf(this.client.journal), this.run.type)) }
   }
 
   hasKey(key: string): boolean {
@@ -207,7 +213,7 @@ export class StepTransactions {
     const { cluster, attempt } = currentAttempt.getStore() ?? {}
     if (cluster === this.#ports.cluster && attempt?.hasKey(key))
       return attempt.track(this.#onceInRun(attempt, key, body))
-    return this.#onceAlone(key, body, named).catch((error: unknown) => {
+    return this.#onceAlone(key, body, { function: named }).catch((error: unknown) => {
       // A step can lose its async context, for example in a connection pool. Its retry still needs the recorded result.
       const owner = error instanceof ResultExpired && [...this.#running].find(one => one.hasRecordOf(key))
       if (!owner) throw error
@@ -218,9 +224,9 @@ export class StepTransactions {
   #onceAlone<Result>(
     key: string,
     body: (tx: ExtendedTransaction) => Promise<Result>,
-    named?: FunctionName,
+    origin: CallDetails,
   ): Promise<Result> {
-    return this.#ports.run('once', key, tx => runOnce(tx, this.#ports.records, key, body), named)
+    return this.#ports.run('once', key, tx => runOnce(tx, this.#ports.records, key, body), origin)
   }
 
   async #onceInRun<Result>(
@@ -241,7 +247,7 @@ export class StepTransactions {
         !journals.supportsIsolatedRuns() ||
         !fits(client.journal, withoutResult, transactionRecordLimits.bytes)
       )
-        return this.#onceAlone(key, body)
+        return this.#onceAlone(key, body, attempt.origin)
       // An attempt before the upgrade may have used an ordinary record.
       const adopt = async (tx: ExtendedTransaction): Promise<unknown> => {
         const ordinary = await tx.get(records, key).read()
@@ -260,7 +266,7 @@ export class StepTransactions {
       })
     }
     if (!record.hasExternalResult) return copyValue(record.result) as Result
-    const external = await run('once', key, tx => tx.get(records, externalKey).read())
+    const external = await run('once', key, tx => tx.get(records, externalKey).read(), attempt.origin)
     if (external === undefined || external.isExpired) throw resultExpired(key)
     return external.result as Result
   }
@@ -293,7 +299,7 @@ export class StepTransactions {
       if (outcome.status === 'rejected') throw outcome.reason
       return actor.recordTransaction(await toRecord(outcome.value, journal, tx))
     }
-    const journal = await run(name, key, commit).catch((error: unknown) => {
+    const journal = await run(name, key, commit, attempt.origin).catch((error: unknown) => {
       if (error instanceof AlreadyRecorded) return error.journal
       throw error
     })

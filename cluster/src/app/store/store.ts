@@ -299,7 +299,10 @@ export class Store {
     const id = session.next()
     const { firstIncomplete } = session
     session.begin(id)
-    if (caller.open !== undefined) caller.open.transaction = id
+    if (caller.open !== undefined) {
+      caller.open.transaction = id
+      caller.open.sharedBy = caller.calls
+    }
     try {
       const committed = commitResults(
         await this.#client.send(

@@ -3,7 +3,7 @@
 import { whereOptions } from '../../admin-client/find-cluster.ts'
 import { openRecorded, type RecordedOptions } from '../../admin-client/recorded.ts'
 import { recordedName } from '../../admin-client/request-id.ts'
-import type { FoundRequest } from '../../recording/find-requests.ts'
+import { type FoundRequest, idOfRequest } from '../../recording/find-requests.ts'
 import type { Trace } from '../../recording/index.ts'
 import { duration, preciseDuration } from '../../text/format.ts'
 import type { CommandDefinition } from '../command.ts'
@@ -95,6 +95,6 @@ function othersOf({ others, more }: Followed): string {
 }
 
 function lineOf(request: FoundRequest): string {
-  const { traceId, atMs, tookMs } = request
-  return `  trace ${traceId}  ${timeOfDay(atMs)}  ${duration(tookMs)}  ${titleOf(request)} → ${outcomeOf(request)}`
+  const { atMs, tookMs } = request
+  return `  trace ${idOfRequest(request)}  ${timeOfDay(atMs)}  ${duration(tookMs)}  ${titleOf(request)} → ${outcomeOf(request)}`
 }

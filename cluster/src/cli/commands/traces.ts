@@ -2,7 +2,7 @@
 
 import { whereOptions } from '../../admin-client/find-cluster.ts'
 import { openRecorded, type RecordedOptions } from '../../admin-client/recorded.ts'
-import type { FoundRequest } from '../../recording/find-requests.ts'
+import { type FoundRequest, idOfRequest } from '../../recording/find-requests.ts'
 import { duration } from '../../text/format.ts'
 import { past, within } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
@@ -14,6 +14,7 @@ const slowMs = 100
 interface Options extends RecordedOptions {
   readonly slow?: number | true
   readonly failed?: true
+  readonly function?: string
   readonly last?: number
   readonly limit: number
   readonly json?: true
@@ -24,6 +25,7 @@ export const traces: CommandDefinition = {
     'traces',
     'traces --slow --failed --last 5m',
     'traces --slow 20 --limit 50',
+    'traces --function wallets.withdraw',
     'traces --file slow.rec --json',
   ],
   define(command) {
@@ -34,6 +36,7 @@ export const traces: CommandDefinition = {
         within(0, 3_600_000),
       )
       .option('--failed', 'only failed requests; with --slow, requests that are failed or slow')
+      .option('--function <name>', 'only requests that this function of an application caused')
       .option('--last <time>', 'only requests within this duration, such as 30s, 5m or 2h', past)
       .option('--limit <n>', 'maximum number of requests, slowest first', within(1, 1_000), 20)
       .option('--file <file>', 'read a saved recording instead of a cluster')
@@ -50,6 +53,7 @@ async function act(options: Options): Promise<void> {
     toMs: Number.POSITIVE_INFINITY,
     slowerThanMs: slow === true ? slowMs : slow,
     failed,
+    function: options.function,
     order: 'longest',
     limit,
   })
@@ -69,5 +73,5 @@ const columns: readonly Column<FoundRequest>[] = [
   { title: 'NODE', value: ({ node }) => node },
   { title: 'RESULT', value: outcomeOf },
   { title: 'TIME', value: ({ atMs }) => timeOfDay(atMs) },
-  { title: 'TRACE', value: ({ traceId }) => traceId },
+  { title: 'TRACE', value: idOfRequest },
 ]

@@ -14,6 +14,7 @@ const query = z.strictObject({
   from: ms.default(0),
   to: ms.default(Number.MAX_SAFE_INTEGER),
   about: z.string().min(1).max(1_000).optional(),
+  function: z.string().min(1).max(200).optional(),
   slowerThanMs: ms.optional(),
   failed: flag.default(false),
   order: z.enum(['longest', 'newest']).default('longest'),

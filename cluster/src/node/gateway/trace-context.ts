@@ -20,6 +20,7 @@ const version00Length = 55
  * id, and backends would report an invented one as a missing span.
  */
 export const noParentId = '73796e6f64000000'
+export const noParent: readonly number[] = [0, 8].map(at => wordAt(noParentId, at))
 
 /** Returns undefined for an invalid one, which is ignored (W3C Trace Context §3.2). */
 export function parseTraceparent(text: string): TraceContext | undefined {

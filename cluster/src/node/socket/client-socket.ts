@@ -1,4 +1,5 @@
 /** One client on `/client`: its requests in progress, and the memory that they use. */
+
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { type SessionAnswer, type SessionRequest, sizeOf, transactionLimits } from '@synod/actors'
@@ -17,6 +18,7 @@ import { AnswerFrames } from './answer-frames.ts'
 import type { LeaderReport, LocalLeaders } from './leaders.ts'
 import { isPlainTransact } from './plain-request.ts'
 import { type Read, ReadQueue } from './read-queue.ts'
+import { noteOrigin, traceparentIn } from './request-context.ts'
 import { isShopImport } from './shop-import.ts'
 import { briefAnswers, closeCodes, leaderReports, socketLimits } from './socket-codes.ts'
 import { applicationRequestSchema, readFrame, requestSchema, type SocketFailure } from './socket-frame.ts'
@@ -167,7 +169,7 @@ export class ClientSocket {
     for (const [number, request, trace] of frame) this.#handle(number, request, hasRoom, trace)
   }
 
-  #handle(number: number, input: unknown, hasRoom: boolean, traceparent: string | undefined): void {
+  #handle(number: number, input: unknown, hasRoom: boolean, context: string | undefined): void {
     const { application } = this.#door.node
     if (application !== undefined && isForApplication(input)) {
       void application(input, this.#principal)
@@ -176,7 +178,8 @@ export class ClientSocket {
       return
     }
     const schema = application === undefined ? requestSchema : applicationRequestSchema
-    const open = this.#door.node.edge.begin('invalid', this.#client, traceparent, this.#principal)
+    const open = this.#door.node.edge.begin('invalid', this.#client, traceparentIn(context), this.#principal)
+    noteOrigin(open, context)
     try {
       const parsed = (
         isPlainTransact(input, application !== undefined) ? input : parse<unknown>(schema, input)

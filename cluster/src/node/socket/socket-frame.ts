@@ -67,8 +67,8 @@ export const applicationRequestSchema = z.discriminatedUnion('type', [
   ...others,
 ])
 
-/** `traceparent`: of the caller's span, if it has one. */
-export type RequestFrame = readonly (readonly [number: number, request: unknown, traceparent?: string])[]
+/** `context`: the caller's trace, and what caused the request (request-context.ts). */
+export type RequestFrame = readonly (readonly [number: number, request: unknown, context?: string])[]
 
 /** Returns undefined if the data is not a frame. */
 export function readFrame(data: Buffer): RequestFrame | undefined {

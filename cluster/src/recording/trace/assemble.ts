@@ -3,7 +3,7 @@ import { callsOf } from '../calls.ts'
 import { eventsDuring } from '../causes.ts'
 import { type Change, changesOf } from '../changes.ts'
 import { type Choice, choicesOf } from '../choices.ts'
-import { explain } from '../explain.ts'
+import { explainRequest } from '../explain.ts'
 import { exportedSpans } from '../exported-spans.ts'
 import { idOf } from '../ids.ts'
 import { messagesOf, type Passage, passagesOf } from '../messages.ts'
@@ -111,7 +111,7 @@ function follow(recording: Recording, root: Root) {
   return {
     traceId,
     spans: maker.spans(),
-    explanation: explain(story.endedMs - story.beganMs, path.segments),
+    explanation: explainRequest(story, path.segments),
     left: story.left + maker.left,
     story,
     messages,

@@ -43,9 +43,16 @@ export function RequestTracePage({ id }: { readonly id: string }): ReactNode {
           <Narrative trace={trace} />
         </div>
       </div>
-      {trace.ending !== 'running' && <Waterfall id={trace.traceId} near={Math.floor(trace.beganAt)} />}
+      {trace.ending !== 'running' && (
+        <Waterfall id={isSpanId(id) ? id : trace.traceId} near={Math.floor(trace.beganAt)} />
+      )}
     </div>
   )
+}
+
+/** [TR17] It selects one of several requests with the same trace ID. */
+function isSpanId(id: string): boolean {
+  return /^[\da-f]{16}$/.test(id)
 }
 
 /** Redirects a finished transaction to its trace ID, which stays valid longer. Keeps the last value meanwhile. */

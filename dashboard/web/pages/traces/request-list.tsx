@@ -22,11 +22,12 @@ const columns: readonly Column<Row>[] = [
   },
   {
     head: 'request',
-    cell: ({ title, others }) => (
+    cell: ({ title, kind, others }) => (
       <span className="flex gap-2">
         <span className="truncate" title={title}>
           {title}
         </span>
+        {kind !== undefined && kind !== 'call' && <span className="shrink-0 text-ink3">{kind}</span>}
         {others > 0 && <span className="shrink-0 text-ink3">× {others + 1}</span>}
       </span>
     ),
@@ -78,6 +79,8 @@ export function RequestList({ view: { requests, found, missing, older }, isNewes
   const [chosen, setChosen] = useState<string>()
   const all = Object.entries(requests).map(([id, request]): Row => ({ ...request, id, others: 0 }))
   const rows = isNewest ? all : foldedRows(all)
+  const internal = isNewest ? [] : rows.filter(({ kind }) => kind === 'internal')
+  const own = { rows: rows.filter(row => !internal.includes(row)), more: isNewest ? 0 : found - all.length }
   if (rows.length === 0) {
     return (
       <Empty title="No matching requests.">
@@ -95,7 +98,9 @@ export function RequestList({ view: { requests, found, missing, older }, isNewes
       <Table
         label="Requests"
         columns={columns}
-        sections={[{ rows, more: isNewest ? 0 : found - all.length }]}
+        sections={
+          internal.length === 0 ? [own] : [own, { title: 'Background requests of Synod', rows: internal }]
+        }
         idOf={({ id }) => id}
         sortedBy={{ head: isNewest ? 'time' : 'duration', isDescending: true }}
         chosen={chosen}

@@ -43,10 +43,11 @@ export function Traces(): ReactNode {
 
 function Requests(): ReactNode {
   const { isLive, query, from, to } = useTimeSelection()
-  const [{ only, last, over, about, type, sort }, choose] = useFilters<
-    'only' | 'last' | 'over' | 'about' | 'type' | 'sort'
+  const [{ only, last, over, about, type, sort, function: named }, choose] = useFilters<
+    'only' | 'last' | 'over' | 'about' | 'type' | 'sort' | 'function'
   >()
   const key = String(about ?? '')
+  const functionName = String(named ?? '')
   const isFailed = only === 'failed'
   const lastMs = numberOf(last, times, usual.last)
   const slowerThanMs = isFailed ? 0 : numberOf(over, durations, usual.over)
@@ -60,6 +61,7 @@ function Requests(): ReactNode {
     slowerThanMs,
     ...(isFailed && { only: 'failed' as const }),
     ...(isNewest && { order: 'newest' as const }),
+    ...(functionName !== '' && { function: functionName }),
     ...(key !== '' && { about: key, type: String(type ?? '') || undefined }),
   }
   const [cursors, setCursors] = useCursors(JSON.stringify(filter))
@@ -112,6 +114,12 @@ function Requests(): ReactNode {
             choose={sort => choose({ sort })}
           />
         </Sentence>
+        {functionName !== '' && (
+          <span className="wrap-anywhere">
+            of the function <span className="font-code">{functionName}</span>{' '}
+            <Button onClick={() => choose({ function: undefined })}>Show all functions</Button>
+          </span>
+        )}
         {key !== '' && (
           <span className="wrap-anywhere">
             for {String(type ?? 'key')} <span className="font-code">{key}</span>{' '}

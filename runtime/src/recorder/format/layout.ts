@@ -48,6 +48,7 @@ export const flags = {
   run: 32,
   /** `request` */
   sampled: 32,
+  labelled: 64,
   kept: 128,
 } as const
 

@@ -160,6 +160,7 @@ export class RawBlock {
       target.words[at + part - record.at + 2] = high(number)
     }
     if ((record.flags & flags.term) !== 0) rename(this.#termOf(record))
+    if (record.kind === kinds.request && (record.flags & flags.labelled) !== 0) rename(record.end - 1)
     if (record.kind === kinds.committed) {
       for (let word = record.at + 6; word < record.end; word += 2) rename(word)
     }

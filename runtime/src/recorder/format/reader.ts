@@ -285,6 +285,10 @@ export class BlockReader implements Block {
       outcome: this.#text(14),
       ...callerIn(this.#text(15)),
       kept: (flag & flags.kept) !== 0,
+      ...((flag & flags.labelled) !== 0 && {
+        sharedBy: this.#number(end - this.#at - 2),
+        label: this.#text(end - this.#at - 1),
+      }),
       path,
       subject: this.#subject(17 + ((this.#number(16) + 3) >> 2), flag, end),
     }

@@ -99,6 +99,10 @@ export interface Requested extends Recorded {
   readonly client: string
   /** The name of the caller's token. */
   readonly tokenName?: string | undefined
+  /** What caused it, like `method wallets.withdraw`. */
+  readonly label?: string | undefined
+  /** The number of calls that shared its commit. */
+  readonly sharedBy?: number | undefined
   /** Only in `kept`: the whole story of the request was kept. */
   readonly kept: boolean
   readonly subject: Subject

@@ -19,11 +19,28 @@ export type ClientRequest =
   | { readonly type: 'app.hello'; readonly functions?: readonly FunctionCounts[] }
   /** A query for the replica on the member `to`. */
   | { readonly type: 'app.forward'; readonly to: NodeId; readonly message: ServerRequest }
+  | CallReport
+
+/** [FN6] A call that has just ended in the client. The member records it, and responds with `recorded`. */
+export interface CallReport {
+  readonly type: 'app.call'
+  readonly route: string
+  readonly key: string
+  readonly label: string
+  readonly traceparent: string
+  readonly outcome: string
+  readonly tookMs: number
+  readonly sharedBy: number
+}
+
+/** A record holds no longer texts or durations. */
+export const callReportLimits = { textLength: 200, tookMs: 30 * 60_000 }
 
 export type MemberResponse =
   | CallResponse
   | MemberInfo
   | { readonly type: 'forwarded'; readonly portion: ResponseChunk | null }
+  | { readonly type: 'recorded' }
   | Denied
 
 export interface MemberInfo {
@@ -45,6 +62,8 @@ export interface MemberInfo {
   readonly canWrite: boolean
   /** [CN10] Whether the member reaches no majority of the members. */
   readonly isIsolated: boolean
+  /** [FN5] It accepts labels and `app.call`. Members of 0.6.0 do not. */
+  readonly recordsCalls?: true
 }
 
 export interface GroupInfo {
