@@ -16,7 +16,7 @@ const escaped = '&%2F#?\\u202e\\u009b\\u001b'
 function partsOf(page: Page) {
   const region = (name: string): Locator => page.getByRole('region', { name, exact: true })
   return {
-    keys: region('Keys').getByRole('listitem'),
+    keys: region('Keys').locator('tbody tr'),
     entries: region('Collections').getByRole('listitem'),
     details: region('Details'),
     open: (name: string) => page.getByRole('link', { name, exact: true }).click(),
@@ -27,7 +27,10 @@ function partsOf(page: Page) {
   }
 }
 
-test('[DB19, DB20] a viewer finds an actor, and pages through its collection', async ({ page, site }) => {
+test('[DB19, DB20, DB28] a viewer finds an actor, and pages through its collection', async ({
+  page,
+  site,
+}) => {
   const { keys, entries, details, open, find } = partsOf(page)
 
   await test.step('the server knows the URL of every page', async () => {
@@ -35,9 +38,10 @@ test('[DB19, DB20] a viewer finds an actor, and pages through its collection', a
   })
 
   await test.step('all actors are counted and listed', async () => {
-    await open('Actors')
-    await expect(page.getByRole('row', { name: 'wallets' })).toContainText('300')
     await open('Data')
+    await expect(page.getByRole('link', { name: 'wallets 300' })).toBeVisible()
+    await expect(page.getByRole('columnheader')).toHaveText(['key', 'balance', 'ledger'])
+    await expect(keys.first()).toHaveText(/^acme\/ann\d+45 entries$/)
     for (const last of [148, 198, 248, 298, 348]) {
       await expect(keys.last()).toContainText(`user-${last}`)
       await open('Next keys')
@@ -119,6 +123,8 @@ test('[DB23] a viewer finds actors by an index, with the keyboard', async ({ pag
     for (const key of ['ArrowDown', 'Tab']) await page.keyboard.press(key)
     await page.keyboard.type('u7@example.com\n')
     await expect(region.getByRole('status')).toHaveText('1 match for "u7@example.com"')
+    await expect(keys.getByRole('cell', { name: 'u7@example.com' })).toBeVisible()
+    await expect(page.getByRole('columnheader', { name: 'team' })).toBeVisible()
     for (const key of ['Tab', 'Tab', 'Enter']) await page.keyboard.press(key)
     await expect(details).toContainText('users user-107')
     await checkAppearance(page, 'data-index')
@@ -169,6 +175,7 @@ withCluster('[DB19] the Data page shows the keyspaces of a cluster', async ({ pa
     await keys.filter({ hasText: key }).click()
     await page.reload()
     await expect(keys).toHaveCount(1)
+    await expect(page.getByRole('columnheader', { name: 'oddText' })).toBeVisible()
     for (const text of [`"key": "${key}"`, escaped, '"none": null']) await expect(details).toContainText(text)
   }
   await checkAppearance(page, 'data-keyspace')

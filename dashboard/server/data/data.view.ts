@@ -20,6 +20,7 @@ import { sagaIn } from '../actors/saga.ts'
 import { unreadable } from '../actors/sagas.view.ts'
 import { pollHeaders } from '../cluster/ask-node.ts'
 import { view } from '../views/view.ts'
+import { type FieldTable, fieldTable, truncate } from './fields.ts'
 
 /** JSON as text, because the feed cannot carry `null`. */
 export interface Excerpt {
@@ -27,8 +28,7 @@ export interface Excerpt {
   readonly isTruncated: boolean
 }
 
-export interface KeyPage {
-  readonly keys: readonly { readonly key: string; readonly preview: string }[]
+export interface KeyPage extends FieldTable {
   readonly next?: string | undefined
 }
 
@@ -89,19 +89,17 @@ export const keys = view({
     const query = { ...range, limit: maxRows.keys }
     if (of === 'keyspace') {
       const { entries, more } = await scan(found, name, query)
-      return {
-        keys: entries.map(({ key, value }) => ({ key, preview: preview(JSON.stringify(value)) })),
-        next: more ? entries.at(-1)?.key : undefined,
-      }
+      return { ...fieldTable(entries), next: more ? entries.at(-1)?.key : undefined }
     }
     const { actors, next } = await listActors(found, { type: name, ...query }).catch(unreadable)
-    return {
-      keys: actors.map(({ key, state }) => ({
-        key,
-        preview: preview(sagaIn(name, key, state)?.summary ?? JSON.stringify(state) ?? 'initial state'),
-      })),
-      next,
-    }
+    const rows = actors.map(({ key, state, isLiteral, collections }) => ({
+      key,
+      value: state,
+      hasTags: !isLiteral,
+      collections,
+      summary: sagaIn(name, key, state)?.summary,
+    }))
+    return { ...fieldTable(rows), next }
   },
 })
 
@@ -137,7 +135,7 @@ export const matches = view({
       unreadable,
     )
     return {
-      keys: page.actors.map(({ key, state }) => ({ key, preview: preview(JSON.stringify(state)) })),
+      ...fieldTable(page.actors.map(({ key, state }) => ({ key, value: state, hasTags: true }))),
       next: page.next,
       searched: page.values.map(value => preview(JSON.stringify(value))).join(' or '),
       unreadable: page.unreadable
@@ -227,8 +225,7 @@ async function scan(
 }
 
 function excerpt(text: string, maxLength: number): Excerpt {
-  const isTruncated = text.length > maxLength
-  return { text: isTruncated ? `${text.slice(0, maxLength).toWellFormed()}…` : text, isTruncated }
+  return { text: truncate(text, maxLength), isTruncated: text.length > maxLength }
 }
 
 function preview(text: string): string {

@@ -42,7 +42,9 @@ const Browser = memo(({ hasActors }: { readonly hasActors: boolean }): ReactNode
   const source = sourceOf(selection)
   const { key } = selection
   return (
-    <div className="wrap-anywhere grid grid-cols-1 gap-x-9 gap-y-6 min-[1000px]:grid-cols-[170px_320px_minmax(0,1fr)]">
+    <div
+      className={`wrap-anywhere grid grid-cols-1 gap-x-9 gap-y-6 ${key === undefined ? 'min-[1000px]:grid-cols-[170px_minmax(0,1fr)]' : 'min-[1000px]:grid-cols-[170px_minmax(0,1fr)_minmax(0,1fr)]'}`}
+    >
       <div className="space-y-6">
         {hasActors && <Types source={source} />}
         <Keyspaces source={source} selectsFirst={!hasActors} />
@@ -50,11 +52,7 @@ const Browser = memo(({ hasActors }: { readonly hasActors: boolean }): ReactNode
       {source !== undefined && (
         <>
           <KeyList key={`${source.of} ${source.name}`} source={source} />
-          {key === undefined ? (
-            <Empty title="No key selected.">Select a key to see its data.</Empty>
-          ) : (
-            <Details source={source} storedKey={key} />
-          )}
+          {key !== undefined && <Details source={source} storedKey={key} />}
         </>
       )}
     </div>

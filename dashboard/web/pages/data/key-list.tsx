@@ -2,18 +2,19 @@
 import { printable } from '@synod/cluster/printable'
 import type { ReactNode } from 'react'
 import type { KeyPage } from '../../../server/data/data.view.ts'
+import { counted } from '../../components/numbers.ts'
 import { Empty, Head, Problem } from '../../components/panel.tsx'
 import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { link } from '../workflows/run-parts.tsx'
-import { DataLink, ListItem, Literal, type Selection, type Source, useSelection } from './data-parts.tsx'
+import { DataLink, Literal, type Selection, type Source, useSelection } from './data-parts.tsx'
 import { ActorSearch, KeySearch } from './key-search.tsx'
 
 export function KeyList({ source }: { readonly source: Source }): ReactNode {
   const { index, value } = useSelection()
   const isSearch = source.of === 'type' && index !== undefined && value !== undefined
   return (
-    <section aria-label="Keys">
+    <section aria-label="Keys" className="min-w-0">
       <Head title="Keys" aside={isSearch ? 'in index order' : 'in key order'} />
       {source.of === 'type' ? <ActorSearch type={source.name} /> : <KeySearch indexes={[]} />}
       {isSearch ? <Matches type={source.name} index={index} value={value} /> : <Keys source={source} />}
@@ -27,7 +28,7 @@ function Keys({ source }: { readonly source: Source }): ReactNode {
   return (
     <>
       <ViewBoundary news={news} reading="Loading keys">
-        {({ keys }) => (keys.length === 0 ? <Empty title="No matching keys." /> : <KeyLinks keys={keys} />)}
+        {page => (page.keys.length === 0 ? <Empty title="No matching keys." /> : <KeyTable {...page} />)}
       </ViewBoundary>
       <PageLinks next={news.value?.next} />
     </>
@@ -40,7 +41,7 @@ function Matches(query: Readonly<Record<'type' | 'index' | 'value', string>>): R
   return (
     <>
       <ViewBoundary news={news} reading="Searching">
-        {({ keys, next, searched, unreadable, hasMoreUnreadable }) => (
+        {({ keys, next, searched, unreadable, hasMoreUnreadable, ...columns }) => (
           <>
             {unreadable.length > 0 && (
               <Problem title="This result is incomplete.">
@@ -63,7 +64,7 @@ function Matches(query: Readonly<Record<'type' | 'index' | 'value', string>>): R
               {keys.length === 1 ? 'match' : 'matches'}
               {(next ?? selection.after) !== undefined && ' on this page'} for <Literal text={searched} />
             </p>
-            {keys.length > 0 && <KeyLinks keys={keys} />}
+            {keys.length > 0 && <KeyTable {...columns} keys={keys} />}
           </>
         )}
       </ViewBoundary>
@@ -76,17 +77,68 @@ function withKey(selection: Selection, key: string): Selection {
   return { ...selection, key, collection: undefined, before: undefined }
 }
 
-function KeyLinks({ keys }: Pick<KeyPage, 'keys'>): ReactNode {
+/** [DB28] Scrolls within the page. The link of a key covers its row. */
+function KeyTable({ keys, columns, omittedColumns }: KeyPage): ReactNode {
   const selection = useSelection()
+  const heads = columns.length === 0 ? ['value'] : columns
+  const isNumeric = heads.map(
+    (_, at) => columns.length > 0 && keys.every(({ cells }) => /^(-?[\d.]+|null)?$/.test(cells?.[at] ?? '')),
+  )
+  const cellStyle = (at: number): string =>
+    `max-w-64 truncate px-2 ${isNumeric[at] ? 'text-right' : 'text-left'}`
   return (
-    <ul className="max-h-52 overflow-y-auto min-[1000px]:max-h-[55vh]">
-      {keys.map(({ key, preview }) => (
-        <ListItem key={key} select={withKey(selection, key)} isSelected={key === selection.key}>
-          <Literal text={key} className="line-clamp-3 max-w-[70%] shrink-0 whitespace-pre-wrap" />{' '}
-          <Literal text={preview} className="truncate text-ink2" />
-        </ListItem>
-      ))}
-    </ul>
+    <>
+      <div className="relative max-h-64 overflow-auto min-[1000px]:max-h-[52vh]">
+        <table aria-label="Keys and fields" className="min-w-full whitespace-nowrap">
+          <thead className="sticky top-0 z-1 bg-paper text-ink2 text-label shadow-[0_1px_0_var(--rule2)]">
+            <tr className="h-7 *:font-normal">
+              <th scope="col" className="px-2 text-left">
+                key
+              </th>
+              {heads.map((name, at) => (
+                // biome-ignore lint/suspicious/noArrayIndexKey: truncated names may be equal
+                <th key={at} scope="col" className={cellStyle(at)}>
+                  <bdi>{printable(name)}</bdi>
+                </th>
+              ))}
+              <td className="w-full" />
+            </tr>
+          </thead>
+          <tbody>
+            {keys.map(({ key, preview, cells }) => (
+              <tr
+                key={key}
+                aria-current={key === selection.key || undefined}
+                className="relative h-[26px] border-rule border-b hover:bg-wash aria-[current]:bg-wash aria-[current]:shadow-[inset_3px_0_0_var(--ink)]"
+              >
+                <th scope="row" className="px-2 text-left font-normal">
+                  <DataLink
+                    select={withKey(selection, key)}
+                    className="block max-w-72 truncate leading-6 after:absolute after:inset-0"
+                  >
+                    <Literal text={key} className="whitespace-pre" />
+                  </DataLink>
+                </th>
+                {cells?.map((text, at) => (
+                  // biome-ignore lint/suspicious/noArrayIndexKey: cells have no names
+                  <td key={at} className={`text-ink2 ${cellStyle(at)}`}>
+                    <Literal text={text} className="" />
+                  </td>
+                )) ?? (
+                  <td colSpan={heads.length} className="px-2 text-ink2">
+                    <Literal text={preview} className="" />
+                  </td>
+                )}
+                <td />
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+      {omittedColumns > 0 && (
+        <p className="pt-2 text-ink2">Select a key to see the {counted(omittedColumns, 'other field')}.</p>
+      )}
+    </>
   )
 }
 

@@ -41,7 +41,7 @@ export function KeySearch({ indexes, children }: Props): ReactNode {
   const isByKey = index === ''
   return (
     <form
-      className="space-y-2 border-rule border-b py-2"
+      className="max-w-md space-y-2 py-2"
       onSubmit={event => {
         event.preventDefault()
         setFilters({
