@@ -71,10 +71,10 @@ function metricsOf(stored: TraceFigures, collecting: Counted | undefined): reado
       Object.entries<number>(incomplete).map(([reason, value]) => ({ labels: { reason }, value })),
     ),
     counter('synod_traces_over_store_rate_total', 'Requests above the rate of the trace store', unstored),
-    counter('synod_traces_dropped_total', 'Traces skipped because of high load', dropped),
+    counter('synod_traces_dropped_total', 'Failed or sampled requests that were not stored', dropped),
     counter(
       'synod_traces_missed_blocks_total',
-      'Recording segments overwritten before they were read',
+      'Blocks of requests overwritten or erased unread',
       missedBlocks,
     ),
     gauge('synod_traces_stored', 'Traces in the trace store', traces),

@@ -60,7 +60,7 @@ test('[DB12] a click on the time when a node was down shows it on every page, un
   await expect(order).toHaveAttribute('title', 'Historical views are read-only. Go live first.')
   const pages: Readonly<Record<string, readonly (string | RegExp)[]>> = {
     Timeline: [/^\d\d:\d\d:\d\d\.\d{3}, 120 ms$/],
-    Groups: [/^led by n[23], /, /^chosen up to \d+/],
+    Groups: [/^led by n[23], /, /^committed up to slot \d+/],
     Actors: [/ active in the preceding second, on /, 'Actor state is available only in the live view.'],
     Faults: [`Active faults at ${time}`, 'n1 was killed', 'Historical views are read-only. Go live first.'],
     Traces: [`before ${time}`, /^checkout /, 'No transactions in doubt'],

@@ -46,7 +46,7 @@ export function missingConstraintMetric(groups: Groups, actors: Iterable<Actor>)
   return gauge(
     'synod_app_constraints_missing',
     'Recorded unique constraints that the code lacks, so that it cannot write the type',
-    samples.filter(({ value }) => value > 0),
+    samples,
   )
 }
 

@@ -55,7 +55,7 @@ export const groups = queryCommand<object, Seen>({
         title: hasViews ? 'ballot or view' : 'ballot',
         value: ({ ballot }) => (isView(ballot) ? termLabel(ballot) : ballot),
       },
-      { title: 'chosen', right: true, value: group => group.chosen },
+      { title: 'committed slot', right: true, value: group => group.chosen },
       { title: 'commands', right: true, value: group => group.commands },
       { title: 'keys', right: true, value: group => group.keys },
       {

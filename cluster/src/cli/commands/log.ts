@@ -48,13 +48,13 @@ export const log = queryCommand<Options, GroupLog>({
       const head =
         colour.bold(`${slot.slot}`.padStart(8)) +
         colour.dim(`  ${slot.ballot}  ${new Date(slot.wallMs).toISOString()}`)
-      const mark = slot.chosen ? '' : colour.yellow('  not known to be chosen')
+      const mark = slot.chosen ? '' : colour.yellow('  not known to be committed')
       const commands = slot.commands.map(command => `            ${brief(command)}`)
       return [head + mark, ...(commands.length === 0 ? [colour.dim('            no-op')] : commands)].join(
         '\n',
       )
     })
-    return [`chosen up to ${seen.chosen}; compacted up to ${seen.base}`, ...lines].join('\n')
+    return [`committed up to slot ${seen.chosen}; compacted up to ${seen.base}`, ...lines].join('\n')
   },
 })
 

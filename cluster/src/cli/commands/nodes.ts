@@ -2,7 +2,7 @@
 import type { LinkStatus } from '@synod/runtime/host'
 import { askAll, type NodeAnswer, problems } from '../../admin-client/ask-nodes.ts'
 import { duration } from '../../text/format.ts'
-import { table } from '../output.ts'
+import { colour, table } from '../output.ts'
 import { queryCommand } from '../query-command.ts'
 
 interface NodeView {
@@ -19,6 +19,9 @@ interface Seen {
   readonly status: NodeAnswer<NodeView>
   readonly links: NodeAnswer<readonly LinkStatus[]>
 }
+
+const suspicionNote =
+  'suspicion (phi) is near 0 while heartbeats arrive on time, and grows while they are late'
 
 export const nodes = queryCommand<object, readonly Seen[]>({
   examples: ['nodes', 'nodes --json'],
@@ -45,7 +48,7 @@ export const nodes = queryCommand<object, readonly Seen[]>({
       { title: 'pid', value: row => row.pid },
       { title: 'uptime', right: true, value: row => duration(row.uptimeMs) },
       { title: 'memory', right: true, value: row => `${Math.round(row.memoryBytes / 2 ** 20)} MiB` },
-      { title: 'turn', right: true, value: row => row.turn },
+      { title: 'disk commits', right: true, value: row => row.turn },
       { title: 'actors', right: true, value: row => row.kernel?.actors },
       { title: 'events', right: true, value: row => row.kernel?.events },
       {
@@ -62,7 +65,7 @@ export const nodes = queryCommand<object, readonly Seen[]>({
         value: link => (link.rttMs === undefined ? null : `${link.rttMs.toFixed(2)} ms`),
       },
       {
-        title: 'phi',
+        title: 'suspicion',
         right: true,
         value: link => (Number.isFinite(link.phi) ? Number(link.phi).toFixed(1) : null),
       },
@@ -72,6 +75,6 @@ export const nodes = queryCommand<object, readonly Seen[]>({
       { title: 'queued', right: true, value: link => `${link.queuedBytes} B` },
       { title: 'last close reason', value: link => link.lastClose },
     ])
-    return `${problems(seen.map(one => one.status))}${nodeTable}\n\n${linkTable}`
+    return `${problems(seen.map(one => one.status))}${nodeTable}\n\n${linkTable}\n${colour.dim(suspicionNote)}`
   },
 })

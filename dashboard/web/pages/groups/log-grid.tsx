@@ -16,7 +16,7 @@ interface Props {
 
 const cells: Readonly<Record<Cell, string>> = {
   a: 'applied',
-  c: 'chosen, not applied yet',
+  c: 'committed, not applied yet',
   v: 'accepted',
   m: 'missing',
   '.': 'empty',
@@ -236,7 +236,7 @@ function Legend({ colour, row, chosen, columns }: LegendProps): ReactNode {
           <Box cell={cell} colour={colour} /> {cells[cell].split(',')[0]}
         </span>
       ))}
-      <span className="ml-auto font-semibold text-ink">chosen up to {digits(chosen)}</span>
+      <span className="ml-auto font-semibold text-ink">committed up to slot {digits(chosen)}</span>
     </div>
   )
 }

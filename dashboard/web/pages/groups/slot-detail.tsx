@@ -163,7 +163,7 @@ function Why({ slot, log: { first, chosen, replicas }, members }: WhyProps): Rea
   }
   return (
     <p className="text-ink2">
-      Chosen: the value is durable on a majority and cannot change.
+      Committed, or chosen in the terms of Paxos: the value is durable on a majority and cannot change.
       {silent.length > 0 && ` ${silent.join(' and ')} will catch up after reconnecting.`}
     </p>
   )

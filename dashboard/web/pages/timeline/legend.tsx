@@ -24,7 +24,7 @@ const [from, to] = [
   { x: 28, y: 4 },
 ]
 const blue = 'var(--g1)'
-const chosenLabel = 'chosen by a majority'
+const chosenLabel = 'committed by a majority'
 const marks: readonly (readonly [string, ReactNode])[] = [
   ['leader', <path key="" d="M0 8h28" stroke="var(--ink2)" strokeWidth="3" />],
   ['accept, accepted', <Arrow key="" from={from} to={to} colour={blue} />],
