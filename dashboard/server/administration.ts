@@ -26,7 +26,8 @@ export const administered: readonly string[] = [
 ]
 
 /** The first part of a page's address (web/app/routes.tsx). The shop's own paths are not among them. */
-const isPage = /^\/(nodes|score|incidents|data|workflows|transactions|groups|actors|faults|traces|lab)?(\/|$)/
+const isPage =
+  /^\/(nodes|score|incidents|functions|data|workflows|transactions|groups|actors|faults|traces|lab)?(\/|$)/
 
 /** An order for a fault has some hundred bytes. */
 const mostBytes = 64 * 1024
