@@ -24,7 +24,7 @@ test.each([
   [[{ at: date }], `[{"at":"${date.$date}"}]`],
   [{ ...date, other: 1 }, `{"$date":"${date.$date}","other":1}`],
 ])('[DB28] the cell of %j is %s', (field, text) => {
-  expect(tableOf({ field }).keys[0].cells).toEqual([text])
+  expect(tableOf({ field }).keys[0]?.cells).toEqual([text])
 })
 
 test('[DB28] values without fields have only a preview', () => {
@@ -47,7 +47,7 @@ test('[DB28] a collection shows its length, a run its summary, and a raw value i
     { key: 'b', value: { steps: [] }, summary: 'completed' },
   ])
   expect(columns).toEqual(['raw', 'ledger'])
-  expect(keys[0].cells).toEqual([JSON.stringify(date), '45 entries'])
+  expect(keys[0]?.cells).toEqual([JSON.stringify(date), '45 entries'])
   expect(keys[1]).toEqual({ key: 'b', preview: 'completed' })
 })
 
