@@ -46,6 +46,7 @@ import { segmentFile } from '../../cluster/src/backup/segments.ts'
 import { firstIncarnation } from '../../cluster/src/backup/timeline.ts'
 import { digestOf as mapDigest } from '../../cluster/src/config/agreement.ts'
 import { checkpointKey } from '../../cluster/src/import/checkpoint.ts'
+import { nodeName } from '../../cluster/src/launcher/data/data-folder.ts'
 import type { Principal } from '../../cluster/src/node/gateway/principal.ts'
 import { adminToken, viewerToken } from '../../cluster/src/node/http/auth/access.ts'
 import { hashToken, tokenPrefix } from '../../cluster/src/node/http/auth/token-verifier.ts'
@@ -89,6 +90,7 @@ export function addSamples(inventory: Inventory): void {
     inventory.add(`codec shape ${String(index).padStart(2, '0')}`, shape)
   }
   for (const { type } of [orders, stock, payment]) inventory.add(`actor ${type}`)
+  inventory.add(`file name ${quoted(nodeName(0))}`)
 }
 
 /** An array is a set of values, and an object a set of named values. */

@@ -188,7 +188,7 @@ export function keepPort(data: string, port: number): void {
  */
 export function settleLayout(data: string, config: ClusterConfig): FolderLayout {
   const path = join(data, files.layout)
-  const nodes = Array.from({ length: config.nodes }, (_, index) => `n${index + 1}`)
+  const nodes = Array.from({ length: config.nodes }, (_, index) => nodeName(index))
   const layout = readLayout(data)
   if (layout === undefined) {
     refuseApplicationFolders(data, nodes)
@@ -208,6 +208,11 @@ export function settleLayout(data: string, config: ClusterConfig): FolderLayout 
   )
 }
 
+/** It also names the node's folder. */
+export function nodeName(index: number): string {
+  return `n${index + 1}`
+}
+
 function storedApp(data: string, app: AppSettings): AppSettings {
   return { ...app, cwd: relative(data, app.cwd) }
 }
@@ -225,7 +230,7 @@ export function keepApp(data: string, app: AppSettings): void {
 /** Notes one more node, the last of `later`. */
 export function addNode(data: string, layout: FolderLayout, isReadReplica = false): FolderLayout {
   const { nodes, later = [] } = layout
-  const id = `n${nodes.length + later.length + 1}`
+  const id = nodeName(nodes.length + later.length)
   const role = isReadReplica && { readReplicas: [...(layout.readReplicas ?? []), id] }
   const added = { ...layout, later: [...later, id], ...role }
   refuseApplicationFolders(data, added.later)
