@@ -11,6 +11,9 @@ importers:
       '@hono/node-server':
         specifier: ^2.1.8
         version: 2.1.8(hono@4.13.19)
+      '@playwright/test':
+        specifier: '>=1.40'
+        version: 1.66.1
       '@types/node':
         specifier: '>=22'
         version: 24.19.2
@@ -191,6 +194,9 @@ importers:
       '@opentelemetry/sdk-trace':
         specifier: 3.1.2
         version: 3.1.2(@opentelemetry/api@1.10.0)
+      '@playwright/test':
+        specifier: 1.66.1
+        version: 1.66.1
       '@types/better-sqlite3':
         specifier: 9.6.0
         version: 9.6.0

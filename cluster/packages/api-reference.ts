@@ -65,6 +65,10 @@ export function apiReference(): string {
     '## synod/better-auth',
     'This entry point needs [Better Auth](../how-to/sign-in.md) 1.7.',
     ...sections(exportsOf(`${app}/better-auth/index.ts`)),
+    '## synod/playwright',
+    "This entry point exports Playwright's `expect`, and its `test` with the options and the `cluster` fixture below. " +
+      'See [Fault tests](../how-to/fault-tests.md).',
+    ...sections(exportsOf(resolve(root, 'cluster/src/playwright/index.ts'), /^[A-Z]/)),
     '## Supporting types',
     'These types appear in the signatures above, but are not exported.',
     ...sections(supporting),

@@ -11,6 +11,7 @@ import { importedBy, root } from './compile.ts'
 import { declare } from './declarations.ts'
 import { loadedBy } from './installed-first.ts'
 import { checkDependencies, manifest } from './manifest.ts'
+import { buildPlaywrightCode, playwrightEntry } from './playwright.ts'
 import { buildCode, entries } from './synod.ts'
 import { writeCliFiles, writeLicences } from './synod-cli.ts'
 
@@ -21,9 +22,10 @@ const draft = mkdtempSync(join(tmpdir(), 'synod-packages-'))
 try {
   const dist = join(draft, 'dist')
   const chunks = await buildCode(dist)
-  checkDependencies([...importedBy(chunks), ...loadedBy(chunks)])
+  const forTests = await buildPlaywrightCode(dist)
+  checkDependencies([...importedBy([...chunks, ...forTests]), ...loadedBy(chunks)])
   await buildBrowserCode(join(dist, 'synod'))
-  await declare(entries, browserEntries, join(dist, 'synod'))
+  await declare({ ...entries, playwright: playwrightEntry }, browserEntries, join(dist, 'synod'))
   await writeCliFiles(join(dist, 'synod-cli'), join(draft, 'pages'))
   writeLicences(join(dist, 'THIRD-PARTY-LICENSES.txt'), chunks, join(dist, 'synod-cli'))
   const tarball = pack(root, target, draft)

@@ -10,7 +10,7 @@ test('tools can read the manifest through the package name', () => {
 test('TypeScript 5 with module commonjs, which ignores exports, finds the same declarations', () => {
   const { exports, types, typesVersions } = require('./package.json')
   expect(types).toBe(exports['.'].types)
-  for (const name of ['strict', 'client', 'browser', 'react', 'better-auth'])
+  for (const name of ['strict', 'client', 'browser', 'react', 'better-auth', 'playwright'])
     expect(typesVersions['*'][name]).toEqual([exports[`./${name}`].types])
 })
 

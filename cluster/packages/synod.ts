@@ -25,6 +25,7 @@ const programs: readonly string[] = [
   'cluster/src/cli/main',
   'cluster/src/launcher/main',
   'cluster/src/node/main',
+  'cluster/src/playwright/supervisor',
   'dashboard/server/main',
   'dashboard/server/pages/save-lab',
 ]
@@ -37,7 +38,7 @@ const programs: readonly string[] = [
 const external = /^(better-sqlite3|msgpackr|better-auth|commander|csv-parse|jiti|picocolors|protobufjs)(\/|$)/
 
 function isProgramCode(file: string): boolean {
-  return /^(dashboard|cluster\/src\/(cli|launcher|admin-client|config\/cli-program\.ts))(\/|$)/.test(
+  return /^(dashboard|cluster\/src\/(cli|launcher|playwright|admin-client|config\/cli-program\.ts))(\/|$)/.test(
     sourcePath(file),
   )
 }

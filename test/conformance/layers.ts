@@ -284,7 +284,12 @@ export const trees: Readonly<Record<string, SourceTree>> = {
           'node/http',
           'node/admin',
           'node/forwarder',
+          'node/status',
         ],
+      },
+      playwright: {
+        holds: '`synod/playwright`: a local cluster for each test',
+        imports: ['config/cli-program.ts', 'launcher'],
       },
       'verify/checkers': { holds: 'linearizability and serializability checkers', imports: [] },
       verify: { holds: 'consistency checks', imports: ['process', 'backup', 'node/status'] },

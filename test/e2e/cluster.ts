@@ -1,94 +1,62 @@
-/** A real cluster with its dashboard, for all tests of a worker that need the same one. */
-import { execFile } from 'node:child_process'
+/** `synod/playwright` for tests of the dashboard: the page is signed in, and tests with the same flags share a cluster. */
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
-import { test as base, type Cookie, expect } from '@playwright/test'
-import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { type Cookie, expect } from '@playwright/test'
+import { createTest } from '../../cluster/src/playwright/fixtures.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { builtProgram } from '../build/programs.ts'
 
-const program = builtProgram('cli')
+export type { Cluster } from '../../cluster/src/playwright/types.ts'
 
-interface Started {
-  /** The data folder. */
-  readonly data: string
-  /** Lets a browser in. */
-  readonly link: string
-  readonly nodes: readonly { readonly id: string; readonly url: string; readonly pid: number }[]
-}
+/** The public fixture, with the CLI of the test build. */
+export const publicTest = createTest(builtProgram('cli'))
 
-export interface Cluster extends Started {
-  /** The address of the dashboard. */
-  readonly dashboard: string
-  /** Runs `cluster …` on this cluster, and resolves to its output. */
-  run(verb: string, ...args: readonly string[]): Promise<string>
-}
-
-interface OfWorker {
-  /** Flags of `cluster start`, separated by spaces. */
+interface WorkerFixtures {
+  /** Flags of `synod start`, separated by spaces. Paths are relative to this folder. */
   readonly flags: string
-  readonly cluster: Cluster
-  readonly cookies: readonly Cookie[]
+  readonly tokenFile: string
 }
 
-/** After a failed test, the worker keeps its cluster's logs and recordings. */
-let hasFailed = false
+/** By data folder. */
+const sessions = new Map<string, readonly Cookie[]>()
 
 /** `page` opens paths of the dashboard. A test fails if its page reports an error, and a failure notes what it showed. */
-export const test = base.extend<object, OfWorker>({
+export const test = publicTest.extend<object, WorkerFixtures>({
   flags: ['--faults', { option: true, scope: 'worker' }],
-  cluster: [
-    async ({ flags }, use) => {
+  tokenFile: [
+    // biome-ignore lint/correctness/noEmptyPattern: Playwright requires a destructuring pattern
+    async ({}, use) => {
       const folder = await mkdtemp(join(tmpdir(), 'synod-e2e-'))
-      const [data, tokenFile] = ['data', 'token'].map(name => join(folder, name)) as [string, string]
-      await writeFile(tokenFile, randomBytes(32).toString('hex'))
-      const run = (verb: string, ...args: readonly string[]) => command(verb, ...args, '--data', data)
-      const port = String(await freeBasePort())
-      const started = await run(
-        'start',
-        '--detach',
-        '--json',
-        '--port',
-        port,
-        '--token-file',
-        tokenFile,
-        ...flags.split(' ').filter(Boolean),
-      )
-      try {
-        // On a busy machine, the nodes may be ready before the dashboard is.
-        const dashboard = `http://127.0.0.1:${port}`
-        // Until the pages are built, a simpler one stands in. On a busy machine, that takes minutes.
-        await expect.poll(() => textOf(dashboard), { timeout: 240_000 }).toContain('/assets/')
-        await use({ ...(JSON.parse(started) as Started), dashboard, run })
-      } finally {
-        await run('stop')
-      }
-      if (!hasFailed) await rm(folder, { recursive: true })
-    },
-    { scope: 'worker', timeout: 300_000 },
-  ],
-  // Signs in once, because a slow worker outlives the sign-in link.
-  cookies: [
-    async ({ cluster, playwright }, use) => {
-      const request = await playwright.request.newContext()
-      await request.get(cluster.link, { failOnStatusCode: true })
-      await use((await request.storageState()).cookies)
-      await request.dispose()
+      await writeFile(join(folder, 'token'), randomBytes(32).toString('hex'))
+      await use(join(folder, 'token'))
+      await rm(folder, { recursive: true })
     },
     { scope: 'worker' },
   ],
-  baseURL: ({ cluster }, use) => use(cluster.dashboard),
+  reuseCluster: true,
+  faults: ({ flags }, use) => use(flags.split(' ').includes('--faults')),
+  startArgs: ({ flags, tokenFile }, use) =>
+    use(['--token-file', tokenFile, ...flags.split(' ').filter(Boolean)]),
+  baseURL: async ({ cluster, playwright }, use) => {
+    if (!sessions.has(cluster.data)) {
+      // On a busy machine, the dashboard starts after the nodes, and a simpler page stands in until the pages are built.
+      await expect.poll(() => textOf(cluster.dashboard), { timeout: 240_000 }).toContain('/assets/')
+      const request = await playwright.request.newContext()
+      await request.get(await cluster.link(), { failOnStatusCode: true })
+      sessions.set(cluster.data, (await request.storageState()).cookies)
+      await request.dispose()
+    }
+    await use(cluster.dashboard)
+  },
   // Each test begins as the person who started the cluster, and opened its link.
-  page: async ({ page, cookies }, use, info) => {
-    await page.context().addCookies(cookies)
+  page: async ({ page, cluster }, use, info) => {
+    await page.context().addCookies(sessions.get(cluster.data) ?? [])
     const errors: Error[] = []
     page.on('pageerror', error => errors.push(error))
     await use(page)
     if (info.status !== info.expectedStatus) {
-      hasFailed = true
       const shown = await page.locator('body').textContent({ timeout: 5_000 }).catch(String)
       info.annotations.push({ type: 'page', description: String(shown).slice(0, 500) })
     }
@@ -96,14 +64,6 @@ export const test = base.extend<object, OfWorker>({
   },
 })
 
-async function command(...args: readonly string[]): Promise<string> {
-  const { stdout } = await promisify(execFile)(process.execPath, [program, ...args])
-  return stdout
-}
-
-async function textOf(url: string): Promise<string> {
-  return asOwner(url).then(
-    answer => answer.text(),
-    () => 'no answer',
-  )
+function textOf(url: string): Promise<string> {
+  return asOwner(url).then(response => response.text(), String)
 }

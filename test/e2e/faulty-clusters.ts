@@ -34,9 +34,8 @@ export const withLauncher = launched.extend<{ site: FaultyCluster }>({
         const response = await asOwner(`${cluster.dashboard}/api/faults`, init)
         if (!response.ok) throw new Error(await response.text())
       },
-      reset: async () => void (await cluster.run('fault', 'reset')),
+      reset: () => cluster.heal(),
     })
-    await cluster.run('fault', 'reset')
   },
 })
 

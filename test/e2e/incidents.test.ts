@@ -73,13 +73,13 @@ test('[IC4] [IC5] SIGSTOP of a majority is reported with its cause, failures and
   cluster,
 }) => {
   const suspended = cluster.nodes.slice(1)
-  for (const { pid } of suspended) process.kill(pid, 'SIGSTOP')
+  for (const { pid } of suspended) process.kill(Number(pid), 'SIGSTOP')
   try {
     for (const status of await Promise.all(['a', 'b', 'c'].map(key => put(cluster, key))))
       expect(status).toBeGreaterThan(500)
     await expect.poll(() => latest(cluster)).toMatchObject({ isOutage: true, isOngoing: true })
   } finally {
-    for (const { pid } of suspended) process.kill(pid, 'SIGCONT')
+    for (const { pid } of suspended) process.kill(Number(pid), 'SIGCONT')
   }
   await expect.poll(async () => (await latest(cluster))?.traces?.length).toBe(3)
 

@@ -1,10 +1,9 @@
 /** A failover on Viewstamped Replication. */
-import { join, relative } from 'node:path'
 import { expect } from '@playwright/test'
 import { test } from './cluster.ts'
 
 test.use({
-  flags: `--faults --config ${relative('.', join(import.meta.dirname, '..', 'processes', 'vr.yaml'))}`,
+  flags: '--faults --config ../processes/vr.yaml',
 })
 
 test('the timeline shows the view change after a primary is killed', async ({ cluster, page }) => {

@@ -289,6 +289,7 @@ function findAllFiles(): Files {
     'opentelemetry',
     'nextjs',
     'jest',
+    'playwright',
   ])
   const chaos = named('processes', ['chaos', 'stories', 'bytes'])
   const soak = named('processes', ['soak/application'])

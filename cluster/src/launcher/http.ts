@@ -9,6 +9,7 @@ import { bodyLimit } from 'hono/body-limit'
 import type { ContentfulStatusCode } from 'hono/utils/http-status'
 import { z } from 'zod'
 import { clusterLine } from '../config/command.ts'
+import type { ClusterConfig } from '../config/config.ts'
 import { auditActions } from '../node/admin/audit-log.ts'
 import { askedEvents } from '../node/admin/event-query.ts'
 import { recordingName, sendExcerpt } from '../node/admin/recording.ts'
@@ -19,6 +20,7 @@ import type { Log } from '../node/logging/log.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { faultSchema } from './faults/fault-requests.ts'
 import type { ActiveFault, Faults } from './faults/faults.ts'
+import { checkCrashGroup, type WatchedCluster, waitForEffect, waitForLeader } from './faults/wait.ts'
 import type { LauncherEvents } from './feed.ts'
 import type { NodeStatus } from './node-process.ts'
 import type { Secrets } from './secrets.ts'
@@ -40,7 +42,8 @@ export interface ClusterView {
   readonly dashboard: NodeStatus | null
 }
 
-export interface LauncherPort {
+export interface LauncherPort extends WatchedCluster {
+  readonly config?: Pick<ClusterConfig, 'app'>
   view(): ClusterView & { readonly data: string }
   /** Starts one more node, which joins the running cluster. */
   join(isReadReplica?: boolean): Promise<NodeStatus>
@@ -62,6 +65,9 @@ export function launcherApp(launcher: LauncherPort, audit?: Log): Hono {
   app.post('/api/nodes/:id/restart', async c => c.json(await launcher.restart?.(c.req.param('id'))))
   app.get('/api/events', c => c.json(askedEvents(c, launcher.feed.events)))
   app.get('/api/recording', c => sendRecording(c, launcher))
+  app.get('/api/leader', async c =>
+    c.json({ leader: await waitForLeader(launcher, c.req.query('group'), c.req.raw.signal) }),
+  )
   const { faults, secrets } = launcher
   if (secrets !== undefined) {
     app.get('/api/secret', c => c.json(secrets.progress()))
@@ -75,11 +81,8 @@ export function launcherApp(launcher: LauncherPort, audit?: Log): Hono {
     })
   } else {
     app.get('/api/faults', c => c.json(faults.list()))
-    app.post('/api/faults', c => cause(c, faults))
-    app.delete('/api/faults', async c => {
-      await faults.reset()
-      return c.json(faults.list())
-    })
+    app.post('/api/faults', c => change(c, launcher, faults))
+    app.delete('/api/faults', c => change(c, launcher, faults))
   }
   app.notFound(c => problem(c, 404, `there is no ${c.req.method} ${c.req.path} here`))
   app.onError((error, c) => {
@@ -101,8 +104,13 @@ function sendRecording(c: Context, launcher: LauncherPort): Response {
   return sendExcerpt(c, (...part) => readRecording(join(data, node), name, ...part))
 }
 
-async function cause(c: Context, faults: Faults): Promise<Response> {
-  await faults.cause(parse(faultSchema, await jsonBody(c)))
+async function change(c: Context, launcher: LauncherPort, faults: Faults): Promise<Response> {
+  const order =
+    c.req.method === 'DELETE' ? ({ kind: 'reset' } as const) : parse(faultSchema, await jsonBody(c))
+  if (order.kind === 'crash' && launcher.config?.app !== undefined) await checkCrashGroup(launcher, order)
+  const before = launcher.view().nodes
+  await (order.kind === 'reset' ? faults.reset() : faults.cause(order))
+  if (c.req.query('wait') === 'true') await waitForEffect(launcher, order, before, c.req.raw.signal)
   return c.json(faults.list())
 }
 

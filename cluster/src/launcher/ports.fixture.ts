@@ -25,7 +25,8 @@ let counter = process.pid * 37
 export async function freeBasePort(): Promise<number> {
   for (let tries = 0; tries < perLane; tries++) {
     const base = firstPort + 10 * (lanes * (counter++ % perLane) + lane)
-    const free = await Promise.all([0, 1, 2, 3, 4, 5, 6, 7].map(offset => isFree(base + offset)))
+    // `synod/playwright` reserves a block by listening on its last port.
+    const free = await Promise.all([0, 1, 2, 3, 4, 5, 6, 7, 9].map(offset => isFree(base + offset)))
     if (free.every(Boolean)) return base
   }
   throw new Error(`no free ports from ${firstPort} to ${lastPort}; set SYNOD_TEST_PORTS to another range`)

@@ -87,6 +87,7 @@ export function signal(id: ProcessId, name: NodeJS.Signals): void {
 
 interface PsEntry {
   readonly isZombie: boolean
+  readonly isSuspended: boolean
   readonly leadsSession: boolean
   readonly parent: number
   readonly startedAtMs: number
@@ -111,6 +112,7 @@ function askPs(pid: number): PsEntry | undefined {
   if (Number.isNaN(startedAtMs)) return undefined
   return {
     isZombie: state.startsWith('Z'),
+    isSuspended: state.startsWith('T'),
     leadsSession: state.includes('s'),
     parent: Number(parent),
     startedAtMs,
@@ -145,6 +147,9 @@ function statOf(pid: number): string[] {
 export const parentOf = (pid: number): number => Number(statOf(pid)[1] ?? 0)
 export const leadsSession = (pid: number): boolean =>
   hasProc() ? Number(statOf(pid)[3]) === pid : askPs(pid)?.leadsSession === true
+/** Whether SIGSTOP has taken effect. True if the system cannot tell. */
+export const isSuspended = (pid: number): boolean =>
+  hasProc() ? statOf(pid)[0]?.toUpperCase() === 'T' : askPs(pid)?.isSuspended !== false
 /** The command line of the parent. Empty if it is unknown. */
 export function parentCommandOf(pid: number): string {
   return hasProc() ? commandOf(parentOf(pid)) : (askPs(askPs(pid)?.parent ?? 0)?.command ?? '')

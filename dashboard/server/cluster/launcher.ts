@@ -1,5 +1,5 @@
 /** Hands requests to the launcher of a local cluster, or to a node. */
-import { errorMessage, onBehalfOf, problem, sendRequest } from '@synod/cluster/edge'
+import { effectRequestTimeoutMs, errorMessage, onBehalfOf, problem, sendRequest } from '@synod/cluster/edge'
 import type { Context } from 'hono'
 
 /** The launcher itself waits a few seconds for nodes that get a fault rule. */
@@ -23,7 +23,8 @@ export async function forwardTo(
   const headers = { ...onBehalfOf(c), ...(type !== undefined && { 'Content-Type': type }) }
   const body = method === 'GET' || method === 'HEAD' ? undefined : await c.req.arrayBuffer()
   const late = new AbortController()
-  const timer = setTimeout(() => late.abort(new Error('timed out')), answerWithinMs)
+  const timeoutMs = c.req.query('wait') === 'true' ? effectRequestTimeoutMs : answerWithinMs
+  const timer = setTimeout(() => late.abort(new Error('timed out')), timeoutMs)
   try {
     const call = { method, headers, body, token: adminToken, signal: late.signal }
     const answer = await sendRequest(`${target}${search}`, call)

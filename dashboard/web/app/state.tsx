@@ -96,7 +96,7 @@ function Faults({ faults }: { readonly faults: readonly FaultView[] }): ReactNod
         kind={isBroken ? 'danger' : 'plain'}
         disabled={!isBroken || silence !== undefined || !mayAct}
         title={mayAct ? undefined : 'The viewer role is read-only.'}
-        onClick={() => report(() => act('DELETE', '/api/faults'))}
+        onClick={() => report(() => act('DELETE', '/api/faults?wait=true'))}
       >
         Clear injected faults
       </Button>

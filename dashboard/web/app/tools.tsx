@@ -21,7 +21,7 @@ export function Tools(): ReactNode {
   const navigate = useNavigate()
   const report = useReport()
   const { value: overview } = useView('overview')
-  const clearFaults = (): void => report(() => act('DELETE', '/api/faults'))
+  const clearFaults = (): void => report(() => act('DELETE', '/api/faults?wait=true'))
   useKeys([
     { key: '/', words: 'search', act: () => setOpen('search') },
     ...pagesFor(overview).map(({ key, title, to }) => ({

@@ -10,10 +10,13 @@ import {
 } from '../../admin-client/find-cluster.ts'
 import type { FaultOrderInput } from '../../launcher/faults/fault-requests.ts'
 import type { ActiveFault } from '../../launcher/faults/faults.ts'
+import { effectRequestTimeoutMs } from '../../launcher/faults/timeout.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { print, printJson } from '../output.ts'
 
-export type Options = WhereOptions & { readonly json?: true }
+export type Options = WhereOptions & { readonly json?: true; readonly wait?: boolean }
+
+export const noWaitOption = ['--no-wait', 'return at once, before the nodes have recovered'] as const
 
 /** Adds a command that orders a fault. */
 export function addFault<Own extends Options>(
@@ -37,10 +40,10 @@ export function addOther(
   summary: string,
   method: string,
   done?: string,
-): void {
+): Command {
   const own = command.command(name).description(summary).helpOption('-h, --help', 'show this help')
   whereOptions(own).option('--json', 'print JSON')
-  own.action(async (options: Options) => show(await call(options, method), options, done))
+  return own.action(async (options: Options) => show(await call(options, method), options, done))
 }
 
 async function call(
@@ -58,7 +61,11 @@ async function call(
   }
   for (const node of body === undefined ? [] : nodesIn(body)) nodeNamed(found, node)
   const url = `${launcher}/api/faults`
-  return (await answerOf(await request(url, { method, body, token }), url)) as readonly ActiveFault[]
+  const response =
+    method === 'GET' || options.wait === false
+      ? await request(url, { method, body, token })
+      : await request(`${url}?wait=true`, { method, body, token, timeoutMs: effectRequestTimeoutMs })
+  return (await answerOf(response, url)) as readonly ActiveFault[]
 }
 
 /** A mistyped name is reported before anything else, such as disabled faults or the state of a node. */

@@ -5,7 +5,7 @@ import { handledTypeNames, messageTypeNames, unfitType } from '../../node/admin/
 import { exitCode, Failure } from '../../process/failure.ts'
 import { fraction, wholeNumber, within } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
-import { addFault as add, addOther, type Options } from './fault-command.ts'
+import { addFault as add, addOther, noWaitOption, type Options } from './fault-command.ts'
 
 interface MessageOptions extends Options {
   readonly from?: string
@@ -32,7 +32,8 @@ export const fault: CommandDefinition = {
   ],
   define(command) {
     for (const [kind, summary] of processFaults) {
-      add(command, `${kind} <node>`, summary, ([node = '']) => ({ kind, node }))
+      const own = add(command, `${kind} <node>`, summary, ([node = '']) => ({ kind, node }))
+      if (kind === 'resume' || kind === 'restart') own.option(...noWaitOption)
     }
     add<Options & { oneWay?: true; seconds?: number }>(
       command,
@@ -47,14 +48,14 @@ export const fault: CommandDefinition = {
     )
       .option('--one-way', 'block only messages from the first side to the others')
       .option('--seconds <n>', 'heal automatically after this time', within(1, mostSeconds))
-    add(command, 'heal', 'heal all partitions', () => ({ kind: 'heal' }))
+    add(command, 'heal', 'heal all partitions', () => ({ kind: 'heal' })).option(...noWaitOption)
     addMessageFaults(command)
     addSlowDisk(command)
     addCrash(command)
     add(command, 'end <fault>', 'clear one fault, by its ID in `fault list`', ([fault = '']) => ({
       kind: 'end',
       fault,
-    }))
+    })).option(...noWaitOption)
     addOther(command, 'list', 'list the injected faults', 'GET')
     addOther(
       command,
@@ -62,7 +63,7 @@ export const fault: CommandDefinition = {
       'clear all faults, resume paused nodes and start killed nodes',
       'DELETE',
       'all faults cleared',
-    )
+    ).option(...noWaitOption)
   },
 }
 

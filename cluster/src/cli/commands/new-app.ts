@@ -33,8 +33,10 @@ const files: Readonly<Record<string, readonly string[]>> = {
     'api.ts',
     'auction.test.ts',
     'auth.ts',
+    'faults.e2e.ts',
     'mock-payments.ts',
     'nginx.conf',
+    'playwright.config.ts',
     'server.ts',
     'tsconfig.json',
     'vite.config.ts',
@@ -133,8 +135,10 @@ function extendManifest(file: string, example: string): void {
   if (example === 'auction') {
     manifest.scripts.build = 'vite build'
     manifest.scripts.precluster = 'vite build'
+    manifest.scripts['test:faults'] = 'vite build && playwright test'
     manifest.dependencies['better-auth'] = '1.7.30'
     Object.assign(manifest.devDependencies, {
+      '@playwright/test': '1.66.1',
       '@types/react': '19.3.4',
       '@types/react-dom': '19.3.0',
       '@vitejs/plugin-react': '6.4.0',

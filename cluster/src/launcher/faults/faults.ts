@@ -39,8 +39,8 @@ export class Faults {
   readonly #note: Note
   readonly #groups: readonly string[]
   readonly #active = new Map<string, Active>()
-  /** The last call for each node: it ends those before it. */
-  readonly #restores = new WeakMap<NodeProcess, symbol>()
+  /** The last unfinished `restore` of each node. It ends those before it. */
+  readonly #restores = new Map<string, symbol>()
   #count = 0
 
   constructor(
@@ -84,6 +84,21 @@ export class Faults {
     return [...processes, ...rules]
   }
 
+  /** The active rules. That of a slow disk applies to the messages from its node, which wait for the disk. */
+  rules(): FaultRequest[] {
+    this.#forgetEnded()
+    return [...this.#active.values()].flatMap(({ placed }) =>
+      placed.map(({ node, rule }) =>
+        rule.action === 'slow-disk' ? { ...rule, action: 'delay', from: node } : rule,
+      ),
+    )
+  }
+
+  /** Whether the node may still have outdated rules. */
+  isUpdating(node: string): boolean {
+    return this.#restores.has(node)
+  }
+
   /** Throws `Failure` if the order names an unknown node, or does not fit the node's state. */
   async cause(order: FaultOrder): Promise<void> {
     switch (order.kind) {
@@ -121,17 +136,22 @@ export class Faults {
    * answers, although it runs.
    */
   async restore(node: NodeProcess): Promise<void> {
-    const own = Symbol(node.spec.id)
-    this.#restores.set(node, own)
-    for (let tries = 1; ; tries++) {
-      try {
-        return await this.#giveRules(node)
-      } catch (error) {
-        if (tries === mostTries) throw error
+    const { id } = node.spec
+    const own = Symbol(id)
+    this.#restores.set(id, own)
+    try {
+      for (let tries = 1; ; tries++) {
+        try {
+          return await this.#giveRules(node)
+        } catch (error) {
+          if (tries === mostTries) throw error
+        }
+        await new Promise(resolve => setTimeout(resolve, askAgainMs))
+        // A node that is down gets its rules when it is ready again, from a later call.
+        if ((node.state !== 'ready' && node.state !== 'starting') || this.#restores.get(id) !== own) return
       }
-      await new Promise(resolve => setTimeout(resolve, askAgainMs))
-      // A node that is down gets its rules when it is ready again, from a later call.
-      if ((node.state !== 'ready' && node.state !== 'starting') || this.#restores.get(node) !== own) return
+    } finally {
+      if (this.#restores.get(id) === own) this.#restores.delete(id)
     }
   }
 

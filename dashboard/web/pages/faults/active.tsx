@@ -48,7 +48,9 @@ export function ActiveFaults({ overview, why }: Props): ReactNode {
 }
 
 const undo = (way: FaultView['undo']) =>
-  way?.order?.kind === 'reset' ? act('DELETE', '/api/faults') : act('POST', '/api/faults', way?.order)
+  way?.order?.kind === 'reset'
+    ? act('DELETE', '/api/faults?wait=true')
+    : act('POST', '/api/faults?wait=true', way?.order)
 
 function wordsOf({ order }: FaultView): string {
   if (order.kind === 'kill') return `${order.node} was killed`

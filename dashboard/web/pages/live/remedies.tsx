@@ -34,4 +34,6 @@ export function Remedies({ verdict: { requests, wayOut } }: { readonly verdict: 
 }
 
 const applyRemedy = (order: Remedy['order']) =>
-  order?.kind === 'reset' ? act('DELETE', '/api/faults') : act('POST', '/api/faults', order)
+  order?.kind === 'reset'
+    ? act('DELETE', '/api/faults?wait=true')
+    : act('POST', '/api/faults?wait=true', order)

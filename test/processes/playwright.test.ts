@@ -1,0 +1,131 @@
+/** `synod/playwright` from the installed package: the auction's tests, and whole runs that fail or are killed. */
+import { execFile, execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { release } from '../../cluster/src/config/release.ts'
+import { processesOf, readRunning } from '../../cluster/src/launcher/running.ts'
+import { isAlive } from '../../cluster/src/process/process-id.ts'
+import { ensureChromium } from '../e2e/chromium.ts'
+import { root } from './cluster.fixture.ts'
+
+const place = mkdtempSync(join(tmpdir(), 'synod-playwright-'))
+/** A CommonJS project with the oldest Playwright that the package declares. */
+const project = join(place, 'project')
+const playwright = 'node_modules/@playwright/test/cli.js'
+
+const run = (cwd: string, program: string, ...args: readonly string[]) =>
+  promisify(execFile)(program, args, { cwd, timeout: 600_000 })
+const install = (cwd: string, ...packages: readonly string[]) =>
+  run(cwd, 'npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', ...packages)
+const synod = (...args: readonly string[]) => run(project, 'npx', '--no-install', 'synod', ...args)
+
+function writeTest(name: string, body: string): void {
+  const source = `import { expect, test } from 'synod/playwright'
+    import { renameSync, writeFileSync } from 'node:fs'
+    ${body}`
+  writeFileSync(join(project, `${name}.spec.ts`), source)
+}
+
+beforeAll(async () => {
+  execFileSync(process.execPath, ['cluster/packages/build.ts', place], { cwd: root })
+  const { peerDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+  const oldest = peerDependencies['@playwright/test'].replace('>=', '')
+  mkdirSync(project)
+  writeFileSync(join(project, 'package.json'), '{}')
+  writeFileSync(join(project, 'playwright.config.ts'), 'export default { use: { nodes: 1 } }')
+  await install(project, join(place, `synod-${release}.tgz`), `@playwright/test@${oldest}.0`)
+})
+afterAll(() => rmSync(place, { recursive: true, force: true }))
+
+test('the fault tests of the auction pass', async () => {
+  const auction = join(place, 'auction')
+  await synod('new-app', auction, '--example', 'auction')
+  await install(auction)
+  const chromium = `CHROMIUM=${await ensureChromium()}`
+  expect((await run(auction, 'env', chromium, 'npm', 'run', 'test:faults')).stdout).toContain('2 passed')
+  await run(auction, 'npm', 'run', 'types')
+})
+
+test("the guide shows the auction's tests", () => {
+  const tests = readFileSync(join(root, 'cluster/examples/auction/faults.e2e.ts'), 'utf8')
+  const examples = [
+    ...readFileSync(join(root, 'docs/how-to/fault-tests.md'), 'utf8').matchAll(/```ts\n(.*?)```/gs),
+  ]
+  expect(examples.map(([, code = '']) => tests.includes(code))).toEqual([true, true])
+})
+
+test('[PW2, PW4] a test that fails or times out has the logs and the recording attached', async () => {
+  writeTest(
+    'failing',
+    `test('fails', async ({ cluster }) => {
+      await cluster.run('kv', 'put', 'a', '1')
+      throw new Error('nodes: ' + cluster.nodes.length)
+    })
+    test.describe(() => {
+      test.use({ nodes: 3 })
+      test('times out', async ({ cluster }) => {
+        await cluster.pause('n2')
+        writeFileSync('timed-out', JSON.stringify({ data: cluster.data, pids: cluster.nodes.map(node => node.pid) }))
+        test.setTimeout(1)
+        await new Promise(() => {})
+      })
+    })`,
+  )
+  const { stdout } = await run(
+    project,
+    process.execPath,
+    playwright,
+    'test',
+    'failing',
+    '--reporter=json',
+  ).catch(error => error)
+  const [file] = JSON.parse(stdout).suites
+  const [failed, timedOut] = [file, file.suites[0]].map(({ specs }) => specs[0].tests[0].results[0])
+  expect([failed.error.message, timedOut.status]).toEqual([expect.stringContaining('nodes: 1'), 'timedOut'])
+  for (const [{ attachments }, log] of [
+    [failed, 'n1/node.log'],
+    [timedOut, 'n2/node.log'],
+  ]) {
+    const pathOf = (name: string) => attachments.find((one: { name: string }) => one.name === name).path
+    expect(readFileSync(pathOf(log), 'utf8')).toContain('ready')
+    await synod('traces', '--file', pathOf('cluster.rec'))
+  }
+  const { data, pids } = JSON.parse(readFileSync(join(project, 'timed-out'), 'utf8'))
+  for (const pid of pids) expect(() => process.kill(pid, 0)).toThrow('ESRCH')
+  expect(existsSync(data)).toBe(false)
+})
+
+test.each([
+  ['SIGKILL', 'run'],
+  ['SIGINT', 'run'],
+  ['SIGKILL', 'worker'],
+] as const)('[PW5] nothing is left after %s of the %s, with a paused node', async (signal, target) => {
+  writeTest(
+    'hanging',
+    `test('hangs', async ({ cluster }) => {
+      test.setTimeout(0)
+      await cluster.pause('n1')
+      writeFileSync('draft', JSON.stringify({ data: cluster.data, worker: process.pid }))
+      renameSync('draft', 'paused')
+      await new Promise(() => {})
+    })`,
+  )
+  const marker = join(project, 'paused')
+  onTestFinished(() => rmSync(marker, { force: true }))
+  const args = [playwright, 'test', 'hanging']
+  const runner = spawn(process.execPath, args, { cwd: project, detached: true, stdio: 'ignore' })
+  const exited = once(runner, 'exit')
+  await expect.poll(() => existsSync(marker)).toBe(true)
+  const { data, worker } = JSON.parse(readFileSync(marker, 'utf8'))
+  const running = readRunning(data)
+  const processes = running === undefined ? [] : [running.launcher, ...processesOf(running)]
+  expect(processes.filter(isAlive)).toHaveLength(3)
+  // A terminal signals the whole process group of the run.
+  process.kill(target === 'worker' ? worker : -Number(runner.pid), signal)
+  await exited
+  await expect.poll(() => [processes.filter(isAlive), existsSync(dirname(data))]).toEqual([[], false])
+})
