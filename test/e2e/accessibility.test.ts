@@ -7,7 +7,7 @@ const pages = {
   Live: '/',
   Timeline: '/score',
   Groups: '/groups/orders.0',
-  Actors: '/actors',
+  Nodes: '/nodes?tab=actors',
   Faults: '/faults',
   Traces: '/traces',
   Lab: '/lab',

@@ -93,6 +93,8 @@ test('[DB19, DB20, DB28] a viewer finds an actor, and pages through its collecti
     await expect(details).toContainText('/_synod -- notes -7')
     await expect(details).toContainText(escaped)
     expect((await details.textContent())?.length).toBeLessThan(70_000)
+    await page.goto(`${site.dashboard}/actors`)
+    await expect(page).toHaveURL(/\/data\?type=wallets$/)
     await page.goto(`${site.dashboard}/actors?actor=missing/notes`)
     await expect(details).toContainText('This actor is not stored.')
     expect((await fetch(`${site.dashboard}/api/views/storedActor?type=notes&key=7`)).status).toBe(401)

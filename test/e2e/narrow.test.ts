@@ -8,7 +8,7 @@ const details = [
   '/nodes/n1',
   '/groups/lesson.0',
   '/groups/orders.0/1',
-  '/actors/n1/acceptor/orders.0',
+  '/nodes/n1?tab=actors&actor=n1/acceptor/orders.0',
   '/faults/leader-dies',
   '/lab#isolation@1',
   '/lab#commit@1/time',

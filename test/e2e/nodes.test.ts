@@ -67,7 +67,7 @@ test('[NP1] a node on the map leads to its page, which outlives the node', async
   const summary = page.getByRole('region', { name: 'Process' })
   const replicas = page.getByRole('table', { name: 'Replicas' })
   const cpu = page.getByRole('figure', { name: 'CPU' })
-  await expect(summary.getByRole('heading')).toHaveText('Node n2')
+  await expect(page.getByRole('heading', { level: 1 })).toHaveText('Node n2')
   await expect(summary).toContainText(`Version${release}`)
   await expect(summary).toContainText(/Uptime\d.*CPU\d.*Memory\d.*Stored data\d.*Free disk space\d/)
   await expect(replicas).toContainText('0 slots')

@@ -61,7 +61,11 @@ test('[DB12] a click on the time when a node was down shows it on every page, un
   const pages: Readonly<Record<string, readonly (string | RegExp)[]>> = {
     Timeline: [/^\d\d:\d\d:\d\d\.\d{3}, 120 ms$/],
     Groups: [/^led by n[23], /, /^committed up to slot \d+/],
-    Actors: [/ active in the preceding second, on /, 'Actor state is available only in the live view.'],
+    Nodes: ['Select a node to see its resource usage at this time.'],
+    'Runtime actors': [
+      / active in the preceding second on /,
+      'Actor state is available only in the live view.',
+    ],
     Faults: [`Active faults at ${time}`, 'n1 was killed', 'Historical views are read-only. Go live first.'],
     Traces: [`before ${time}`, /^checkout /, 'No transactions in doubt'],
   }
@@ -76,8 +80,9 @@ test('[DB12] a click on the time when a node was down shows it on every page, un
   await expect(page.getByText('No injected faults', { exact: true })).toBeVisible()
   await open(page, 'Groups')
   await expect(page.getByText(/^led by n1, /)).toBeVisible()
-  await open(page, 'Actors')
-  await expect(page.getByRole('table', { name: 'Actors' })).toBeVisible()
+  await open(page, 'Nodes')
+  await open(page, 'Runtime actors')
+  await expect(page.getByRole('table', { name: 'Runtime actors' })).toBeVisible()
   await open(page, 'Live')
   await heading(page, 'Healthy.')
 })

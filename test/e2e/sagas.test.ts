@@ -2,7 +2,9 @@
 import AxeBuilder from '@axe-core/playwright'
 import { test as base, expect } from '@playwright/test'
 import { Invoice, startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
+import { saga } from '../../cluster/src/app/model/sagas/definition.ts'
 import { loginLink } from '../../cluster/src/node/http/auth/signed-sessions.ts'
+import { checkAppearance } from './appearance.ts'
 import { withDashboard } from './standalone.ts'
 
 const test = base.extend<{ orders: Awaited<ReturnType<typeof startOrders>> & { dashboard: string } }>({
@@ -29,9 +31,9 @@ test('[DB15] a viewer sees parked sagas, and an operator skips, retries and canc
   const button = (name: string) => page.getByRole('button', { name })
   const dialog = page.getByRole('alertdialog')
   const select = async (key: string, type = 'orders') => {
-    await page.getByRole('table', { name: 'Unfinished sagas' }).getByRole('button', { name: key }).click()
-    const details = page.getByRole('region', { name: `${type} ${key}` })
-    await expect(details).toBeVisible()
+    await page.getByRole('table', { name: 'Runs' }).getByRole('link', { name: key }).click()
+    const details = page.getByRole('region', { name: 'Run report' })
+    await expect(details.getByRole('heading', { name: `${type} ${key}` })).toBeVisible()
     return details
   }
   const enter = async (role: 'viewer' | 'operator') => {
@@ -41,6 +43,7 @@ test('[DB15] a viewer sees parked sagas, and an operator skips, retries and canc
   }
 
   await enter('viewer')
+  await select('us/8')
   await expect(button('Retry now')).toBeDisabled()
   await expect(button('Skip compensation')).toBeDisabled()
 
@@ -70,20 +73,39 @@ test('[DB15] a viewer sees parked sagas, and an operator skips, retries and canc
   expect(orders.service.refunds).toEqual(['orders/us/8/charge'])
   await expect(page.getByRole('link', { name: 'Show sagas' })).toBeHidden()
 
-  const invoice = await select('march', 'invoices')
+  // [DB29] A link to the former list of unfinished sagas.
+  await page.goto(`${orders.dashboard}/actors?of=sagas&saga=invoices/march`)
+  const invoice = page.getByRole('region', { name: 'Run report' })
   await expect(invoice).toContainText('waiting at payment: signal paid, until 2100-01-01')
   await expect(invoice).toContainText('omitted')
   await orders.app.transaction(tx => tx.signal(Invoice, 'march', 'paid'))
   await expect(invoice).toContainText('completed')
 
-  await select('later')
+  const cancelled = await select('later')
   await button('Cancel saga').click()
   await dialog.getByLabel('Reason').fill('ordered twice')
   await dialog.getByRole('button', { name: 'Cancel saga' }).click()
-  await expect(page.getByText('No unfinished sagas found.')).toBeVisible()
+  await expect(cancelled).toContainText('cancelled: ordered twice')
   await page.getByRole('link', { name: 'Data', exact: true }).click()
   await page.getByRole('region', { name: 'Runs' }).getByRole('link', { name: 'orders' }).click()
   await expect(page.getByRole('region', { name: 'Keys', exact: true })).toContainText(
     'cancelled: ordered twice',
   )
+})
+
+test('[DB15] the notice lists a stuck run that is not parked, and links to its report', async ({ page }) => {
+  const send = { call: (): Promise<void> => Promise.reject(new Error('connection refused')) }
+  const Mail = saga({ type: 'mails', steps: { send } })
+  const site = await startOrders(1, { sagas: [Mail] })
+  await withDashboard(site, async dashboard => {
+    await site.app.transaction(async tx => void (await tx.run(Mail, 'eu/7', {})))
+    await page.goto(loginLink(dashboard, site.token, 'viewer'))
+    // The button appears after a minute without progress.
+    await page.getByRole('button', { name: 'Show sagas' }).click()
+    const list = page.getByRole('list', { name: 'Runs without progress' })
+    await expect(list).toContainText(/^mails eu\/7 has made no progress for .*send/)
+    await list.getByRole('link').click()
+    await expect(page.getByRole('region', { name: 'Run report' })).toContainText('connection refused')
+    await checkAppearance(page, 'stuck-runs')
+  }).finally(site.stop)
 })

@@ -1,5 +1,6 @@
 /** The pages that list what a cluster does: requests, groups and their logs, and runtime actors. */
 import { expect, type Page } from '@playwright/test'
+import { checkAppearance } from './appearance.ts'
 import { test } from './cluster.ts'
 
 // Without faults, as most clusters run.
@@ -25,6 +26,26 @@ test('[DB29] the paths of the Transactions page lead to Traces, with their param
   await expect(page.getByRole('table', { name: 'Requests' })).toBeVisible()
 })
 
+test('[DB29] the paths of the Actors page lead to the nodes, with their parameters', async ({ page }) => {
+  const table = page.getByRole('table', { name: 'Runtime actors' })
+  await page.goto('/actors?win=60000&find=acceptor+orders')
+  await expect(page).toHaveURL(/\/nodes\?(?=.*win=60000)(?=.*tab=actors)/)
+  await expect(table.getByRole('button', { name: 'acceptor/orders.0' })).toHaveCount(3)
+  await page.goto('/actors/n2/fullness/main')
+  await page.waitForURL(/\/nodes\/n2\?/)
+  await page.reload()
+  await expect(table.getByRole('button', { name: 'acceptor/orders.0' })).toHaveCount(1)
+  await expect(rowWith(page, /^fullness\/main \(gossip\)n2/)).toHaveAttribute('aria-current', 'true')
+  const inspector = page.getByRole('region', { name: 'fullness/main on n2' })
+  await expect(inspector).toContainText('Responsible for gossip about free capacity and versions.')
+  await expect(inspector.getByRole('button', { name: 'fullness' }).first()).toHaveAccessibleDescription(
+    /^Gossip/,
+  )
+  await checkAppearance(page, 'runtime-actors')
+  await page.getByRole('link', { name: 'Overview' }).click()
+  await expect(page.getByRole('table', { name: 'Replicas' })).toBeVisible()
+})
+
 test('the newest slots of a log are applied everywhere; one of them names its request', async ({ page }) => {
   await page.goto('/groups/orders.0')
   const slot = page.getByRole('button', { name: /^Slot \d+, decide$/ }).first()
@@ -32,7 +53,7 @@ test('the newest slots of a log are applied everywhere; one of them names its re
   await page.waitForURL(/\/groups\/orders\.0\/\d+/)
   const detail = page.getByRole('region', { name: /^Slot \d+$/ })
   await expect(detail.getByRole('link', { name: /^checkout/ })).toBeVisible()
-  await expect(detail.getByText('Chosen: the value is durable on a majority')).toBeVisible()
+  await expect(detail.getByText(/^Committed, .*durable on a majority/)).toBeVisible()
   const before = page.url()
   await slot.focus()
   await page.keyboard.press('ArrowLeft')
@@ -53,11 +74,14 @@ test('all keys are shown with their groups and sizes, also after a shard has mov
 })
 
 test('actors are found by their names, and inspected with the keyboard', async ({ page }) => {
-  await page.goto('/actors')
+  await page.goto('/nodes')
+  await expect(page.getByRole('table', { name: 'Nodes' })).toBeVisible()
+  await page.keyboard.press('g')
+  await page.keyboard.press('a')
   await page.getByRole('searchbox', { name: 'Find actors' }).fill('acceptor orders n2')
   await expect(rowWith(page, /^acceptor\/orders\.0n2/)).toBeVisible()
   await expect(page.getByRole('row')).toHaveCount(2)
-  await page.getByRole('heading', { name: 'Actors' }).click()
+  await page.getByRole('heading', { name: 'Nodes' }).click()
   await page.keyboard.press('j')
   const inspector = page.getByRole('region', { name: 'acceptor/orders.0 on n2' })
   await expect(inspector.getByText('heartbeat').first()).toBeVisible()

@@ -10,7 +10,7 @@ const pages: Readonly<Record<string, readonly (string | RegExp)[]>> = {
   Live: ['Place an order', 'Start load', 'Clear injected faults'],
   Timeline: ['Clear injected faults'],
   Groups: [/^Make n\d leader$/],
-  Actors: ['Clear injected faults'],
+  Nodes: ['Clear injected faults'],
   Faults: ['Inject', 'Run scenario'],
   Traces: ['Place an order', 'Clear injected faults'],
 }

@@ -16,6 +16,7 @@ interface Ends {
 const sentences: Readonly<Record<string, (ends: Ends) => string>> = {
   accept: ({ from, to, group, slot }) => `${from} asks ${to} to write ${slot} of ${group}`,
   accepted: ({ from, to, group, slot }) => `${from} confirms to ${to} that it stored ${slot} of ${group}`,
+  chosen: ({ from, to, group, slot }) => `${from} notifies ${to} that ${slot} of ${group} is committed`,
   prepareOp: ({ from, to, group, slot }) => `${from} asks ${to} to write ${slot} of ${group}`,
   prepareOk: ({ from, to, group, slot }) => `${from} confirms to ${to} that it stored ${group} up to ${slot}`,
   startViewChange: ({ from, to, group }) => `${from} proposes a view change of ${group} to ${to}`,
@@ -43,6 +44,7 @@ const sentences: Readonly<Record<string, (ends: Ends) => string>> = {
   counter: ({ from, to, sender }) => `${from} reports its highest version in ${sender} to ${to}`,
   store: ({ from, to, group }) => `${from} asks ${to} to store a value in ${group}`,
   stored: ({ from, to, sender }) => `${from} confirms to ${to} that it stored the value in ${sender}`,
+  fullness: ({ from, to }) => `${from} asks ${to} for its free capacity and versions (gossip)`,
   notLeader: ({ from, to }) => `${from} notifies ${to} that it is not the leader`,
   wrongEpoch: ({ from, to }) => `${from} notifies ${to} that the shard has moved`,
   overloaded: ({ from, to }) => `${from} notifies ${to} that it is overloaded`,

@@ -11,13 +11,19 @@ export const pages = [
   { path: '/workflows', to: '/workflows', title: 'Workflows', key: 'w' },
   { path: '/traces', to: '/traces/{-$trace}', title: 'Traces', key: 't' },
   { path: '/groups', to: '/groups/{-$group}/{-$slot}', title: 'Groups', key: 'g' },
-  { path: '/actors', to: '/actors/{-$node}/{-$type}/{-$name}', title: 'Actors', key: 'a' },
   { path: '/faults', to: '/faults/{-$story}', title: 'Faults', key: 'f' },
   { path: '/lab', to: '/lab', title: 'Lab', key: 'b' },
 ] as const
 
 /** A link to a page would otherwise inherit the parameters of the current path. */
-export const noParams = { node: undefined, type: undefined, name: undefined, trace: undefined }
+export const noParams = { node: undefined, trace: undefined }
+
+/** The tab of the Nodes page that search and a shortcut also open. */
+export const runtimeActors = {
+  to: '/nodes/{-$node}',
+  params: noParams,
+  search: (): object => ({ tab: 'actors' }),
+} as const
 
 type Page = (typeof pages)[number]
 
@@ -28,7 +34,6 @@ const applicationPaths: readonly Page['path'][] = [
   '/data',
   '/workflows',
   '/traces',
-  '/actors',
   '/nodes',
   '/incidents',
   '/score',

@@ -49,7 +49,7 @@ const tree = root.addChildren([
   ),
   route(
     '/actors/{-$node}/{-$type}/{-$name}',
-    lazyRouteComponent(() => import('../pages/actors/actors.tsx'), 'Actors'),
+    lazyRouteComponent(() => import('./redirects.tsx'), 'FromActors'),
   ),
   route(
     '/faults/{-$story}',

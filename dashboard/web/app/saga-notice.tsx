@@ -1,10 +1,13 @@
 /** [DB15] A line on every live page while runs are parked or stuck. */
 import { isApplication } from '@synod/cluster/overview'
+import { printable } from '@synod/cluster/printable'
 import { Link } from '@tanstack/react-router'
-import type { ReactNode } from 'react'
-import { counted } from '../components/numbers.ts'
+import { type ReactNode, useState } from 'react'
+import { counted, digits, durationText } from '../components/numbers.ts'
 import { Sign } from '../components/sign.tsx'
+import { ViewBoundary } from '../components/view-boundary.tsx'
 import { useView } from '../feed/index.ts'
+import { runId } from '../pages/workflows/run-parts.tsx'
 import { useTimeSelection } from '../time-selection/selection.ts'
 
 export function SagaNotice(): ReactNode {
@@ -23,6 +26,7 @@ function Counts(): ReactNode {
     stuck = 0,
     sagas = [],
   } = useView('sagas', { limit: sampleSize, state: 'stuck' }).value ?? {}
+  const [isOpen, setOpen] = useState(false)
   if (stuck === 0) return null
   const [first] = sagas
   const isUniform = sagas.length >= stuck && sagas.every(({ kind }) => kind === first?.kind)
@@ -34,21 +38,43 @@ function Counts(): ReactNode {
         <span>{counted(parked, `${noun} is`, `${noun}s are`)} parked, waiting for an operator.</span>
       )}
       {stuck > parked && <span>{counted(stuck - parked, `${noun} is`, `${noun}s are`)} stuck.</span>}
-      {/* Only the Actors page lists the stuck runs that are not parked. */}
-      {noun !== 'saga' && stuck === parked ? (
+      {stuck === parked ? (
         <Link to="/workflows" search={({ win }) => ({ win, state: 'parked' })} className={linkStyle}>
           Show {noun}s
         </Link>
       ) : (
-        <Link
-          to="/actors/{-$node}/{-$type}/{-$name}"
-          params={{ node: undefined, type: undefined, name: undefined }}
-          search={before => ({ ...before, of: 'sagas', saga: undefined })}
-          className={linkStyle}
-        >
-          Show {noun}s
-        </Link>
+        <>
+          <button type="button" aria-expanded={isOpen} className={linkStyle} onClick={() => setOpen(!isOpen)}>
+            {isOpen ? 'Hide' : 'Show'} {noun}s
+          </button>
+          {isOpen && <StuckRuns />}
+        </>
       )}
+    </div>
+  )
+}
+
+/** The Workflows page filters by state, and a run can be stuck in several states. */
+function StuckRuns(): ReactNode {
+  const news = useView('sagas', { state: 'stuck' })
+  return (
+    <div className="wrap-anywhere max-h-36 w-full overflow-y-auto leading-6">
+      <ViewBoundary news={news} reading="Loading runs" lines={1}>
+        {({ sagas, total, warnings }) => (
+          <ul aria-label="Runs without progress">
+            {sagas.map(run => (
+              <li key={runId(run)}>
+                <Link to="/workflows" search={({ win }) => ({ win, run: runId(run) })} className={linkStyle}>
+                  {run.type} {printable(run.key)}
+                </Link>{' '}
+                has made no progress for {durationText(run.stalledMs)}, at {printable(run.waitingFor)}
+              </li>
+            ))}
+            {total > sagas.length && <li>and {digits(total - sagas.length)} more</li>}
+            {warnings.length > 0 && <li>The list is incomplete: {warnings.join('; ')}</li>}
+          </ul>
+        )}
+      </ViewBoundary>
     </div>
   )
 }

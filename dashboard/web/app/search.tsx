@@ -9,7 +9,7 @@ import { readView, useView } from '../feed/index.ts'
 import { kinds } from '../pages/faults/draft.ts'
 import { parseRunId } from '../pages/workflows/run-parts.tsx'
 import { useTimeSelection } from '../time-selection/selection.ts'
-import { noParams, pagesFor, showsApplication } from './pages.ts'
+import { noParams, pagesFor, runtimeActors, showsApplication } from './pages.ts'
 
 interface Found {
   readonly words: string
@@ -102,7 +102,8 @@ function usePlaces(): readonly Found[] {
     note: 'page',
     open: () => void navigate({ to, params: noParams }),
   }))
-  return [...groups, ...nodes, ...titles, ...(showsApplication(value) ? [] : faults)]
+  const actors = { words: 'Runtime actors', note: 'page', open: () => void navigate(runtimeActors) }
+  return [...groups, ...nodes, ...titles, actors, ...(showsApplication(value) ? [] : faults)]
 }
 
 /** The text as soon as it has not changed for a moment. */

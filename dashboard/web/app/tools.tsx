@@ -4,7 +4,7 @@ import { lazy, type ReactNode, Suspense, useState } from 'react'
 import { useReport } from '../components/report.tsx'
 import { act, useView } from '../feed/index.ts'
 import { useKeys } from '../keys/keys.ts'
-import { noParams, pagesFor, showsApplication } from './pages.ts'
+import { noParams, pagesFor, runtimeActors, showsApplication } from './pages.ts'
 
 const loadSearch = () => import('./search.tsx')
 const loadKeys = () => import('./keys-dialog.tsx')
@@ -29,6 +29,7 @@ export function Tools(): ReactNode {
       words: title,
       act: () => void navigate({ to, params: noParams }),
     })),
+    { key: 'g a', words: 'Runtime actors', act: () => void navigate(runtimeActors) },
     { key: 'g r', words: 'Traces', act: () => void navigate({ to: '/traces/{-$trace}', params: noParams }) },
     ...(showsApplication(overview) ? [] : [{ key: 'R', words: 'clear injected faults', act: clearFaults }]),
     { key: '?', words: 'show keyboard shortcuts', act: () => setOpen('keys') },

@@ -9,9 +9,13 @@ const meanings = {
   slot: 'A position in the replicated log. Every replica applies the same commands in slot order.',
   fsync:
     'The system call that flushes writes to stable storage, so that acknowledged data survives a power failure.',
+  chosen:
+    'The leader announces that a majority has accepted the log up to a slot, which is therefore committed.',
+  fullness: 'Gossip: the poll in which nodes exchange their free capacity and versions.',
 } as const
 
-const terms = /\b(group|ballot|view(?= \d)|slot|fsync)(s?)\b/
+/** The names of actor and message types are terms only as the whole text. */
+const terms = /\b(group|ballot|view(?= \d)|slot|fsync|^chosen$|^fullness$)(s?)\b/
 
 /** The first term of the text, with its meaning. */
 export function Explained({ text }: { readonly text: string }): ReactNode {

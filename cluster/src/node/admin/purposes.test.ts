@@ -20,6 +20,7 @@ test('actors say what they are there for, and how much they have to do', () => {
     const id = actorId(type.type, name)
     return { id, type: type.type, status: 'running' } as ActorSummary
   })
+  summaries.push({ id: actorId('fullness', 'main'), type: 'fullness', status: 'running' } as ActorSummary)
   const figures = new Map<ActorId, Figures>([
     [actorId('learner', 'orders.0'), { leads: 1, running: 3 }],
     [actorId('coordinator', 'main'), { requests: 1 }],
@@ -32,5 +33,6 @@ test('actors say what they are there for, and how much they have to do', () => {
     'learner/directory: the shard map',
     'quorumReplica/presence.0: 2 of 4 votes',
     'coordinator/main: 1 request',
+    'fullness/main: gossip about free capacity and versions',
   ])
 })

@@ -51,6 +51,8 @@ function purposeOf(
     }
     case coordinatorType:
       return counted(requests, 'request')
+    case 'fullness':
+      return 'gossip about free capacity and versions'
     default:
       return undefined
   }

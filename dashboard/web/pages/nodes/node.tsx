@@ -1,6 +1,5 @@
-/** The page of one node: its process, history, replicas, links and log, and finally fault injection. */
+/** The page of one node: its process, history, replicas, links, log and fault injection, and its runtime actors. */
 import type { Overview } from '@synod/cluster/overview'
-import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { NodeLog } from '../../../server/nodes/monitor.ts'
 import type { NodeProcess } from '../../../server/nodes/nodes.view.ts'
@@ -19,29 +18,33 @@ import { Activities } from './activities.tsx'
 import { bytesText, dateTimeText, percentText, unknown, uptimeText } from './format.ts'
 import { History } from './history.tsx'
 import { Links, type NodeProps, Replicas } from './replication.tsx'
+import { Tabs } from './tabs.tsx'
 
 export function NodePage(props: NodeProps): ReactNode {
   const { id, node, overview } = props
-  const { isLive, query } = useTimeSelection()
+  return (
+    <>
+      <div className="flex flex-wrap items-baseline gap-x-4 wrap-anywhere">
+        <h1 className="text-title">Node {id}</h1>
+        <NodeState id={id} overview={overview} />
+        <span className="font-code text-ink2">{node.url}</span>
+      </div>
+      {node.detail && node.state !== 'silent' && <p className="text-ink2 wrap-anywhere">{node.detail}</p>}
+      <Tabs node={id}>
+        <NodeOverview {...props} />
+      </Tabs>
+    </>
+  )
+}
+
+function NodeOverview(props: NodeProps): ReactNode {
+  const { id } = props
+  const { isLive } = useTimeSelection()
   const processes = useView('nodes')
   const log = useView('nodeLog', { node: id })
   return (
     <div className="flex flex-col gap-5">
       <section aria-label="Process">
-        <div className="flex flex-wrap items-baseline gap-x-4 wrap-anywhere">
-          <h1 className="text-title">Node {id}</h1>
-          <NodeState id={id} overview={overview} />
-          <span className="font-code text-ink2">{node.url}</span>
-          <Link
-            to="/actors/{-$node}/{-$type}/{-$name}"
-            params={{ node: id }}
-            search={query}
-            className="ml-auto underline underline-offset-2"
-          >
-            Actors on {id}
-          </Link>
-        </div>
-        {node.detail && node.state !== 'silent' && <p className="text-ink2 wrap-anywhere">{node.detail}</p>}
         {isLive ? (
           <ViewBoundary news={processes} reading="Loading resource usage" lines={1}>
             {all => all[id] && <Summary process={all[id]} />}

@@ -14,6 +14,7 @@ import { Activities } from './activities.tsx'
 import { bytesText, percentText, unknown, uptimeText } from './format.ts'
 import { NodePage, NodeState } from './node.tsx'
 import { NodeLink } from './replication.tsx'
+import { Tabs } from './tabs.tsx'
 
 export function Nodes(): ReactNode {
   const { node: id } = useParams({ strict: false })
@@ -28,7 +29,10 @@ export function Nodes(): ReactNode {
           return (
             <>
               {id !== undefined && <Problem title={`${id} is not a member of this cluster.`} />}
-              <NodeList overview={overview} />
+              <h1 className="text-title">Nodes</h1>
+              <Tabs>
+                <NodeList overview={overview} />
+              </Tabs>
             </>
           )
         }}
@@ -69,7 +73,6 @@ function NodeList({ overview }: { readonly overview: Overview }): ReactNode {
     .sort((one, other) => one.node.place - other.node.place)
   return (
     <>
-      <h1 className="text-title">Nodes</h1>
       {!isLive && <LiveOnly title="Select a node to see its resource usage at this time." />}
       <ViewBoundary news={news} reading="Loading resource usage">
         {() => <Table label="Nodes" columns={columns} sections={[{ rows }]} idOf={({ id }) => id} />}

@@ -1,4 +1,4 @@
-/** How runs, steps and stored values are shown, here and on the Actors and Data pages. */
+/** How runs, steps and stored values are shown, here and on the Data page. */
 import { printableLines } from '@synod/cluster/printable'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'

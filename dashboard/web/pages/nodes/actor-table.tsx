@@ -26,7 +26,7 @@ export function ActorTable({ rows, chosen, choose }: Props): ReactNode {
   if (rows.length === 0) return <Empty title="No matching actors." />
   return (
     <Table
-      label="Actors"
+      label="Runtime actors"
       columns={columnsFor(mostMs).filter(({ head }) => isLive || !unrecorded.has(head))}
       sections={[{ rows }]}
       idOf={({ id }) => id}
@@ -100,7 +100,7 @@ function Wait({ ms, mostMs, isLate }: WaitProps): ReactNode {
   )
 }
 
-/** Actors of a group have its colour; the others work for their node. */
+/** Actors of a group have its colour; the others work for their node. `fullness` is the wire name of gossip. */
 function Name({ type, name }: Pick<Row, 'type' | 'name'>): ReactNode {
   const { groups, replicaSets } = useView('overview').value ?? {}
   const place = (groups?.[name] ?? replicaSets?.[name])?.place
@@ -114,6 +114,7 @@ function Name({ type, name }: Pick<Row, 'type' | 'name'>): ReactNode {
       <span>
         {type}
         <span className="text-ink2">/{name}</span>
+        {type === 'fullness' && <span className="text-ink2"> (gossip)</span>}
       </span>
     </span>
   )

@@ -2,6 +2,7 @@
 import { longWaitMs } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
 import type { ActorDetail, Message } from '../../../server/actors/actor.view.ts'
+import { Explained } from '../../components/explained.tsx'
 import { LiveOnly } from '../../components/live-only.tsx'
 import { counted, digits, durationText } from '../../components/numbers.ts'
 import { Empty, Head } from '../../components/panel.tsx'
@@ -16,8 +17,9 @@ interface Props {
   readonly name: string
 }
 
-export function Inspector({ close, ...props }: Props & { readonly close: () => void }): ReactNode {
-  const { node, type, name } = props
+export function Inspector({ id, close }: { readonly id: string; readonly close: () => void }): ReactNode {
+  const [node = '', type = '', ...rest] = id.split('/')
+  const name = rest.join('/')
   useKeys([{ key: 'Escape', words: 'close the inspector', act: close }])
   const { isLive, query } = useTimeSelection()
   const news = useView('actor', { node, type, name, ...query })
@@ -26,7 +28,7 @@ export function Inspector({ close, ...props }: Props & { readonly close: () => v
       <div>
         <div className="flex items-baseline justify-between">
           <h2 className="font-semibold text-sentence">
-            {type}
+            <Explained text={type} />
             <span className="font-normal text-ink2">/{name}</span> on {node}
           </h2>
           <button
@@ -48,7 +50,7 @@ export function Inspector({ close, ...props }: Props & { readonly close: () => v
             {isLive ? (
               <>
                 <State actor={actor} />
-                <Rows {...props} />
+                <Rows node={node} type={type} name={name} />
                 <Timers actor={actor} />
               </>
             ) : (
@@ -107,9 +109,9 @@ function MessageLine({ message, mostMs }: { readonly message: Message; readonly 
   const { type, from, about, waitedMs = 0, tookMs } = message
   const totalMs = waitedMs + tookMs
   return (
-    <li className="flex h-[21px] items-center gap-2">
-      <span className="w-20 shrink-0 truncate" title={type}>
-        {type}
+    <li className="flex h-6 items-center gap-2">
+      <span className="w-20 shrink-0 truncate has-[button]:overflow-visible" title={type}>
+        <Explained text={type} />
       </span>
       <span className="w-6 shrink-0 text-ink2">{from}</span>
       <span className="w-24 truncate text-ink2">{about}</span>
