@@ -113,14 +113,14 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, type: orders }
             exp_annotations:
-              summary: sagas of type orders are parked; see `synod saga list`
+              summary: runs of type orders are parked; see `synod saga list`
       - { alertname: SagaStuck, eval_time: 5m }
       - alertname: SagaStuck
         eval_time: 25m
         exp_alerts:
           - exp_labels: { severity: warning, type: payouts }
             exp_annotations:
-              summary: sagas of type payouts make no progress; see `synod saga list`
+              summary: runs of type payouts make no progress; see `synod saga list`
       - { alertname: IdempotencyKeysNearLimit, eval_time: 5m }
       - alertname: IdempotencyKeysNearLimit
         eval_time: 25m
@@ -134,7 +134,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, node: n1 }
             exp_annotations:
-              summary: n1 rejects new sagas and once calls; raise idempotency.maxKeys
+              summary: n1 rejects new runs and once calls; raise idempotency.maxKeys
   - name: the mail queue stalls in one group, and reports have a constant delay
     interval: 1m
     input_series:

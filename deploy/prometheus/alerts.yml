@@ -238,7 +238,7 @@ groups:
         for: 1m
         labels: { severity: warning, cluster: *cluster }
         annotations:
-          summary: "sagas of type {{ $labels.type }} are parked; see `synod saga list`"
+          summary: "runs of type {{ $labels.type }} are parked; see `synod saga list`"
       - alert: SagaStuck
         expr: |
           max by (cluster, namespace, job, cluster_id, type) (
@@ -248,7 +248,7 @@ groups:
         for: 15m
         labels: { severity: warning, cluster: *cluster }
         annotations:
-          summary: "sagas of type {{ $labels.type }} make no progress; see `synod saga list`"
+          summary: "runs of type {{ $labels.type }} make no progress; see `synod saga list`"
       - alert: QueueBacklogOld
         expr: |
           max by (cluster, namespace, job, cluster_id, queue) (
@@ -292,7 +292,7 @@ groups:
         expr: increase(synod_app_idempotency_rejections_total[5m]) > 0
         labels: { severity: critical, cluster: *cluster }
         annotations:
-          summary: "{{ or $labels.node $labels.instance }} rejects new sagas and once calls; raise idempotency.maxKeys"
+          summary: "{{ or $labels.node $labels.instance }} rejects new runs and once calls; raise idempotency.maxKeys"
       # These aggregate over nodes, so a change of leader neither raises nor resets them.
       - alert: BackupFailing
         expr: |

@@ -137,7 +137,7 @@ test('[DB17] the Workflows page shows queues and runs, and an operator repairs r
     await list.getByRole('button', { name: 'completed 2' }).click()
     await expect(rows).toHaveText([/completed/, /completed/])
     await find('imports/8')
-    await expect(report).toContainText('there is no saga imports 8')
+    await expect(report).toContainText('there is no run imports 8')
     await find('imports/7')
     await expect(report).toContainText('6 to 105 of 105')
     await link('Earlier').click()

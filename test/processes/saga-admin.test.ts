@@ -64,7 +64,7 @@ test('a cluster without an application reports that it has no sagas', async () =
   for (const args of [['list'], ['retry', 'orders', '7']]) {
     expect(await cluster('saga', ...args, '--url', plain.url(0))).toMatchObject({
       code: 1,
-      err: expect.stringContaining('this cluster has no sagas'),
+      err: expect.stringContaining('this cluster has no jobs, workflows or sagas'),
     })
   }
 })

@@ -60,9 +60,9 @@ export async function listSagas(found: FoundCluster, query: SagaQuery): Promise<
   for (const group of new Set(lists.flatMap(({ groups }) => groups))) {
     const replicas = byGroup.get(group) ?? []
     latest.push(...replicas.toSorted((one, other) => other.position - one.position).slice(0, 1))
-    if (replicas.length === 0) warnings.push(`the sagas of ${group} are missing: no replica listed them`)
+    if (replicas.length === 0) warnings.push(`the runs of ${group} are missing: no replica listed them`)
     else if (!replicas.some(({ isLeader }) => isLeader)) {
-      warnings.push(`the sagas of ${group} may be out of date: no leader listed them`)
+      warnings.push(`the runs of ${group} may be out of date: no leader listed them`)
     }
   }
   const sum = (count: 'total' | 'parked' | 'stuck'): number =>
@@ -214,7 +214,7 @@ export async function post<Result>(
         error.exitCode,
       )
     if (status !== undefined && (isClientError(status) || status === 503)) throw error
-    const message = `${(error as Error).message}; the command may have taken effect: check the status of the ${subject}`
+    const message = `${(error as Error).message}; the command may have taken effect: check the status of the ${subject === 'saga' ? 'run' : subject}`
     throw new Failure(message, outcomeUnknownExitCode)
   }
 }
@@ -270,7 +270,7 @@ function isClientError(status: number): boolean {
 }
 
 function noNodeServes(problems: readonly string[]): Failure {
-  return new Failure(['no node could read the sagas, and no changes were applied', ...problems].join('; '))
+  return new Failure(['no node could read the runs, and no changes were applied', ...problems].join('; '))
 }
 
 export function queryString(query: object): string {

@@ -130,7 +130,7 @@ test('[XP7] an export warns of unfinished runs, and so does its import', async (
     const url = `${await listen(server)}/_synod`
     const warned = {
       code: 0,
-      err: expect.stringMatching(/^warning: .*omits 1 unfinished workflow \(reviews\)/),
+      err: expect.stringMatching(/^warning: .*omits 1 unfinished run \(reviews\)/),
     }
     expect(await cluster('export', '--url', url, '-o', output)).toMatchObject(warned)
     expect(await cluster('import', output, '--url', url)).toMatchObject(warned)

@@ -58,7 +58,7 @@ describe.each([
   })
 
   test('[SG44] finished runs are listed by state and time, in pages', async () => {
-    expect((await run('list')).out).toContain('no unfinished sagas')
+    expect((await run('list')).out).toContain('no unfinished runs')
     const filter = ['--type', 'renewals', '--state', 'failed', '--limit', '3']
     const { next } = await json('list', ...filter)
     expect(await json('list', ...filter, '--after', next)).toMatchObject({ runs: [{ key: 'a' }] })
@@ -153,7 +153,7 @@ describe.each([
     expect(await cluster('export', '-o', file, ...where())).toMatchObject({
       code: 0,
       out: expect.stringMatching(/failed run.*1 queue/),
-      err: expect.stringMatching(/unfinished saga.*mails/),
+      err: expect.stringMatching(/unfinished run.*mails/),
     })
     const rows = readFileSync(file, 'utf8').trim().split('\n').slice(1, -1)
     expect(rows.map(row => JSON.parse(row).actor.type)).toEqual(['accounts', 'accounts'])
@@ -190,7 +190,7 @@ describe.each([
     })
     expect(await operate('saga delete mails p1')).toMatchObject({
       code: 1,
-      err: expect.stringContaining('no saga'),
+      err: expect.stringContaining('no run'),
     })
     expect(await operate('queue purge daily')).toMatchObject({
       code: 2,
@@ -225,7 +225,7 @@ describe.each([
     for (const query of ['since=', 'until=x', 'limit=0', 'after=x', 'type=a/b', 'state=stuck'])
       expect((await get(`/admin/sagas/runs?${query}`)).status, query).toBe(400)
     expect((await get('/admin/sagas/history?type=reviews&key=none')).status).toBe(404)
-    expect((await run('signal', 'reviews', 'none', 'score', '1')).err).toContain('there is no saga')
+    expect((await run('signal', 'reviews', 'none', 'score', '1')).err).toContain('there is no run')
   })
 })
 

@@ -85,11 +85,11 @@ describe('with a real application', () => {
   })
 
   test.each([
-    [['status', 'orders', 'none'], 1, 'there is no saga orders none'],
-    [['status', 'orders', '語'.repeat(900)], 1, 'there is no saga orders'],
+    [['status', 'orders', 'none'], 1, 'there is no run orders none'],
+    [['status', 'orders', '語'.repeat(900)], 1, 'there is no run orders'],
     [['skip', 'orders', 'later'], 1, 'no changes were applied'],
     [['retry', 'orders', '/a'], 2, 'must not be empty or begin with /'],
-    [['retry', 'orders/a', 'b'], 2, 'invalid saga type'],
+    [['retry', 'orders/a', 'b'], 2, 'invalid run type'],
     [['list', '--state', 'finished'], 2, 'parked, compensating, running, waiting, stuck'],
   ])('rejection %# has an exit code and a cause', async (args, code, message) => {
     expect(await run('saga', ...args)).toMatchObject({ code, err: expect.stringContaining(message) })

@@ -12,9 +12,10 @@ import type { GroupStates } from '../backup/group-states.ts'
 import { counted } from '../text/format.ts'
 import { rowsIn } from './rows.ts'
 
+/** `unfinishedSagas` includes jobs, so both kinds of unfinished runs are reported as one number. */
 const nouns = {
-  unfinishedWorkflows: 'unfinished workflow',
-  unfinishedSagas: 'unfinished saga',
+  unfinishedWorkflows: 'unfinished run',
+  unfinishedSagas: 'unfinished run',
   bufferedSignals: 'buffered signal',
   unfinishedErasures: 'unfinished erasure',
   failedRuns: 'failed run',
@@ -81,5 +82,8 @@ function warningsOf(omitted: Omitted, types: readonly string[]): string[] {
 
 /** Empty if nothing of these kinds is omitted. */
 export function describeOmitted(omitted: Omitted, kinds = Object.keys(nouns) as Kind[]): string {
-  return kinds.flatMap(kind => (omitted[kind] ? counted(omitted[kind], nouns[kind]) : [])).join(', ')
+  const totals = new Map<string, number>()
+  for (const kind of kinds)
+    if (omitted[kind]) totals.set(nouns[kind], (totals.get(nouns[kind]) ?? 0) + omitted[kind])
+  return Array.from(totals, ([noun, count]) => counted(count, noun)).join(', ')
 }

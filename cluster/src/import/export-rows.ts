@@ -283,7 +283,7 @@ export class ExportRows {
     this.#checkCollections()
     if (this.#pendingSagas > 0)
       this.#reporter.warning(
-        `the export has ${counted(this.#pendingSagas, 'pending saga request')} ("outbox"), which the target starts even if the source cluster has done so since`,
+        `the export has ${counted(this.#pendingSagas, 'pending run request')} ("outbox"), which the target starts even if the source cluster has done so since`,
       )
     if (this.#withoutClock === 0) return
     this.#reporter.warning(

@@ -191,7 +191,7 @@ export class ActorRows implements PlainRows {
     if (printed.hasOtherParts && !this.#hasReportedOtherParts) {
       this.#hasReportedOtherParts = true
       this.#options.reporter.warning(
-        `line ${line}: the output of app get lacks collection entries, timers and pending sagas: to copy them, use synod export`,
+        `line ${line}: the output of app get lacks collection entries, timers and pending runs: to copy them, use synod export`,
       )
     }
     const counters = Object.entries(printed.counters).map(([name, value]) => {

@@ -184,7 +184,7 @@ test('[IM2] a pending saga request is kept, with a warning', async () => {
   const value = { state: {}, outbox: [{ type: 'receipts', key: 'a', args: {}, atMs: 1 }] }
   expect(await staged(exportOf([{ key: 'a/wallets', value }]), {}, clusterWith('app'))).toMatchObject({
     values: { 'a/wallets': value },
-    messages: [expect.stringContaining('1 pending saga request')],
+    messages: [expect.stringContaining('1 pending run request')],
   })
 })
 

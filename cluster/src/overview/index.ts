@@ -8,6 +8,7 @@ export {
   type ReplicaView,
 } from '../node/status/node-status.ts'
 export { faultText, faultText as faultWords } from '../recording/event-log/fault-text.ts'
+export { displayedState, matchesState } from '../text/run-state.ts'
 export { faultLine } from './fault-line.ts'
 export { blocks } from './faults.ts'
 export { type DebouncedStatus as Steady, debounceStatus as steady } from './health/debounce.ts'

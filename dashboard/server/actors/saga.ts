@@ -8,6 +8,7 @@ import {
   type StepDetails,
 } from '@synod/cluster/cli'
 import { decodeJournal, decodeOnce, onceType, sagaStatusOf } from '@synod/cluster/edge'
+import { displayedState } from '@synod/cluster/overview'
 
 export interface SagaStep extends Omit<StepDetails, 'result'> {
   /** JSON. */
@@ -40,8 +41,9 @@ export function sagaIn(type: string, key: string, state: unknown): SagaView | un
 
 export function sagaView(details: SagaDetails): SagaView {
   const { args, unusedSignals, steps, progress, ...rest } = details
-  const { state, phase = state, waitingFor, failure, workflow } = details
-  const outcome = failure === undefined ? phase : `${phase}: ${failure.message}`
+  const { state, waitingFor, failure, workflow } = details
+  const shown = displayedState(details)
+  const outcome = failure === undefined ? shown : `${shown}: ${failure.message}`
   const signals = steps
     .filter(step => step.state === 'waiting' || step.state === 'pending')
     .flatMap(({ signal }) => signal?.split(' or ') ?? [])
@@ -51,7 +53,7 @@ export function sagaView(details: SagaDetails): SagaView {
     ...rest,
     kind: runKind(details),
     ...(progress !== undefined && { progress: JSON.stringify(progress) }),
-    summary: waitingFor === undefined ? outcome : `${phase} at ${waitingFor}`,
+    summary: waitingFor === undefined ? outcome : `${shown} at ${waitingFor}`,
     steps: steps.map(stepView),
     commands: applicableCommands(details),
     ...(canReceive && { signals: [...new Set(signals)] }),

@@ -219,7 +219,7 @@ export class BackgroundWork {
         const stored = feed.kept(row)?.row
         if (!group.journals.isJournal(row, stored) || stored.timers?.[timerNames.wake] !== undefined) continue
         this.#fireOrOffer(group, row, ready.asDue(row, stored)).catch((error: unknown) =>
-          log('warn', `a saga without a worker will be examined again: ${messageOf(error)}`, actorIn(row)),
+          log('warn', `a run without a worker will be examined again: ${messageOf(error)}`, actorIn(row)),
         )
       }
     }

@@ -307,7 +307,7 @@ export class Erasure {
     const action = adviceFor(open[0]?.journal)
     const remedy = this.#cancelsSagas
       ? 'Cancellations stay in effect'
-      : 'To cancel running sagas, set cancelSagas: true'
+      : 'To cancel unfinished runs, set cancelSagas: true'
     return new ErasureBlocked(
       `${this.#prefix} was not erased, because ${unfinished(sagas)}: ${action}, and erase again. ${remedy}`,
       sagas,
@@ -337,5 +337,5 @@ function adviceFor(journal: TenantRow['journal']): string {
 }
 
 function unfinished([saga]: ErasureBlocked['sagas']): string {
-  return `saga ${saga?.type} ${saga?.key} has not finished`
+  return `run ${saga?.type} ${saga?.key} has not finished`
 }

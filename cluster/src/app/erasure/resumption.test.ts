@@ -145,7 +145,7 @@ test('[ER9, ER11] an erasure that was cancelling sagas stays pending until they 
     await Promise.all([fill(1), startOrder()])
     await freezeIn('cancelling', 'acme/', cancel)
     await expect(connect().erase('acme/')).rejects.toThrow('resumes automatically')
-    while (!logs.some(line => line.includes('saga orders acme/order has not finished'))) await sleep(100)
+    while (!logs.some(line => line.includes('run orders acme/order has not finished'))) await sleep(100)
     expect(await count()).toBe(1)
     connect({ sagas: [Order] })
     await untilEnded()

@@ -47,7 +47,7 @@ function actorLoss(name: ActorName, before: Row, after: Row | undefined): Loss |
     .map(timer => `the timer ${timer}`)
   const sagas = (before.outbox ?? [])
     .filter(request => !after?.outbox?.some(kept => isDeepStrictEqual(kept, request)))
-    .map(({ type, key }) => `the pending saga ${type} ${key}`)
+    .map(({ type, key }) => `the pending run ${type} ${key}`)
   const parts = [...collections, ...timers, ...sagas]
   // A row without `form` has version 1, so the next call would migrate a state that is already current.
   if (after !== undefined && isTaggedRow(before) && !isTaggedRow(after))
@@ -61,7 +61,7 @@ function actorLoss(name: ActorName, before: Row, after: Row | undefined): Loss |
   return {
     dropped: `${new Intl.ListFormat('en-GB').format(named)} of ${name.type} ${name.key}`,
     remedy: isJournalState(state as object)
-      ? `To end a saga safely: synod saga cancel ${operands(name)}`
+      ? `To end a run safely: synod saga cancel ${operands(name)}`
       : callRemedy(name),
     previous: ifSmall(previous as Json),
   }

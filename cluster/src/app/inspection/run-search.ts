@@ -2,6 +2,7 @@
 import { heapSizeOf } from '@synod/actors'
 import { usageError } from '@synod/runtime/protocol'
 import { listLimits, type RunList, type RunQuery, type RunSummary } from '../../node/admin/saga-messages.ts'
+import { matchesState } from '../../text/run-state.ts'
 import { runSummary } from '../groups/remote/run-queries.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import { isRow } from '../model/actors/row.ts'
@@ -65,6 +66,5 @@ function runIn({ groups }: TargetPorts, row: string, value: unknown): RunSummary
 
 function matches({ state, since = 0, until = Number.POSITIVE_INFINITY }: RunQuery, run: RunSummary): boolean {
   const atMs = run.endedAt ?? run.startedAt ?? 0
-  const wanted = state === 'failed' ? 'compensated' : (state ?? run.state)
-  return wanted === run.state && atMs >= since && atMs < until
+  return matchesState(state, run) && atMs >= since && atMs < until
 }

@@ -5,8 +5,6 @@ import type { StuckSaga } from '../../node/admin/admin.ts'
 import {
   byUrgency,
   type ReplicaSagas,
-  type RunKind,
-  runKind,
   type SagaDetails,
   type SagaId,
   type SagaQuery,
@@ -34,7 +32,7 @@ import type { Caller } from '../model/environment.ts'
 import { KeyErased } from '../model/erasure/errors.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
-import type { StoredJournal } from '../model/sagas/journal-format.ts'
+import { nounOf } from '../model/sagas/journal.ts'
 import { statusOf } from '../model/sagas/status.ts'
 import type { SignalOutcome } from '../model/sagas/waits.ts'
 import { asJson, untag } from '../model/values/tags.ts'
@@ -42,7 +40,7 @@ import { readStoredEntries } from '../queries/entries.ts'
 import type { OpenSaga } from '../replica/journal-index.ts'
 import { tryRead } from '../replica/try-read.ts'
 import { sagaControl } from '../sagas/control.ts'
-import { countRuns } from '../sagas/run-list.ts'
+import { countRuns, listRuns } from '../sagas/run-list.ts'
 import { sendSignal, sendSignalOnce } from '../sagas/signals.ts'
 import { applicationMetrics } from './metrics.ts'
 
@@ -88,9 +86,12 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
         }).then(withTags),
       delete: id => forRun(id, 'write', () => app.sagas.delete(id, id.key)),
       runs: query =>
-        query.prefix === undefined
-          ? withHttpErrors('read', () => unrecorded.list(query))
-          : read(app, caller => searchRuns(ports, query, caller)),
+        read(app, caller => {
+          if (query.prefix !== undefined) return searchRuns(ports, query, caller)
+          const isOpen = query.state === 'unfinished'
+          const state = query.state === 'unfinished' ? undefined : query.state
+          return listRuns({ ...ports, queues: app.wiring.queues }, { ...query, state }, caller, isOpen)
+        }),
       counts: () => read(app, caller => countRuns(ports, caller)),
       history: ({ after, limit, ...id }) =>
         forRun(id, 'read', () => unrecorded.history(id, id.key, { after, limit })).then(withTags),
@@ -115,12 +116,8 @@ function read<Result>(app: Application, call: (caller: Caller) => Promise<Result
 async function readStatus({ wiring }: Application, id: SagaId): Promise<SagaDetails | undefined> {
   const journal = await wiring.calls.unrecorded(() => wiring.journals.readForStatus(id))
   return (
-    journal && { ...statusOf(id.type, id.key, journal), ...(kindOf(journal) === 'job' && { isJob: true }) }
+    journal && { ...statusOf(id.type, id.key, journal), ...(nounOf(journal) === 'job' && { isJob: true }) }
   )
-}
-
-function kindOf(journal: StoredJournal | undefined): RunKind {
-  return runKind({ isJob: journal?.steps[0]?.isJob, workflow: journal?.workflow })
 }
 
 async function drain(app: Application, name: string): Promise<DrainResult> {
@@ -202,7 +199,7 @@ async function signal(app: Application, body: SignalBody): Promise<SignalOutcome
 /** Enough to send a signal. The journal matches it to a step of a saga, but has no schemas of a workflow. */
 async function definitionFromJournal(app: Application, { type, key }: SagaId): Promise<Saga> {
   const status = await app.sagas.status({ type }, key)
-  if (status === undefined) throw new SagaCommandRejected(`the key of saga ${type} ${key} has expired`)
+  if (status === undefined) throw new SagaCommandRejected(`the key of run ${type} ${key} has expired`)
   const run = (): Promise<never> => Promise.reject(new Error(`this member has no code for workflow ${type}`))
   return {
     type,
@@ -215,8 +212,11 @@ async function definitionFromJournal(app: Application, { type, key }: SagaId): P
 /** A kind costs one more read, which the periodic health check does not need. */
 function matchingWithKinds(group: Group, query: SagaQuery): ReplicaSagas {
   const found = matching(group, query)
-  const kind = ({ type, key }: SagaId): RunKind => kindOf(group.journals.current(rowKey(type, key)))
-  return { ...found, sagas: found.sagas.map(saga => ({ ...saga, kind: kind(saga) })) }
+  const withKind = (run: SagaSummary): SagaSummary => {
+    const journal = group.journals.current(rowKey(run.type, run.key))
+    return journal === undefined ? run : { ...run, kind: nounOf(journal) }
+  }
+  return { ...found, sagas: found.sagas.map(withKind) }
 }
 
 /** [SG30] Merges the classes that match, each of which is ordered by urgency. */
@@ -261,8 +261,8 @@ function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, number) => total + number, 0)
 }
 
-function stuckSaga({ type, key, state, waitingFor, stalledMs }: SagaSummary): StuckSaga {
-  return { saga: `${type} ${key}`, why: waitingFor, forMs: stalledMs, isParked: state === 'parked' }
+function stuckSaga({ type, key, state, phase, waitingFor, stalledMs }: SagaSummary): StuckSaga {
+  return { saga: `${type} ${key}`, why: waitingFor, forMs: stalledMs, isParked: state === 'parked', phase }
 }
 
 async function forRun<Result>(
@@ -274,7 +274,7 @@ async function forRun<Result>(
     checkType(type)
     checkKey(type, key)
   } catch (error) {
-    throw error instanceof TypeError ? new HttpProblem(`invalid saga type or key: ${error.message}`) : error
+    throw error instanceof TypeError ? new HttpProblem(`invalid run type or key: ${error.message}`) : error
   }
   return withHttpErrors(access, call)
 }

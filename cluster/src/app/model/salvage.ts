@@ -9,7 +9,7 @@ import { type EntryRow, entryKey, entryPrefix, parseEntryKey } from './collectio
 export const applicationModel: KeyspaceModel = {
   keyspace,
   order:
-    'a range includes actors and sagas of all types; they are ordered by the ID up to its first /, the type, and the rest of the ID',
+    'a range includes actors and runs of all types; they are ordered by the ID up to its first /, the type, and the rest of the ID',
   nameOf,
   reconcile: markLostEntries,
 }

@@ -9,7 +9,7 @@ import type { Store } from '../store/store.ts'
 import { unlessTimedOut } from './ticket-sources.ts'
 
 /** It contains the error with which a step without a queue is parked (SG5). */
-const cause = 'the deployed code does not define this step as the saga recorded it, or its workers are down'
+const cause = 'the deployed code does not define this step as the run recorded it, or its workers are down'
 /** The status of a run must not depend on the group of its queue. */
 const readTimeoutMs = 1_000
 

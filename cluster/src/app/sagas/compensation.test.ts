@@ -18,9 +18,7 @@ describe.each([2, 3])('at cluster level %i', level => {
       const run = (cents: number) => service.run('a', { args: { cents } })
       expect([await run(10), await run(10)]).toMatchObject([{ name: 'Undone' }, { name: 'Undone' }])
       expect(await run(5_000)).toBeInstanceOf(TypeError)
-      await expect(service.command('retry')).rejects.toThrow(
-        'saga orders a is compensated, and retry applies',
-      )
+      await expect(service.command('retry')).rejects.toThrow('saga orders a is failed, and retry applies')
       expect(call).toHaveBeenCalledOnce()
     }))
 
@@ -161,6 +159,6 @@ describe.each([2, 3])('at cluster level %i', level => {
       expect(call).not.toHaveBeenCalled()
       await service.run('b')
       await expect(service.command('cancel', 'b')).rejects.toThrow('saga orders b is completed')
-      await expect(service.command('cancel', 'c')).rejects.toThrow('there is no saga orders c')
+      await expect(service.command('cancel', 'c')).rejects.toThrow('there is no run orders c')
     }))
 })

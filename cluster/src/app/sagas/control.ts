@@ -10,6 +10,7 @@ import type { Saga } from '../model/sagas/definition.ts'
 import { obstacleTexts } from '../model/sagas/deletion.ts'
 import { messageOf, SagaCommandRejected } from '../model/sagas/errors.ts'
 import type { Restart, SagaCommand } from '../model/sagas/events.ts'
+import { nounOf } from '../model/sagas/journal.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { type SagaStatus, type StepStatus, statusOf } from '../model/sagas/status.ts'
 import { withArgsFrom } from '../model/workflows/moved-args.ts'
@@ -276,7 +277,7 @@ async function resolveFrom(
   const indexes = from.map(given => steps.findIndex(step => step.name === given))
   if (!indexes.includes(-1)) return { restarts, indexes }
   throw new SagaCommandRejected(
-    `saga ${name.type} ${name.key} was not restarted: it has no step ${from[indexes.indexOf(-1)]}`,
+    `${nounOf(journal)} ${name.type} ${name.key} was not restarted: it has no step ${from[indexes.indexOf(-1)]}`,
   )
 }
 
@@ -284,8 +285,8 @@ const preconditions: Readonly<Record<SagaCommand['type'], string>> = {
   cancel: 'cancel applies only until it completes or its irreversible step starts',
   retry: 'retry applies only to steps that are parked or waiting for a retry',
   restart:
-    'restart applies only to a compensated run that has its arguments and has reported its failure, and a child restarts with its parent',
-  skip: 'skip applies only to the parked compensations of a failed or cancelled saga, or to a step that a restart has parked',
+    'restart applies only to a failed or cancelled run that has its arguments and has reported its failure, and a child restarts with its parent',
+  skip: 'skip applies only to the parked compensations of a failed or cancelled run, or to a step that a restart has parked',
 }
 
 async function execute(store: JournalStore, name: SagaName, command: SagaCommand): Promise<SagaStatus> {
@@ -296,7 +297,7 @@ async function execute(store: JournalStore, name: SagaName, command: SagaCommand
   const applied = found && (await store.command(name, found, { events: [command], args }))
   if (applied?.journal === undefined) {
     throw new SagaCommandRejected(
-      `there is no saga ${type} ${key}: it has not started, or its key has expired`,
+      `there is no run ${type} ${key}: it has not started, or its key has expired`,
     )
   }
   const status = statusOf(type, key, withArgsFrom(applied.journal, found))
@@ -306,6 +307,6 @@ async function execute(store: JournalStore, name: SagaName, command: SagaCommand
       `${type} ${key} was not restarted, because a newer run has its debounce ID: restart that run, or start a new one`,
     )
   throw new SagaCommandRejected(
-    `saga ${type} ${key} is ${status.state}, and ${preconditions[command.type]}; no changes were applied`,
+    `${nounOf(applied.journal)} ${type} ${key} is ${status.phase}, and ${preconditions[command.type]}; no changes were applied`,
   )
 }

@@ -60,7 +60,7 @@ export class DeferredStart {
     const { store, environment } = this.#ports
     if (!this.#isDeferred) return store.apply(this.#name, batch, tx)
     const start = this.#currentRequest()
-    if (start.withinMs === 0) throw new Fenced('the saga missed its deadline during this step')
+    if (start.withinMs === 0) throw new Fenced('the run missed its deadline during this step')
     this.#shared ??= { ...Promise.withResolvers(), sinceMs: environment.nowMs() }
     try {
       await requireNotErased(tx, this.#name.type, this.#name.key)
@@ -68,7 +68,7 @@ export class DeferredStart {
     } catch (cause) {
       if (cause instanceof Unavailable || cause instanceof IndefiniteError) throw cause
       // The step is not at fault. `commit` will get the same error, and pass it to the caller.
-      throw new Fenced('the saga could not start', { cause })
+      throw new Fenced('the run could not start', { cause })
     }
   }
 

@@ -283,7 +283,7 @@ export class SagaEngine {
     const signals = bufferedSignals(before.state as object)
     if (signals === undefined || (await store.read({ type, key })) !== undefined) return
     for (const { name } of signals) {
-      log('warn', `signal ${name} expired, because saga ${type} ${key} did not start`, { saga: type, key })
+      log('warn', `signal ${name} expired, because run ${type} ${key} did not start`, { saga: type, key })
     }
   }
 

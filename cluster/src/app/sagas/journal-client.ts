@@ -347,7 +347,7 @@ export class JournalClient {
       const sentMs = environment.nowMs()
       const batch = { ...this.#batchOf(events), deferred: this.#deferred?.events }
       const applied = await (start === undefined ? apply(batch, tx) : start.applyWith(batch, tx))
-      if (!applied.isAccepted) throw new Fenced('the saga changed during this step')
+      if (!applied.isAccepted) throw new Fenced('the run changed during this step')
       return [applied, events, sentMs]
     }
     const response = await transaction(name, span, attempt).catch((error: unknown) => {

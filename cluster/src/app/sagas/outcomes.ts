@@ -4,7 +4,7 @@ import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Environment } from '../model/environment.ts'
 import { ResultExpired } from '../model/idempotency/records.ts'
 import { messageOf, restoredError, SagaParked, Undone } from '../model/sagas/errors.ts'
-import { hasOutcome, isTerminal, outstanding } from '../model/sagas/journal.ts'
+import { hasOutcome, isTerminal, nounOf, outstanding } from '../model/sagas/journal.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { resultOfRun } from '../model/sagas/run-outcome.ts'
 import { waitingFor } from '../model/sagas/status.ts'
@@ -35,7 +35,7 @@ export class Outcomes {
   async of(name: SagaName, started: StoredJournal, worker?: LocalWorker): Promise<unknown> {
     const journal = hasOutcome(started) ? started : await this.#wait(name, started, worker)
     const { failure } = journal
-    const saga = `saga ${name.type} ${name.key}`
+    const saga = `${nounOf(journal)} ${name.type} ${name.key}`
     if (failure !== null && journal.supersededBy !== undefined) {
       // Its successor does the work, as if the two requests had been merged (JB17).
       const next = { type: name.type, key: journal.supersededBy }
@@ -147,6 +147,6 @@ const leaving = 'this process is leaving its cluster'
 
 function unknownOutcome(cause: string): IndefiniteError {
   return new IndefiniteError(
-    `${cause}; the saga continues: run it again with the same key to get its outcome`,
+    `${cause}; the run continues: call run again with the same key to get its outcome`,
   )
 }

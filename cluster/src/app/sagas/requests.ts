@@ -360,7 +360,7 @@ export class SagaRequests implements SagaCommands {
     } catch (error) {
       if (!(error instanceof IndefiniteError)) throw error
       throw new Unavailable(
-        `the limits of a queue of ${saga.type} could not be stored in time; the saga did not start`,
+        `the limits of a queue of ${saga.type} could not be stored in time; the run did not start`,
       )
     }
   }

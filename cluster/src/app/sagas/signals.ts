@@ -2,15 +2,17 @@ import { type Json, usageError } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
 import { checked } from '../model/actors/schema.ts'
 import { requireSagaNotErased } from '../model/erasure/tombstones.ts'
+import { runName } from '../model/function-names.ts'
 import type { OnceActor } from '../model/idempotency/once.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import type { RescheduleOptions, Saga, SignalOptions } from '../model/sagas/definition.ts'
 import { digestOf } from '../model/sagas/digest.ts'
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import { unixMsOf } from '../model/sagas/evaluation.ts'
-import { type Journal, sagaLimits, sagaState } from '../model/sagas/journal.ts'
+import { type Journal, sagaLimits } from '../model/sagas/journal.ts'
 import type { Signalled } from '../model/sagas/journal-actor.ts'
 import { checkRescheduleOptions } from '../model/sagas/option-names.ts'
+import { runPhase } from '../model/sagas/phase.ts'
 import { requireStorable } from '../model/sagas/results.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { storedSizeOf } from '../model/values/tags.ts'
@@ -92,11 +94,12 @@ export async function sendSignalOnce(
 
 /** [SG27] */
 export async function reschedule(
-  { tx, store, saga: { type }, key }: Target,
+  { tx, store, saga, key }: Target,
   options: RescheduleOptions,
 ): Promise<void> {
   checkRescheduleOptions(options)
-  const subject = `saga ${type} ${key}`
+  const { type } = saga
+  const subject = `${runName(saga).kind} ${type} ${key}`
   const atMs = unixMsOf(`the option \`at\` for ${subject}`, options?.at)
   const journal = await tx.get(store.actor(type), key).read()
   if (journal === undefined) {
@@ -106,7 +109,7 @@ export async function reschedule(
   const events = [{ type: 'reschedule', step, atMs }] as const
   if ((await store.apply({ type, key }, { id: journal.id, events }, tx)).isAccepted) return
   throw new SagaCommandRejected(
-    `${subject} is ${sagaState(journal)}, and no longer waits for this date; it was not moved`,
+    `${subject} is ${runPhase(journal)}, and no longer waits for this date; it was not moved`,
   )
 }
 

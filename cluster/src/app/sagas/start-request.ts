@@ -3,6 +3,7 @@ import { heapSizeOf } from '@synod/actors'
 import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
+import { runName } from '../model/function-names.ts'
 import { parseArgs, storedRequest } from '../model/jobs/arguments.ts'
 import { checkPriority, type Queue, ticketFor } from '../model/queues/definition.ts'
 import type { RunOptions, Saga, Step } from '../model/sagas/definition.ts'
@@ -32,14 +33,14 @@ export function checkedStart(
   if (withinMs !== undefined) milliseconds('withinMs', withinMs, { least: 0 })
   const atMs = at === undefined ? undefined : unixMsOf(`the start date of ${type}`, at)
   if (at !== undefined && delayMs !== undefined)
-    throw usageError(`saga ${type}: use either delayMs or \`at\``)
+    throw usageError(`${runName(saga).kind} ${type}: use either delayMs or \`at\``)
   const args = requireStorable(given, `the arguments of ${type}`) as Json
   const maxBytes = saga.workflow === undefined ? maxPayloadBytes(specs.length) : workflowLimits.payloadBytes
   if (storedSizeOf(args) > maxBytes) {
     throw new Refused(
       'tooLarge',
       0,
-      `the arguments of ${type} exceed ${maxBytes} bytes; the saga did not start`,
+      `the arguments of ${type} exceed ${maxBytes} bytes; the run did not start`,
     )
   }
   const parsed = parsedForStart(saga, args, options)
@@ -69,15 +70,16 @@ function parsedForStart(saga: Saga, args: Json, options: RunOptions): { readonly
 }
 
 function withTicket(
-  { type, steps, argsSchema }: Saga,
+  saga: Saga,
   spec: StepSpec,
   key: string,
   parsed: { readonly args: unknown } | undefined,
   override?: number,
 ): StepSpec {
   if (spec.queue === undefined || spec.retired) return spec
+  const { type, steps, argsSchema } = saga
   const { queue, queueKey, priority } = steps[spec.name] as Step
-  const where = `saga ${type}, step ${spec.name}`
+  const where = `${runName(saga).kind} ${type}, step ${spec.name}`
   // `queueKey` may rely on the schema, so a run that is about to fail gets a key of its own.
   if (parsed === undefined) return { ...spec, queue: ticketFor(where, queue as Queue, key, override) }
   const input = (argsSchema === undefined ? copyValue(parsed.args) : parsed.args) as never

@@ -153,4 +153,4 @@ function failure(message: string): Error {
 
 const neverEnds = `the program did not finish after ${mostBusyMs / 60_000} minutes of activity in virtual time`
 const nothingComes =
-  'the program is blocked on a subscription or a saga signal, and no pending work can change an actor'
+  'the program is blocked on a subscription or a signal, and no pending work can change an actor'

@@ -112,7 +112,7 @@ test('[WT9] old code keeps dates and requests until a follower has the new code'
         ?.application.get(OldPlan, 'a')
         .touch()
       await jump(day, 13_000)
-      expect(log.join()).toContain('saga renewals is not registered')
+      expect(log.join()).toContain('run type renewals is not registered')
       await jump(day, 12_000)
       expect(await fired()).toEqual([0, epochMs + 2 * day])
       deploy([Renewal])

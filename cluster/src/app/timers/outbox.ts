@@ -5,6 +5,7 @@ import type { Log } from '../../node/logging/log.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { TimerFailure } from '../model/actors/draft-timers.ts'
 import { KeyErased } from '../model/erasure/errors.ts'
+import { runName } from '../model/function-names.ts'
 import { storedRequest } from '../model/jobs/arguments.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { messageOf } from '../model/sagas/errors.ts'
@@ -54,12 +55,13 @@ export async function drainOutbox(
         const reasons: string[] = []
         for (const { request, saga } of starts) {
           const reason = await start(tx, saga, await tx.get(outbox, key).take(request))
-          if (reason !== undefined) reasons.push(`${request.type} ${request.key}: ${reason}`)
+          if (reason !== undefined)
+            reasons.push(`${runName(saga).kind} ${request.type} ${request.key}: ${reason}`)
         }
         return reasons
       }, first.trace)
       for (const rejection of rejections)
-        log('error', `${actor.type} ${key} did not start saga ${rejection}`, { actor: actor.type, key })
+        log('error', `${actor.type} ${key} did not start ${rejection}`, { actor: actor.type, key })
     } catch (error) {
       if (batch.length > 1) batches.unshift(...batch.map((request): Batch => [request]))
       else if (error instanceof Unavailable || error instanceof IndefiniteError) throw error
@@ -85,7 +87,7 @@ function batchesOf(requests: readonly SagaRequest[]): Batch[] {
 
 function sagaFor({ type }: SagaRequest, sagas: OutboxPorts['sagas']): Saga {
   const saga = sagas.get(type)
-  if (saga === undefined) throw usageError(`saga ${type} is not registered: add it to \`runs\``)
+  if (saga === undefined) throw usageError(`run type ${type} is not registered: add it to \`runs\``)
   return saga
 }
 

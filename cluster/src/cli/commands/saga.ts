@@ -57,10 +57,10 @@ type Action<Own = object> = (
 ) => Promise<void>
 
 const summaries: Readonly<Record<SagaCommandName, string>> = {
-  cancel: 'fail the saga, and compensate its steps',
+  cancel: 'fail the run, and compensate its steps',
   retry: 'run its parked or failing steps now',
   skip: 'skip parked compensations that you have settled manually, or confirm that a restart may reuse the earlier result of a step',
-  restart: 'run a failed saga again, or all that failed in a time range',
+  restart: 'start a failed run again, or all that failed in a time range',
 }
 const signalTexts: Readonly<Record<SignalResult['outcome'], string>> = {
   accepted: 'the run has the signal',
@@ -94,12 +94,17 @@ export const saga: CommandDefinition = {
   define(command) {
     command.addHelpText('after', exitCodes)
     subcommand(command, 'list', 'list runs; by default the unfinished ones, parked first', list)
-      .option('--type <type>', 'only sagas of this type')
+      .option('--type <type>', 'only runs of this type')
       .option(
         '--prefix <text>',
         'only keys that start with this text, in key order; the default state is all',
       )
-      .addOption(new Option('--state <state>', 'only sagas in this state').choices(listStates))
+      .addOption(
+        new Option(
+          '--state <state>',
+          'only runs in this state; running and waiting match the state field of --json, and stuck means parked or without progress for a minute',
+        ).choices(listStates),
+      )
       .option(
         '--since <time>',
         'only runs that ended (or started, if unfinished) at or after this time, or within a duration such as 2h',
@@ -111,7 +116,7 @@ export const saga: CommandDefinition = {
         timeOrAge,
       )
       .option('--after <cursor>', 'continue after an earlier page')
-      .option('--limit <n>', 'maximum number of sagas', within(1, listLimits.max), listLimits.default)
+      .option('--limit <n>', 'maximum number of runs', within(1, listLimits.max), listLimits.default)
     subcommand(command, 'status <type> <key>', 'show the steps, errors and history of a run', status)
       .alias('show')
       .option(
@@ -216,7 +221,7 @@ async function listUnfinished(
   const result = await listSagas(await findCluster(where), { type, state, limit })
   const { sagas, total, isComplete, warnings } = result
   if (json === true) printJson(result)
-  else if (total === 0) print('no unfinished sagas found')
+  else if (total === 0) print('no unfinished runs found')
   else {
     print(unfinishedTable(sagas))
     if (total > sagas.length) print(`\nshowing ${sagas.length} of ${total}: use --type, --state or --limit`)

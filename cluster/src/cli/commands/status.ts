@@ -18,6 +18,7 @@ import type { HealthStatus, Overview } from '../../overview/overview.ts'
 import { type ReadReplicaLags, readReplicaLags, readReplicaText } from '../../overview/read-replicas.ts'
 import { Failure } from '../../process/failure.ts'
 import { duration } from '../../text/format.ts'
+import { displayedState } from '../../text/run-state.ts'
 import { clocksApart } from '../clocks.ts'
 import { healthLines } from '../format/health-lines.ts'
 import { secretLines } from '../format/secret-lines.ts'
@@ -279,11 +280,13 @@ function stuckSagas(answers: readonly StatusAnswer[], where: readonly string[]):
     .sort((one, other) => Number(other.isParked === true) - Number(one.isParked === true))
   const all = [...Map.groupBy(reported, ({ saga }) => saga).values()].flatMap(copies => copies.slice(0, 1))
   if (all.length === 0) return []
-  const lines = all
-    .slice(0, maxSagas)
-    .map(({ saga, why, forMs, isParked }) =>
-      printable(`${saga} is ${isParked === true ? 'parked' : `stuck for ${duration(forMs)}`} at ${why}`),
+  const lines = all.slice(0, maxSagas).map(({ saga, why, forMs, isParked, phase }) => {
+    // Members of 0.6.0 and earlier report no state here, except `parked`.
+    const state = displayedState({ state: isParked === true ? 'parked' : 'unfinished', phase })
+    return printable(
+      `${saga} is ${state}${isParked === true ? '' : ` (no progress for ${duration(forMs)})`} at ${why}`,
     )
+  })
   const total = Math.max(all.length, ...answers.map(({ stuckCount = 0 }) => stuckCount))
   if (total > maxSagas) lines.push(`and at least ${total - maxSagas} more`)
   if (answers.every(({ stuckCount }) => stuckCount === undefined)) {

@@ -62,7 +62,7 @@ export function actorText(actor: ActorDetails): string {
       const cron = schedule === undefined ? '' : ` (${schedule.cron}, ${schedule.timeZone})`
       return `timer ${name}: due ${new Date(dueAt).toJSON()}${cron}`
     }),
-    ...actor.pendingSagas.map(saga => `saga ${saga.type} ${saga.key}: waiting to start`),
+    ...actor.pendingSagas.map(saga => `run ${saga.type} ${saga.key}: waiting to start`),
     ...actor.collections.map(
       ({ name, length }) =>
         `collection ${name}: length ${length}; read it with --collection ${shellWord(name)}`,

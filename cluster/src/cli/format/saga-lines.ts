@@ -10,6 +10,7 @@ import type {
 } from '../../node/admin/saga-messages.ts'
 import { runKind } from '../../node/admin/saga-messages.ts'
 import { duration } from '../../text/format.ts'
+import { displayedState } from '../../text/run-state.ts'
 import { printable, shellWord, table } from '../output.ts'
 
 const maxValueLength = 200
@@ -19,11 +20,7 @@ export function unfinishedTable(sagas: readonly SagaSummary[]): string {
   return table(sagas, [
     { title: 'type', value: row => printable(row.type) },
     { title: 'key', value: row => shellWord(row.key) },
-    {
-      title: 'state',
-      value: row => (row.isStuck && row.state !== 'parked' ? `${row.state} (stuck)` : row.state),
-    },
-    ...phaseColumn(sagas),
+    { title: 'state', value: row => printable(displayedState(row)) },
     { title: 'no progress', right: true, value: row => duration(row.stalledMs) },
     { title: 'waiting for', value: row => abbreviated(row.waitingFor) },
   ])
@@ -33,20 +30,11 @@ export function runTable(runs: readonly RunSummary[]): string {
   return table(runs, [
     { title: 'type', value: run => printable(run.type) },
     { title: 'key', value: run => shellWord(run.key) },
-    { title: 'state', value: run => run.state },
-    ...phaseColumn(runs),
+    { title: 'state', value: run => printable(displayedState(run)) },
     { title: 'started', value: run => timeText(run.startedAt) ?? '' },
     { title: 'ended', value: run => timeText(run.endedAt) ?? '' },
     { title: 'detail', value: run => abbreviated(run.waitingFor ?? failureText(run.failure) ?? '') },
   ])
-}
-
-/** Members of 0.5.0 report no phases. */
-function phaseColumn<Run extends { readonly phase?: string }>(
-  runs: readonly Run[],
-): { title: string; value: (run: Run) => string }[] {
-  if (runs.every(({ phase }) => phase === undefined)) return []
-  return [{ title: 'phase', value: run => printable(run.phase ?? '') }]
 }
 
 export function detailLines(details: SagaDetails): string[] {
@@ -55,8 +43,7 @@ export function detailLines(details: SagaDetails): string[] {
     [runKind(details)]: runName(details),
     version: workflow?.version,
     parent: parent && runName(parent),
-    state: details.state,
-    phase: details.phase,
+    state: displayedState(details),
     progress: progress === undefined ? undefined : abbreviated(JSON.stringify(progress)),
     started: timeText(details.startedAt),
     ended: timeText(details.endedAt),
@@ -104,7 +91,7 @@ export function queueTable(queues: readonly QueueStatus[]): string {
     table(queues, [
       { title: 'queue', value: queue => printable(queue.name) },
       ...counts.map(title => ({
-        title,
+        title: title === 'paused' ? 'retrying or parked' : title,
         right: true as const,
         value: (queue: QueueStatus): number => queue[title],
       })),

@@ -77,6 +77,8 @@ export interface StuckSaga {
   readonly forMs: number
   /** Missing in the responses of 0.2.0. */
   readonly isParked?: boolean
+  /** Missing in the responses of 0.6.0 and earlier. */
+  readonly phase?: string | undefined
 }
 
 export interface AdminOptions

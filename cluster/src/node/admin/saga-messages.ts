@@ -10,8 +10,14 @@ export const unfinishedStates = ['parked', 'compensating', 'running', 'waiting']
 export const stateFilters = [...unfinishedStates, 'stuck'] as const
 export const listLimits = { default: 100, max: 1_000 } as const
 export const historyLimits = { default: 100, max: 500 } as const
-/** `failed` is another name for `compensated`. */
-export const runStateFilters = [...unfinishedStates, 'completed', 'compensated', 'failed'] as const
+/** `failed` is another name for `compensated`. Members of 0.6.0 and earlier reject `unfinished`. */
+export const runStateFilters = [
+  ...unfinishedStates,
+  'unfinished',
+  'completed',
+  'compensated',
+  'failed',
+] as const
 
 export interface SagaId {
   readonly type: string

@@ -16,6 +16,7 @@ import {
   type RunCounts,
   type RunList,
   type RunQuery,
+  runKind,
   runStateFilters,
   type SagaCommandBody,
   type SagaCommandName,
@@ -99,13 +100,14 @@ export function sagaRoutes({ sagas, log }: SagaRoutePorts): Hono {
   const admin = (): SagaAdmin => {
     const found = sagas()
     if (found !== undefined) return found
-    const detail = 'this cluster has no sagas: they run in applications, whose URL ends in /_synod'
+    const detail =
+      'this cluster has no jobs, workflows or sagas: they run in applications, whose URL ends in /_synod'
     throw new HttpProblem(detail, 404, 'not-found')
   }
   const status = async ({ type, key }: SagaId): Promise<SagaDetails> => {
     const found = await admin().status({ type, key })
     if (found !== undefined) return found
-    const detail = `there is no saga ${type} ${key}: it has not started, or its key has expired`
+    const detail = `there is no run ${type} ${key}: it has not started, or its key has expired`
     throw new HttpProblem(detail, 404, 'not-found')
   }
   const app = new Hono()
@@ -127,27 +129,31 @@ export function sagaRoutes({ sagas, log }: SagaRoutePorts): Hono {
   app.post('/signal', async c => {
     const body = parse(signalSchema, await jsonBody(c))
     // Unlike `tx.signal`, this requires the run: a signal for a mistyped key would be buffered.
-    const { state } = await status(body)
-    log('info', 'an operator requested saga signal', {
+    const run = await status(body)
+    log('info', `an operator requested ${runKind(run)} signal`, {
       saga: body.type,
       key: body.key,
-      state,
+      state: run.state,
       signal: body.name,
     })
     return c.json<SignalResult>({ outcome: await admin().signal(body) })
   })
   app.post('/delete', async c => {
     const id = parse(idSchema, await jsonBody(c))
-    const { state } = await status(id)
-    log('info', 'an operator requested saga delete', { saga: id.type, key: id.key, state })
+    const run = await status(id)
+    log('info', `an operator requested ${runKind(run)} delete`, {
+      saga: id.type,
+      key: id.key,
+      state: run.state,
+    })
     return c.json({ ...id, isDeleted: await admin().delete(id) })
   })
   for (const command of sagaCommands) {
     app.post(`/${command}`, async c => {
       const body = parse(commandSchemas[command], await jsonBody(c))
-      const { state, isJob } = await status(body)
+      const { state, isJob, workflow } = await status(body)
       // Logged first: the command may take effect even if this process never learns its outcome.
-      log('info', `an operator requested saga ${command}`, {
+      log('info', `an operator requested ${runKind({ isJob, workflow })} ${command}`, {
         saga: body.type,
         key: body.key,
         state,

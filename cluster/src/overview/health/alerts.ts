@@ -35,7 +35,7 @@ const {
 const warnings: Readonly<Record<Warning, Describe>> = {
   IdempotencyKeysRejected: nodes => [
     'New idempotency keys are rejected.',
-    `${nodes} rejected new sagas or once calls in the last ${IdempotencyKeysRejected.windowSeconds / 60} minutes.`,
+    `${nodes} rejected new runs or once calls in the last ${IdempotencyKeysRejected.windowSeconds / 60} minutes.`,
     'Raise idempotency.maxKeys.',
   ],
   InactiveTokenUsed: (nodes, reasons) => [
@@ -89,8 +89,8 @@ const warnings: Readonly<Record<Warning, Describe>> = {
     'List them (synod saga list), fix the cause, and retry them.',
   ],
   SagaStuck: (_, types) => [
-    'Runs are stuck.',
-    `Runs of type ${types} have been stuck for over ${SagaStuck.forSeconds / 60} minutes.`,
+    'Runs make no progress.',
+    `Runs of type ${types} have made no progress for over ${SagaStuck.forSeconds / 60} minutes.`,
     'List them (synod saga list), and check the services that they call.',
   ],
   ConstraintMissing: (_, types) => [

@@ -116,11 +116,11 @@ function ActorFacts({ actor }: ActorProps): ReactNode {
         ))}
       </Fact>
       {pendingSagas.length > 0 && (
-        <Fact name="Pending sagas">
+        <Fact name="Pending runs">
           <Literal text={pendingSagas.map(({ type, key }) => `${type} ${key}`).join(', ')} />
         </Fact>
       )}
-      {omitted > 0 && <Fact name="Not shown">{digits(omitted)} more timers or pending sagas</Fact>}
+      {omitted > 0 && <Fact name="Not shown">{digits(omitted)} more timers or pending runs</Fact>}
       <Fact name="Version">
         row {digits(version)}, state {stateVersion}
       </Fact>

@@ -32,7 +32,7 @@ const columns: readonly Column<QueueRow>[] = [
   },
   numeric('ready', ({ ready }) => ready),
   numeric('running', ({ running }) => running),
-  numeric('paused steps', ({ paused }) => paused),
+  numeric('retrying or parked', ({ paused }) => paused),
   {
     ...numeric('throughput', ({ perSecond = 0 }) => perSecond),
     cell: ({ perSecond }) => (perSecond === undefined ? '–' : `${digits(perSecond)}/s`),

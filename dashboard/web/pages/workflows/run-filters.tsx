@@ -1,4 +1,5 @@
 /** The filters of the run list, which the URL holds, and the counts by state. */
+import { matchesState } from '@synod/cluster/overview'
 import { type ReactNode, useId } from 'react'
 import { Button } from '../../components/button.tsx'
 import { digits } from '../../components/numbers.ts'
@@ -6,11 +7,13 @@ import { Choice } from '../../components/sentence.tsx'
 import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
 
-const states = ['running', 'waiting', 'parked', 'compensating', 'compensated', 'completed'] as const
-/** A state comprises several of the phases that the list shows. */
-const hints: Readonly<Record<string, string>> = {
-  running: 'includes retries, delays and runs that wait for a worker',
-  waiting: 'for a queue, a signal, a date or a child',
+const states = ['unfinished', 'parked', 'compensating', 'compensated', 'completed'] as const
+/** Each of these matches several displayed states, and they overlap. They have a button only while a URL selects them. */
+const storedStates = ['running', 'waiting'] as const
+const labels: Readonly<Record<string, string>> = {
+  compensated: 'failed or cancelled',
+  running: 'stored as running',
+  waiting: 'stored as waiting',
 }
 const periods = [
   { value: 0, words: 'any time' },
@@ -24,7 +27,7 @@ const input = 'h-[26px] min-w-24 max-w-64 flex-1 basis-0 rounded-control border 
 export interface RunFilter {
   readonly type: string | undefined
   readonly prefix: string | undefined
-  readonly state: (typeof states)[number] | undefined
+  readonly state: (typeof states | typeof storedStates)[number] | undefined
   readonly lastMs: number | undefined
 }
 
@@ -33,13 +36,13 @@ export function useRunFilter(): RunFilter {
   return {
     type: String(filters.type ?? '') || undefined,
     prefix: String(filters.prefix ?? '') || undefined,
-    state: states.find(one => one === filters.state),
+    state: [...states, ...storedStates].find(one => one === filters.state),
     lastMs: periods.find(({ value }) => value === Number(filters.last))?.value || undefined,
   }
 }
 
 function stateText(state: RunFilter['state']): string | undefined {
-  return state === 'compensated' ? 'failed or cancelled' : state
+  return state && (labels[state] ?? state)
 }
 
 export function filterText({ type, prefix, state, lastMs }: RunFilter): string {
@@ -61,7 +64,7 @@ export function RunFilters({ type, prefix, state, lastMs }: RunFilter): ReactNod
   const counts = problem === undefined ? value?.counts : undefined
   const countOf = (wanted: RunFilter['state']): number =>
     (counts ?? [])
-      .filter(one => (type ?? one.type) === one.type && (wanted ?? one.state) === one.state)
+      .filter(one => (type ?? one.type) === one.type && matchesState(wanted, one))
       .reduce((sum, { count }) => sum + count, 0)
   const find = (form: FormData): void => {
     const text = String(form.get('type'))
@@ -115,12 +118,11 @@ export function RunFilters({ type, prefix, state, lastMs }: RunFilter): ReactNod
         />
       </form>
       <fieldset aria-label="State" className="flex flex-wrap items-center gap-1">
-        {[undefined, ...states].map(one => (
+        {[undefined, ...states, ...storedStates.filter(one => one === state)].map(one => (
           <Button
             key={one ?? 'all'}
             kind={one === state ? 'main' : 'plain'}
             aria-pressed={one === state}
-            title={one && hints[one]}
             onClick={() => setFilters({ state: one, after: undefined })}
           >
             {stateText(one) ?? 'all'} {counts && <span className="font-normal">{digits(countOf(one))}</span>}

@@ -1,4 +1,5 @@
 /** One page of runs as a table, with its filters and bulk commands. */
+import { displayedState } from '@synod/cluster/overview'
 import { printable } from '@synod/cluster/printable'
 import { Link } from '@tanstack/react-router'
 import { type ReactNode, useState } from 'react'
@@ -12,7 +13,7 @@ import { useFilters } from '../../hooks/filters.ts'
 import type { Run } from './bulk.ts'
 import { BulkCommands } from './bulk-commands.tsx'
 import { RunFilters, useRunFilter } from './run-filters.tsx'
-import { link, PhaseSign, phaseOf, RunLink, runId } from './run-parts.tsx'
+import { link, RunLink, runId, StateSign } from './run-parts.tsx'
 
 const mainColumns: readonly Column<Run>[] = [
   {
@@ -28,11 +29,11 @@ const mainColumns: readonly Column<Run>[] = [
     ),
   },
   {
-    head: 'phase',
+    head: 'state',
     className: 'w-32',
     cell: run => (
       <span className="flex items-center gap-2">
-        <PhaseSign phase={phaseOf(run)} /> {phaseOf(run)}
+        <StateSign state={displayedState(run)} /> {displayedState(run)}
       </span>
     ),
   },

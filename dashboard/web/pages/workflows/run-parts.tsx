@@ -42,19 +42,13 @@ export function RunLink({ run, className = link, children }: RunLinkProps): Reac
 const levels: Readonly<Partial<Record<string, Level>>> = {
   completed: 'fine',
   failed: 'bad',
-  compensated: 'bad',
   retrying: 'warn',
   compensating: 'warn',
   parked: 'warn',
 }
 
-/** A member of 0.5.0 reports only the state. */
-export function phaseOf({ state, phase = state }: Pick<SagaView, 'state' | 'phase'>): string {
-  return phase
-}
-
-export function PhaseSign({ phase }: { readonly phase: string }): ReactNode {
-  const level = levels[phase]
+export function StateSign({ state }: { readonly state: string }): ReactNode {
+  const level = levels[state]
   return level === undefined ? (
     <span className="m-px size-3 shrink-0 rounded-full border-2 border-edge" />
   ) : (

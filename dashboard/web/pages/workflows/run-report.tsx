@@ -1,4 +1,5 @@
 /** One run: its state, commands, time chart and stored values. */
+import { displayedState } from '@synod/cluster/overview'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { RunView } from '../../../server/workflows/workflows.view.ts'
@@ -9,7 +10,7 @@ import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
 import { maxWindowMs } from '../../time-selection/selection.ts'
 import { RunCommands } from './run-commands.tsx'
-import { JsonText, link, PhaseSign, parseRunId, phaseOf, RunLink, StoredText } from './run-parts.tsx'
+import { JsonText, link, parseRunId, RunLink, StateSign, StoredText } from './run-parts.tsx'
 import { TimeChart } from './time-chart.tsx'
 
 export function RunReport({ id }: { readonly id: string }): ReactNode {
@@ -37,7 +38,7 @@ export function RunReport({ id }: { readonly id: string }): ReactNode {
         {run => (
           <>
             <p className="mt-1 flex items-center gap-2 font-semibold">
-              <PhaseSign phase={phaseOf(run)} /> {run.summary}
+              <StateSign state={displayedState(run)} /> {run.summary}
             </p>
             <RunCommands saga={run} />
             <HistoryPages run={run} />

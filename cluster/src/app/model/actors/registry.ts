@@ -1,6 +1,7 @@
 /** [AP90] The current definition of each actor and saga type. A hot reload evaluates definitions again. */
 import { usageError } from '@synod/runtime/protocol'
 import { SynodError } from '../../../client/errors.ts'
+import { runName } from '../function-names.ts'
 import { declarationOf } from '../indexes/markers.ts'
 import type { Saga } from '../sagas/definition.ts'
 import { tag } from '../values/tags.ts'
@@ -52,7 +53,7 @@ export class Registry {
     throw usageError(
       isActor(given)
         ? `actor type ${given.type} is not registered: add it to \`actors\` of \`join\` or \`connect\`, so that its timers fire`
-        : `saga ${given.type} is not registered: add it to \`runs\` of \`join\` or \`connect\`, so that other processes can resume it`,
+        : `${runName(given as Saga).kind} ${given.type} is not registered: add it to \`runs\` of \`join\` or \`connect\`, so that other processes can resume it`,
     )
   }
 
@@ -178,7 +179,7 @@ function conflict(current: Defined, next: Defined): DefinitionConflict {
     const { file = 'an unknown file', operations, fields } = shapeOf(defined)
     return isActor(defined)
       ? `an actor in ${file} (fields: ${fields.join(', ')}; methods: ${operations.join(', ')})`
-      : `a saga (steps: ${operations.join(', ')})`
+      : `a ${runName(defined).kind} (steps: ${operations.join(', ')})`
   }
   const remedy = isRelated(current, next) ? 'call join again with it' : 'restart the process'
   return new DefinitionConflict(

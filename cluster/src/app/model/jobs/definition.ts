@@ -158,6 +158,8 @@ export function job<Args extends object, Result = unknown, Input = unknown>(
   const where = `job ${type}`
   requireKnownOptions(where, definition, optionNames)
   if (typeof run !== 'function') throw usageError(`${where}: run is not a function`)
+  if (onFailure !== undefined && typeof onFailure !== 'function')
+    throw usageError(`${where}: onFailure is not a function`)
   if ((options.queue ?? options.queueKey) !== undefined && !isQueue(options.queue))
     throw usageError(`${where}: queue must be the result of queue()`)
   checkArgsSchema(where, argsSchema)

@@ -48,7 +48,7 @@ export function onClaim(stored: Journal, claim: Claim, out: SagaEffects): boolea
       delete step.parked
       delete step.error
     } else if (claim.isLastResort === true && step.parked === undefined) {
-      park(journal, step, 'definition', 'the deployed code does not define this step as the saga recorded it')
+      park(journal, step, 'definition', 'the deployed code does not define this step as the run recorded it')
     }
   }
   issueUndoTickets(journal, out)

@@ -258,7 +258,7 @@ export function journalActor(
           return { journal, outcome: 'buffered' }
         }
         if (signal.step === undefined && !(journal && stepFor(journal, signal))) {
-          throw usageError(`saga ${type} has no step that waits for signal ${signal.name}`)
+          throw usageError(`${type} has no step that waits for signal ${signal.name}`)
         }
         if (journal === undefined) return { journal, outcome: buffer(type, state, signal, context, settings) }
         const outcome = signalOutcome(journal, signal)
@@ -332,7 +332,7 @@ function buffer(
   if (signals.length === 0) settings.requireCapacity(type, context.key)
   if (signals.length >= sagaLimits.maxSignals) {
     throw usageError(
-      `saga ${type} ${context.key} already has ${signals.length} buffered signals: start it first`,
+      `run ${type} ${context.key} already has ${signals.length} buffered signals: start it first`,
     )
   }
   replaceState(state, { $signals: [...signals, signal] })

@@ -125,10 +125,10 @@ export function checkInput(journal: Journal): boolean {
   }
   const message = step.isUnconfirmed
     ? messageOf(
-        `it succeeded, but its result was not stored. Use skip to continue without it, or cancel the saga. Cause: ${step.resultError}`,
+        `it succeeded, but its result was not stored. Use skip to continue without it, or cancel the run. Cause: ${step.resultError}`,
       )
     : 'it was reached before the restart, when an earlier step had another result. If it depends on that result, ' +
-      'cancel the saga, and use a new key. If it does not, confirm that with skip'
+      'cancel the run, and use a new key. If it does not, confirm that with skip'
   park(journal, step, 'error', message)
   return false
 }

@@ -96,7 +96,7 @@ test('[SG24] signals before the start are kept within limits, and outlive the re
       expect((await service.run('a', { args: { paid: 1 } })).message).toContain('would replace the argument')
       await start(service)
       await service.until(() =>
-        service.logs.includes('signal paid expired, because saga orders b did not start'),
+        service.logs.includes('signal paid expired, because run orders b did not start'),
       )
       await service.until(() => service.app(1).wiring.groups.all[0].keyCount === 1)
       expect(await signal(service, 2, { key: 'b' })).toBe('buffered')

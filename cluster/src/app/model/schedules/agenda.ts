@@ -128,7 +128,7 @@ export class Agenda {
     if (outbox.length >= outboxLimits.requests) {
       const Rejection = this.#ownRequests < outboxLimits.requests ? OutboxFull : Unavailable
       throw new Rejection(
-        `${outbox.length} sagas of this actor have not started yet; no changes were applied. Retry later, or use tx.run. ` +
+        `${outbox.length} runs of this actor have not started yet; no changes were applied. Retry later, or use tx.run. ` +
           'If this persists, see node.log',
       )
     }
