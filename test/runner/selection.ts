@@ -197,6 +197,7 @@ export const ciUnitFiles: readonly string[] = [
   'cluster/src/backup/snapshot-reader.test.ts',
   'cluster/src/backup/tail.test.ts',
   'cluster/src/cli/app.test.ts',
+  'cluster/src/cli/run-states.test.ts',
   'cluster/src/cli/saga-runs.test.ts',
   'cluster/src/client/in-flight.test.ts',
   'cluster/src/import/loader.test.ts',

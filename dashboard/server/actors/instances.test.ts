@@ -11,7 +11,7 @@ test('an actor shows its dates, schedules and pending saga requests', () => {
   expect(scheduledIn({ timers, pendingSagas: [{ type: 'renewals', key: 'a' }] })).toEqual([
     'trial: due 2030-03-01T00:00:00.000Z',
     'renew: due 2030-03-01T00:00:00.000Z (@monthly, UTC, missed: all)',
-    'saga renewals a: waiting to start',
+    'run renewals a: waiting to start',
   ])
 })
 

@@ -85,6 +85,6 @@ export function scheduledIn({
       const due = `${name}: due ${new Date(dueAt).toJSON()}`
       return schedule ? `${due} (${schedule.cron}, ${schedule.timeZone}, missed: ${schedule.missed})` : due
     }),
-    ...new Set(pendingSagas.map(({ type, key }) => `saga ${type} ${key}: waiting to start`)),
+    ...new Set(pendingSagas.map(({ type, key }) => `run ${type} ${key}: waiting to start`)),
   ]
 }

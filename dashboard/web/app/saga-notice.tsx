@@ -1,5 +1,5 @@
 /** [DB15] A line on every live page while runs are parked or stuck. */
-import { isApplication } from '@synod/cluster/overview'
+import { displayedState, isApplication } from '@synod/cluster/overview'
 import { printable } from '@synod/cluster/printable'
 import { Link } from '@tanstack/react-router'
 import { type ReactNode, useState } from 'react'
@@ -37,7 +37,11 @@ function Counts(): ReactNode {
       {parked > 0 && (
         <span>{counted(parked, `${noun} is`, `${noun}s are`)} parked, waiting for an operator.</span>
       )}
-      {stuck > parked && <span>{counted(stuck - parked, `${noun} is`, `${noun}s are`)} stuck.</span>}
+      {stuck > parked && (
+        <span>
+          {counted(stuck - parked, `${noun} has`, `${noun}s have`)} made no progress for over a minute.
+        </span>
+      )}
       {stuck === parked ? (
         <Link to="/workflows" search={({ win }) => ({ win, state: 'parked' })} className={linkStyle}>
           Show {noun}s
@@ -67,7 +71,8 @@ function StuckRuns(): ReactNode {
                 <Link to="/workflows" search={({ win }) => ({ win, run: runId(run) })} className={linkStyle}>
                   {run.type} {printable(run.key)}
                 </Link>{' '}
-                has made no progress for {durationText(run.stalledMs)}, at {printable(run.waitingFor)}
+                has made no progress for {durationText(run.stalledMs)}, and is {displayedState(run)} at{' '}
+                {printable(run.waitingFor)}
               </li>
             ))}
             {total > sagas.length && <li>and {digits(total - sagas.length)} more</li>}

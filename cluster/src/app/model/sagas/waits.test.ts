@@ -168,7 +168,7 @@ test('[SG27] a date can be moved before and during its wait, or cancelled, but n
     await service.reaches('completed')
     await start(service, { at: never }, 'b')
     expect(await service.command('cancel', 'b')).toMatchObject({ state: 'compensated' })
-    await expect(move(service, { at: 1 }, 'b')).rejects.toThrow('is compensated')
+    await expect(move(service, { at: 1 }, 'b')).rejects.toThrow('is cancelled')
     await expect(start(service, { at: 1, delayMs: 1 }, 'c')).rejects.toThrow('either delayMs')
   }))
 
