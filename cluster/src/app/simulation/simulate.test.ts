@@ -168,7 +168,7 @@ describe('a simulated program', () => {
       for await (const { isSnapshot } of app.watch(Seat, '')) expect(isSnapshot).toBe(true)
     })
     await expect(watching).rejects.toThrow(
-      'blocked on a subscription or a saga signal, and no pending work can change an actor',
+      'blocked on a subscription or a signal, and no pending work can change an actor',
     )
   })
 
