@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { connect, Impossible, job, queue, saga, workflow } from '../app/index.ts'
 import { startOrders } from '../app/join/admin.fixture.ts'
+import { entryText } from '../node/logging/entry-text.ts'
 import { displayedState } from '../text/run-state.ts'
 import { cluster } from './program.fixture.ts'
 
@@ -110,4 +111,12 @@ test.each([
   [{ state: 'compensated', failure: { cause: 'cancelled' } }, 'cancelled'],
 ])('[SG70] a run that an earlier release reports as %j is %s', (run, state) => {
   expect(displayedState(run)).toBe(state)
+})
+
+test('[SG70] a log entry in a terminal does not call a job a saga, or a failed run compensated', () => {
+  const fields = { saga: 'mails', key: '7', state: 'compensated' }
+  expect(entryText('n1', 'warn', 'job mails 7 failed', fields, [])).toBe(
+    'synod: warning on n1: job mails 7 failed (type: mails, key: 7)',
+  )
+  expect(entryText('n1', 'warn', 'other', { state: 'open' }, [])).toContain('(state: open)')
 })

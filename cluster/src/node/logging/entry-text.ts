@@ -16,8 +16,11 @@ export function entryText(
   fields: Fields,
   secrets: Secrets,
 ): string {
+  // The released field `saga` holds the type of any run, and `state` is not the state that is displayed (SG70).
+  const { saga, state, ...others } = fields
+  const shown = saga === undefined ? fields : { type: saga, ...others }
   // Each part is redacted separately, because some patterns remove the rest of their line.
-  const details = Object.entries(fields)
+  const details = Object.entries(shown)
     .filter(([name, value]) => value !== undefined && name !== 'stack')
     .map(([name, value]) => redact(`${name}: ${valueText(value, level === 'fatal')}`, secrets))
   const head = `synod: ${level === 'warn' ? 'warning' : level} on ${node}: ${redact(message, secrets)}`
