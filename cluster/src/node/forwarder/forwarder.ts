@@ -135,9 +135,12 @@ function isUnavailable(body: Buffer): boolean {
 
 function send(reply: IncomingMessage, response: ServerResponse, body?: Buffer): void {
   if (response.destroyed) return void reply.destroy()
-  response.writeHead(reply.statusCode ?? 502, without(reply.headers, droppedFromResponse))
-  // The first event of a stream may come much later.
-  if (reply.headers['content-length'] === undefined) response.flushHeaders()
+  const { 'content-length': length, ...headers } = without(reply.headers, droppedFromResponse)
+  // The length comes last, because Node.js rejects a `Content-Disposition` with Latin-1 text that follows it.
+  if (length !== undefined) headers['content-length'] = length
+  response.writeHead(reply.statusCode ?? 502, reply.statusMessage, headers)
+  // The first event of a stream may come much later. `flushHeaders` would encode the head's bytes as UTF-8 again.
+  if (length === undefined) response.write('', 'latin1')
   if (body !== undefined) response.end(body)
   // Closing the connection is the only way to tell the caller that the response is incomplete.
   else reply.on('error', () => response.destroy()).pipe(response)

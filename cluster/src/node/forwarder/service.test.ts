@@ -84,6 +84,25 @@ test('[FW6] a 503 of the application is final, and the path is unchanged', async
   expect([...n1.requests, ...n2.requests].map(({ url }) => url)).toEqual(['/a/../b/'])
 })
 
+test.each([
+  ['a length', 'Content-Length: 1', 'x'],
+  ['chunks', 'Transfer-Encoding: chunked', '1\r\nx\r\n0\r\n\r\n'],
+])('[FW6] the head of a response with %s keeps its bytes beyond ASCII', async (_, framing, body) => {
+  const file = 'attachment; filename="é.txt"'
+  const { get } = await start(({ socket }) =>
+    socket.end(
+      `HTTP/1.1 200 Très bien\r\n${framing}\r\nContent-Disposition: ${file}\r\n\r\n${body}`,
+      'latin1',
+    ),
+  )
+  const reply = await get()
+  expect([reply.statusMessage, reply.headers['content-disposition'], await text(reply)]).toEqual([
+    'Très bien',
+    file,
+    'x',
+  ])
+})
+
 test('[FW6] both bodies are streamed without a time limit, and the head comes first', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   onTestFinished(() => void vi.useRealTimers())
