@@ -1,11 +1,12 @@
 /** The example `delivery`: three processes behind nginx, killed in turn while customers order and the payments fail. */
 
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { ensureServer } from '../server-package.ts'
@@ -90,6 +91,16 @@ async function all(type: string): Promise<readonly Found[]> {
   }
   return expect.unreachable('the page ended')
 }
+
+test.each(['before', 'after'])('a stop just %s the member is ready is no error', async when => {
+  const stop = "process.emit('SIGTERM')"
+  const ready = when === 'before' ? `${stop}; $&` : `$&; ${stop}`
+  const source = readFileSync(join(folder, 'server.ts'), 'utf8')
+  writeFileSync(join(folder, 'stopped.ts'), source.replace('await app.ready', ready))
+  const env = { ...process.env, PORT: '0', HOST: '127.0.0.1', PAYMENTS_URL: url(4) }
+  const { stderr } = await promisify(execFile)(process.execPath, ['stopped.ts'], { cwd: folder, env })
+  expect(stderr).not.toContain('Unavailable')
+})
 
 test('a path that is no text is refused', async () => {
   expect((await fetch(`${url(1)}/orders/%`, { method: 'PUT' })).status).toBe(400)
