@@ -59,6 +59,12 @@ test.each([
     expect(tookMs).toBeGreaterThanOrEqual(slowMs)
     expect(JSON.parse(await synod('trace', traceId, '--json')).request).toMatchObject({ client, tookMs })
   }
+  const [{ traceId }] = (await tracesOf(`${host} checkout`)) as [FoundRequest]
+  expect(await synod('trace', traceId)).toMatch(
+    host === 'client'
+      ? /A client starts the call, and later reports it to n1\..*The call ends\./s
+      : /The application on n1 starts the call\..*The call ends\./s,
+  )
   expect(await tracesOf('accounts.find(balance)')).toContainEqual(expect.objectContaining({ client }))
 })
 

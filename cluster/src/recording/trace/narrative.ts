@@ -4,6 +4,7 @@ import { timeOf } from '../causes.ts'
 import type { Choice } from '../choices.ts'
 import { eventText } from '../event-log/event-text.ts'
 import { groupOf } from '../names.ts'
+import { reportingClient } from '../origin.ts'
 import type { Recording } from '../recording.ts'
 import type { Span } from '../span.ts'
 import type { Segment } from './critical-path.ts'
@@ -41,7 +42,7 @@ export function narrativeOf({
     phases.some(phase => phase.group === group && phase.role === 'coordinates')
   const isDistributed = phases.some(({ role }) => role === 'takes part')
   const lines = [
-    { atMs: root.startMs, text: `${root.node} receives the request.` },
+    { atMs: root.startMs, text: firstLine(root) },
     ...others.flatMap(span => callLines(span, spans)),
     ...choices.flatMap(choice =>
       coordinates(choice.group) ? decisionLines(choice, isDistributed) : voteLines(choice),
@@ -75,9 +76,29 @@ export function leadershipLines(
   })
 }
 
-function responseLine({ error, attributes }: Span, atMs: number): Line {
+/** A call of an application is no request: its code runs in a member, or in a client that reports it afterwards. */
+function hostOfCall({ attributes }: Span): 'member' | 'client' | undefined {
+  if (!('rpc.method' in attributes)) return undefined
+  const client = attributes['user_agent.name']
+  return client === reportingClient ? 'client' : client === 'application' ? 'member' : undefined
+}
+
+function firstLine(root: Span): string {
+  switch (hostOfCall(root)) {
+    case 'member':
+      return `The application on ${root.node} starts the call.`
+    case 'client':
+      return `A client starts the call, and later reports it to ${root.node}.`
+    case undefined:
+      return `${root.node} receives the request.`
+  }
+}
+
+function responseLine(root: Span, atMs: number): Line {
+  const { error, attributes } = root
   const failure = error === undefined ? '' : `: ${error} (cause: ${attributes['synod.cause']})`
-  return { atMs, text: `The client receives the response${failure}.` }
+  const end = hostOfCall(root) === undefined ? 'The client receives the response' : 'The call ends'
+  return { atMs, text: `${end}${failure}.` }
 }
 
 function callLines(
