@@ -43,7 +43,7 @@ const Order = saga({ type: 'orders', steps: {
 } })
 const routes = {
   '/spans': () => exporter.getFinishedSpans().map(span =>
-    ({ name: span.name, ...span.spanContext(), parentSpanId: span.parentSpanContext?.spanId })),
+    ({ name: span.name, attributes: span.attributes, ...span.spanContext(), parentSpanId: span.parentSpanContext?.spanId })),
   '/start': app => app.transaction(tx => tx.run(Order, 'later')),
   async '/checkout'(app) {
     await app.get(Seat, 'a1').hold()
@@ -119,6 +119,8 @@ interface Span {
   readonly spanId: string
   readonly traceId: string
   readonly parentSpanId?: string
+  /** An object from the SDK, or a list from OTLP. */
+  readonly attributes?: unknown
 }
 
 /** Each span below a POST request, with its ancestors. */
@@ -190,6 +192,19 @@ test.each([
   },
 )
 
+test("[FN4] the SDK's spans name their function", async () => {
+  const app = await serve(await freeBasePort(), 'named')
+  await app.post('/checkout')
+  for (const [span, kind, name] of [
+    ['seats.hold', 'method', 'seats.hold'],
+    ['transaction', 'transaction', 'transaction'],
+    ['orders.charge', 'saga', 'orders'],
+  ])
+    await expect
+      .poll(async () => (await app.spans()).find(one => one.name === span)?.attributes)
+      .toMatchObject({ 'synod.function.kind': kind, 'synod.function.name': name })
+})
+
 test('[OT5] a saga continues its trace in another process after kill -9', async () => {
   const port = await freeBasePort()
   const first = await serve(port, 'killed', { mode: 'hang' })
@@ -205,7 +220,7 @@ test('[OT5] a saga continues its trace in another process after kill -9', async 
     .toContain('transaction > orders.charge > bank')
 })
 
-test("[OT1] the dashboard exports an embedded node's spans under those of the library", async () => {
+test("[OT1, TR16] the dashboard exports an embedded node's spans under those of the library", async () => {
   const port = await freeBasePort()
   const exported = await backend(port + 2)
   const app = await serve(port, 'exported')
@@ -228,6 +243,11 @@ test("[OT1] the dashboard exports an embedded node's spans under those of the li
   await expect
     .poll(async () => pathsOf([...exported, ...(await app.spans())]))
     .toEqual(expect.arrayContaining(expected.map(path => expect.stringMatching(path))))
+  expect(exported.flatMap(({ attributes }) => attributes)).toEqual(
+    expect.arrayContaining(
+      ['seats.hold', 'orders'].map(stringValue => ({ key: 'synod.function.name', value: { stringValue } })),
+    ),
+  )
 })
 
 test("[OT1, OT4] the client's spans are between the HTTP span and those of the cluster", async () => {
