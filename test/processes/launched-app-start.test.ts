@@ -1,7 +1,7 @@
 /** `start --app`: what the program gets, the errors of a start, and the end of its processes. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
@@ -20,12 +20,20 @@ test('[LA1] three members serve at one address, and a start without --app runs t
   expect((await project.cli('app', 'get', 'counters', 'visits')).stdout).toContain('"count": 1')
   expect((await project.cli('verify')).code).toBe(0)
   expect((await project.cli('load', '--seconds', '1')).stderr).toContain('runs an application')
+  expect((await project.cli('order', 'demo')).stderr).toContain('runs an application')
   await project.cli('stop')
 
   const again = await project.start('--service-port', String(project.port + 7))
   expect(again.stderr).toContain(`running the application of the last start: ${project.file}`)
   expect(await project.visit()).toMatchObject({ count: 2, service: `http://127.0.0.1:${project.port + 7}` })
   expect(existsSync(join(project.folder, 'data'))).toBe(false)
+})
+
+test("[LA1] the command of a clone keeps an application's data in the current folder", async () => {
+  const project = await Project.create()
+  rmdirSync(project.data)
+  const { stdout } = await project.start('--app', 'server.mjs', '--nodes', '1')
+  expect(JSON.parse(stdout).data).toBe(project.data)
 })
 
 test('[LA1] the data of the shop is not given to an application', async () => {
@@ -59,6 +67,11 @@ const mistakes: [string, Source, RegExp][] = [
     'throws',
     { first: "throw new Error('no API key')" },
     /did not start \(died of exit code 1\):[\s\S]*no API key/,
+  ],
+  [
+    'throws several lines after join',
+    { last: "throw new Error('bad settings:\\nno API key')" },
+    /did not start \(died of exit code 1: bad settings: …\):[\s\S]*\nno API key/,
   ],
   ['exits', { first: 'process.exit(0)' }, /exit code 0\)\s+The program must call join/],
 ]
@@ -112,6 +125,22 @@ test('[LA3] the output is prefixed, the threads and children of the program work
   launcher.kill('SIGINT')
   expect(await once(launcher, 'exit')).toEqual([0, null])
   await expect.poll(() => processesWith(project.folder)).toEqual([])
+})
+
+test('[LA3] the launcher does not buffer output without limit while nothing reads it', async () => {
+  const project = await Project.create({
+    last: "for (let at = 0; at < 8000; at++) console.log('x'.repeat(1000))\nconsole.log('printed all')",
+  })
+  const flags = ['--app', 'server.mjs', '--nodes', '1', '--no-dashboard', '--port', String(project.port)]
+  const launcher = spawn(process.execPath, [main, 'start', ...flags], { cwd: project.folder })
+  onTestFinished(() => void launcher.kill('SIGKILL'))
+  await expect.poll(() => project.output('n1').endsWith('printed all\n')).toBe(true)
+  let printed = ''
+  launcher.stdout.on('data', text => {
+    printed += text
+  })
+  await expect.poll(() => /\d+ lines were not printed/.test(printed)).toBe(true)
+  expect(printed.length).toBeLessThan(4_000_000)
 })
 
 test('[LA6] no process outlives a killed launcher, not even one that is paused, loops, or was spawned by the program', async () => {

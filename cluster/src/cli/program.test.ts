@@ -203,6 +203,14 @@ describe('wrong usage ends with 2, and explains the right usage', () => {
       expect(err).toContain(`\n  ${clusterCommand} ${words.join(' ')} --token-file token\n`)
     }
   })
+
+  test('an application on such an address, whose routes the token does not protect', async () => {
+    const program = join(folder, 'server.mjs')
+    writeFileSync(program, '')
+    const { code, err } = await cluster('start', '--app', program, '--host', '0.0.0.0', '--data', data)
+    expect(code).toBe(2)
+    expect(err).toMatch(/^warning: .* can call the application's routes.* protects only Synod's own routes/)
+  })
 })
 
 describe('an impossible request ends with 1, and says what to do', () => {

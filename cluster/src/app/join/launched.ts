@@ -74,8 +74,15 @@ function claim(channel: LauncherChannel, options: JoinOptions): void {
   process.on('uncaughtExceptionMonitor', error => {
     // A program that handles the exception continues, so this would not be the reason for its exit.
     if (process.listenerCount('uncaughtException') > 0) return
-    channel.send({ type: 'failing', message: errorMessage(error).slice(0, maxReasonLength) })
+    channel.send({ type: 'failing', message: summaryOf(errorMessage(error)) })
   })
+}
+
+/** One line, for the status of the member. Its output has the whole error. */
+function summaryOf(message: string): string {
+  const whole = message.trim()
+  const [line = ''] = whole.slice(0, maxReasonLength).split(/\r?\n/, 1)
+  return line === whole ? line : `${line} …`
 }
 
 /** An exception could be caught, and the program would then run on outside its cluster. */

@@ -9,6 +9,7 @@ import {
   whereOptions,
 } from '../../admin-client/find-cluster.ts'
 import { clusterLine } from '../../config/command.ts'
+import { exitCode, Failure } from '../../process/failure.ts'
 import { duration } from '../../text/format.ts'
 import { orderSomething, type Post } from '../../workloads/order-something.ts'
 import type { CommandDefinition } from '../command.ts'
@@ -54,6 +55,11 @@ interface Shop {
 
 async function stepper(options: Options): Promise<Shop> {
   const found: FoundCluster = await findCluster(options, { isDataOnly: true })
+  if (found.nodes.some(({ url }) => url.endsWith('/_synod')))
+    throw new Failure(
+      `order demo needs the example shop, and this cluster runs an application; call its actors with: ${clusterLine('app', 'call', '--help')}`,
+      exitCode.usage,
+    )
   return {
     async post(what, path, headers = {}) {
       const begun = performance.now()

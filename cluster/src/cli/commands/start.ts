@@ -3,6 +3,7 @@
 import { fork } from 'node:child_process'
 import { closeSync, statSync } from 'node:fs'
 import { getCompileCacheDir } from 'node:module'
+import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { stripVTControlCharacters } from 'node:util'
 import type { Command } from 'commander'
@@ -21,9 +22,10 @@ import {
 } from '../../admin-client/paths.ts'
 import type { Restore } from '../../backup/restore.ts'
 import { isBucket } from '../../config/backup.ts'
-import { clusterLine, quoted } from '../../config/command.ts'
+import { clusterLine, isInstalled, quoted } from '../../config/command.ts'
 import { type ClusterConfig, loadClusterConfig } from '../../config/config.ts'
 import { ConfigError } from '../../config/config-error.ts'
+import { isLoopback } from '../../config/endpoint.ts'
 import { launcherLog, readLayout, refuseStrangers, usualPort } from '../../launcher/data/data-folder.ts'
 import { Replacement } from '../../launcher/data/replacement.ts'
 import { savedSettings } from '../../launcher/data/saved-settings.ts'
@@ -129,6 +131,10 @@ export const start: CommandDefinition = {
 async function act(options: Options, remedy: string): Promise<void> {
   const begun = performance.now()
   const config = configOf(options)
+  if (config.app !== undefined && !isLoopback(config.host))
+    printError(
+      `warning: every machine that reaches ${config.host} can call the application's routes, so the program must authenticate its callers; --token-file protects only Synod's own routes`,
+    )
   if (!config.requireToken) checkListenAddress(config.host, config.tokenFile, remedy)
   if (!options.dashboard && (config.otlp !== undefined || config.otlpPort !== undefined))
     printError(
@@ -160,10 +166,29 @@ async function act(options: Options, remedy: string): Promise<void> {
   // A detached cluster loads this in another process.
   const { Launcher } = await import('../../launcher/launcher.ts')
   outliveReader()
-  const output = (line: string): void => (json === true ? printError : print)(stripVTControlCharacters(line))
+  const output =
+    json === true ? memberOutput(process.stderr, printError) : memberOutput(process.stdout, print)
   const launcher = await Launcher.start(config, { ...how, report: printError, output }, end)
   report(launcher.running())
   await runUntil(end, launcher, () => json !== true && print('stopping …'))
+}
+
+const maxUnreadOutputBytes = 1024 * 1024
+
+/** [LA3] Omits lines while the reader, such as a pager, is far behind. They would otherwise fill the launcher's memory. */
+function memberOutput(stream: NodeJS.WriteStream, write: (line: string) => void): (line: string) => void {
+  let omitted = 0
+  stream.on('drain', () => {
+    if (omitted > 0)
+      write(
+        `${omitted} lines were not printed, because the output was not read in time; see each member's output.log`,
+      )
+    omitted = 0
+  })
+  return line => {
+    if (stream.writableLength > maxUnreadOutputBytes) omitted += 1
+    else write(stripVTControlCharacters(line))
+  }
 }
 
 /** Says which moment it will be. */
@@ -195,7 +220,7 @@ async function chosen(restore: Restore | undefined): Promise<Restore | undefined
 function configOf(options: Options): ClusterConfig {
   const { nodes, port, host, tokenFile, otlpPort, otlp, jaeger, data, faults, restart } = options
   // A configuration file has its own data folder, beside the file unless it names another.
-  const usual = options.config === undefined ? usualData(process.cwd()) : undefined
+  const usual = options.config === undefined ? defaultData(options) : undefined
   const files = tlsSettingsOf(options)
   if (files !== undefined && options.tls === false)
     throw new ConfigError(['--no-tls cannot be used with --cert-file'])
@@ -231,6 +256,11 @@ function configOf(options: Options): ClusterConfig {
   const app = appOf(options, config)
   if (layout === undefined) return { ...config, app }
   return { ...config, app, nodes: nodes ?? layout.nodes.length, keyspaces: layout.keyspaces }
+}
+
+/** The folder of a clone belongs to its shop, and not to the project from which the user runs the clone's command. */
+function defaultData({ app }: Options): string {
+  return app === undefined || isInstalled ? usualData(process.cwd()) : resolve('.synod')
 }
 
 function lastSecuritySettings(data: string): { tls?: unknown; access?: { requireToken?: boolean } } {
