@@ -96,6 +96,22 @@ tests:
       - { alertname: DiskStalled, eval_time: 6m }
       - { alertname: NodeSlow, eval_time: 6m }
 
+  - name: the worker of mail is gone for two minutes, and that of reports restarts
+    interval: 5s
+    input_series:
+      - { series: 'synod_app_unserved_work{group="app.0", type="mail"}', values: "3x24 stale" }
+      - { series: 'synod_app_unserved_work{group="app.1", type="mail"}', values: "1x24 stale" }
+      - { series: 'synod_app_unserved_work{group="app.0", type="reports"}', values: "_x4 1x4 stale" }
+    alert_rule_test:
+      - { alertname: WorkerMissing, eval_time: 25s }
+      - alertname: WorkerMissing
+        eval_time: 55s
+        exp_alerts:
+          - exp_labels: { severity: warning, type: mail }
+            exp_annotations:
+              summary: due work of type mail has no worker; see `synod queue workers`
+      - { alertname: WorkerMissing, eval_time: 130s }
+
   - name: orders are parked, payouts stall, and the keys of a group reach their limit
     interval: 1m
     input_series:

@@ -53,6 +53,7 @@ const library: Readonly<Record<string, string>> = {
   queues: 'admission of queued steps',
   sagas: 'the saga engine and its workers',
   workflows: 'the planner that replays a workflow',
+  workers: 'the list of workers, and the work that has none',
   jobs: 'handles of runs, schedules, and commands for queues',
   erasure: 'erasure of a tenant',
   migration: 'checks and migrations of all stored data',

@@ -23,7 +23,9 @@ const Digest = job({
 })
 const Triage = workflow({ type: 'triages', run: ctx => ctx.step('label', () => 'bug') })
 
-test('[FC3, FC4, FC8] the Functions page shows a scan, and the failing job of a worker', async ({ page }) => {
+test('[FC3, FC4, FC8, WK1] the Functions page shows a scan, and the failing job of a worker', async ({
+  page,
+}) => {
   test.setTimeout(400_000)
   const errors: Error[] = []
   page.on('pageerror', error => errors.push(error))
@@ -48,6 +50,9 @@ test('[FC3, FC4, FC8] the Functions page shows a scan, and the failing job of a 
     await expect(row('digests').getByRole('cell').nth(4)).toHaveText('3')
     await expect(row('issues.vote').getByRole('cell').nth(2)).toHaveText('1,000')
     await expect(row('triages')).toContainText('workflow')
+    const workers = page.getByRole('table', { name: 'Workers' }).getByRole('row')
+    await expect(workers.filter({ hasText: 'client' })).toContainText(/pid \d+.*active.*jobs: digests/)
+    await expect(workers.filter({ hasText: 'n1' })).toContainText('workflows: triages; actors: issues')
     await checkAppearance(page, 'functions')
 
     await table.getByRole('button', { name: 'read per returned' }).click()

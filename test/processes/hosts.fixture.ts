@@ -23,20 +23,20 @@ export interface Topology {
   readonly replicas?: number
 }
 
-const secret = 'the secret of the test hosts'
+export const secret = 'the secret of the test hosts'
 
 /** The program handles the requests `join` and `work`. Its processes are killed when the test ends. */
 export class HostCluster<Service extends { handlersFor(host: string): Handlers }> {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'synod-hosts-'))
   readonly service: Service
   readonly members: readonly string[]
-  /** The command line arguments of the processes that start from now on. */
+  /** The program and the command line arguments of the processes that start from now on. */
+  program: string
   args: readonly string[] = []
   /** The processes that exited without `kill`. */
   readonly crashes: string[] = []
   readonly urls: string[]
   token = ''
-  readonly #program: string
   readonly #replicas: number | undefined
   readonly #basePort: number
   readonly #hosts = new Map<string, Host>()
@@ -45,7 +45,7 @@ export class HostCluster<Service extends { handlersFor(host: string): Handlers }
 
   constructor(basePort: number, program: string, service: Service, topology: Topology = { members: 3 }) {
     this.#basePort = basePort
-    this.#program = program
+    this.program = program
     this.#replicas = topology.replicas
     this.service = service
     this.members = Array.from({ length: topology.members }, (_, at) => `n${at + 1}`)
@@ -112,7 +112,7 @@ export class HostCluster<Service extends { handlersFor(host: string): Handlers }
   }
 
   #fork(name: string): Request {
-    const child = fork(this.#program, this.args, {
+    const child = fork(this.program, this.args, {
       execArgv: ['--max-old-space-size=256', '--expose-gc', ...applicationFlags],
     })
     const request = openChannel(child, this.service.handlersFor(name))

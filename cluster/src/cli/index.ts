@@ -34,6 +34,7 @@ export {
   signalSaga,
 } from '../admin-client/sagas.ts'
 export { type GroupTransactions, type Led, transactionsOf } from '../admin-client/transactions.ts'
+export { listWorkers } from '../admin-client/workers.ts'
 export { keyspacesOf } from '../config/stored-layout.ts'
 export type { GroupRow } from '../node/admin/admin.ts'
 export {
@@ -60,6 +61,7 @@ export {
   type StepDetails,
   sagaCommands,
 } from '../node/admin/saga-messages.ts'
+export { type WorkerStatus, workerName, workerTypes } from '../node/admin/worker-messages.ts'
 export type { ActorSummary } from '../node/routes/actor-messages.ts'
 export type { Balance } from '../node/shards/balance.ts'
 export { Failure } from '../process/failure.ts'

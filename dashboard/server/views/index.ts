@@ -21,6 +21,7 @@ import {
   storedValue,
 } from '../data/data.view.ts'
 import { functions } from '../functions/functions.view.ts'
+import { workers } from '../functions/workers.view.ts'
 import { heat } from '../groups/heat.view.ts'
 import { log } from '../groups/log.view.ts'
 import { shards } from '../groups/shards.view.ts'
@@ -89,6 +90,7 @@ export const views = {
   transactions,
   unanswered,
   versions,
+  workers,
 }
 
 export type Views = typeof views

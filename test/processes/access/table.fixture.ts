@@ -53,6 +53,7 @@ export const ofNodes = {
     POST /admin/tokens/enable
     PUT /admin/mismatch   DELETE /admin/mismatch/:id
     GET /admin/sagas      GET /admin/sagas/status                    GET /admin/sagas/counts
+    GET /admin/sagas/workers
     GET /admin/sagas/runs                    GET /admin/sagas/history                GET /admin/sagas/queues
     POST /admin/sagas/restart                POST /admin/sagas/signal
     POST /admin/sagas/queues/pause           POST /admin/sagas/queues/resume         POST /admin/sagas/queues/limit

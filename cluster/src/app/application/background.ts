@@ -47,6 +47,8 @@ import { MemberWorkers } from '../timers/member-workers.ts'
 import { drainOutbox, type OutboxPorts } from '../timers/outbox.ts'
 import { TimerScheduler } from '../timers/timer-scheduler.ts'
 import { pollForWork, type WorkPollPorts } from '../timers/work-poller.ts'
+import type { WorkerDirectory } from '../workers/directory.ts'
+import { UnservedWork } from '../workers/unserved-work.ts'
 
 export interface BackgroundPorts {
   readonly budget: ApplicationBudget
@@ -64,6 +66,8 @@ export interface BackgroundPorts {
   readonly once: OnceActor
   readonly queues: QueueStore
   readonly leases: LeasedJobs
+  /** Absent in a simulation, which reports no missing workers. */
+  readonly workers: WorkerDirectory | undefined
   readonly erasure: Omit<ErasurePorts, 'call'>
   readonly log: Log
   /** [AP141] Receives the timer failures that the application's code has caused. */
@@ -83,6 +87,7 @@ const timersWithoutCode: readonly string[] = Object.values(timerNames).filter(
 )
 
 export class BackgroundWork {
+  readonly unserved: UnservedWork | undefined
   readonly #ports: BackgroundPorts
   readonly #memberWorkers: MemberWorkers
   /** A turn of the node can start a poll. In `simulate`, a turn lacks the virtual clock that steps need. */
@@ -90,7 +95,7 @@ export class BackgroundWork {
   #hasStarted = false
 
   constructor(ports: BackgroundPorts) {
-    const { node, groups, store } = ports
+    const { node, groups, store, workers: directory } = ports
     this.#ports = ports
     this.#memberWorkers = new MemberWorkers({
       node,
@@ -98,6 +103,9 @@ export class BackgroundWork {
       environment: store.environment,
       poll: (group, types) => this.#poll(group, types),
     })
+    this.unserved =
+      directory &&
+      new UnservedWork({ store, directory, invite: (group, type) => this.#memberWorkers.invite(group, type) })
   }
 
   /** On a member. */
@@ -153,6 +161,9 @@ export class BackgroundWork {
         // Otherwise only the next command would report a snapshot, and an idle group may never get one.
         feed.notice()
         if (leads()) void retention.trim(group)
+        this.unserved
+          ?.surveyIfDue(group, leads())
+          .catch((error: unknown) => log('debug', `due work will be examined again: ${messageOf(error)}`))
       },
     })
     this.#hasStarted = true

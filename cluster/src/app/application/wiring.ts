@@ -5,6 +5,7 @@ import type { Attributes } from '@opentelemetry/api'
 import { newestClusterVersion } from '@synod/runtime/host'
 import { type Budget, errorMessage, milliseconds, type Request, supports } from '@synod/runtime/protocol'
 import { Bodies } from '../../client/bodies.ts'
+import type { WorkerProcess } from '../../node/admin/worker-messages.ts'
 import { oldLimitBytes, oldUsedBytes } from '../../node/capacity/heap-limit.ts'
 import type { Log } from '../../node/logging/log.ts'
 import { applicationBudget } from '../budget/application-budget.ts'
@@ -73,6 +74,9 @@ import { uniqueLookup } from '../transactions/unique-lookup.ts'
 import { validatedReads } from '../transactions/validated-query.ts'
 import { Freshness } from '../watch/freshness.ts'
 import { Subscriptions } from '../watch/watch.ts'
+import { WorkerAnnouncer } from '../workers/announcer.ts'
+import { WorkerDirectory } from '../workers/directory.ts'
+import type { UnservedWork } from '../workers/unserved-work.ts'
 import { Histories } from '../workflows/histories.ts'
 import { type PlannerPorts, WorkflowPlanner } from '../workflows/planner.ts'
 import { ReplayCache } from '../workflows/replay-cache.ts'
@@ -100,6 +104,8 @@ export interface ApplicationPorts extends WorkerOptions {
   readonly mayLead?: boolean | undefined
   /** Whether it runs saga steps; by default it does. */
   readonly worker?: boolean | undefined
+  /** [WK1] A simulation has none, and neither announces its workers nor reports missing ones. */
+  readonly process?: WorkerProcess | undefined
   /** Only in a client. The signal is aborted while the members reject its token. */
   readonly access?: (() => AbortSignal) | undefined
   readonly clockReading?: GroupPorts['clockReading']
@@ -160,6 +166,8 @@ export class Wiring {
   readonly engine: SagaEngine
   readonly sagaRequests: SagaRequests
   readonly histories: Histories
+  readonly workers = new WorkerDirectory()
+  readonly unserved: UnservedWork | undefined
   readonly erasure: Omit<ErasurePorts, 'call'>
   readonly #ports: ApplicationPorts
   readonly remote: RemoteClient
@@ -234,6 +242,7 @@ export class Wiring {
     this.#responder = {
       barriers,
       onWorkerWanted: (group, type) => background.onWorkerWanted(group, type),
+      onWorkQuery: ports.process && (query => this.workers.record(query, environment.nowMs())),
       renew: renewals => renewLeases(journals, renewals, renewing),
       drops: this.drops,
       environment,
@@ -360,6 +369,7 @@ export class Wiring {
       pacer: this.pacer,
       sendRenewals: renewals => {
         this.remote.notify(groups.all[0], { type: 'work', types: [], limit: 0, renewals })
+        announcer?.announceIfDue()
         ports.flush?.()
       },
       afterContinuations: ports.afterContinuations,
@@ -444,13 +454,28 @@ export class Wiring {
       queues: this.queues,
       leases: this.#leases,
       erasure: this.erasure,
+      workers: ports.process && this.workers,
       onTimerError: ports.onTimerError,
       log,
       isWorker,
       begin: () => this.#begin(),
       transact: body => this.transact(body),
     })
+    this.unserved = background.unserved
+    const announcer =
+      ports.process &&
+      new WorkerAnnouncer({
+        process: ports.process,
+        node,
+        groups,
+        registry,
+        environment,
+        isWorker,
+        workerId: () => this.#leases.workerId,
+        leaseMs: () => this.engine.leaseMs,
+      })
     const startTimers = (): void => {
+      if (!this.hasEnded && (access === undefined || isWorker)) announcer?.start()
       for (const group of groups.all) {
         if (access === undefined) background.schedule(group, ports.mayLead ?? true)
         else if (isWorker) background.poll(group)

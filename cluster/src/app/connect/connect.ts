@@ -1,5 +1,6 @@
 /** Connects a process to an application's cluster, without making it a member. */
 
+import { hostname } from 'node:os'
 import { usageError } from '@synod/runtime/protocol'
 import { checkedOptions, checkedTls, checkUrls } from '../../client/options.ts'
 import { detached } from '../../client/tracing.ts'
@@ -124,6 +125,7 @@ async function openClient(given: ConnectionOptions): Promise<ExtendedConnected> 
       sagas,
       deadlineMs,
       worker: worker ?? info.canWrite,
+      process: { host: hostname(), pid: process.pid },
       drainMs: options.drainMs,
       leaseMs: options.leaseMs,
       spanAttributes: {},

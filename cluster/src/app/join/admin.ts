@@ -93,6 +93,7 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
           return listRuns({ ...ports, queues: app.wiring.queues }, { ...query, state }, caller, isOpen)
         }),
       counts: () => read(app, caller => countRuns(ports, caller)),
+      workers: () => app.wiring.workers.list(app.wiring.store.environment.nowMs()),
       history: ({ after, limit, ...id }) =>
         forRun(id, 'read', () => unrecorded.history(id, id.key, { after, limit })).then(withTags),
       queues: {

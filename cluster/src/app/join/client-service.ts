@@ -75,6 +75,15 @@ const requestSchema = z.discriminatedUnion('type', [
             .max(100_000)
             .optional(),
           worker: z.string().max(256).optional(),
+          announcement: z
+            .object({
+              id: z.string().max(256),
+              host: z.string().max(256),
+              pid: z.int(),
+              leaseMs: z.number().positive(),
+              types: z.array(z.object({ type: z.string().max(256), kind: z.string().max(32) })).max(10_000),
+            })
+            .optional(),
           renewals: z
             .array(
               z.object({

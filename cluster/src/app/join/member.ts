@@ -1,6 +1,7 @@
 /** The lifecycle of a member: startup, hot reload, backups and shutdown. */
 
 import type { Server } from 'node:http'
+import { hostname } from 'node:os'
 import { isDeepStrictEqual } from 'node:util'
 import { pendingRebuild, replicaAddress } from '@synod/actors'
 import { monotonicMs } from '@synod/runtime/host'
@@ -239,6 +240,7 @@ export class Member {
       started,
       flush: () => running.runTurn(),
       afterContinuations,
+      process: { member: node, host: hostname(), pid: process.pid },
       sessionNodes: [{ session: address(node, 'session', 'main'), ask, fence }],
       environment: this.#timers.environment,
       isPartial: options.replicas !== undefined,

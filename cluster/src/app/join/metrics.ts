@@ -52,6 +52,7 @@ export function applicationMetrics(wiring: Application['wiring']): Metric[] {
     ...telemetryOf(wiring).metrics(),
     ...queueMetrics(local),
     ...scheduleMetrics(local),
+    ...(wiring.unserved === undefined ? [] : [wiring.unserved.metric]),
     gauge(
       'synod_app_queue_suspended',
       '1 while paused by `operator` or by `retry_after`',

@@ -96,8 +96,12 @@ interface RunType {
   readonly specs: readonly { readonly isJob?: boolean | undefined }[]
 }
 
-export function runName({ type, workflow, specs }: RunType): FunctionName {
-  return functionName(workflow !== undefined ? 'workflow' : specs[0]?.isJob ? 'job' : 'saga', type)
+export function runKind({ workflow, specs }: RunType): 'job' | 'saga' | 'workflow' {
+  return workflow !== undefined ? 'workflow' : specs[0]?.isJob ? 'job' : 'saga'
+}
+
+export function runName(run: RunType): FunctionName {
+  return functionName(runKind(run), run.type)
 }
 
 const checkOptions: OptionCheck = warnOnUnknownOptions<CallOptions>('transaction', { name: true })

@@ -214,6 +214,17 @@ export class RunIndex {
     })
   }
 
+  /** How many runs are ready in each lane, and how many steps wait in a queue to enter it. A lane may be listed repeatedly. */
+  demand(): { readonly lane: string; readonly queue?: string; readonly count: number }[] {
+    return [
+      ...Array.from(this.#index.counters('r/'), ([id, count]) => ({ lane: id.slice(2), count })),
+      ...Array.from(this.#index.counters('p/'), ([id, count]) => {
+        const [, queue = '', lane = ''] = id.split('/')
+        return { lane, queue, count }
+      }),
+    ]
+  }
+
   /** First attempts, and then retries. `from`: a position of an earlier result. */
   *ready({ id }: ReadyLane, from = '', to = '~'): Generator<ReadyRun> {
     for (const position of this.#scan(`${id}/`, Number.POSITIVE_INFINITY, from, to)) {

@@ -44,14 +44,19 @@ export class LeasedJobs {
     this.#ports = ports
   }
 
+  /** It identifies this process in polls, leases and announcements. */
+  get workerId(): string {
+    this.#worker ??= this.#ports.environment.unique()
+    return this.#worker
+  }
+
   /** The fields of a poll. */
   request(): Pick<WorkQuery, 'worker' | 'leasing' | 'journalVersion'> {
     const { engine, journals, environment } = this.#ports
-    this.#worker ??= environment.unique()
-    if (!journals.supportsExtendedJournals()) return { worker: this.#worker }
+    if (!journals.supportsExtendedJournals()) return { worker: this.workerId }
     const leasing = { nowMs: environment.nowMs(), durationMs: engine.leaseMs, received: [...this.#received] }
     return {
-      worker: this.#worker,
+      worker: this.workerId,
       leasing,
       ...(journals.supportsIsolatedRuns() && { journalVersion: newestJournalVersion }),
     }

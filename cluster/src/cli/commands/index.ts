@@ -140,7 +140,7 @@ export const commands: readonly ListedCommand[] = [
   {
     name: 'queue',
     chapter: 'Administration',
-    summary: 'list, pause, resume, drain, purge or limit queues',
+    summary: 'list queues and workers; pause, resume, drain, purge or limit a queue',
     load: async () => (await import('./queue.ts')).queue,
   },
   {

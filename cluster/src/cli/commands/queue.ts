@@ -9,12 +9,15 @@ import {
   readQueue,
   startQueueDrain,
 } from '../../admin-client/queues.ts'
+import { listWorkers } from '../../admin-client/workers.ts'
 import { type PurgeBody, purgePhases, type QueueLimits } from '../../node/admin/saga-messages.ts'
+import { workerName, workerTypes } from '../../node/admin/worker-messages.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
+import { duration } from '../../text/format.ts'
 import { past, within } from '../arguments.ts'
 import type { CommandDefinition } from '../command.ts'
 import { limitsText, queueTable } from '../format/saga-lines.ts'
-import { print, printJson } from '../output.ts'
+import { print, printable, printJson, table } from '../output.ts'
 import type { QueryCommandOptions } from '../query-command.ts'
 
 interface Options extends QueryCommandOptions, Pick<QueueLimits, 'concurrency' | 'rate'> {
@@ -30,6 +33,7 @@ const positive = within(1, Number.MAX_SAFE_INTEGER)
 export const queue: CommandDefinition = {
   examples: [
     'queue list --url 3001/_synod',
+    'queue workers --url 3001/_synod',
     'queue pause mail --url 3001/_synod',
     'queue limit mail --concurrency 2 --rate 100/1m --url 3001/_synod',
     'queue limit mail --reset --url 3001/_synod',
@@ -39,6 +43,12 @@ export const queue: CommandDefinition = {
   ],
   define(command) {
     subcommand(command, 'list', 'show the backlog, limits and state of each queue', printQueues)
+    subcommand(
+      command,
+      'workers',
+      'show which process runs which types, and when it was last seen',
+      printWorkers,
+    )
     subcommand(
       command,
       'pause <name>',
@@ -158,4 +168,15 @@ async function purge(options: Options, name: string): Promise<void> {
   })
   const rest = skipped === 0 ? '' : `, ${skipped} skipped; saga delete reports why a run cannot be deleted`
   report(options, { name, deleted, skipped }, `purged queue ${name}: ${deleted} deleted${rest}`)
+}
+
+async function printWorkers(options: QueryCommandOptions): Promise<void> {
+  const result = await listWorkers(await findCluster(options))
+  const text = table(result.workers, [
+    { title: 'process', value: worker => printable(workerName(worker)) },
+    { title: 'state', value: ({ isGone }) => (isGone ? 'gone' : 'active') },
+    { title: 'last seen', right: true, value: ({ silentMs }) => `${duration(silentMs)} ago` },
+    { title: 'types', value: worker => printable(workerTypes(worker)) },
+  ])
+  report(options, result, text)
 }

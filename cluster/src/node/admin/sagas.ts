@@ -28,6 +28,7 @@ import {
   sagaCommands,
   stateFilters,
 } from './saga-messages.ts'
+import type { WorkerList, WorkerStatus } from './worker-messages.ts'
 
 /** Provided by the application in this process. Expected failures are thrown as `HttpProblem`. */
 export interface SagaAdmin {
@@ -37,6 +38,8 @@ export interface SagaAdmin {
   delete(id: SagaId): Promise<boolean>
   runs(query: RunQuery): Promise<RunList>
   counts(): Promise<RunCounts['counts']>
+  /** Those that this member has heard from. */
+  workers(): readonly WorkerStatus[]
   history(query: HistoryQuery): Promise<HistoryPage>
   readonly queues: QueueAdmin
   signal(body: SignalBody): Promise<SignalResult['outcome']>
@@ -119,6 +122,7 @@ export function sagaRoutes({ sagas, log }: SagaRoutePorts): Hono {
     queueRoutes(() => admin().queues, log),
   )
   app.get('/counts', async c => c.json<object>({ counts: await admin().counts() }))
+  app.get('/workers', c => c.json<WorkerList>({ workers: admin().workers() }))
   app.get('/history', async c => {
     const query = parse(historySchema, c.req.query())
     const page = await admin().history(query)

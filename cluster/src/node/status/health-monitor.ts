@@ -41,6 +41,7 @@ const expressions = {
   TokensDisabled: ({ read }) => read('synod_tokens_disabled'),
   InactiveTokenUsed: query => rejections(query, reason => inactiveTokenReasons.includes(reason)),
   AccessDeniedOften: query => rejections(query, reason => !inactiveTokenReasons.includes(reason)),
+  WorkerMissing: ({ read }) => read('synod_app_unserved_work', 'type'),
   SagaParked: ({ read }) => read('synod_sagas', 'type', { state: 'parked' }),
   SagaStuck: ({ read }) => {
     const parked = read('synod_sagas', 'type', { state: 'parked' })

@@ -40,6 +40,7 @@ export const healthRules = {
   TokensDisabled: { threshold: 0, forSeconds: 900 },
   InactiveTokenUsed: { threshold: 0, forSeconds: 60, windowSeconds: 300 },
   AccessDeniedOften: { threshold: 10, forSeconds: 900, windowSeconds: 300 },
+  WorkerMissing: { threshold: 0, forSeconds: 30 },
   SagaParked: { threshold: 0, forSeconds: 60 },
   SagaStuck: { threshold: 0, forSeconds: 900 },
   QueueBacklogOld: { threshold: 3_600, forSeconds: 300 },

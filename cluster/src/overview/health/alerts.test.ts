@@ -87,6 +87,7 @@ const expressions: Record<AlertName, string> = {
   TokensDisabled: `${across('synod_tokens_disabled')} > $T`,
   InactiveTokenUsed: 'increase(synod_auth_rejections_total{reason=~"expired|disabled"}[$W]) > $T',
   AccessDeniedOften: 'increase(synod_auth_rejections_total{reason!~"expired|disabled"}[$W]) > $T',
+  WorkerMissing: `${across('synod_app_unserved_work', 'type')} > $T`,
   SagaParked: `${across('synod_sagas{state="parked"}', 'type')} > $T`,
   SagaStuck: `${across('(synod_sagas_stuck - ignoring (state) synod_sagas{state="parked"})', 'type')} > $T`,
   QueueBacklogOld: `${across('synod_app_queue_oldest_age_seconds', 'queue')} > $T`,
@@ -162,6 +163,7 @@ const monitored: Record<MonitoredAlert, (value: number, seconds: number) => read
       reason: 'invalid',
     }),
   ],
+  WorkerMissing: value => [metric('synod_app_unserved_work', value, { group: 'app.0', type: 'mail' })],
   SagaParked: value => [parked(value), metric('synod_sagas', 9, { type: 'orders', state: 'running' })],
   SagaStuck: value => [parked(0), metric('synod_sagas_stuck', value, { type: 'orders' })],
   QueueBacklogOld: value => [

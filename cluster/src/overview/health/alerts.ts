@@ -83,6 +83,11 @@ const warnings: Readonly<Record<Warning, Describe>> = {
     'Clients that use them are rejected.',
     'Revoke those that you no longer trust, and enable the others (synod token enable --all).',
   ],
+  WorkerMissing: (_, types) => [
+    'Due work has no worker.',
+    `No running process can do the work of type ${types}.`,
+    `Start a worker that defines ${types}; the work then continues. To see when each worker was last seen: synod queue workers.`,
+  ],
   SagaParked: (_, types) => [
     'Runs are parked.',
     `Runs of type ${types} are waiting for an operator.`,

@@ -8,6 +8,7 @@ import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useTimeSelection } from '../../time-selection/selection.ts'
 import { FunctionTable } from './function-table.tsx'
+import { WorkerTable } from './worker-table.tsx'
 
 export function Functions(): ReactNode {
   return (
@@ -43,6 +44,7 @@ const Application = memo(
   (): ReactNode => (
     <div className="flex flex-col gap-6">
       <FunctionTable />
+      <WorkerTable />
     </div>
   ),
 )

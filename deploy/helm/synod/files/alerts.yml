@@ -229,6 +229,16 @@ groups:
         labels: { severity: warning, cluster: *cluster }
         annotations:
           summary: "{{ or $labels.node $labels.instance }} keeps denying access ({{ $labels.reason }}); see its audit log"
+      - alert: WorkerMissing
+        expr: |
+          max by (cluster, namespace, job, cluster_id, type) (
+            synod_app_unserved_work
+            * on (cluster, namespace, job, instance) group_left (cluster_id) synod:target:info
+          ) > 0
+        for: 30s
+        labels: { severity: warning, cluster: *cluster }
+        annotations:
+          summary: "due work of type {{ $labels.type }} has no worker; see `synod queue workers`"
       - alert: SagaParked
         expr: |
           max by (cluster, namespace, job, cluster_id, type) (

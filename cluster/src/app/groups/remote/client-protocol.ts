@@ -5,6 +5,7 @@ import type { NodeId } from '@synod/runtime/protocol'
 import type { CallResponse } from '../../../client/responses.ts'
 import type { Denied } from '../../../client/retry-decision.ts'
 import type { Lineage } from '../../../config/history.ts'
+import type { WorkerProcess, WorkerType } from '../../../node/admin/worker-messages.ts'
 import type { FunctionCounts } from '../../../node/metrics/function-counts.ts'
 import type { Change } from '../../model/actors/row.ts'
 import type { IdempotencyLimits } from '../../model/idempotency/records.ts'
@@ -104,6 +105,15 @@ export interface WorkQuery {
   readonly changedQueue?: string
   /** [SG54] From a worker whose event loop is blocked. Any member renews these leases. 0.6.0 ignores them. */
   readonly renewals?: readonly Renewal[]
+  /** [WK1] From a worker to every member. 0.6.0 ignores it. */
+  readonly announcement?: WorkerAnnouncement
+}
+
+export interface WorkerAnnouncement extends WorkerProcess {
+  /** The `worker` of its polls. */
+  readonly id: string
+  readonly types: readonly WorkerType[]
+  readonly leaseMs: number
 }
 
 export interface Renewal {

@@ -3,7 +3,7 @@ import type { Request } from '@synod/runtime/protocol'
 import type { Log } from '../../../node/logging/log.ts'
 import type { DropReport } from '../../model/schedules/timer-pass.ts'
 import type { Group } from '../groups.ts'
-import type { Renewal } from './client-protocol.ts'
+import type { Renewal, WorkQuery } from './client-protocol.ts'
 import { type HandlerPorts, handleQuery } from './handlers.ts'
 import { type AnyQuery, type QueryCompletion, serverAddress } from './server.ts'
 
@@ -11,6 +11,7 @@ export interface ResponderPorts extends HandlerPorts {
   readonly log: Log
   readonly drops?: { receive(report: DropReport): void }
   readonly renew?: (renewals: readonly Renewal[]) => Promise<void>
+  readonly onWorkQuery?: ((query: WorkQuery) => void) | undefined
   readonly onWorkerWanted?: (group: Group, type: string) => void
 }
 
@@ -37,6 +38,7 @@ async function responseTo(
   ports: ResponderPorts,
 ): Promise<QueryCompletion['answer']> {
   const { feed, replica, offers } = group
+  if (query.type === 'work') ports.onWorkQuery?.(query)
   if (query.type === 'work' && query.wanted !== undefined) ports.onWorkerWanted?.(group, query.wanted)
   if (query.type === 'work' && query.renewals !== undefined) {
     await ports.renew?.(query.renewals)

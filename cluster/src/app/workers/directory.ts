@@ -1,0 +1,90 @@
+/** What a member knows about the processes that run work, from their announcements and polls. Pure: the time is a parameter. */
+import { type WorkerStatus, workerRetentionMs } from '../../node/admin/worker-messages.ts'
+import { presenceMs } from '../groups/ready-work.ts'
+import type { WorkQuery } from '../groups/remote/client-protocol.ts'
+import { internalTypes } from '../model/internal-types.ts'
+
+export const directoryLimits = { bytes: 4 << 20, types: 10_000 } as const
+/** Estimates of the heap size, without the text. */
+const overheadBytes = { worker: 1_500, type: 80 } as const
+
+interface Entry {
+  readonly worker: Omit<WorkerStatus, 'silentMs' | 'isGone'>
+  readonly seenMs: number
+  /** The worker has gone once it has been silent for this long. */
+  readonly timeoutMs: number
+  readonly bytes: number
+}
+
+export class WorkerDirectory {
+  /** By ID, the least recently seen first. */
+  readonly #entries = new Map<string, Entry>()
+  /** By type: until when it has a worker. It is separate, so that an evicted entry causes no warning. */
+  readonly #servedUntil = new Map<string, number>()
+  #bytes = 0
+
+  record({ announcement, worker: id, types }: WorkQuery, nowMs: number): void {
+    if (announcement !== undefined) {
+      const { leaseMs, ...worker } = announcement
+      // A worker may block its event loop for as long as its leases last.
+      const timeoutMs = Math.max(presenceMs, leaseMs)
+      for (const { type } of worker.types) this.#serve(type, nowMs + timeoutMs)
+      this.#put(worker, timeoutMs, nowMs)
+      return
+    }
+    // A process that announces itself needs no work for each of its polls.
+    const known = id === undefined ? undefined : this.#entries.get(id)?.worker
+    if (known?.host !== undefined) return
+    const own = types.filter(type => !internalTypes.includes(type))
+    for (const type of own) this.#serve(type, nowMs + presenceMs)
+    if (id === undefined || own.length === 0) return
+    // A member polls only for the types that have due work.
+    const all = new Set([...(known?.types.map(({ type }) => type) ?? []), ...own])
+    this.#put({ id, types: Array.from(all, type => ({ type })) }, presenceMs, nowMs)
+  }
+
+  hasWorker(type: string, nowMs: number): boolean {
+    // Beyond the limit, a type may have a worker that was not recorded.
+    const untilMs = this.#servedUntil.get(type)
+    return untilMs === undefined ? this.#servedUntil.size >= directoryLimits.types : nowMs < untilMs
+  }
+
+  list(nowMs: number): WorkerStatus[] {
+    return Array.from(this.#entries.values(), ({ worker, seenMs, timeoutMs }) => ({
+      ...worker,
+      silentMs: Math.round(nowMs - seenMs),
+      isGone: nowMs >= seenMs + timeoutMs,
+    }))
+  }
+
+  expire(nowMs: number): void {
+    for (const [type, untilMs] of this.#servedUntil) if (untilMs <= nowMs) this.#servedUntil.delete(type)
+    for (const [id, { seenMs }] of this.#entries) if (nowMs >= seenMs + workerRetentionMs) this.#delete(id)
+  }
+
+  #serve(type: string, untilMs: number): void {
+    const known = this.#servedUntil.get(type)
+    if (known !== undefined || this.#servedUntil.size < directoryLimits.types)
+      this.#servedUntil.set(type, Math.max(known ?? untilMs, untilMs))
+  }
+
+  #put(worker: Entry['worker'], timeoutMs: number, seenMs: number): void {
+    const bytes = worker.types.reduce<number>(
+      (sum, { type }) => sum + overheadBytes.type + 2 * type.length,
+      overheadBytes.worker,
+    )
+    this.#delete(worker.id)
+    if (bytes > directoryLimits.bytes) return
+    this.#entries.set(worker.id, { worker, seenMs, timeoutMs, bytes })
+    this.#bytes += bytes
+    for (const id of this.#entries.keys()) {
+      if (this.#bytes <= directoryLimits.bytes) return
+      this.#delete(id)
+    }
+  }
+
+  #delete(id: string): void {
+    this.#bytes -= this.#entries.get(id)?.bytes ?? 0
+    this.#entries.delete(id)
+  }
+}
