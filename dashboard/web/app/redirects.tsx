@@ -27,7 +27,8 @@ export function FromActors(): ReactNode {
     />
   )
   if (of === 'nodes' || node !== undefined) return toNodes
-  if (of === 'sagas') return <Navigate to="/workflows" search={search({ run: saga })} replace />
+  if (of === 'sagas')
+    return <Navigate to="/workflows" search={search({ state: 'unfinished', run: saga })} replace />
   // `actor` is a row key, in which the type follows the first part of the actor's key.
   const [partition, actorType, ...rest] = String(actor ?? '').split('/')
   const stored = actorType === undefined ? {} : { type: actorType, key: [partition, ...rest].join('/') }
