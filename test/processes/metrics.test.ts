@@ -81,6 +81,7 @@ async function applicationMetrics() {
       await until('several runs are due', () => Date.now() > missedAt)
       await client.get(Reminder, 'a').start()
       await until('the member counts them', async () => (await scrape()).includes('runs_dropped_total{'))
+      await until('the runs lack a worker', async () => (await scrape()).includes('unserved_work{'))
     } finally {
       await client.close()
     }
