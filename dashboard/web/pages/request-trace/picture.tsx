@@ -19,6 +19,8 @@ const axisHeight = 40
 const axisY = 29
 /** Axis labels this close to the cursor are hidden. */
 const cursorClearance = 62
+/** The centre of the cursor's label stays this far from the end of the plot, so that the label fits into a narrow window. */
+const labelClearance = 40
 /** Leaves space for the phase that starts with the last event. */
 const endPadding = 1.07
 
@@ -107,7 +109,7 @@ function Cursors({ trace, scale }: { readonly trace: RequestTrace; readonly scal
           <div className="absolute top-2 bottom-0 border-ink border-l-[1.5px]" style={{ left: x - 0.75 }} />
           <div
             className="absolute top-0 -translate-x-1/2 bg-ink px-2.5 font-semibold text-[12px] text-paper leading-4"
-            style={{ left: x }}
+            style={{ left: Math.min(x, gutter + scale.width - labelClearance) }}
           >
             {outcome.word}
           </div>
