@@ -1,6 +1,6 @@
 import type { Requested } from '@synod/runtime/host'
 import { expect, test } from 'vitest'
-import { joinFound, RequestFinder, type RequestQuery } from './find-requests.ts'
+import { dashboardClient, joinFound, RequestFinder, type RequestQuery } from './find-requests.ts'
 
 function requested(event: number, more: Partial<Requested> = {}): Requested {
   return {
@@ -85,4 +85,11 @@ test('[TR16] requests are found by their function, and internal ones are listed 
   expect(durations({ function: 'mails', order: 'longest' })).toEqual([2, 1])
   expect(durations({ order: 'longest' })).toEqual([6, 5, 3, 2, 1, 4])
   expect(durations({ order: 'newest' })).toEqual([6, 5, 4, 3, 2, 1])
+})
+
+test("the dashboard's own scans are listed only by their ID", () => {
+  const client = dashboardClient
+  const requests = [requested(1, { client }), requested(2, { client, route: 'GET /kv/:keyspace' })]
+  expect(pathsOf(found(requests, {}))).toEqual(['/kv/kv/k1'])
+  expect(pathsOf(found(requests, { about: '0000000000000002' }))).toEqual(['/kv/kv/k2'])
 })

@@ -49,6 +49,14 @@ export interface FoundRequests {
   readonly found: number
 }
 
+/** The user agent of the dashboard's own reads. */
+export const dashboardClient = 'synod-dashboard'
+
+/** Any client can send this user agent, so it marks only scans. */
+export function isDashboardPoll({ client, route }: Pick<Requested, 'client' | 'route'>): boolean {
+  return client === dashboardClient && route === 'GET /kv/:keyspace'
+}
+
 export class RequestFinder {
   readonly #query: RequestQuery
   /** Event numbers by process. */
@@ -105,6 +113,8 @@ function isWanted(query: RequestQuery, request: Requested): boolean {
   const { fromMs, toMs, about, slowerThanMs, failed } = query
   if (request.atMs > toMs || request.atMs + request.tookMs < fromMs) return false
   if (about !== undefined && !isAbout(request, about)) return false
+  // An open dashboard would fill the list with its own reads.
+  if (about === undefined && isDashboardPoll(request)) return false
   if (query.function !== undefined && !isOfFunction(request, query.function)) return false
   if (slowerThanMs === undefined && failed !== true) return true
   return (

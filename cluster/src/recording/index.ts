@@ -35,7 +35,14 @@ export {
 } from './event-log/seconds.ts'
 export { isView, termLabel } from './event-log/term-label.ts'
 export { explain, sumsOf } from './explain.ts'
-export { idOfRequest, joinFound, RequestFinder, type RequestQuery } from './find-requests.ts'
+export {
+  dashboardClient,
+  idOfRequest,
+  isDashboardPoll,
+  joinFound,
+  RequestFinder,
+  type RequestQuery,
+} from './find-requests.ts'
 export { entriesOf, recordingOf } from './from-blocks.ts'
 export type { Passage } from './messages.ts'
 export { groupOf, isAsker, nodeOf } from './names.ts'

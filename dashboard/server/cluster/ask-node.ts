@@ -1,11 +1,11 @@
 /** Reads what a node tells about itself under `/admin`. */
 import { handshakeProblem, networkFacts, PollRejected, sendRequest } from '@synod/cluster/edge'
+import { dashboardClient } from '@synod/cluster/recording'
 
 /** The page is rebuilt every two seconds, so a slow node is asked again then. */
 const answerWithinMs = 1_000
 
-/** The user agent of the dashboard's own reads. They are polls, so they get no traces (CT6). */
-export const dashboardClient = 'synod-dashboard'
+/** Polls get no traces (CT6), and are not listed as requests. */
 export const pollHeaders = { 'user-agent': dashboardClient }
 
 export type AnswerOrProblem<Answer> =

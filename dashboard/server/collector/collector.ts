@@ -4,8 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { logToStderr, type RecordingEntry, type Requested } from '@synod/cluster/edge'
-import type { Span } from '@synod/cluster/recording'
-import { dashboardClient } from '../cluster/ask-node.ts'
+import { isDashboardPoll, type Span } from '@synod/cluster/recording'
 import type { NodeToken } from '../cluster/node-token.ts'
 import { RecordingReader } from '../cluster/recording-reader.ts'
 import { createYielder } from '../traces/yield.ts'
@@ -171,7 +170,7 @@ export class Collector {
     const roots: Built[] = []
     const batch: Wanted[] = []
     for (const request of inOrderOfEnds(lists)) {
-      if (isPoll(request)) continue
+      if (isDashboardPoll(request)) continue
       const isExported = this.#options.isExported(request)
       const canStore = this.#budget.canStore(request)
       // After a restart, the requests whose export was pending are read again.
@@ -199,7 +198,7 @@ export class Collector {
     const pause = createYielder()
     const missing: Requested[] = []
     for (const request of archived) {
-      if (!isPoll(request) && !this.#options.isStored(request)) missing.push(request)
+      if (!isDashboardPoll(request) && !this.#options.isStored(request)) missing.push(request)
       await pause()
     }
     const batch: Wanted[] = []
@@ -247,11 +246,6 @@ export class Collector {
     this.#complaints.add(message)
     logToStderr(`${what}: ${stack ?? message}`)
   }
-}
-
-/** Any client can send this user agent, so it hides only scans. */
-function isPoll({ client, route }: Requested): boolean {
-  return client === dashboardClient && route === 'GET /kv/:keyspace'
 }
 
 function isFull(batch: readonly Wanted[], next: Requested): boolean {
