@@ -150,3 +150,38 @@ test('[QU20] retries that hang until their timeout leave half of the slots', () 
     await cluster.until(() => calls.includes('good11'))
     expect(calls.indexOf('good11') - calls.indexOf('good0') - 11).toBeLessThanOrEqual(3)
   }))
+
+const stuckRuns = ({ app }: Cluster) => app.wiring.openSagas().filter(({ isStuck }) => isStuck)
+
+test.each<[string, Define]>([
+  ['a queued job', jobs],
+  ['a queued compensation', compensations],
+  ['a queued step of a workflow', workflows],
+  ['a step of a workflow', (_, call) => flow(ctx => ctx.step('send', context => call('', context)))],
+])('[SG15] %s that fails for a minute is stuck, although it waits between its attempts', (_name, define) =>
+  withCluster(async cluster => {
+    const Type = define({ concurrency: 1 }, () => Promise.reject(new Error('the service is down')))
+    cluster.deploy(Type)
+    await startAll(cluster, Type, 'failing', 1)
+    await cluster.sleep(70_000)
+    expect(stuckRuns(cluster)).toMatchObject([{ key: 'failing0' }])
+  }),
+)
+
+test.each([
+  ['job', jobs],
+  ['workflow', workflows],
+])('[SG15] a %s is not stuck after one failure and a long wait for its slot', (_name, define) =>
+  withCluster(async cluster => {
+    const stuck: unknown[] = []
+    const Type = define({ rate: { count: 1, perMs: 70_000 } }, async (_, { attempt }) => {
+      if (attempt === 1) throw new Error('the service is down')
+      await cluster.sleep(500)
+      stuck.push(stuckRuns(cluster))
+    })
+    cluster.deploy(Type)
+    await startAll(cluster, Type, 'once', 1)
+    await cluster.sleep(80_000)
+    expect(stuck).toEqual([[]])
+  }),
+)

@@ -13,6 +13,7 @@ import { awaitedChild, isWorkflow } from '../workflows/transitions.ts'
 import { digestOf } from './digest.ts'
 import type { Abort, Claim, SagaEffects, SagaEvent, SagaTimer, Start } from './events.ts'
 import {
+  allSteps,
   isDeletable,
   isFinished,
   isPlain,
@@ -20,6 +21,7 @@ import {
   isUnstarted,
   type Journal,
   type Signal,
+  type StepRecord,
   sagaLimits,
   sagaState,
 } from './journal.ts'
@@ -413,8 +415,18 @@ function stampTimes(journal: StoredJournal, { wallMs }: SagaEffects): void {
 
 /** Starting a call is not progress; concluding a step is. */
 function progressOf(journal: Journal): string {
-  if (sagaState(journal) === 'waiting') return 'waiting'
-  return `${journal.steps.map(({ state }) => (state === 'inDoubt' ? 'pending' : state))} ${journal.workflow?.length}`
+  // [SG15] Between two attempts, a step waits for its queue and a workflow for its timer. That must not restart the clock.
+  const isRetrying = allSteps(journal).some(keepsFailing)
+  if (!isRetrying && sagaState(journal) === 'waiting') return 'waiting'
+  const states = journal.steps.map(({ state }) =>
+    state === 'inDoubt' || (isRetrying && state === 'waiting') ? 'pending' : state,
+  )
+  return `${states} ${journal.workflow?.length}`
+}
+
+/** After a single failure, the age of a run may only show the backlog of its queue. */
+function keepsFailing({ failingSinceMs, failures = 0, undoFailures = 0 }: StepRecord): boolean {
+  return typeof failingSinceMs === 'number' && failures + undoFailures > 1
 }
 
 function hasArguments({ args, argsDigest, workflow }: StoredJournal, given: Json): boolean {
