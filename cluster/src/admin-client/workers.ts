@@ -21,10 +21,15 @@ export function mergeWorkers(lists: readonly WorkerList[]): WorkerList {
     lists.flatMap(({ workers }) => workers).sort((one, other) => one.silentMs - other.silentMs),
     ({ id }) => id,
   )
+  const members = new Set<string>()
   const workers = Array.from(byId.values(), sightings => {
     const { silentMs, isGone } = sightings[0] as WorkerStatus
     const announced = sightings.find(({ host }) => host !== undefined) ?? (sightings[0] as WorkerStatus)
-    return { ...announced, silentMs, isGone }
+    const { member } = announced
+    // A member has one process at a time, and its latest one comes first.
+    const isReplaced = member !== undefined && members.has(member)
+    if (member !== undefined) members.add(member)
+    return { ...announced, silentMs, isGone: isGone || isReplaced }
   })
   const rank = ({ isGone, member }: WorkerStatus): number => 2 * Number(isGone) + Number(member === undefined)
   return { workers: workers.sort((a, b) => rank(a) - rank(b) || workerName(a).localeCompare(workerName(b))) }

@@ -54,6 +54,23 @@ test('[WK3] the latest sighting among the members counts', () => {
   })
 })
 
+test('[WK2] the previous process of a member has gone once its successor is seen', () => {
+  const worker = (id: string, silentMs: number, member?: string) => ({
+    id,
+    silentMs,
+    isGone: false,
+    types: [],
+    ...(member && { member }),
+  })
+  const { workers } = mergeWorkers([
+    {
+      workers: [worker('killed', 4_000, 'n1'), worker('other', 2_000, 'n2'), worker('a', 1), worker('b', 2)],
+    },
+    { workers: [worker('restarted', 500, 'n1')] },
+  ])
+  expect(workers.filter(({ isGone }) => isGone).map(({ id }) => id)).toEqual(['killed'])
+})
+
 test('[WK4] a worker of an earlier release counts for the types that it polls or announces', () => {
   const directory = new WorkerDirectory()
   directory.record(polling('old', ['mail', queueType]), 0)
