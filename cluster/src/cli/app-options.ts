@@ -1,5 +1,5 @@
 /** Decides from the flags of `start`, and from its data folder, which application it runs. */
-import { existsSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { AppSettings, ClusterConfig } from '../config/config.ts'
 import { lastApp } from '../launcher/data/data-folder.ts'
@@ -30,6 +30,8 @@ export function appOf(flags: AppFlags, { data, tls }: ClusterConfig): AppSetting
   if (tls !== undefined) throw usage(`TLS cannot be used with ${subject}; start with --no-tls`)
   const file = resolve(app.cwd, app.program)
   if (!existsSync(file)) throw usage(`${file} does not exist; name the main file of the program with --app`)
+  if (statSync(file).isDirectory())
+    throw usage(`${file} is a folder; name the main file of the program with --app`)
   if (flags.app === undefined) printError(`running the application of the last start: ${file}`)
   // Clients know the service by its address, so it moves only when a port is given.
   const servicePort = flags.servicePort ?? (flags.port === undefined ? last?.servicePort : undefined)

@@ -190,6 +190,15 @@ describe('wrong usage ends with 2, and explains the right usage', () => {
     expect(stop.err).toBe("error: option '--data <folder>' argument '' is invalid. It is empty.")
   })
 
+  test.each([
+    ['.', 'is a folder'],
+    ['missing.ts', 'does not exist'],
+  ])('an application at %s, which %s', async (name, problem) => {
+    const program = join(folder, name)
+    const { code, err } = await cluster('start', '--app', program, '--data', data)
+    expect([code, err]).toEqual([2, `${program} ${problem}; name the main file of the program with --app`])
+  })
+
   test('an address that other machines reach, without credentials', async () => {
     writeFileSync(join(folder, 'secret'), 'a secret of the cluster')
     for (const words of [
