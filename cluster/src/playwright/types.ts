@@ -8,7 +8,7 @@ export interface ClusterOptions {
   env: Readonly<Record<string, string>>
   /** Whether faults can be injected. The default is true. */
   faults: boolean
-  /** Additional arguments for `synod start`. */
+  /** Additional arguments for `synod start`, except `--data`. */
   startArgs: readonly string[]
   /**
    * Lets consecutive tests with the same options share a cluster and its data. Its faults are cleared after each test. By
