@@ -258,7 +258,8 @@ test("[FW9] a real member's routes need its credentials, although the forwarder 
   const base = `127.0.0.1:${await listening(service.server)}/_synod`
   const status = async (path: string, headers = {}) =>
     (await fetch(`http://${base}${path}`, { headers })).status
-  expect(await status('/readyz')).toBe(200)
+  // The probe also needs a leader, which `ready` does not wait for.
+  await expect.poll(() => status('/readyz')).toBe(200)
   expect(await status('/admin/now', { authorization: `Bearer ${token}` })).toBe(200)
   for (const path of ['/', '/admin/now', '/admin/actors', '/metrics', '/kv/app'])
     expect(await status(path)).toBe(401)
