@@ -105,6 +105,7 @@ export type {
   Database,
   EntriesOptions,
   EntryPage,
+  FilterOptions,
   FoundState,
   Listed,
   ListedState,

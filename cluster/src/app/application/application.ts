@@ -19,6 +19,7 @@ import type {
   IndexOf,
   Methods,
   Ref,
+  StateOf,
   ValueOf,
 } from '../model/actors/definition.ts'
 import { checkKey } from '../model/actors/keys.ts'
@@ -39,6 +40,7 @@ import type {
   Database,
   EntriesOptions,
   EntryPage,
+  FilterOptions,
   FoundState,
   ListedState,
   Listing,
@@ -50,7 +52,7 @@ import type { ExtendedTransaction, Transaction } from '../model/transaction.ts'
 import type { WorkflowTypes } from '../model/workflows/definition.ts'
 import { count } from '../queries/count.ts'
 import { fetchEntries } from '../queries/entries.ts'
-import { find, list } from '../queries/list.ts'
+import { filteredOptions, find, list, resultOf } from '../queries/list.ts'
 import type { OffsetPorts } from '../queries/offset.ts'
 import { countQuery } from '../queries/query.ts'
 import { exists, readState } from '../queries/read.ts'
@@ -291,11 +293,14 @@ export class Application {
   list<On extends Methods, State extends object, Counters extends boolean = false>(
     actor: Actor<On, State>,
     prefix: string,
-    options: ListOptionsWith<Counters> = {},
+    options: ListOptionsWith<Counters> & FilterOptions<NoInfer<State>> = {},
   ): Promise<Listing<ListedState<State, Counters>>> {
-    const { calls, registry } = this.#wiring
-    const read = (caller: Caller) =>
-      list(this.#wiring.listPorts, registry.prefer(actor), prefix, options, caller)
+    const { calls, registry, queries, listPorts } = this.#wiring
+    const read = (caller: Caller): Promise<Listing<object>> => {
+      const filtered = filteredOptions('list', options)
+      if (filtered === undefined) return list(listPorts, registry.prefer(actor), prefix, options, caller)
+      return queries.run(async db => resultOf(await db.list(actor, prefix, filtered), options), caller)
+    }
     return withCallSite(() =>
       calls.run(`${actor.type} list`, prefix, read, { function: readName(actor, 'list') }),
     ) as Promise<never>
@@ -311,11 +316,15 @@ export class Application {
     actor: Type,
     index: Name,
     value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
-    options: ListOptionsWith<Counters> = {},
+    options: ListOptionsWith<Counters> & FilterOptions<StateOf<Type>> = {},
   ): Promise<Listing<FoundState<Type, Counters>>> {
-    const { calls, registry } = this.#wiring
-    const read = (caller: Caller) =>
-      find(this.#wiring.listPorts, registry.require(actor), index, value, options, caller)
+    const { calls, registry, queries, listPorts } = this.#wiring
+    const read = (caller: Caller): Promise<Listing<object>> => {
+      const filtered = filteredOptions('find', options)
+      if (filtered === undefined)
+        return find(listPorts, registry.require(actor), index, value, options, caller)
+      return queries.run(async db => resultOf(await db.find(actor, index, value, filtered), options), caller)
+    }
     return withCallSite(() =>
       calls.run(`${actor.type} find`, typeof value === 'object' ? index : `${index} ${value}`, read, {
         function: readName(actor, 'find', index),

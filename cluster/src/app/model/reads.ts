@@ -64,6 +64,20 @@ export interface ListOptionsWith<Counters extends boolean> extends ListOptions {
   readonly counters?: Counters | undefined
 }
 
+/** The options of `list` and `find` that select actors by their state. */
+export interface FilterOptions<State> {
+  /**
+   * Returns only the actors for which it is true. `limit`, `offset` and `next` then apply to those. It must be synchronous, and
+   * may run several times for an actor. The state has no counters.
+   */
+  readonly filter?: ((state: WithoutCounters<State>, key: string) => boolean | null | undefined) | undefined
+  /**
+   * Ends the page once the filter has examined this many actors, from 1 to 10,000. The page may then be short or empty, and still
+   * have a `next`. Without this option, a call that needs to examine more than 10,000 throws a `RangeError`.
+   */
+  readonly maxExamined?: number | undefined
+}
+
 /** The state in a result of `find`, which depends on the option `counters`. */
 export type FoundState<Type extends Actor, Counters> = [Counters] extends [true]
   ? ReadResult<DefinedState<Type>>['state']
@@ -76,7 +90,7 @@ export type ListedState<State, Counters> = [Counters] extends [true] ? ReadResul
 export interface Listing<State> extends ReadonlyArray<Listed<State>> {
   /** The stored actors that were omitted because this process cannot read their states. */
   readonly unreadable: readonly Unreadable[]
-  /** Present if the page is full. Pass it as `after` to read the next page, which may be empty. */
+  /** Present if the page is full, or has reached `maxExamined`. Pass it as `after` to read the next page, which may be empty. */
   readonly next?: string
   /** With `maxAgeMs`: the list includes every change acknowledged more than this many milliseconds before the call. */
   readonly ageMs?: number
@@ -122,14 +136,14 @@ export interface QueryDatabase {
   list<On extends Methods, State extends object, Counters extends boolean = false>(
     actor: Actor<On, State>,
     prefix: string,
-    options?: LiveListOptions<Counters>,
+    options?: LiveListOptions<Counters> & FilterOptions<NoInfer<State>>,
   ): Promise<Listing<ListedState<State, Counters>>>
   /** Lists the actors that match a value or a range of an index. */
   find<Type extends Actor, Name extends IndexOf<Type>, Counters extends boolean = false>(
     actor: Type,
     index: Name,
     value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
-    options?: LiveListOptions<Counters>,
+    options?: LiveListOptions<Counters> & FilterOptions<StateOf<Type>>,
   ): Promise<Listing<FoundState<Type, Counters>>>
   /** Reads a page of a collection. */
   entries<Type extends Actor, Name extends CollectionOf<Type>>(

@@ -6,7 +6,15 @@ import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import { warnOnce } from '../../config/warnings.ts'
 import type { Actor, Methods, StateOf } from '../model/actors/definition.ts'
 import { addRowsRead, type Caller } from '../model/environment.ts'
-import type { Listed, Listing, ListOptions, ListOptionsWith, Unreadable } from '../model/reads.ts'
+import type {
+  FilterOptions,
+  Listed,
+  Listing,
+  ListOptions,
+  ListOptionsWith,
+  LiveListOptions,
+  Unreadable,
+} from '../model/reads.ts'
 import { intersect, maxPageBytes } from '../replica/seek.ts'
 import { type OffsetPorts, selectAtOffset } from './offset.ts'
 import { findQuery, listQuery, type Query } from './query.ts'
@@ -14,7 +22,7 @@ import { addCounters } from './read.ts'
 import { type Item, longestList, type Merged } from './selection.ts'
 import { type ListPorts, select } from './sources.ts'
 
-const checkNames = warnOnUnknownOptions<ListOptionsWith<boolean>>(
+const checkNames = warnOnUnknownOptions<ListOptionsWith<boolean> & FilterOptions<object>>(
   'list',
   {
     maxAgeMs: true,
@@ -25,8 +33,17 @@ const checkNames = warnOnUnknownOptions<ListOptionsWith<boolean>>(
     limit: true,
     counters: true,
     allowIncomplete: true,
+    filter: true,
+    maxExamined: true,
   },
-  { cursor: 'after', next: 'after', skip: 'offset', descending: 'reverse', pageSize: 'limit' },
+  {
+    cursor: 'after',
+    next: 'after',
+    skip: 'offset',
+    descending: 'reverse',
+    pageSize: 'limit',
+    where: 'filter',
+  },
 )
 
 /** Throws a `RangeError` if there are too many actors for a list without a `limit`, or if their states are too large. */
@@ -62,6 +79,29 @@ export async function find<Type extends Actor>(
     options,
     caller,
   )
+}
+
+/**
+ * [QF6] The options with which `app.list` or `app.find` runs as a query, or undefined if it has no filter. Earlier releases
+ * ignored the option, so a working program may pass any value.
+ */
+export function filteredOptions<State>(
+  method: 'list' | 'find',
+  options: ListOptionsWith<boolean> & FilterOptions<State>,
+): (LiveListOptions<boolean> & FilterOptions<State>) | undefined {
+  if (options?.filter === undefined) return undefined
+  if (typeof options.filter !== 'function') {
+    warnOnce('SYNOD_UNKNOWN_OPTION', 'list and find ignore a filter that is not a function')
+    return undefined
+  }
+  checkNames(options, method)
+  const { limit, after, until, offset, reverse, counters, allowIncomplete, filter, maxExamined } = options
+  return { limit, after, until, offset, reverse, counters, allowIncomplete, filter, maxExamined }
+}
+
+/** Turns the page of a query into a result of the application. It is linearizable, so it meets any `maxAgeMs`. */
+export function resultOf(page: Listing<object>, options: ListOptions): Listing<object> {
+  return listing([...page], page.unreadable, ageBoundOf(options) && 0, page.next)
 }
 
 async function run<State extends object>(
@@ -167,7 +207,7 @@ export function pageOf<State extends object>(
 }
 
 /** Programs compare and print lists, so the additional properties are not enumerable. */
-function listing<State extends object>(
+export function listing<State extends object>(
   states: readonly Listed<State>[],
   unreadable: readonly Unreadable[],
   ageMs: number | undefined,

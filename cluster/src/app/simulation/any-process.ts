@@ -7,11 +7,18 @@ import { runHandle } from '../jobs/handle.ts'
 import { queueMethods } from '../jobs/queue-control.ts'
 import { scheduleMethods } from '../jobs/schedules.ts'
 import type { LiveHost } from '../live/serve.ts'
-import type { Actor, IndexOf, Methods, Ref, ValueOf } from '../model/actors/definition.ts'
+import type { Actor, IndexOf, Methods, Ref, StateOf, ValueOf } from '../model/actors/definition.ts'
 import { refTo } from '../model/actors/ref.ts'
 import type { CallOptions } from '../model/function-names.ts'
 import type { IndexRange } from '../model/indexes/range.ts'
-import type { FoundState, ListedState, Listing, ListOptionsWith, ReadResult } from '../model/reads.ts'
+import type {
+  FilterOptions,
+  FoundState,
+  ListedState,
+  Listing,
+  ListOptionsWith,
+  ReadResult,
+} from '../model/reads.ts'
 import type { ResultsOf, RunInput, Saga, Steps } from '../model/sagas/definition.ts'
 import type { ExtendedTransaction } from '../model/transaction.ts'
 import type { Replica } from '../replica/replicas.ts'
@@ -116,7 +123,7 @@ export class AnyProcess implements ExtendedApplication, LiveHost {
   list<On extends Methods, State extends object, Counters extends boolean = false>(
     actor: Actor<On, State>,
     prefix: string,
-    options?: ListOptionsWith<Counters>,
+    options?: ListOptionsWith<Counters> & FilterOptions<NoInfer<State>>,
   ): Promise<Listing<ListedState<State, Counters>>> {
     return this.#program.calling(this.#one().application.list(actor, prefix, options))
   }
@@ -125,7 +132,7 @@ export class AnyProcess implements ExtendedApplication, LiveHost {
     actor: Type,
     index: Name,
     value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
-    options?: ListOptionsWith<Counters>,
+    options?: ListOptionsWith<Counters> & FilterOptions<StateOf<Type>>,
   ): Promise<Listing<FoundState<Type, Counters>>> {
     return this.#program.calling(this.#one().application.find(actor, index, value, options))
   }

@@ -15,12 +15,14 @@ import { requireKnownOptions } from '../model/queues/definition.ts'
 import type {
   EntriesOptions,
   ExtendedQueryDatabase,
+  FilterOptions,
   Listed,
   Listing,
   LiveListOptions,
 } from '../model/reads.ts'
 import { copyValue } from '../model/values/value.ts'
 import { readEntries } from '../queries/entries.ts'
+import { checkFilterOptions, filteredPage, type PositionedPage } from '../queries/filter.ts'
 import { bounded, checkListOptions, isOffset } from '../queries/list.ts'
 import { countQuery, findQuery, listQuery, type Query } from '../queries/query.ts'
 import { addCounters, exists } from '../queries/read.ts'
@@ -30,16 +32,20 @@ import type { ListPorts } from '../queries/sources.ts'
 
 export interface Reader {
   rows(keys: readonly OnKey[]): Promise<readonly Found[]>
-  page(query: Query, limit: number, offset: number, usage?: CallUsage): Promise<Listing<object>>
+  page(query: Query, limit: number, offset: number, usage?: CallUsage): Promise<PositionedPage>
   count(query: Query, usage?: CallUsage): Promise<number>
   /** The pages with unreadable actors that the function has not asked about. */
   readonly incomplete: Set<Listing<object>>
+  /** The number of further rows that it can return, if it has such a limit. */
+  readonly remainingRows?: number
+  /** [QF5] Shared by the passes of a query. */
+  readonly firstPageRows?: Map<string, number>
   expiresAtMs: number
   /** In Unix milliseconds. */
   readonly startedAtMs: number
 }
 
-type Options = LiveListOptions<boolean>
+type Options = LiveListOptions<boolean> & FilterOptions<never>
 
 /** The reader has its own timeout. */
 const caller = { dueAt: Number.POSITIVE_INFINITY }
@@ -70,6 +76,12 @@ export function databaseOf(
     readRowsWithin: async (keys: readonly OnKey[]) => ({ values: await rows(keys), ageMs: 0 }),
   }
 
+  async function readPage(query: Query, limit: number, offset = 0): Promise<PositionedPage> {
+    const page = await reader.page(query, limit, offset, usage)
+    addRowsRead(usage, page.length)
+    return page
+  }
+
   async function select(
     method: string,
     queryFor: (options: Options) => Query,
@@ -83,19 +95,32 @@ export function databaseOf(
       'reverse',
       'counters',
       'allowIncomplete',
+      'filter',
+      'maxExamined',
     ])
     checkListOptions(options)
     const { offset = 0 } = options
     if (!isOffset(offset))
       throw rangeError(`the offset of ${method} is ${inspect(offset)}: use an integer of 0 or more`)
+    checkFilterOptions(options as FilterOptions<object>, offset)
     const query = bounded(queryFor, options)
+    const { filter, maxExamined } = options as FilterOptions<object>
+    const { limit } = options
     const page = await withDefaults(query.actor, () =>
-      reader.page(query, options.limit ?? longestList + 1, offset, usage),
+      filter === undefined
+        ? readPage(query, limit ?? longestList + 1, offset)
+        : filteredPage(
+            {
+              page: readPage,
+              remainingRows: () => reader.remainingRows,
+              firstPageRows: reader.firstPageRows,
+            },
+            { query, filter, limit, offset, maxExamined },
+          ),
     )
-    addRowsRead(usage, page.length)
     lists.omissions.check(query.actor, page.unreadable, options.allowIncomplete)
     // The function may change its states, and a later pass reads the same page.
-    const copy = copyValue(page) as Listed<object>[]
+    const copy = (filter === undefined ? copyValue(page) : [...page]) as Listed<object>[]
     if (options.counters === true) await addCounters(store, query.actor, copy, undefined, caller)
     if (page.unreadable.length > 0 && options.allowIncomplete !== true) reader.incomplete.add(page)
     if (page.next !== undefined) Object.defineProperty(copy, 'next', { value: page.next })

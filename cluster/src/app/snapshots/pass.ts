@@ -13,6 +13,7 @@ import type { Change } from '../model/actors/row.ts'
 import type { Caller, CallUsage } from '../model/environment.ts'
 import type { Listing } from '../model/reads.ts'
 import { count, countLimits } from '../queries/count.ts'
+import type { PositionedPage } from '../queries/filter.ts'
 import { pageOf } from '../queries/list.ts'
 import { type OffsetPorts, offsetLimits, selectAtOffset } from '../queries/offset.ts'
 import type { Query } from '../queries/query.ts'
@@ -49,6 +50,8 @@ interface Cache {
   readonly suppliedAt: Map<Source, Ticket>
   /** [SN4] The counts whose matches fit into one page. */
   readonly smallCounts: Set<string>
+  /** [QF5] For the filters that have needed several pages. */
+  readonly firstPageRows: Map<string, number>
 }
 
 type ReadKind = 'rows' | 'page'
@@ -78,7 +81,7 @@ export class Pass implements Reader {
   /** The range of each count of unread entries in one group. */
   readonly #counted: ReadRange[] = []
   /** By range, limit and offset, so that a repeated read takes no further memory. */
-  readonly #listings = new Map<string, Promise<Listing<object>>>()
+  readonly #listings = new Map<string, Promise<PositionedPage>>()
   /** Every change since the start, in order. A row that has entered a range and left it again shows only in the earlier one. */
   readonly #changes: RowChange[] = []
   readonly #changedRows = new Set<string>()
@@ -104,6 +107,7 @@ export class Pass implements Reader {
       pages: new Map(),
       suppliedAt: new Map(),
       smallCounts: new Set(),
+      firstPageRows: new Map(),
     },
   ) {
     this.#ports = ports
@@ -115,6 +119,10 @@ export class Pass implements Reader {
 
   get startedAtMs(): number {
     return this.#cache.startedAtMs
+  }
+
+  get firstPageRows(): Map<string, number> {
+    return this.#cache.firstPageRows
   }
 
   /** Includes the rows of the earlier passes. */
@@ -173,7 +181,7 @@ export class Pass implements Reader {
     return keys.map(({ key }) => rows.get(key) as Found)
   }
 
-  page(query: Query, limit: number, offset: number, usage?: CallUsage): Promise<Listing<object>> {
+  page(query: Query, limit: number, offset: number, usage?: CallUsage): Promise<PositionedPage> {
     this.#requireMemory()
     const key = JSON.stringify([query.actor.type, query.index, query.prefix, query.interval, limit, offset])
     const known = this.#listings.get(key)
@@ -183,7 +191,7 @@ export class Pass implements Reader {
     return listing
   }
 
-  async #readPage(query: Query, limit: number, offset: number, usage?: CallUsage): Promise<Listing<object>> {
+  async #readPage(query: Query, limit: number, offset: number, usage?: CallUsage): Promise<PositionedPage> {
     const { store } = this.#ports.reads
     const { actor, index, interval } = query
     const needed = this.#groupsOf(query)
@@ -205,10 +213,17 @@ export class Pass implements Reader {
       { environment: store.environment, read, onSkipped: onItem },
       { query, limit, offset, canSkip, dueAt: Number.POSITIVE_INFINITY, usage },
     )
-    const page = pageOf<object>(query, merged, limit, undefined, onItem)
+    const positions: string[] = []
+    const page = pageOf<object>(query, merged, limit, undefined, item => {
+      onItem(item)
+      if ('state' in item.result) positions.push(item.position)
+    })
     for (const { key } of page.unreadable) this.#rows.add(rowKey(actor.type, key))
     if (page.next !== undefined) range.interval = through(interval, end)
-    return page
+    return Object.defineProperties(page, {
+      positions: { value: positions },
+      end: { value: end },
+    }) as PositionedPage
   }
 
   /** [SN4] */

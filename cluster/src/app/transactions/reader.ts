@@ -7,6 +7,7 @@ import { maxSnapshotBytes } from '../groups/range.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
 import type { Listing } from '../model/reads.ts'
+import type { PositionedPage } from '../queries/filter.ts'
 import type { Query } from '../queries/query.ts'
 import { listed } from '../queries/readable.ts'
 import type { Reader } from '../snapshots/database.ts'
@@ -45,6 +46,10 @@ export class TransactionReader implements Reader {
     return this.#found.get(row)
   }
 
+  get remainingRows(): number {
+    return maxQueriedRows - this.#loads.size
+  }
+
   get rowChecks(): (Operation & { readonly version: number })[] {
     return Array.from(this.#found, ([key, { version }]) => ({ op: 'check', keyspace, key, version }))
   }
@@ -55,7 +60,7 @@ export class TransactionReader implements Reader {
     return this.#recordFailure(Promise.all(keys.map(({ key }) => own.row(key, () => this.#load(key)))))
   }
 
-  async page(query: Query, limit: number, offset: number): Promise<Listing<object>> {
+  async page(query: Query, limit: number, offset: number): Promise<PositionedPage> {
     const { ranges, own, requireOpen } = this.#ports
     requireOpen()
     const changes = own.within(query)
@@ -72,6 +77,8 @@ export class TransactionReader implements Reader {
     return Object.defineProperties(states, {
       unreadable: { value: [] },
       next: { value: listing.next },
+      end: { value: items.at(-1)?.position },
+      positions: { value: items.flatMap(({ position }, at) => (found[at]?.version === 0 ? [] : [position])) },
     }) as never
   }
 
@@ -110,6 +117,6 @@ export class TransactionReader implements Reader {
 
 function tooManyRows(): RangeError {
   return rangeError(
-    `the queries of a transaction can return ${maxQueriedRows} actors, counters and collection entries: use the option limit and several transactions, or count, or app.query`,
+    `the queries of a transaction can return ${maxQueriedRows} actors, counters and collection entries, including those that a filter rejects: use the option limit and several transactions, or count, or app.query`,
   )
 }
