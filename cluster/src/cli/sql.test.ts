@@ -66,6 +66,12 @@ test('[XP8, XP11] the statements of the guide work on a running application', as
     expect((await cluster('sql', monthly, copy, '--format', 'csv')).out).toBe(
       'key,deposits,month,amount\nacme/ann,2,01,40\nbob,1,02,25\n',
     )
+    const since = "select key from accounts_ledger where at = '2027-01-31T00:00:00.000Z'"
+    expect(await cluster('sql', since, copy, '--format', 'csv')).toEqual({
+      code: 0,
+      out: 'key\nacme/ann\n',
+      err: expect.stringMatching(/warning: .* write '2027-01-31 00:00:00.000Z'/),
+    })
   } finally {
     await app.leave()
   }

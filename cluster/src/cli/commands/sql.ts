@@ -59,10 +59,11 @@ async function act(
     const { at, warnings } = copy.describe()
     if (source !== undefined || options.keep !== undefined)
       printError(describeAge(Date.parse(at), isKept ? source : options.keep))
-    for (const warning of warnings) printError(`warning: ${warning}`)
+    const warn = (warning: string): void => printError(`warning: ${warning}`)
+    for (const warning of warnings) warn(warning)
     restoreDefaultSignals()
     watchRunners()
-    for (const chunk of resultChunks(copy.query(statement), options.format))
+    for (const chunk of resultChunks(copy.query(statement, warn), options.format))
       await writeToStdout(Buffer.from(process.stdout.isTTY ? printableLines(chunk) : chunk))
   } finally {
     copy.close()

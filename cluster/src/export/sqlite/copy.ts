@@ -5,6 +5,7 @@ import Database from 'better-sqlite3'
 import { temporaryFolder } from '../../backup/scratch.ts'
 import { codeOf, exitCode, Failure } from '../../process/failure.ts'
 import type { Header } from '../ndjson.ts'
+import { DateComparisons } from './dates.ts'
 import type { SqlValue } from './values.ts'
 
 /** "Synx" in ASCII. It distinguishes an export from other SQLite files, such as those of a node. */
@@ -62,7 +63,7 @@ export class Copy {
   }
 
   /** Throws `Failure` unless `text` is one statement that returns rows, and cannot write. */
-  query(text: string): Result {
+  query(text: string, warn: (message: string) => void): Result {
     const { database } = this
     database.unsafeMode(false).pragma('query_only = ON')
     const tables = database
@@ -73,9 +74,23 @@ export class Copy {
     // SQLite counts ATTACH and most settings as read-only, but they return no rows.
     if (!statement.readonly || !statement.reader)
       throw new Failure('the statement must be a read-only query, such as SELECT', exitCode.usage)
+    const dates = new DateComparisons(text)
+    database.function('_compare_dates', { deterministic: true }, (a: unknown, b: unknown) =>
+      dates.compare(a, b),
+    )
+    let rewritten = statement
+    try {
+      rewritten = database.prepare(dates.statement)
+    } catch (error) {
+      // For example, a row value cannot be the argument of a function.
+      warn(
+        `this statement compares dates as text, so apply unixepoch(X, 'subsec') to both sides (${(error as Error).message})`,
+      )
+    }
     function* rows(): Generator<readonly SqlValue[]> {
       try {
-        yield* statement.raw().safeIntegers().iterate() as Iterable<SqlValue[]>
+        yield* rewritten.raw().safeIntegers().iterate() as Iterable<SqlValue[]>
+        for (const warning of dates.warnings.values()) warn(warning)
       } catch (error) {
         throw new Failure(`the statement failed: ${(error as Error).message}`)
       }

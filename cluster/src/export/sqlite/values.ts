@@ -28,7 +28,7 @@ function kindOf(value: unknown): Kind {
   return typeof value === 'number' ? 'real' : 'json'
 }
 
-function dateText(date: Date): string {
+export function dateText(date: Date): string {
   return date.toISOString().replace('T', ' ')
 }
 
