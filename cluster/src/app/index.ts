@@ -149,7 +149,7 @@ export type { SignalOutcome } from './model/sagas/waits.ts'
 export type { TimerDue } from './model/schedules/agenda.ts'
 export type { CronSchedule } from './model/schedules/cron.ts'
 export type { TakeOptions, Transaction } from './model/transaction.ts'
-export type { MustReturnStorableData } from './model/values/storable.ts'
+export type { MustReturnStorableData, MustTakeStorableData } from './model/values/storable.ts'
 export {
   type EffectOptions,
   type OperationOptions,

@@ -47,9 +47,9 @@ import type {
   ListOptionsWith,
   ReadResult,
 } from '../model/reads.ts'
-import type { ResultsOf, RunInput, RunOptions, Saga, Steps } from '../model/sagas/definition.ts'
+import type { NotAnActor, ResultsOf, RunInput, RunOptions, Saga, Steps } from '../model/sagas/definition.ts'
 import type { ExtendedTransaction, Transaction } from '../model/transaction.ts'
-import type { WorkflowTypes } from '../model/workflows/definition.ts'
+import type { ReadableResult, WorkflowTypes } from '../model/workflows/definition.ts'
 import { count } from '../queries/count.ts'
 import { fetchEntries } from '../queries/entries.ts'
 import { filteredOptions, find, list, resultOf } from '../queries/list.ts'
@@ -126,7 +126,7 @@ export class Application {
 
   /** Runs a workflow like a saga, and resolves to the result of its function. */
   run<Of extends Steps, Result>(
-    workflow: Saga<Of> & WorkflowTypes<unknown, Result>,
+    workflow: Saga<Of> & WorkflowTypes<unknown, Result> & ReadableResult<Of>,
     key: string,
     ...input: RunInput<Of>
   ): Promise<Result>
@@ -137,27 +137,34 @@ export class Application {
    * Throws `Undone` if the saga failed, `SagaParked` if it needs an operator, `ResultExpired` if it completed but its
    * large results were dropped, and `IndefiniteError` if this process stops waiting while the saga continues.
    */
-  run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<ResultsOf<Saga<Of>>>
+  run<Of extends Steps>(
+    saga: Saga<Of> & NotAnActor & ReadableResult<Of>,
+    key: string,
+    ...input: RunInput<Of>
+  ): Promise<ResultsOf<Saga<Of>>>
   run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<ResultsOf<Saga<Of>>> {
     const [args, options] = input as [args?: object, options?: RunOptions]
     const run = (caller: Caller): Promise<ResultsOf<Saga<Of>>> =>
       this.#wiring.sagaRequests.run(caller, saga, key, args, options) as Promise<ResultsOf<Saga<Of>>>
     const cost = { argumentBytes: argumentBytesOf(args), kind: 'saga' } as const
-    return withCallSite(() => this.#wiring.calls.run(saga.type, key, run, cost, `${saga.type} run`))
+    return withCallSite(() => this.#wiring.calls.run(typeOf('run', saga), key, run, cost, `${saga.type} run`))
   }
 
   /**
    * Starts a job, saga or workflow, and resolves to its handle once the start is durable. After an `IndefiniteError`, the
    * run may have started: retry only with the option `key`.
    */
-  async start<Of extends Steps>(type: Saga<Of>, ...input: StartInput<Of>): Promise<RunHandle<RunResult<Of>>> {
+  async start<Of extends Steps>(
+    type: Saga<Of> & NotAnActor,
+    ...input: StartInput<Of>
+  ): Promise<RunHandle<RunResult<Of>>> {
     const [key] = await this.#wiring.pacer.pace(() => this.#startAll(type, [input]))
     return this.handle(type, key as string)
   }
 
   /** Starts several runs in one transaction: all of them, or none. It holds 1,000 runs, or 300 with `dedupe` or `debounce`. */
   async startMany<Of extends Steps>(
-    type: Saga<Of>,
+    type: Saga<Of> & NotAnActor,
     runs: readonly (StartOptions & WithArgs<Of>)[],
   ): Promise<RunHandle<RunResult<Of>>[]> {
     const keys = await this.#wiring.pacer.pace(() => {

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join as inFolder } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { connect, job, join, simulate } from '../index.ts'
+import { actor, collection, connect, job, join, simulate } from '../index.ts'
 import { mergeRunTypes } from './run-types.ts'
 
 const jobOf = (type: string, result = 1) => job({ type, run: () => result })
@@ -28,4 +28,32 @@ test('[AP202] each function validates the list before it starts anything', async
 test('[AP202] a number of runs is still ignored', () => {
   const options = { runs: 50 as never }
   expect(mergeRunTypes('simulate', options)).toBe(options)
+})
+
+const User = actor({ type: 'users', state: () => ({ name: '' }) })
+
+test.each([
+  [{ actors: [collection()] }, 'actors[0] is Collection {}: use the result of actor()'],
+  [{ actors: [User, undefined] }, 'actors[1] is undefined'],
+  [{ actors: [jobOf('mails')] }, 'actors[0] is mails, which belongs in `runs`'],
+  [{ runs: [User] }, 'runs[0] is users, which belongs in `actors`'],
+  [{ sagas: [{ type: 'a' }] }, "sagas[0] is { type: 'a' }: use the result of job()"],
+])('[AP202] an entry that is not a definition of its kind is named: %#', async (lists, message) => {
+  await expect(join({ actors: [], data: 7, ...lists } as never)).rejects.toThrow(message)
+})
+
+test('[AP202] an actor in sagas is registered, but no method starts it', async () => {
+  const data = mkdtempSync(inFolder(tmpdir(), 'synod-runs-'))
+  const given = User as never as ReturnType<typeof jobOf>
+  const app = await join({ actors: [], sagas: [given], data, deadlineMs: 60_000 })
+  onTestFinished(() => app.leave().finally(() => rmSync(data, { recursive: true })))
+  expect(await app.get(User, 'ann').create({ name: 'Ann' })).toEqual({ name: 'Ann' })
+  for (const start of [
+    () => app.start(given),
+    () => app.run(given, 'a'),
+    () => app.transaction(tx => tx.start(given)),
+    () => app.transaction(tx => tx.run(given, 'a')),
+    () => app.transaction(tx => tx.reschedule(given, 'a', { at: 0 })),
+  ])
+    await expect(start()).rejects.toThrow('not the actor users: call its methods with get')
 })

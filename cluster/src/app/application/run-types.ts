@@ -1,16 +1,20 @@
-/** [AP202] The option `runs` of `join`, `connect` and `simulate`, and its earlier name `sagas`. */
+/** [AP202] The option `runs` of `join`, `connect` and `simulate`, and its earlier name `sagas`. Also checks the entries of `actors`. */
 import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
 import { warnOnce } from '../../config/warnings.ts'
+import type { Actor } from '../model/actors/definition.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 
 interface RunTypes {
+  readonly actors?: readonly unknown[]
   readonly runs?: readonly Saga[] | undefined
   readonly sagas?: readonly Saga[] | undefined
 }
 
 /** Returns options whose `sagas` has both lists. A member of an earlier release in this process reads only that name. */
 export function mergeRunTypes<Options extends RunTypes>(caller: string, options: Options): Options {
+  checkList(caller, 'actors', options?.actors)
+  checkList(caller, 'sagas', options?.sagas)
   const runs = options?.runs
   if (runs === undefined) return options
   if (!Array.isArray(runs)) {
@@ -21,10 +25,22 @@ export function mergeRunTypes<Options extends RunTypes>(caller: string, options:
     )
     return options
   }
-  for (const [at, definition] of runs.entries()) {
-    if (Array.isArray(definition?.specs)) continue
-    const given = inspect(definition, { depth: 0 })
-    throw usageError(`${caller}: runs[${at}] is ${given}: use the result of job(), workflow() or saga()`)
-  }
+  checkList(caller, 'runs', runs)
   return { ...options, sagas: [...new Set([...(options.sagas ?? []), ...runs])] }
+}
+
+function checkList(caller: string, name: keyof RunTypes, list: unknown): void {
+  if (!Array.isArray(list)) return
+  for (const [at, entry] of (list as (Partial<Actor & Saga> | undefined)[]).entries()) {
+    const home = Array.isArray(entry?.specs) ? 'runs' : entry?.definition === undefined ? undefined : 'actors'
+    // An actor in `sagas` has always been registered like any other.
+    if (home !== undefined && (home === name || name === 'sagas')) continue
+    const where = `${caller}: ${name}[${at}]`
+    if (home !== undefined) throw usageError(`${where} is ${entry?.type}, which belongs in \`${home}\``)
+    const remedy =
+      name === 'actors'
+        ? 'actor(). A collection() or counter() is a field of the state of an actor'
+        : 'job(), workflow() or saga()'
+    throw usageError(`${where} is ${inspect(entry, { depth: 0 })}: use the result of ${remedy}`)
+  }
 }

@@ -6,6 +6,7 @@ import type { Schema, SchemaType } from '../model/actors/schema.ts'
 import { requireKnownOptions } from '../model/queues/definition.ts'
 import type { ExtendedQueryDatabase, QueryDatabase } from '../model/reads.ts'
 import type { ExtendedTransaction, Transaction } from '../model/transaction.ts'
+import type { StorableRun } from '../model/values/storable.ts'
 
 /** The result of `authenticate`. Add your own fields, such as a role, and annotate the parameter of `run` with that type. */
 export interface LiveCaller {
@@ -48,7 +49,8 @@ export type StrictQuery = <
   ArgsSchema extends Schema | undefined = undefined,
   Caller extends LiveCaller = LiveCaller,
 >(
-  definition: QueryDefinition<ArgsSchema, Caller, Result, ExtendedQueryDatabase>,
+  definition: QueryDefinition<ArgsSchema, Caller, Result, ExtendedQueryDatabase> &
+    StorableRun<ArgsBy<ArgsSchema, 'input'>, Awaited<Result>>,
 ) => LiveFunction<'query', ArgsBy<ArgsSchema, 'input'>, Awaited<Result>, Caller>
 
 /** `mutation` of `synod/strict`, whose transaction can query. */
@@ -57,7 +59,8 @@ export type StrictMutation = <
   ArgsSchema extends Schema | undefined = undefined,
   Caller extends LiveCaller = LiveCaller,
 >(
-  definition: MutationDefinition<ArgsSchema, Caller, Result, ExtendedTransaction>,
+  definition: MutationDefinition<ArgsSchema, Caller, Result, ExtendedTransaction> &
+    StorableRun<ArgsBy<ArgsSchema, 'input'>, Awaited<Result>>,
 ) => LiveFunction<'mutation', ArgsBy<ArgsSchema, 'input'>, Awaited<Result>, Caller>
 
 /** The result of `query` or `mutation`. */
@@ -107,7 +110,8 @@ export function query<
   ArgsSchema extends Schema | undefined = undefined,
   Caller extends LiveCaller = LiveCaller,
 >(
-  definition: QueryDefinition<ArgsSchema, Caller, Result>,
+  definition: QueryDefinition<ArgsSchema, Caller, Result> &
+    StorableRun<ArgsBy<ArgsSchema, 'input'>, Awaited<Result>>,
 ): LiveFunction<'query', ArgsBy<ArgsSchema, 'input'>, Awaited<Result>, Caller> {
   const args = checkedSchema('query', definition, ['alwaysConsistent'])
   const { run, alwaysConsistent = false } = definition
@@ -129,7 +133,8 @@ export function mutation<
   ArgsSchema extends Schema | undefined = undefined,
   Caller extends LiveCaller = LiveCaller,
 >(
-  definition: MutationDefinition<ArgsSchema, Caller, Result>,
+  definition: MutationDefinition<ArgsSchema, Caller, Result> &
+    StorableRun<ArgsBy<ArgsSchema, 'input'>, Awaited<Result>>,
 ): LiveFunction<'mutation', ArgsBy<ArgsSchema, 'input'>, Awaited<Result>, Caller> {
   const args = checkedSchema('mutation', definition, ['ordered'])
   const { run, ordered = false } = definition

@@ -3,7 +3,15 @@
 import type { Actor, IndexOf, Methods, Ref, Taken, ValueOf } from './actors/definition.ts'
 import type { StartInput } from './jobs/definition.ts'
 import type { Database } from './reads.ts'
-import type { RescheduleOptions, RunInput, Saga, SignalInput, SignalName, Steps } from './sagas/definition.ts'
+import type {
+  NotAnActor,
+  RescheduleOptions,
+  RunInput,
+  Saga,
+  SignalInput,
+  SignalName,
+  Steps,
+} from './sagas/definition.ts'
 import type { SignalOutcome } from './sagas/waits.ts'
 
 /** The options of `take`. */
@@ -42,9 +50,9 @@ export interface Transaction {
    * Starts a saga if this transaction commits. The same key again does nothing until it expires, by default a day after
    * the saga has finished. Throws a `TypeError` if the key was used with other arguments.
    */
-  run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<void>
+  run<Of extends Steps>(saga: Saga<Of> & NotAnActor, key: string, ...input: RunInput<Of>): Promise<void>
   /** Like `app.start`, but the run starts only if this transaction commits. Resolves to its key. */
-  start<Of extends Steps>(type: Saga<Of>, ...input: StartInput<Of>): Promise<string>
+  start<Of extends Steps>(type: Saga<Of> & NotAnActor, ...input: StartInput<Of>): Promise<string>
   /**
    * Sends a signal to the `wait` step of a saga if this transaction commits. An early signal is stored, even before the
    * saga starts. Check the outcome: a `late` signal has no effect. The value may have up to 32 KiB; default `true`.

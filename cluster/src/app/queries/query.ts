@@ -89,7 +89,7 @@ const bounds = ['gt', 'gte', 'lt', 'lte'] as const
 function requireExplicitRange(subject: string, range: IndexRange<IndexedValue>): void {
   if (!isExplicitRange(range)) {
     throw usageError(
-      `${subject}: the value is an object: pass a string, a finite number, a Date, a bigint, true or false, or use range({ … }) for a range`,
+      `${subject}: the value is an object: pass a string, a finite number, a Date, a bigint, true or false, or use range({ … }) for a range, because this type does not accept a plain object as one`,
     )
   }
   const missing = bounds.find(name => name in range && range[name] === undefined)

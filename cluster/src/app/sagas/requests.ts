@@ -172,7 +172,7 @@ export class SagaRequests implements SagaCommands {
     span?: CallSpan,
     parent?: Parent,
   ): Promise<void> {
-    const saga = this.#registry.require(target.saga)
+    const saga = this.#require('run', target.saga)
     const start = checkedStart(saga, target.key, args, options)
     if (needsWorkflows(start) || extendedFeatureOf(saga.type, start)) await this.#prepare(saga, start)
     const started = await this.#startIn(
@@ -185,6 +185,11 @@ export class SagaRequests implements SagaCommands {
     // [SG41] Children go through their lane, so that a fan-out uses all workers.
     if (parent !== undefined && readinessOf(saga.type, started.journal) !== undefined) return
     target.afterCommit(() => this.#engine.assign(started))
+  }
+
+  #require(method: string, given: Saga): Saga {
+    typeOf(method, given)
+    return this.#registry.require(given)
   }
 
   /** Implements `tx.start`, and resolves to the key of the run. */
@@ -315,7 +320,7 @@ export class SagaRequests implements SagaCommands {
   ): Promise<SignalOutcome> {
     const { store, environment, once } = this.#ports
     const { tx, key } = target
-    const saga = this.#registry.require(target.saga)
+    const saga = this.#require('signal', target.saga)
     await this.#awaitVersion(() => !store.writesLegacyFormat)
     const own = { tx, store, saga, key }
     const { outcome, journal } = await (saga.workflow && options
@@ -329,7 +334,7 @@ export class SagaRequests implements SagaCommands {
 
   /** [SG27] */
   async reschedule({ tx, saga, key }: SagaTarget, options: RescheduleOptions): Promise<void> {
-    await reschedule({ tx, store: this.#ports.store, saga: this.#registry.require(saga), key }, options)
+    await reschedule({ tx, store: this.#ports.store, saga: this.#require('reschedule', saga), key }, options)
   }
 
   /** [SG46] */

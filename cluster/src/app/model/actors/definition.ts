@@ -9,7 +9,7 @@ import type { Caller } from '../environment.ts'
 import type { IndexResult } from '../indexes/encoding.ts'
 import type { AnyIndexFunction, AsFunctions, FieldDeclaration } from '../indexes/field-types.ts'
 import { fieldFunction, isFieldList } from '../indexes/markers.ts'
-import type { RunInput, Saga, Steps } from '../sagas/definition.ts'
+import type { NotAnActor, RunInput, Saga, Steps } from '../sagas/definition.ts'
 import type { TimerDue } from '../schedules/agenda.ts'
 import type { MustReturnStorableData } from '../values/storable.ts'
 import type { Counter } from './counter.ts'
@@ -39,7 +39,7 @@ export interface Context<Timers extends string = string> {
    * The arguments may have up to 8 KiB.
    */
   run<Of extends Steps>(
-    saga: Saga<Of>,
+    saga: Saga<Of> & NotAnActor,
     key: string,
     ...args: undefined extends RunInput<Of>[0] ? [args?: RunInput<Of>[0]] : [args: RunInput<Of>[0]]
   ): void
@@ -198,7 +198,7 @@ type DefinedMethods<Given, On, State, Schemas> = 'on' extends Given
   ? On & WithSchemas<On, Schemas>
   : RecordMethods<State> & WithSchemas<RecordMethods<State>, Schemas>
 
-declare const methods: unique symbol
+export declare const methods: unique symbol
 /** An actor type, as returned by `actor`. */
 export interface Actor<
   On extends Methods = Methods,

@@ -20,7 +20,7 @@ import {
 } from '../sagas/definition.ts'
 import { Impossible, messageOf } from '../sagas/errors.ts'
 import type { ExtendedTransaction } from '../transaction.ts'
-import type { MustReturnStorableData } from '../values/storable.ts'
+import type { MustReturnStorableData, StorableRun } from '../values/storable.ts'
 import type { OperationOptions, Workflow, WorkflowStep } from '../workflows/definition.ts'
 import { type ArgsSchema, checkArgsSchema, parseArgs, type StartArgs } from './arguments.ts'
 
@@ -92,10 +92,12 @@ export const startOptionNames: readonly (keyof StartOptions)[] = [
 
 /** Other queue libraries take a name in place of the definition, so that mistake gets its own error. @internal */
 export function typeOf(method: string, definition: { readonly type: string }): string {
-  if (typeof definition?.type === 'string') return definition.type
-  throw usageError(
-    `${method} needs the result of job(), saga() or workflow(), not ${inspect(definition, { depth: 0 })}`,
-  )
+  const isActor = 'definition' in Object(definition)
+  if (typeof definition?.type === 'string' && !isActor) return definition.type
+  const given = isActor
+    ? `the actor ${definition.type}: call its methods with get`
+    : inspect(definition, { depth: 0 })
+  throw usageError(`${method} needs the result of job(), saga() or workflow(), not ${given}`)
 }
 
 /** The last parameters of `start`: the arguments (optional if none are needed), and `StartOptions`. */
@@ -141,7 +143,8 @@ const optionNames = [
  * })
  */
 export function job<Args extends object, Result = unknown, Input = unknown>(
-  definition: JobDefinition<Args, Result, Input, ExtendedJobContext>,
+  // A job completes whatever it returns, so its result is checked where a caller reads it.
+  definition: JobDefinition<Args, Result, Input, ExtendedJobContext> & StorableRun<StartArgs<Args, Input>>,
 ): Job<StartArgs<Args, Input>, Awaited<Result>> {
   const {
     type,

@@ -3,10 +3,11 @@
 import { inspect } from 'node:util'
 import { milliseconds, usageError } from '@synod/runtime/protocol'
 import { warnOnce } from '../../../config/warnings.ts'
-import { checkType } from '../actors/definition.ts'
+import { checkType, type methods } from '../actors/definition.ts'
 import type { Schema } from '../actors/schema.ts'
 import { isQueue, type Queue, requireKnownOptions } from '../queues/definition.ts'
 import type { ExtendedTransaction } from '../transaction.ts'
+import type { MustReturnStorableData, MustTakeStorableData } from '../values/storable.ts'
 import type { WorkflowCode, WorkflowStep, WorkflowTypes } from '../workflows/definition.ts'
 import {
   type RunRetention,
@@ -226,6 +227,18 @@ type Fitting<Of> = {
     : 'an earlier step returns a different type'
 }
 
+/** [VL7] A `call` without `undo` may return anything, because its saga continues (SG13). */
+type StorableSteps<Of> = {
+  readonly [Name in keyof Of]: {
+    readonly change?: StorableArgs<Of, Name> & MustReturnStorableData<WorkResult<Of[Name]>>
+    readonly call?: StorableArgs<Of, Name> &
+      MustReturnStorableData<Of[Name] extends { readonly undo: object } ? WorkResult<Of[Name]> : unknown>
+  }
+}
+
+/** The other fields are results of steps. */
+type StorableArgs<Of, Name extends keyof Of> = MustTakeStorableData<Omit<ArgsOfStep<Of[Name]>, keyof Of>>
+
 /** The options of `run`. */
 export interface RunOptions {
   /** The delay before the first step. Default: none. */
@@ -295,6 +308,11 @@ export interface Saga<Of extends Steps = Steps> {
   readonly [steps]?: Of
 }
 
+/** An actor has all public fields of a `Saga`, so the methods that start a run exclude it. */
+export interface NotAnActor {
+  readonly [methods]?: 'an actor is not a job, saga or workflow: call its methods with get'
+}
+
 /**
  * Defines a saga type. Throws a `TypeError` if the definition is invalid.
  *
@@ -312,7 +330,7 @@ export interface Saga<Of extends Steps = Steps> {
  * await app.run(Order, 'order-7', { seat: 'abba/a1', card })
  */
 export function saga<const Of extends Steps>(
-  definition: SagaDefinition<Of> & { readonly steps: Fitting<Of> },
+  definition: SagaDefinition<Of> & { readonly steps: Fitting<Of> & NoInfer<StorableSteps<Of>> },
 ): Saga<Of> {
   const { type, steps, onFailure } = definition
   checkType(type)

@@ -10,22 +10,36 @@ type Leaf = string | number | boolean | bigint | null | undefined | Date | Count
 /** True for each unstorable member of a union. `Map`, `Set`, `Buffer` and other classes are recognized by their methods. */
 type IsUnstorable<Value, Depth extends readonly unknown[]> = Value extends Leaf
   ? false
-  : Value extends symbol | ((...args: never) => unknown)
-    ? true
-    : Depth['length'] extends 5
+  : Value extends symbol
+    ? symbol extends Value // A unique symbol is usually a brand, which does not exist at run time.
+      ? true
+      : false
+    : Value extends (...args: never) => unknown
+      ? true
+      : Depth['length'] extends 5
+        ? false
+        : Value extends readonly (infer Element)[]
+          ? IsNeverStorable<Element, [...Depth, 0]>
+          : true extends {
+                [Name in FieldOf<Value>]: IsNeverStorable<Value[Name], [...Depth, 0]>
+              }[FieldOf<Value>]
+            ? HasOnlyInstances<Value>
+            : false
+
+/** A type such as `{ getTime(): number }` has methods, but a storable value satisfies it. */
+type HasOnlyInstances<Value> = Date extends Value
+  ? false
+  : string extends Value
+    ? false
+    : never[] extends Value
       ? false
-      : Value extends readonly (infer Element)[]
-        ? IsNeverStorable<Element, [...Depth, 0]>
-        : true extends {
-              [Name in FieldOf<Value>]: IsNeverStorable<Value[Name], [...Depth, 0]>
-            }[FieldOf<Value>]
-          ? true
-          : false
+      : true
 
 /** Every object inherits methods like `toString`. */
 type FieldOf<Value> = Exclude<keyof Value & string, keyof typeof Object.prototype>
 
-type IsNeverStorable<Value, Depth extends readonly unknown[] = []> = unknown extends Value
+/** The first test also accepts `any` and `unknown`, and optional fields without `strictNullChecks`. */
+type IsNeverStorable<Value, Depth extends readonly unknown[] = []> = undefined extends Value
   ? false
   : [Value] extends [never]
     ? false
@@ -39,4 +53,15 @@ type IsNeverStorable<Value, Depth extends readonly unknown[] = []> = unknown ext
 export type MustReturnStorableData<Value> = {
   // biome-ignore lint/suspicious/noExplicitAny: any other type would reject generic callers.
   readonly [Key in IsNeverStorable<Value> extends true ? any : never]: unknown
+}
+
+/** Like `MustReturnStorableData`, for the arguments of a function. */
+export type MustTakeStorableData<Value> = {
+  // biome-ignore lint/suspicious/noExplicitAny: any other type would reject generic callers.
+  readonly [Key in IsNeverStorable<Value> extends true ? any : never]: unknown
+}
+
+/** In an intersection with a definition, it rejects `run` if its arguments or its result can never be stored or sent. */
+export interface StorableRun<Args, Result = unknown> {
+  readonly run: NoInfer<MustTakeStorableData<Args> & MustReturnStorableData<Result>>
 }

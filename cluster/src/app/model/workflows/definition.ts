@@ -8,6 +8,7 @@ import { type ArgsSchema, checkArgsSchema, parseArgs, type StartArgs } from '../
 import { isQueue, type Queue, requireKnownOptions } from '../queues/definition.ts'
 import type {
   ExtendedStepContext,
+  NotAnActor,
   ResultsOf,
   RunInput,
   RunOptions,
@@ -19,7 +20,7 @@ import type {
 } from '../sagas/definition.ts'
 import { checkedRetention, exclusivityOf } from '../sagas/definition.ts'
 import type { ExtendedTransaction, Transaction } from '../transaction.ts'
-import type { MustReturnStorableData } from '../values/storable.ts'
+import type { MustReturnStorableData, StorableRun } from '../values/storable.ts'
 import { bodyName } from './state.ts'
 
 /** The parameter of a compensating call. */
@@ -129,13 +130,13 @@ export interface WorkflowContext<
   /** Runs a workflow as a child, on any worker. Throws `StepFailed` if the child is compensated. */
   child<Of extends Steps, Result>(
     name: string,
-    child: Saga<Of> & WorkflowTypes<unknown, Result>,
+    child: Saga<Of> & WorkflowTypes<unknown, Result> & ReadableResult<Of>,
     ...input: ChildInput<Of>
   ): Promise<Result>
   /** Runs a saga as a child. */
   child<Of extends Steps>(
     name: string,
-    child: Saga<Of>,
+    child: Saga<Of> & NotAnActor & ReadableResult<Of>,
     ...input: ChildInput<Of>
   ): Promise<ResultsOf<Saga<Of>>>
   /** Signals a child exactly once. Pass the promise that `child` has returned. Throws `StepFailed` if the child has ended. */
@@ -206,6 +207,13 @@ export interface WorkflowStep<Args, Result, Signals> {
   readonly signals: Signals
 }
 
+/** Rejects a job whose result can never be stored, where a caller waits for that result. */
+export type ReadableResult<Of> = NoInfer<
+  MustReturnStorableData<
+    Of extends { readonly $workflow: WorkflowStep<never, infer Result, unknown> } ? Result : unknown
+  >
+>
+
 declare const types: unique symbol
 /** For the compiler only. It lets `run` return the result of a workflow, and those of the steps for a saga. */
 export interface WorkflowTypes<Args, Result> {
@@ -248,7 +256,8 @@ export function workflow<
     ExtendedStepContext,
     ExtendedTransaction,
     RacingContext
-  >,
+  > &
+    StorableRun<StartArgs<Args, Input>, Result>,
 ): Workflow<StartArgs<Args, Input>, Result, SignalValues<Schemas, 'input'>> {
   const {
     type,
