@@ -57,3 +57,8 @@ test('[AP202] an actor in sagas is registered, but no method starts it', async (
   ])
     await expect(start()).rejects.toThrow('not the actor users: call its methods with get')
 })
+
+test('[AP202] connect still accepts a job in actors', () => {
+  const options = { actors: [jobOf('mails')] }
+  expect(mergeRunTypes('connect', options)).toBe(options)
+})

@@ -33,8 +33,9 @@ function checkList(caller: string, name: keyof RunTypes, list: unknown): void {
   if (!Array.isArray(list)) return
   for (const [at, entry] of (list as (Partial<Actor & Saga> | undefined)[]).entries()) {
     const home = Array.isArray(entry?.specs) ? 'runs' : entry?.definition === undefined ? undefined : 'actors'
-    // An actor in `sagas` has always been registered like any other.
-    if (home !== undefined && (home === name || name === 'sagas')) continue
+    // Earlier releases register a definition of either kind from these lists.
+    const acceptsBoth = name === 'sagas' || (name === 'actors' && caller === 'connect')
+    if (home !== undefined && (home === name || acceptsBoth)) continue
     const where = `${caller}: ${name}[${at}]`
     if (home !== undefined) throw usageError(`${where} is ${entry?.type}, which belongs in \`${home}\``)
     const remedy =
