@@ -38,6 +38,8 @@ export class DateComparisons {
   readonly #tokens: Iterator<RegExpExecArray, undefined>
   readonly #datedAliases = new Set<string | undefined>()
   #hasDates = false
+  /** One side of a comparison is usually the same for all rows. */
+  #last: { readonly text: string; readonly stored: string | null } | undefined
 
   constructor(statement: string) {
     this.#original = statement
@@ -47,8 +49,16 @@ export class DateComparisons {
 
   /** Null unless one value is a stored date, and the other is a time. */
   compare(left: unknown, right: unknown): number | null {
-    if (left === null || right === null || isStored(left) === isStored(right)) return null
-    const other = String(isStored(left) ? right : left)
+    const isLeftStored = isStored(left)
+    if (left === null || right === null || isLeftStored === isStored(right)) return null
+    const [stored, other] = isLeftStored ? [left as string, String(right)] : [right as string, String(left)]
+    if (this.#last?.text !== other) this.#last = { text: other, stored: this.#storedForm(other) }
+    const converted = this.#last.stored
+    if (converted === null) return null
+    return (Number(stored > converted) - Number(stored < converted)) * (isLeftStored ? 1 : -1)
+  }
+
+  #storedForm(other: string): string | null {
     const date = timeOf(other)
     if (date === null && !period.test(other))
       this.#warn(
@@ -61,7 +71,7 @@ export class DateComparisons {
         'iso',
         `'${other}' was read as a time, but would compare wrongly in other SQLite tools: write '${dateText(date)}'`,
       )
-    return Number(timeOf(String(left))) - Number(timeOf(String(right)))
+    return date.getUTCFullYear() > 9999 ? null : dateText(date)
   }
 
   #warn(kind: string, message: string): void {
