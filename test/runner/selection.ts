@@ -37,6 +37,8 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/examples/conduit/data.test.ts',
   'cluster/examples/delivery/delivery.test.ts',
   'cluster/src/app/better-auth/adapter.test.ts',
+  'cluster/src/app/better-auth/plugins.random.test.ts',
+  'cluster/src/app/better-auth/plugins.test.ts',
   'cluster/src/app/better-auth/suites.test.ts',
   'cluster/src/app/budget/application-budget.test.ts',
   'cluster/src/app/calls/call-path.test.ts',

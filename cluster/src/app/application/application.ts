@@ -76,7 +76,7 @@ export class Application {
 
   /** @internal */
   constructor(ports: ApplicationPorts) {
-    this.#wiring = new Wiring(ports)
+    this.#wiring = new Wiring(ports, this)
     const run: RunCall = (name, key, call) => withCallSite(() => this.#wiring.calls.run(name, key, call))
     const { pacer } = this.#wiring
     this.sagas = pacer.paceMethods(sagaControl(this.#wiring, run))

@@ -192,7 +192,7 @@ export class Wiring {
   hasEnded = false
 
   /** Builds the layers from the bottom up. Callbacks connect a lower layer to a higher one. */
-  constructor(ports: ApplicationPorts) {
+  constructor(ports: ApplicationPorts, application: object) {
     const {
       sessionNodes,
       environment,
@@ -439,6 +439,10 @@ export class Wiring {
       log,
       level,
       clusterId,
+      eraseDependents: async tenant => {
+        for (const actor of this.registry.actors.values())
+          await actor.eraseDependents?.(application as never, tenant)
+      },
     }
     const background = new BackgroundWork({
       ...shared,

@@ -13,6 +13,7 @@ import {
   UniqueViolation,
 } from '../strict.ts'
 import { authActors, synodAdapter, TransactionConflict } from './index.ts'
+import { Tombstone } from './rows.ts'
 import { maxWrites } from './storage.ts'
 
 const hourMs = 3_600_000
@@ -61,6 +62,12 @@ const authOf = (app: Application, more: BetterAuthOptions = {}) =>
 const by = (field: string, value: unknown) => [{ field, value } as Where]
 const add = (db: Db, model: string, data: Fields) => db.create<Fields>({ model, data, forceAllowId: true })
 const get = (db: Db, model: string, id: string) => db.findOne<Fields>({ model, where: by('id', id) })
+const takeSeat = (db: Db, id: string) =>
+  db.incrementOne({
+    model: 'note',
+    where: [...by('id', id), { field: 'views', operator: 'lt', value: 1 }],
+    increment: { views: 1 },
+  })
 const cookieOf = ({ headers }: { headers: Headers }) =>
   new Headers({ cookie: headers.getSetCookie()[0]?.split(';')[0] ?? '' })
 const alone = (program: (app: Application) => Promise<void>) => simulate({ actors, faults: false }, program)
@@ -131,19 +138,92 @@ describe.each<[string, number | undefined, boolean]>([
       expect(counted.map(row => row?.views).sort()).toEqual([1, 2, 3, undefined])
     }))
 
-  test('[BA5, BA6] a phantom fails the commit, and the callback does not run again', () =>
+  test('[BA6] a transaction commits although the rows that it has read have changed, and loses no increment', () =>
     run(async (app, other) => {
       const db = adapterOf(app)
-      const addFirst = vi.fn(async (tx: Db) => {
-        expect(await tx.count({ model: 'note', where: by('owner', 'ann') })).toBe(0)
-        await add(tx, 'note', { id: 'mine', owner: 'ann' })
+      await add(db, 'note', { id: 'a', owner: 'ann', views: 0 })
+      const view = { model: 'note', where: by('id', 'a'), increment: { views: 1 } }
+      await db.transaction(async tx => {
+        expect(await tx.count({ model: 'note', where: by('owner', 'ann') })).toBe(1)
+        await tx.incrementOne(view)
         await add(adapterOf(other), 'note', { id: 'theirs', owner: 'ann' })
+        await adapterOf(other).transaction(theirs => theirs.incrementOne(view))
       })
-      await expect(db.transaction(addFirst)).rejects.toThrow(TransactionConflict)
-      expect(addFirst).toHaveBeenCalledOnce()
-      expect(await db.findMany({ model: 'note' })).toMatchObject([{ id: 'theirs' }])
+      expect(await get(db, 'note', 'a')).toMatchObject({ views: 2 })
+    }))
+
+  test('[BA5, BA6] a guard that another process has made false fails the commit, and the callback does not run again', () =>
+    run(async (app, other) => {
+      const db = adapterOf(app)
+      await add(db, 'note', { id: 'a', views: 0 })
+      const callback = vi.fn(async (tx: Db) => {
+        await add(tx, 'note', { id: 'mine' })
+        expect(await takeSeat(tx, 'a')).not.toBeNull()
+        await adapterOf(other).transaction(theirs => takeSeat(theirs, 'a'))
+      })
+      await expect(db.transaction(callback)).rejects.toThrow(TransactionConflict)
+      expect(callback).toHaveBeenCalledOnce()
+      expect(await db.findMany({ model: 'note' })).toMatchObject([{ id: 'a', views: 1 }])
+    }))
+
+  test('[BA12] a reference to a row that another process deletes meanwhile does not survive', () =>
+    run(async (app, other) => {
+      const [db, theirs] = [adapterOf(app), adapterOf(other)]
+      for (const id of ['ann', 'bob']) await add(db, 'user', { id })
+      const late = db.transaction(async tx => {
+        await add(tx, 'note', { owner: 'ann' })
+        await theirs.delete({ model: 'user', where: by('id', 'ann') })
+      })
+      await expect(late).rejects.toThrow(
+        /owner of a row of auth.note refers to a row of auth.people that has been deleted/,
+      )
+      await db.transaction(async tx => {
+        await tx.delete({ model: 'user', where: by('id', 'bob') })
+        await add(theirs, 'note', { id: 'early', owner: 'bob' })
+        await add(theirs, 'comment', { note: 'early' })
+      })
+      expect([await db.count({ model: 'note' }), await db.count({ model: 'comment' })]).toEqual([0, 0])
     }))
 })
+
+test('[BA12] a deleted row can be created again with references, and its tombstone expires', () =>
+  alone(async app => {
+    const db = adapterOf(app)
+    await add(db, 'user', { id: 'ann' })
+    await db.transaction(async tx => {
+      await tx.delete({ model: 'user', where: by('id', 'ann') })
+      await add(tx, 'user', { id: 'ann' })
+      await add(tx, 'note', { owner: 'ann' })
+    })
+    await add(db, 'note', { owner: 'ann' })
+    expect([await db.count({ model: 'note' }), await app.count(Tombstone)]).toEqual([2, 1])
+    await sleep(1.1 * hourMs)
+    expect(await app.count(Tombstone)).toBe(0)
+  }))
+
+test('[BA14] the transactions of one process see the guards and unique values of each other', () =>
+  alone(async app => {
+    const db = adapterOf(app)
+    await add(db, 'note', { id: 'a', views: 0 })
+    const thrice = <Result>(callback: (tx: Db) => Promise<Result>) =>
+      Promise.all([1, 2, 3].map(() => db.transaction(callback)))
+    expect(await thrice(tx => takeSeat(tx, 'a'))).toMatchObject([{ views: 1 }, null, null])
+    const added = await thrice(tx => add(tx, 'user', { email: 'a' }).catch((error: unknown) => error))
+    expect(added.filter(result => result instanceof UniqueViolation)).toHaveLength(2)
+  }))
+
+test('[BA14] a deadlock ends when a lock expires', () =>
+  alone(async app => {
+    const db = adapterOf(app)
+    for (const id of ['a', 'b']) await add(db, 'note', { id, views: 0 })
+    const view = (ids: string[]) =>
+      db.transaction(async tx => {
+        for (const id of ids)
+          await tx.incrementOne({ model: 'note', where: by('id', id), increment: { views: 1 } })
+      })
+    await Promise.all([view(['a', 'b']), view(['b', 'a'])])
+    expect(await db.findMany({ model: 'note' })).toMatchObject([{ views: 2 }, { views: 2 }])
+  }))
 
 test('[BA1] unique fields and table indexes hold, except for null, and for values of any length', () =>
   alone(async app => {
@@ -432,7 +512,7 @@ test('[BA9] a dependent that moves to another owner during a deletion in batches
 test('the guide shows the code of the auction', () => {
   const read = (path: string) =>
     readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8').replace(/^ +/gm, '')
-  const blocks = [...read('../docs/how-to/sign-in.md').matchAll(/```ts\n(?:\/\/ from (\S+)\n)?(.*?)```/gs)]
+  const blocks = [...read('../docs/how-to/sign-in.md').matchAll(/```ts\n\/\/ from (\S+)\n(.*?)```/gs)]
   expect(blocks).toHaveLength(5)
   for (const [, file, code] of blocks) expect(read(`examples/auction/${file}`)).toContain(code)
 })

@@ -1,41 +1,36 @@
-/** [BA5 to BA7] The storage of one Better Auth transaction. It buffers the writes, and validates the reads at the commit. */
+/** [BA5 to BA7] The storage of one Better Auth transaction. It buffers the writes, and checks their conditions again at the commit. */
+import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
 import type { Where } from 'better-auth'
-import { DefiniteError } from '../../client/errors.ts'
 import type { ExtendedApplication } from '../application/application.ts'
+import { RecordExists } from '../model/actors/records.ts'
 import { UniqueViolation } from '../model/indexes/uniqueness.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { storableCopy, valuesEqual } from '../model/values/value.ts'
 import { type Conditions, matches } from './conditions.ts'
+import type { Locks } from './locks.ts'
 import { keyOf, type Row } from './rows.ts'
-import { type Page, type PageQuery, search } from './search.ts'
+import type { SearchOptions } from './search.ts'
 import {
   type Applied,
   applyAll,
   duplicateId,
   inBatches,
-  maxWrites,
   outcomeOf,
   type Storage,
+  TransactionConflict,
   type Write,
 } from './storage.ts'
 import type { Table } from './tables.ts'
-
-/** Another request has changed what a transaction of Better Auth has read. No changes were applied, so the request can be repeated. */
-export class TransactionConflict extends DefiniteError {
-  static override readonly code: string = 'SYNOD_TRANSACTION_CONFLICT'
-  override readonly name = 'TransactionConflict'
-}
-
-/** Each row counts, and so does an empty page. */
-const maxValidatedReads = 400
 
 export class BufferedStorage implements Storage {
   /** The writes that the commit has applied. */
   readonly committed = new Map<Write, Applied>()
   readonly #app: ExtendedApplication
-  readonly #maxScannedRows: number
-  readonly #reads: { readonly table: Table; readonly query: PageQuery; readonly page: Page }[] = []
+  readonly #stored: Storage
+  readonly #locks: Locks | undefined
+  /** By the name of each lock, the function that releases it. */
+  readonly #held = new Map<string, Promise<() => void>>()
   readonly #writes: Write[] = []
   /** The deletions of all matches, for rows that no earlier write has changed. */
   readonly #bulkDeletions = new Set<Write>()
@@ -43,38 +38,55 @@ export class BufferedStorage implements Storage {
   readonly #changed = new Map<string, Map<unknown, Row | undefined>>()
   /** [BA9] A referenced row is deleted among the other writes, so its cascades must not commit ahead of those. */
   #keepsOrder = false
-  #readCount = 0
   #isOpen = true
 
-  constructor(app: ExtendedApplication, maxScannedRows: number) {
+  constructor(app: ExtendedApplication, stored: Storage, locks?: Locks) {
     this.#app = app
-    this.#maxScannedRows = maxScannedRows
+    this.#stored = stored
+    this.#locks = locks
   }
 
   async run<Result>(callback: () => Promise<Result>): Promise<Result> {
-    let result: Result
     try {
-      result = await callback()
+      const result = await callback()
+      this.#isOpen = false
+      await this.#commit()
+      return result
     } finally {
       this.#isOpen = false
+      for (const lock of this.#held.values()) void lock.then(release => release())
     }
-    await this.#commit()
-    return result
   }
 
-  async *search(table: Table, where: Conditions): AsyncGenerator<Row> {
+  async *search(table: Table, where: Conditions, options?: SearchOptions): AsyncGenerator<Row> {
     this.#requireOpen()
     const changed = new Map(this.#changedIn(table))
-    const ports = {
-      maxScannedRows: this.#maxScannedRows,
-      read: (query: PageQuery) => this.#read(table, query),
-    }
     for (const row of changed.values()) if (row !== undefined && matches(row, where)) yield row
-    for await (const row of search(ports, table, where)) if (!changed.has(row.id)) yield row
+    for await (const row of this.#stored.search(table, where, options)) if (!changed.has(row.id)) yield row
   }
 
-  size(): undefined {
-    return undefined
+  count(table: Table, where: Conditions): Promise<number> | undefined {
+    this.#requireOpen()
+    return this.#changedIn(table).size === 0 ? this.#stored.count(table, where) : undefined
+  }
+
+  /** [BA14] The equalities select the rows, and the other conditions are guards. */
+  async lock({ actor }: Table, where: Conditions): Promise<void> {
+    this.#requireOpen()
+    const equalities = where.filter(({ operator = 'eq' }) => operator === 'eq')
+    if (this.#locks === undefined || equalities.length === 0) return
+    const selecting = equalities.filter(({ field }) => field === 'id')
+    const parts = (selecting.length > 0 ? selecting : equalities).map(({ field, value }) => [field, value])
+    const name = inspect([actor.type, ...parts])
+    if (!this.#held.has(name)) this.#held.set(name, this.#locks.acquire(name))
+    await this.#held.get(name)
+  }
+
+  /** The rows of referenced models that the commit has deleted, and has not created again. */
+  *deletedParents(): Generator<{ table: Table; row: Row }> {
+    for (const [{ table }, { before, after }] of this.committed)
+      if (before && !after && table.referencedBy.length > 0 && !this.#changedIn(table).get(before.id))
+        yield { table, row: before }
   }
 
   async write(writes: readonly Write[]): Promise<Applied[]> {
@@ -109,35 +121,28 @@ export class BufferedStorage implements Storage {
         if (columns.some(column => (after[column] ?? null) === null)) return
         if (columns.every(column => valuesEqual(before?.[column], after[column]))) return
         const where = columns.map(field => ({ field, value: after[field] as Where['value'] }))
-        const { done } = await this.search(table, where).next()
+        await this.lock(table, where)
+        const { done } = await this.search(table, where, { wanted: 1 }).next()
         if (done) return
         throw name === 'id' ? duplicateId(write) : new UniqueViolation(table.actor.type, name, keyOf(row.id))
       }),
     )
   }
 
-  async #read(table: Table, query: PageQuery): Promise<Page> {
-    const page = await query(this.#app)
-    this.#readCount += Math.max(page.rows.length, 1)
-    if (this.#readCount <= maxValidatedReads) this.#reads.push({ table, query, page })
-    return page
-  }
-
   async #commit(): Promise<void> {
-    const isSmall = this.#readCount <= maxValidatedReads && this.#writes.length <= maxWrites
-    const bulk = [...this.#bulkDeletions]
-    // [BA6] Otherwise a session could prevent its own revocation by changing.
-    const reads = isSmall ? this.#reads.filter(({ table }) => !bulk.some(write => write.table === table)) : []
-    const writes = [...bulk, ...this.#writes.filter(write => !this.#bulkDeletions.has(write))]
+    const writes = [...this.#bulkDeletions, ...this.#writes.filter(write => !this.#bulkDeletions.has(write))]
     await inBatches(writes, async batch => {
-      const results = await this.#app.transaction(async tx => {
-        const pages = await Promise.all(reads.map(({ query }) => query(tx)))
-        if (reads.some(({ page }, at) => !valuesEqual(page.rows, pages[at]?.rows))) throw conflict()
-        const applied = await applyAll(tx, batch)
-        for (const [at, write] of batch.entries())
-          if (isLost(write, applied[at]) || (await survives(tx, write, applied[at]))) throw conflict()
-        return applied
-      })
+      const results = await this.#app
+        .transaction(async tx => {
+          const applied = await applyAll(tx, batch)
+          for (const [at, write] of batch.entries())
+            if (isLost(write, applied[at]) || (await survives(tx, write, applied[at]))) throw conflict()
+          return applied
+        })
+        .catch((error: unknown) => {
+          // The callback has found these values free, so another request has taken them since.
+          throw error instanceof UniqueViolation || error instanceof RecordExists ? conflict() : error
+        })
       for (const [at, applied] of results.entries())
         if (applied) this.committed.set(batch[at] as Write, applied)
       return results
@@ -170,6 +175,6 @@ async function survives(tx: Transaction, write: Write, applied: Applied | undefi
 
 function conflict(): TransactionConflict {
   return new TransactionConflict(
-    'another request has changed the rows that this transaction has read; no changes were applied, so repeat the request',
+    'another request has changed a row, or taken a unique value, that this transaction writes; no changes were applied, so repeat the request',
   )
 }

@@ -94,6 +94,40 @@ describe.each([6, 7])('at cluster version %i', version => {
   })
 })
 
+test.each([6, 7])(
+  '[BA11] at cluster version %i, existing users have the defaults of fields that are added later',
+  version => {
+    const next = withUserFields({
+      handle,
+      plan: { type: 'string', defaultValue: 'free', index: true, fieldName: 'tier' },
+      credits: { type: 'number', defaultValue: 5 },
+      tags: { type: 'string[]', defaultValue: ['new'] },
+      theme: { type: 'string', defaultValue: () => 'light' },
+      motto: { type: 'string', required: false },
+    })
+    const level = () => version
+    return deploy({ actors: authActors(next), level }, async ({ members: [app], connect }) => {
+      await connect({ actors: [ReleasedUser], level })
+        .get(ReleasedUser, 'a')
+        .create({ id: 'a', email: 'a' })
+      await addUser(connect({ actors: authActors(first), level }), first, { id: 'b', email: 'b' })
+      await addUser(app, next, { id: 'c', email: 'c', plan: 'pro' })
+      const db = synodAdapter(app)(next)
+      const free = { model: 'user', where: [{ field: 'plan', value: 'free' }] }
+      const defaults = { plan: 'free', credits: 5, tags: ['new'], theme: 'light', motto: null }
+      expect(await db.findMany(free)).toMatchObject([
+        { id: 'a', ...defaults },
+        { id: 'b', ...defaults },
+      ])
+      expect(await db.count(free)).toBe(2)
+      const where = [{ field: 'id', value: 'a' }, { field: 'credits', operator: 'gt', value: 0 } as const]
+      expect(await db.incrementOne({ model: 'user', where, increment: { credits: -1 } })).toMatchObject({
+        credits: 4,
+      })
+    })
+  },
+)
+
 test('[BA1] a column may have a name that a list of fields cannot', () => {
   const options = withUserFields({ handle: { ...handle, fieldName: 'profile.handle' } })
   return deploy({ actors: authActors(options) }, async ({ members: [app] }) => {

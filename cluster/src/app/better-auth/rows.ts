@@ -1,4 +1,4 @@
-/** The actor that stores one row of a Better Auth model, and the actor that issues serial IDs. */
+/** The actors that store one row of a Better Auth model, record its deletion, and issue serial IDs. */
 import { type Actor, actor, type Context, type IndexElement } from '../model/actors/definition.ts'
 import { adapterIndexId } from '../model/compat/adapter-indexes.ts'
 import { hashIfLong, hashSuffix } from '../model/indexes/field-values.ts'
@@ -20,6 +20,10 @@ export interface RowLayout {
   readonly indexes: readonly Index[]
   /** The column with the date at which a row expires. */
   readonly expiryColumn: string | undefined
+  /** [BA11] The values of the columns that a stored row lacks. */
+  readonly defaults: Row
+  /** The references of the schema, if any leads to this model. They decide what the actor's `eraseDependents` deletes. */
+  readonly cascades: readonly object[]
 }
 
 type RowMethods = {
@@ -43,7 +47,7 @@ export function rowActor(layout: RowLayout): RowActor {
   return definition
 }
 
-function define({ type, indexes, expiryColumn }: RowLayout): RowActor {
+function define({ type, indexes, expiryColumn, defaults }: RowLayout): RowActor {
   const declarations = indexes.map(({ name, columns, isUnique }) => {
     const declaration = isFieldList(columns)
       ? columns.map(column => `${column}.${hashSuffix}`)
@@ -52,8 +56,8 @@ function define({ type, indexes, expiryColumn }: RowLayout): RowActor {
   })
   return actor({
     type,
-    // A state without fields needs no migration when a plugin adds a column.
-    state: (): Record<string, unknown> => ({}),
+    // A hot reload needs a field that both definitions have. No stored row has this ID.
+    state: (): Record<string, unknown> => ({ id: '', ...defaults }),
     alwaysStore: true,
     explicitRanges: true,
     completeResults: true,
@@ -103,6 +107,23 @@ export function indexValue(values: readonly unknown[]): IndexElement[] | undefin
 export function keyOf(id: unknown): string {
   return typeof id === 'number' ? String(id).padStart(16, '0') : String(id)
 }
+
+/** [BA12] This is far longer than a request that has read a row can take to write a reference to it. */
+const keepTombstoneMs = 3_600_000
+
+type TombstoneMethods = { mark(state: object): void; isMarked(state: object): boolean }
+
+/** [BA12] Its key is that of the deleted row, a slash, and the row's actor type. */
+export const Tombstone: Actor<TombstoneMethods> = actor({
+  type: 'auth-tombstones',
+  state: () => ({}),
+  alwaysStore: true,
+  timers: { expire: (_state, { deleteActor }) => deleteActor() },
+  on: {
+    mark: (_state, _: undefined, { timer }: Context<'expire'>) => timer('expire', keepTombstoneMs),
+    isMarked: (_state, _: undefined, { exists }) => exists(),
+  },
+}) as never
 
 /** Its key is the actor type of a model. */
 export const Sequence: Actor<{ next(state: object): number }> = actor({

@@ -6,83 +6,163 @@ import { invalidValue } from '../model/indexes/encoding.ts'
 import { type IndexRange, range } from '../model/indexes/range.ts'
 import type { Database, Listing } from '../model/reads.ts'
 import { type Conditions, matches } from './conditions.ts'
-import { indexValue, keyOf, type Row } from './rows.ts'
+import { type Index, indexValue, keyOf, type Row } from './rows.ts'
 import type { Table } from './tables.ts'
 
 export type Reads = Pick<Database, 'read' | 'list' | 'find'>
 
-export interface Page {
+interface Page {
   readonly rows: readonly Row[]
   readonly next?: string | undefined
 }
 
-/** It can run on the application, and again in a transaction. */
-export type PageQuery = (db: Reads) => Promise<Page>
-type Source = (db: Reads, after: string | undefined) => Promise<Page>
+type Source = (db: Reads, page: { after: string | undefined; limit: number }) => Promise<Page>
 
-export interface SearchPorts {
-  readonly maxScannedRows: number
-  read(query: PageQuery): Promise<Page>
+export interface SearchOptions {
+  /** The number of matches that the caller expects to need. */
+  readonly wanted?: number | undefined
+  /** The caller keeps a limited number of matches, so only the other rows count towards `maxScannedRows`. */
+  readonly isPaged?: boolean | undefined
+  /** Reads the rows in the order of this index, from `orderingIndex`. */
+  readonly order?: { readonly index: Index; readonly reverse: boolean } | undefined
 }
 
 const pageSize = 200
 const maxConcurrentReads = 50
 
 /** Yields each stored row that matches once. The pages do not form a snapshot. */
-export async function* search(ports: SearchPorts, table: Table, where: Conditions): AsyncGenerator<Row> {
-  const pending = sourcesFor(table, where).map(source => ({ source, after: undefined as string | undefined }))
-  const seen = new Set<unknown>()
+export async function* search(
+  { db, maxScannedRows }: { readonly db: Reads; readonly maxScannedRows: number },
+  table: Table,
+  where: Conditions,
+  { wanted = pageSize, isPaged = false, order }: SearchOptions = {},
+): AsyncGenerator<Row> {
+  const sources = order ? [ordered(table, where, order)] : sourcesFor(table, where)
+  const first = { after: undefined as string | undefined, limit: Math.min(Math.ceil(wanted), pageSize) }
+  const pending = (sources ?? [scanOf(table)]).map(source => ({ source, page: first }))
+  // A row can move within an index between two pages, but a scan is in the order of the keys.
+  const seen = sources && new Set<unknown>()
+  let scanned = 0
   while (pending.length > 0) {
     const pages = await Promise.all(
-      pending.splice(0, maxConcurrentReads).map(async ({ source, after }) => {
-        const { rows, next } = await ports.read(db => source(db, after))
-        if (next !== undefined) pending.push({ source, after: next })
+      pending.splice(0, maxConcurrentReads).map(async ({ source, page }) => {
+        const { rows, next } = await source(db, page)
+        if (next !== undefined) pending.push({ source, page: { after: next, limit: pageSize } })
         return rows
       }),
     )
     for (const row of pages.flat()) {
-      if (seen.has(row.id)) continue
-      if (seen.add(row.id).size > ports.maxScannedRows) throw tooManyRows(table, where, ports.maxScannedRows)
-      if (matches(row, where)) yield row
+      if (seen?.has(row.id)) continue
+      seen?.add(row.id)
+      const isMatch = matches(row, where)
+      if (!(isMatch && isPaged) && ++scanned > maxScannedRows) throw tooManyRows(table, where, maxScannedRows)
+      if (isMatch) yield row
     }
   }
 }
 
-function sourcesFor({ actor, indexes }: Table, where: Conditions): Source[] {
-  const required = where.filter(({ connector, mode }) => connector !== 'OR' && mode !== 'insensitive')
-  const valuesOf = (column: string): readonly unknown[] | undefined => {
-    // A member of 0.6.0 has no entries for null (BA10), so only a scan finds it.
-    const found = required.find(
-      ({ field, operator = 'eq', value }) => field === column && value !== null && /^(eq|in)$/.test(operator),
-    )
-    return found && (found.operator === 'in' ? (found.value as unknown[]) : [found.value])
-  }
-  const find =
-    (index: string, match: readonly IndexElement[] | IndexRange<readonly IndexElement[]>): Source =>
-    async (db, after) =>
-      pageOf(await db.find(actor, index, match, { after, limit: pageSize }))
-
-  const ids = valuesOf('id')?.filter(id => typeof id === 'string' || typeof id === 'number')
+/** Undefined if the search needs a scan. */
+function sourcesFor(table: Table, where: Conditions): Source[] | undefined {
+  const ids = valuesOf(where, 'id')?.filter(id => typeof id === 'string' || typeof id === 'number')
   if (ids !== undefined) {
     const keys = ids.map(keyOf).filter(isKey)
     return keys.map(key => async db => {
-      const { state } = await db.read(actor, key)
-      return { rows: state.id === undefined ? [] : [state] }
+      const { state } = await db.read(table.actor, key)
+      return { rows: state.id === '' ? [] : [state] }
     })
   }
-  for (const { name, columns } of indexes) {
-    const [first, ...others] = columns.map(valuesOf)
-    if (first === undefined || others.some(values => values?.length !== 1)) continue
-    const values = first.map(value => tryIndexValue([value, ...others.flat()]))
-    return values.flatMap(value => (value === undefined ? [] : [find(name, value)]))
+  const equal = equalityIndex(table, where)
+  if (equal !== undefined) return valuesIn(equal.columns, where).map(value => findIn(table, equal, value))
+  for (const index of table.indexes) {
+    const bound = index.columns.length === 1 && boundOf(where, index.columns[0])
+    if (bound) return [findIn(table, index, range(bound))]
   }
-  for (const { field, operator = 'eq', value } of required) {
+  return undefined
+}
+
+/** The conditions that every match satisfies, and that compare as an index does. */
+function indexable(where: Conditions): Conditions {
+  return where.filter(({ connector, mode }) => connector !== 'OR' && mode !== 'insensitive')
+}
+
+function valuesOf(where: Conditions, column: string): readonly unknown[] | undefined {
+  // A member of 0.6.0 has no entries for null (BA10), so only a scan finds it.
+  const found = indexable(where).find(
+    ({ field, operator = 'eq', value }) => field === column && value !== null && /^(eq|in)$/.test(operator),
+  )
+  return found && (found.operator === 'in' ? (found.value as unknown[]) : [found.value])
+}
+
+/** Only one column may have several values, so that the number of lookups is at most that of the values. */
+function equalityIndex({ indexes }: Table, where: Conditions): Index | undefined {
+  return indexes.find(({ columns }) => {
+    const lists = columns.map(column => valuesOf(where, column))
+    return !lists.includes(undefined) && lists.filter(values => values?.length !== 1).length <= 1
+  })
+}
+
+function valuesIn(columns: readonly string[], where: Conditions): IndexElement[][] {
+  let combinations: unknown[][] = [[]]
+  for (const column of columns)
+    combinations = combinations.flatMap(start =>
+      (valuesOf(where, column) ?? []).map(last => [...start, last]),
+    )
+  return combinations.map(tryIndexValue).filter(value => value !== undefined)
+}
+
+function boundOf(where: Conditions, column: string | undefined): { lt?: IndexElement } | undefined {
+  for (const { field, operator = 'eq', value } of indexable(where)) {
     // Long strings are indexed by their hashes, which have another order.
     const [bound] = (typeof value !== 'string' && tryIndexValue([value])) || []
-    if (bound !== undefined && /^[lg]te?$/.test(operator) && indexes.some(({ name }) => name === field))
-      return [find(field, range({ [operator as 'lt']: bound }))]
+    if (field === column && bound !== undefined && /^[lg]te?$/.test(operator)) return { [operator]: bound }
   }
-  return [async (db, after) => pageOf(await db.list(actor, '', { after, limit: pageSize }))]
+  return undefined
+}
+
+/**
+ * [BA13] An index that has the matches in the order of `column`, unless another index selects fewer rows. Only `createdAt`
+ * qualifies: an index has another order than `sortBy` for strings and for null.
+ */
+export function orderingIndex(table: Table, where: Conditions, column: string): Index | undefined {
+  if (column !== table.columnOf('createdAt') || valuesOf(where, 'id') !== undefined) return undefined
+  const selecting = equalityIndex(table, where)?.columns.length ?? 0
+  return table.indexes.find(
+    ({ columns }) =>
+      columns.at(-1) === column &&
+      columns.length > selecting &&
+      valuesIn(columns.slice(0, -1), where).length === 1,
+  )
+}
+
+function ordered(
+  table: Table,
+  where: Conditions,
+  { index, reverse }: NonNullable<SearchOptions['order']>,
+): Source {
+  const [prefix = []] = valuesIn(index.columns.slice(0, -1), where)
+  const bounds = { ...(prefix.length > 0 && { prefix }), ...boundOf(where, index.columns.at(-1)) }
+  return findIn(table, index, range(bounds), reverse)
+}
+
+/** [BA13] Counts without reading a row. Undefined unless the conditions select all rows, or exactly one value of an index. */
+export function countEntries(db: Database, table: Table, where: Conditions): Promise<number> | undefined {
+  if (where.length === 0) return db.count(table.actor)
+  const index = equalityIndex(table, where)
+  const [value, ...others] = index?.columns.length === where.length ? valuesIn(index.columns, where) : []
+  return index && value && others.length === 0 ? db.count(table.actor, index.name, value) : undefined
+}
+
+function findIn(
+  { actor }: Table,
+  { name }: Index,
+  match: readonly IndexElement[] | IndexRange<readonly IndexElement[]>,
+  reverse = false,
+): Source {
+  return async (db, page) => pageOf(await db.find(actor, name, match, { ...page, reverse }))
+}
+
+function scanOf({ actor }: Table): Source {
+  return async (db, page) => pageOf(await db.list(actor, '', page))
 }
 
 /** [BA3] Undefined if no row can have these values, which may come from a request. */

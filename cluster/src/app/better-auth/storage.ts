@@ -1,12 +1,19 @@
 /** Reads and writes rows directly, outside the transactions of Better Auth. */
-import { IndefiniteError } from '../../client/errors.ts'
+import { DefiniteError, IndefiniteError } from '../../client/errors.ts'
 import type { ExtendedApplication } from '../application/application.ts'
+import { isKey } from '../model/actors/keys.ts'
 import { RecordExists } from '../model/actors/records.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { type Conditions, matches } from './conditions.ts'
-import { keyOf, type Row } from './rows.ts'
-import { search } from './search.ts'
+import { keyOf, type Row, type RowActor, Tombstone } from './rows.ts'
+import { countEntries, type SearchOptions, search } from './search.ts'
 import type { Table } from './tables.ts'
+
+/** Another request has changed or deleted a row on which a write of Better Auth depends. No changes were applied, so the request can be repeated. */
+export class TransactionConflict extends DefiniteError {
+  static override readonly code: string = 'SYNOD_TRANSACTION_CONFLICT'
+  override readonly name = 'TransactionConflict'
+}
 
 /** Returns the new row, or undefined to delete it. It can run several times. */
 export type Change = (row: Row) => Row | undefined
@@ -30,20 +37,22 @@ export interface Applied {
 }
 
 export interface Storage {
-  search(table: Table, where: Conditions): AsyncGenerator<Row>
+  search(table: Table, where: Conditions, options?: SearchOptions): AsyncGenerator<Row>
   /** Undefined if the rows must be counted by a search. */
-  size(table: Table): Promise<number> | undefined
+  count(table: Table, where: Conditions): Promise<number> | undefined
+  /** Called before the search for the rows that a write changes. */
+  lock?(table: Table, where: Conditions): Promise<void>
   /** The result omits the writes whose rows no longer match. */
   write(writes: readonly Write[]): Promise<Applied[]>
 }
 
-/** [BA7] This leaves room in a transaction for the checks of reads and of unique indexes. */
+/** [BA7] This leaves room in a transaction for tombstones, and for the checks of unique indexes. */
 export const maxWrites = 200
 
 export function directStorage(app: ExtendedApplication, maxScannedRows: number): Storage {
   return {
-    search: (table, where) => search({ maxScannedRows, read: query => query(app) }, table, where),
-    size: ({ actor }) => app.count(actor),
+    search: (table, where, options) => search({ db: app, maxScannedRows }, table, where, options),
+    count: (table, where) => countEntries(app, table, where),
     write: writes => inBatches(writes, batch => app.transaction(tx => applyAll(tx, batch))),
   }
 }
@@ -85,8 +94,35 @@ export async function applyAll(tx: Transaction, writes: readonly Write[]): Promi
     const applied = outcomeOf(writes[at] as Write, await ref.get())
     if (applied !== undefined) await ref.put(applied.after)
     results.push(applied)
+    const { table, row } = writes[at] as Write
+    if (applied && applied.after === undefined && table.referencedBy.length > 0)
+      await tombstoneOf(tx, table.actor, row.id)?.mark()
   }
+  await Promise.all(
+    refs.map(async (ref, at) => {
+      if (results[at]?.after)
+        await requireParents(tx, writes[at] as Write, results[at].before, await ref.get())
+    }),
+  )
   return results
+}
+
+/** Undefined if the ID leaves no room in a key. */
+function tombstoneOf(tx: Transaction, { type }: RowActor, id: unknown) {
+  const key = `${keyOf(id)}/${type}`
+  return isKey(key) ? tx.get(Tombstone, key) : undefined
+}
+
+/** [BA12] Rejects a new reference to a row that was deleted, because the cascade of that deletion may have ended. */
+async function requireParents(tx: Transaction, { table }: Write, before?: Row, after?: Row): Promise<void> {
+  for (const { column, actor } of table.parents) {
+    const id = after?.[column] ?? null
+    if (id === null || id === before?.[column] || !(await tombstoneOf(tx, actor, id)?.isMarked())) continue
+    if ((await tx.get(actor, keyOf(id)).get()) !== undefined) continue
+    throw new TransactionConflict(
+      `the ${column} of a row of ${table.actor.type} refers to a row of ${actor.type} that has been deleted; no changes were applied`,
+    )
+  }
 }
 
 /** [BA4] Undefined if the row no longer matches. */

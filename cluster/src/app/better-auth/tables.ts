@@ -1,42 +1,55 @@
 /** [BA1] Derives actor types and their indexes from the schema of Better Auth. */
 import type { BetterAuthOptions } from 'better-auth'
 import { getAuthTables } from 'better-auth/db'
-import type { Actor } from '../model/actors/definition.ts'
-import { type Index, type RowActor, rowActor, Sequence } from './rows.ts'
+import { isDate } from '../model/values/value.ts'
+import { type Index, type Row, type RowActor, rowActor } from './rows.ts'
 
 type Schema = ReturnType<typeof getAuthTables>
 type Model = Schema[string]
 
-/** A column of another model that refers to a column of this one. */
+/** A column of `model` that refers to the column `target` of `targetModel`. */
 interface Reference {
   readonly model: string
   readonly column: string
+  readonly targetModel: string
   readonly target: string
   readonly onDelete: string
 }
 
 export interface Table {
+  /** The name of the model in Better Auth's own code, which `modelName` does not change. */
+  readonly name: string
   readonly actor: RowActor
   /** Without `id`. */
   readonly columns: readonly string[]
   /** The most selective first. */
   readonly indexes: readonly Index[]
   readonly referencedBy: readonly Reference[]
+  /** The columns that hold the ID of another row, with the actor of that row. */
+  readonly parents: readonly { readonly column: string; readonly actor: RowActor }[]
+  columnOf(field: string): string
+  /** [BA11] Adds the defaults that are functions. The actor's state supplies the others. */
+  withComputedDefaults(row: Row): Row
 }
 
-/** [BA2] Better Auth searches by these fields, but its schema declares no index for them. */
-const undeclaredIndexes: Readonly<Record<string, readonly string[]>> = {
-  account: ['providerId', 'accountId'],
-  verification: ['expiresAt'],
-}
-
-/**
- * Returns the actor types for the models of Better Auth and its plugins. Add them to `actors` of `join`, `connect` or
- * `simulate`, and pass the same options to `betterAuth`.
- */
-export function authActors(options: BetterAuthOptions = {}): Actor[] {
-  const actors: Actor[] = Array.from(tablesOf(options).values(), ({ actor }) => actor)
-  return hasSerialIds(options) ? [...actors, Sequence] : actors
+/** [BA2] Better Auth and its plugins search by these fields, but their schemas declare no index for them. */
+const undeclaredIndexes: Readonly<Record<string, readonly (readonly string[])[]>> = {
+  user: [['createdAt'], ['role']],
+  account: [['providerId', 'accountId']],
+  verification: [['expiresAt']],
+  rateLimit: [['lastRequest']],
+  member: [
+    ['organizationId', 'userId'],
+    ['organizationId', 'role'],
+    ['organizationId', 'createdAt'],
+  ],
+  invitation: [
+    ['organizationId', 'email'],
+    ['organizationId', 'status'],
+  ],
+  teamMember: [['teamId', 'userId']],
+  organizationRole: [['organizationId', 'role']],
+  apikey: [['expiresAt']],
 }
 
 export function hasSerialIds(options: BetterAuthOptions): boolean {
@@ -46,15 +59,58 @@ export function hasSerialIds(options: BetterAuthOptions): boolean {
 /** By the configured name of each model. */
 export function tablesOf(options: BetterAuthOptions): ReadonlyMap<string, Table> {
   const schema = getAuthTables(options)
+  const references = Object.values(schema).flatMap(model => referencesOf(model, schema))
+  const tables = Object.entries(schema).map(([name, model]) => {
+    const indexes = indexesOf(model, undeclaredIndexes[name])
+    const expiryColumn = expires(name, options) ? columnOf(model, 'expiresAt') : undefined
+    const defaults = constantDefaults(model)
+    const cascades = references.some(({ targetModel }) => targetModel === model.modelName) ? references : []
+    const actor = rowActor({ type: `auth.${model.modelName}`, indexes, expiryColumn, defaults, cascades })
+    return { name, model, indexes, actor }
+  })
   return new Map(
-    Object.entries(schema).map(([name, model]): [string, Table] => {
-      const indexes = indexesOf(model, undeclaredIndexes[name])
-      const expiryColumn = expires(name, options) ? columnOf(model, 'expiresAt') : undefined
-      const actor = rowActor({ type: `auth.${model.modelName}`, indexes, expiryColumn })
-      const columns = Object.keys(model.fields).map(field => columnOf(model, field))
-      return [model.modelName, { actor, columns, indexes, referencedBy: referencesTo(name, model, schema) }]
-    }),
+    tables.map(({ model, ...table }): [string, Table] => [
+      model.modelName,
+      {
+        ...table,
+        columns: Object.keys(model.fields).map(field => columnOf(model, field)),
+        referencedBy: references.filter(({ targetModel }) => targetModel === model.modelName),
+        parents: references
+          .filter(reference => reference.model === model.modelName && reference.target === 'id')
+          .flatMap(({ column, targetModel }) =>
+            tables
+              .filter(other => other.model.modelName === targetModel)
+              .map(({ actor }) => ({ column, actor })),
+          ),
+        columnOf: field => columnOf(model, field),
+        withComputedDefaults: row => withComputedDefaults(model, row),
+      },
+    ]),
   )
+}
+
+/** [BA11] A unique column has no default for existing rows, because all of them would get the same value. */
+function constantDefaults(model: Model): Row {
+  return Object.fromEntries(
+    Object.entries(model.fields).flatMap(([field, { defaultValue = null, unique }]) =>
+      field === 'id' || unique || defaultValue === null || typeof defaultValue === 'function'
+        ? []
+        : [[columnOf(model, field), storedForm(defaultValue)]],
+    ),
+  )
+}
+
+function withComputedDefaults(model: Model, row: Row): Row {
+  const added = Object.entries(model.fields).flatMap(([field, { defaultValue, required, unique }]) =>
+    typeof defaultValue !== 'function' || required === false || unique || columnOf(model, field) in row
+      ? []
+      : [[columnOf(model, field), storedForm(defaultValue())]],
+  )
+  return added.length === 0 ? row : { ...row, ...Object.fromEntries(added) }
+}
+
+function storedForm(value: unknown): unknown {
+  return typeof value === 'object' && value !== null && !isDate(value) ? JSON.stringify(value) : value
 }
 
 function columnOf(model: Model, field: string): string {
@@ -67,13 +123,13 @@ function expires(model: string, { session, verification }: BetterAuthOptions): b
   return model === 'verification' && verification?.disableCleanup !== true
 }
 
-function indexesOf(model: Model, undeclared: readonly string[] | undefined): Index[] {
+function indexesOf(model: Model, undeclared: readonly (readonly string[])[] = []): Index[] {
   const wanted: readonly { readonly fields: readonly string[]; readonly unique?: boolean | undefined }[] = [
     ...Object.entries(model.fields)
       .filter(([field, { unique, index, references }]) => field !== 'id' && (unique || index || references))
       .map(([field, { unique }]) => ({ fields: [field], unique })),
     ...(model.indexes ?? []),
-    ...(undeclared === undefined ? [] : [{ fields: undeclared }]),
+    ...undeclared.filter(fields => fields.every(field => field in model.fields)).map(fields => ({ fields })),
   ]
   const byName = new Map<string, Index>()
   for (const { fields, unique = false } of wanted) {
@@ -87,19 +143,20 @@ function indexesOf(model: Model, undeclared: readonly string[] | undefined): Ind
   )
 }
 
-function referencesTo(name: string, target: Model, schema: Schema): Reference[] {
-  return Object.values(schema).flatMap(model =>
-    Object.entries(model.fields).flatMap(([field, { references }]) => {
-      if (references === undefined) return []
-      const referenced = schema[references.model]?.modelName ?? references.model
-      if (references.model !== name && referenced !== target.modelName) return []
-      return {
-        model: model.modelName,
-        column: columnOf(model, field),
-        target: columnOf(target, references.field),
-        // Better Auth's migrations have the same default.
-        onDelete: references.onDelete ?? 'cascade',
-      }
-    }),
-  )
+function referencesOf(model: Model, schema: Schema): Reference[] {
+  return Object.entries(model.fields).flatMap(([field, { references }]) => {
+    if (references === undefined) return []
+    const target =
+      schema[references.model] ??
+      Object.values(schema).find(({ modelName }) => modelName === references.model)
+    if (target === undefined) return []
+    return {
+      model: model.modelName,
+      column: columnOf(model, field),
+      targetModel: target.modelName,
+      target: columnOf(target, references.field),
+      // Better Auth's migrations have the same default.
+      onDelete: references.onDelete ?? 'cascade',
+    }
+  })
 }

@@ -31,6 +31,8 @@ export interface ErasurePorts extends MarkerPorts {
   readonly settings: RecordSettings
   readonly activity: SharedActivity
   readonly journals: JournalStore
+  /** [BA15] Deletes the actors that belong to the tenant, but have other keys. */
+  eraseDependents(tenant: string): Promise<void>
   /** Runs one step as a call with its own timeout. */
   call<Result>(step: (caller: Caller) => Promise<Result>): Promise<Result>
 }
@@ -137,6 +139,7 @@ export class Erasure {
       await this.#awaitAllSagas()
       await this.#eachPage((after, caller) => this.#deleteBatch(after, caller, row => !isAuxiliary(row)))
       await this.#eachPage((after, caller) => this.#deleteBatch(after, caller, isAuxiliary))
+      await this.#ports.eraseDependents(this.#prefix.slice(0, -1))
       const isEmpty = await this.#ports.call(caller => this.#finish(caller, pass === maxPasses))
       if (isEmpty || pass === maxPasses) return isEmpty
     }

@@ -42,6 +42,8 @@ export class ErasureResumer {
         ? marker.delete()
         : marker.put({ resumptions: state.resumptions + 1 })
     }
+    // [BA15] An erasure that has emptied the tenant is not resumed, but may have been interrupted before this step.
+    await this.#ports.eraseDependents(prefix.slice(0, -1))
     await call(caller => marker.update(caller, takeOver))
     if (isFromBackup) {
       log(

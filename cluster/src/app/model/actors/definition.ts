@@ -213,6 +213,8 @@ export interface Actor<
   readonly isInternal?: true
   /** Its only method takes a request from the outbox, and it fires no timers (WT8). @internal */
   readonly isOutbox?: true
+  /** Deletes the actors that belong to an erased tenant, but have other keys (BA15). It receives the application. @internal */
+  readonly eraseDependents?: (app: never, tenant: string) => Promise<void>
   /** The module that defined it, if the stack trace names one (AP90). @internal */
   readonly file?: string | undefined
   /** Only in the copy of a definition that one process uses (SC3). @internal */
