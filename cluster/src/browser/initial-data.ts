@@ -19,8 +19,6 @@ export class InitialData {
 
   accepts(name: string, args: string, data: unknown): boolean {
     if (this.hasUserChanged || this.#used.size >= maxUsedValues) return false
-    // A component that hydrates late must first repeat the server's output, although another one has the result.
-    if (!this.#subscriptions.state(name, args).isLoading) return true
     const hash = hashOf(name, args, data)
     return !this.#used.has(hash) || this.#last.get(hashOf(name, args)) === hash
   }

@@ -1,6 +1,6 @@
 /** Runs the hook in React, with the real client and a scripted server. */
 import { act, createElement, StrictMode } from 'react'
-import { createRoot, type Root } from 'react-dom/client'
+import { createRoot, hydrateRoot, type Root } from 'react-dom/client'
 import { renderToString } from 'react-dom/server'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { clientOver } from './client.ts'
@@ -14,7 +14,7 @@ import {
   type SubscribeRequest,
 } from './protocol.ts'
 import { type UseQueryOptions, useConnection, useQuery } from './react.ts'
-import { type LiveClient, loading, type QueryState } from './types.ts'
+import { idle, type LiveClient, loading, type QueryState } from './types.ts'
 
 interface Api {
   readonly price: { kind: 'query'; '~types': { args: { lot: string }; result: number } }
@@ -26,6 +26,14 @@ let root: Root
 let sent: ClientMessage[]
 let rendered: QueryState<number>[]
 let deliver: ((text: string) => void) | undefined
+
+const container = (): never =>
+  Object.assign(new EventTarget(), {
+    nodeType: 1,
+    tagName: 'div',
+    ownerDocument: null,
+    firstChild: null,
+  }) as never
 
 beforeEach(() => {
   sent = []
@@ -39,9 +47,7 @@ beforeEach(() => {
   // The component renders no elements, so React needs only this much of a DOM.
   vi.stubGlobal('window', { HTMLIFrameElement: class {} })
   vi.stubGlobal('IS_REACT_ACT_ENVIRONMENT', true)
-  root = createRoot(
-    Object.assign(new EventTarget(), { nodeType: 1, tagName: 'div', ownerDocument: null }) as never,
-  )
+  root = createRoot(container())
 })
 afterEach(async () => {
   await act(async () => root.unmount())
@@ -172,6 +178,52 @@ test('initial data is rendered on the server, and until the first result, but no
   await render('c', { initialData: 7 })
   expect(renderedData().slice(0, 3)).toEqual([5, 6, undefined])
   expect(rendered.at(-1)?.data).toBe(7)
+})
+
+function Page({ seen }: { readonly seen: object[] }): null {
+  seen.push({
+    ...useQuery(client.price, { lot: 'a' }, { ...keep, initialData: 5 }),
+    ...useConnection(client),
+  })
+  return null
+}
+
+test.each([
+  ['nothing', () => undefined, 5],
+  ['a live result', () => load('a', 6), 6],
+  [
+    'an earlier mount',
+    () => load('a', 6, { initialData: 5 }).then(() => act(async () => root.render(null))),
+    undefined,
+  ],
+  ['a change of the user', () => load('a', 6).then(() => welcome('bob')), undefined],
+  ['$reconnect', () => client.$reconnect(), undefined],
+  ['$close', () => client.$close(), undefined],
+])(
+  "[LQ19] hydration repeats the server's render after %s, and then shows the client's state",
+  async (_, before, shown) => {
+    const seen: { readonly data: unknown }[] = []
+    renderToString(createElement(Page, { seen }))
+    await act(async () => undefined)
+    await before()
+    renderToString(createElement(Page, { seen }))
+    const hydrated = await act(async () => hydrateRoot(container(), createElement(Page, { seen })))
+    await act(async () => hydrated.unmount())
+    expect(seen.slice(0, 3)).toEqual(Array(3).fill({ data: 5, isLoading: false, isStale: false, ...idle }))
+    expect(seen.at(-1)?.data).toBe(shown)
+  },
+)
+
+test('React before 18 can import the hooks, which then name the version that they need', async () => {
+  vi.doMock('react', async original => ({
+    ...(await original<object>()),
+    version: '17.0.2',
+    useSyncExternalStore: undefined,
+  }))
+  vi.resetModules()
+  onTestFinished(() => vi.doUnmock('react'))
+  const hooks = await import('./react.ts')
+  expect(() => hooks.useConnection(client)).toThrow('synod/react needs React 18 or later, and this is 17.0.2')
 })
 
 test('[LQ24] an optimistic update applies to initial data', async () => {

@@ -25,7 +25,19 @@ const serverHooks = {
 const { env } =
   (globalThis as { readonly process?: { readonly env?: Record<string, unknown> } }).process ?? {}
 const isNextServer = !('window' in globalThis) && (env?.NEXT_RUNTIME ?? env?.__NEXT_PRIVATE_STANDALONE_CONFIG)
-const { useEffect, useMemo, useState, useSyncExternalStore } = isNextServer ? serverHooks : React
+const {
+  useEffect,
+  useMemo,
+  useState,
+  useSyncExternalStore = rejectReact,
+} = isNextServer ? serverHooks : React
+
+/** The import must succeed, because the build of React for server components lacks this hook too. */
+function rejectReact(): never {
+  throw new Error(`synod/react needs React 18 or later, and this is ${React.version}`)
+}
+
+const ignoreChanges = () => () => undefined
 
 /** The options of `useQuery`. */
 export interface UseQueryOptions<Data = never> {
@@ -89,7 +101,12 @@ function useInitialData<Data>(
   if (isNew || (data !== undefined && initial.key === undefined && key !== undefined)) setInitial(current)
   const applies = data !== undefined && key !== undefined && key === initial.key && query === initial.query
   const own = applies ? internalsOf(query) : undefined
-  const isShown = state.isLoading && own?.initialData.accepts(own.name, String(key), initial.data)
+  // The server and hydration use the second function, so they agree whatever the client has done before.
+  const isShown = useSyncExternalStore(
+    ignoreChanges,
+    () => state.isLoading && !!own?.initialData.accepts(own.name, String(key), initial.data),
+    () => applies,
+  )
   useEffect(() => own?.initialData.consume(own.name, String(key), initial.data), [own, key, initial])
   return useMemo(
     () => (isShown ? { ...state, data: initial.data, isLoading: false } : state),
