@@ -12,7 +12,7 @@ importers:
         specifier: ^2.1.8
         version: 2.1.8(hono@4.13.19)
       '@playwright/test':
-        specifier: '>=1.40'
+        specifier: '*'
         version: 1.66.1
       '@types/node':
         specifier: '>=22'

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { expect, test } from 'vitest'
 
@@ -14,11 +15,24 @@ test('TypeScript 5 with module commonjs, which ignores exports, finds the same d
     expect(typesVersions['*'][name]).toEqual([exports[`./${name}`].types])
 })
 
-test.each(['react', 'better-auth'])('the package installs without %s, and beside any version of it', name => {
-  const { peerDependencies, peerDependenciesMeta } = require('./package.json')
-  // npm rejects a version outside the range even for an optional peer. Only `*` also accepts prereleases.
-  expect(peerDependencies[name]).toBe('*')
-  expect(peerDependenciesMeta[name]).toEqual({ optional: true })
+test.each(['react', 'better-auth', '@playwright/test'])(
+  'the package installs without %s, and beside any version of it',
+  name => {
+    const { peerDependencies, peerDependenciesMeta } = require('./package.json')
+    // npm rejects a version outside the range even for an optional peer. Only `*` also accepts prereleases.
+    expect(peerDependencies[name]).toBe('*')
+    expect(peerDependenciesMeta[name]).toEqual({ optional: true })
+  },
+)
+
+test.each(['react', 'better-auth', '@playwright/test'])('the manual names the tested version of %s', name => {
+  const manual = readFileSync(new URL('../../docs/reference/compatibility.md', import.meta.url), 'utf8')
+  const [, , , , tested] =
+    manual
+      .split('\n')
+      .find(row => row.includes(`| \`${name}\``))
+      ?.split('|') ?? []
+  expect(require('./cluster/package.json').devDependencies[name]).toContain(`${tested?.trim()}.`)
 })
 
 test("installing the package cannot change an application's OpenTelemetry versions", () => {
