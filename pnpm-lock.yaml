@@ -39,7 +39,7 @@ importers:
         specifier: ^2.7.0
         version: 2.7.0
       msgpackr:
-        specifier: ^2.1.3
+        specifier: '*'
         version: 2.1.3
       nanoid:
         specifier: ^6.0.2
@@ -65,6 +65,25 @@ importers:
       zod:
         specifier: ^4.6.7
         version: 4.6.7
+    optionalDependencies:
+      '@msgpackr-extract/msgpackr-extract-darwin-arm64':
+        specifier: 3.0.7
+        version: 3.0.7
+      '@msgpackr-extract/msgpackr-extract-darwin-x64':
+        specifier: 3.0.7
+        version: 3.0.7
+      '@msgpackr-extract/msgpackr-extract-linux-arm':
+        specifier: 3.0.7
+        version: 3.0.7
+      '@msgpackr-extract/msgpackr-extract-linux-arm64':
+        specifier: 3.0.7
+        version: 3.0.7
+      '@msgpackr-extract/msgpackr-extract-linux-x64':
+        specifier: 3.0.7
+        version: 3.0.7
+      '@msgpackr-extract/msgpackr-extract-win32-x64':
+        specifier: 3.0.7
+        version: 3.0.7
 
   actors:
     dependencies:

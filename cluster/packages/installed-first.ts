@@ -8,7 +8,7 @@
 import { join } from 'node:path'
 import type { OutputChunk, Plugin } from 'rolldown'
 import { packageName } from './compile.ts'
-import { manifest } from './manifest.ts'
+import { manifest, testedVersions } from './manifest.ts'
 import { sourcePath } from './source-paths.ts'
 
 const prefix = '\0installed:'
@@ -21,7 +21,7 @@ export function installedFirst(): Plugin {
     async resolveId(id: string, importer = ''): Promise<string | null> {
       // The codec imports msgpackr through this module, which `bundledMsgpackr` replaces.
       const name = id === './private-msgpackr.ts' ? 'msgpackr' : id
-      if (!Object.hasOwn(manifest.dependencies, packageName(name))) return null
+      if (name === id && !Object.hasOwn(manifest.dependencies, packageName(id))) return null
       // A fallback copy imports other fallback copies.
       if (sourcePath(importer).includes('node_modules/')) return null
       const fallback = await this.resolve(id, importer)
@@ -32,12 +32,13 @@ export function installedFirst(): Plugin {
     load(id: string): string | null {
       if (!fallbacks.has(id)) return null
       const name = id.slice(prefix.length)
-      const major = manifest.dependencies[packageName(name)]?.match(/\d+/)?.[0]
-      const installed = `require(${JSON.stringify(loader)}).loadInstalled('${name}', ${major})`
+      const version = testedVersions[packageName(name)] ?? ''
+      const installed = `require(${JSON.stringify(loader)})`
       const fallback = `require(${JSON.stringify(fallbacks.get(id))})`
-      return name === 'msgpackr'
-        ? `export const msgpackr = ${installed} ?? ${fallback}.msgpackr`
-        : `module.exports = ${installed} ?? ${fallback}`
+      if (name !== 'msgpackr')
+        return `module.exports = ${installed}.loadInstalled('${name}', ${Number.parseInt(version, 10)}) ?? ${fallback}`
+      return `export const loadMsgpackr = (use, check) =>
+        ${installed}.loadUpdate('${name}', '${version}', copy => (use(copy), check())) ?? ${fallback}.loadMsgpackr(use)`
     },
   }
 }

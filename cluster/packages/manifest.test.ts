@@ -15,7 +15,7 @@ test('TypeScript 5 with module commonjs, which ignores exports, finds the same d
     expect(typesVersions['*'][name]).toEqual([exports[`./${name}`].types])
 })
 
-test.each(['react', 'better-auth', '@playwright/test'])(
+test.each(['react', 'better-auth', '@playwright/test', 'msgpackr'])(
   'the package installs without %s, and beside any version of it',
   name => {
     const { peerDependencies, peerDependenciesMeta } = require('./package.json')
@@ -33,6 +33,12 @@ test.each(['react', 'better-auth', '@playwright/test'])('the manual names the te
       .find(row => row.includes(`| \`${name}\``))
       ?.split('|') ?? []
   expect(require('./cluster/package.json').devDependencies[name]).toContain(`${tested?.trim()}.`)
+})
+
+test('the native addons are those of the bundled msgpackr', () => {
+  const msgpackr = createRequire(require.resolve('./runtime/package.json')).resolve('msgpackr')
+  const addons = createRequire(msgpackr)('msgpackr-extract/package.json').optionalDependencies
+  expect(require('./package.json').optionalDependencies).toEqual(addons)
 })
 
 test("installing the package cannot change an application's OpenTelemetry versions", () => {

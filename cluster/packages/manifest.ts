@@ -10,6 +10,7 @@ interface Manifest {
   readonly files: readonly string[]
   readonly engines: { readonly node: string }
   readonly dependencies: Readonly<Record<string, string>>
+  readonly optionalDependencies: Readonly<Record<string, string>>
   readonly peerDependencies: Readonly<Record<string, string>>
 }
 
@@ -17,6 +18,12 @@ const read = (folder: string): Manifest =>
   JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
 
 export const manifest: Manifest = read('.')
+
+/** By package: the version that the workspace installs, and that the build bundles. */
+export const testedVersions: Readonly<Record<string, string>> = Object.assign(
+  {},
+  ...['runtime', 'actors', 'cluster', 'dashboard'].map(part => read(part).dependencies),
+)
 
 /** The build-time constant of `node-version.ts`. */
 export const ownPackage: Readonly<Record<string, string>> = {
@@ -30,8 +37,6 @@ export function withoutPeers(packages: readonly string[]): string[] {
 
 /** Throws unless the manifest declares exactly the imported packages, in the versions that the workspace tests. */
 export function checkDependencies(imported: readonly string[]): void {
-  const workspace = ['runtime', 'actors', 'cluster', 'dashboard'].map(read)
-  const versions = Object.assign({}, ...workspace.map(({ dependencies }) => dependencies))
-  const needed = Object.fromEntries(withoutPeers(imported).map(name => [name, `^${versions[name]}`]))
+  const needed = Object.fromEntries(withoutPeers(imported).map(name => [name, `^${testedVersions[name]}`]))
   deepStrictEqual(manifest.dependencies, needed, 'update the dependencies in the root package.json')
 }

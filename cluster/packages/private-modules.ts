@@ -3,20 +3,27 @@ import type { Plugin } from 'rolldown'
 
 const loader = /[\\/]private-msgpackr\.ts$/
 
-/** A bundled copy stays private when the application is bundled, too. The installed one supplies the native addon. */
+/**
+ * A bundled copy stays private when the application is bundled, too. Its native addon comes straight from the platform's
+ * package, because `msgpackr-extract`, which only selects that file, has an install script on which `pnpm add` fails.
+ */
 const bundledLoader = `
+import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { addExtension, Packr } from '../node_modules/msgpackr/pack.js'
 import { setExtractor, Unpackr } from '../node_modules/msgpackr/unpack.js'
 if (process.env.MSGPACKR_NATIVE_ACCELERATION_DISABLED?.toLowerCase() !== 'true') {
   try {
+    const { platform, arch } = process
+    const libc = platform === 'win32' ? '' : existsSync('/etc/alpine-release') ? '.musl' : '.glibc'
+    const addon = ['@msgpackr-extract/msgpackr-extract', platform, arch].join('-') + '/node.napi' + libc + '.node'
     const from = file => createRequire(file)
-    setExtractor(from(from(import.meta.url).resolve('msgpackr'))('msgpackr-extract').extractStrings)
+    setExtractor(from(import.meta.url)(addon).extractStrings)
   } catch {
     // The addon is optional: without it, strings are decoded in JavaScript.
   }
 }
-export const msgpackr = { addExtension, Packr, Unpackr }`
+export const loadMsgpackr = use => use({ addExtension, Packr, Unpackr })`
 
 export const bundledMsgpackr: Plugin = {
   name: 'bundled-msgpackr',

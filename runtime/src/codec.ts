@@ -4,10 +4,10 @@
  * `codec-shapes.ts`, as records without field names.
  */
 
+import type { Packr, Unpackr } from 'msgpackr'
+import { checkCodec } from './codec-check.ts'
 import { replaced, shapes } from './codec-shapes.ts'
-import { msgpackr } from './private-msgpackr.ts'
-
-const { addExtension, Packr, Unpackr } = msgpackr
+import { loadMsgpackr, type Msgpackr } from './private-msgpackr.ts'
 
 /** The tree of the listed shapes: each level is one more field name. */
 interface Shape {
@@ -72,44 +72,51 @@ function listing(table = shapes) {
   }
 }
 
-/** Extensions that `encode` never writes. Bundled strings take quadratic time to read. */
-for (const [type, what] of [
-  [0x62, 'a bundle of strings'],
-  [0x65, 'an error'],
-  [0x78, 'a regular expression'],
-] as const) {
-  addExtension({
-    type,
-    unpack: () => {
-      throw new Error(`${what} is not data`)
-    },
+let packr: Packr
+let stored: Unpackr
+let storedBefore: readonly Unpackr[]
+let received: Unpackr
+
+function configure({ addExtension, Packr, Unpackr }: Msgpackr): void {
+  // Extensions that `encode` never writes. Bundled strings take quadratic time to read.
+  for (const [type, what] of [
+    [0x62, 'a bundle of strings'],
+    [0x65, 'an error'],
+    [0x78, 'a regular expression'],
+  ] as const) {
+    addExtension({
+      type,
+      unpack: () => {
+        throw new Error(`${what} is not data`)
+      },
+    })
+  }
+
+  for (const Class of [Error, RegExp]) addExtension({ Class, write: doubt })
+
+  packr = new Packr({
+    ...listing(),
+    useRecords: isListed as unknown as boolean,
+    // Writes each record in one pass over its fields instead of two. The library's types do not know this option. It
+    // reserves room to define a shape, but only listed shapes come here, so none is ever defined.
+    ...({ progressiveRecords: true } as object),
+    maxOwnStructures: 1,
+    writeFunction: doubt,
   })
+  // The library reads this option for each `Map`, and for nothing else.
+  Object.defineProperty(packr, 'mapAsEmptyObject', { get: doubt })
+  stored = new Unpackr(listing())
+  storedBefore = [
+    new Unpackr(listing(shapes.map(shape => replaced[shape] ?? shape))),
+    // Before the table, names stood in the bytes, and 64 to 95 were numbers, not shapes.
+    new Unpackr({ ...plain, useRecords: true }),
+  ]
+  const fixed = listing()
+  // Copies byte strings: if one is kept, it must not keep the whole frame alive.
+  received = new Unpackr({ ...fixed, copyBuffers: true })
+  // A sender must not be able to define shapes: each would stay in memory and become code.
+  Object.freeze(fixed.structures)
 }
-
-for (const Class of [Error, RegExp]) addExtension({ Class, write: doubt })
-
-const packr = new Packr({
-  ...listing(),
-  useRecords: isListed as unknown as boolean,
-  // Writes each record in one pass over its fields instead of two. The library's types do not know this option. It
-  // reserves room to define a shape, but only listed shapes come here, so none is ever defined.
-  ...({ progressiveRecords: true } as object),
-  maxOwnStructures: 1,
-  writeFunction: doubt,
-})
-// The library reads this option for each `Map`, and for nothing else.
-Object.defineProperty(packr, 'mapAsEmptyObject', { get: doubt })
-const stored = new Unpackr(listing())
-const storedBefore = [
-  new Unpackr(listing(shapes.map(shape => replaced[shape] ?? shape))),
-  // Before the table, names stood in the bytes, and 64 to 95 were numbers, not shapes.
-  new Unpackr({ ...plain, useRecords: true }),
-]
-const fixed = listing()
-/** Copies byte strings: if one is kept, it must not keep the whole frame alive. */
-const received = new Unpackr({ ...fixed, copyBuffers: true })
-// A sender must not be able to define shapes: each would stay in memory and become code.
-Object.freeze(fixed.structures)
 
 /**
  * The library keeps writing into the buffer of the last value, and allocates later buffers in that size. Above this
@@ -218,3 +225,7 @@ export function decode(bytes: Uint8Array): unknown {
 export function decodeReceived(bytes: Uint8Array): unknown {
   return received.unpack(bytes)
 }
+
+loadMsgpackr(configure, () =>
+  checkCodec({ decode, decodeReceived, encodeKept, encodeUnshared, hasDoubtfulText }),
+)

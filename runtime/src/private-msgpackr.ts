@@ -7,21 +7,24 @@
 import { addExtension, Packr, Unpackr } from 'msgpackr'
 
 const imported = { addExtension, Packr, Unpackr }
+export type Msgpackr = typeof imported
 
 /** The CommonJS build is a single file, so evaluating it again gives new state. */
-function loadUncached(): typeof imported {
+function loadUncached(): Msgpackr {
   const require = process.getBuiltinModule('node:module').createRequire(import.meta.url)
   const file = require.resolve('msgpackr')
   const shared = require.cache[file]
   delete require.cache[file]
   try {
-    return require(file) as typeof imported
+    return require(file) as Msgpackr
   } finally {
     if (shared === undefined) delete require.cache[file]
     else require.cache[file] = shared
   }
 }
 
-/** In a browser, the dashboard's bundle is the only user. */
-export const msgpackr: typeof imported =
-  globalThis.process?.getBuiltinModule === undefined ? imported : loadUncached()
+/** Passes the instance to `use`. The package first tries an installed copy, and keeps it unless `_check` then throws. */
+export function loadMsgpackr(use: (msgpackr: Msgpackr) => void, _check: () => void): void {
+  // In a browser, the dashboard's bundle is the only user.
+  use(globalThis.process?.getBuiltinModule === undefined ? imported : loadUncached())
+}

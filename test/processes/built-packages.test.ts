@@ -73,6 +73,7 @@ beforeAll(async () => {
   await run('tar', '-xzf', `synod-${manifestOf(root).version}.tgz`, '-C', folder, '--strip-components=1')
   for (const dependency of Object.keys(manifestOf(folder).dependencies)) link(dependency, folder)
   link('@types/node', project)
+  link(`@msgpackr-extract/msgpackr-extract-${process.platform}-${process.arch}`, folder)
   const [, program = ''] = /```ts\n(.*?)```/s.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? []
   expect(program).toContain("from 'synod/strict'")
   writeFileSync(join(project, 'seats.mts'), program)
@@ -141,12 +142,19 @@ test('synod/better-auth signs a user up on the engine of synod', async () => {
 })
 
 test('the library adds no globals, and leaves the installed msgpackr unchanged', async () => {
+  link('msgpackr', folder)
+  onTestFinished(() => rmSync(join(folder, 'node_modules', 'msgpackr')))
   const program = `
     import { pack, unpack } from './node_modules/synod/node_modules/msgpackr/node-index.js'
     const before = Object.keys(globalThis)
     await import('synod')
     console.log(Object.keys(globalThis).filter(key => !before.includes(key)), unpack(pack(/a/g)))`
   expect((await run(process.execPath, '--input-type=module', '-e', program)).stdout).toBe("[] [ 'a', 'g' ]\n")
+})
+
+test('the bundled msgpackr has its native addon', async () => {
+  const program = "require('synod'); console.log(Object.keys(require.cache).join(' '))"
+  expect((await run(process.execPath, '-e', program)).stdout).toMatch(/msgpackr-extract-\S+\.node\b/)
 })
 
 test('the CLI runs a cluster that serves synod/client and the dashboard', async () => {

@@ -202,6 +202,16 @@ test('a new application gets the same package as the one that created it', () =>
   expect(contentsOf(join(app, 'node_modules/synod'))).toEqual(contentsOf(join(tools, 'node_modules/synod')))
 })
 
+test('pnpm adds the package without any setting, and installs a new application', async () => {
+  const [empty, project] = [mkdtempSync(join(place, 'pnpm-')), join(place, 'with-pnpm')]
+  const pnpm = join(root, 'node_modules/.bin/pnpm')
+  writeFileSync(join(empty, 'package.json'), '{}')
+  await run(empty, pnpm, 'add', join(place, `synod-${release}.tgz`))
+  await run(empty, pnpm, 'exec', 'synod', 'new-app', project)
+  await run(project, pnpm, 'install')
+  expect((await run(project, pnpm, 'test')).stdout).toMatch(/ fail 0\n/)
+})
+
 test.each([
   ['agent', /Tests +3 passed/],
   ['auction', /Tests +3 passed/],

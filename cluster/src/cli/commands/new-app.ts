@@ -21,7 +21,7 @@ import { print } from '../output.ts'
 import { pack } from '../pack.ts'
 
 const examples = fileURLToPath(new URL('../../../examples', import.meta.url))
-const common = ['package.json', 'tsconfig.json', 'Dockerfile', '.dockerignore']
+const common = ['package.json', 'pnpm-workspace.yaml', 'tsconfig.json', 'Dockerfile', '.dockerignore']
 /** Folder → its files and subfolders. They replace common files of the same name. */
 const files: Readonly<Record<string, readonly string[]>> = {
   'new-app': ['README.md', 'server.test.ts', 'server.ts'],

@@ -1,0 +1,58 @@
+/**
+ * Known-answer tests for a copy of msgpackr that Synod was not released with. The codec relies on options and hooks that the
+ * library does not document, so a version number does not show whether it works.
+ */
+import type * as codec from './codec.ts'
+
+type Codec = Pick<
+  typeof codec,
+  'decode' | 'decodeReceived' | 'encodeKept' | 'encodeUnshared' | 'hasDoubtfulText'
+>
+
+const knownBytes: readonly (readonly [string, unknown])[] = [
+  ['4040a161cc40cb4270000000000000', { value: { value: 'a', version: 64 }, version: 2 ** 40 }],
+  ['82a576616c7565d40000a56f74686572c0', { value: undefined, other: null }],
+  // msgpackr 2.0 calls this field.
+  ['82ab636f6e7374727563746f7201a6746f4a534f4e02', { constructor: 1, toJSON: 2 }],
+  [
+    '983fcc40cc7fcc80d0dfcbbff8000000000000c3d31000000000000000',
+    [63, 64, 127, 128, -33, -1.5, true, 2n ** 60n],
+  ],
+  [
+    '94a9c3a9e282acf09f9880d7ff01312d006553f100d473009101c70374010102',
+    ['é€😀', new Date(1_700_000_000_005), new Set([1]), Uint8Array.of(1, 2)],
+  ],
+]
+
+/** A shape, an object to point at, a bundle of strings, and an error. */
+const forbiddenBytes = [
+  '91d4724191a16101',
+  '91d669000000019101',
+  '91d6620000000401',
+  '91d4650093a161a161a161',
+]
+
+/** Throws unless the codec writes, reads and rejects what it does with the released copy. */
+export function checkCodec({
+  decode,
+  decodeReceived,
+  encodeKept,
+  encodeUnshared,
+  hasDoubtfulText,
+}: Codec): void {
+  // The dashboard's pages contain the codec, and cannot import this module.
+  const assert: typeof import('node:assert') = process.getBuiltinModule('node:assert')
+  for (const [hex, value] of knownBytes) {
+    const bytes = Buffer.from(hex, 'hex')
+    for (const encode of [encodeUnshared, encodeKept])
+      assert.deepStrictEqual(Buffer.from(encode(value) ?? []), bytes, `it does not write the bytes ${hex}`)
+    for (const read of [decode, decodeReceived])
+      assert.deepStrictEqual(read(bytes), value, `it misreads the bytes ${hex}`)
+  }
+  for (const hex of forbiddenBytes)
+    assert.throws(() => decodeReceived(Buffer.from(hex, 'hex')), Error, `it accepts the bytes ${hex}`)
+  for (const value of [new Map(), () => 1, new Error('a'), /a/, new (class {})(), '\ud800']) {
+    const bytes = encodeKept([value])
+    assert.ok(bytes === undefined || hasDoubtfulText(bytes), 'it changes a value without reporting that')
+  }
+}
