@@ -30,7 +30,7 @@ try {
   writeLicences(join(dist, 'THIRD-PARTY-LICENSES.txt'), chunks, join(dist, 'synod-cli'))
   const tarball = pack(root, target, draft)
   if (folder === undefined) {
-    for (const file of manifest.files) {
+    for (const file of manifest.files.filter(file => file.startsWith('dist/'))) {
       rmSync(join(root, file), { recursive: true, force: true })
       cpSync(join(draft, file), join(root, file), { recursive: true })
     }

@@ -15,9 +15,10 @@ export async function declare(forNode: Entries, forBrowsers: Entries, folder: st
   const types = join(folder, 'types')
   const tsc = join(root, 'node_modules', '.bin', 'tsc')
   execFileSync(tsc, ['--project', import.meta.dirname, '--outDir', types], { stdio: 'inherit' })
+  const manual = '// The manual is in this package. Its index is docs/README.md.'
   // The types name Node's, which a compiler otherwise reads only for programs that ask for them.
-  await bundleTypes(forNode, types, { dir: folder, banner: '/// <reference types="node" />' })
-  await bundleTypes(forBrowsers, types, { dir: folder })
+  await bundleTypes(forNode, types, { dir: folder, banner: `/// <reference types="node" />\n${manual}` })
+  await bundleTypes(forBrowsers, types, { dir: folder, banner: manual })
   rmSync(types, { recursive: true })
 }
 

@@ -35,6 +35,12 @@ test.each(['react', 'better-auth', '@playwright/test'])('the manual names the te
   expect(require('./cluster/package.json').devDependencies[name]).toContain(`${tested?.trim()}.`)
 })
 
+test("the image's build context has the manual and the deployment files that the package copies", () => {
+  const rules = readFileSync(new URL('../../.dockerignore', import.meta.url), 'utf8').split('\n')
+  const copied = require('./package.json').files.filter((file: string) => /^(docs|deploy)\//.test(file))
+  expect(rules).toEqual(expect.arrayContaining(copied.map((file: string) => `!${file}`)))
+})
+
 test('the native addons are those of the bundled msgpackr', () => {
   const msgpackr = createRequire(require.resolve('./runtime/package.json')).resolve('msgpackr')
   const addons = createRequire(msgpackr)('msgpackr-extract/package.json').optionalDependencies

@@ -1,5 +1,5 @@
 /**
- * A build plugin for the modules that find programs, templates and pages relative to their own source file. The package
+ * A build plugin for the modules that find programs and pages relative to their own source file. The package
  * keeps those files in the source layout, so each module gets the `import.meta` that it would have there.
  */
 import { posix, relative, sep } from 'node:path'

@@ -1,4 +1,4 @@
-/** Writes the files that the programs need besides their code: the executable, the templates and the dashboard's pages. */
+/** Writes the files that the programs need besides their code: the executable and the dashboard's pages. */
 import { execFileSync } from 'node:child_process'
 import { chmodSync, cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,23 +11,12 @@ const start = `#!/usr/bin/env node
 import '../synod/node-version.js'
 await import('./cluster/src/cli/main.js')
 `
-/** The templates that `new-app` and `lab --init` copy. */
-const examples = [
-  'cluster/examples/new-app',
-  'cluster/examples/agent',
-  'cluster/examples/auction',
-  'cluster/examples/billing',
-  'cluster/examples/conduit',
-  'cluster/examples/delivery',
-  'cluster/examples/lab-commit.ts',
-]
 
 /** `scratch`: a temporary folder for the dashboard's build. */
 export async function writeCliFiles(folder: string, scratch: string): Promise<void> {
   writeFileSync(join(folder, 'synod.js'), start)
   chmodSync(join(folder, 'synod.js'), 0o755)
   for (const part of ['cluster', 'dashboard']) writeVersion(part, folder)
-  for (const example of examples) cpSync(join(root, example), join(folder, example), { recursive: true })
   cpSync(await buildPages(scratch), join(folder, 'dashboard', 'pages'), { recursive: true })
   execFileSync(process.execPath, [
     join(root, 'dashboard/server/pages/save-lab.ts'),

@@ -9,6 +9,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readFileSync,
+  renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -20,6 +21,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { RealCluster, root } from './cluster.fixture.ts'
+import { brokenReferences } from './packages.fixture.ts'
 
 const project = mkdtempSync(join(tmpdir(), 'synod-built-'))
 const folder = join(project, 'node_modules', 'synod')
@@ -152,6 +154,29 @@ test('the library adds no globals, and leaves the installed msgpackr unchanged',
   expect((await run(process.execPath, '--input-type=module', '-e', program)).stdout).toBe("[] [ 'a', 'g' ]\n")
 })
 
+test('the package has each page that it names, an index of them, and no images', async () => {
+  expect(brokenReferences(folder)).toEqual([])
+  expect(globSync('docs/**/*.*', { cwd: folder }).filter(file => !file.endsWith('.md'))).toEqual([])
+  const [, index = ''] = /^The manual: (.*)/m.exec((await run(process.execPath, cli, '--help')).stdout) ?? []
+  expect(readFileSync(index, 'utf8')).toMatch(/^# Synod manual/)
+})
+
+test('a page that the package lacks would be noticed', () => {
+  const page = join(folder, 'docs/reference/strict.md')
+  renameSync(page, `${page}.moved`)
+  onTestFinished(() => renameSync(`${page}.moved`, page))
+  expect(brokenReferences(folder)).toEqual(
+    expect.arrayContaining(
+      ['README.md', 'dist/synod/strict.d.ts'].map(file => `${file}: docs/reference/strict.md`),
+    ),
+  )
+})
+
+test('the CLI finds its templates', async () => {
+  await run(process.execPath, cli, 'lab', 'commit', '--init', 'protocol.ts')
+  expect(existsSync(join(project, 'protocol.ts'))).toBe(true)
+})
+
 test('the bundled msgpackr has its native addon', async () => {
   const program = "require('synod'); console.log(Object.keys(require.cache).join(' '))"
   expect((await run(process.execPath, '-e', program)).stdout).toMatch(/msgpackr-extract-\S+\.node\b/)
@@ -176,7 +201,7 @@ test('the CLI runs a cluster that serves synod/client and the dashboard', async 
 })
 
 test('the library and the programs share one copy of the engine', () => {
-  const files = globSync('dist/**/*.js', { cwd: folder, exclude: ['dist/synod/browser*.js'] })
+  const files = globSync('dist/**/*.js', { cwd: folder, exclude: ['dist/synod/{browser*,playwright}.js'] })
   const code = files.map(file => readFileSync(join(folder, file), 'utf8')).join('\n')
   const sources: string[] = code.match(/^\/\/ (runtime|actors|cluster)\/src\/\S+\.ts$/gm) ?? []
   expect(sources).toContain('// actors/src/paxos/acceptor.ts')

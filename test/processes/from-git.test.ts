@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { ensureNode, nodeVersions } from '../node-versions.ts'
 import { root } from './cluster.fixture.ts'
-import { contentsOf } from './packages.fixture.ts'
+import { brokenReferences, contentsOf } from './packages.fixture.ts'
 
 const place = mkdtempSync(join(tmpdir(), 'synod-from-git-'))
 const repository = join(place, 'synod.git')
@@ -46,6 +46,7 @@ test.each([
 
   await run(`${install} ${url}`)
   expect(contentsOf(join(cwd, 'node_modules', 'synod'))).toEqual(contentsOf(join(place, 'package')))
+  expect(brokenReferences(join(cwd, 'node_modules', 'synod'))).toEqual([])
   expect((await run('node counter.mjs')).stdout).toBe(`${version} 1\n`)
   await run(`npx synod start --nodes 1 --port ${await freeBasePort()} --detach`)
   try {

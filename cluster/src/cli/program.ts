@@ -1,5 +1,6 @@
 /** Builds the CLI from its commands: help, examples, suggestions, exit codes. */
 
+import { join } from 'node:path'
 import { Command, CommanderError, Help, InvalidArgumentError, Option } from 'commander'
 import { clusterCommand, isInstalled, pnpm } from '../config/command.ts'
 import { ConfigError } from '../config/config-error.ts'
@@ -11,6 +12,7 @@ import { printableLines } from '../text/printable.ts'
 import type { CommandDefinition } from './command.ts'
 import { chapters, commands } from './commands/index.ts'
 import { printError } from './output.ts'
+import { packageRoot } from './pack.ts'
 
 const firstSteps = `Getting started:
   ${clusterCommand} start            start three nodes with the example shop; Ctrl-C stops them
@@ -19,7 +21,8 @@ const firstSteps = `Getting started:
   ${clusterCommand} fault kill n2    kill a node to see a failover (requires start --faults)
   ${clusterCommand} stop             stop a cluster started with --detach
 
-For options and examples: ${clusterCommand} <command> --help`
+For options and examples: ${clusterCommand} <command> --help
+The manual: ${join(packageRoot, 'docs', 'README.md')}`
 
 /** The programs of a clone other than `cluster`. `sim` is also a command of `cluster`. */
 const beside = isInstalled ? [] : ['bench', 'sim', 'test']

@@ -15,6 +15,7 @@ import { type Harm, passes, Unfit } from '../../lab/verdict.ts'
 import { codeOf, exitCode, Failure } from '../../process/failure.ts'
 import type { CommandDefinition } from '../command.ts'
 import { colour, endProgress, print, printJson, progress, table } from '../output.ts'
+import { packageRoot } from '../pack.ts'
 
 interface Options {
   readonly protocol?: string
@@ -23,7 +24,6 @@ interface Options {
   readonly json?: true
 }
 
-const root = fileURLToPath(new URL('../../../..', import.meta.url))
 const pageProgram = fileURLToPath(new URL('../../../../dashboard/server/pages/save-lab.ts', import.meta.url))
 
 export const lab: CommandDefinition = {
@@ -90,7 +90,7 @@ function writeStarter({ name, example }: Lesson, file: string): void {
   if (!/\.m?ts$/.test(file))
     throw new Failure('the starter is TypeScript: choose a name that ends in .ts or .mts', exitCode.usage)
   try {
-    copyFileSync(resolve(root, example), file, constants.COPYFILE_EXCL)
+    copyFileSync(resolve(packageRoot, example), file, constants.COPYFILE_EXCL)
   } catch (error) {
     if (codeOf(error) === 'EEXIST')
       throw new Failure(`${file} already exists and was not changed; choose another name`)

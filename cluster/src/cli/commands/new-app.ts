@@ -11,16 +11,15 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { isSystemEntry } from '@synod/runtime/private-files'
 import { Option } from 'commander'
 import { isInstalled, quoted } from '../../config/command.ts'
 import { exitCode, Failure, tryWritableFolder } from '../../process/failure.ts'
 import type { CommandDefinition } from '../command.ts'
 import { print } from '../output.ts'
-import { pack } from '../pack.ts'
+import { pack, packageRoot } from '../pack.ts'
 
-const examples = fileURLToPath(new URL('../../../examples', import.meta.url))
+const examples = join(packageRoot, 'cluster/examples')
 const common = ['package.json', 'pnpm-workspace.yaml', 'tsconfig.json', 'Dockerfile', '.dockerignore']
 /** Folder → its files and subfolders. They replace common files of the same name. */
 const files: Readonly<Record<string, readonly string[]>> = {
@@ -76,9 +75,7 @@ const files: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** Builds the package `synod` from the sources of a clone. */
-const build = fileURLToPath(new URL('../../../packages/build.ts', import.meta.url))
-/** The root of the installed package. */
-const installed = fileURLToPath(new URL('../../../../../..', import.meta.url))
+const build = join(packageRoot, 'cluster/packages/build.ts')
 
 export const newApp: CommandDefinition = {
   examples: ['new-app my-app', 'new-app my-app --example delivery'],
@@ -109,7 +106,7 @@ function write(folder: string, example: string): void {
   if (!readdirSync(folder).every(name => name === '.git' || isSystemEntry(name))) {
     throw new Failure(`${folder} is not empty: name a new folder`, exitCode.usage)
   }
-  renameSync(isInstalled ? pack(installed, folder) : buildIn(folder), join(folder, 'synod.tgz'))
+  renameSync(isInstalled ? pack(packageRoot, folder) : buildIn(folder), join(folder, 'synod.tgz'))
   for (const file of common) copyFileSync(join(examples, 'new-app', file), join(folder, file))
   for (const file of files[example] ?? [])
     cpSync(join(examples, example, file), join(folder, file), { recursive: true })
