@@ -74,7 +74,7 @@ metadata:
     app.kubernetes.io/name: synod
     app.kubernetes.io/instance: "synod"
   annotations:
-    checksum/pod: "9d7c4f54f74108cae6ee94edc366b4595f8fd46c486a8c2a3b9682f9bb876f19"
+    checksum/pod: "9d411dbf2f43e9ca4093ae881804f4fd0f77c25bec41edb8f493039221b98842"
     synod/rollout-policy: synod-rollout.default.synod
 spec:
   serviceName: synod
