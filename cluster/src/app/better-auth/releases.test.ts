@@ -120,6 +120,8 @@ test.each([6, 7])(
         { id: 'b', ...defaults },
       ])
       expect(await db.count(free)).toBe(2)
+      const { problems, notes = [] } = await app.check()
+      expect([...problems, ...notes]).toEqual([])
       const where = [{ field: 'id', value: 'a' }, { field: 'credits', operator: 'gt', value: 0 } as const]
       expect(await db.incrementOne({ model: 'user', where, increment: { credits: -1 } })).toMatchObject({
         credits: 4,

@@ -54,10 +54,10 @@ function define({ type, indexes, expiryColumn, defaults }: RowLayout): RowActor 
       : (row: Row): IndexElement[] | undefined => indexValue(columns.map(column => row[column]))
     return [name, isUnique ? unique(declaration as never) : declaration] as const
   })
-  return actor({
+  const defined = actor({
     type,
-    // A hot reload needs a field that both definitions have. No stored row has this ID.
-    state: (): Record<string, unknown> => ({ id: '', ...defaults }),
+    // A hot reload needs a field that both definitions have.
+    state: (): Record<string, unknown> => ({ id: null, ...defaults }),
     alwaysStore: true,
     explicitRanges: true,
     completeResults: true,
@@ -84,7 +84,8 @@ function define({ type, indexes, expiryColumn, defaults }: RowLayout): RowActor 
         else cancelTimer('expire')
       },
     },
-  }) as unknown as RowActor
+  })
+  return { ...defined, hasExternalSchema: true } as unknown as RowActor
 }
 
 /** A list of fields would take a dot in a column's name for a path, and rejects the other names. */

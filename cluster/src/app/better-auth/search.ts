@@ -68,7 +68,7 @@ function sourcesFor(table: Table, where: Conditions): Source[] | undefined {
     const keys = ids.map(keyOf).filter(isKey)
     return keys.map(key => async db => {
       const { state } = await db.read(table.actor, key)
-      return { rows: state.id === '' ? [] : [state] }
+      return { rows: state.id === null ? [] : [state] }
     })
   }
   const equal = equalityIndex(table, where)
