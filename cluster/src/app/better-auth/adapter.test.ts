@@ -13,6 +13,7 @@ import {
   UniqueViolation,
 } from '../strict.ts'
 import { authActors, synodAdapter, TransactionConflict } from './index.ts'
+import { maxLockWaitMs } from './locks.ts'
 import { Tombstone } from './rows.ts'
 import { maxWrites } from './storage.ts'
 
@@ -212,7 +213,7 @@ test('[BA14] the transactions of one process see the guards and unique values of
     expect(added.filter(result => result instanceof UniqueViolation)).toHaveLength(2)
   }))
 
-test('[BA14] a deadlock ends when a lock expires', () =>
+test('[BA14] deadlocks delay a transaction by one wait for each lock, however long the queue', () =>
   alone(async app => {
     const db = adapterOf(app)
     for (const id of ['a', 'b']) await add(db, 'note', { id, views: 0 })
@@ -221,8 +222,10 @@ test('[BA14] a deadlock ends when a lock expires', () =>
         for (const id of ids)
           await tx.incrementOne({ model: 'note', where: by('id', id), increment: { views: 1 } })
       })
-    await Promise.all([view(['a', 'b']), view(['b', 'a'])])
-    expect(await db.findMany({ model: 'note' })).toMatchObject([{ views: 2 }, { views: 2 }])
+    const startedAt = Date.now()
+    await Promise.all(Array.from({ length: 20 }, (_, at) => view(at % 2 ? ['a', 'b'] : ['b', 'a'])))
+    expect(Date.now() - startedAt).toBeLessThan(3 * maxLockWaitMs)
+    expect(await db.findMany({ model: 'note' })).toMatchObject([{ views: 20 }, { views: 20 }])
   }))
 
 test('[BA1] unique fields and table indexes hold, except for null, and for values of any length', () =>

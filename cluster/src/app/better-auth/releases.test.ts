@@ -137,3 +137,13 @@ test('[BA1] a column may have a name that a list of fields cannot', () => {
     await expect(addUser(app, options, { email: 'b', handle: long })).rejects.toThrow(UniqueViolation)
   })
 })
+
+test('[BA11] a date as a default may differ between two evaluations of the options', () => {
+  const evaluatedAt = (ms: number) => withUserFields({ since: { type: 'date', defaultValue: new Date(ms) } })
+  return deploy({ actors: authActors(evaluatedAt(1)) }, async ({ members: [app], connect }) => {
+    await addUser(connect({ actors: authActors(first) }), first, { id: 'a', email: 'a' })
+    const db = synodAdapter(app)(evaluatedAt(2))
+    const user = await db.findOne({ model: 'user', where: [{ field: 'id', value: 'a' }] })
+    expect(user).toMatchObject({ since: new Date(2) })
+  })
+})

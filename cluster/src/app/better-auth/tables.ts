@@ -28,7 +28,7 @@ export interface Table {
   /** The columns that hold the ID of another row, with the actor of that row. */
   readonly parents: readonly { readonly column: string; readonly actor: RowActor }[]
   columnOf(field: string): string
-  /** [BA11] Adds the defaults that are functions. The actor's state supplies the others. */
+  /** [BA11] Adds the defaults that are functions or dates. The actor's state supplies the others. */
   withComputedDefaults(row: Row): Row
 }
 
@@ -93,7 +93,7 @@ export function tablesOf(options: BetterAuthOptions): ReadonlyMap<string, Table>
 function constantDefaults(model: Model): Row {
   return Object.fromEntries(
     Object.entries(model.fields).flatMap(([field, { defaultValue = null, unique }]) =>
-      field === 'id' || unique || defaultValue === null || typeof defaultValue === 'function'
+      field === 'id' || unique || defaultValue === null || isComputed(defaultValue)
         ? []
         : [[columnOf(model, field), storedForm(defaultValue)]],
     ),
@@ -102,11 +102,21 @@ function constantDefaults(model: Model): Row {
 
 function withComputedDefaults(model: Model, row: Row): Row {
   const added = Object.entries(model.fields).flatMap(([field, { defaultValue, required, unique }]) =>
-    typeof defaultValue !== 'function' || required === false || unique || columnOf(model, field) in row
+    !isComputed(defaultValue) || required === false || unique || columnOf(model, field) in row
       ? []
-      : [[columnOf(model, field), storedForm(defaultValue())]],
+      : [
+          [
+            columnOf(model, field),
+            storedForm(typeof defaultValue === 'function' ? defaultValue() : defaultValue),
+          ],
+        ],
   )
   return added.length === 0 ? row : { ...row, ...Object.fromEntries(added) }
+}
+
+/** `new Date()` differs between two evaluations of the options. In the actor's state, it would make their definitions conflict. */
+function isComputed(defaultValue: unknown): boolean {
+  return typeof defaultValue === 'function' || isDate(defaultValue)
 }
 
 function storedForm(value: unknown): unknown {
