@@ -13,7 +13,7 @@ import { keyOf, type Row } from './rows.ts'
 import type { SearchOptions } from './search.ts'
 import {
   type Applied,
-  applyAll,
+  commitBatch,
   duplicateId,
   inBatches,
   outcomeOf,
@@ -132,17 +132,13 @@ export class BufferedStorage implements Storage {
   async #commit(): Promise<void> {
     const writes = [...this.#bulkDeletions, ...this.#writes.filter(write => !this.#bulkDeletions.has(write))]
     await inBatches(writes, async batch => {
-      const results = await this.#app
-        .transaction(async tx => {
-          const applied = await applyAll(tx, batch)
-          for (const [at, write] of batch.entries())
-            if (isLost(write, applied[at]) || (await survives(tx, write, applied[at]))) throw conflict()
-          return applied
-        })
-        .catch((error: unknown) => {
-          // The callback has found these values free, so another request has taken them since.
-          throw error instanceof UniqueViolation || error instanceof RecordExists ? conflict() : error
-        })
+      const results = await commitBatch(this.#app, batch, async (tx, applied) => {
+        for (const [at, write] of batch.entries())
+          if (isLost(write, applied[at]) || (await survives(tx, write, applied[at]))) throw conflict()
+      }).catch((error: unknown) => {
+        // The callback has found these values free, so another request has taken them since.
+        throw error instanceof UniqueViolation || error instanceof RecordExists ? conflict() : error
+      })
       for (const [at, applied] of results.entries())
         if (applied) this.committed.set(batch[at] as Write, applied)
       return results

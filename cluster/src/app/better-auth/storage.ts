@@ -1,6 +1,7 @@
 /** Reads and writes rows directly, outside the transactions of Better Auth. */
 import { DefiniteError, IndefiniteError } from '../../client/errors.ts'
 import type { ExtendedApplication } from '../application/application.ts'
+import { isStorageFull } from '../budget/storage-pause.ts'
 import { isKey } from '../model/actors/keys.ts'
 import { RecordExists } from '../model/actors/records.ts'
 import type { Transaction } from '../model/transaction.ts'
@@ -53,7 +54,7 @@ export function directStorage(app: ExtendedApplication, maxScannedRows: number):
   return {
     search: (table, where, options) => search({ db: app, maxScannedRows }, table, where, options),
     count: (table, where) => countEntries(app, table, where),
-    write: writes => inBatches(writes, batch => app.transaction(tx => applyAll(tx, batch))),
+    write: writes => inBatches(writes, batch => commitBatch(app, batch)),
   }
 }
 
@@ -85,7 +86,33 @@ export function partlyApplied(message: string, cause: unknown): IndefiniteError 
   return Object.assign(new IndefiniteError(message), { cause })
 }
 
-export async function applyAll(tx: Transaction, writes: readonly Write[]): Promise<(Applied | undefined)[]> {
+/** Applies the writes in one transaction, which `check` can abort by throwing. */
+export async function commitBatch(
+  app: ExtendedApplication,
+  writes: readonly Write[],
+  check?: (tx: Transaction, applied: readonly (Applied | undefined)[]) => Promise<void>,
+): Promise<(Applied | undefined)[]> {
+  const commit = (mayAddTombstones: boolean) =>
+    app.transaction(async tx => {
+      const applied = await applyAll(tx, writes, mayAddTombstones)
+      await check?.(tx, applied)
+      return applied
+    })
+  return commit(true).catch((error: unknown) => {
+    // [BA12] A full cluster rejects a tombstone like any new row, and must still let users free space.
+    const mayDeleteParent = writes.some(
+      ({ kind, table }) => kind === 'change' && table.referencedBy.length > 0,
+    )
+    if (mayDeleteParent && isStorageFull(error)) return commit(false)
+    throw error
+  })
+}
+
+async function applyAll(
+  tx: Transaction,
+  writes: readonly Write[],
+  mayAddTombstones: boolean,
+): Promise<(Applied | undefined)[]> {
   const refs = writes.map(({ table, row }) => tx.get(table.actor, keyOf(row.id)))
   // A client then reads the rows concurrently. The writes must run in order, because several may change one row.
   await Promise.all(refs.map(ref => ref.get()))
@@ -95,7 +122,7 @@ export async function applyAll(tx: Transaction, writes: readonly Write[]): Promi
     if (applied !== undefined) await ref.put(applied.after)
     results.push(applied)
     const { table, row } = writes[at] as Write
-    if (applied && applied.after === undefined && table.referencedBy.length > 0)
+    if (mayAddTombstones && applied && applied.after === undefined && table.referencedBy.length > 0)
       await tombstoneOf(tx, table.actor, row.id)?.mark()
   }
   await Promise.all(

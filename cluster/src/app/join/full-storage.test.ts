@@ -1,11 +1,13 @@
 /** A real member whose disk reports little free space, with a worker on the member or in a client. */
 import { readdirSync, statSync } from 'node:fs'
 import { join as inFolder } from 'node:path'
+import { organization } from 'better-auth/plugins'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { App, ExtendedApplication } from '../application/application.ts'
+import { authActors, synodAdapter } from '../better-auth/index.ts'
 import { isStorageFull } from '../budget/storage-pause.ts'
 import { connect } from '../connect/connect.ts'
-import { actor } from '../model/actors/definition.ts'
+import { type Actor, actor } from '../model/actors/definition.ts'
 import { job } from '../model/jobs/definition.ts'
 import { queue } from '../model/queues/definition.ts'
 import { workflow } from '../model/workflows/definition.ts'
@@ -29,7 +31,7 @@ const Note = actor({
 const Mails = queue({ name: 'mails', concurrency: 5 })
 const retention = { completedMs: 1_000, failedMs: 1_000 }
 
-async function start(where: string) {
+async function start(where: string, actors: readonly Actor[] = []) {
   disk.freeBytes = () => 2 ** 40
   const sent: string[] = []
   const Mail = job({
@@ -52,7 +54,7 @@ async function start(where: string) {
     maxAttempts: 1,
     run: (_: object, { key }): Promise<unknown> => app.get(Note, key).write('charged'),
   })
-  const code = { actors: [Note], sagas: [Mail, Digest, Charge], deadlineMs: 60_000 }
+  const code = { actors: [Note, ...actors], sagas: [Mail, Digest, Charge], deadlineMs: 60_000 }
   const member = await startOrders(1, { ...code, worker: where === 'member' })
   onTestFinished(member.stop)
   const open = async () => {
@@ -179,3 +181,23 @@ test('[FU2, JB32] purging the backlog that has filled a disk lets it accept new 
   await expect.poll(disk.freeBytes, patiently).toBeGreaterThan(220 * mb)
   await expect.poll(rejectsNewData, patiently).toBe(false)
 })
+
+test.each(['member', 'client'])(
+  '[BA12, BA15] a %s deletes a user and erases an organization while the cluster is full',
+  async where => {
+    const options = { plugins: [organization({ teams: { enabled: true } })] }
+    const { app, rejectsNewData } = await start(where, authActors(options))
+    const db = synodAdapter(app)(options)
+    const add = async (model: string, data: object) =>
+      (await db.create<object, { id: string }>({ model, data })).id
+    const [userId, organizationId] = [await add('user', {}), await add('organization', { slug: 'acme' })]
+    await add('account', { userId })
+    await add('team', { organizationId })
+    disk.freeBytes = () => 100 * mb
+    await expect.poll(rejectsNewData, patiently).toBe(true)
+    await db.delete({ model: 'user', where: [{ field: 'id', value: userId }] })
+    await app.erase(`${organizationId}/`)
+    for (const model of ['user', 'account', 'organization', 'team']) expect(await db.count({ model })).toBe(0)
+    await expect(add('user', {})).rejects.toMatchObject({ isStorageFull: true })
+  },
+)
