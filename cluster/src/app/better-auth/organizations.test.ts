@@ -102,3 +102,18 @@ test('the guide shows the query of these tests', () => {
   const read = (path: string) => readFileSync(new URL(path, import.meta.url), 'utf8')
   expect(read('../../../../docs/how-to/sign-in.md')).toContain(read('organizations.fixture.ts'))
 })
+
+test('[BA15] erasing a tenant named after a serial ID leaves the rows of all models that have this ID', () => {
+  const options = {
+    plugins: [organization()],
+    advanced: { database: { generateId: 'serial' } },
+  } satisfies BetterAuthOptions
+  return simulate({ actors: [Project, ...authActors(options)], faults: false }, async app => {
+    const { db, add } = databaseOf(app, options)
+    const [userId, organizationId] = [await add('user', {}), await add('organization', { slug: 'acme' })]
+    expect([userId, organizationId, await add('member', { organizationId, userId })]).toEqual(['1', '1', '1'])
+    await app.get(Project, '1/site').create({ name: 'Site' })
+    expect(await app.erase('1/')).toEqual({ rows: 1 })
+    for (const model of ['user', 'organization', 'member']) expect(await db.count({ model })).toBe(1)
+  })
+})
