@@ -121,6 +121,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/cli/sql.test.ts',
   'cluster/src/cli/values.test.ts',
   'cluster/src/client/resend.test.ts',
+  'cluster/src/export/sqlite/dates-model.test.ts',
   'cluster/src/import/round-trip.test.ts',
   'cluster/src/lab/commit.test.ts',
   'cluster/src/lab/deepening.test.ts',

@@ -45,6 +45,7 @@ export function fileKind(path: string): 'export' | 'database' | 'other' {
 
 export class Copy {
   readonly database: Database.Database
+  readonly #dateColumns = new Map<string, boolean | undefined>()
 
   constructor(database: Database.Database) {
     this.database = database
@@ -74,7 +75,10 @@ export class Copy {
     // SQLite counts ATTACH and most settings as read-only, but they return no rows.
     if (!statement.readonly || !statement.reader)
       throw new Failure('the statement must be a read-only query, such as SELECT', exitCode.usage)
-    const dates = new DateComparisons(text)
+    const dates = withFailures(
+      'the copy cannot be read',
+      () => new DateComparisons(text, column => this.#holdsDates(column)),
+    )
     database.function('_compare_dates', { deterministic: true }, (a: unknown, b: unknown) =>
       dates.compare(a, b),
     )
@@ -96,6 +100,22 @@ export class Copy {
       }
     }
     return { columns: statement.columns().map(({ name }) => name), rows: rows() }
+  }
+
+  /** Whether any column with this name has a stored date. Undefined if there is no such column. */
+  #holdsDates(column: string): boolean | undefined {
+    if (this.#dateColumns.has(column)) return this.#dateColumns.get(column)
+    const probes = this.database
+      .prepare<[string], string>(
+        `SELECT format('SELECT 1 FROM "%w" WHERE "%w" GLOB %Q', t.name, c.name, '????-??-?? ??:??:??.???Z')
+        FROM sqlite_schema t, pragma_table_xinfo(t.name) c WHERE t.type = 'table' AND c.name = ? COLLATE NOCASE`,
+      )
+      .pluck()
+      .all(column)
+    const holds =
+      probes.length === 0 ? undefined : probes.some(probe => this.database.prepare(probe).get() !== undefined)
+    this.#dateColumns.set(column, holds)
+    return holds
   }
 
   close(): void {

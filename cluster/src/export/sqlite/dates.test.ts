@@ -91,7 +91,42 @@ test('[XP17] a join on keys still uses the index', () => {
 })
 
 test.each([
+  'select * from t a left join t b on b.key = date(a.at)',
+  'select * from t a left join t b on b."day" = date(a.at)',
+  'with d as (select date(at) as x from t group by 1) select * from t left join d on d.x = date(at)',
+  'with d as (select date(at) x from t group by 1) select * from d a left join d b on a.x = b.x',
+  "select * from t where key in ('2027-01-31', 1234567890)",
+])('[XP17] a comparison without a stored date keeps its index: %s', statement => {
+  expect(run(`explain query plan ${statement}`)).toEqual(plain(`explain query plan ${statement}`))
+})
+
+test.each([
+  "select count(*) from (select at as day from t) where day = date('2027-01-31')",
+  "select count(*) from (select at day from t) where day = date('2027-01-31')",
+  "select count(*) from (select *, date(at) as at from t) where at = date('2027-01-31')",
+  "with c(x) as (select at from t) select count(*) from c where x = date('2027-01-31')",
+])('[XP17] a stored date is recognized under another name: %s', statement => {
+  expect(run(statement).rows).toEqual([[1n]])
+})
+
+test('[XP17] an operand that changes with each evaluation is compared once', () => {
+  let calls = 0
+  database.function('alternate', () => (calls++ % 2 === 0 ? 0 : 3))
+  const statement = 'select count(*) from t where date(at) notnull and alternate() between 1 and 2'
+  expect(run(statement).rows).toEqual([[0n]])
+  expect(run(statement.replace('alternate()', '3 - alternate()')).rows).toEqual([[0n]])
+})
+
+test('[XP17] a long list is compared by time, and deep nesting is bounded', () => {
+  const list = Array.from({ length: 2_000 }, () => "'2027-01-31 12:00'")
+  expect(run(`select count(*) from t where at in (${list})`)).toMatchObject({ rows: [[1n]], warnings: [] })
+  const nested = `select ${'('.repeat(40)}date('now')${' between 0 and 1)'.repeat(40)}`
+  expect(run(nested)).toEqual({ ...plain(nested), warnings: [expect.stringContaining('too deeply nested')] })
+})
+
+test.each([
   ["at = '2027-01-31T12:00:00.000Z'", 1, "write '2027-01-31 12:00:00.000Z'"],
+  ["datetime(at) >= '2027-01-31T12:00:00.000Z'", 0, 'apply datetime() to it too'],
   ["at > '31/01/2027'", 0, '31/01/2027 is compared with a date as text'],
   [`at > ${noon}`, times.length, 'unixepoch(COLUMN)'],
   ["at like '2027-01-31T12%'", 0, 'like compares text'],

@@ -14,20 +14,34 @@ interface Part {
   readonly word?: string
   /** Whether it contains a date function, or a literal that may be meant as a time. */
   readonly isDated?: boolean
-  /** The contents of parentheses. */
+  /** Whether it is exactly one call of a date function. */
+  readonly isDateCall?: boolean
+  /** The name in lower case, if it is only a name, with or without its table. */
+  readonly column?: string | undefined
+  /** The contents of parentheses. It is empty for any other operand with several tokens. */
   readonly inner?: readonly Part[]
 }
 
-const tokens =
-  /(?:\s|--.*|\/\*[\s\S]*?(?:\*\/|$))*(x?(?:'[^']*')+|(?:"[^"]*")+|(?:`[^`]*`)+|\[[^\]]*\]|is\s+not\b|not\s+(?:in|between)\b|[\w$\x80-\uffff]+|->>?|<<|>>|<>|[<>=!]=|\S|$)/giy
+const space = /\s|--.*(?:\n|$)|\/\*(?:[^*]|\*(?!\/))*(?:\*\/|$)/.source
+const phrase = 'is(?: not)? distinct from|is not|not (?:in|between|null)'.replaceAll(' ', `(?:${space})+`)
+const single =
+  /x?(?:'[^']*')+|(?:"[^"]*")+|(?:`[^`]*`)+|\[[^\]]*\]|[\w$\x80-\uffff]+|->>?|<<|>>|<>|[<>=!]=|\S|$/
+const tokens = new RegExp(`(?:${space})*(?:(${phrase})\\b|(${single.source}))`, 'giy')
+const spaces = new RegExp(`(?:${space})+`, 'g')
 const operator = /^(->>?|<<|>>|[-+*/%&|~.]|collate|over|filter)$/
-const comparison = /^([<>]=?|[=!]?=|<>|is( not)?|(not )?(in|between)|like|glob|regexp|match|escape)$/
+/** The parser gives the `and` of a `between` the word `range and`. */
+const comparison =
+  /^([<>]=?|[=!]?=|<>|is( not)?( distinct from)?|(not )?(in|between)|range and|like|glob|regexp|match|escape)$/
+const nullTest = /^(isnull|not ?null)$/
+const ordering = /^[<>]=?$/
 const separator = /^([,;]|select|distinct|all|from|as|on|where|having|by|limit|and|or|not|when|then|else)$/
 const dateFunction = /^(date|datetime|strftime|unixepoch|julianday)$/
 const dateLiteral = /^(current_date|current_timestamp|\d{10,}|'\d+[-/.]\d+[-/.]\d.*)$/
 const storedDate = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3}Z$/
 /** Text such as `2027-01` sorts before all dates of its period, which is how it is meant. */
 const period = /^(\d{4}(-\d\d(-\d\d( \d\d)?)?)?)?$/
+/** The operands are repeated, so nested comparisons grow exponentially. */
+const maxOperandLength = 100_000
 
 export class DateComparisons {
   /** The statement to run. It calls `compare` as `_compare_dates`. */
@@ -35,14 +49,22 @@ export class DateComparisons {
   /** One for each kind of mistake. They are complete once the statement has run. */
   readonly warnings = new Map<string, string>()
   readonly #original: string
-  readonly #tokens: Iterator<RegExpExecArray, undefined>
+  #tokens: Iterator<RegExpExecArray, undefined>
   readonly #datedAliases = new Set<string | undefined>()
+  /** By alias: whether each expression with that name is a call of a date function. */
+  readonly #aliases = new Map<string, boolean>()
+  readonly #holdsDates: (column: string) => boolean | undefined
   #hasDates = false
   /** One side of a comparison is usually the same for all rows. */
   #last: { readonly text: string; readonly stored: string | null } | undefined
 
-  constructor(statement: string) {
+  /** `holdsDates` returns undefined if no table has a column with that name. */
+  constructor(statement: string, holdsDates: (column: string) => boolean | undefined) {
+    this.#holdsDates = holdsDates
     this.#original = statement
+    this.#tokens = statement.matchAll(tokens)
+    // The first pass finds the dates and their aliases, which can follow a comparison that uses them.
+    this.#parse('')
     this.#tokens = statement.matchAll(tokens)
     this.statement = textOf(this.#parse(''))
   }
@@ -81,17 +103,29 @@ export class DateComparisons {
   /** Reads up to the token `closer`, and rewrites the comparisons before it. */
   #parse(closer: string): Part[] {
     const parts: Part[] = []
+    let openRanges = 0
     for (;;) {
-      const [text = '', token = ''] = this.#tokens.next().value ?? []
-      const word = token.toLowerCase().replace(/\s+/, ' ')
+      const [text = '', words, token = ''] = this.#tokens.next().value ?? []
+      let word = (words?.replace(spaces, ' ') ?? token).toLowerCase()
+      if (/^(not )?between$/.test(word)) openRanges++
+      if (word === 'and' && openRanges > 0) {
+        openRanges--
+        word = 'range and'
+      }
       const last = parts.at(-1)
       // A column can be named `end`.
-      if (word === '' || (word === closer && (word === ')' || last?.kind === 'operand'))) break
+      const isComplete = last?.kind === 'operand' || nullTest.test(last?.word ?? '')
+      if (word === '' || (word === closer && (word === ')' || isComplete))) break
       const part = this.#partOf(text, word)
       const isCall = word === '(' && last?.kind === 'operand'
-      const hasDate = isDated(part) || (isCall && dateFunction.test(last.word ?? ''))
+      const isDateCall = isCall && dateFunction.test(last.word ?? '')
+      const hasDate = isDated(part) || isDateCall
       this.#hasDates ||= hasDate
-      if (last?.word === 'as' && parts.at(-2)?.isDated) this.#datedAliases.add(word)
+      const named = last?.word === 'as' ? parts.at(-2) : last
+      if (named?.kind === 'operand' && part.column !== undefined) {
+        if (named.isDated) this.#datedAliases.add(part.column)
+        this.#aliases.set(part.column, named.isDateCall === true && this.#aliases.get(part.column) !== false)
+      }
       const continues =
         last?.kind === 'open' ? part.kind !== 'syntax' : last?.kind === 'operand' && part.kind === 'open'
       if (last === undefined || !(isCall || continues)) parts.push(part)
@@ -99,6 +133,8 @@ export class DateComparisons {
         parts.splice(-1, 1, {
           ...part,
           inner: [],
+          isDateCall,
+          column: word === '.' || last.word === '.' ? last.column && (part.column ?? last.column) : undefined,
           text: last.text + part.text,
           isDated: hasDate || isDated(last),
         })
@@ -118,9 +154,23 @@ export class DateComparisons {
         isDated: inner.some(isDated),
       }
     }
-    if (comparison.test(word) || separator.test(word)) return { kind: 'syntax', text, word }
+    if (comparison.test(word) || nullTest.test(word) || separator.test(word))
+      return { kind: 'syntax', text, word }
     const kind = operator.test(word) ? 'open' : 'operand'
-    return { kind, text, word, isDated: dateLiteral.test(word) || this.#datedAliases.has(word) }
+    const isName = kind === 'operand' && /^(?!x')[a-z_"`[\x80-\uffff]/.test(word)
+    const column = isName ? word.replace(/^["`[]|["`\]]$/g, '') : undefined
+    return { kind, text, word, column, isDated: dateLiteral.test(word) || this.#datedAliases.has(column) }
+  }
+
+  /** False if the operand is a literal, a call or a column that has no stored date. */
+  #mayBeStored({ kind, word, column, inner, isDateCall }: Part): boolean {
+    if (kind === 'syntax' || isDateCall) return false
+    if (column !== undefined) {
+      const isComputed = this.#aliases.get(column)
+      return isComputed === false || (this.#holdsDates(column) ?? isComputed === undefined)
+    }
+    if (inner === undefined) return isStored(word?.slice(1, -1).toUpperCase())
+    return inner.length === 0 || inner.some(part => part.word === 'select' || this.#mayBeStored(part))
   }
 
   /** Replaces the comparison that starts at `at` with one operand. Returns false if there is none. */
@@ -128,23 +178,22 @@ export class DateComparisons {
     const [left, { word = '' } = {}, right, and, upper] = parts.slice(at, at + 5)
     if (left?.kind !== 'operand' || right?.kind !== 'operand' || !comparison.test(word)) return false
     const isRange = word.endsWith('between')
-    if (isRange && (and?.word !== 'and' || upper?.kind !== 'operand')) return false
+    if (isRange && (and?.word !== 'range and' || upper?.kind !== 'operand')) return false
     const all = parts.slice(at, at + (isRange ? 5 : 3))
     // An adjacent comparison may take one of the operands first.
-    if (comparison.test(parts[at - 1]?.word ?? '') || /^[<>]=?$/.test(parts[at + all.length]?.word ?? ''))
-      return false
-    const test = (written: string, { text }: Part, sign = written): string =>
-      `coalesce(_compare_dates(${left.text}, ${text}) ${sign} 0, ${left.text} ${written} ${text})`
-    const items = right.inner?.filter(part => part.word !== ',') ?? []
-    const isList =
-      items.every(part => part.kind === 'operand') && items.length * 2 - 1 === right.inner?.length
-    let text: string | undefined
-    if (isRange) text = `${test('>=', right)} and ${test('<=', upper as Part)}`
-    else if (word.endsWith('in')) text = isList ? items.map(item => test('=', item)).join(' or ') : undefined
-    else if (word.startsWith('is')) text = test(word, right, word === 'is' ? '=' : '<>')
-    else if (/^\W/.test(word)) text = test(word, right)
-    // A rewritten equality cannot use an index, which a join on keys needs.
-    const isNeeded = all.some(isDated) || (this.#hasDates && (isRange || /^[<>]=?$/.test(word)))
+    const before = parts[at - 1]?.word ?? ''
+    const isTaken = ordering.test(word)
+      ? ordering.test(before) || /^((not )?in|escape)$/.test(before)
+      : comparison.test(before) || ordering.test(parts[at + all.length]?.word ?? '')
+    if (isTaken || nullTest.test(before)) return false
+    // A rewritten equality cannot use an index, without which a join takes quadratic time.
+    const isNeeded =
+      (isRange || ordering.test(word) ? this.#hasDates : all.some(isDated)) &&
+      all.some(part => this.#mayBeStored(part))
+    const isShort = textOf(all).length <= maxOperandLength
+    if (isNeeded && !isShort)
+      this.#warn('long', 'a comparison is too long or too deeply nested, and compares dates as text')
+    const text = isShort ? byTime(word, all) : undefined
     // With a date function on the left, both sides have the same form.
     const isText = word.endsWith('in') ? /'[-\d]{10}[T ]|datetime/i : /'[-\d]{10}T/
     if (text === undefined && !isDated(left) && isText.test(right.text))
@@ -152,10 +201,45 @@ export class DateComparisons {
         word,
         `${word} compares text here, and a stored date has the form '2027-01-31 12:00:00.000Z'`,
       )
-    const rewritten = ` (${word.startsWith('not') ? 'not' : ''} (${text}))`
-    parts.splice(at, all.length, { kind: 'operand', text: isNeeded && text ? rewritten : textOf(all) })
+    const iso = all.find(part => /^'[-\d]{10}t\d/.test(part.word ?? ''))
+    if (iso !== undefined && all.some(part => /^\s*datetime\s*\([^()]*\)$/i.test(part.text)))
+      this.#warn(
+        'datetime',
+        `${iso.text.trim()} is compared with the text of datetime(): apply datetime() to it too`,
+      )
+    parts.splice(at, all.length, {
+      kind: 'operand',
+      inner: [],
+      text: isNeeded && text ? ` (${text})` : textOf(all),
+    })
     return true
   }
+}
+
+/**
+ * Returns undefined for a comparison that has no such form. Unless a stored date meets a time, the comparison as written decides,
+ * so its affinities and collations apply, and it evaluates `random()` once.
+ */
+function byTime(word: string, all: readonly Part[]): string | undefined {
+  const [left, , right, , upper] = all as [Part, Part, Part, Part, Part]
+  const written = textOf(all)
+  const order = ({ text }: Part): string => `_compare_dates(${left.text}, ${text})`
+  const isNegated = word.startsWith('not')
+  if (word.endsWith('between')) {
+    const bound = (sign: string, part: Part): string =>
+      `coalesce(${order(part)} ${sign} 0, ${left.text} ${sign} ${part.text})`
+    const range = `${isNegated ? 'not' : ''} (${bound('>=', right)} and ${bound('<=', upper)})`
+    return `iif(coalesce(${order(right)}, ${order(upper)}) is null, ${written}, ${range})`
+  }
+  if (word.endsWith('in')) {
+    const items = right.inner?.filter(part => part.word !== ',') ?? []
+    const isList =
+      items.every(part => part.kind === 'operand' && !/^\s*values\b/i.test(part.text)) &&
+      items.length * 2 - 1 === right.inner?.length
+    return isList ? `iif(0 in (${items.map(order).join()}), ${Number(!isNegated)}, ${written})` : undefined
+  }
+  const sign = word.startsWith('is') ? (/^is( not distinct from)?$/.test(word) ? '=' : '<>') : word
+  return /^\W/.test(sign) ? `coalesce(${order(right)} ${sign} 0, ${written})` : undefined
 }
 
 function textOf(parts: readonly Part[]): string {
