@@ -2,7 +2,7 @@
 import type { Json } from '@synod/runtime/protocol'
 import { checkKey } from '../model/actors/keys.ts'
 import type { SagaStatus } from '../model/sagas/status.ts'
-import type { MustReturnStorableData } from '../model/values/storable.ts'
+import type { StorableReceiver } from '../model/values/storable.ts'
 import type { CancelOptions, SagaControl } from '../sagas/control.ts'
 import type { SagaName } from '../sagas/journal-store.ts'
 
@@ -15,8 +15,7 @@ export interface RunHandle<Result = unknown> {
   /** Resolves to undefined if the key is unknown or has expired. */
   status(): Promise<SagaStatus | undefined>
   /** Waits for the outcome. It throws the errors of `run`, and `SagaCommandRejected` if the key is unknown or has expired. */
-  // biome-ignore lint/suspicious/noConfusingVoidType: this is the type of `this` after destructuring.
-  result(this: void | MustReturnStorableData<Result>): Promise<Result>
+  result(this: StorableReceiver<Result>): Promise<Result>
   /** The value that the running attempt of a job last passed to `progress`, if any. */
   progress(): Promise<Json | undefined>
   /** Like `sagas.cancel`. */

@@ -13,6 +13,7 @@ interface Tree {
   cache?: Map<string, number>
   other: unknown
   clock: { getTime(): number }
+  price: { toFixed(digits: number): string }
   tags: Iterable<string>
 }
 const undo = { call: () => {} }
@@ -131,6 +132,16 @@ test('[VL7] generic wrappers of definitions and runs compile', () => {
     return given.handle.result()
   }
   expectTypeOf(wrappers<object, 1, z.ZodString, never>).returns.resolves.toEqualTypeOf<1>()
+})
+
+test('[VL7] the method result of a mock can use this', () => {
+  const mock: Pick<RunHandle<number>, 'key' | 'result'> = {
+    key: 'a',
+    async result() {
+      return this.key.length
+    },
+  }
+  expectTypeOf(mock.result).returns.resolves.toBeNumber()
 })
 
 test('[VL7] an actor cannot be started', () => {

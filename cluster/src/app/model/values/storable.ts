@@ -31,9 +31,11 @@ type HasOnlyInstances<Value> = Date extends Value
   ? false
   : string extends Value
     ? false
-    : never[] extends Value
+    : number extends Value
       ? false
-      : true
+      : never[] extends Value
+        ? false
+        : true
 
 /** Every object inherits methods like `toString`. */
 type FieldOf<Value> = Exclude<keyof Value & string, keyof typeof Object.prototype>
@@ -65,3 +67,11 @@ export type MustTakeStorableData<Value> = {
 export interface StorableRun<Args, Result = unknown> {
   readonly run: NoInfer<MustTakeStorableData<Args> & MustReturnStorableData<Result>>
 }
+
+/** The `this` of a method that returns `Value`. No object matches it if `Value` can never be stored. */
+export type StorableReceiver<Value> =
+  // biome-ignore lint/suspicious/noConfusingVoidType: this is the type of `this` after destructuring.
+  | void
+  | MustReturnStorableData<Value>
+  // biome-ignore lint/suspicious/noExplicitAny: the method of a mock may use any field of its object.
+  | (IsNeverStorable<Value> extends true ? never : any)
