@@ -244,3 +244,19 @@ test('[QF4] a live query follows the actors that enter and leave its filter', as
     { actors: [Lot, Issue] },
   )
 })
+
+test('[QF4] the rejected actors may exceed the size limit of a list', () => {
+  const Document = actor({ type: 'documents', state: () => ({ number: 0, text: '' }) })
+  return deploy({ actors: [Document], replicas: 3 }, async ({ members: [app] }) => {
+    const text = 'x'.repeat(500_000)
+    for (let number = 0; number < 70; number++)
+      await app.get(Document, `${100 + number}`).create({ number, text })
+    await expect(app.query(db => db.list(Document, ''))).rejects.toThrow('exceeds 32 MB')
+    const examined: number[] = []
+    const page = await app.list(Document, '', {
+      filter: ({ number }) => examined.push(number) > 0 && number % 23 === 0,
+    })
+    expect(keysOf(page)).toEqual(['100', '123', '146', '169'])
+    expect(new Set(examined).size).toBe(70)
+  })
+})

@@ -179,13 +179,17 @@ function tolerantOffset({ offset = 0 }: ListOptions): number {
   return 0
 }
 
-/** The first page of the merged rows. `onItem` sees each row that the page, or its error, depends on. */
+/**
+ * The first page of the merged rows. `onItem` sees each row that the page, or its error, depends on. With `mayBeShort`, the page
+ * ends at the limit on its size instead of throwing.
+ */
 export function pageOf<State extends object>(
   query: Query,
   { items, unknown }: Merged,
   limit: number,
   ageMs: number | undefined,
   onItem?: (item: Item) => void,
+  mayBeShort = false,
 ): Listing<State> {
   const { type } = query.actor
   const states: Listed<State>[] = []
@@ -200,8 +204,9 @@ export function pageOf<State extends object>(
     bytes += size
     if (unreadable.length > longestList) throw tooManyUnreadable(type, unreadable)
     if (states.length > longestList) throw tooMany(type, query.prefix)
-    if (bytes > maxPageBytes) throw tooLarge(states.length - 1)
-    if (states.length >= limit) return listing(states, unreadable, ageMs, query.cursorAt(position))
+    if (bytes > maxPageBytes && !mayBeShort) throw tooLarge(states.length - 1)
+    if (bytes > maxPageBytes || states.length >= limit)
+      return listing(states, unreadable, ageMs, query.cursorAt(position))
   }
   return listing(states, unreadable, ageMs)
 }

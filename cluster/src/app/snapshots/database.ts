@@ -32,7 +32,14 @@ import type { ListPorts } from '../queries/sources.ts'
 
 export interface Reader {
   rows(keys: readonly OnKey[]): Promise<readonly Found[]>
-  page(query: Query, limit: number, offset: number, usage?: CallUsage): Promise<PositionedPage>
+  /** [QF4] With `mayBeShort`, a page that is too large may end early, with `next`. */
+  page(
+    query: Query,
+    limit: number,
+    offset: number,
+    usage?: CallUsage,
+    mayBeShort?: boolean,
+  ): Promise<PositionedPage>
   count(query: Query, usage?: CallUsage): Promise<number>
   /** The pages with unreadable actors that the function has not asked about. */
   readonly incomplete: Set<Listing<object>>
@@ -76,8 +83,13 @@ export function databaseOf(
     readRowsWithin: async (keys: readonly OnKey[]) => ({ values: await rows(keys), ageMs: 0 }),
   }
 
-  async function readPage(query: Query, limit: number, offset = 0): Promise<PositionedPage> {
-    const page = await reader.page(query, limit, offset, usage)
+  async function readPage(
+    query: Query,
+    limit: number,
+    offset: number,
+    mayBeShort = false,
+  ): Promise<PositionedPage> {
+    const page = await reader.page(query, limit, offset, usage, mayBeShort)
     addRowsRead(usage, page.length)
     return page
   }
@@ -111,7 +123,7 @@ export function databaseOf(
         ? readPage(query, limit ?? longestList + 1, offset)
         : filteredPage(
             {
-              page: readPage,
+              page: (rest, rows) => readPage(rest, rows, 0, true),
               remainingRows: () => reader.remainingRows,
               firstPageRows: reader.firstPageRows,
             },

@@ -181,17 +181,37 @@ export class Pass implements Reader {
     return keys.map(({ key }) => rows.get(key) as Found)
   }
 
-  page(query: Query, limit: number, offset: number, usage?: CallUsage): Promise<PositionedPage> {
+  page(
+    query: Query,
+    limit: number,
+    offset: number,
+    usage?: CallUsage,
+    mayBeShort = false,
+  ): Promise<PositionedPage> {
     this.#requireMemory()
-    const key = JSON.stringify([query.actor.type, query.index, query.prefix, query.interval, limit, offset])
+    const key = JSON.stringify([
+      query.actor.type,
+      query.index,
+      query.prefix,
+      query.interval,
+      limit,
+      offset,
+      mayBeShort,
+    ])
     const known = this.#listings.get(key)
     if (known !== undefined) return known
-    const listing = this.#readPage(query, limit, offset, usage)
+    const listing = this.#readPage(query, limit, offset, usage, mayBeShort)
     this.#listings.set(key, listing)
     return listing
   }
 
-  async #readPage(query: Query, limit: number, offset: number, usage?: CallUsage): Promise<PositionedPage> {
+  async #readPage(
+    query: Query,
+    limit: number,
+    offset: number,
+    usage: CallUsage | undefined,
+    mayBeShort: boolean,
+  ): Promise<PositionedPage> {
     const { store } = this.#ports.reads
     const { actor, index, interval } = query
     const needed = this.#groupsOf(query)
@@ -214,10 +234,11 @@ export class Pass implements Reader {
       { query, limit, offset, canSkip, dueAt: Number.POSITIVE_INFINITY, usage },
     )
     const positions: string[] = []
-    const page = pageOf<object>(query, merged, limit, undefined, item => {
+    const onPageItem = (item: Item): void => {
       onItem(item)
       if ('state' in item.result) positions.push(item.position)
-    })
+    }
+    const page = pageOf<object>(query, merged, limit, undefined, onPageItem, mayBeShort)
     for (const { key } of page.unreadable) this.#rows.add(rowKey(actor.type, key))
     if (page.next !== undefined) range.interval = through(interval, end)
     return Object.defineProperties(page, {
