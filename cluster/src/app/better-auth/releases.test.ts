@@ -147,3 +147,11 @@ test('[BA11] a date as a default may differ between two evaluations of the optio
     expect(user).toMatchObject({ since: new Date(2) })
   })
 })
+
+test('[BA11] a default may be a bigint', () => {
+  const next = withUserFields({ bytes: { type: 'number', bigint: true, defaultValue: 5n } })
+  return deploy({ actors: authActors(next) }, async ({ members: [app], connect }) => {
+    await addUser(connect({ actors: authActors(first) }), first, { id: 'a', email: 'a' })
+    expect(await synodAdapter(app)(next).findMany({ model: 'user' })).toMatchObject([{ bytes: 5n }])
+  })
+})

@@ -3,7 +3,7 @@ import { type Actor, actor, type Context, type IndexElement } from '../model/act
 import { adapterIndexId } from '../model/compat/adapter-indexes.ts'
 import { hashIfLong, hashSuffix } from '../model/indexes/field-values.ts'
 import { unique } from '../model/indexes/markers.ts'
-import { isTagKey } from '../model/values/tags.ts'
+import { isTagKey, tag } from '../model/values/tags.ts'
 import { isDate } from '../model/values/value.ts'
 
 /** By column name. Better Auth passes arrays and JSON as strings. */
@@ -41,7 +41,7 @@ const keepExpiredMs = 3_600_000
 const definitions = new Map<string, RowActor>()
 
 export function rowActor(layout: RowLayout): RowActor {
-  const signature = JSON.stringify(layout)
+  const signature = JSON.stringify(layout, (_, part) => (typeof part === 'bigint' ? tag(part) : part))
   const definition = definitions.get(signature) ?? define(layout)
   definitions.set(signature, definition)
   return definition
