@@ -8,7 +8,7 @@ const midnight = Date.parse('2027-01-31')
 const times = [midnight - 1, midnight, noon - 1_000, noon - 1, noon, noon + 1, noon + 250, noon + 1_000]
 
 const database = new Database(':memory:').exec(
-  'create table t (key TEXT primary key, ms INTEGER, at TEXT, "end" TEXT, deep TEXT, day TEXT, iso TEXT, year INTEGER)',
+  'create table t (key TEXT primary key, ms INTEGER, at TEXT, "end" TEXT, deep TEXT, day TEXT, iso TEXT, year INTEGER); create table other (value)',
 )
 for (const ms of times) {
   const at = new Date(ms)
@@ -105,6 +105,8 @@ test.each([
   "select count(*) from (select at day from t) where day = date('2027-01-31')",
   "select count(*) from (select *, date(at) as at from t) where at = date('2027-01-31')",
   "with c(x) as (select at from t) select count(*) from c where x = date('2027-01-31')",
+  "with c(ms, day) as (select ms, at from t) select count(*) from c where day = date('2027-01-31')",
+  "select count(*) from t, json_each(deep) where value = date('2027-01-31')",
 ])('[XP17] a stored date is recognized under another name: %s', statement => {
   expect(run(statement).rows).toEqual([[1n]])
 })

@@ -121,11 +121,7 @@ export class DateComparisons {
       const isDateCall = isCall && dateFunction.test(last.word ?? '')
       const hasDate = isDated(part) || isDateCall
       this.#hasDates ||= hasDate
-      const named = last?.word === 'as' ? parts.at(-2) : last
-      if (named?.kind === 'operand' && part.column !== undefined) {
-        if (named.isDated) this.#datedAliases.add(part.column)
-        this.#aliases.set(part.column, named.isDateCall === true && this.#aliases.get(part.column) !== false)
-      }
+      this.#noteNames(parts, part, word)
       const continues =
         last?.kind === 'open' ? part.kind !== 'syntax' : last?.kind === 'operand' && part.kind === 'open'
       if (last === undefined || !(isCall || continues)) parts.push(part)
@@ -141,6 +137,21 @@ export class DateComparisons {
     }
     for (let at = 0; at < parts.length; at++) while (this.#rewrite(parts, at));
     return parts
+  }
+
+  /** Records the names that the statement defines, which may hide the column of a table. */
+  #noteNames(parts: readonly Part[], { column }: Part, word: string): void {
+    const followsAs = parts.at(-1)?.word === 'as'
+    const named = parts.at(followsAs ? -2 : -1)
+    if (/^jsonb?_(each|tree)$/.test(word)) this.#aliases.set('value', false).set('atom', false)
+    if (named?.kind !== 'operand') return
+    if (followsAs && /^(\(|not|materialized)$/.test(word)) {
+      // The columns of a common table expression.
+      for (const name of named.text.toLowerCase().split(/[\s(),"`[\]]+/)) this.#aliases.set(name, false)
+    } else if (column !== undefined) {
+      if (named.isDated) this.#datedAliases.add(column)
+      this.#aliases.set(column, named.isDateCall === true && this.#aliases.get(column) !== false)
+    }
   }
 
   #partOf(text: string, word: string): Part {
