@@ -148,6 +148,20 @@ test('[BA11] a date as a default may differ between two evaluations of the optio
   })
 })
 
+test('[BA11] if a constant default differs between evaluations of the options, the registered one applies', () => {
+  const evaluatedAt = (ms: number) => withUserFields({ since: { type: 'number', defaultValue: ms } })
+  return deploy({ actors: authActors(evaluatedAt(1)) }, async ({ members: [app], connect }) => {
+    await addUser(connect({ actors: authActors(first) }), first, { id: 'a', email: 'a' })
+    const other = connect({ actors: authActors(evaluatedAt(2)) })
+    await addUser(app, evaluatedAt(3), { id: 'b', email: 'b' })
+    const since = async (client: Application, id: string) => {
+      const where = [{ field: 'id', value: id }]
+      return (await synodAdapter(client)(evaluatedAt(4)).findOne<LooseState>({ model: 'user', where }))?.since
+    }
+    expect([await since(app, 'a'), await since(other, 'a'), await since(app, 'b')]).toEqual([1, 2, 3])
+  })
+})
+
 test('[BA11] a default may be a bigint', () => {
   const next = withUserFields({ bytes: { type: 'number', bigint: true, defaultValue: 5n } })
   return deploy({ actors: authActors(next) }, async ({ members: [app], connect }) => {

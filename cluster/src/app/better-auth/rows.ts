@@ -3,7 +3,7 @@ import { type Actor, actor, type Context, type IndexElement } from '../model/act
 import { adapterIndexId } from '../model/compat/adapter-indexes.ts'
 import { hashIfLong, hashSuffix } from '../model/indexes/field-values.ts'
 import { unique } from '../model/indexes/markers.ts'
-import { isTagKey, tag } from '../model/values/tags.ts'
+import { isTagKey } from '../model/values/tags.ts'
 import { isDate } from '../model/values/value.ts'
 
 /** By column name. Better Auth passes arrays and JSON as strings. */
@@ -37,14 +37,18 @@ export type RowActor = Actor<RowMethods, Row, Record<string, (row: object) => re
 /** [BA8] Better Auth reads expired rows, to report that a code has expired. */
 const keepExpiredMs = 3_600_000
 
-/** Equal layouts share a definition, so that the adapter uses the one that the application has registered. */
-const definitions = new Map<string, RowActor>()
+/** The latest definition of each schema, so that the adapter usually has the one that the application has registered. */
+const definitions = new Map<string, { readonly defaults: Row; readonly actor: RowActor }>()
 
 export function rowActor(layout: RowLayout): RowActor {
-  const signature = JSON.stringify(layout, (_, part) => (typeof part === 'bigint' ? tag(part) : part))
-  const definition = definitions.get(signature) ?? define(layout)
-  definitions.set(signature, definition)
-  return definition
+  const { defaults } = layout
+  const externalSchema = JSON.stringify({ ...layout, defaults: Object.keys(defaults) })
+  const latest = definitions.get(externalSchema)
+  if (latest !== undefined && Object.keys(defaults).every(name => defaults[name] === latest.defaults[name]))
+    return latest.actor
+  const defined = { ...define(layout), externalSchema }
+  definitions.set(externalSchema, { defaults, actor: defined })
+  return defined
 }
 
 function define({ type, indexes, expiryColumn, defaults }: RowLayout): RowActor {
@@ -85,7 +89,7 @@ function define({ type, indexes, expiryColumn, defaults }: RowLayout): RowActor 
       },
     },
   })
-  return { ...defined, hasExternalSchema: true } as unknown as RowActor
+  return defined as unknown as RowActor
 }
 
 /** A list of fields would take a dot in a column's name for a path, and rejects the other names. */

@@ -114,7 +114,7 @@ function withComputedDefaults(model: Model, row: Row): Row {
   return added.length === 0 ? row : { ...row, ...Object.fromEntries(added) }
 }
 
-/** `new Date()` differs between two evaluations of the options. In the actor's state, it would make their definitions conflict. */
+/** `new Date()` differs at each start. In the actor's state, it would be a changed default every time. */
 function isComputed(defaultValue: unknown): boolean {
   return typeof defaultValue === 'function' || isDate(defaultValue)
 }

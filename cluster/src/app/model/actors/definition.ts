@@ -213,8 +213,11 @@ export interface Actor<
   readonly isInternal?: true
   /** Its only method takes a request from the outbox, and it fires no timers (WT8). @internal */
   readonly isOutbox?: true
-  /** Its initial state has only some defaults, so `check` does not compare stored fields with it (BA11). @internal */
-  readonly hasExternalSchema?: true
+  /**
+   * Identifies the schema from which an adapter has derived it, without the values of its defaults. The initial state has only
+   * those defaults, so `check` does not compare stored fields with it (BA11). @internal
+   */
+  readonly externalSchema?: string
   /** Deletes the actors that belong to an erased tenant, but have other keys (BA15). It receives the application. @internal */
   readonly eraseDependents?: (app: never, tenant: string) => Promise<void>
   /** The module that defined it, if the stack trace names one (AP90). @internal */

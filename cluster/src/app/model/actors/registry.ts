@@ -73,6 +73,10 @@ export class Registry {
   #resolve<Type extends Defined>(given: Type): Type | DefinitionConflict | undefined {
     const current = this.#current(given)
     if (current === undefined || this.#accepted.has(given)) return current as Type | undefined
+    if (haveSameExternalSchema(current, given)) {
+      this.#accepted.add(given)
+      return current as Type
+    }
     if (needsJoin(current, given)) return conflict(current, given)
     if (sourceOf(current) !== sourceOf(given)) {
       if (!isEdit(current, given) && !mayBeMinifiedCopy(current, given)) return conflict(current, given)
@@ -101,6 +105,12 @@ export class Registry {
 
 function isActor(defined: Defined): defined is Actor {
   return 'definition' in defined
+}
+
+/** [BA11] An adapter derives its definitions again from its options, in which a default such as `Date.now()` may differ. */
+function haveSameExternalSchema(current: Defined, next: Defined): boolean {
+  const [a, b] = [current, next].map(defined => (isActor(defined) ? defined.externalSchema : undefined))
+  return a !== undefined && a === b
 }
 
 interface Shape {
