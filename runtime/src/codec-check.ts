@@ -22,6 +22,14 @@ const knownBytes: readonly (readonly [string, unknown])[] = [
     '94a9c3a9e282acf09f9880d7ff01312d006553f100d473009101c70374010102',
     ['é€😀', new Date(1_700_000_000_005), new Set([1]), Uint8Array.of(1, 2)],
   ],
+  // Long strings have their own writer, and the native addon reads them.
+  [`92d950${'c3a9'.repeat(40)}d950${'61'.repeat(80)}`, ['é'.repeat(40), 'a'.repeat(80)]],
+]
+
+/** Bytes from before the table of shapes. The first are read correctly only if an incomplete record throws. */
+const olderBytes: readonly (readonly [string, unknown])[] = [
+  ['924005', [64, 5]],
+  ['92d4724091a161014002', [{ a: 1 }, { a: 2 }]],
 ]
 
 /** A shape, an object to point at, a bundle of strings, and an error. */
@@ -42,13 +50,16 @@ export function checkCodec({
 }: Codec): void {
   // The dashboard's pages contain the codec, and cannot import this module.
   const assert: typeof import('node:assert') = process.getBuiltinModule('node:assert')
-  for (const [hex, value] of knownBytes) {
-    const bytes = Buffer.from(hex, 'hex')
-    for (const encode of [encodeUnshared, encodeKept])
-      assert.deepStrictEqual(Buffer.from(encode(value) ?? []), bytes, `it does not write the bytes ${hex}`)
-    for (const read of [decode, decodeReceived])
-      assert.deepStrictEqual(read(bytes), value, `it misreads the bytes ${hex}`)
+  for (const encode of [encodeUnshared, encodeKept]) {
+    // Compared after the last write, because no value may overwrite an earlier one.
+    const written = knownBytes.map(([hex, value]) => [hex, encode(value)] as const)
+    for (const [hex, bytes] of written)
+      assert.strictEqual(Buffer.from(bytes ?? []).toString('hex'), hex, `it does not write the bytes ${hex}`)
   }
+  for (const [hex, value] of [...knownBytes, ...olderBytes])
+    assert.deepStrictEqual(decode(Buffer.from(hex, 'hex')), value, `it misreads the bytes ${hex}`)
+  for (const [hex, value] of knownBytes)
+    assert.deepStrictEqual(decodeReceived(Buffer.from(hex, 'hex')), value, `it misreads the bytes ${hex}`)
   for (const hex of forbiddenBytes)
     assert.throws(() => decodeReceived(Buffer.from(hex, 'hex')), Error, `it accepts the bytes ${hex}`)
   for (const value of [new Map(), () => 1, new Error('a'), /a/, new (class {})(), '\ud800']) {
