@@ -28,6 +28,11 @@ export const loadMsgpackr = use => use({ addExtension, Packr, Unpackr })`
 export const bundledMsgpackr: Plugin = {
   name: 'bundled-msgpackr',
   load: id => (loader.test(id) ? bundledLoader : null),
+  // Without the addon, msgpackr reads a long string with a decoder that would drop its leading byte order mark.
+  transform: (code, id) =>
+    /[\\/]msgpackr[\\/]unpack\.js$/.test(id)
+      ? code.replace('new TextDecoder()', "new TextDecoder('utf-8', { ignoreBOM: true })")
+      : null,
 }
 
 /** All copies of zod share their configuration and registry through `globalThis`. The bundled one keeps its own. */

@@ -60,6 +60,11 @@ export function checkCodec({
     assert.deepStrictEqual(decode(Buffer.from(hex, 'hex')), value, `it misreads the bytes ${hex}`)
   for (const [hex, value] of knownBytes)
     assert.deepStrictEqual(decodeReceived(Buffer.from(hex, 'hex')), value, `it misreads the bytes ${hex}`)
+  const marked = `\ufeff${'a'.repeat(80)}`
+  assert.ok(
+    decode(encodeUnshared(marked)) === marked,
+    'it drops a byte order mark, as it does without its addon',
+  )
   for (const hex of forbiddenBytes)
     assert.throws(() => decodeReceived(Buffer.from(hex, 'hex')), Error, `it accepts the bytes ${hex}`)
   for (const value of [new Map(), () => 1, new Error('a'), /a/, new (class {})(), '\ud800']) {

@@ -176,6 +176,23 @@ test.each([
   expect(output.match(/SYNOD_BUNDLED_DEPENDENCY.*/g)).toEqual([expect.stringContaining(' msgpackr, ')])
 })
 
+test('a long string keeps its byte order mark without the native addon of msgpackr', async () => {
+  const withMark = program.replace(
+    'await app.leave()',
+    `const key = '\\ufeff' + 'k'.repeat(80)
+    await app.get(actors[0], key).add()
+    console.log('found', (await app.list(actors[0], '')).some(row => row.key === key))
+    $&`,
+  )
+  writeFiles(project, {
+    'mark.mjs': withMark,
+    'no-addon.env': 'MSGPACKR_NATIVE_ACCELERATION_DISABLED=true',
+  })
+  const output = await node('--env-file=no-addon.env', 'mark.mjs')
+  expect(output).toContain('found true\n')
+  expect(output.match(/SYNOD_BUNDLED_DEPENDENCY.*/g)).toEqual([expect.stringContaining('byte order mark')])
+})
+
 test('a bundle that includes only Synod needs no package but SQLite', async () => {
   const dir = join(project, 'bundle')
   const bundle = await compile({ input: join(project, 'main.mjs'), external: /^(?!synod)[^./]/, dir })
