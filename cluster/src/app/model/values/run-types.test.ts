@@ -134,6 +134,18 @@ test('[VL7] generic wrappers of definitions and runs compile', () => {
   expectTypeOf(wrappers<object, 1, z.ZodString, never>).returns.resolves.toEqualTypeOf<1>()
 })
 
+test('[VL7] arguments may have an array or a record that is storable only while it is empty', () => {
+  interface Mail {
+    attachments: Uint8Array[]
+    images: Record<string, Uint8Array>
+  }
+  const Send = job({ type: 'a', run: (mail: Mail) => mail.attachments.length })
+  workflow({ type: 'a', run: async (_ctx, _: { mail: Mail }) => {} })
+  saga({ type: 'a', steps: { send: { call: (_: Mail) => {} } } })
+  const use = (app: Application) => app.run(Send, 'a', { attachments: [], images: {} })
+  expectTypeOf(use).returns.resolves.toBeNumber()
+})
+
 test('[VL7] the method result of a mock can use this', () => {
   const mock: Pick<RunHandle<number>, 'key' | 'result'> = {
     key: 'a',

@@ -8,7 +8,7 @@ import type { Collection } from '../collections/collection.ts'
 type Leaf = string | number | boolean | bigint | null | undefined | Date | Counter | Collection
 
 /** True for each unstorable member of a union. `Map`, `Set`, `Buffer` and other classes are recognized by their methods. */
-type IsUnstorable<Value, Depth extends readonly unknown[]> = Value extends Leaf
+type IsUnstorable<Value, Depth extends readonly unknown[], Empty> = Value extends Leaf
   ? false
   : Value extends symbol
     ? symbol extends Value // A unique symbol is usually a brand, which does not exist at run time.
@@ -19,9 +19,9 @@ type IsUnstorable<Value, Depth extends readonly unknown[]> = Value extends Leaf
       : Depth['length'] extends 5
         ? false
         : Value extends readonly (infer Element)[]
-          ? IsNeverStorable<Element, [...Depth, 0]>
+          ? IsNeverStorable<Element, [...Depth, 0], Empty>
           : true extends {
-                [Name in FieldOf<Value>]: IsNeverStorable<Value[Name], [...Depth, 0]>
+                [Name in FieldOf<Value>]: IsNeverStorable<Value[Name], [...Depth, 0], Empty>
               }[FieldOf<Value>]
             ? HasOnlyInstances<Value>
             : false
@@ -37,17 +37,24 @@ type HasOnlyInstances<Value> = Date extends Value
         ? false
         : true
 
+type EmptyContainer = never[] | Record<never, never>
+
 /** Every object inherits methods like `toString`. */
 type FieldOf<Value> = Exclude<keyof Value & string, keyof typeof Object.prototype>
 
-/** The first test also accepts `any` and `unknown`, and optional fields without `strictNullChecks`. */
-type IsNeverStorable<Value, Depth extends readonly unknown[] = []> = undefined extends Value
+/**
+ * The first test also accepts `any` and `unknown`, and optional fields without `strictNullChecks`. The second accepts a type that
+ * a member of `Empty` satisfies.
+ */
+type IsNeverStorable<Value, Depth extends readonly unknown[] = [], Empty = never> = undefined extends Value
   ? false
-  : [Value] extends [never]
+  : true extends (Empty extends Value ? true : false)
     ? false
-    : false extends IsUnstorable<Value, Depth>
+    : [Value] extends [never]
       ? false
-      : true
+      : false extends IsUnstorable<Value, Depth, Empty>
+        ? false
+        : true
 
 // For an unstorable value, it has an index signature, which no function has. With `any` in one branch, the compiler judges an
 // unresolved type parameter by the other branch alone.
@@ -57,10 +64,10 @@ export type MustReturnStorableData<Value> = {
   readonly [Key in IsNeverStorable<Value> extends true ? any : never]: unknown
 }
 
-/** Like `MustReturnStorableData`, for the arguments of a function. */
+/** Like `MustReturnStorableData`, for the arguments of a function. Its callers may always pass an empty array or record. */
 export type MustTakeStorableData<Value> = {
   // biome-ignore lint/suspicious/noExplicitAny: any other type would reject generic callers.
-  readonly [Key in IsNeverStorable<Value> extends true ? any : never]: unknown
+  readonly [Key in IsNeverStorable<Value, [], EmptyContainer> extends true ? any : never]: unknown
 }
 
 /** In an intersection with a definition, it rejects `run` if its arguments or its result can never be stored or sent. */
