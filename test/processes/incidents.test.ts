@@ -86,12 +86,16 @@ test('[IC3] [IC5] a real partition and a killed node are reported as far as the 
   const causes = async () => (await latest())?.causes.map(({ text }) => text).join('\n')
   await expect.poll(view).not.toHaveProperty('warning')
 
-  // The dashboard is cut off too, so it learns the cause only afterwards.
+  // The dashboard is cut off too, so it learns of the outage only afterwards (AV6).
   isCut = true
-  await expect.poll(causes).toContain('n1 was unreachable: reason unknown')
-  await expect.poll(latest).toMatchObject({ title: 'No contact with any node' })
-  // Idle nodes need this long to record the lost connections.
-  await expect.poll(async () => (await latest())?.outageMs).toBeGreaterThan(15_000)
+  for (const index of [1, 2, 3]) {
+    const metrics = async () => (await fetch(`http://127.0.0.1:${base + index}/metrics`)).text()
+    await expect.poll(async () => (await metrics()).match(/^synod_link_up\{.*\} 0$/gm)).toHaveLength(2)
+  }
+  // An idle node closes a silent connection after 5 s, and the link counts as broken 3 s later (AV3).
+  const brokenAt = Date.now() + 15_000
+  await expect.poll(Date.now).toBeGreaterThan(brokenAt)
+  expect(await latest()).toBeUndefined()
   isCut = false
   await expect.poll(latest).toMatchObject({ isOutage: true, isOngoing: false })
   await expect.poll(causes).toContain('n1 and n2 lost contact while both were running')
