@@ -33,7 +33,9 @@ beforeAll(async () => {
   await until('each metric has a sample', async () => {
     ofNode = await textOf(`${url}/metrics`)
     text = ofNode + ofApplication + (await textOf(`${cluster.dashboard}/metrics`))
-    return [...text.matchAll(/^# TYPE (\w+)/gm)].every(([, name]) => sampleOf(name) !== undefined)
+    const names = Array.from(text.matchAll(/^# TYPE (\w+)/gm), ([, name]) => name)
+    expect(names.filter(name => sampleOf(name) === undefined)).toEqual([])
+    return true
   })
 })
 afterAll(async () => {
@@ -51,13 +53,16 @@ const Reminder = actor({
   on: { start: (_reminder, _args, { timer }) => timer('send', { cron: '* * * * * *' }) },
 })
 
+/** Some metrics have a sample for each actor type of the member. */
+const Guest = actor({ type: 'guests', state: () => ({}), on: {} })
+
 const Mail = saga({
   type: 'mails',
   steps: { send: { queue: queue({ name: 'mail', concurrency: 1 }), call: () => 'sent' } },
 })
 
 async function applicationMetrics() {
-  const orders = await startOrders()
+  const orders = await startOrders(1, { actors: [Guest] })
   try {
     await orders.park('7')
     const { url, token } = orders
