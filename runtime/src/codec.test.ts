@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import fc from 'fast-check'
 import { Packr } from 'msgpackr'
@@ -144,6 +145,14 @@ describe('bytes from versions before the table', () => {
 test('encoding a large value leaves no large buffer behind', () => {
   expect(encode(new Uint8Array(20 << 20)).length).toBeGreaterThan(20 << 20)
   expect(encode(1).buffer.byteLength).toBeLessThan(1 << 20)
+})
+
+test('a long string keeps its byte order mark without the native addon', () => {
+  const program = `import { decode, encode } from '${new URL('./codec.ts', import.meta.url)}'
+    process.stdout.write(decode(encode('\\ufeff' + 'a'.repeat(80))))`
+  const env = { ...process.env, MSGPACKR_NATIVE_ACCELERATION_DISABLED: 'true' }
+  const output = execFileSync(process.execPath, ['--input-type=module', '--eval', program], { env })
+  expect(output.toString()).toBe(`\ufeff${'a'.repeat(80)}`)
 })
 
 describe('bytes received from a peer', () => {

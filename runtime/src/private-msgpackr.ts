@@ -9,18 +9,24 @@ import { addExtension, Packr, Unpackr } from 'msgpackr'
 const imported = { addExtension, Packr, Unpackr }
 export type Msgpackr = typeof imported
 
+/** Without its native addon, msgpackr reads a long string with a decoder that would drop its leading byte order mark. */
+class LosslessDecoder extends TextDecoder {
+  constructor() {
+    super('utf-8', { ignoreBOM: true })
+  }
+}
+
 /** The CommonJS build is a single file, so evaluating it again gives new state. */
 function loadUncached(): Msgpackr {
-  const require = process.getBuiltinModule('node:module').createRequire(import.meta.url)
-  const file = require.resolve('msgpackr')
-  const shared = require.cache[file]
-  delete require.cache[file]
-  try {
-    return require(file) as Msgpackr
-  } finally {
-    if (shared === undefined) delete require.cache[file]
-    else require.cache[file] = shared
-  }
+  const { createRequire } = process.getBuiltinModule('node:module')
+  const filename = createRequire(import.meta.url).resolve('msgpackr')
+  const source = process.getBuiltinModule('node:fs').readFileSync(filename, 'utf8')
+  const evaluate = process
+    .getBuiltinModule('node:vm')
+    .compileFunction(source, ['exports', 'require', 'TextDecoder'], { filename })
+  const exports = {} as Msgpackr
+  evaluate(exports, createRequire(filename), LosslessDecoder)
+  return exports
 }
 
 /** Passes the instance to `use`. The package first tries an installed copy, and keeps it unless `_check` then throws. */
