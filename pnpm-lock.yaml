@@ -40,7 +40,7 @@ importers:
         version: 2.7.0
       msgpackr:
         specifier: '*'
-        version: 2.1.3
+        version: 2.1.6
       nanoid:
         specifier: ^6.0.2
         version: 6.0.2
@@ -359,8 +359,8 @@ importers:
         specifier: 13.2.0
         version: 13.2.0
       msgpackr:
-        specifier: 2.1.3
-        version: 2.1.3
+        specifier: 2.1.6
+        version: 2.1.6
       nanoid:
         specifier: 6.0.2
         version: 6.0.2
@@ -1787,8 +1787,8 @@ packages:
     resolution: {integrity: sha512-/dOQboWnkR1cjm88XyH/cGSivECGgyQu3814+bNUAq5wACQC8Ya/CViB9WApvWJ5Hya/JJQQmUeBFOZj8MLjGA==}
     hasBin: true
 
-  msgpackr@2.1.3:
-    resolution: {integrity: sha512-C8pQ8SJjwH9C9JiCe5asXWvJC3melOxMuBj7vpTY95096ay6r1wPXG0XN56wMaRpzRPE3hdf4ufukia/j+beKQ==}
+  msgpackr@2.1.6:
+    resolution: {integrity: sha512-2hvi26eiyGGxkn3vghdeGJ2q84YE3/8M7hBLh0ZTBDblR4Mls7FRRCNi+ywAy5IhaOL0rSZCulW7cokXu2YX0g==}
 
   nanoid@3.3.20:
     resolution: {integrity: sha512-uKdg2G3GNCKQn9byYOpxbGqrT2fGO5KRt5J/8b3pok8rT6qxGWF6hxMyJiEYtAf+FVyYuD9hRaDqX5uPFYJ4ZQ==}
@@ -3328,7 +3328,7 @@ snapshots:
       '@msgpackr-extract/msgpackr-extract-win32-x64': 3.0.7
     optional: true
 
-  msgpackr@2.1.3:
+  msgpackr@2.1.6:
     optionalDependencies:
       msgpackr-extract: 3.0.7
 
