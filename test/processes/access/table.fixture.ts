@@ -83,7 +83,8 @@ export const ofDashboards = {
 /** All of them are for admins. */
 export const ofLaunchers = `
   GET /api/cluster  POST /api/nodes   GET /api/events    GET /api/recording  GET /api/secret  POST /api/secret
-  GET /api/faults   POST /api/faults  DELETE /api/faults ALL /api/faults    GET /api/leader`
+  GET /api/faults   POST /api/faults  DELETE /api/faults ALL /api/faults    GET /api/leader
+  POST /api/nodes/:id/restart`
 export type Doors = Readonly<Record<string, string>>
 export const routesIn = (text = '') => text.match(/[A-Z]+ \S+/g) ?? []
 
