@@ -20,6 +20,7 @@ afterEach(async () => {
 const heap = { NODE_OPTIONS: '--max-old-space-size=80' }
 const value = 'x'.repeat(1_000_000)
 const body = JSON.stringify(value)
+const usedMb = (detail: string) => [...detail.matchAll(/uses (\d+) of/g)].map(([, mb]) => Number(mb))
 
 test('[FU1, FU2, FU4] nodes accept as much quorum data as they can load again together; deleting makes room', async () => {
   const running = new Nodes({
@@ -33,12 +34,15 @@ test('[FU1, FU2, FU4] nodes accept as much quorum data as they can load again to
   let accepted = 0
   let response = await put(accepted)
   for (; response.status === 200; response = await put(accepted)) accepted++
-  expect(await response.json()).toMatchObject({
+  const rejection = (await response.json()) as { detail: string }
+  expect(rejection).toMatchObject({
     type: 'urn:synod:problem:insufficient-storage',
     status: 507,
     detail: expect.stringMatching(/of 80 MB of its heap.* NODE_OPTIONS=--max-old-space-size=160$/),
   })
   expect(accepted).toBeGreaterThan(10)
+  // However fast the writes were, the nodes stopped near 60% of the heap, which is 48 MB.
+  expect(Math.max(...usedMb(rejection.detail))).toBeLessThan(56)
 
   await running.stopAll('SIGKILL')
   await running.startAll(heap)
@@ -55,7 +59,6 @@ test('[FU1, FU2, FU4] nodes accept as much quorum data as they can load again to
   const isCapacityError = (error: unknown) =>
     error instanceof DefiniteError && error.message.startsWith('insufficientStorage')
   await until('a write is refused', () => more().then(() => false, isCapacityError))
-  // The heap can reach 80% before a collection notices it (FU1), so deleting half of the data may not bring it below 55%.
   for (let number = 0; number < 0.75 * accepted; number++) await client.delete('memory', String(number))
   await until('there is room again', () => more().then(() => true))
   client.close()

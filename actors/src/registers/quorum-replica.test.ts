@@ -91,6 +91,20 @@ describe('[RG9] deleted keys', () => {
     expect(net.ask(put('a', 2))).toMatchObject({ outcome: { results: [{ version: 3 }] } })
   })
 
+  test('[FU1] free the heap that the replica has counted for them', () => {
+    const net = new Net()
+    const heapBytes = () => net.replica('n1').state.heapBytes
+    net.ask(put('a', 'x'.repeat(10_000)))
+    const once = heapBytes()
+    expect(once).toBeGreaterThan(10_000)
+    net.ask(put('a', 'y'.repeat(10_000)))
+    expect(heapBytes()).toBe(once)
+    net.ask(remove('a'))
+    expect(heapBytes()).toBeLessThan(1_000)
+    forget(net)
+    expect(heapBytes()).toBe(0)
+  })
+
   test('stay while a replica is away', () => {
     const net = new Net()
     net.ask(put('a', 1))

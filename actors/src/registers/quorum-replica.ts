@@ -63,6 +63,7 @@ export const quorumReplica: ActorType<ReplicaState, ReplicaMessage, ReplicaConfi
     onTombstoneTimer(state, out)
   },
   describe: nowOf,
+  figures: ({ heapBytes }) => ({ quorumBytes: heapBytes }),
   observesPeers: true,
 }
 
@@ -78,6 +79,7 @@ function start({ config, node, incarnation, amnesiac }: Start<ReplicaConfig>, ro
     leaves: [],
     keys: sortedKeys(),
     digest: emptyDigest(),
+    heapBytes: 0,
     counter: 0,
     deleted: new Set(),
     lives: (rows.get('lives') as Incarnations | undefined) ?? {},

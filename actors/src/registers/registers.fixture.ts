@@ -85,7 +85,7 @@ export class Net {
   }
 }
 
-export const put = (key: string, value: number): SessionRequest =>
+export const put = (key: string, value: number | string): SessionRequest =>
   change({ op: 'put', keyspace: 'kv', key, value })
 export const remove = (key: string): SessionRequest => change({ op: 'delete', keyspace: 'kv', key })
 export const get = (...keys: readonly string[]): SessionRequest => ({

@@ -2,6 +2,7 @@
 import type { Json, NodeId, Outbox } from '@synod/runtime/protocol'
 import type { Incarnations } from '../replicated/incarnations.ts'
 import { insertKey, removeKey, type SortedKeys } from '../replicated/store/sorted-keys.ts'
+import { heapSizeOf } from '../replicated/store/stored-value.ts'
 import type { ReplicaSet } from '../sharding/shard-map.ts'
 import { type Digest, leafOf, toggle } from './digest.ts'
 import type { Vote } from './messages.ts'
@@ -67,6 +68,8 @@ export interface ReplicaState {
   readonly leaves: (Map<string, Held> | undefined)[]
   readonly keys: SortedKeys
   readonly digest: Digest
+  /** An estimate of the heap that the entries take, for the node's capacity check. */
+  heapBytes: number
   /** The highest counter of all entries. */
   counter: number
   /** Deleted keys that are not forgotten yet, about in the order of their deletion. */
@@ -115,6 +118,13 @@ export function entryOf(state: ReplicaState, key: string): Entry {
     : [key, held.value, held.counter, held.by]
 }
 
+/** The record of an entry, and its slots in the map and in the sorted keys. */
+const entryOverheadBytes = 128
+
+function heapBytesOf(key: string, held: Held | undefined): number {
+  return held === undefined ? 0 : entryOverheadBytes + heapSizeOf(key) + heapSizeOf(held.value)
+}
+
 /** Puts an entry into memory, in place of an older one. */
 export function put(state: ReplicaState, key: string, held: Held): void {
   const leaf = leafOf(key)
@@ -124,6 +134,7 @@ export function put(state: ReplicaState, key: string, held: Held): void {
   if (before === undefined) insertKey(state.keys, key)
   else toggle(state.digest, leaf, key, before)
   entries.set(key, held)
+  state.heapBytes += heapBytesOf(key, held) - heapBytesOf(key, before)
   toggle(state.digest, leaf, key, held)
   if (held.value === null) state.deleted.add(key)
   else state.deleted.delete(key)
@@ -145,6 +156,7 @@ export function forgetKey(state: ReplicaState, key: string, out: Outbox): void {
   if (held === undefined) return
   toggle(state.digest, leaf, key, held)
   state.leaves[leaf]?.delete(key)
+  state.heapBytes -= heapBytesOf(key, held)
   removeKey(state.keys, key)
   state.deleted.delete(key)
   out.erase(`${entryRows.from}${key}`)

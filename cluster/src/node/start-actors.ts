@@ -32,7 +32,7 @@ import { oldLimitBytes } from './capacity/heap-limit.ts'
 import { CapacityMonitor } from './capacity/monitor.ts'
 import { ClusterVersion } from './cluster-version/cluster-version.ts'
 import { Fence } from './fence.ts'
-import { type GossipSubscriber, startGossip } from './gossip/gossip.ts'
+import { type GossipSubscriber, pollPeers, startGossip } from './gossip/gossip.ts'
 import { gossipResponder } from './gossip/responder.ts'
 import type { Log } from './logging/log.ts'
 import { Discovery, discoveryIntervalMs } from './members/discovery.ts'
@@ -135,7 +135,7 @@ export async function startActors(
   const onThisMachine = nodesBeside(self, present)
   const groups = () => Object.values(present.now.groups)
   let storage: DiskStorage | undefined
-  const capacity = new CapacityMonitor({
+  const capacity: CapacityMonitor = new CapacityMonitor({
     node,
     folder,
     onThisMachine,
@@ -143,6 +143,8 @@ export async function startActors(
     members,
     groups,
     isReadReplica: () => present.isReadReplica,
+    isQuorumKeyspace: keyspace => registers !== undefined && Object.hasOwn(registers, keyspace),
+    pollPeers: () => pollPeers(running, members(), [capacity]),
     log,
     events,
   })

@@ -17,25 +17,38 @@ import { oldLimitBytes, oldUsedBytes } from './heap-limit.ts'
 /** The maximum share of time for forced collections. They pause the node, for a second at several gigabytes. */
 const collectingShare = 1 / 50
 
+/** The parts of the live data that the replicas count themselves. */
+export interface CountedBytes {
+  /** Cached and dirty rows. */
+  readonly bufferBytes: number
+  /** The entries of quorum keyspaces. */
+  readonly quorumBytes: number
+}
+
+const nothingCounted: CountedBytes = { bufferBytes: 0, quorumBytes: 0 }
+
 export class HeapGauge {
   readonly limitBytes = oldLimitBytes()
   readonly #observer: PerformanceObserver
   #collect: Collect | undefined
-  readonly #readBufferBytes: () => number
+  readonly #count: () => CountedBytes
   #usedBytes = oldUsedBytes()
-  #bufferBytes = 0
+  /** At the last measurement. */
+  #counted = nothingCounted
   #nextCollectionMs = Number.NEGATIVE_INFINITY
 
-  constructor(readBufferBytes: () => number = () => 0) {
-    this.#readBufferBytes = readBufferBytes
+  constructor(count: () => CountedBytes = () => nothingCounted) {
+    this.#count = count
     this.#observer = new PerformanceObserver(list => {
       if (list.getEntries().some(isMajor)) this.#measure()
     })
     this.#observer.observe({ entryTypes: ['gc'] })
   }
 
-  use(): HeapUse {
-    return { usedBytes: this.#usedBytes, limitBytes: this.limitBytes, bufferBytes: this.#bufferBytes }
+  /** [FU1] The last measurement, plus the growth of the quorum keyspaces since then, whose current size is `quorumBytes`. */
+  use(quorumBytes = 0): HeapUse {
+    const usedBytes = this.#usedBytes + Math.max(0, quorumBytes - this.#counted.quorumBytes)
+    return { usedBytes, limitBytes: this.limitBytes, bufferBytes: this.#counted.bufferBytes }
   }
 
   /** Forces a collection, which an idle V8 may omit for hours. Returns false if the last one was too recent. */
@@ -56,7 +69,7 @@ export class HeapGauge {
 
   #measure(): void {
     this.#usedBytes = oldUsedBytes()
-    this.#bufferBytes = this.#readBufferBytes()
+    this.#counted = this.#count()
   }
 }
 

@@ -9,7 +9,7 @@ import {
 import type { RunningNode, StoreSpace } from '@synod/runtime/host'
 import { Budget, type Figures, heapShares, type NodeId } from '@synod/runtime/protocol'
 import type { GossipSubscriber } from '../gossip/gossip.ts'
-import type { CapacityReport, HeapUse } from '../gossip/messages.ts'
+import type { CapacityReport, DiskUse, HeapUse } from '../gossip/messages.ts'
 import { gossipAddress } from '../gossip/responder.ts'
 import type { EventRing } from '../logging/event-ring.ts'
 import type { Log } from '../logging/log.ts'
@@ -23,6 +23,7 @@ import {
   DeletionAllowance,
   growthOf,
   isDeletion,
+  quorumBytesOf,
   rejectionOf,
   rowsOfBatch,
   storageGrowth,
@@ -45,6 +46,8 @@ const activityLogMs = 1_000
 const settleTicks = 3
 /** Between two forced collections of an idle, full node. Each may pause it for a second. */
 const maxBackoffTicks = 64
+/** The share of the heap that writes to quorum keyspaces may take before this node checks the capacity again. */
+const uncheckedShare = 0.01
 
 export interface CapacityPorts {
   readonly node: NodeId
@@ -55,6 +58,9 @@ export interface CapacityPorts {
   readonly members: () => readonly NodeId[]
   readonly groups: () => readonly Pick<GroupConfig, 'group' | 'members'>[]
   readonly isReadReplica?: () => boolean
+  readonly isQuorumKeyspace: (keyspace: string) => boolean
+  /** Requests the reports of the peers before the next round of gossip. */
+  readonly pollPeers: () => void
   readonly log: Log
   readonly events: EventRing
 }
@@ -83,7 +89,13 @@ export class CapacityMonitor implements GossipSubscriber {
   /** It also runs while the node recovers. */
   readonly #activityTimer: NodeJS.Timeout
   readonly #ports: CapacityPorts
-  readonly #heap = new HeapGauge(() => totalOf(this.#figures(), 'cacheBytes', 'dirtyBytes'))
+  readonly #heap = new HeapGauge(() => {
+    const figures = this.#figures()
+    return {
+      bufferBytes: totalOf(figures, 'cacheBytes', 'dirtyBytes'),
+      quorumBytes: totalOf(figures, 'quorumBytes'),
+    }
+  })
   readonly #disk: DiskGauge
   readonly #reports = new Map<NodeId, CapacityReport>()
   readonly #keyedDeletions = new DeletionAllowance()
@@ -94,6 +106,10 @@ export class CapacityMonitor implements GossipSubscriber {
   #rejectedGrowth: number = rejectsNone
   #error: string | undefined
   #rejectedCount = 0
+  /** The size of the quorum keyspaces in this node's last report. */
+  #reportedQuorumBytes = 0
+  /** Written to quorum keyspaces through this node since its last decision. */
+  #uncheckedBytes = 0
   /** Consecutive ticks that found too little disk space for new data. */
   #lowDiskTicks = 0
   /** The last turn whose live data was measured. Undefined before the first collection. */
@@ -125,6 +141,7 @@ export class CapacityMonitor implements GossipSubscriber {
 
   /** Why the request is rejected, or undefined if it is accepted. */
   readonly capacityErrorFor = (request: ClientRequest, commitGrowth?: CommitGrowth): string | undefined => {
+    if (this.#rejectedGrowth === rejectsNone) this.#countQuorumWrites(request)
     if (this.#rejectedGrowth === rejectsNone && request.type !== 'batchInit') return undefined
     const isCommit = request.type === 'transact' && !('retainMs' in request)
     const growth = (isCommit ? commitGrowth?.(request.operations) : undefined) ?? growthOf(request)
@@ -150,7 +167,11 @@ export class CapacityMonitor implements GossipSubscriber {
     return report && (report.lacks === 'heap' ? 0 : capacityOf(report))
   }
 
+  /** Includes the data that quorum keyspaces have received since the last tick. */
   report(): CapacityReport {
+    const figures = this.#figures()
+    if (this.#running !== undefined && totalOf(figures, 'quorumBytes') > this.#reportedQuorumBytes)
+      this.#updateReport(this.#running, figures, this.#own.disk)
     return this.#own
   }
 
@@ -171,31 +192,44 @@ export class CapacityMonitor implements GossipSubscriber {
 
   tick(running: Running): void {
     this.#running = running
-    const before = this.#own.refuses
     const figures = this.#figures()
-    const dirtyBytes = totalOf(figures, 'dirtyBytes')
     this.#disk.sample()
     const disk = this.#disk.use({
       store: running.space(),
       state: this.#ports.stateSpace() ?? noData.state,
-      dirtyBytes,
+      dirtyBytes: totalOf(figures, 'dirtyBytes'),
       segmentBytes: totalOf(figures, 'segmentBytes'),
     })
-    // The last measurement may include garbage, such as deleted data and evicted rows.
-    if (decideCapacity(this.#heapUse(figures), disk, before).lacks === 'heap')
-      this.#collectGarbage(running.turn())
-    const heap = this.#heapUse(figures)
-    const report = { heap, disk, ...decideCapacity(heap, disk, before) }
-    this.#own = { ...report, runsBacklog: this.#backlog.permits(report, dirtyBytes) }
-    this.#reports.set(this.#ports.node, this.#own)
+    this.#updateReport(running, figures, disk)
     if (disk.freeBytes < disk.sweepBytes) this.#holdSweeps(running)
     this.#lowDiskTicks = disk.freeBytes < disk.lowBytes ? this.#lowDiskTicks + 1 : 0
     if (this.#lowDiskTicks > 0) this.#reportLowDisk(running)
   }
 
+  #updateReport(running: Running, figures: readonly Figures[], disk: DiskUse): void {
+    const before = this.#own.refuses
+    // The last measurement may include garbage, such as deleted data and evicted rows.
+    if (decideCapacity(this.#heapUse(figures), disk, before).lacks === 'heap')
+      this.#collectGarbage(running.turn())
+    const heap = this.#heapUse(figures)
+    const report = { heap, disk, ...decideCapacity(heap, disk, before) }
+    this.#own = { ...report, runsBacklog: this.#backlog.permits(report, totalOf(figures, 'dirtyBytes')) }
+    this.#reports.set(this.#ports.node, this.#own)
+    this.#reportedQuorumBytes = totalOf(figures, 'quorumBytes')
+  }
+
+  /** [FU1] Large values can fill a small heap within one round of gossip, so their volume triggers further checks. */
+  #countQuorumWrites(request: ClientRequest): void {
+    this.#uncheckedBytes += quorumBytesOf(request, this.#ports.isQuorumKeyspace)
+    if (this.#uncheckedBytes < uncheckedShare * this.#heap.limitBytes) return
+    this.report()
+    this.#ports.pollPeers()
+    this.afterPoll()
+  }
+
   /** [FU9] An earlier release would hold the rows, and all that is resident now. */
   #heapUse(figures: readonly Figures[]): HeapUse {
-    const heap = this.#heap.use()
+    const heap = this.#heap.use(totalOf(figures, 'quorumBytes'))
     const rowBytes = totalOf(figures, 'rollbackHeapBytes')
     if (rowBytes === 0) return heap
     return {
@@ -252,6 +286,7 @@ export class CapacityMonitor implements GossipSubscriber {
 
   /** [FU3] Decides from all reports which requests to reject. */
   afterPoll(): void {
+    this.#uncheckedBytes = 0
     const current = this.#ports.members()
     for (const id of this.#reports.keys()) if (!current.includes(id)) this.#reports.delete(id)
     const previous = this.#rejectedGrowth
@@ -270,7 +305,10 @@ export class CapacityMonitor implements GossipSubscriber {
 }
 
 /** Sums figures over the node's replicas. */
-function totalOf(actors: readonly Figures[], ...names: readonly (keyof GroupFigures)[]): number {
+function totalOf(
+  actors: readonly Figures[],
+  ...names: readonly (keyof GroupFigures | 'quorumBytes')[]
+): number {
   return actors
     .flatMap(figures => names.map(name => figures[name] ?? 0))
     .reduce((sum, value) => sum + value, 0)

@@ -9,7 +9,7 @@ type CapacityDecision = Pick<CapacityReport, 'refuses' | 'lacks'>
 /** Above the growth of any request. */
 export const rejectsNone = storageGrowth.rows + 1
 
-/** [FU1] The share of the heap that rows may fill. Usage may reach 80% before V8 measures it. */
+/** [FU1] The share of the heap that rows may fill. An application's own objects may reach 80% before V8 measures them. */
 export const maxHeapShare = 0.6
 /** Stored results are accepted for longer, because payments use idempotency keys. */
 const maxShareWithResults = 0.75

@@ -15,22 +15,32 @@ export interface GossipSubscriber {
   afterPoll?(): void
 }
 
-/** Runs the first round immediately. Subscribers are called in order. Returns a function that stops the polling. */
-export function startGossip(
+/** Requests one report from every peer. */
+export function pollPeers(
   running: RunningNode,
-  members: () => readonly NodeId[],
+  members: readonly NodeId[],
   subscribers: readonly GossipSubscriber[],
-): () => void {
-  const poll = (peer: NodeId) =>
+): void {
+  for (const peer of members) {
+    if (peer === running.node) continue
     running.request(gossipAddress(peer), gossipPoll, intervalMs, response => {
       for (const subscriber of subscribers) {
         if (response.outcome === 'answered') subscriber.onReport(peer, response.result as GossipReport)
         else subscriber.onUnreachable?.(peer)
       }
     })
+  }
+}
+
+/** Runs the first round immediately. Subscribers are called in order. Returns a function that stops the polling. */
+export function startGossip(
+  running: RunningNode,
+  members: () => readonly NodeId[],
+  subscribers: readonly GossipSubscriber[],
+): () => void {
   const round = () => {
     for (const subscriber of subscribers) subscriber.tick(running)
-    for (const member of members()) if (member !== running.node) poll(member)
+    pollPeers(running, members(), subscribers)
     for (const subscriber of subscribers) subscriber.afterPoll?.()
   }
   round()
