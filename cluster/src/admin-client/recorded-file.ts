@@ -32,12 +32,7 @@ export class RecordedFile implements Recorded {
 
   find(query: RequestQuery): Promise<Found> {
     const finder = new RequestFinder(query)
-    // A request may be there twice: in the detail, and with its story.
-    for (const kept of [true, false]) {
-      for (const block of this.#blocks) {
-        for (const request of block.requests()) if (request.kept === kept) finder.see(request)
-      }
-    }
+    for (const block of this.#blocks) for (const request of block.requests()) finder.see(request)
     return Promise.resolve({ ...finder.result(), missing: [] })
   }
 

@@ -34,6 +34,15 @@ function found(requests: readonly Requested[], query: Partial<RequestQuery>) {
 }
 const pathsOf = ({ requests }: ReturnType<typeof found>) => requests.map(({ path }) => path)
 
+test('a request is listed once, and as retained if any of its records says so', () => {
+  const [plain, kept] = [requested(1), requested(1, { kept: true })]
+  for (const records of [
+    [plain, kept],
+    [kept, plain],
+  ])
+    expect(found(records, {})).toMatchObject({ found: 1, requests: [{ kept: true }] })
+})
+
 test.each([
   ['a trace id', '00000000000000000000000000000002'],
   ['a transaction', 'n1.s:2'],

@@ -68,10 +68,13 @@ export class RequestFinder {
     this.#query = query
   }
 
-  /** The first record of a request counts, so those of `kept` come first. */
+  /** A request may have several records, in any order: in the detail, around a fault, and with its retained trace. */
   see(request: Requested): void {
-    if (!this.#isNew(request)) return
     if (!isWanted(this.#query, request)) return
+    if (!this.#isNew(request)) {
+      if (request.kept) this.#markRetained(request)
+      return
+    }
     this.#found++
     this.#requests.push(listed(request))
     if (this.#requests.length >= 2 * this.#query.limit + 100) this.#cut()
@@ -86,6 +89,13 @@ export class RequestFinder {
     const events = this.#seen.get(process) ?? new Set()
     this.#seen.set(process, events)
     return !events.has(event) && events.add(event).size > 0
+  }
+
+  #markRetained(request: Requested): void {
+    const at = this.#requests.findIndex(
+      ({ node, spanId }) => spanId === request.spanId && node === request.node,
+    )
+    if (at >= 0) this.#requests[at] = listed(request)
   }
 
   #cut(): void {
