@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { connect } from '@synod/cluster/client'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { asOwner } from '../as-owner.fixture.ts'
-import { RealCluster, until } from './cluster.fixture.ts'
+import { RealCluster, until, untilNewestLevel } from './cluster.fixture.ts'
 import { Shop } from './shop.fixture.ts'
 import { type JaegerSpan, type JaegerTrace, OtherStore, traceAt } from './trace.fixture.ts'
 
@@ -21,6 +21,8 @@ beforeAll(async () => {
   cluster = await RealCluster.startWithDashboard('--config', config, '--otlp', backend.url)
   for (const keyspace of ['kv', 'vr', 'quorum'])
     await until(keyspace, async () => (await fetch(`${cluster.url(0)}/kv/${keyspace}`)).ok)
+  // Until a new cluster has raised its version, the leader serves follower reads (FR6).
+  await untilNewestLevel(['n1', 'n2', 'n3'].map(node => join(cluster.data, node)))
 })
 afterAll(async () => {
   await cluster?.destroy()
