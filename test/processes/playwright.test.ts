@@ -13,7 +13,7 @@ import { ensureChromium } from '../e2e/chromium.ts'
 import { root } from './cluster.fixture.ts'
 
 const place = mkdtempSync(join(tmpdir(), 'synod-playwright-'))
-/** A CommonJS project with the oldest Playwright that the package declares. */
+/** A CommonJS project with the oldest Playwright that the manual supports. */
 const project = join(place, 'project')
 const playwright = 'node_modules/@playwright/test/cli.js'
 
@@ -32,8 +32,8 @@ function writeTest(name: string, body: string): void {
 
 beforeAll(async () => {
   execFileSync(process.execPath, ['cluster/packages/build.ts', place], { cwd: root })
-  const { peerDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
-  const oldest = peerDependencies['@playwright/test'].replace('>=', '')
+  const manual = readFileSync(join(root, 'docs/reference/compatibility.md'), 'utf8')
+  const oldest = /`@playwright\/test` +\| ([\d.]+)/.exec(manual)?.[1]
   mkdirSync(project)
   writeFileSync(join(project, 'package.json'), '{}')
   writeFileSync(join(project, 'playwright.config.ts'), 'export default { use: { nodes: 1 } }')
