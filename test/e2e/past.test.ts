@@ -67,13 +67,17 @@ test('[DB12] a click on the time when a node was down shows it on every page, un
       'Actor state is available only in the live view.',
     ],
     Faults: [`Active faults at ${time}`, 'n1 was killed', 'Historical views are read-only. Go live first.'],
-    Traces: [`before ${time}`, /^checkout /, 'No transactions in doubt'],
+    Traces: [`before ${time}`, 'No transactions in doubt'],
   }
   for (const [name, texts] of Object.entries(pages)) {
     await open(page, name)
     await expect(page.getByRole('banner').getByText(`At ${time}: One node is down`)).toBeVisible()
     for (const text of texts) await expect(page.getByRole('main').getByText(text).first()).toBeVisible()
   }
+  // Earlier tests on this cluster may have left a page of slower requests.
+  await page.getByRole('combobox', { name: /^Sort/ }).click()
+  await page.getByRole('option', { name: 'newest first' }).click()
+  await expect(page.getByRole('cell', { name: /^checkout / }).first()).toBeVisible()
 
   await page.getByRole('contentinfo').getByRole('button', { name: 'Go live' }).click()
   await expect(page).not.toHaveURL(/[?&]at=/)
