@@ -7,6 +7,7 @@ import { text } from 'node:stream/consumers'
 import {
   type Application,
   actor,
+  type Connected,
   collection,
   connect,
   Impossible,
@@ -208,4 +209,7 @@ const started: Promise<Application> =
 const app = await started
 serve(app, { api, server, authenticate: ({ token }) => (token === undefined ? undefined : { user: token }) })
 server.listen(Number(start.members[start.name]?.split(':')[1]), '127.0.0.1')
-process.once('SIGTERM', () => void (app as Joined).leave().then(() => process.exit()))
+process.once('SIGTERM', async () => {
+  await (client === undefined ? (app as Joined).leave() : (app as Connected).close())
+  process.exit()
+})
