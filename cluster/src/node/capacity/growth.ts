@@ -1,12 +1,5 @@
 /** Classifies requests by the storage growth that they cause. Higher classes are rejected earlier. */
-import {
-  heapSizeOf,
-  type Operation,
-  type OrdersRequest,
-  type PaymentRequest,
-  type SessionRequest,
-  type StockRequest,
-} from '@synod/actors'
+import type { Operation, OrdersRequest, PaymentRequest, SessionRequest, StockRequest } from '@synod/actors'
 
 export type ClientRequest = SessionRequest | OrdersRequest | StockRequest | PaymentRequest
 
@@ -75,16 +68,6 @@ function growthOfOperation(operation: Operation): number {
     case 'check':
       return storageGrowth.nothing
   }
-}
-
-/** The heap that a request's keys and values would take in quorum keyspaces. */
-export function quorumBytesOf(request: ClientRequest, isQuorum: (keyspace: string) => boolean): number {
-  if (request.type !== 'transact' && request.type !== 'bulk') return 0
-  let bytes = 0
-  for (const operation of request.operations) {
-    if (operation.op === 'put' && isQuorum(operation.keyspace)) bytes += heapSizeOf(operation)
-  }
-  return bytes
 }
 
 /** 0 if the request is not a batch. */

@@ -3,6 +3,7 @@ import {
   directoryGroup,
   type GroupConfig,
   type GroupFigures,
+  heapSizeOf,
   type Operation,
   replicaAddress,
 } from '@synod/actors'
@@ -23,7 +24,6 @@ import {
   DeletionAllowance,
   growthOf,
   isDeletion,
-  quorumBytesOf,
   rejectionOf,
   rowsOfBatch,
   storageGrowth,
@@ -302,6 +302,16 @@ export class CapacityMonitor implements GossipSubscriber {
     log('warn', message, why)
     events.add(Date.now(), gossipAddress(node), message, why)
   }
+}
+
+/** The heap that a request's keys and values would take in quorum keyspaces. */
+function quorumBytesOf(request: ClientRequest, isQuorum: (keyspace: string) => boolean): number {
+  if (request.type !== 'transact' && request.type !== 'bulk') return 0
+  let bytes = 0
+  for (const operation of request.operations) {
+    if (operation.op === 'put' && isQuorum(operation.keyspace)) bytes += heapSizeOf(operation)
+  }
+  return bytes
 }
 
 /** Sums figures over the node's replicas. */
