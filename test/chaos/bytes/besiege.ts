@@ -25,8 +25,9 @@ export async function besiege(options: SiegeOptions, say: (line: string) => void
     const before = siege.vitals()
     failures.push(...(await strangers(siege, options, say)))
     failures.push(...(await rounds(siege, options, say)))
-    await until('descriptors are given back', () =>
-      siege.vitals().every(({ descriptors }, at) => descriptors <= (before[at]?.descriptors ?? 0) + 5),
+    // A new node opens its state files later, so only its sockets can be compared with the start.
+    await until('sockets are closed', () =>
+      siege.vitals().every(({ sockets }, at) => sockets <= (before[at]?.sockets ?? 0) + 5),
     )
     await siege.stands()
   } catch (error) {
@@ -57,6 +58,9 @@ async function rounds(
     say(`round ${round + 1} of ${count}: ${text(now)}`)
     if (round === 0) level = now
   }
+  await until('descriptors are level', () =>
+    siege.vitals().every(({ descriptors }, at) => descriptors <= (level[at]?.descriptors ?? 0) + 5),
+  )
   for (const [at, { residentMiB }] of siege.vitals().entries()) {
     const first = level[at]?.residentMiB ?? 0
     if (residentMiB > first + growthMiB) failures.push(`memory grew from ${first} to ${residentMiB} MiB`)
