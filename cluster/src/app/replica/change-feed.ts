@@ -35,9 +35,9 @@ export interface Commit extends LogPosition {
 }
 
 export interface Follower {
-  changed(commit: Commit): void
+  changed?(commit: Commit): void
   /** Commits up to this point may have been skipped. */
-  skipped(point: number): void
+  skipped?(point: number): void
   /** The application leaves the cluster. */
   ended(): void
 }
@@ -102,7 +102,7 @@ export class ChangeFeed implements ChangeListener, ChangeHolder {
     this.#bytes += commit.size
     this.#history.hold(commit)
     while (this.#changes > mostKept.changes || this.#bytes > mostKept.bytes) this.shed()
-    for (const follower of this.#followers) follower.changed(commit)
+    for (const follower of this.#followers) follower.changed?.(commit)
   }
 
   get retainedBytes(): number {
@@ -123,7 +123,7 @@ export class ChangeFeed implements ChangeListener, ChangeHolder {
     this.#bytes = 0
     this.#since = { point: index - 1, history }
     this.#toldOf = this.contents
-    for (const follower of this.#followers) follower.skipped(index - 1)
+    for (const follower of this.#followers) follower.skipped?.(index - 1)
   }
 
   /** Tells the followers if the replica has got all values anew, or has given them away. No command need come after that. */

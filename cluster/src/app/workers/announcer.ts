@@ -40,7 +40,7 @@ export class WorkerAnnouncer {
       cancel = environment.schedule(announceIntervalMs, tick)
     }
     tick()
-    groups.all[0].feed.follow({ changed() {}, skipped() {}, ended: () => cancel() })
+    groups.all[0].feed.follow({ ended: () => cancel() })
   }
 
   /** For a process whose event loop is blocked, and which therefore runs no timers. */
