@@ -42,6 +42,7 @@ test('[FU1, FU2, FU4] nodes accept as much quorum data as they can load again to
   })
   expect(accepted).toBeGreaterThan(10)
   // However fast the writes were, the nodes stopped near 60% of the heap, which is 48 MB.
+  expect(usedMb(rejection.detail)).not.toEqual([])
   expect(Math.max(...usedMb(rejection.detail))).toBeLessThan(56)
 
   await running.stopAll('SIGKILL')
