@@ -2,14 +2,13 @@
 import { keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
 import { queueRow, slotsRow, stateIn } from '../model/queues/queue-actor.ts'
+import { missingDefinition } from '../model/sagas/claims.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { type AwaitedLane, awaitedLanes } from '../model/sagas/lanes.ts'
 import type { SagaStatus } from '../model/sagas/status.ts'
 import type { Store } from '../store/store.ts'
 import { unlessTimedOut } from './ticket-sources.ts'
 
-/** It contains the error with which a step without a queue is parked (SG5). */
-const cause = 'the deployed code does not define this step as the run recorded it, or its workers are down'
 /** The status of a run must not depend on the group of its queue. */
 const readTimeoutMs = 1_000
 
@@ -37,7 +36,9 @@ export class MissingWorkers {
   async explainStatus(status: SagaStatus, journal: StoredJournal): Promise<SagaStatus> {
     const names = (await this.#among(awaitedLanes(status.type, journal))).map(({ step }) => step)
     if (names.length === 0) return status
-    const steps = status.steps.map(step => (names.includes(step.name) ? { error: cause, ...step } : step))
+    const steps = status.steps.map(step =>
+      names.includes(step.name) ? { error: missingDefinition, ...step } : step,
+    )
     return withCause({ ...status, steps })
   }
 
@@ -58,5 +59,5 @@ export class MissingWorkers {
 }
 
 function withCause<Run extends Described>(run: Run): Run {
-  return { ...run, waitingFor: `${run.waitingFor}; ${cause}` }
+  return { ...run, waitingFor: `${run.waitingFor}; ${missingDefinition}` }
 }

@@ -57,7 +57,7 @@ test.each([
     await runUntilGate(service, { debit, gate: blocked, credit })
     service.deploy(() => steps)
     await service.until(() => service.logs.some(line => line.includes('is parked')))
-    expect((await service.status())?.waitingFor).toContain('the deployed code does not define this step')
+    expect((await service.status())?.waitingFor).toMatch(/does not define this step.*its workers are down/)
     service.deploy({ debit, gate, credit })
     await service.until(() => service.app().wiring.openSagas().length === 0)
     expect(await service.ledger()).toEqual(['debit', 'credit'])

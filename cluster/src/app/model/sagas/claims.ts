@@ -33,6 +33,10 @@ import {
 } from './step-transitions.ts'
 import { issueUndoTickets } from './undo-tickets.ts'
 
+/** A member cannot tell code that was removed from a worker that has stopped or is blocked, so the message names both (SG5). */
+export const missingDefinition =
+  'the deployed code does not define this step as the run recorded it, or its workers are down'
+
 export function onClaim(stored: Journal, claim: Claim, out: SagaEffects): boolean {
   if (!stored.isDue || stored.lease?.owner === claim.owner) return false
   const journal = copyJournal(stored)
@@ -48,7 +52,7 @@ export function onClaim(stored: Journal, claim: Claim, out: SagaEffects): boolea
       delete step.parked
       delete step.error
     } else if (claim.isLastResort === true && step.parked === undefined) {
-      park(journal, step, 'definition', 'the deployed code does not define this step as the run recorded it')
+      park(journal, step, 'definition', missingDefinition)
     }
   }
   issueUndoTickets(journal, out)
