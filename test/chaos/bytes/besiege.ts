@@ -25,9 +25,8 @@ export async function besiege(options: SiegeOptions, say: (line: string) => void
     const before = siege.vitals()
     failures.push(...(await strangers(siege, options, say)))
     failures.push(...(await rounds(siege, options, say)))
-    // A new node opens its state files later, so only its sockets can be compared with the start.
-    await until('sockets are closed', () =>
-      siege.vitals().every(({ sockets }, at) => sockets <= (before[at]?.sockets ?? 0) + 5),
+    await until('sockets and files are closed', () =>
+      siege.vitals().every((now, at) => now.socketsAndFiles <= (before[at]?.socketsAndFiles ?? 0) + 5),
     )
     await siege.stands()
   } catch (error) {
