@@ -45,22 +45,30 @@ export class HeapGauge {
     this.#observer.observe({ entryTypes: ['gc'] })
   }
 
-  /** [FU1] The last measurement, plus the growth of the quorum keyspaces since then, whose current size is `quorumBytes`. */
-  use(quorumBytes = 0): HeapUse {
-    const usedBytes = this.#usedBytes + Math.max(0, quorumBytes - this.#counted.quorumBytes)
-    return { usedBytes, limitBytes: this.limitBytes, bufferBytes: this.#counted.bufferBytes }
+  use(): HeapUse {
+    return { usedBytes: this.#usedBytes, limitBytes: this.limitBytes, bufferBytes: this.#counted.bufferBytes }
+  }
+
+  /** The estimated size of the quorum keyspaces at the last measurement. */
+  get measuredQuorumBytes(): number {
+    return this.#counted.quorumBytes
   }
 
   /** Forces a collection, which an idle V8 may omit for hours. Returns false if the last one was too recent. */
   collect(): boolean {
+    if (performance.now() < this.#nextCollectionMs) return false
+    this.collectNow()
+    return true
+  }
+
+  /** For a caller that limits the frequency itself. */
+  collectNow(): void {
     const startMs = performance.now()
-    if (startMs < this.#nextCollectionMs) return false
     this.#collect ??= collector()
     this.#collect({ type: 'major' })
     const now = performance.now()
     this.#measure()
     this.#nextCollectionMs = now + (now - startMs) / collectingShare
-    return true
   }
 
   stop(): void {

@@ -48,6 +48,8 @@ const settleTicks = 3
 const maxBackoffTicks = 64
 /** The share of the heap that writes to quorum keyspaces may take before this node checks the capacity again. */
 const uncheckedShare = 0.01
+/** The share of the heap by which quorum keyspaces must grow between two collections that their growth forces. */
+const unmeasuredShare = 0.03
 
 export interface CapacityPorts {
   readonly node: NodeId
@@ -208,9 +210,14 @@ export class CapacityMonitor implements GossipSubscriber {
 
   #updateReport(running: Running, figures: readonly Figures[], disk: DiskUse): void {
     const before = this.#own.refuses
+    const lacksHeap = (addedBytes: number): boolean =>
+      decideCapacity(this.#heapUse(figures, addedBytes), disk, before).lacks === 'heap'
+    // [FU1] The estimate can be several times too high, so it only decides when to measure.
+    const grownBytes = totalOf(figures, 'quorumBytes') - this.#heap.measuredQuorumBytes
+    if (grownBytes >= unmeasuredShare * this.#heap.limitBytes && lacksHeap(grownBytes))
+      this.#heap.collectNow()
     // The last measurement may include garbage, such as deleted data and evicted rows.
-    if (decideCapacity(this.#heapUse(figures), disk, before).lacks === 'heap')
-      this.#collectGarbage(running.turn())
+    else if (lacksHeap(0)) this.#collectGarbage(running.turn())
     const heap = this.#heapUse(figures)
     const report = { heap, disk, ...decideCapacity(heap, disk, before) }
     this.#own = { ...report, runsBacklog: this.#backlog.permits(report, totalOf(figures, 'dirtyBytes')) }
@@ -228,8 +235,9 @@ export class CapacityMonitor implements GossipSubscriber {
   }
 
   /** [FU9] An earlier release would hold the rows, and all that is resident now. */
-  #heapUse(figures: readonly Figures[]): HeapUse {
-    const heap = this.#heap.use(totalOf(figures, 'quorumBytes'))
+  #heapUse(figures: readonly Figures[], addedBytes = 0): HeapUse {
+    const measured = this.#heap.use()
+    const heap = { ...measured, usedBytes: measured.usedBytes + addedBytes }
     const rowBytes = totalOf(figures, 'rollbackHeapBytes')
     if (rowBytes === 0) return heap
     return {
