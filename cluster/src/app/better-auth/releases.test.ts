@@ -162,6 +162,19 @@ test('[BA11] if a constant default differs between evaluations of the options, t
   })
 })
 
+test('[BA15] an erasure cascades after an adapter with other options has replaced the definition', () => {
+  const withRole = (defaultValue: unknown) => withUserFields({ role: { type: 'string', defaultValue } })
+  return deploy({ actors: authActors(withRole('member')) }, async ({ members: [app] }) => {
+    const other = withRole(() => 'guest')
+    const { user } = await signUp(app, other, 'ann')
+    const counts = () =>
+      Promise.all(['user', 'session', 'account'].map(model => synodAdapter(app)(other).count({ model })))
+    expect(await counts()).toEqual([1, 1, 1])
+    await app.erase(`${user.id}/`)
+    expect(await counts()).toEqual([0, 0, 0])
+  })
+})
+
 test('[BA11] a default may be a bigint', () => {
   const next = withUserFields({ bytes: { type: 'number', bigint: true, defaultValue: 5n } })
   return deploy({ actors: authActors(next) }, async ({ members: [app], connect }) => {
