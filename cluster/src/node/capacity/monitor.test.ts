@@ -53,3 +53,12 @@ test('[FU1] a nearly full node forces one collection per 3 % of growth', () => {
   for (let round = 0; round < 12; round++) grow(0.008)
   expect(collections).toHaveBeenCalledTimes(3)
 })
+
+test('[FU1] growth beyond the last limit forces no collection, because a measurement would reject nothing more', () => {
+  const limitBytes = oldLimitBytes()
+  vi.spyOn(HeapGauge.prototype, 'use').mockReturnValue({ usedBytes: 0.8 * limitBytes, limitBytes })
+  vi.spyOn(HeapGauge.prototype, 'collect').mockReturnValue(false)
+  const collections = vi.spyOn(HeapGauge.prototype, 'collectNow')
+  expect(startMonitor()(0.1).lacks).toBe('heap')
+  expect(collections).not.toHaveBeenCalled()
+})

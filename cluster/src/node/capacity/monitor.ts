@@ -210,14 +210,15 @@ export class CapacityMonitor implements GossipSubscriber {
 
   #updateReport(running: Running, figures: readonly Figures[], disk: DiskUse): void {
     const before = this.#own.refuses
-    const lacksHeap = (addedBytes: number): boolean =>
-      decideCapacity(this.#heapUse(figures, addedBytes), disk, before).lacks === 'heap'
+    const decideWith = (addedBytes: number) =>
+      decideCapacity(this.#heapUse(figures, addedBytes), disk, before)
+    const measured = decideWith(0)
     // [FU1] The estimate can be several times too high, so it only decides when to measure.
     const grownBytes = totalOf(figures, 'quorumBytes') - this.#heap.measuredQuorumBytes
-    if (grownBytes >= unmeasuredShare * this.#heap.limitBytes && lacksHeap(grownBytes))
-      this.#heap.collectNow()
+    const hasGrown = grownBytes >= unmeasuredShare * this.#heap.limitBytes
+    if (hasGrown && decideWith(grownBytes).refuses < measured.refuses) this.#heap.collectNow()
     // The last measurement may include garbage, such as deleted data and evicted rows.
-    else if (lacksHeap(0)) this.#collectGarbage(running.turn())
+    else if (measured.lacks === 'heap') this.#collectGarbage(running.turn())
     const heap = this.#heapUse(figures)
     const report = { heap, disk, ...decideCapacity(heap, disk, before) }
     this.#own = { ...report, runsBacklog: this.#backlog.permits(report, totalOf(figures, 'dirtyBytes')) }
