@@ -31,7 +31,7 @@ class World {
     }
     if (kept === undefined) this.rows.delete(row)
     else this.rows.set(row, kept)
-    if (notifies) this.follower?.changed({ changes: [{ row, kept }] } as never)
+    if (notifies) this.follower?.changed?.({ changes: [{ row, kept }] } as never)
   }
 
   readonly finish = (succeeds: boolean | RegExp, successor?: (row: string) => Change['kept']) => {
@@ -103,7 +103,7 @@ test.each(['skipped', 'replaced'])(
       if (world.rows.has('ended')) {
         world.put('ended', undefined, false)
         world.put('new', delayed(0), false)
-        if (how === 'skipped') world.follower?.skipped(7)
+        if (how === 'skipped') world.follower?.skipped?.(7)
         else world.contents = {}
       }
       world.finish(/new/)
