@@ -440,8 +440,8 @@ export class Wiring {
       level,
       clusterId,
       eraseDependents: async tenant => {
-        for (const actor of this.registry.actors.values())
-          await actor.eraseDependents?.(application as never, tenant)
+        for (const erase of this.registry.dependentErasers.values())
+          await erase?.(application as never, tenant)
       },
     }
     const background = new BackgroundWork({

@@ -19,27 +19,38 @@ import { BufferedStorage } from './buffered-storage.ts'
 import { ascending, type Conditions } from './conditions.ts'
 import {
   assign,
+  cascade,
   changeRows,
   deleteRows,
-  erasableTables,
   inTransaction,
   rethrowForBetterAuth,
   type Session,
   take,
 } from './database.ts'
 import { Locks } from './locks.ts'
-import { type Row, Sequence, Tombstone } from './rows.ts'
+import { keyOf, type Row, Sequence, Tombstone } from './rows.ts'
 import { orderingIndex } from './search.ts'
 import { type Change, directStorage } from './storage.ts'
-import { hasSerialIds, type Table } from './tables.ts'
+import { hasSerialIds, type Table, tablesOf } from './tables.ts'
 
 /**
  * Returns the actor types for the models of Better Auth and its plugins. Add them to `actors` of `join`, `connect` or
  * `simulate`, and pass the same options to `betterAuth`.
  */
 export function authActors(options: BetterAuthOptions = {}): Actor[] {
-  const actors = Array.from(erasableTables(options).values(), ({ actor }) => actor)
-  return [...actors, Tombstone, ...(hasSerialIds(options) ? [Sequence] : [])]
+  const tables = tablesOf(options)
+  const isSerial = hasSerialIds(options)
+  for (const table of tables.values()) {
+    if (table.referencedBy.length === 0) continue
+    // [BA15] `erase` deletes the row whose key is the tenant. Those that refer to it have other keys.
+    const eraseDependents = async (app: ExtendedApplication, tenant: string): Promise<void> => {
+      if (await app.exists(table.actor, tenant)) return
+      const id = isSerial && keyOf(Number(tenant)) === tenant ? Number(tenant) : tenant
+      await cascade({ app, tables, storage: directStorage(app, Number.POSITIVE_INFINITY) }, table, [{ id }])
+    }
+    Object.assign(table.actor, { eraseDependents })
+  }
+  return [...Array.from(tables.values(), ({ actor }) => actor), Tombstone, ...(isSerial ? [Sequence] : [])]
 }
 
 /** The options of `synodAdapter`. */
@@ -93,7 +104,7 @@ export function synodAdapter(app: App, options: SynodAdapterOptions = {}): DBAda
         adapter: ({ getFieldName }) => reporting(app, operations(session, newId, getFieldName)),
       })(authOptions)
     const storage = directStorage(extended, maxScannedRows)
-    return adapterOn({ app: extended, tables: erasableTables(authOptions), storage })
+    return adapterOn({ app: extended, tables: tablesOf(authOptions), storage })
   }
 }
 

@@ -1,24 +1,23 @@
 /** Changes and deletes the rows that match conditions, with their cascades, on either storage. */
 import { usageError } from '@synod/runtime/protocol'
-import type { BetterAuthOptions, Where } from 'better-auth'
+import type { Where } from 'better-auth'
 import type { ExtendedApplication } from '../application/application.ts'
 import { RecordExists } from '../model/actors/records.ts'
 import { UniqueViolation } from '../model/indexes/uniqueness.ts'
 import { BufferedStorage } from './buffered-storage.ts'
 import { type Conditions, matches } from './conditions.ts'
 import type { Locks } from './locks.ts'
-import { keyOf, type Row } from './rows.ts'
+import type { Row } from './rows.ts'
 import {
   type Applied,
   type Change,
-  directStorage,
   inBatches,
   partlyApplied,
   type Storage,
   TransactionConflict,
   type Write,
 } from './storage.ts'
-import { hasSerialIds, type Table, tablesOf } from './tables.ts'
+import type { Table } from './tables.ts'
 
 export interface Session {
   readonly app: ExtendedApplication
@@ -172,23 +171,4 @@ export function assign(fields: Row): Change {
       throw usageError('the ID of a row is its key, and cannot be changed: create a new row instead')
     return { ...row, ...fields }
   }
-}
-
-/**
- * [BA15] The tables, whose actors also run their cascades for `erase`. That deletes the row whose key is the tenant, but those that
- * refer to it have other keys. Every definition needs this, because any of them can replace the registered one.
- */
-export function erasableTables(options: BetterAuthOptions): ReadonlyMap<string, Table> {
-  const tables = tablesOf(options)
-  const isSerial = hasSerialIds(options)
-  for (const table of tables.values()) {
-    if (table.referencedBy.length === 0) continue
-    const eraseDependents = async (app: ExtendedApplication, tenant: string): Promise<void> => {
-      if (await app.exists(table.actor, tenant)) return
-      const id = isSerial && keyOf(Number(tenant)) === tenant ? Number(tenant) : tenant
-      await cascade({ app, tables, storage: directStorage(app, Number.POSITIVE_INFINITY) }, table, [{ id }])
-    }
-    Object.assign(table.actor, { eraseDependents })
-  }
-  return tables
 }

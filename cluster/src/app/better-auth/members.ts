@@ -3,10 +3,9 @@ import { usageError } from '@synod/runtime/protocol'
 import type { BetterAuthOptions } from 'better-auth'
 import type { QueryDatabase } from '../model/reads.ts'
 import type { Conditions } from './conditions.ts'
-import { erasableTables } from './database.ts'
 import type { Row } from './rows.ts'
 import { search } from './search.ts'
-import { hasSerialIds, type Table } from './tables.ts'
+import { hasSerialIds, type Table, tablesOf } from './tables.ts'
 
 /** The result of `findMember`. */
 export interface Membership {
@@ -31,7 +30,7 @@ export async function findMember(
   options: BetterAuthOptions,
   { organizationId, userId }: { readonly organizationId: string; readonly userId: string },
 ): Promise<Membership | undefined> {
-  const tables = tablesByOptions.get(options) ?? [...erasableTables(options).values()]
+  const tables = tablesByOptions.get(options) ?? [...tablesOf(options).values()]
   tablesByOptions.set(options, tables)
   const [members, organizations] = ['member', 'organization'].map(model =>
     tables.find(({ name }) => name === model),

@@ -1,6 +1,7 @@
 /** The adapter across releases of Better Auth, and beside the adapter of 0.6.0. */
 import { createHash } from 'node:crypto'
 import { type BetterAuthOptions, betterAuth } from 'better-auth'
+import { admin, organization } from 'better-auth/plugins'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { deploy } from '../queries/deployments.fixture.ts'
 import { define, keysOf, type LooseState } from '../queries/loose-types.fixture.ts'
@@ -162,16 +163,54 @@ test('[BA11] if a constant default differs between evaluations of the options, t
   })
 })
 
-test('[BA15] an erasure cascades after an adapter with other options has replaced the definition', () => {
-  const withRole = (defaultValue: unknown) => withUserFields({ role: { type: 'string', defaultValue } })
-  return deploy({ actors: authActors(withRole('member')) }, async ({ members: [app] }) => {
-    const other = withRole(() => 'guest')
-    const { user } = await signUp(app, other, 'ann')
-    const counts = () =>
-      Promise.all(['user', 'session', 'account'].map(model => synodAdapter(app)(other).count({ model })))
-    expect(await counts()).toEqual([1, 1, 1])
-    await app.erase(`${user.id}/`)
-    expect(await counts()).toEqual([0, 0, 0])
+describe('[BA15] the options of authActors decide the cascades of an erasure', () => {
+  const withRole = (defaultValue: unknown, plugins: BetterAuthOptions['plugins'] = []) => ({
+    ...withUserFields({ role: { type: 'string', defaultValue } }),
+    plugins,
+  })
+  const counts = (app: Application, options: BetterAuthOptions, models: string[]) =>
+    Promise.all(models.map(model => synodAdapter(app)(options).count({ model })))
+
+  test.each([
+    ['a function as a default', withRole(() => 'guest')],
+    ['more plugins and another default', withRole('guest', [organization(), admin()])],
+  ])('beside an adapter with %s', (_, other) =>
+    deploy({ actors: authActors(withRole('member')) }, async ({ members: [app] }) => {
+      const { user } = await signUp(app, other, 'ann')
+      expect(await counts(app, other, ['user', 'session', 'account'])).toEqual([1, 1, 1])
+      await app.erase(`${user.id}/`)
+      expect(await counts(app, other, ['user', 'session', 'account'])).toEqual([0, 0, 0])
+    }),
+  )
+
+  test('beside an adapter with fewer plugins', () => {
+    const options = withRole('member', [organization()])
+    return deploy({ actors: authActors(options) }, async ({ members: [app] }) => {
+      const { user } = await signUp(
+        app,
+        withRole(() => 'guest'),
+        'ann',
+      )
+      const data = { userId: user.id, organizationId: 'acme', role: 'owner', createdAt: new Date(0) }
+      await synodAdapter(app)(options).create({ model: 'member', data })
+      await app.erase(`${user.id}/`)
+      expect(await counts(app, options, ['user', 'member'])).toEqual([0, 0])
+    })
+  })
+
+  test('beside another application whose sessions expire', () => {
+    const options = { ...withRole('member'), session: { preserveSessionInDatabase: true } }
+    const actors = authActors(options)
+    authActors(withRole('member'))
+    return deploy({ actors }, async ({ members: [app], environment }) => {
+      const [ann, bob] = [await signUp(app, options, 'ann'), await signUp(app, options, 'bob')]
+      await app.erase(`${ann.user.id}/`)
+      const where = [{ field: 'userId', value: bob.user.id }]
+      const update = { expiresAt: new Date(-7_200_000) }
+      await synodAdapter(app)(options).update({ model: 'session', where, update })
+      await environment.sleep(20_000)
+      expect(await counts(app, options, ['session'])).toEqual([1])
+    })
   })
 })
 

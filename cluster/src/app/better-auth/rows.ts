@@ -22,8 +22,6 @@ export interface RowLayout {
   readonly expiryColumn: string | undefined
   /** [BA11] The values of the columns that a stored row lacks. */
   readonly defaults: Row
-  /** The references of the schema, if any leads to this model. They decide what the actor's `eraseDependents` deletes. */
-  readonly cascades: readonly object[]
 }
 
 type RowMethods = {
@@ -40,14 +38,20 @@ const keepExpiredMs = 3_600_000
 /** The latest definition of each schema, so that the adapter usually has the one that the application has registered. */
 const definitions = new Map<string, { readonly defaults: Row; readonly actor: RowActor }>()
 
-export function rowActor(layout: RowLayout): RowActor {
+/** Identifies a layout, apart from the values of its defaults. */
+export function schemaOf(layout: RowLayout): string {
+  return JSON.stringify({ ...layout, defaults: Object.keys(layout.defaults) })
+}
+
+/** `cascades` identifies all that the actor's `eraseDependents` uses. Applications share a definition only if that is equal. */
+export function rowActor(layout: RowLayout, cascades: string): RowActor {
   const { defaults } = layout
-  const externalSchema = JSON.stringify({ ...layout, defaults: Object.keys(defaults) })
-  const latest = definitions.get(externalSchema)
+  const externalSchema = schemaOf(layout)
+  const latest = definitions.get(externalSchema + cascades)
   if (latest !== undefined && Object.keys(defaults).every(name => defaults[name] === latest.defaults[name]))
     return latest.actor
   const defined = { ...define(layout), externalSchema }
-  definitions.set(externalSchema, { defaults, actor: defined })
+  definitions.set(externalSchema + cascades, { defaults, actor: defined })
   return defined
 }
 

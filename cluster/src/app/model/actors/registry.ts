@@ -27,6 +27,8 @@ export interface RegistryPorts {
 export class Registry {
   readonly actors = new Map<string, Actor>()
   readonly sagas = new Map<string, Saga>()
+  /** [BA15] By type, from the definitions of `join`. One that replaces them on its first use may have other cascades, or none. */
+  readonly dependentErasers = new Map<string, Actor['eraseDependents']>()
   /** Current and replaced definitions. A stale module must not bring its code back. */
   readonly #accepted = new WeakSet<Defined>()
   readonly #ports: RegistryPorts
@@ -42,7 +44,10 @@ export class Registry {
       if (current !== undefined && !this.#accepted.has(next) && !isRelated(current, next))
         throw conflict(current, next)
     }
-    for (const next of all) this.#set(next)
+    for (const next of all) {
+      this.#set(next)
+      if (isActor(next)) this.dependentErasers.set(next.type, next.eraseDependents)
+    }
   }
 
   /** The current definition of this type. Throws if there is none, or if `given` is a different actor or saga. */
@@ -170,6 +175,8 @@ function needsJoin(current: Defined, next: Defined): boolean {
   if (!isActor(current) || !isActor(next)) {
     return shapeOf(current).operations.some(name => !shapeOf(next).operations.includes(name))
   }
+  // [BA11] Its initial values are the defaults of the adapter's options, and may differ between their evaluations.
+  if (current.externalSchema !== undefined && next.externalSchema !== undefined) return false
   const valuesOf = ({ definition }: Actor): Map<string, string> =>
     new Map(
       Object.entries(definition.state()).map(([name, value]) => [
