@@ -23,6 +23,8 @@ test('a request trace, then a failover under load', async ({ cluster, page }) =>
   await cluster.run('order', 'demo')
   await page.goto('/')
   await page.getByRole('button', { name: 'Place an order' }).click()
+  // Opening a trace stops the timeline, which has to pass the request first.
+  await page.waitForTimeout(3_000)
   await page.getByRole('link', { name: /^Paid/ }).click()
   await expect(page.getByRole('region', { name: 'Changes' })).toContainText('stock/')
   await capture(page, 'story')
