@@ -20,6 +20,7 @@ export const clusterVersions: readonly ClusterVersionInfo[] = [
   { level: 5, file: 11, release: '0.5.0' },
   { level: 6, file: 12, release: '0.6.0' },
   { level: 7, file: 13, release: '0.7.0' },
+  { level: 8, file: 14, release: '0.8.0' },
 ]
 export const oldestClusterVersion: number = 1
 export const newestClusterVersion: number = clusterVersions.length

@@ -113,6 +113,7 @@ function constants(): Record<string, unknown> {
       guard5: guardGroups[5],
       guard6: guardGroups[6],
       guard7: guardGroups[7],
+      guard8: guardGroups[8],
     },
     'backup segment': { stanza: labelStanza, name: segmentFile('s3://bucket/a.synod.age', 7) },
     'client socket': { path: clientPath, protocol: briefAnswers },

@@ -29,6 +29,7 @@ export const guardGroups: Readonly<Record<number, string>> = {
   5: '(this backup needs Synod 0.5.0 or later)',
   6: '(this backup needs Synod 0.6.0 or later)',
   7: '(this backup needs Synod 0.7.0 or later)',
+  8: '(this backup needs Synod 0.8.0 or later)',
 }
 
 export function isGuardGroup(group: string): boolean {

@@ -52,11 +52,20 @@ test('[LV4, LV7] nodes whose releases have no level in common refuse each other,
   expect(differs(1, first)).toBeUndefined()
   expect(differs(2, first)).toBe('this cluster has finalized 0.2.0: run that or a later release on n2')
   expect(differs(3, told({ 1: '0.1.0', 2: '0.2.0' }, 2))).toContain('has finalized 0.3.0')
-  const future = { 2: '0.2.0', 3: '0.3.0', 4: '0.4.0', 5: '0.5.0', 6: '0.6.0', 7: '0.7.0', 8: '0.8.0' }
+  const future = {
+    2: '0.2.0',
+    3: '0.3.0',
+    4: '0.4.0',
+    5: '0.5.0',
+    6: '0.6.0',
+    7: '0.7.0',
+    8: '0.8.0',
+    9: '0.9.0',
+  }
   expect(differs(2, told(future, 2))).toBeUndefined()
   expect(differs(1, told(future, 2))).toBe('run 0.2.0 on n2 first: its release is too far ahead')
-  const later = 'this cluster has finalized 0.8.0: run that or a later release on n1'
-  expect(differs(2, told(future, 8))).toBe(later)
+  const later = 'this cluster has finalized 0.9.0: run that or a later release on n1'
+  expect(differs(2, told(future, 9))).toBe(later)
   // It has not heard of the level yet.
   expect(differs(1, told({ 1: '0.1.0', 2: '0.2.0' }, 2))).toBeUndefined()
 })

@@ -131,7 +131,7 @@ describe('the cluster version', () => {
       all(newestClusterVersion),
       [],
     ])
-    expect(nodes.levels[0]?.status()).toEqual({ level: newestClusterVersion, since: '0.7.0' })
+    expect(nodes.levels[0]?.status()).toEqual({ level: newestClusterVersion, since: '0.8.0' })
   })
 
   test.each([
@@ -241,7 +241,7 @@ describe('the cluster version', () => {
     const nodes = new Nodes(false)
     nodes.seconds(48, 3_600 * secondMs)
     expect([nodes.stored, nodes.reminders]).toEqual([all(1), 2 * ids.length])
-    expect(nodes.levels[0]?.status().next).toEqual({ release: '0.7.0', missing: [], held: true })
+    expect(nodes.levels[0]?.status().next).toEqual({ release: '0.8.0', missing: [], held: true })
     nodes.levels[2]?.confirm()
     nodes.seconds(3)
     expect([nodes.written, nodes.notes]).toEqual([all(newestClusterVersion), ['confirmed']])
@@ -274,8 +274,8 @@ describe('the cluster version', () => {
     nodes.seconds(2)
     const { missing = [] } = nodes.levels[0]?.status().next ?? {}
     expect(missing).toEqual([
-      'n2 runs an earlier release: restart it with 0.7.0 first',
-      'n3 is unreachable: start it with 0.7.0 first',
+      'n2 runs an earlier release: restart it with 0.8.0 first',
+      'n3 is unreachable: start it with 0.8.0 first',
     ])
     expect(() => nodes.levels[0]?.confirm()).toThrow(missing[0])
     expect(nodes.stored).toEqual(all(1))
