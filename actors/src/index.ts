@@ -1,24 +1,4 @@
-export {
-  type BigInteger,
-  type BigInteger as Exact,
-  plus,
-  toBigInteger,
-  toBigInteger as exact,
-} from './big-integer.ts'
-export { type ActorToSpawn, learner, paxosGroupActors } from './compat/deprecated.ts'
-export {
-  type Asker,
-  type ClientOptions,
-  CommandFailed,
-  NoAnswer,
-  ReplicaClient,
-} from './compat/objects/replica-client.ts'
-export {
-  type Definition,
-  type Replicated,
-  type ReplicationOptions,
-  replicated,
-} from './compat/objects/replicated.ts'
+export { type BigInteger, plus, toBigInteger } from './big-integer.ts'
 export type { Predicate } from './concurrency/compat/predicates.ts'
 export { entriesIn, type IndexLabels, mayChange, type RangeRead } from './concurrency/ranges.ts'
 export {
@@ -41,8 +21,6 @@ export {
   withPositionListener,
 } from './inspection.ts'
 export { messages, messageTypes } from './message-types.ts'
-export { acceptor } from './paxos/acceptor.ts'
-export { proposer } from './paxos/proposer.ts'
 export { paxos } from './paxos/replication.ts'
 export {
   anchorsOf,
@@ -50,7 +28,6 @@ export {
   laterActors,
   machineOf,
   machinesWithListener,
-  machinesWithListener as tellingMachines,
   type NodeActorsConfig,
   nodeActors,
   shardOf,
@@ -62,12 +39,10 @@ export { storedReplica } from './registers/stored-replica.ts'
 export { bytesToImport, importSegments } from './replica/compat/index.ts'
 export { type CopyDisk, GroupCopy } from './replica/group-copy.ts'
 export type { SnapshotChunk } from './replica/messages.ts'
-export { replica } from './replica/replica.ts'
 export { fileKeptAtStart } from './replica/start.ts'
 export { type CheckpointMeta, pointerRow, type StatePointer } from './replica/state-pointer.ts'
 export type { ReadPointRequest, ReadPointResponse } from './replicated/follower-read.ts'
 export * from './replicated/group.ts'
-export { replicaAddress as frontDoor } from './replicated/group.ts'
 export type * from './replicated/log.ts'
 export { defaultTuning as defaultLogTuning } from './replicated/log-tuning.ts'
 export { decodeBatch } from './replicated/machine-host.ts'
@@ -102,10 +77,8 @@ export {
 export { type DirectoryMachine, directoryMachine } from './sharding/directory.ts'
 export {
   dynamicGroup,
-  dynamicGroup as laterGroup,
   familyOf,
   unusedGroups,
-  unusedGroups as needlessGroups,
 } from './sharding/dynamic-groups.ts'
 export {
   assignments,
@@ -119,7 +92,7 @@ export * from './sharding/messages.ts'
 export { allShards, movingShard, type NamedShard, nextPart, partsOf } from './sharding/moves.ts'
 export { trackingChanges } from './sharding/read-replicas.ts'
 export * from './sharding/shard-map.ts'
-export { isStationary, isStationary as rests, mergeAt, splitAt } from './sharding/split-merge.ts'
+export { isStationary, mergeAt, splitAt } from './sharding/split-merge.ts'
 export { successorOf } from './sharding/successor.ts'
 export * from './sharding/token-table.ts'
 export { shopKeyspaces } from './shop/keyspaces.ts'
@@ -138,7 +111,6 @@ export {
   valueReader,
   valuesIn,
   withChangeListener,
-  withChangeListener as telling,
 } from './transactions/change-listener.ts'
 export {
   constraintId,
@@ -150,21 +122,18 @@ export {
   isConstraintKey,
   readsRecordLabel,
 } from './transactions/constraints.ts'
-export { hasPreparedWrites } from './transactions/follower-side.ts'
 export { windowLimits } from './transactions/label-window.ts'
 export type { TransactionsStatus } from './transactions/leader/status.ts'
 export { limits as transactionLimits, sizeOf, sizeOfResult } from './transactions/limits.ts'
 export { doubtfulItems, isLost, lostWithin, reconcileShard } from './transactions/lost-rows.ts'
 export { shardMachine } from './transactions/machine.ts'
 export type * from './transactions/messages.ts'
-export { addTallies, regroup, regroupInSteps, type ShardPlaces } from './transactions/migration/regroup.ts'
+export { addTallies, regroupInSteps, type ShardPlaces } from './transactions/migration/regroup.ts'
 export type * from './transactions/operations.ts'
 export { isRead } from './transactions/operations.ts'
 export {
   resolveInDoubt,
-  resolveInDoubt as settle,
   resolveInDoubtInSteps,
-  resolveInDoubtInSteps as settleInSteps,
   resolveTransactions,
 } from './transactions/resolve-in-doubt.ts'
 export { talliesIn } from './transactions/rows.ts'

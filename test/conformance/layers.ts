@@ -94,10 +94,6 @@ export const trees: Readonly<Record<string, SourceTree>> = {
         imports: ['replicated'],
       },
       relay: { holds: 'relaying around a broken link', imports: ['replicated'] },
-      'compat/objects': {
-        holds: 'the deprecated replicated objects',
-        imports: ['replicated', 'replications.ts'],
-      },
       sharding: { holds: 'which group has which keys', imports: ['replicated', 'big-integer.ts'] },
       transactions: {
         holds: 'the state machine of a shard',
@@ -130,10 +126,6 @@ export const trees: Readonly<Record<string, SourceTree>> = {
       shop: {
         holds: 'orders, stock and payment',
         imports: ['sharding', 'transactions', 'services'],
-      },
-      compat: {
-        holds: 'deprecated exports',
-        imports: ['replicated', 'paxos', 'replica', 'replications.ts'],
       },
       'lab/commit': { holds: 'atomic commit protocols', imports: [] },
       'lab/replication': { holds: 'replication protocols', imports: [] },
@@ -391,7 +383,7 @@ const isolatedFolders: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** These export the deprecated actor APIs of the `compat/` beside them, which no other product code may import. */
-const compatEntryPoints = ['runtime/src/index.ts', 'actors/src/index.ts']
+const compatEntryPoints = ['runtime/src/index.ts']
 /** The only module through which the replica uses the formats of earlier releases. */
 const replicaCompat = 'actors/src/replica/compat/index.ts'
 
@@ -451,8 +443,6 @@ export function linterRules(): string {
         }),
       ]
     }),
-    // The layers already keep the subfolders out of `compat/`.
-    compatRule('actors', '*.ts'),
     ...Object.entries(isolatedFolders).map(([folder, imports]) =>
       folderRule(folder, ['**', '!./**'], imports),
     ),

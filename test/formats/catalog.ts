@@ -4,8 +4,6 @@
  */
 
 import type { z } from 'zod'
-import type { remember } from '../../actors/src/compat/objects/once-rows.ts'
-import type { replicated } from '../../actors/src/compat/objects/replicated.ts'
 import type { Ballot } from '../../actors/src/paxos/ballot.ts'
 import type { CheckpointMeta } from '../../actors/src/replica/state-pointer.ts'
 import type { marked } from '../../actors/src/replicated/cut-mark.ts'
@@ -96,7 +94,7 @@ export interface Programs {
   library: [typeof join, typeof connect]
   tools: [typeof saveRecording, typeof loggedValues, typeof salvaged]
   dashboard: [typeof openTraceStore, typeof collect]
-  deprecated: [typeof replicated, typeof defineActor, typeof openSystem]
+  deprecated: [typeof defineActor, typeof openSystem]
 }
 
 /** Types that several formats contain. They are listed once, as `<name>`. */
@@ -191,7 +189,6 @@ export interface JsonCode {
 /** Functions whose object literals are stored or sent without a declared type. */
 export interface LiteralCode {
   'any message': typeof marked
-  'machine * result row': typeof remember
 }
 
 /** Code whose string literals are stored or sent names. */

@@ -1,6 +1,5 @@
 /** The formats that types do not show: constants, and the output of key builders and encoders for fixed inputs. */
 
-import { doneName, onceTable } from '../../actors/src/compat/objects/once-rows.ts'
 import { leafOf } from '../../actors/src/registers/digest.ts'
 import { everybody } from '../../actors/src/registers/stamp.ts'
 import { segmentKey } from '../../actors/src/replica/compat/segments.ts'
@@ -132,7 +131,6 @@ function constants(): Record<string, unknown> {
     'sample queue key': ticketFor('', { name: 'mail', limits: {} }, 'acme').key,
     'library saga state fields': ['$saga', '$signals'].filter(field => isJournalState({ [field]: {} })),
     'library saga timers': { wake, deadline, expire, wait },
-    'machine * tables': onceTable,
     'machine shard tables': tables,
     'mesh close codes': closeCodes,
     'mesh socket': { path: meshPath, exchange: exchangeQuery, version: wireVersion },
@@ -180,7 +178,7 @@ function keys(): Record<string, unknown> {
     'sample key of a segment': segmentKey(1, 7),
     'sample key of a slot': slotKey(7),
     'sample key of a tombstone': tombstoneWrites('carts', 'acme/7', 0).map(({ key }) => key),
-    'sample key of a transaction': [txKey(id), anchorKey('kv', id).key, doneName('s', 7)],
+    'sample key of a transaction': [txKey(id), anchorKey('kv', id).key],
     'sample stored key': Buffer.from(storedKey('aé\uff21😀')),
     'sample timer position': sortable(1e6),
     'sample transaction handle': writeHandle({ id, keyspace: 'kv', key: 'k' }),

@@ -23,7 +23,6 @@ export type VitestStage =
 
 /** Unit test files that only the full suite runs: searches over many seeds or states, and many cluster starts. */
 export const slowUnitFiles: readonly string[] = [
-  'actors/examples/replicated-counter.test.ts',
   'actors/src/paxos/paxos.random.test.ts',
   'actors/src/relay/cut-links.test.ts',
   'actors/src/replicated/slow-leader.test.ts',

@@ -25,11 +25,6 @@ function blocker(store: ReadonlyStore, query: Query, position: number, last?: Tx
   return held.size === 0 ? undefined : preparedWriter(store, position, item => held.has(item))
 }
 
-/** Whether a transaction that was prepared up to `position` still holds a write. It is a released export of this package. */
-export function hasPreparedWrites(store: ReadonlyStore, position: number): boolean {
-  return table.prepared(store).size > 0 && preparedWriter(store, position, () => true) !== undefined
-}
-
 /** An escrow row does not name its transactions, so the prepared rows are searched. */
 function preparedWriter(
   store: ReadonlyStore,

@@ -1,9 +1,21 @@
 /** The requests of a backup to the replicas of a group. */
-import { type Asker, type GroupQuery, replicaAddress } from '@synod/actors'
-import type { NodeId } from '@synod/runtime/protocol'
+import { type GroupQuery, replicaAddress } from '@synod/actors'
+import type { Address, NodeId } from '@synod/runtime/protocol'
 
-export interface Asking extends Asker {
-  readonly outside: NonNullable<Asker['outside']>
+type Asked =
+  | { readonly outcome: 'answered'; readonly result: unknown }
+  | { readonly outcome: 'refused' | 'timeout' }
+
+/** Sends requests to actors: a running node, or a node of a simulation. */
+export interface Asking {
+  ask(to: Address, message: unknown, timeoutMs: number): Promise<Asked>
+  readonly outside: {
+    /** Milliseconds since any origin. */
+    nowMs(): number
+    sleep(ms: number): Promise<void>
+    /** A name that was never used before. */
+    unique(): string
+  }
   /** The node that sends the requests. Its replicas are preferred, because they need no network. */
   readonly localNode?: NodeId | undefined
   /** Starts a periodic timer, and returns the function that stops it. Without it, all timeouts are fixed. */

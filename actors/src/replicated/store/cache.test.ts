@@ -39,7 +39,7 @@ test('[RM18] a value is the same before and after its eviction', () => {
   )
 })
 
-test('[RM18, RM14] resident bytes, dates and sets keep their classes across a restart', () => {
+test('[RM18] resident bytes, dates and sets keep their classes across a restart', () => {
   const { data, writer, reopen } = diskStore()
   const value = [Buffer.from('a'), Uint8Array.of(1), new Date(5), new Set([1]), 5n]
   writer.put('key', value)
