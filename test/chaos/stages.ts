@@ -5,12 +5,14 @@ import { killingStages } from './killing.ts'
 import { leaderStopped, partitions } from './leaders.ts'
 import { members } from './members.ts'
 import { moves } from './moves.ts'
+import { pausedJobs } from './paused-jobs.ts'
 import { replacedStages } from './replaced.ts'
 import type { Stage } from './stage.ts'
 
 export const stages: readonly Stage[] = [
   ...killingStages,
   leaderStopped,
+  pausedJobs,
   partitions,
   slowDisk,
   fullDisk,

@@ -163,6 +163,10 @@ export class Kernel {
     })
   }
 
+  get isInTurn(): boolean {
+    return this.#phase === 'handling' || this.#phase === 'releasing'
+  }
+
   actors(): ActorSummary[] {
     return [...this.#core.cells.values()].map(summary)
   }

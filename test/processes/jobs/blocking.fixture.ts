@@ -10,13 +10,14 @@ let shared: Promise<void> | undefined
 const Render = job({
   type: 'renders',
   maxAttempts: 1,
-  async run(_args, { signal }) {
-    // Timers continue one by one, and the reactions of one promise all at once.
+  async run(_args, { signal, progress }) {
+    // Timers continue one by one, and the reactions of one promise all at once, before the first job has ended.
+    const isShared = process.argv[3] === 'one promise'
     shared ??= sleep(50)
-    await (process.argv[3] === 'timers' ? sleep(5) : shared)
+    await (isShared ? shared : sleep(5))
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_000)
-    // All jobs block before the first one returns.
-    await sleep(5, undefined, { signal })
+    if (isShared) progress('rendered')
+    signal.throwIfAborted()
     ends += 1
   },
 })

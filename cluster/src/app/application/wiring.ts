@@ -58,7 +58,7 @@ import type { Replica } from '../replica/replicas.ts'
 import { SagaEngine } from '../sagas/engine.ts'
 import { JournalStore } from '../sagas/journal-store.ts'
 import { LeasedJobs } from '../sagas/leased-jobs.ts'
-import { type ContinuationHook, renewLeases } from '../sagas/overdue-leases.ts'
+import { renewLeases } from '../sagas/overdue-leases.ts'
 import { SagaRequests } from '../sagas/requests.ts'
 import { StepTransactions } from '../sagas/step-transactions.ts'
 import type { WorkerOptions } from '../sagas/worker-options.ts'
@@ -89,7 +89,8 @@ export interface ApplicationPorts extends WorkerOptions {
   readonly verifiesReplay?: boolean | undefined
   /** [SG54] Writes the queued requests to the network without waiting for the event loop. */
   readonly flush?: (() => void) | undefined
-  readonly afterContinuations?: ContinuationHook | undefined
+  /** Whether the kernel of this process's node is in a turn. */
+  readonly isInTurn?: (() => boolean) | undefined
   readonly actors: readonly Actor[]
   readonly sagas?: readonly Saga[] | undefined
   readonly sessionNodes: readonly SessionNode[]
@@ -367,12 +368,14 @@ export class Wiring {
       transactions: this.stepTransactions,
       stats: this.stats,
       pacer: this.pacer,
-      sendRenewals: renewals => {
-        this.remote.notify(groups.all[0], { type: 'work', types: [], limit: 0, renewals })
-        announcer?.announceIfDue()
-        ports.flush?.()
+      renewalSender: ports.flush && {
+        canSend: () => !ports.isInTurn?.(),
+        send: renewals => {
+          this.remote.notify(groups.all[0], { type: 'work', types: [], limit: 0, renewals })
+          announcer?.announceIfDue()
+          ports.flush?.()
+        },
       },
-      afterContinuations: ports.afterContinuations,
       isNodeFenced: () => this.fence.reason !== undefined,
       expectsHandover: ports.expectsHandover,
       queues: this.queues,

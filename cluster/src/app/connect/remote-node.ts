@@ -14,7 +14,6 @@ import type { MemberInfo, MemberResponse } from '../groups/remote/client-protoco
 import type { ServerRequest } from '../groups/remote/server.ts'
 import type { Environment } from '../model/environment.ts'
 import { Replica } from '../replica/replicas.ts'
-import { afterContinuations } from '../sagas/overdue-leases.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import type { AttemptOptions, SessionEndpoint } from '../store/session-client.ts'
 import { contextFor } from './call-reports.ts'
@@ -37,7 +36,6 @@ type ClientPorts = Pick<
   | 'expectsHandover'
   | 'clockReading'
   | 'flush'
-  | 'afterContinuations'
 >
 
 /** [CN1] The ports of an application that has no replica of any group. */
@@ -59,7 +57,6 @@ export function clientPorts(pool: MemberPool, info: MemberInfo, environment: Env
     clusterId: () => (pool.latest ?? info).clusterId,
     access: () => pool.access,
     flush: () => pool.flush(),
-    afterContinuations,
     clockReading: group => pool.clockReading(group),
     expectsHandover: () => pool.latest?.expectsHandover === true,
   }

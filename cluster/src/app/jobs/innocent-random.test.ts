@@ -42,7 +42,7 @@ async function play(cluster: Cluster, seed: number): Promise<void> {
         throw new RetryAfter(pollMs)
       }
       await (args.behaviour === 'nested' ? own.app.run(Part, args.id, args) : sleep(own, args.waitMs))
-      if (args.behaviour === 'computes') await own.block(blockMs).then(() => sleep(own, 5))
+      if (args.behaviour === 'computes') await own.block(blockMs)
       if (!own.isDead) ends.push({ id: args.id, worker: own })
     },
   })

@@ -33,7 +33,6 @@ import { remoteServer } from '../groups/remote/server.ts'
 import type { SessionNode } from '../model/environment.ts'
 import { idempotencyLimits } from '../model/idempotency/records.ts'
 import { defineIndexes, listenerFor, type Replica, replicasOf, wakeWaiters } from '../replica/replicas.ts'
-import { afterContinuations } from '../sagas/overdue-leases.ts'
 import { WallClock } from '../timers/wall-clock.ts'
 import { attachAdmin } from './admin.ts'
 import { type BackupOptions, backupOptionsOf, locationOf } from './backup-options.ts'
@@ -239,7 +238,7 @@ export class Member {
       budget,
       started,
       flush: () => running.runTurn(),
-      afterContinuations,
+      isInTurn: () => running.kernel?.isInTurn === true,
       process: { member: node, host: hostname(), pid: process.pid },
       sessionNodes: [{ session: address(node, 'session', 'main'), ask, fence }],
       environment: this.#timers.environment,

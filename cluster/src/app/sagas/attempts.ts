@@ -41,6 +41,7 @@ import type { VersionWait } from '../store/version-gate.ts'
 import { Invocation } from './invocation.ts'
 import type { JournalClient } from './journal-client.ts'
 import type { SagaName } from './journal-store.ts'
+import type { OverdueLeases } from './overdue-leases.ts'
 import type { Planner } from './planner.ts'
 import type { RunStats } from './run-stats.ts'
 import { RunningAttempt, type StepTransactions } from './step-transactions.ts'
@@ -65,7 +66,7 @@ export interface AttemptPorts {
   traced<Result>(name: string, span: CallSpan | undefined, run: () => Promise<Result>): Promise<Result>
   startSpan(task: Task): CallSpan | undefined
   /** [SG54] Keeps the leases of this process while calls block its event loop. */
-  trackCall(): () => void
+  readonly overdueLeases: OverdueLeases
   count(event: 'completed' | 'failedAttempt'): void
   readonly stats?: RunStats | undefined
   onError(error: unknown): void
@@ -134,7 +135,7 @@ export class Attempts {
         timeoutAtMs = environment.nowMs() + timeoutMs
     }
     const running = new RunningAttempt(this.#name, client, fence, step, planner.idempotencyKey(step))
-    const untrack = this.ports.trackCall()
+    this.ports.overdueLeases.onCallStarted()
     const call = new Invocation(client, ({ signal }) =>
       this.#mustAwaitSpace(attempt)
         ? Promise.reject(new Postponed('storage is full, so the call waits for space'))
@@ -169,7 +170,7 @@ export class Attempts {
       const times = [timeoutAtMs, overdueAtMs ?? never, leaveAtMs, client.abortAtMs, call.abandonAtMs]
       await client.waitRenewing(fence, Math.min(...times.filter(ms => ms > nowMs)))
     }
-    untrack()
+    this.ports.overdueLeases.onCallEnded()
     if (step.isJob && !(call.error instanceof Postponed))
       this.ports.stats?.onJobAttempt(call, environment.nowMs() - startMs, earlierAttempts(step, true) > 0)
     if (!call.hasSucceeded) span?.fail(call.abortReason ?? call.error)
@@ -195,11 +196,14 @@ export class Attempts {
       progress: value => {
         this.#client.setProgress(running.fence, value)
         onProgress()
+        this.ports.overdueLeases.renewIfBlocked()
         // Its type is void, but a loop may await it (CY1).
         return this.ports.pacer.pause(signal.aborted)
       },
-      transaction: (name, body, options) =>
-        this.ports.transactions.transaction(running, name, body, options) as never,
+      transaction: (name, body, options) => {
+        this.ports.overdueLeases.renewIfBlocked()
+        return this.ports.transactions.transaction(running, name, body, options) as never
+      },
     }
     return jobContext
   }

@@ -32,7 +32,7 @@ import type { DeferredStart } from './deferred-start.ts'
 import { JournalClient } from './journal-client.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
 import { Outcomes } from './outcomes.ts'
-import { type OverdueLeasePorts, OverdueLeases } from './overdue-leases.ts'
+import { OverdueLeases, type RenewalSender } from './overdue-leases.ts'
 import { type Planner, stepListPlanner } from './planner.ts'
 import { Quarantine } from './quarantine.ts'
 import { RunStats } from './run-stats.ts'
@@ -46,8 +46,7 @@ export interface SagaEnginePorts extends WorkerOptions {
   readonly transactions: StepTransactions
   readonly stats?: FunctionStats | undefined
   readonly pacer: Pick<CallPacer, 'pause'>
-  readonly sendRenewals: OverdueLeasePorts['send']
-  readonly afterContinuations: OverdueLeasePorts['afterContinuations']
+  readonly renewalSender: RenewalSender | undefined
   readonly environment: Environment
   readonly queues: Pick<QueueStore, 'publish' | 'hasRate'>
   throttle(queue: string, delayMs: number): Promise<void>
@@ -139,8 +138,7 @@ export class SagaEngine {
       leaseMs: this.#settings.leaseMs,
       workers: () =>
         Array.from(this.#workers.values(), ({ name, worker }) => ({ name, client: worker.client })),
-      send: ports.sendRenewals,
-      afterContinuations: ports.afterContinuations,
+      sender: ports.renewalSender,
     })
     this.outcomes = new Outcomes(ports.store, ports.environment)
     for (const type of registry.sagas.keys()) this.#countersOf(type)
@@ -335,7 +333,7 @@ export class SagaEngine {
       transactions: this.#ports.transactions,
       pacer: this.#ports.pacer,
       isExclusive: saga.exclusiveAttempts === true,
-      trackCall: this.#overdueLeases.track,
+      overdueLeases: this.#overdueLeases,
       supportsIsolatedRuns: () => store.supportsIsolatedRuns(),
       planner:
         saga.workflow === undefined

@@ -12,7 +12,6 @@ export class FallibleWorker {
   isDead = false
   longestStallMs = 0
   readonly #clock: Clock
-  #afterBlock: (() => void) | undefined
   #stall: { readonly fromMs: number; untilMs: number } | undefined
 
   constructor(clock: Clock, start: (life: Mortal) => Application) {
@@ -25,13 +24,7 @@ export class FallibleWorker {
     }
     const sendable = (): Promise<void> =>
       this.#stall === undefined ? this.responsive() : Promise.race([this.responsive(), flushed.promise])
-    const afterContinuations = (listener: () => void): (() => void) => {
-      this.#afterBlock = listener
-      return () => {
-        this.#afterBlock = undefined
-      }
-    }
-    this.app = start({ hears, flush, afterContinuations, sending: send => hears(sendable().then(send)) })
+    this.app = start({ hears, flush, sending: send => hears(sendable().then(send)) })
   }
 
   /** Blocks that overlap run one after the other, and the process gets no timer or response until the last one has ended. */
@@ -42,7 +35,6 @@ export class FallibleWorker {
     this.#stall.untilMs += ms
     this.longestStallMs = Math.max(this.longestStallMs, this.#stall.untilMs - this.#stall.fromMs)
     await this.#clock.sleep(this.#stall.untilMs - nowMs)
-    this.#afterBlock?.()
   }
 
   kill(): void {

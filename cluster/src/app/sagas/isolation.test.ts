@@ -18,26 +18,31 @@ const statesOf = (cluster: Cluster, count: number) =>
   Promise.all(range(count).map(async n => (await cluster.status(`k${n}`))?.state))
 
 test.each([
-  ['in a queue', queue({ name: 'renders', concurrency: 40 }), 'member'],
-  ['without a queue', undefined, 'member'],
-  ['that their worker has started', undefined, 'worker'],
-])('[SG54] jobs that block their worker run once: %s', (_, queued, producer) =>
+  ['in a queue', queue({ name: 'renders', concurrency: 40 }), 'member', 'return'],
+  ['without a queue', undefined, 'member', 'return'],
+  ['that their worker has started', undefined, 'worker', 'return'],
+  ['that then report progress', undefined, 'member', 'progress'],
+  ['that then start a transaction', undefined, 'member', 'transaction'],
+])('[SG54] jobs that block their worker run once: %s', (_, queued, producer, checkpoint) =>
   withCluster(
     async cluster => {
       const ran: number[] = []
       const Job = job({
         type: 'renders',
         queue: queued,
-        async run({ n }: { n: number }) {
+        async run({ n }: { n: number }, { progress, transaction }) {
           await cluster.sleep(300)
           ran.push(n)
           await worker.block(1_000)
+          if (checkpoint === 'return') return
+          if (checkpoint === 'progress') progress(n)
+          else await transaction('save', () => n)
           await worker.responsive()
         },
       })
       cluster.deploy(Job)
       cluster.restart({ worker: false })
-      const worker = cluster.startWorker()
+      const worker = cluster.startWorker({ deadlineMs: 60_000 })
       await cluster.sleep(1_000)
       await startAll(cluster, Job, 14, producer === 'worker' ? worker.app : cluster.app)
       await cluster.until(async () => (await statesOf(cluster, 14)).every(state => state === 'completed'))

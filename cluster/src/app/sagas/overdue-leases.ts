@@ -1,8 +1,7 @@
 /**
  * [SG54] Steps that continue in the same turn of the event loop can block it for longer than a lease, although each is short. The
- * worker then receives no responses, and so cannot commit. Between two steps, it asks a member to renew its leases instead.
+ * worker then receives no responses, and so cannot commit. When a call starts or ends, it asks a member to renew its leases instead.
  */
-import { promiseHooks } from 'node:v8'
 import { inEmptyContext } from '../../client/async-context.ts'
 import type { Log } from '../../node/logging/log.ts'
 import type { Renewal } from '../groups/remote/client-protocol.ts'
@@ -15,39 +14,26 @@ export interface OverdueLeasePorts {
   readonly log: Log
   readonly leaseMs: number
   workers(): Iterable<{ readonly name: SagaName; readonly client: JournalClient }>
-  /** Sends them before it returns. */
-  send(renewals: readonly Renewal[]): void
-  readonly afterContinuations: ContinuationHook | undefined
+  /** Undefined in a simulated process, whose event loop is never blocked. */
+  readonly sender: RenewalSender | undefined
 }
 
-/** Calls the listener between the continuations of steps. Returns a function that stops this. */
-export type ContinuationHook = (listener: () => void) => () => void
-
-/**
- * A step that has blocked goes on to create or settle a promise. The hooks slow every promise a little, so they are not installed
- * for calls that end before the next I/O.
- */
-export const afterContinuations: ContinuationHook = listener => {
-  let stop: (() => void) | undefined
-  let isStopped = false
-  process.nextTick(() => {
-    if (!isStopped) stop = promiseHooks.createHook({ init: listener, settled: listener }) as () => void
-  })
-  return () => {
-    isStopped = true
-    stop?.()
-  }
+export interface RenewalSender {
+  /** False during a turn of the node's kernel, which must not be entered. */
+  canSend(): boolean
+  /** Sends them before it returns. */
+  send(renewals: readonly Renewal[]): void
 }
 
 const warnEveryMs = 60_000
-/** A process that loops over promises for ever must give up its leases. */
+/** A process whose event loop never turns again must give up its leases. */
 const maxOverdueMs = 300_000
+const probesPerLease = 20
 
 export class OverdueLeases {
   readonly #ports: OverdueLeasePorts
   #calls = 0
-  #stopHook: (() => void) | undefined
-  /** Infinite from when the event loop has turned until the next promise. */
+  /** From this time on, the event loop counts as blocked. Infinite while no probe is pending. */
   #checkAtMs = Number.POSITIVE_INFINITY
   #warnedMs = Number.NEGATIVE_INFINITY
 
@@ -55,38 +41,45 @@ export class OverdueLeases {
     this.#ports = ports
   }
 
-  /** For each call. Returns the function that ends it, also if the call is abandoned. */
-  readonly track = (): (() => void) => {
-    const { afterContinuations } = this.#ports
-    if (afterContinuations === undefined) return () => undefined
-    this.#onYield()
-    if (++this.#calls === 1) this.#stopHook = afterContinuations(this.#onYield)
-    return () => {
-      this.#onYield()
-      if (--this.#calls === 0) this.#stopHook?.()
-    }
+  onCallStarted(): void {
+    this.#calls += 1
+    if (this.#checkAtMs === Number.POSITIVE_INFINITY) this.#probe()
+    else this.renewIfBlocked()
+  }
+
+  /** Also for a call that is abandoned. */
+  onCallEnded(): void {
+    this.#calls -= 1
+    this.renewIfBlocked()
   }
 
   /** It sends at once, because a microtask would wait behind the steps that are ready to block next. */
-  readonly #onYield = (): void => {
-    const { environment, leaseMs } = this.#ports
+  renewIfBlocked(): void {
+    const { environment, leaseMs, sender } = this.#ports
     const nowMs = environment.nowMs()
-    const hasTurned = this.#checkAtMs === Number.POSITIVE_INFINITY
-    if (!hasTurned && nowMs < this.#checkAtMs) return
-    this.#checkAtMs = nowMs + leaseMs / 20
+    if (nowMs < this.#checkAtMs || !sender?.canSend()) return
+    this.#checkAtMs = nowMs + leaseMs / probesPerLease
     // The context may be that of a workflow or a transaction.
-    inEmptyContext(() => {
-      if (!hasTurned) this.#renew(nowMs)
-      else if (environment.defer === undefined) environment.schedule(0, this.#onTurn)
-      else environment.defer(this.#onTurn)
-    })
+    inEmptyContext(() => this.#renew(sender, nowMs))
   }
 
-  readonly #onTurn = (): void => {
-    this.#checkAtMs = Number.POSITIVE_INFINITY
+  /** Only a blocked worker may delegate. One that is merely partitioned must abort its calls when their leases end (SG6). */
+  #probe(): void {
+    const { environment, leaseMs, sender } = this.#ports
+    if (sender === undefined) return
+    const intervalMs = leaseMs / probesPerLease
+    this.#checkAtMs = environment.nowMs() + 2 * intervalMs
+    const onTurn = (): void => {
+      this.#checkAtMs = Number.POSITIVE_INFINITY
+      if (this.#calls > 0) this.#probe()
+    }
+    // A timer can fire between two steps that block, so the probe also waits until the sockets have been read.
+    inEmptyContext(() =>
+      environment.schedule(intervalMs, () => (environment.defer ? environment.defer(onTurn) : onTurn())),
+    )
   }
 
-  #renew(nowMs: number): void {
+  #renew(sender: RenewalSender, nowMs: number): void {
     const renewals: Renewal[] = []
     for (const { name, client } of this.#ports.workers()) {
       const { id, attempt } = client.journal
@@ -97,7 +90,7 @@ export class OverdueLeases {
       renewals.push({ ...name, id, owner, attempt })
       if (!client.delegateRenewal(nowMs)) this.#warn(name, nowMs)
     }
-    if (renewals.length > 0) this.#ports.send(renewals)
+    if (renewals.length > 0) sender.send(renewals)
   }
 
   #warn({ type, key }: SagaName, nowMs: number): void {

@@ -150,7 +150,6 @@ export class Process {
       ...ports,
       ...clientPorts(pool, this.#info(), environment),
       flush: life.flush,
-      afterContinuations: life.afterContinuations,
     })
   }
 

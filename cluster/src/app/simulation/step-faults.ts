@@ -2,7 +2,6 @@
 import type { Random } from '@synod/runtime/simulation'
 import type { Saga, StepOptions } from '../model/sagas/definition.ts'
 import { sagaLimits } from '../model/sagas/journal.ts'
-import type { ContinuationHook } from '../sagas/overdue-leases.ts'
 import type { Program } from './program.ts'
 
 /** A caller in a process of its own, which may end. */
@@ -11,7 +10,6 @@ export interface Mortal {
   sending<T>(send: () => Promise<T>): Promise<T>
   /** Sends what `sending` holds back while the event loop is blocked. */
   readonly flush?: () => void
-  readonly afterContinuations?: ContinuationHook
 }
 
 interface Fault {
