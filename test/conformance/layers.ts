@@ -160,7 +160,17 @@ export const trees: Readonly<Record<string, SourceTree>> = {
         imports: [],
       },
       recording: { holds: 'from records to traces; pure', imports: ['recording/event-log'] },
-      backup: { holds: 'backup and restore', imports: ['process', 'config'] },
+      'upgrade/backup': {
+        holds: 'reads old backups and bucket prefixes',
+        imports: [
+          'process',
+          'backup/catalog.ts',
+          'backup/format.ts',
+          'backup/head/decision.ts',
+          'backup/scheduled/retention.ts',
+        ],
+      },
+      backup: { holds: 'backup and restore', imports: ['process', 'config', 'upgrade/backup'] },
       'node/metrics': { holds: 'Prometheus metrics', imports: ['process'] },
       'node/logging': { holds: 'the log and the latest events', imports: ['node/metrics'] },
       'node/status': {

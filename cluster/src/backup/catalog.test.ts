@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { findRestorePoint, type RestoreRange, rangesIn } from './catalog.ts'
-import { LegacyPrefix } from './compat/legacy-prefix.ts'
 import { type Begin, backupFormat, encodeFrame } from './format.ts'
+import { hasFulfilled, readPrefix } from './head/earlier-restores.ts'
 
 const minuteMs = 60_000
 const map = { epoch: 1, keyspaces: {}, groups: {} }
@@ -156,8 +156,8 @@ test.each([
   const path = write('a.synod', 0, [4, 5], { clusterId: 'a' })
   writeTimeline('b', parent, forked, last)
   writeTimeline('foreign', 'deleted', 7, 9, 'bank')
-  const prefix = await LegacyPrefix.read(folder, undefined)
-  expect(await prefix.hasFulfilled({ path, atMs: hasTime ? nine + 5 * minuteMs : undefined })).toBe(
+  const entries = await readPrefix(folder, undefined)
+  expect(await hasFulfilled(entries, { path, atMs: hasTime ? nine + 5 * minuteMs : undefined })).toBe(
     isFulfilled,
   )
 })

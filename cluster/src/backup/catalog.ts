@@ -4,7 +4,6 @@ import { basename } from 'node:path'
 import { isBucket } from '../config/backup.ts'
 import { quoted } from '../config/command.ts'
 import { codeOf, exitCode, Failure } from '../process/failure.ts'
-import { supersededTimelines } from './compat/superseded.ts'
 import { type BackupHeader, salvageWarnings, timelineName } from './format.ts'
 import { headsIn } from './head/head-log.ts'
 import { type Head, idleTimeOf } from './head/record.ts'
@@ -12,6 +11,7 @@ import { rejectSharedHead } from './head/shared-prefix.ts'
 import { type BackupReader, type Contents, type Extent, withReader } from './reader.ts'
 import { isDeltaName, isScheduledName, logSuffix } from './segments.ts'
 import { BucketError, isContentError, namesObject, within } from './storage/storage.ts'
+import { supersededTimelines } from './superseded.ts'
 import { formatTimestamp, parseTimestamp } from './time-format.ts'
 
 /** The intact restore points of a file. Times are Unix milliseconds. */
@@ -47,8 +47,6 @@ export interface RestorePoint {
   readonly bytes: number
   /** Replaces `bytes` if the backup is not a plain local file. */
   readonly extent?: Extent
-  /** [HD19] When its writer planned the next one, if known. */
-  readonly nextInMs?: number
   /** Problems that do not prevent the restore. Callers must show them. */
   readonly warnings: readonly string[]
 }
@@ -174,13 +172,11 @@ export async function findWith(
       if (byHistory(rangesOf(entries)).length > 1) {
         warnings.push(`${path} has several timelines, of which only one covers this time. ${heading(best)}`)
       }
-      const nextInMs = checked.last?.nextInMs
       return {
         file,
         begin: outline.begin as BackupHeader,
         atMs: checked.last?.atMs ?? fromMs,
         bytes,
-        ...(nextInMs !== undefined && { nextInMs }),
         ...(extent && { extent }),
         warnings,
       }
@@ -293,7 +289,7 @@ export async function entriesIn(
   }
   if (entries.length === 0) throw new NoBackups(`${path} has no backup files (*.synod)`, exitCode.usage)
   if (isBucket(path) || !reader.keyring.isEmpty || entries.every(({ lacksKey }) => lacksKey)) return entries
-  // Earlier releases ignored the copies that operators had encrypted themselves.
+  // A copy that an operator has encrypted must not prevent a restore from the plain backups beside it.
   const isCopy = ({ file, lacksKey, begin }: Entry): boolean =>
     lacksKey === true && !begin && file.endsWith('.age')
   return entries.map(entry => (isCopy(entry) ? { file: entry.file, isSkipped: true } : entry))

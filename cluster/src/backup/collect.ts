@@ -24,8 +24,6 @@ export interface About extends Pick<Begin, 'cluster' | 'keyspaces' | 'madeMs'> {
 }
 
 export interface CollectOptions {
-  /** [BU42] Whether the cluster version allows block streams. */
-  readonly blocks?: boolean
   /** [BU132] The consumer has its own timeouts, and closes the stream. One part of an upload can outlast `maxIdleMs`. */
   readonly hasTimeouts?: boolean
   /** Of this backup alone. */
@@ -41,7 +39,7 @@ const maxLogBytes = 32 << 20
 const maxPageKeys = 1_000
 const keepAliveMs = 5_000
 /** A backup whose consumer takes no frame for this long gives up its snapshots. */
-export const maxIdleMs = 300_000
+const maxIdleMs = 300_000
 /** Well below the time for which messages carry the name of a cut. */
 const mostCutMs = 5_000
 
@@ -49,14 +47,14 @@ const mostCutMs = 5_000
 export async function* collect(
   asker: Asking,
   about: About,
-  { blocks = false, hasTimeouts = false, work }: CollectOptions = {},
+  { hasTimeouts = false, work }: CollectOptions = {},
 ): AsyncGenerator<BackupFrame> {
   let stopTimer: (() => void) | undefined
   let failure: string | undefined = 'its output was closed'
   try {
     if (work !== undefined) await reserveHeap(asker, work)
     // `join` always uses this cluster name.
-    const cut = await begin(asker, about, { blocks, redacts: about.cluster === 'app' })
+    const cut = await begin(asker, about, { redacts: about.cluster === 'app' })
     const snapshots = cut.parts.map(({ snapshot }) => snapshot)
     const total = snapshots.reduce((sum, { first }) => sum + (first.blockBytes ?? 0), 0) || undefined
     let lastFrameMs = asker.outside.nowMs()

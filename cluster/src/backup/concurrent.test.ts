@@ -28,7 +28,7 @@ test('[BU23] later backups, from any node, do not abort one in progress', async 
     let chunks = 0
     async function* slow() {
       for await (const frame of backup('n1')) {
-        if (frame.type === 'entries' && frame.group === 'notes.0') chunks++
+        if (frame.type === 'blocks' && frame.group === 'notes.0') chunks++
         yield frame
         for (let round = 0; frame.type === 'begin' && round < 2; round++) {
           // Abandoned backups use up the captures of all members.

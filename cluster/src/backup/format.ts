@@ -5,9 +5,10 @@
 import { promisify } from 'node:util'
 import { brotliCompress, brotliDecompressSync, constants, crc32 } from 'node:zlib'
 import type { DisabledToken, ScanAnswer, ShardMap } from '@synod/actors'
-import { decode, encode, newestClusterVersion } from '@synod/runtime/protocol'
+import { assert, decode, encode, newestClusterVersion } from '@synod/runtime/protocol'
 import type { Lineage, Takeover } from '../config/history.ts'
 import type { KeyspaceSettings } from '../config/keyspaces.ts'
+import { oldGuardGroups } from '../upgrade/backup/old-headers.ts'
 import { FileFailure } from './file-failure.ts'
 import type { Salvage } from './salvage/report.ts'
 
@@ -16,7 +17,7 @@ export { type Salvage, salvageWarnings } from './salvage/report.ts'
 /** The newest format that this release reads. */
 export const backupFormat = 1
 
-/** [BU96] Requests a backup that this release can read. Nodes of earlier releases ignore the query. */
+/** [BU96] Announces the highest cluster version that this release reads. */
 export const backupRoute: string = `/admin/backup?clusterVersion=${newestClusterVersion}`
 
 /**
@@ -24,12 +25,21 @@ export const backupRoute: string = `/admin/backup?clusterVersion=${newestCluster
  * lacks, so such a group follows the first frame. A new format number would also stop their CLI from taking backups.
  */
 export const guardGroups: Readonly<Record<number, string>> = {
-  3: '(this backup needs Synod 0.3.0 or later)',
-  4: '(this backup needs Synod 0.4.0 or later)',
-  5: '(this backup needs Synod 0.5.0 or later)',
-  6: '(this backup needs Synod 0.6.0 or later)',
+  ...oldGuardGroups,
   7: '(this backup needs Synod 0.7.0 or later)',
   8: '(this backup needs Synod 0.8.0 or later)',
+}
+
+/** [BU96, BU106] The lowest cluster version at which a node writes or restores a backup. */
+export const minBackupVersion = 7
+
+/** [BU96] Why a caller that announces this cluster version gets no backup. */
+export function readerProblem(announced: string | undefined): string | undefined {
+  if (announced === undefined) return undefined
+  if (!/^[1-9]\d{0,5}$/.test(announced))
+    return 'clusterVersion must be a positive integer: the highest cluster version that the caller reads'
+  if (Number(announced) >= minBackupVersion) return undefined
+  return `this CLI reads cluster versions up to ${announced}, so it cannot read the backups of this cluster: use the CLI of the cluster's release`
 }
 
 export function isGuardGroup(group: string): boolean {
@@ -37,8 +47,8 @@ export function isGuardGroup(group: string): boolean {
 }
 
 export function guardFrames(level: number): readonly Group[] {
-  const group = guardGroups[level]
-  if (group === undefined) return []
+  const group = guardGroups[Math.max(level, minBackupVersion)]
+  assert(group !== undefined, `cluster version ${level} has no guard group`)
   return [{ type: 'group', group, slot: 0, index: 0, timeMs: 0, digest: 0, cut: 0 }]
 }
 
@@ -46,7 +56,7 @@ export function guardFrames(level: number): readonly Group[] {
 export interface Timeline {
   readonly id: string
   readonly name?: string
-  /** The ID of the timeline or original cluster from which it forked. Releases before 0.4.0 may omit the latter. */
+  /** The ID of the timeline or original cluster from which it forked. Old backups may omit the latter. */
   readonly parent?: string
   /** The ID of its oldest known ancestor, which relates timelines after those between them were deleted. */
   readonly origin?: string
@@ -95,19 +105,19 @@ export interface Begin {
   readonly map: ShardMap
   /** As configured, if that is known. The map does not have all of it. */
   readonly keyspaces?: Readonly<Record<string, Partial<KeyspaceSettings>>>
-  /** The cluster's ID (LV8). Null if it had none yet; absent before 0.3.0. */
+  /** The cluster's ID (LV8). Null if it had none yet; absent in old backups. */
   readonly clusterId?: string | null
-  /** The cluster level at the cut. Absent before 0.3.0. */
+  /** The cluster version at the cut. Absent in old backups, and in a backup of one data folder. */
   readonly level?: number
   /** Orders a cluster's scheduled backups independently of the clock. */
   readonly sequence?: number
-  /** The cluster once ran a release before 0.3.0, so backups without `clusterId` may be its own. */
+  /** [BU20] The cluster is older than cluster IDs, so backups without `clusterId` may be its own. */
   readonly isUpgraded?: true
   readonly timeline?: Timeline
   readonly salvage?: Salvage
-  /** Absent before 0.3.0, and in a backup of one data folder. */
+  /** Absent in old backups, and in a backup of one data folder. */
   readonly security?: SecuritySettings
-  /** Absent below cluster version 4, and if the node did not know them yet. */
+  /** Absent in old backups, and if the node did not know them yet. */
   readonly tokens?: SavedTokens
   /** The approximate size of the block streams, if there are any. */
   readonly estimatedBytes?: number
@@ -127,7 +137,7 @@ export interface DeltaBase {
   readonly depth: number
   /** The time of the full backup at the start of the chain, in Unix milliseconds. */
   readonly fullBackupMs: number
-  /** The segments of all backups below the delta, and the size of the restored data (BU139). Absent before 0.7.0. */
+  /** The segments of all backups below the delta, and the size of the restored data (BU139). Absent in old backups. */
   readonly chainSegments?: number
   readonly dataBytes?: number
 }
@@ -187,7 +197,7 @@ export interface SegmentLabel {
   readonly type: 'segment'
   /** Whether the segment ends with a restore point. */
   readonly hasPoint: boolean
-  /** [HD19] The time until the next restore point, or 0 after a shutdown. Only a node without peers records it. */
+  /** [BU88] The time until the next restore point, or 0 after a shutdown. Only a node without peers records it. */
   readonly nextInMs?: number
   /** The time of the last restore point so far, in Unix milliseconds. */
   readonly atMs: number

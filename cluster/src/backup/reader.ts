@@ -3,6 +3,7 @@ import { stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { isBucket } from '../config/backup.ts'
 import { Failure } from '../process/failure.ts'
+import { mayBeScheduled } from '../upgrade/backup/old-headers.ts'
 import { isEncrypted, Keyring, MissingKey, readHead } from './encryption.ts'
 import { FileFailure } from './file-failure.ts'
 import {
@@ -244,9 +245,9 @@ export class BackupReader {
   }
 }
 
-/** True for a copy of a scheduled backup from a plain folder. Before 0.3.0, those had no sequence number. */
+/** True for a copy of a scheduled backup from a plain folder. */
 function mayHaveAppendedPoints(file: string, header: BackupHeader): boolean {
   // An operator may also have joined and renamed the parts of a segmented backup.
   if (/\d{8}T\d{6}Z-[\da-f]{8}\.(synod|delta)(\.age)?$/.test(file)) return false
-  return header.sequence !== undefined || header.level === undefined
+  return mayBeScheduled(header)
 }

@@ -25,15 +25,16 @@ import {
   stateFilePath,
   type Write,
 } from '@synod/runtime/host'
-import { type ActorId, actorId, type NodeId, supports } from '@synod/runtime/protocol'
+import { type ActorId, actorId, type NodeId } from '@synod/runtime/protocol'
 import type { RestoredTimeline, Takeover } from '../config/history.ts'
 import { type KeyspaceSettings, written } from '../config/keyspaces.ts'
 import { ensureLayout, keyspacesOf, settingsOf, storeFacts } from '../config/stored-layout.ts'
 import { syncFolder } from '../process/durable-file.ts'
 import { exitCode, Failure } from '../process/failure.ts'
+import { versionOfBackup } from '../upgrade/backup/old-headers.ts'
 import { syncFile } from './background-sync.ts'
 import { DiskReservation } from './disk-space.ts'
-import type { Begin } from './format.ts'
+import { type Begin, minBackupVersion } from './format.ts'
 import { type GroupStates, type IndexesOf, openCopy } from './group-states.ts'
 import type { RebaseValue } from './rebase-clocks.ts'
 import { regrouped } from './regrouped.ts'
@@ -195,8 +196,7 @@ export function restoreInto(storage: Storage, staged: StagedBackup, target: Rest
   const version = restoredVersion(staged.begin, timeline.takeover)
   storage.raise?.(version)
   ensureLayout(data, map)
-  // Only backups of 0.2.0 lack both fields. A backup of a stopped node lacks the version.
-  const upgradedFrom = staged.begin.level ?? (staged.begin.clusterId === undefined ? 2 : undefined)
+  const upgradedFrom = versionOfBackup(staged.begin)
   storeFacts(data, {
     id: timeline.id,
     timeline,
@@ -212,11 +212,11 @@ export function restoreInto(storage: Storage, staged: StagedBackup, target: Rest
 
 /**
  * [BU106] A restore is how an application in a bucket deploys, so it must not end the rollback window. Any other restore has
- * no earlier release to go back to, and below version 5 the new timeline could not claim its prefix.
+ * no earlier release to go back to. A backup that records no version may have data of the newest one.
  */
-export function restoredVersion({ level = 0 }: Pick<Begin, 'level'>, takeover: Takeover | undefined): number {
+export function restoredVersion({ level }: Pick<Begin, 'level'>, takeover: Takeover | undefined): number {
   const isInBucket = takeover !== undefined && !takeover.isDrill
-  return isInBucket && supports(level, 'backupHead') ? level : newestClusterVersion
+  return isInBucket && level !== undefined ? Math.max(level, minBackupVersion) : newestClusterVersion
 }
 
 function installGroup(

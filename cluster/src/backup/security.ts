@@ -129,7 +129,7 @@ export function securityWarnings(
   config: Configured,
   enabled: readonly string[] = [],
 ): string[] {
-  // Releases before 0.3.0 had no TLS, `requireToken` or named tokens.
+  // Such a backup is older than TLS, `requireToken` and named tokens.
   if (security === undefined && salvage === undefined) return []
   // A scheduled backup receives restore points after its settings were recorded.
   const isUncertain = security === undefined || sequence !== undefined

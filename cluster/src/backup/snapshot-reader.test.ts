@@ -62,7 +62,7 @@ async function notesIn(frames: AsyncIterable<BackupFrame>) {
 test('[BU42] blocks taken under load restore, unless they are changed, incomplete or of another slot', async () => {
   const frames = await play(async (bank, app) => {
     await app.sleep(30)
-    return Readable.from(backup(bank, app, { blocks: true })).toArray()
+    return Readable.from(backup(bank, app, {})).toArray()
   }, 4)
   const read = (change: (frame: BackupFrame) => BackupFrame) =>
     withScratch(async scratch =>
@@ -80,7 +80,7 @@ test('[BU42] blocks taken under load restore, unless they are changed, incomplet
     await expect(read(change)).rejects.toThrow('the backup is corrupt in the state of')
 })
 
-test.each([true, false])('[BU44] a lost disk write never reaches a backup (blocks: %s)', blocks =>
+test('[BU44] a lost disk write never reaches a backup', () =>
   play(async (bank, app) => {
     await put(app, 'a', 'old')
     for (let key = 0; key < 12; key++) await put(app, `large${key}`, 'x'.repeat(100_000))
@@ -89,17 +89,16 @@ test.each([true, false])('[BU44] a lost disk write never reaches a backup (block
     files.dropWrites('1', 'dv/notes/a')
     await put(app, 'a', 'new')
     await app.sleep(2_500)
-    const notes = await notesIn(backup(bank, app, { blocks })).catch((error: unknown) => {
+    const notes = await notesIn(backup(bank, app, {})).catch((error: unknown) => {
       expect(error).toBeInstanceOf(SnapshotLost)
-      return notesIn(backup(bank, app, { blocks }))
+      return notesIn(backup(bank, app, {}))
     })
     expect(notes.a).toBe('new')
     await app.sleep(1_000)
     expect(files.names()).not.toContain('1')
-  }),
-)
+  }))
 
-test.each([true, false])('[BU46] no piece is requested twice when the link slows down (blocks: %s)', blocks =>
+test('[BU46] no piece is requested twice when the link slows down', () =>
   play(async (bank, app) => {
     for (let key = 0; key < 6; key++) await put(app, `large${key}`, 'x'.repeat(100_000))
     const sizes: number[] = []
@@ -114,18 +113,17 @@ test.each([true, false])('[BU46] no piece is requested twice when the link slows
       }
       return app.through('n1').ask(to, message, timeoutMs)
     }
-    expect(Object.keys(await notesIn(backup(bank, app, { blocks }, ask)))).toHaveLength(6)
+    expect(Object.keys(await notesIn(backup(bank, app, {}, ask)))).toHaveLength(6)
     expect(cursors.size).toBe(sizes.length)
     expect(sizes.at(-1)).toBeLessThan(64 << 10)
-  }),
-)
+  }))
 
 test('[BU46] a backup waits for heap, outlasts a slow consumer, and releases its reservation', () =>
   play(async (bank, app) => {
     await put(app, 'a', 'x'.repeat(100_000))
     const budget = new Budget({ heapBytes: () => 1 })
     budget.of('other').reserve('work', { heapBytes: 1 })
-    const frames = backup(bank, app, { blocks: true, work: budget.of('') })
+    const frames = backup(bank, app, { work: budget.of('') })
     const first = frames.next()
     await app.sleep(100)
     expect(budget.activities()[1]).toMatchObject({ name: 'backup', paused: { lacks: 'heap' } })
@@ -139,7 +137,7 @@ test('[BU46] a backup waits for heap, outlasts a slow consumer, and releases its
 test('[BU132] a backup keeps its snapshots while one part crosses a slow link', () =>
   play(async (bank, app) => {
     await put(app, 'a', 'x'.repeat(100_000))
-    const frames = backup(bank, app, { blocks: true, hasTimeouts: true })
+    const frames = backup(bank, app, { hasTimeouts: true })
     await frames.next()
     await app.sleep(420_000)
     expect((await Readable.from(frames).toArray()).at(-1)?.type).toBe('end')
@@ -153,7 +151,7 @@ test('[BU49] deferred blocks are all checked at once, and are copied from the fi
   const frames = await play(async (bank, app) => {
     for (const [key, value] of notes) await put(app, key, value)
     const all: BackupFrame[] = []
-    for await (const frame of backup(bank, app, { blocks: true })) all.push(frame)
+    for await (const frame of backup(bank, app, {})) all.push(frame)
     return all
   })
   const folder = mkdtempSync(join(tmpdir(), 'synod-deferred-'))

@@ -14,8 +14,6 @@ import { redactResponses, responseEdits } from './redact.ts'
 import { type Asking, answerMs, ask, askForData, mostTries, pauseMs } from './requests.ts'
 
 export interface SnapshotOptions {
-  /** Whether the cluster version allows block streams. */
-  readonly blocks: boolean
   /** [BU29] */
   readonly redacts: boolean
 }
@@ -41,18 +39,13 @@ export async function openSnapshot(
   const found = (await Promise.all(asked)).filter(status => status !== undefined)
   // The leader has the most to do, but blocks cost it less to read than to receive.
   const cost = ({ node, role }: GroupStatus): number =>
-    Number(role === 'leader') - (node === asker.localNode ? (options.blocks ? 2 : 0.5) : 0)
+    Number(role === 'leader') - (node === asker.localNode ? 2 : 0)
   found.sort((a, b) => cost(a) - cost(b) || b.applied - a.applied)
   // [BU28]
   const latest = Math.max(...found.map(({ applied }) => applied))
   // [BU23] If no member has capacity for a new capture, slot 0 shares an existing one, and the log supplies the rest.
   for (const slot of [latest, 0]) {
-    const request = {
-      slot,
-      offset: 0,
-      maxBytes: pieces.minBytes,
-      ...(options.blocks && { blocks: true as const }),
-    }
+    const request = { slot, offset: 0, maxBytes: pieces.minBytes, blocks: true } as const
     for (const { node, applied } of found) {
       if (node === asker.localNode && applied < slot) await waitForSlot(asker, node, group, slot)
       const chunk = await requestChunk(asker, node, group, request, maxAttempts.first)
@@ -102,7 +95,7 @@ export class SnapshotReader {
   receivedBytes = 0
   readonly #asker: Asking
   readonly #options: SnapshotOptions
-  /** Undefined if the replica sends rows. */
+  /** Undefined if the replica has no state file yet, and so sends rows. */
   readonly #filter: BlockFilter | undefined
   #offset = 0
   #pieceBytes: number = pieces.minBytes
@@ -141,9 +134,9 @@ export class SnapshotReader {
     }
   }
 
-  /** A replica releases a snapshot that is not read. Earlier releases would respond to this with data. */
+  /** A replica releases a snapshot that is not read. */
   async keepAlive(): Promise<void> {
-    if (this.isEnded || !this.#options.blocks) return
+    if (this.isEnded) return
     await ask(this.#asker, this.node, this.group, { type: 'group.rows', ...this.#request(0, 0) })
   }
 

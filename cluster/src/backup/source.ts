@@ -1,11 +1,9 @@
 /** A member of a running cluster, from which backups come. */
 import type { ShardMap } from '@synod/actors'
-import { newestClusterVersion, type RunningNode } from '@synod/runtime/host'
-import { freeBuffer, supports } from '@synod/runtime/protocol'
+import type { RunningNode } from '@synod/runtime/host'
+import { freeBuffer } from '@synod/runtime/protocol'
 import { type BackupEncryption, isBucket, recipientsOf } from '../config/backup.ts'
-import { Failure } from '../process/failure.ts'
 import { collect } from './collect.ts'
-import { type Frames, portableBackup } from './compat/portable.ts'
 import type { Delta } from './delta.ts'
 import type { DataDisk } from './disk-space.ts'
 import { isStream, writeOwnBackup } from './file.ts'
@@ -23,17 +21,13 @@ export interface SourcePorts {
   readonly keyspaces: NonNullable<Begin['keyspaces']>
   /** As the directory has it now. Throws `Failure` if nobody can tell. */
   readonly map: () => Promise<ShardMap>
-  /** Connected nodes of releases that do not know cuts. */
-  earlier(): readonly string[]
   clusterId(): string | null
   readonly isUpgraded?: boolean
   security?(): Begin['security']
   tokens?(): Begin['tokens']
   timeline(): Begin['timeline']
-  /** A lower bound of the cluster level. */
-  storedLevel?(): number
-  /** The cluster level. Undefined while this node cannot know it. */
-  level(map: ShardMap): number | undefined
+  /** The cluster version that this node has stored. */
+  level(): number
 }
 
 export interface ClusterAccess {
@@ -66,26 +60,18 @@ export class BackupSource {
   async cluster(): Promise<ClusterAccess> {
     const asker = this.#asker()
     const map = await this.#ports.map()
-    return { asker, map, level: this.#level(map), tokens: this.#ports.tokens?.() }
-  }
-
-  /** [BU27] If the level is unknown, an earlier release must reject the backup rather than misread it. */
-  #level(map: ShardMap): number {
-    return this.#ports.level(map) ?? newestClusterVersion
+    return { asker, map, level: this.#ports.level(), tokens: this.#ports.tokens?.() }
   }
 
   #asker(): Asking {
-    const { node, earlier } = this.#ports
-    const old = earlier()
-    if (old.length === 0)
-      return { ask: node.ask.bind(node), outside, every, localNode: node.node, lastSlots: this.lastSlots }
-    throw new Failure(`${old.join(' and ')} run an earlier release: restart them with this one first`)
+    const { node } = this.#ports
+    return { ask: node.ask.bind(node), outside, every, localNode: node.node, lastSlots: this.lastSlots }
   }
 
   /** [BU44] Starts again if a snapshot is lost, unless the target cannot be rewound. */
   async writeTo(file: string, encryption: SourcePorts['encryption'] = this.#ports.encryption): Promise<void> {
     for (let attempt = 1; ; attempt++) {
-      const stream = await this.begin(undefined, undefined, isBucket(file))
+      const stream = await this.begin(undefined, isBucket(file))
       try {
         await writeOwnBackup(file, stream, {
           encryption,
@@ -101,20 +87,15 @@ export class BackupSource {
   }
 
   /**
-   * Resolves when the cut is made. Throws `Failure` with what keeps the cluster from it. `readerVersion` is the highest
-   * cluster version that the consumer can read. For `hasTimeouts`, which all scheduled backups have, see `CollectOptions`.
+   * Resolves when the cut is made. Throws `Failure` with what keeps the cluster from it.
+   * For `hasTimeouts`, which all scheduled backups have, see `CollectOptions`.
    */
-  async begin(
-    sequence?: number,
-    readerVersion: number = newestClusterVersion,
-    hasTimeouts: boolean = sequence !== undefined,
-  ): Promise<BackupStream> {
-    const { cluster, keyspaces, map, dataDisk, storedLevel } = this.#ports
+  async begin(sequence?: number, hasTimeouts: boolean = sequence !== undefined): Promise<BackupStream> {
+    const { cluster, keyspaces, map, dataDisk } = this.#ports
     const frames = collect(
       this.#asker(),
       { cluster, keyspaces, map, madeMs: 0 },
       {
-        blocks: supports(storedLevel?.() ?? 0, 'blockSnapshots'),
         hasTimeouts,
         work: dataDisk?.budget.of(`#${++this.#lastId}`),
       },
@@ -122,12 +103,8 @@ export class BackupSource {
     const first = (await frames.next()).value as Begin
     // [BU9] Everything in it began before this time.
     const begin = this.#header({ ...first, madeMs: nextSecond(Date.now()) }, sequence)
-    const { level } = begin
     const slots: Record<string, number> = {}
-    const portable = readerVersion < level && (await portableBackup(begin, frames, dataDisk))
-    const pieces = portable
-      ? encoded([], portable, slots)
-      : encoded([begin, ...guardFrames(level)], frames, slots)
+    const pieces = encoded([begin, ...guardFrames(begin.level)], frames, slots)
     return {
       estimatedBytes: begin.estimatedBytes,
       cut: { atMs: begin.madeMs, slots },
@@ -148,8 +125,8 @@ export class BackupSource {
   }
 
   #header(first: Begin, sequence: number | undefined): Begin & { readonly level: number } {
-    // Read after the cut: no node writes a level before all nodes have stored it (LV1).
-    const level = this.#level(first.map)
+    // [BU27] Read after the cut: no node writes a version before all nodes have stored it (LV1).
+    const level = this.#ports.level()
     const timeline = this.#ports.timeline()
     const security = this.#ports.security?.()
     const tokens = this.#ports.tokens?.()
@@ -173,7 +150,7 @@ export class BackupSource {
 /** Unlike a generator, this closes `others` even if it was never read. */
 function encoded(
   first: BackupFrame[],
-  others: Frames,
+  others: AsyncGenerator<BackupFrame>,
   slots: Record<string, number>,
 ): AsyncIterator<Uint8Array> {
   return {

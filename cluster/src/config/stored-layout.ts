@@ -125,7 +125,7 @@ function placementDifference(stored: ShardMap, configured: ShardMap): string | u
 
 /** Facts that the node stores later. `held` and `written` are cluster versions (../node/gossip/messages.ts). */
 export interface StoredFacts {
-  /** Whether a release before 0.3.0 created this folder (BU20). */
+  /** Whether this folder is older than cluster IDs (BU20). */
   readonly isUpgraded?: boolean
   readonly id?: string
   /** The running cluster generated the ID (LV8); it did not come from a restore. */

@@ -1,7 +1,6 @@
 /** Compares the data folder of a starting node with the head of its backup prefix (../backup/head/SPEC.md). */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { monotonicMs } from '@synod/runtime/host'
-import { supports } from '@synod/runtime/protocol'
 import type { LocalData } from '../backup/head/claim.ts'
 import { isNewRequest } from '../backup/head/decision.ts'
 import {
@@ -90,13 +89,12 @@ export async function checkFolder(
   // Such a member learns its timeline from its peers.
   if (layout?.id === undefined && (hasPeers || !isNew)) return 'usable'
   const intentOf = intentReader(prefix, restore)
-  const mayClaim = !hasPeers && (isNew || supports(layout?.written ?? 0, 'backupHead'))
   prefix.data = (): LocalData => ({
     ...intentOf(layout?.timeline),
     isEmpty: false,
     timeline: layout?.id,
     hasPeers,
-    mayClaim,
+    mayClaim: !hasPeers,
     isLeader: !hasPeers,
   })
   const { claim } = prefix

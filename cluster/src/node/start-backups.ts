@@ -1,16 +1,8 @@
 /** Connects manual and scheduled backups to a started node. */
 import { createHash } from 'node:crypto'
 import { hostname } from 'node:os'
-import {
-  dataGroups,
-  directoryGroup,
-  type GroupStatus,
-  replicaAddress,
-  type ShardMap,
-  type TokenTable,
-} from '@synod/actors'
-import { monotonicMs, oldestClusterVersion } from '@synod/runtime/host'
-import { supports } from '@synod/runtime/protocol'
+import { dataGroups, type GroupStatus, replicaAddress, type TokenTable } from '@synod/actors'
+import { monotonicMs } from '@synod/runtime/host'
 import { checkRecipients } from '../backup/encryption.ts'
 import { ActiveWriter } from '../backup/head/active-writer.ts'
 import type { LocalData } from '../backup/head/claim.ts'
@@ -25,7 +17,7 @@ import { BackupSource } from '../backup/source.ts'
 import { serverEncryption } from '../backup/storage/server-encryption.ts'
 import { isBucket, recipientsOf } from '../config/backup.ts'
 import type { NodeConfig } from '../config/config.ts'
-import { readLayout, storeFacts } from '../config/stored-layout.ts'
+import { readLayout } from '../config/stored-layout.ts'
 import { Failure } from '../process/failure.ts'
 import type { Log } from './logging/log.ts'
 import { currentMap, leadsDirectory } from './members/directory.ts'
@@ -80,20 +72,18 @@ export function startBackups(
   log: Log,
 ): Backups {
   const { backup, cluster, node, keyspaces, data } = config
-  const { running, present, agreement, level, records } = actors
+  const { running, present, level, records } = actors
   const clusterId = (): string | null => level.report().identity?.id ?? null
-  const isUpgraded = recordOrigin(data, actors)
+  const isUpgraded = readLayout(data)?.isUpgraded === true
   const dataDisk = { folder: data, budget: actors.capacity.budget }
   const { prefix } = records.data
   const source: BackupSource = new BackupSource({
     dataDisk,
     encryption: backup?.encryption,
     ...(backup && isBucket(backup.folder) && { retention: { keep: backup.keep, everyMs: backup.everyMs } }),
-    storedLevel: () => running.storedLevel(),
     node: running,
     cluster,
     keyspaces,
-    earlier: agreement.earlier,
     clusterId,
     isUpgraded,
     security() {
@@ -102,12 +92,10 @@ export function startBackups(
     },
     tokens() {
       const table = readTokens()
-      return table && supports(running.storedLevel(), 'tokenBackups')
-        ? savedTokens(table, backup?.leaseMs !== undefined)
-        : undefined
+      return table && savedTokens(table, backup?.leaseMs !== undefined)
     },
     timeline: () => actors.timeline(),
-    level: levelReader(actors),
+    level: () => running.storedLevel(),
     async map() {
       // At a shutdown, the other members may be gone already.
       if (source.lastSlots !== undefined && dataGroups(present.now).length === 1) return present.now
@@ -216,10 +204,8 @@ function attachWriter(
       isEmpty: false,
       timeline,
       hasPeers: hasPeers(actors),
-      mayClaim:
-        atStart?.mayClaim === true || (running.ready() && supports(running.writtenLevel, 'backupHead')),
+      mayClaim: atStart?.mayClaim === true || running.ready(),
       isLeader: !hasPeers(actors) || (!isDisconnected && leadsDirectory(running)),
-      mayRollBack: !supports(running.writtenLevel, 'provenHandovers'),
       tokens: () => listedTokens(readTokens()),
     }
   }
@@ -260,11 +246,8 @@ function attachWriter(
       prefix.options.log('error', 'cannot record where this start began', { why: String(error) })
     })
   const { leaseMs, handover } = config.backup ?? {}
-  if ((leaseMs !== undefined || handover) && (hasPeers(actors) || atStart?.mayClaim === false)) {
-    const message =
-      'backup.leaseMs and backup.handover apply only to a single process whose upgrade is finalized'
-    prefix.options.log('warn', message, {})
-  }
+  if ((leaseMs !== undefined || handover) && hasPeers(actors))
+    prefix.options.log('warn', 'backup.leaseMs and backup.handover apply only to a single process', {})
   return { writer, isDisconnected: () => isDisconnected }
 }
 
@@ -291,32 +274,4 @@ async function lastSlots({ running, present }: StartedActors): Promise<Record<st
   )
   await Promise.all(requests)
   return slots
-}
-
-/** [BU20] Returns whether a release before 0.3.0 created the data folder. Only the first start can tell, so it is stored. */
-function recordOrigin(data: string, { running, level }: StartedActors): boolean {
-  const recorded = readLayout(data)?.isUpgraded
-  if (recorded !== undefined) return recorded
-  const isUpgraded = !level.report().isNew && !supports(running.storedLevel(), 'timelines')
-  storeFacts(data, { isUpgraded })
-  return isUpgraded
-}
-
-/** [BU27] The store of an emptied or joining node has the oldest level until the node has heard from its peers. */
-export function levelReader({
-  running,
-  level,
-}: Pick<StartedActors, 'running' | 'level'>): (map: ShardMap) => number | undefined {
-  let isKnown = false
-  return map => {
-    isKnown ||=
-      running.storedLevel() > oldestClusterVersion ||
-      (!level.report().isNew && running.identity?.amnesiac === false)
-    const members = map.groups[directoryGroup]?.members ?? []
-    if (!isKnown && members.filter(id => level.incarnations().has(id)).length > members.length / 2) {
-      level.tick()
-      isKnown = true
-    }
-    return isKnown ? running.storedLevel() : undefined
-  }
 }

@@ -57,6 +57,7 @@ function stoppingMember(state = 'hold', hasQuorumKeyspaces = false) {
     data: () => ({ timeline: 'own', hasPeers: true, mayClaim: state === 'hold' }),
     step,
     release() {},
+    sideMessage: () => 'this is a side timeline',
   }
   const ports = {
     scheduler: () => ({ flush, readLastPoint, status: () => ({}) }),
@@ -119,23 +120,20 @@ test.each([true, false])(
 )
 
 test.each([
-  [2, ['error']],
-  [4, []],
-])(
-  '[BU138] before the upgrade is finalized, the last segment shows what is stored (slot %i)',
-  async (slot, levels) => {
-    const { writer, log, flush, disconnect, applied, readLastPoint } = stoppingMember('claim')
-    const point = { file: 'backup', atMs: 0, slots: { ...applied }, segments: 1, checksums: {} }
-    flush.mockResolvedValue(false).mockImplementationOnce(() => writer.publish(point))
-    disconnect.mockImplementation(async () => {
-      applied.group = 3
-      return true
-    })
-    readLastPoint.mockResolvedValue({ ...point, slots: { group: slot } })
-    await writer.stop()
-    expect(log.mock.calls.map(([level]) => level)).toEqual(levels)
-  },
-)
+  [2, true],
+  [4, false],
+])('[BU138] on a side timeline, the last segment shows what is stored (slot %i)', async (slot, isLost) => {
+  const { writer, log, flush, disconnect, applied, readLastPoint } = stoppingMember('side')
+  const point = { file: 'backup', atMs: 0, slots: { ...applied }, segments: 1, checksums: {} }
+  flush.mockResolvedValue(false).mockImplementationOnce(() => writer.publish(point))
+  disconnect.mockImplementation(async () => {
+    applied.group = 3
+    return true
+  })
+  readLastPoint.mockResolvedValue({ ...point, slots: { group: slot } })
+  await writer.stop()
+  expect(log.mock.calls.some(([, message]) => message.includes('are not in the bucket'))).toBe(isLost)
+})
 
 test('[BU138] an idle member stores only one point', async () => {
   const { writer, flush } = stoppingMember()

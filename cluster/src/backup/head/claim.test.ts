@@ -227,20 +227,18 @@ test.each([
   expect(writer.claim.acceptsSuccessor).toBe(isGranted)
 })
 
-test.each([
-  { proofs: undefined, mayRollBack: true, isGranted: true },
-  { proofs: undefined, mayRollBack: false, isGranted: false },
-  { proofs: 'copied', mayRollBack: true, isGranted: false },
-])(
-  '[HD24] the writer itself checks a successor with proofs $proofs (rollback: $mayRollBack)',
-  async ({ proofs, mayRollBack, isGranted }) => {
-    const { claim } = await running({ mayRollBack }, { handover: true, secrets: ['a'] })
+test.each(['missing', 'copied'])(
+  '[HD24] the writer itself rejects a successor whose proofs are %s',
+  async proofs => {
+    const { claim } = await running({}, { handover: true, secrets: ['a'] })
     const log = openLog()
     const head = await log.read()
     const own = head.writer as Writer
-    await log.append(withSuccessor(head, { ...own, id: 'other', proofs: proofs ? own.proofs : undefined }))
+    await log.append(
+      withSuccessor(head, { ...own, id: 'other', proofs: proofs === 'copied' ? own.proofs : undefined }),
+    )
     await claim.release(true)
-    expect(claim.head.writer?.id).toBe(isGranted ? 'other' : undefined)
+    expect(claim.head.writer?.id).toBeUndefined()
   },
 )
 
@@ -365,7 +363,7 @@ test('[TK16] the head lists the tokens of the current timeline, through a succes
   }
 })
 
-test('[HD17] a node that can still be rolled back writes no record', async () => {
+test('[HD17] a member that is not ready writes no record', async () => {
   expect([await start({ timeline: 'first', mayClaim: false }).step(), objects.size]).toEqual(['claim', 0])
 })
 

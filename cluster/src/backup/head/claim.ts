@@ -35,10 +35,8 @@ export interface LocalData {
   readonly isEmpty: boolean
   readonly timeline: string | undefined
   readonly hasPeers: boolean
-  /** False below cluster version 5, and for a member that does not know its cluster yet. */
+  /** False for a member until its cluster is ready. */
   readonly mayClaim: boolean
-  /** Whether the cluster version still permits a rollback to a release without `proofs`. */
-  readonly mayRollBack?: boolean
   /** Whether this process renews the claim of its cluster. */
   readonly isLeader: boolean
   readonly requests: readonly string[]
@@ -170,9 +168,8 @@ export class Claim {
 
   /** [HD24] Whether the process that asks for the claim may have it. */
   get acceptsSuccessor(): boolean {
-    const { secrets, data } = this.#ports
     const { successor } = this.head
-    return successor !== undefined && secrets.accepts(successor, data().mayRollBack === true)
+    return successor !== undefined && this.#ports.secrets.accepts(successor)
   }
 
   /** [HD24] Whether this process would ask for a handover, but lacks the secret of the writer. */

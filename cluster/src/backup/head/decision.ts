@@ -22,7 +22,7 @@ export interface Candidate {
   readonly formerWriters: readonly string[]
   /** `current` if the data has been current, or was restored to continue the current timeline. */
   readonly role: 'current' | 'side' | undefined
-  /** What the logs, or the backups of an earlier release, showed about the points of one writer. */
+  /** What the logs, or the backups in a prefix without a head, showed about the points of one writer. */
   readonly verified: { readonly writer: string; readonly standing: Standing } | undefined
 }
 

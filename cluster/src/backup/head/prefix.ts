@@ -6,12 +6,15 @@ import { type Log, monotonicMs } from '@synod/runtime/host'
 import { clusterLine } from '../../config/command.ts'
 import type { BackupSettings } from '../../config/config.ts'
 import { Failure } from '../../process/failure.ts'
-import { legacyStanding } from '../compat/legacy-prefix.ts'
+import { standingWithoutHead } from '../../upgrade/backup/headless-prefix.ts'
+import { Keyring } from '../encryption.ts'
+import { BackupReader } from '../reader.ts'
 import { Bucket } from '../storage/bucket.ts'
 import { formatTimestamp } from '../time-format.ts'
 import { Claim, type LocalData } from './claim.ts'
 import { waitPollMs } from './claim-timing.ts'
 import { isExclusive, type Standing } from './decision.ts'
+import { entriesOrNone } from './earlier-restores.ts'
 import type { FolderRecord } from './folder-record.ts'
 import { HeadLog } from './head-log.ts'
 import type { LogCheck } from './log-check.ts'
@@ -92,10 +95,9 @@ export class BackupPrefix {
     return claim.state === 'stale' || (claim.state === 'wait' && claim.role === 'current')
   }
 
-  /** A side timeline and a cluster below version 5 take backups without a claim. */
+  /** A side timeline takes backups without a claim. */
   get needsNoClaim(): boolean {
-    const { state } = this.claim
-    return state === 'side' || (state === 'claim' && this.data()?.mayClaim === false)
+    return this.claim.state === 'side'
   }
 
   /** [HD23] Whether this process may serve only as the current timeline. */
@@ -279,8 +281,11 @@ export class BackupPrefix {
   }
 
   async #verify({ point, mark }: Head): Promise<Standing | undefined> {
-    if (point === undefined)
-      return legacyStanding(this.storage, this.url, this.options.cluster, this.data()?.timeline)
+    if (point === undefined) {
+      const timeline = this.data()?.timeline
+      const reader = new BackupReader(this.storage, await Keyring.open(undefined))
+      return standingWithoutHead(await entriesOrNone(reader, this.url), this.options.cluster, timeline)
+    }
     const isContained = await this.logCheck?.contains(point, mark)
     if (isContained === undefined) return undefined
     return isContained ? 'current' : 'stale'

@@ -26,9 +26,9 @@ const writerSchema = z.object({
   timeoutMs: z.number(),
   allowsHandover: z.boolean(),
   hasLease: z.boolean().optional(),
-  /** See `secret-proof.ts`. Empty without a secret or `handover`. Release 0.5.0 omits it, also in the records of others. */
+  /** See `secret-proof.ts`. Empty without a secret or `handover`. Old records lack it. */
   proofs: z.array(z.string()).readonly().optional(),
-  /** For a successor: how far its request has come (HD28). Release 0.5.0 omits it. */
+  /** For a successor: how far its request has come (HD28). */
   handover: z.enum(['requested', 'offered', 'accepted']).optional(),
   /** The restore requests that its first point will fulfil. */
   requests: z.array(z.string()).readonly(),
@@ -51,7 +51,7 @@ export const headSchema = z.object({
   isLeased: z.boolean().optional(),
   /** The `proofs` of the writer of the point, whose ID is in `mark`. */
   proofs: z.array(z.string()).readonly().optional(),
-  /** The token table of the current timeline, with the fingerprints of its tokens (TK16). Release 0.6.0 drops it. */
+  /** The token table of the current timeline, with the fingerprints of its tokens (TK16). */
   tokens: z
     .object({
       version: z.number(),

@@ -1,11 +1,9 @@
 /** Decides what empty data folders restore, and what the new timeline may replace in its backup prefix. */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { quoted } from '../../config/command.ts'
 import type { Takeover } from '../../config/history.ts'
 import { Failure, failureFrom } from '../../process/failure.ts'
+import { currentTimeline, formerTimelines, requireOneTimeline } from '../../upgrade/backup/headless-prefix.ts'
 import { latestTimeline } from '../catalog.ts'
-import { LegacyPrefix } from '../compat/legacy-prefix.ts'
-import { waitForPreviousWriter } from '../compat/previous-writer.ts'
 import { type BackupReader, withReader } from '../reader.ts'
 import type { Restore } from '../restore.ts'
 import { isScheduledName, listSegments } from '../segments.ts'
@@ -13,6 +11,7 @@ import { ignoring, namesObject, within } from '../storage/storage.ts'
 import { formatTimestamp } from '../time-format.ts'
 import type { LocalData } from './claim.ts'
 import { isBehind, isNewRequest } from './decision.ts'
+import { hasFulfilled, readPrefix, selectsOtherCluster } from './earlier-restores.ts'
 import { hashOf } from './folder-record.ts'
 import type { BackupPrefix } from './prefix.ts'
 import { type Head, idleTimeOf, type Point } from './record.ts'
@@ -99,16 +98,15 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
   }
 
   const { head } = claim
-  const legacy = head.timeline === undefined ? await LegacyPrefix.read(url, restore?.identity) : undefined
+  const headless = head.timeline === undefined ? await readPrefix(url, restore?.identity) : undefined
   const isNew =
     isFresh ||
     restore === undefined ||
-    (isNewRequest(requests, head.requests) && !(await legacy?.hasFulfilled(restore)))
-  const isLegacyActive = legacy !== undefined && (await hasActiveWriter(prefix, legacy, hasPeers || isNew))
-  if (!isNew && (isLegacyActive || claim.state === 'wait')) throw prefix.activeWriterError()
+    (isNewRequest(requests, head.requests) && !(await hasFulfilled(headless ?? [], restore)))
+  if (!isNew && claim.state === 'wait') throw prefix.activeWriterError()
   const isForeign =
     isNew && !isFresh && restore !== undefined && (await restoresOtherCluster(prefix, restore))
-  const isSide = isLegacyActive || isForeign || (isNew && (claim.state === 'side' || claim.state === 'wait'))
+  const isSide = isForeign || (isNew && (claim.state === 'side' || claim.state === 'wait'))
   if (isSide && prefix.isExclusive) throw prefix.activeWriterError()
   if (!isSide) reportOtherSecret(prefix, claim.predecessor)
   const hasWholeParent = !isNew && head.point !== undefined && (claim.predecessor ?? head).isComplete
@@ -124,13 +122,13 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
     ...(hasWholeParent && { hasWholeParent }),
     ...(isSeamless && { isSeamless }),
     ...(idle && { idle }),
-    ...(legacy && { legacyTimelines: legacy.formerTimelines() }),
+    ...(headless && { legacyTimelines: formerTimelines(headless) }),
   }
   // From here on, the process may claim only while the current point is the one that it has planned for.
   prefix.data = (): LocalData => ({ ...empty, isEmpty: false, takeover })
   if (isSide) await claim.release(claim.predecessor?.isComplete === true).then(() => prefix.step())
   if (isNew) {
-    if (!isSide) reportReplacement(prefix, head.timeline ?? legacy?.currentTimeline(), head.point)
+    if (!isSide) reportReplacement(prefix, head.timeline ?? currentTimeline(headless ?? []), head.point)
     return { source: restore, takeover }
   }
   if (requests.length > 0) {
@@ -153,11 +151,11 @@ export async function planRestore(prefix: BackupPrefix, options: PlanOptions): P
       takeover,
     }
   }
-  if (legacy?.isEmpty) {
+  if (headless?.length === 0) {
     log('warn', 'the bucket has no backup under this prefix, so a new cluster starts empty', { path: url })
     return { source: undefined, takeover }
   }
-  legacy?.requireOneTimeline(prefix.promoteCommand(undefined))
+  if (headless) requireOneTimeline(headless, url, prefix.promoteCommand(undefined))
   return { source: { path: url, timeline: head.timeline ?? latestTimeline }, takeover }
 }
 
@@ -182,24 +180,14 @@ async function restoresOtherCluster(
 ): Promise<boolean> {
   const { timeline } = claim.head
   if (timeline === undefined) return false
-  const backups = await LegacyPrefix.read(url, restore.identity)
-  if (!(await backups.selectsOtherCluster(restore, options.cluster, timeline))) return false
+  const backups = await readPrefix(url, restore.identity)
+  if (!(await selectsOtherCluster(backups, restore, options.cluster, timeline))) return false
   // The head does not record the requests of a side timeline.
-  if (!(await backups.hasFulfilled(restore))) return true
+  if (!(await hasFulfilled(backups, restore))) return true
   throw new Failure(
     'the restore options may be left over from an earlier restore, whose timeline has later data; nothing was changed. ' +
       `Set "timeline" to the one that you need: backup --list ${quoted(url)} shows them`,
   )
-}
-
-function hasActiveWriter(
-  { url, options }: BackupPrefix,
-  legacy: LegacyPrefix,
-  returnsEarly: boolean,
-): Promise<boolean> {
-  const latestPoint = (): ReturnType<LegacyPrefix['latestPoint']> =>
-    legacy.latestPoint(options.cluster, options.settings.momentsMs)
-  return waitForPreviousWriter(url, { latestPoint, wallMs: Date.now, sleep, log: options.log }, returnsEarly)
 }
 
 function reportReplacement(

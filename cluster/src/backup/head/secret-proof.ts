@@ -31,9 +31,9 @@ export class SecretProofs {
     return writer.proofs !== undefined && writer.proofs.length > 0 && !this.isSharedBy(writer)
   }
 
-  /** Whether this process may pass its claim to that successor. Release 0.5.0 shows no proofs. */
-  accepts(successor: Writer, mayRollBack: boolean): boolean {
-    if (successor.proofs === undefined) return mayRollBack
+  /** Whether this process may pass its claim to that successor. One that lacks the field could not read the data. */
+  accepts(successor: Writer): boolean {
+    if (successor.proofs === undefined) return false
     return this.#secrets.length === 0 || this.isSharedBy(successor)
   }
 }

@@ -1,7 +1,7 @@
 /** Detects unrelated clusters that have the same name and prefix, and so share a head (HD21). */
-import { supports } from '@synod/runtime/protocol'
 import { clusterLine, quoted } from '../../config/command.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
+import { predatesHeads } from '../../upgrade/backup/old-headers.ts'
 import type { BackupHeader } from '../format.ts'
 import { isDeltaName, isScheduledName, maxConcurrentRequests, readHeaderIfUsable } from '../segments.ts'
 import { type ReadableStorage, within } from '../storage/storage.ts'
@@ -38,7 +38,7 @@ export async function fullBackupHeaders(
 
 /** The value of `sharedBy` for the first point of a head. Retention later deletes the backups that show it. */
 export function sharingClusters(headers: readonly BackupHeader[]): Head['sharedBy'] {
-  const roots = rootsOf(headers.filter(({ level = 0 }) => !supports(level, 'backupHead')))
+  const roots = rootsOf(headers.filter(predatesHeads))
   return roots.length > 1 ? roots.slice(-maxSharingClusters) : undefined
 }
 

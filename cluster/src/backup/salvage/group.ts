@@ -49,7 +49,7 @@ interface ScannedFile extends DamageReport {
 }
 
 type Position = GroupCopy['position']
-/** Earlier releases stored only the slot. */
+/** An old folder may have only the slot. */
 type Pointer = StatePointer & Partial<CheckpointMeta>
 
 const origin: Position = { slot: 0, index: 0, timeMs: 0, digest: 0 }
@@ -94,7 +94,7 @@ function fromDamagedFiles(source: Source): SalvagedGroup {
   const durableSlot = Math.max(pointer?.applied ?? 0, file?.meta?.applied ?? 0)
   const replayed = withLog(source, new GroupCopy(group, machine, origin))
   if (replayed.values.length >= Math.max(durableSlot, 1)) return replayed
-  // Before 0.3.0, `node.db` also held the state.
+  // In a folder without state files, `node.db` holds the state.
   const segments = file || pointer ? undefined : stopped.group(group, machine)
   if (segments && segments.position.slot > 0)
     return { ...withLog(source, segments), damage: [`${group}: any of its rows may be missing or outdated`] }

@@ -1,5 +1,6 @@
 /** Which files of a backup folder belong to a cluster, their order, and which have expired. Pure. */
 import { basename } from 'node:path'
+import { ownsBackupWithoutId } from '../../upgrade/backup/old-headers.ts'
 import type { BackupHeader, DeltaBase, Retention, Timeline } from '../format.ts'
 
 /** The tolerated difference between the wall clocks of nodes. */
@@ -12,9 +13,9 @@ export interface Owner {
   readonly timelineId: string | undefined
   /** The timeline or cluster from which this one was restored. */
   readonly parentId?: string | undefined
-  /** Releases before 0.3.0 mark the backups of a restored cluster only by the id in their shard map. */
+  /** Whether the ID of the cluster comes from a restore. */
   readonly isRestored: boolean
-  /** Whether the cluster once ran a release before 0.3.0. */
+  /** Whether the cluster is older than cluster IDs. */
   readonly isUpgraded: boolean
 }
 
@@ -29,14 +30,14 @@ export interface BackupFile {
 }
 
 /** [BU20] */
-export function isOwnedBy({ cluster, clusterId, timeline, map }: BackupHeader, owner: Owner): boolean {
+export function isOwnedBy(header: BackupHeader, owner: Owner): boolean {
+  const { cluster, clusterId, timeline } = header
   if (cluster !== owner.cluster || timeline?.id !== owner.timelineId) return false
   if (clusterId === owner.clusterId) return true
-  if (typeof clusterId === 'string' || !owner.isUpgraded) return false
-  return map.id === undefined ? !owner.isRestored : map.id === owner.clusterId
+  return typeof clusterId !== 'string' && ownsBackupWithoutId(owner, header)
 }
 
-/** [BU21] Oldest first. Files of earlier releases have no sequence number, and are placed by their time. */
+/** [BU21] Oldest first. Files without a sequence number are placed by their time. */
 export function inOrder<File extends BackupFile>(files: readonly File[], wallMs: number): File[] {
   let previous = 0
   return files

@@ -30,7 +30,7 @@ export interface BackupStatus {
   readonly file?: string
   /** The latest restorable time that this node knows: a restore point, or else the backup. */
   readonly atMs?: number
-  /** The time of the newest full backup. Absent before 0.3.0. */
+  /** The time of the newest full backup. */
   readonly backupAtMs?: number
   readonly bytes?: number
   /** Why backups or restore points are failing or stale. */

@@ -18,6 +18,7 @@ import {
 import type { Answer, Kernel, LinkStatus, NodeFaults } from '@synod/runtime/host'
 import { type ActorId, actorId, type Json, StateCorrupt } from '@synod/runtime/protocol'
 import { type Context, Hono } from 'hono'
+import { readerProblem } from '../../backup/format.ts'
 import type { BackupSource } from '../../backup/source.ts'
 import { release } from '../../config/release.ts'
 import { Failure } from '../../process/failure.ts'
@@ -349,21 +350,12 @@ async function log(c: Context, options: AdminOptions): Promise<Response> {
   return askGroup(c, options, { type: 'group.log', from: Math.max(1, chosen - count + 1), to: chosen }, told)
 }
 
-/** [BU96] The CLIs up to 0.4.0 announce no version, and their requests do not differ. */
-const unannouncedVersion = 3
-
-function readerVersion(announced: string | undefined): number {
-  if (announced === undefined) return unannouncedVersion
-  if (/^[1-9]\d{0,5}$/.test(announced)) return Number(announced)
-  throw new HttpProblem(
-    'clusterVersion must be a positive integer: the highest cluster version that the caller reads',
-  )
-}
-
 /** Sends a full backup as one file (../../backup/SPEC.md). */
 async function sendBackup(c: Context, { backups }: AdminOptions): Promise<Response> {
+  const rejection = readerProblem(c.req.query('clusterVersion'))
+  if (rejection !== undefined) throw new HttpProblem(rejection)
   try {
-    return sendBlocks(await backups.begin(undefined, readerVersion(c.req.query('clusterVersion'))))
+    return sendBlocks(await backups.begin())
   } catch (error) {
     if (error instanceof Failure) return problem(c, 503, 'unavailable', error.message)
     throw error

@@ -1,6 +1,6 @@
 /** Infers from the times of backups which timelines have been replaced, where no head records it. */
-import type { Timeline } from '../format.ts'
-import { nextSecond } from '../time-format.ts'
+import type { Timeline } from './format.ts'
+import { nextSecond } from './time-format.ts'
 
 export interface TimelineBackup {
   /** Of its timeline or original cluster, if known. */

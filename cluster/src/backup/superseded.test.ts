@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import type { Begin } from '../format.ts'
-import { newTimeline } from '../timeline.ts'
+import type { Begin } from './format.ts'
 import { supersededTimelines } from './superseded.ts'
+import { newTimeline } from './timeline.ts'
 
 test('[HD18] a restore supersedes only the timelines of its cluster that had ended', () => {
   const original = (id: string, endSeconds: number) => ({ id, timeline: undefined, toMs: 1_000 * endSeconds })
