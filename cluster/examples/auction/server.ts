@@ -35,7 +35,11 @@ if (process.env.NODE_ENV === 'production' || serviceUrl !== undefined) {
   server.on('request', respond)
 } else {
   const vite = await import('vite')
-  const { middlewares } = await vite.createServer({ server: { middlewareMode: true, ws: { server } } })
+  const { middlewares } = await vite.createServer({
+    // The default loader imports a temporary file and deletes it, which would restart `npm run dev`.
+    configLoader: 'native',
+    server: { middlewareMode: true, ws: { server } },
+  })
   server.on('request', (request, response) =>
     (request.url?.startsWith('/api/auth/') ? respond : middlewares)(request, response),
   )

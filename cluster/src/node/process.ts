@@ -39,7 +39,9 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
   writableFolder(config.data)
   const output = new LogOutput(config.logFile)
   const secrets = [config.secret, config.acceptedSecret, config.token]
-  const needsCopy = parts.hasLauncher !== true && !output.reachesOperator()
+  // An IPC channel is no evidence of a launcher, because supervisors such as PM2 provide one too.
+  const { hasLauncher = false } = parts
+  const needsCopy = !hasLauncher && !output.reachesOperator()
   const log = withStandardError(logTo(output, { node: config.node }), config.node, () => needsCopy, secrets)
   if (config.advice !== undefined) log('warn', config.advice, {})
   const admin = adminToken(config.secret)
@@ -68,7 +70,7 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
   process.on('SIGTERM', () => stop('SIGTERM', exitCode.fine))
   // Ctrl-C reaches the whole foreground group. Under a launcher, the launcher decides.
   for (const signal of ['SIGINT', 'SIGHUP'] as const) {
-    process.on(signal, () => parent.present() || isIgnored(signal) || stop(signal, exitCode.fine))
+    process.on(signal, () => hasLauncher || isIgnored(signal) || stop(signal, exitCode.fine))
   }
   parent.onLost(() => stop('the launcher has exited', exitCode.fine))
   process.on('uncaughtException', error => {
@@ -92,7 +94,7 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
   }
   const hopeless = (message: string) => parent.tell({ type: 'troubled', message })
   hosted = await startHost(config, door, { log, output }, onFatal, {
-    mayHaveUnlistedPeers: !parent.present(),
+    mayHaveUnlistedPeers: !hasLauncher,
     ...parts,
     hopeless,
     port: { open, close: door.close },

@@ -35,7 +35,7 @@ export function serve<Request, Response>(
     Atomics.add(responses, 0, 1)
     Atomics.notify(responses, 0)
   }
-  process.on('warning', warning => parentPort?.postMessage(warning))
+  process.on('warning', warning => parentPort?.postMessage({ warning }))
   port.on('message', (request: Request) => {
     respond(request)
     const untilMs = performance.now() + blockMs

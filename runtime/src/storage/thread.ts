@@ -93,13 +93,17 @@ export class StorageThread<Request, Response> {
       transferList: [port2],
       // The application's preloaded modules must not run again.
       execArgv: [],
-      env: { ...process.env, NODE_OPTIONS: '', NODE_NO_WARNINGS: '1' },
+      env: { ...process.env, NODE_OPTIONS: '', NODE_NO_WARNINGS: '1', WATCH_REPORT_DEPENDENCIES: '' },
       // Otherwise Node.js pipes them, which adds listeners to the application's streams.
       stdout: true,
       stderr: true,
       resourceLimits: { maxYoungGenerationSizeMb: youngGenerationMb[name] },
     })
-      .on('message', (warning: Error) => process.emitWarning(warning))
+      // Node.js and tools that instrument threads send their own messages on this channel.
+      .on(
+        'message',
+        (message?: { warning?: Error }) => message?.warning && process.emitWarning(message.warning),
+      )
       .on('error', error => this.#end(String(error)))
       .on('exit', code => this.#end(`exit code ${code}`))
       .unref()

@@ -1,21 +1,60 @@
 /** Checks that a member can use its data folder, and explains the remedy in terms of the options of `join`. */
 
-import { statfsSync } from 'node:fs'
+import { existsSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { ShardMap } from '@synod/actors'
 import { StoreInUse, tryLockFolder } from '@synod/runtime/host'
+import { errorMessage } from '@synod/runtime/protocol'
 import { nodesOf, readLayout } from '../../config/stored-layout.ts'
+import type { Log } from '../../node/logging/log.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { isBuilding } from '../application/build-phase.ts'
+import { environment } from '../application/releasable-timers.ts'
 import type { IdempotencyOptions } from '../model/idempotency/records.ts'
 
-/** [AP115] Returns the function that releases the folder. */
-export function lockFolder(data: string): () => void {
-  const release = tryLockFolder(data)
-  if (release === undefined) throw folderInUse(data)
-  return release
+/** Exists while the holder of the lock shuts down. One that is killed leaves it behind for the next holder to delete. */
+const leavingFile = 'node.leaving'
+const maxLeaveWaitMs = 60_000
+const leavingPollMs = 50
+/** An attempt to lock blocks the event loop, so it is repeated less often than the check of the file. */
+const lockRetryMs = 2_000
+
+/** [AP115] Adds the lock to `resources`. It waits only for a holder that is shutting down. */
+export async function lockFolder(data: string, resources: { add(release: () => void): void }): Promise<void> {
+  const notice = join(data, leavingFile)
+  const removeNotice = (): void => {
+    if (existsSync(notice)) rmSync(notice)
+  }
+  const dueAt = environment.nowMs() + maxLeaveWaitMs
+  for (;;) {
+    const wasLeaving = existsSync(notice)
+    const unlock = tryLockFolder(data)
+    if (unlock !== undefined) {
+      resources.add(unlock)
+      resources.add(removeNotice)
+      return removeNotice()
+    }
+    if (!wasLeaving && !existsSync(notice)) throw folderInUse(data)
+    if (environment.nowMs() >= dueAt)
+      throw new Failure(
+        `the data folder ${data} is in use by another process, which has not finished its shutdown within ` +
+          `${maxLeaveWaitMs / 1_000} s. Wait for that process, or kill it.`,
+      )
+    const retryAt = environment.nowMs() + lockRetryMs
+    while (existsSync(notice) && environment.nowMs() < retryAt) await environment.sleep(leavingPollMs)
+  }
 }
 
-/** [AP115] Earlier releases and commands lock only the store. */
+/** [AP115] Lets a successor wait for the folder. A failure, as on a full disk, must not prevent the shutdown. */
+export function announceLeaving(data: string, log: Log): void {
+  try {
+    writeFileSync(join(data, leavingFile), '', { mode: 0o600 })
+  } catch (error) {
+    log('debug', `another process cannot wait for this shutdown: ${errorMessage(error)}`)
+  }
+}
+
+/** [AP115] Commands lock only the store. */
 export function explainBusyStore(error: unknown, data: string): unknown {
   const cause = error instanceof Failure ? error.cause : error
   return cause instanceof StoreInUse ? folderInUse(data) : error

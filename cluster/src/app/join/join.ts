@@ -67,7 +67,7 @@ async function openMember(given: JoinOptions): Promise<ExtendedJoined> {
   const resources = new Resources()
   resources.add(claimFolder<Owner>(folder, started.promise))
   try {
-    resources.add(lockFolder(config.data))
+    await lockFolder(config.data, resources)
     // A process without `members` has no peers, and no address that its certificate must cover.
     const tls = config.tls && (await loadTls(config.tls, options.members && config.listen.host))
     const member = new Member(options, config, resources, tls)

@@ -37,7 +37,7 @@ import { WallClock } from '../timers/wall-clock.ts'
 import { attachAdmin } from './admin.ts'
 import { type BackupOptions, backupOptionsOf, locationOf } from './backup-options.ts'
 import { ClientService } from './client-service.ts'
-import { requireInitialMembers, withResultBudget } from './join-folder.ts'
+import { announceLeaving, requireInitialMembers, withResultBudget } from './join-folder.ts'
 import { type JoinOptions, path, restoreOf } from './join-options.ts'
 import type { LaunchedMember } from './launched.ts'
 import { MemberTls } from './member-tls.ts'
@@ -359,6 +359,7 @@ export class Member {
     const { forGood = false } = options
     if (forGood && this.#ending === undefined) await part.leave().catch(operationFailed)
     const end = async (): Promise<void> => {
+      announceLeaving(this.#config.data, this.#log)
       await this.#app?.wiring.end()
       if (forGood) await part.whenDrained()
       await this.#resources.release()

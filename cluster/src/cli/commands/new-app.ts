@@ -93,6 +93,7 @@ export const newApp: CommandDefinition = {
         const what = example === 'new-app' ? 'a server with one actor' : `the ${example} example`
         const steps = [`cd ${quoted(folder)}`, 'npm install', 'npm start']
         print([`Created ${what} in ${folder}. To run it:`, ...steps.map(step => `  ${step}`)].join('\n'))
+        print('To restart it after each edit, use npm run dev instead of npm start.')
         print('Then open its dashboard from a second terminal:\n  npm run dashboard')
         print('Or run it in three processes, with a dashboard that injects faults:\n  npm run cluster')
       })
