@@ -155,6 +155,11 @@ export interface ConfirmedByForum {
   readonly users: WrittenUsers
 }
 
+export interface ConfirmedByAuction {
+  /** Key → the history of that workflow, as the release reported it. */
+  readonly histories: Readonly<Record<string, readonly object[]>>
+}
+
 /** write-bucket.ts describes the timelines and their restore points. */
 export interface ConfirmedByBucket extends ConfirmedByStudio {
   readonly backup: NonNullable<StudioSettings['backup']>

@@ -3,9 +3,11 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { expect, test } from 'vitest'
 import { opened } from './archives.fixture.ts'
+import { expectAuctionResumes, expectSellerTaken, startAuction } from './auction.fixture.ts'
 import { expectClubResumes } from './club.fixture.ts'
 import { clusterHolds, expectWritable, startCluster } from './cluster.fixture.ts'
 import {
+  type ConfirmedByAuction,
   type ConfirmedByCluster,
   type ConfirmedByDepot,
   type ConfirmedByForum,
@@ -110,6 +112,14 @@ export function testFolders(named: (kind: string) => string[]): void {
       await forum.app.verified()
     },
   )
+
+  test.each(named('auction'))('three members keep the steps, indexes, jobs and races of %s', async name => {
+    const { data, confirmed } = await opened<ConfirmedByAuction>(name)
+    const auction = await startAuction(data, 3, { replicas: 3 })
+    await expectSellerTaken(auction.app, logOnly)
+    await expectAuctionResumes(auction, confirmed)
+    await auction.app.verified()
+  })
 }
 
 /** In how many stores the commands about a transaction are. They are read as bytes, so that opening changes nothing. */

@@ -1,4 +1,4 @@
-/** Starts the processes of the ticket office, the warehouse, the club, the studio, the depot or the forum, and calls them. */
+/** Starts the processes of a fixture's application, such as the ticket office, and calls them. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { copyFileSync, mkdirSync, symlinkSync } from 'node:fs'
@@ -7,6 +7,7 @@ import { basename, join } from 'node:path'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { applicationFlags } from '../build/programs.ts'
 import { cli, until } from '../processes/cluster.fixture.ts'
+import type { AuctionSettings } from './auction.ts'
 import type { ClubSettings } from './club.ts'
 import { noKeepAlive } from './confirmed.ts'
 import type { DepotSettings } from './depot.ts'
@@ -21,8 +22,15 @@ export const clubToday = join(import.meta.dirname, 'club.ts')
 export const studioToday = join(import.meta.dirname, 'studio.ts')
 export const depotToday = join(import.meta.dirname, 'depot.ts')
 export const forumToday = join(import.meta.dirname, 'forum.ts')
+export const auctionToday = join(import.meta.dirname, 'auction.ts')
 
-type Settings = WarehouseSettings | ClubSettings | StudioSettings | DepotSettings | ForumSettings
+type Settings =
+  | AuctionSettings
+  | WarehouseSettings
+  | ClubSettings
+  | StudioSettings
+  | DepotSettings
+  | ForumSettings
 
 /** The program with the library of a release, from its sources. */
 export function officeOf(source: string, file: string = officeToday): string {
@@ -71,8 +79,8 @@ export class Offices {
         ...this.#settings,
       }
       const program = this.#programOf(name)
-      // The test build lacks the forum's entry points, which would load a second copy of the library.
-      const build = program === forumToday && { SYNOD_TEST_BUILD: '' }
+      // The test build lacks the entry points of these programs, which would load a second copy of the library.
+      const build = [forumToday, auctionToday].includes(program) && { SYNOD_TEST_BUILD: '' }
       const child = spawn(process.execPath, [...applicationFlags, program, JSON.stringify(start)], {
         stdio: 'inherit',
         // Most of a start is spent on compiling the library.

@@ -35,6 +35,7 @@ export const releases = {
   '6d6827d0': { hash: '6d6827d02f90150d8418bf033a7a9ed8d0adb6d9', version: '0.4.0', clusterVersion: 4 },
   '6908c58a': { hash: '6908c58aaba2345d6651ca8862c5f35e93f11729', version: '0.5.0', clusterVersion: 5 },
   '759e6106': { hash: '759e61063bd04249ba87f2dda486a35491d4c5dd', version: '0.6.0', clusterVersion: 6 },
+  b9e0fc3f: { hash: 'b9e0fc3fdd02687c684dfe9e2fe2f82de3815f61', version: '0.7.0', clusterVersion: 7 },
 } as const satisfies Record<string, Release>
 
 export type ReleasedCommit = keyof typeof releases

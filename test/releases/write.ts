@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { pack } from './packed.ts'
 import { checkOut, installationOf } from './released.ts'
 import { removeBallast, removeLocalPaths } from './stored-files.ts'
+import { writeAuction } from './write-auction.ts'
 import { writeBackup } from './write-backup.ts'
 import { writeBucket } from './write-bucket.ts'
 import { writeClub } from './write-club.ts'
@@ -21,7 +22,17 @@ import { writeWarehouse } from './write-warehouse.ts'
 /** Some moments cannot be forced: an election may come in between. */
 const mostTries = 5
 
-type Kind = 'cluster' | 'office' | 'warehouse' | 'backup' | 'club' | 'studio' | 'bucket' | 'depot' | 'forum'
+type Kind =
+  | 'cluster'
+  | 'office'
+  | 'warehouse'
+  | 'backup'
+  | 'club'
+  | 'studio'
+  | 'bucket'
+  | 'depot'
+  | 'forum'
+  | 'auction'
 interface Features {
   readonly kinds: readonly Kind[]
   readonly quorums: string | undefined
@@ -29,7 +40,7 @@ interface Features {
   readonly hasVersion3: boolean
 }
 const current: Features = {
-  kinds: ['cluster', 'warehouse', 'backup', 'club', 'studio', 'bucket', 'depot', 'forum'],
+  kinds: ['cluster', 'warehouse', 'backup', 'club', 'studio', 'bucket', 'depot', 'forum', 'auction'],
   quorums: 'presence',
   canReconfigure: true,
   hasVersion3: true,
@@ -41,6 +52,7 @@ const earlier: Readonly<Record<string, Features>> = {
   '686c67cb': { ...current, kinds: ['cluster', 'warehouse', 'backup', 'club'] },
   '6d6827d0': { ...current, kinds: ['cluster', 'warehouse', 'backup', 'club', 'studio', 'bucket'] },
   '6908c58a': { ...current, kinds: ['cluster', 'warehouse', 'backup', 'club', 'studio', 'bucket', 'depot'] },
+  '759e6106': { ...current, kinds: current.kinds.filter(kind => kind !== 'auction') },
 }
 
 const [commit, ...selected] = process.argv.slice(2)
@@ -63,6 +75,7 @@ const writers: Readonly<Record<Kind, (data: string) => Promise<unknown>>> = {
   bucket: data => writeBucket(source, data),
   depot: data => writeDepot(source, data),
   forum: data => writeForum(source, data),
+  auction: data => writeAuction(source, data),
 }
 for (const kind of kinds)
   if (selected.length === 0 || selected.includes(kind)) await write(kind, writers[kind])
