@@ -1,4 +1,4 @@
-/** Validated takes, for the library of any release since 0.4.0. */
+/** Validated takes, for the library of either release. */
 import type * as current from '../../cluster/src/app/index.ts'
 
 export function driverOf({ actor }: typeof current) {

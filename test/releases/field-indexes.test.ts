@@ -1,7 +1,6 @@
-/** Field indexes and migration steps with the data and the members of 0.6.0. */
+/** Field indexes and migration steps with the data and the members of the previous release. */
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
-import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import * as current from '../../cluster/src/app/index.ts'
@@ -10,18 +9,12 @@ import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import { root } from '../processes/cluster.fixture.ts'
 import { noKeepAlive } from './confirmed.ts'
-import { checkOut } from './released.ts'
+import { previousSources } from './previous.fixture.ts'
 import type { TrackerCommand, TrackerStart } from './tracker.ts'
 import { issueOf, type Schema } from './tracker-schema.ts'
 
 const secret = 'the secret of the tracker'
 const libraryIn = (source: string): string => join(source, 'cluster/src/app/index.ts')
-
-async function released(): Promise<string> {
-  const source = await checkOut('759e6106')
-  onTestFinished(() => rmSync(source, { recursive: true }))
-  return source
-}
 
 async function startTracker(start: TrackerStart) {
   const program = join(import.meta.dirname, 'tracker.ts')
@@ -79,8 +72,8 @@ const storedNames = [
   'issues(seenAt)',
 ]
 
-test('[FI4, FI5] one process builds a field index once, rolls back to 0.6.0, and keeps other indexes through a step', async () => {
-  const source = await released()
+test('[FI4, FI5] one process builds a field index once, rolls back to the previous release, and keeps other indexes through a step', async () => {
+  const source = await previousSources()
   const address = `127.0.0.1:${await freeBasePort()}`
   const cluster = { name: 'n1', members: { n1: address }, secret }
   const numbers: number[] = []
@@ -140,8 +133,8 @@ test('[FI4, FI5] one process builds a field index once, rolls back to 0.6.0, and
   expect(kept(beforeStep, await run(root, 'step'))).toEqual(storedNames.slice(1))
 })
 
-test('[FI2, FI4] a client with field indexes queries members of 0.6.0 that have functions of the same names', async () => {
-  const source = await released()
+test('[FI2, FI4] a client with field indexes queries members of the previous release that have functions of the same names', async () => {
+  const source = await previousSources()
   const base = await freeBasePort()
   const members = Object.fromEntries([0, 1, 2].map(at => [`n${at + 1}`, `127.0.0.1:${base + at}`]))
   const [member] = await Promise.all(

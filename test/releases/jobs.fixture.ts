@@ -1,4 +1,4 @@
-/** A rolling deployment from a release with full queues. The worker `w1` is never upgraded. */
+/** A rolling deployment from the previous release with full queues. The worker `w1` is never upgraded. */
 import { join } from 'node:path'
 import { newestClusterVersion } from '@synod/runtime/host'
 import { expect } from 'vitest'
@@ -9,22 +9,21 @@ import { connectCaller, startHost, startJobCluster } from '../processes/jobs/clu
 import { interrupt } from '../processes/jobs/faults.fixture.ts'
 import { JobLoad } from '../processes/jobs/load.fixture.ts'
 import { type JobType, jobTypes, kinds, sagaTypes } from '../processes/jobs/model.fixture.ts'
-import { installationOf, type ReleasedCommit, releases } from './released.ts'
+import { installationOf, previous, previousCommit } from './released.ts'
 
-export async function expectJobsSurviveDeployment(commit: ReleasedCommit, topology: Topology): Promise<void> {
-  const { version, clusterVersion } = releases[commit]
+export async function expectJobsSurviveDeployment(topology: Topology): Promise<void> {
+  const { version, clusterVersion } = previous
   const cluster = await startJobCluster(
     topology,
-    join(await installationOf(commit), 'cluster/src/app/index.ts'),
+    join(await installationOf(previousCommit), 'cluster/src/app/index.ts'),
   )
   const expectClusterVersion = async (level: number): Promise<void> => {
     for (const url of cluster.urls)
       await expect.poll(async () => (await asOwner(`${url}/admin/level`)).json()).toMatchObject({ level })
   }
   const load = new JobLoad(await connectCaller(cluster))
-  const hasJobs = commit !== '6d6827d0'
   // No client of the current code runs before the first deployment.
-  const isEarly = (type: JobType): boolean => hasJobs && kinds[type].runsOn !== 'client'
+  const isEarly = (type: JobType): boolean => kinds[type].runsOn !== 'client'
   load.add([...sagaTypes, ...jobTypes.filter(isEarly)])
   await load.progress(`on ${version}`)
 

@@ -1,8 +1,7 @@
 /** A partitioned application whose members change their release under load. */
-import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { until } from '../processes/cluster.fixture.ts'
 import {
   type Club,
@@ -15,48 +14,45 @@ import {
 } from './club.fixture.ts'
 import { sagaCases, writeSagas, writeWallets } from './club-data.ts'
 import { clubToday, type Offices, officeOf } from './offices.ts'
-import { checkOut, releases } from './released.ts'
+import { previousSources } from './previous.fixture.ts'
+import { previous } from './released.ts'
 
-test.each(['686c67cb', '6d6827d0', '6908c58a', '759e6106'] as const)(
-  '[LV1, LV2] an application survives a rolling upgrade from %s, a rollback, and finalization',
-  async commit => {
-    const source = await checkOut(commit)
-    onTestFinished(() => rmSync(source, { recursive: true }))
-    const released = officeOf(source, clubToday)
-    const data = join(source, 'data')
-    let program = released
-    const club = await startClub(data, {}, () => program)
-    const { app } = club
-    const runs = () => app.call(0, '/runs', { key: 'ticks' }) as Promise<number[]>
-    await app.call(0, '/schedule', { key: 'ticks', schedule: { cron: '* * * * * *', missed: 'all' } })
+test('[LV1, LV2] an application survives a rolling upgrade, a rollback, and finalization', async () => {
+  const source = await previousSources()
+  const released = officeOf(source, clubToday)
+  const data = join(source, 'data')
+  let program = released
+  const club = await startClub(data, {}, () => program)
+  const { app } = club
+  const runs = () => app.call(0, '/runs', { key: 'ticks' }) as Promise<number[]>
+  await app.call(0, '/schedule', { key: 'ticks', schedule: { cron: '* * * * * *', missed: 'all' } })
 
-    for (const [phase, next] of Object.entries({
-      upgrade: clubToday,
-      rollback: released,
-      again: clubToday,
-    })) {
-      program = next
-      for (const names of [app.names.slice(0, 2), app.names.slice(2)]) {
-        await expectSurvives(club, `${phase}-${names[0]}`, async () => {
-          for (const name of names) {
-            await app.stop('SIGKILL', name)
-            await app.start(name)
-          }
-        })
-      }
-      await expectClusterVersion(app, releases[commit].clusterVersion)
+  for (const [phase, next] of Object.entries({
+    upgrade: clubToday,
+    rollback: released,
+    again: clubToday,
+  })) {
+    program = next
+    for (const names of [app.names.slice(0, 2), app.names.slice(2)]) {
+      await expectSurvives(club, `${phase}-${names[0]}`, async () => {
+        for (const name of names) {
+          await app.stop('SIGKILL', name)
+          await app.start(name)
+        }
+      })
     }
-    await expectSurvives(club, 'finalized', () => finalize(app))
+    await expectClusterVersion(app, previous.clusterVersion)
+  }
+  await expectSurvives(club, 'finalized', () => finalize(app))
 
-    await expect.poll(async () => (await runs()).at(-1)).toBeGreaterThan(Date.now())
-    const [first = 0, ...later] = await runs()
-    expect(later, 'each run fired once').toEqual(later.map((_, at) => first + 1_000 * (at + 1)))
-    // `verify` needs an idle cluster, and can take longer than the second between two runs.
-    await app.call(0, '/schedule', { key: 'ticks', schedule: { at: Date.now() + 86_400_000 } })
-    await expectPartitioned(app, data)
-    await app.verified()
-  },
-)
+  await expect.poll(async () => (await runs()).at(-1)).toBeGreaterThan(Date.now())
+  const [first = 0, ...later] = await runs()
+  expect(later, 'each run fired once').toEqual(later.map((_, at) => first + 1_000 * (at + 1)))
+  // `verify` needs an idle cluster, and can take longer than the second between two runs.
+  await app.call(0, '/schedule', { key: 'ticks', schedule: { at: Date.now() + 86_400_000 } })
+  await expectPartitioned(app, data)
+  await app.verified()
+})
 
 /** Writes a batch, runs `change` under load, and then finishes the batch. */
 async function expectSurvives(club: Club, batch: string, change: () => Promise<void>): Promise<void> {

@@ -1,8 +1,7 @@
-/** Jobs that 0.5.0 and the current code take over from each other. Those that change an account must do so once. */
-import { rmSync } from 'node:fs'
+/** Jobs that the previous release and the current code take over from each other. Those that change an account must do so once. */
 import { join } from 'node:path'
 import { newestClusterVersion } from '@synod/runtime/host'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { expectClusterVersion, finalize } from './club.fixture.ts'
 import {
   connectTo,
@@ -14,17 +13,15 @@ import {
 import type { JobName } from './depot.ts'
 import { type Depot, idleJobs, payment, schedulesOf, startJob, writeJobs } from './depot-jobs.ts'
 import { depotToday, officeOf } from './offices.ts'
-import { checkOut, releases } from './released.ts'
-
-const commit = '6908c58a'
+import { previousSources } from './previous.fixture.ts'
+import { previous } from './released.ts'
 
 async function releasedDepot(): Promise<{ readonly released: string; readonly data: string }> {
-  const source = await checkOut(commit)
-  onTestFinished(() => rmSync(source, { recursive: true }))
+  const source = await previousSources()
   return { released: officeOf(source, depotToday), data: join(source, 'data') }
 }
 
-test(`[LV1, LV2] jobs survive a rolling upgrade from ${commit}, a rollback, and finalization`, async () => {
+test('[LV1, LV2] jobs survive a rolling upgrade, a rollback, and finalization', async () => {
   const { released, data } = await releasedDepot()
   let program = released
   const depot = await startDepot(data, 3, { replicas: 3, leaseMs: 20_000 }, () => program)
@@ -48,7 +45,7 @@ test(`[LV1, LV2] jobs survive a rolling upgrade from ${commit}, a rollback, and 
       await app.start(name)
     }
     await expectJobsFinish(depot, jobs)
-    await expectClusterVersion(app, releases[commit].clusterVersion)
+    await expectClusterVersion(app, previous.clusterVersion)
   }
   const last = await writeJobs(depot, 'finalized', idleJobs)
   busy.push(...(await startRefunds(depot, 'finalized')))
@@ -70,7 +67,7 @@ function startRefunds({ app }: Depot, batch: string): Promise<JobName[]> {
   return Promise.all(Array.from({ length: 12 }, (_, at) => startJob(app, 'refunds', `${batch}-${at}`)))
 }
 
-test(`a worker of ${commit} and a current one finish the jobs of each other on a finalized cluster`, async () => {
+test('a released worker and a current one finish the jobs of each other on a finalized cluster', async () => {
   const { released, data } = await releasedDepot()
   const members = await startDepot(data, 1, { worker: false })
   await expectClusterVersion(members.app, newestClusterVersion)
@@ -85,17 +82,7 @@ test(`a worker of ${commit} and a current one finish the jobs of each other on a
   await second.app.stop('SIGTERM')
 
   const worker = await connectTo(members, released)
-  const recorded = ofCurrent.filter(({ type }) => type === 'credits' || type === 'refunds')
-  await expectJobsFinish(
-    worker,
-    ofCurrent.filter(job => !recorded.includes(job)),
-  )
-  // The release would repeat a transaction that is recorded with its run, so such a job needs a current worker (SG53).
-  for (const { type, key } of recorded)
-    await expect(worker.app.call(0, '/retry', { type, key })).rejects.toThrow('update its code')
-  const third = await connectTo(members, depotToday)
-  await expectJobsFinish(third, recorded)
-  await third.app.stop('SIGTERM')
+  await expectJobsFinish(worker, ofCurrent)
 
   // A member sets the schedule, and only the released worker can run its jobs.
   const schedule = { type: 'flyers', name: 'often', cron: '* * * * * *' } as const

@@ -1,30 +1,27 @@
 /** Queries between members of two releases. */
 import { once } from 'node:events'
-import { rmSync } from 'node:fs'
 import { createServer } from 'node:http'
-import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import * as current from '../../cluster/src/app/index.ts'
-import type { Transaction } from '../../cluster/src/app/strict.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { driverOf, hire } from './drivers.fixture.ts'
-import { checkOut } from './released.ts'
+import { libraryIn, previousSources } from './previous.fixture.ts'
 
-test('[OQ6] members of d7cd9f5c and of this release serve the queries of each other', async () => {
-  const source = await checkOut('d7cd9f5c')
-  onTestFinished(() => rmSync(source, { recursive: true }))
-  const released: typeof current = createRequire(import.meta.url)(join(source, 'cluster/src/app/index.ts'))
-  const Item = current.actor({
-    type: 'items',
-    state: () => ({ n: -1 }),
-    index: { n: item => item.n, isEven: item => item.n % 2 === 0 },
-    on: {
-      set(item, n: number) {
-        item.n = n
+test('[OQ6] members of two releases serve the queries of each other', async () => {
+  const source = await previousSources()
+  const released = libraryIn(source)
+  const itemOf = ({ actor }: typeof current) =>
+    actor({
+      type: 'items',
+      state: () => ({ n: -1 }),
+      index: { n: item => item.n, isEven: item => item.n % 2 === 0 },
+      on: {
+        set(item, n: number) {
+          item.n = n
+        },
       },
-    },
-  })
+    })
   const base = await freeBasePort()
   const members = Object.fromEntries([0, 1, 2, 3, 4].map(at => [`n${at + 1}`, `127.0.0.1:${base + at}`]))
   const start = async (library: typeof current, at: number) => {
@@ -33,30 +30,32 @@ test('[OQ6] members of d7cd9f5c and of this release serve the queries of each ot
     await once(server.listen(base + at, '127.0.0.1'), 'listening')
     const name = `n${at + 1}`
     const options = { name, members, server, data: join(source, name), secret: 'a secret of the test' }
+    const Item = itemOf(library)
     const app = await library.join({ ...options, actors: [Item], replicas: 3, deadlineMs: 60_000 })
     onTestFinished(() => app.leave())
-    return app
+    return { app, Item, range: library.range }
   }
   // The group on n3 to n5 has no upgraded member.
   const apps = await Promise.all([current, current, released, released, released].map(start))
   const keys = Array.from({ length: 60 }, (_, at) => `k${at >> 1}${at % 2 === 0 ? '' : '-😀'}`)
-  await Promise.all(keys.map((key, n) => apps[0]?.get(Item, key).set(n)))
+  for (const [at, { app, Item }] of apps.entries())
+    await Promise.all(keys.map((key, n) => n % apps.length === at && app.get(Item, key).set(n)))
   const keysOf = (listed: readonly { key: string }[]) => listed.map(({ key }) => key)
   const even = keys.filter((_, n) => n % 2 === 0).sort()
-  for (const app of apps) expect(keysOf(await app.find(Item, 'isEven', true))).toEqual(even)
-  for (const app of apps.slice(0, 2)) {
+  for (const { app, Item, range } of apps) {
+    expect(keysOf(await app.find(Item, 'isEven', true))).toEqual(even)
+    expect(await app.count(Item, 'isEven', true)).toBe(even.length)
     const options = { reverse: true, limit: 25 }
     expect(keysOf(await app.list(Item, '', options))).toEqual(keys.toSorted().reverse().slice(0, 25))
-    const first = await app.find(Item, 'n', { lt: 40 }, options)
-    const second = await app.find(Item, 'n', { lt: 40 }, { ...options, after: first.next })
+    const first = await app.find(Item, 'n', range({ lt: 40 }), options)
+    const second = await app.find(Item, 'n', range({ lt: 40 }), { ...options, after: first.next })
     expect(keysOf([...first, ...second])).toEqual(keys.slice(0, 40).reverse())
   }
 })
 
-test('[TQ6] [VD3] beside members of 6908c58a, a query in a transaction is refused, and a validated take works', async () => {
-  const source = await checkOut('6908c58a')
-  onTestFinished(() => rmSync(source, { recursive: true }))
-  const released: typeof current = createRequire(import.meta.url)(join(source, 'cluster/src/app/index.ts'))
+test('[VD3] queries in the transactions of two releases detect the matches that the other writes', async () => {
+  const source = await previousSources()
+  const released = libraryIn(source)
   const base = await freeBasePort()
   const members = Object.fromEntries([0, 1, 2].map(at => [`n${at + 1}`, `127.0.0.1:${base + at}`]))
   const running = new Set<() => Promise<void>>()
@@ -82,9 +81,6 @@ test('[TQ6] [VD3] beside members of 6908c58a, a query in a transaction is refuse
   const upgraded = await start(current, 0)
   await expect.poll(() => hire(upgraded, 'south', 'bob')).toBe('ann')
 
-  await expect(
-    upgraded.app.transaction(tx => (tx as Transaction).find(upgraded.Driver, 'zone', 'south')),
-  ).rejects.toThrow(/queries in transactions .* need cluster version 6.*synod upgrade --confirm/)
   const hired = await Promise.all(
     [old, upgraded, old, upgraded].map((one, at) => hire(one, 'north', `d${at}`)),
   )

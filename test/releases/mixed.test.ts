@@ -1,4 +1,4 @@
-/** Processes of a release beside two of today's: together they are one cluster, and each can do every part. */
+/** Nodes of the previous release and of the current code in one cluster. The tests of a suite continue each other. */
 import { execFile } from 'node:child_process'
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -14,9 +14,9 @@ import { localMembers, Nodes } from '../processes/nodes.fixture.ts'
 import { outputOf } from './commands.ts'
 import { leadAll } from './leaders.ts'
 import { Offices, officeOf, officeToday } from './offices.ts'
-import { checkOut, releases } from './released.ts'
+import { checkOut, previous, previousCommit } from './released.ts'
 
-/** Stays the released one. */
+/** The node that is upgraded last. */
 const old = 'n3'
 const newest = clusterVersions.find(({ level }) => level === newestClusterVersion)
 const replaced = new Set<string>()
@@ -49,10 +49,10 @@ async function runs(id: string, release: 'released' | 'today'): Promise<void> {
 }
 
 /** Runs a cluster of the release for the tests of the current suite. */
-function useReleasedCluster(commit: string, keyspaces: object = {}): void {
+function useReleasedCluster(keyspaces: object = {}): void {
   beforeAll(async () => {
     replaced.clear()
-    source = await checkOut(commit)
+    source = await checkOut(previousCommit)
     const released = join(source, 'cluster/src/cli/main.ts')
     nodes = new Nodes({
       members: localMembers(await freeBasePort()),
@@ -67,9 +67,16 @@ function useReleasedCluster(commit: string, keyspaces: object = {}): void {
   })
 }
 
-/** Starts a cluster of the release and upgrades two of its nodes. `adminStatus`: its response to /admin without a token. */
-function testMixedCluster(commit: string, adminStatus: number, keyspaces: object = {}): void {
-  useReleasedCluster(commit, keyspaces)
+/** Takes a backup from an upgraded node, and reads it with the released command. */
+async function verifyBackupWithRelease(name: string): Promise<string> {
+  const file = join(nodes.folder, name)
+  await outputOf(cli('backup', file, '--url', nodes.url('n1')))
+  const args = [join(source, 'cluster/src/cli/main.ts'), 'verify', file]
+  return (await promisify(execFile)(process.execPath, args)).stdout
+}
+
+describe('an upgrade', () => {
+  useReleasedCluster({ stock: { replication: 'vr' } })
 
   test('nodes are replaced in turn, while users buy', async () => {
     // [MS40] A second secret does not change the handshake.
@@ -108,15 +115,13 @@ function testMixedCluster(commit: string, adminStatus: number, keyspaces: object
     await nodes.verified()
   })
 
-  test('scripts get the same from both, and only /admin needs a token now', async () => {
+  test('scripts get the same from both, and only /admin needs a token', async () => {
     await fetch(`${nodes.url(0)}/kv/kv/a`, { method: 'PUT', body: '1' })
     const forClients = ['/', '/healthz', '/readyz', '/kv/kv/a', '/kv/kv', '/openapi.json']
     const forAdmins = ['status', 'links', 'groups', 'map', 'log/kv.0'].map(name => `/admin/${name}`)
     for (const path of [...forClients, ...forAdmins]) {
       const answers = [old, 'n1'].map(id => fetch(nodes.url(id) + path).then(({ status }) => status))
-      expect(await Promise.all(answers), path).toEqual(
-        forAdmins.includes(path) ? [adminStatus, 401] : [200, 200],
-      )
+      expect(await Promise.all(answers), path).toEqual(forAdmins.includes(path) ? [401, 401] : [200, 200])
       const fields = async (id: string) => fieldsOf(await nodes.admin(new URL(path, nodes.url(id))))
       // Some appear when a node has measured them.
       await expect.poll(async () => missing(await fields(old), await fields('n1'))).toEqual([])
@@ -153,14 +158,25 @@ function testMixedCluster(commit: string, adminStatus: number, keyspaces: object
       await offices.stop('SIGKILL')
     }
   })
-}
 
-/** Continues `testMixedCluster`. `releaseName`: how messages refer to the earlier release. */
-function testFinalization(releaseName: string): void {
+  test('[LV5] the release reads a backup taken before the upgrade is finalized', async () => {
+    await verifyBackupWithRelease('before.synod')
+  })
+
+  test('[LV2] all nodes upgrade and roll back under load', async () => {
+    const load = await CountedLoad.create(nodes)
+    await load.during(() => runs(old, 'today'))
+    for (const id of nodes.ids) await load.during(() => runs(id, 'released'))
+    expect(await load.storedIn(nodes)).toEqual(load.acknowledged)
+    for (const id of ['n1', 'n2']) await load.during(() => runs(id, 'today'))
+    expect(await load.storedIn(nodes)).toEqual(load.acknowledged)
+    await nodes.verified()
+  })
+
   test('[LV2] until somebody confirms, a node can go back, and forward again', async () => {
     const load = await startLoad('shop', nodes.url('n2'), { create: true })
     const early = await upgrade('--confirm')
-    expect(early.stderr).toContain(`n3 runs ${releaseName}: restart it with ${newest?.release} first`)
+    expect(early.stderr).toContain(`n3 runs ${previous.version}: restart it with ${newest?.release} first`)
     await runs('n1', 'released')
     await goesOn(load)
     await runs('n1', 'today')
@@ -200,72 +216,6 @@ function testFinalization(releaseName: string): void {
     await runs('n2', 'today')
     await nodes.verified()
   })
-}
-
-/** Takes a backup from an upgraded node, and reads it with the released command. */
-async function verifyBackupWithRelease(name: string): Promise<string> {
-  const file = join(nodes.folder, name)
-  await outputOf(cli('backup', file, '--url', nodes.url('n1')))
-  const args = [join(source, 'cluster/src/cli/main.ts'), 'verify', file]
-  return (await promisify(execFile)(process.execPath, args)).stdout
-}
-
-describe('from f3f364cc', () => {
-  testMixedCluster('f3f364cc', 200)
-
-  test('[DT1] the released node drops messages that it does not know, and goes on', async () => {
-    await leadAll(nodes, old)
-    const load = await startLoad('shop', nodes.url('n1'), { create: true })
-    const faults = new URL('/admin/faults', nodes.url('n1'))
-    await nodes.admin(faults, {
-      method: 'POST',
-      body: JSON.stringify({ id: 'cut', from: 'n2', action: 'cut' }),
-    })
-    const dropped = async () =>
-      JSON.stringify(await nodes.admin(new URL('/admin/deadletters', nodes.url(old))))
-    await until('n1 asks for a way over it', async () => (await dropped()).includes(`${old}/relay/main`))
-    await goesOn(load)
-    await nodes.admin(new URL('/admin/faults/cut', nodes.url('n1')), { method: 'DELETE' })
-    await load.end()
-    await nodes.verified()
-  })
-
-  testFinalization('an earlier release')
-})
-
-describe('from d7cd9f5c', () => {
-  testMixedCluster('d7cd9f5c', 401)
-
-  test('[LV5] the release reads a backup taken before the upgrade is finalized', async () => {
-    await verifyBackupWithRelease('before.synod')
-  })
-
-  testFinalization('0.2.0')
-
-  test('[LV5] the release rejects a backup taken afterwards', async () => {
-    await expect(verifyBackupWithRelease('after.synod')).rejects.toThrow(`needs Synod ${newest?.release}`)
-  })
-})
-
-describe.each(['686c67cb', '6d6827d0', '6908c58a', '759e6106'] as const)('from %s', commit => {
-  const { version } = releases[commit]
-  testMixedCluster(commit, 401, { stock: { replication: 'vr' } })
-
-  test('[LV5] the release reads a backup taken before the upgrade is finalized', async () => {
-    await verifyBackupWithRelease('before.synod')
-  })
-
-  test('[LV2] all nodes upgrade and roll back under load', async () => {
-    const load = await CountedLoad.create(nodes)
-    await load.during(() => runs(old, 'today'))
-    for (const id of nodes.ids) await load.during(() => runs(id, 'released'))
-    expect(await load.storedIn(nodes)).toEqual(load.acknowledged)
-    for (const id of ['n1', 'n2']) await load.during(() => runs(id, 'today'))
-    expect(await load.storedIn(nodes)).toEqual(load.acknowledged)
-    await nodes.verified()
-  })
-
-  testFinalization(version)
 
   test('[LV5] the release rejects a backup taken afterwards', async () => {
     await expect(verifyBackupWithRelease('after.synod')).rejects.toThrow(`needs Synod ${newest?.release}`)
@@ -273,14 +223,14 @@ describe.each(['686c67cb', '6d6827d0', '6908c58a', '759e6106'] as const)('from %
 })
 
 describe('a disk that is lost during finalization', () => {
-  useReleasedCluster('d7cd9f5c')
+  useReleasedCluster()
 
-  test('[LV2, LV3] delays the new features until its node starts empty, and loses no write', async () => {
+  test('[LV2, LV3] is replaced by an empty one, and no write is lost', async () => {
     const levelUrl = (id: string) => new URL('/admin/level', nodes.url(id))
     const levelOf = (id: string) => nodes.admin(levelUrl(id))
     const put = (key: string) => fetch(`${nodes.url('n1')}/kv/kv/${key}`, { method: 'PUT', body: key })
-    const createToken = () => cli('token', 'create', 'web', '--write', 'kv', '--url', nodes.url('n1'))
-    for (const id of nodes.ids) await expect.poll(() => levelOf(id)).toMatchObject({ level: 2 })
+    for (const id of nodes.ids)
+      await expect.poll(() => levelOf(id)).toMatchObject({ level: previous.clusterVersion })
     expect((await put('1')).ok).toBe(true)
     for (const id of nodes.ids) await runs(id, 'today')
     await expect.poll(() => levelOf('n1')).toMatchObject({ next: { missing: [] } })
@@ -289,13 +239,13 @@ describe('a disk that is lost during finalization', () => {
     await nodes.stop('n3', 'SIGKILL')
     await nodes.admin(levelUrl('n1'), { method: 'POST', body: JSON.stringify({ way: 'confirm' }) })
     await expect.poll(() => nodes.running('n2')?.said()).toContain('the upgrade is finalized')
-    expect((await createToken()).stderr).toContain('an empty data folder only for a node whose disk is lost')
     expect((await put('2')).ok).toBe(true)
 
     rmSync(nodes.data('n3'), { recursive: true })
     nodes.start('n3')
     await nodes.ready('n3')
-    await outputOf(createToken())
+    for (const id of nodes.ids)
+      await expect.poll(() => levelOf(id)).toMatchObject({ level: newestClusterVersion })
     await leadAll(nodes, 'n3')
     for (const key of ['1', '2'])
       expect(await (await fetch(`${nodes.url('n3')}/kv/kv/${key}`)).json()).toMatchObject({

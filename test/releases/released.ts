@@ -1,15 +1,6 @@
 /** The programs of a released commit, taken from the history of this repository. */
 import { execFile } from 'node:child_process'
-import {
-  cpSync,
-  existsSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { homedir, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -39,6 +30,10 @@ export const releases = {
 } as const satisfies Record<string, Release>
 
 export type ReleasedCommit = keyof typeof releases
+
+/** A rolling upgrade and a rollback span only this release and the current code. */
+export const previousCommit: ReleasedCommit = 'b9e0fc3f'
+export const previous: Release = releases[previousCommit]
 
 /** Fetches a commit from `origin` unless the clone has it. Throws a `MissingProgramError` if it is unavailable. */
 export async function ensureCommit(commit: string, clone: string = root): Promise<void> {
@@ -108,26 +103,5 @@ export async function checkOut(commit: string): Promise<string> {
   const installation = await installationOf(commit)
   const folder = mkdtempSync(join(tmpdir(), 'synod-checkout-'))
   for (const name of readdirSync(installation)) symlinkSync(join(installation, name), join(folder, name))
-  return folder
-}
-
-/** Copies the examples of a release to a new folder, where they import the library of today, and compile with it. */
-export function examplesWithToday(source: string, folder: string): string {
-  for (const name of ['runtime', 'actors', 'cluster']) {
-    cpSync(join(source, name, 'examples'), join(folder, name, 'examples'), { recursive: true })
-    for (const part of ['src', 'node_modules', 'package.json'])
-      symlinkSync(join(root, name, part), join(folder, name, part))
-  }
-  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
-  // Through the link, like relative imports: the compiler treats two paths to one file as unrelated types.
-  const { exports } = JSON.parse(readFileSync(join(root, 'cluster/src/app/package.json'), 'utf8'))
-  const paths = Object.entries<string>(exports).map(([subpath, file]) => [
-    join('synod', subpath),
-    [`./${join('cluster/src/app', file)}`],
-  ])
-  const compilerOptions = { paths: Object.fromEntries(paths) }
-  const settings = { extends: join(root, 'tsconfig.json'), compilerOptions, include: ['*/examples/**/*.ts'] }
-  // It has a project of its own.
-  writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ ...settings, exclude: ['**/new-app'] }))
   return folder
 }

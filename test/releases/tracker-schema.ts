@@ -1,4 +1,4 @@
-/** The definitions of the tracker's issues. 0.6.0 can run only `functions`. */
+/** The definitions of the tracker's issues. */
 import type * as current from '../../cluster/src/app/index.ts'
 import type { LooseActor, LooseState } from '../../cluster/src/app/queries/loose-types.fixture.ts'
 

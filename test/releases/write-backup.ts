@@ -14,11 +14,7 @@ import { get, increment, send, sendAll } from './requests.ts'
 import { addVersion3Features, vrKeyspace, vrSettings } from './version3.ts'
 
 /** `folder` receives one file: a full backup, followed by restore points. */
-export async function writeBackup(
-  source: string,
-  folder: string,
-  hasVersion3: boolean,
-): Promise<ConfirmedByBackup> {
+export async function writeBackup(source: string, folder: string): Promise<ConfirmedByBackup> {
   const program = join(source, 'cluster/src/cli/main.ts')
   const scratch = mkdtempSync(join(tmpdir(), 'synod-write-'))
   const cluster = new RealCluster(join(scratch, 'data'), await freeBasePort(), program)
@@ -27,7 +23,7 @@ export async function writeBackup(
     writeFileSync(
       config,
       JSON.stringify({
-        keyspaces: { presence: { replication: 'registers' }, ...(hasVersion3 && vrSettings) },
+        keyspaces: { presence: { replication: 'registers' }, ...vrSettings },
         ...settings,
       }),
     )
@@ -38,12 +34,10 @@ export async function writeBackup(
     // Backups are enabled at the second start, so that the full backup is not empty.
     await start({})
     const { retries, paths, orders } = await writeInitialData(cluster)
-    const added = hasVersion3 ? await addVersion3Features(cluster) : undefined
-    if (added !== undefined) {
-      retries.push(...added.retries)
-      paths.push(...added.reads.map(({ path }) => path))
-    }
-    const keyspaces = ['kv', addedKeyspace, ...(hasVersion3 ? [vrKeyspace] : [])]
+    const added = await addVersion3Features(cluster)
+    retries.push(...added.retries)
+    paths.push(...added.reads.map(({ path }) => path))
+    const keyspaces = ['kv', addedKeyspace, vrKeyspace]
     await cluster.stop()
     await start({ backup: { folder, momentsMs: 1_000 } })
     const load = ['load', 'shop', '--create', '--users', '4', '--rate', '10', '--seconds', '600']
@@ -67,7 +61,7 @@ export async function writeBackup(
     ])
     await cluster.killAll()
     keepOnly(folder, base)
-    return { earlier, latest, ...(added !== undefined && { readReplica: added.readReplica }) }
+    return { earlier, latest, readReplica: added.readReplica }
   } finally {
     users?.kill('SIGKILL')
     await cluster.killAll()

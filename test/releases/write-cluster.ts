@@ -15,41 +15,19 @@ import { assertMarkers, checkpointed, logOnly, removeRecordings } from './stored
 import { topologyOf } from './topology.ts'
 import { addVersion3Features, advanceVrView, loggedKeyspaces, vrSettings } from './version3.ts'
 
-export interface WriteOptions {
-  /** The release. */
-  readonly source: string
-  readonly data: string
-  /** A keyspace on quorums, if the release has them. */
-  readonly quorums: string | undefined
-  /** Whether the release can add keyspaces, move shards and replace nodes. */
-  readonly canReconfigure: boolean
-  /** Whether it has cluster version 3: state files, VR, named tokens and read replicas. */
-  readonly hasVersion3: boolean
-}
-
 const startStock = 100
 const countingClients = 2
 /** Between the writes of such a client, and `load` is as slow: what is recorded of each write fills the folder. */
 const pause_ms = 100
 const doubtful = ['paid', 'unanswered'] as const
 
-export async function writeCluster({
-  source,
-  data,
-  quorums,
-  canReconfigure,
-  hasVersion3,
-}: WriteOptions): Promise<ConfirmedByCluster> {
+export async function writeCluster(source: string, data: string): Promise<ConfirmedByCluster> {
   const program = join(source, 'cluster/src/cli/main.ts')
   const cluster = new RealCluster(data, await freeBasePort(), program)
   const config = `${data}.yaml`
   // A node that votes for a quorum keyspace cannot be replaced.
-  const votes = canReconfigure ? { weights: { n2: 0 } } : {}
-  const keyspaces = quorums === undefined ? {} : { [quorums]: { replication: 'registers', ...votes } }
-  writeFileSync(
-    config,
-    JSON.stringify({ data, deadlineMs: 60_000, keyspaces: { ...keyspaces, ...(hasVersion3 && vrSettings) } }),
-  )
+  const keyspaces = { presence: { replication: 'registers', weights: { n2: 0 } }, ...vrSettings }
+  writeFileSync(config, JSON.stringify({ data, deadlineMs: 60_000, keyspaces }))
   mkdirSync(data)
   writeFileSync(join(data, 'secret'), 'the secret of a test fixture\n', { mode: 0o600 })
   let users: ChildProcess | undefined
@@ -60,33 +38,29 @@ export async function writeCluster({
     const user = await shop.createUser(10_000)
     const retries = await writeOnce(cluster, shop, user)
     const reads = [
-      ...(await writeValues(cluster, shop, user, quorums)),
+      ...(await writeValues(cluster, shop, user)),
       ...(await writeLargeRow(cluster, join(source, 'cluster/src/client/index.ts'))),
     ]
     const [paid, unanswered] = await Promise.all(doubtful.map(() => orderThree(shop, user)))
     assert.ok(paid !== undefined && unanswered !== undefined)
 
-    const added = hasVersion3 ? await addVersion3Features(cluster) : undefined
-    if (added !== undefined) {
-      reads.push(...added.reads, ...(await writeMarker(cluster, checkpointed)))
-      retries.push(...added.retries)
-    }
+    const added = await addVersion3Features(cluster)
+    reads.push(...added.reads, ...(await writeMarker(cluster, checkpointed)))
+    retries.push(...added.retries)
     // The node that replaces n2 gets the next free name.
-    const successor = added === undefined ? 'n4' : 'n5'
-    if (canReconfigure) {
-      const moved = await addKeyspaceAndMoveShard(cluster)
-      reads.push(...moved.reads)
-      retries.push(...moved.retries)
-      await outputOf(cluster.cli('replace', 'n2'))
-      // The recordings of these steps alone would double the size of the archive.
-      await cluster.stop()
-      removeRecordings(join(data, 'n1'))
-      await cluster.start('--config', config, '--faults')
-    }
+    const successor = 'n5'
+    const moved = await addKeyspaceAndMoveShard(cluster)
+    reads.push(...moved.reads)
+    retries.push(...moved.retries)
+    await outputOf(cluster.cli('replace', 'n2'))
+    // The recordings of these steps alone would double the size of the archive.
+    await cluster.stop()
+    removeRecordings(join(data, 'n1'))
+    await cluster.start('--config', config, '--faults')
     // Signals and faults go through the dashboard, which starts last.
     await cluster.allReady()
-    const vrView = hasVersion3 ? await advanceVrView(cluster.url(0), [successor, 'n3', 'n1']) : undefined
-    const topology = canReconfigure ? await topologyOf(cluster) : undefined
+    const vrView = await advanceVrView(cluster.url(0), [successor, 'n3', 'n1'])
+    const topology = await topologyOf(cluster)
 
     const load = ['load', 'shop', '--create', '--users', '4', '--rate', '5', '--seconds', '600']
     users = spawn(process.execPath, [program, ...load, '--data', data], { stdio: 'ignore' })
@@ -96,11 +70,9 @@ export async function writeCluster({
     await cluster.signal('n3', 'SIGKILL')
     await allCount(clients)
     await cluster.allReady()
-    if (canReconfigure) {
-      // Faults drop only messages between nodes, so the two groups of a checkout need different leaders.
-      for (const [group, node] of Object.entries({ 'orders.0': 'n1', 'stock.0': successor }))
-        await until(`${node} leads ${group}`, async () => (await cluster.cli('lead', group, node)).code === 0)
-    }
+    // Faults drop only messages between nodes, so the two groups of a checkout need different leaders.
+    for (const [group, node] of Object.entries({ 'orders.0': 'n1', 'stock.0': successor }))
+      await until(`${node} leads ${group}`, async () => (await cluster.cli('lead', group, node)).code === 0)
 
     await dropAll(cluster, 'finish')
     const checkout = ({ order }: { order: string }): Asked => ({
@@ -114,7 +86,7 @@ export async function writeCluster({
     // The cluster is killed before it can answer.
     const cutOff = Promise.allSettled([ask(cluster.url(0), checkout(unanswered))])
     const inDoubt = await transactionsInDoubt(cluster)
-    if (hasVersion3) reads.push(...(await freezeBeforeCheckpoint(cluster)))
+    reads.push(...(await freezeBeforeCheckpoint(cluster)))
     await cluster.killAll()
     const counts = await Promise.all(clients.map(client => client.end()))
     assert.equal((await cutOff)[0].status, 'rejected')
@@ -123,15 +95,15 @@ export async function writeCluster({
     for (const file of globSync(join(data, 'dashboard/traces.db*'))) rmSync(file)
     return {
       routes,
-      ...(topology !== undefined && { topology }),
+      topology,
       reads: [
         ...reads,
         { ...read(`/stock/find/${paid.item}`), answer: { stock: startStock - 3, price: 10 } },
         { ...read(`/payment/status/${user}/${paid.order}`), answer: { paid: true } },
       ],
       retries: [...retries, answered],
-      ...(added !== undefined && { readReplica: added.readReplica }),
-      ...(vrView !== undefined && { vrView }),
+      readReplica: added.readReplica,
+      vrView,
       counts,
       inDoubt,
       unanswered: { ...unanswered, stock: startStock },
@@ -211,19 +183,14 @@ async function writeOnce(cluster: RealCluster, shop: Shop, user: string): Promis
   return exchanges
 }
 
-async function writeValues(
-  cluster: RealCluster,
-  shop: Shop,
-  user: string,
-  quorums: string | undefined,
-): Promise<Exchange[]> {
+async function writeValues(cluster: RealCluster, shop: Shop, user: string): Promise<Exchange[]> {
   const values: Readonly<Record<string, unknown>> = {
     number: -1.5,
     text: 'naïve ☃ 𝄞',
     'shelf/list': [1, 'two', { three: [null, true] }],
     'shelf/nested': { a: { b: { c: '' } } },
   }
-  const keyspaces = quorums === undefined ? ['kv'] : ['kv', quorums]
+  const keyspaces = ['kv', 'presence']
   const paths = keyspaces.flatMap(keyspace =>
     Object.entries(values).map(
       ([key, value]) => [`/kv/${keyspace}/${encodeURIComponent(key)}`, value] as const,

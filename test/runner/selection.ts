@@ -240,7 +240,7 @@ const restFiles: Files = {
   contract: named('contract/runs', ['pairwise']),
   // One stage, so that the others run while the lifecycle test waits for its cluster.
   processes: named('processes', ['lifecycle', 'built-packages', 'access', 'host-process']),
-  releases: named('releases', ['exports', 'folders', 'backups', 'rolling']),
+  releases: named('releases', ['folders', 'backups', 'rolling']),
 }
 
 const fullFiles: Files = findAllFiles()

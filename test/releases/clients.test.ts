@@ -1,17 +1,16 @@
-/** Clients and the CLI of releases since 0.4.0 with an application at the newest cluster version. */
-import { rmSync } from 'node:fs'
-import { createRequire } from 'node:module'
+/** The `connect` clients and the CLI of the previous release, with an application during and after its upgrade. */
 import { join } from 'node:path'
 import { newestClusterVersion } from '@synod/runtime/host'
 import { expect, onTestFinished, test } from 'vitest'
 import * as current from '../../cluster/src/app/index.ts'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import { runProgram } from '../processes/cluster.fixture.ts'
-import { expectClusterVersion } from './club.fixture.ts'
+import { expectClusterVersion, finalize } from './club.fixture.ts'
 import { outputOf } from './commands.ts'
 import { type Dispatcher, driverOf, hire } from './drivers.fixture.ts'
-import { Offices, officeToday, secret } from './offices.ts'
-import { checkOut } from './released.ts'
+import { Offices, officeOf, officeToday, secret } from './offices.ts'
+import { libraryIn, previousSources } from './previous.fixture.ts'
+import { previous } from './released.ts'
 
 /** `keys` receives the idempotency key of each call. The first call is declined. */
 async function connectWith(library: typeof current, url: string, worker: boolean, keys: string[]) {
@@ -34,15 +33,14 @@ async function connectWith(library: typeof current, url: string, worker: boolean
     },
   })
   const options = { urls: [url], token: adminToken(secret), worker, deadlineMs: 120_000, leaseMs: 120_000 }
-  const app = await connect({ ...options, actors: [Till], sagas: [Sale, Receipt] })
+  const app = await connect({ ...options, actors: [Till], runs: [Sale, Receipt] })
   onTestFinished(() => app.close())
   return { app, Sale }
 }
 
-async function startFinalized(commit: string) {
-  const source = await checkOut(commit)
-  onTestFinished(() => rmSync(source, { recursive: true }))
-  const released: typeof current = createRequire(import.meta.url)(join(source, 'cluster/src/app/index.ts'))
+async function startFinalized() {
+  const source = await previousSources()
+  const released = libraryIn(source)
   const members = new Offices(() => officeToday, join(source, 'data'), undefined, 1)
   onTestFinished(() => members.stop('SIGKILL'))
   await members.start()
@@ -50,15 +48,8 @@ async function startFinalized(commit: string) {
   return { source, released, url: members.url(0) }
 }
 
-test.each([
-  ['caller', '6d6827d0'],
-  ['worker', '6d6827d0'],
-  ['caller', '6908c58a'],
-  ['worker', '6908c58a'],
-  ['caller', '759e6106'],
-  ['worker', '759e6106'],
-])('a %s and the CLI of %s run workflows on a finalized cluster', async (role, commit) => {
-  const { source, released, url } = await startFinalized(commit)
+test.each(['caller', 'worker'])('a released %s and CLI run workflows on a finalized cluster', async role => {
+  const { source, released, url } = await startFinalized()
   const command = (...args: string[]): Promise<string> =>
     outputOf(runProgram(join(source, 'cluster/src/cli/main.ts'), ...args, '--url', `${url}/_synod`))
   const keys: string[] = []
@@ -79,48 +70,8 @@ test.each([
   expect(await command('app', 'get', 'tills', 'a')).toMatch(/sales\W+1/)
 })
 
-test('[VL2, VL3] a client of 6d6827d0 gets NewerState for dates, and its objects keep their meaning', async () => {
-  const { released, url } = await startFinalized('6d6827d0')
-  const open = async ({ actor, collection, connect, workflow }: typeof current, worker: boolean) => {
-    const Box = actor({
-      type: 'boxes',
-      state: () => ({ values: [] as unknown[], log: collection<unknown>() }),
-      on: {
-        push: (box, value: unknown) => box.values.push(value),
-        note: (box, value: unknown) => box.log.append(value),
-      },
-    })
-    const Stamp = workflow({ type: 'stamps', run: ctx => ctx.step('stamp', () => new Date(0)) })
-    const app = await connect({
-      urls: [url],
-      token: adminToken(secret),
-      worker,
-      deadlineMs: 120_000,
-      actors: [Box],
-      sagas: [Stamp],
-    })
-    onTestFinished(() => app.close())
-    return { app, Box, Stamp }
-  }
-  const [old, { app, Box, Stamp }] = [await open(released, false), await open(current, true)]
-  const lookalike = { $date: new Date(0).toISOString() }
-  await old.app.get(old.Box, 'a').push(lookalike)
-  await app.get(Box, 'a').push(new Date(0))
-  await app.get(Box, 'b').note(7n)
-  await app.once('k', async () => 7n)
-  expect((await app.read(Box, 'a')).state.values).toEqual([lookalike, new Date(0)])
-  for (const read of [
-    () => old.app.get(old.Box, 'a').push(1),
-    () => old.app.read(old.Box, 'a'),
-    () => old.app.entries(old.Box, 'b', 'log'),
-    () => old.app.once('k', async () => 1),
-    () => app.run(Stamp, 's').then(() => old.app.run(old.Stamp, 's')),
-  ])
-    await expect(read()).rejects.toMatchObject({ name: 'NewerState' })
-})
-
-test('[TX44] [TX56] a client of 6908c58a and a current one detect the matches that the other writes', async () => {
-  const { released, url } = await startFinalized('6908c58a')
+test('[TX44] a released client and a current one detect the matches that the other writes', async () => {
+  const { released, url } = await startFinalized()
   const open = async (library: typeof current): Promise<Dispatcher> => {
     const Driver = driverOf(library)
     const options = { urls: [url], token: adminToken(secret), worker: false, deadlineMs: 120_000 }
@@ -145,4 +96,79 @@ test('[TX44] [TX56] a client of 6908c58a and a current one detect the matches th
     [old, upgraded, old, upgraded].map((one, at) => hire(one, 'west', `d${at}`)),
   )
   expect(new Set(hired).size).toBe(1)
+})
+
+/** Connects a worker. The function completes one sale, whose workflow and job each change an actor. */
+async function connectSeller(library: typeof current, members: Offices, name: string) {
+  const { actor, connect, job, unique, workflow } = library
+  const Total = actor({ type: 'totals', state: () => ({ sales: 0 }), on: { add: total => ++total.sales } })
+  const Receipt = actor({
+    type: 'receipts',
+    state: () => ({ seller: '', code: '' }),
+    index: { seller: 'seller', code: unique(receipt => receipt.code.toLowerCase()) },
+  })
+  const Count = job({
+    type: 'counts',
+    run: ({ seller }: { seller: string }, context) =>
+      context.transaction('add', tx => tx.get(Total, seller).add()),
+  })
+  const Sale = workflow({
+    type: 'sales',
+    async run(ctx, { seller }: { seller: string }) {
+      await ctx.transaction('print', tx => tx.get(Receipt, ctx.key).create({ seller, code: ctx.key }))
+      return ctx.child('count', Count, { seller })
+    },
+  })
+  const urls = members.names.map((_, at) => members.url(at))
+  const options = { urls, token: adminToken(secret), deadlineMs: 120_000 }
+  const app = await connect({ ...options, actors: [Total, Receipt], runs: [Sale, Count] })
+  onTestFinished(() => app.close())
+  let sales = 0
+  return async (): Promise<void> => {
+    const code = `${name}-${++sales}`
+    expect(await app.run(Sale, code, { seller: name }), code).toBe(sales)
+    expect(await app.count(Receipt, 'seller', name), code).toBe(sales)
+    expect(await app.find(Receipt, 'code', code), code).toMatchObject([{ key: code }])
+    const copy = app.get(Receipt, 'copy').create({ code: code.toUpperCase() })
+    await expect(copy, code).rejects.toMatchObject({ name: 'UniqueViolation' })
+  }
+}
+
+test('[CN4] clients of both releases lose and repeat nothing during an upgrade, a rollback and finalization', async () => {
+  const source = await previousSources()
+  const released = officeOf(source)
+  let program = released
+  const members = new Offices(() => program, join(source, 'data'))
+  onTestFinished(() => members.stop('SIGKILL'))
+  await members.start()
+  await expectClusterVersion(members, previous.clusterVersion)
+  const sellers = [
+    await connectSeller(libraryIn(source), members, 'released'),
+    await connectSeller(current, members, 'current'),
+  ]
+  const sellDuring = async (change: () => Promise<void>): Promise<void> => {
+    let isChanging = true
+    const load = sellers.map(async sell => {
+      while (isChanging) await sell()
+      await sell()
+    })
+    const stop = (): void => {
+      isChanging = false
+    }
+    await Promise.all([change().finally(stop), ...load])
+  }
+  for (const next of [officeToday, released, officeToday]) {
+    program = next
+    for (const name of members.names)
+      await sellDuring(() => members.stop('SIGKILL', name).then(() => members.start(name)))
+    const status = runProgram(
+      join(source, 'cluster/src/cli/main.ts'),
+      'status',
+      '--url',
+      `${members.url(0)}/_synod`,
+    )
+    expect(await outputOf(status)).toContain('n3')
+  }
+  await sellDuring(() => finalize(members))
+  await members.verified()
 })

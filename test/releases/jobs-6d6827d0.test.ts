@@ -1,5 +1,0 @@
-import { test } from 'vitest'
-import { expectJobsSurviveDeployment } from './jobs.fixture.ts'
-
-test('[LV2, QU1, QU3, QU5] jobs end within their limits and attempts, during an upgrade from 6d6827d0', () =>
-  expectJobsSurviveDeployment('6d6827d0', { members: 3 }))

@@ -1,3 +1,0 @@
-import { testPrograms } from './programs.fixture.ts'
-
-testPrograms('f3f364cc', [])
