@@ -1,7 +1,7 @@
 /** One library process of the live benchmark. */
 import { createServer } from 'node:http'
 import type { Application } from '../../cluster/src/app/application/application.ts'
-import { actor, join, query, serve as serveLive } from '../../cluster/src/app/index.ts'
+import { actor, join, query, range, serve as serveLive } from '../../cluster/src/app/index.ts'
 import { telemetryOf, type Usage } from '../../cluster/src/app/live/telemetry.ts'
 import { saveProfile, startProfile } from '../harness/cpu-profile.ts'
 import type { MemberSettings } from '../harness/members.ts'
@@ -49,7 +49,7 @@ const api = {
     args,
     async run(db, _, at) {
       const gte = band * Number(at)
-      const [first] = await db.find(Lot, 'byPrice', { gte, lt: gte + band / 2 })
+      const [first] = await db.find(Lot, 'byPrice', range({ gte, lt: gte + band / 2 }))
       return first?.state
     },
   }),

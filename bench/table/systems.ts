@@ -33,7 +33,7 @@ export async function startSynod(
   const folder = scratchFolder('table')
   const [template, restore] = [join(folder, 'template.synod'), join(folder, 'seed.synod')]
   const synod = {
-    library: pathToFileURL(join(checkout, 'cluster/src/app/strict.ts')).href,
+    library: pathToFileURL(join(checkout, 'cluster/src/app/index.ts')).href,
     hasFunctionIndexes,
   }
   const settings = (at: number): object => ({ synod, share: { rows, at, processes: count } })

@@ -62,7 +62,7 @@ serve<MemberSettings, Member>(async ({ port, ...settings }) => {
     server,
     deadlineMs: 60_000,
     actors: [],
-    sagas: [Job, Bulk, Probe, Loop],
+    runs: [Job, Bulk, Probe, Loop],
   })
   server.listen(port, '127.0.0.1')
   await app.ready

@@ -52,10 +52,6 @@ export function apiReference(): string {
     `${introduction}${marker}`,
     '## synod',
     ...sections(library, name => inherited[name] ?? []),
-    '## synod/strict',
-    'This entry point has the exports of `synod`, with [other defaults](strict.md). These types extend those of the same ' +
-      'name above, and may gain members in any release.',
-    ...sections(exportsOf(`${app}/strict.ts`, /^Extended/), undefined, () => ' (strict)'),
     '## synod/browser',
     `This entry point imports nothing from Node.js. \`synod\` also exports the types ${sharedTypes.map(code).join(', ')}.`,
     ...sections(forPages, name => inherited[name] ?? []),
@@ -158,9 +154,6 @@ function bases({ source, node }: Declaration, all: Declarations): string[] {
   return node.extends.flatMap(base => {
     const text = signature(source, base)
     const [, name = ''] = /^(?:Omit<)?(\w+)/.exec(text) ?? []
-    const plain = name.replace(/^Extended/, '')
-    if (plain !== name && all.has(plain))
-      return [`Extends [${code(plain)} (strict)](#${plain.toLowerCase()}-strict).`]
     return all.has(name) ? [`Extends [${code(text)}](#${name.toLowerCase()}).`] : []
   })
 }

@@ -15,7 +15,6 @@ import { sourcePath, sourcePaths } from './source-paths.ts'
 
 export const entries = {
   index: 'cluster/src/app/index.ts',
-  strict: 'cluster/src/app/strict.ts',
   client: 'cluster/src/client/index.ts',
   'better-auth': 'cluster/src/app/better-auth/index.ts',
 }
@@ -82,7 +81,6 @@ function chunkFileNames({ moduleIds }: PreRenderedChunk): string {
 export async function buildCode(dist: string): Promise<OutputChunk[]> {
   const input = {
     'synod/index-api': entries.index,
-    'synod/strict-api': entries.strict,
     'synod/client-api': entries.client,
     'synod/better-auth-api': entries['better-auth'],
     'synod/node-version': 'cluster/packages/node-version.ts',

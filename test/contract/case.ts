@@ -30,7 +30,7 @@ export interface CaseContext extends TaskContext {
 export type Case = (context: CaseContext) => Promise<void>
 
 /** All cases of a deployment run concurrently, so each needs its own keys. */
-export interface Feature extends Pick<JoinOptions, 'actors' | 'sagas'> {
+export interface Feature extends Pick<JoinOptions, 'actors' | 'runs'> {
   readonly cases: Readonly<Record<string, Case>>
   /** Only the full suite runs them. */
   readonly slowCases?: Readonly<Record<string, Case>>

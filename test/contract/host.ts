@@ -26,7 +26,7 @@ flushCompileCache()
 
 const definitions = {
   actors: Object.values(features).flatMap(({ actors }) => actors),
-  sagas: Object.values(features).flatMap(({ sagas = [] }) => sagas),
+  runs: Object.values(features).flatMap(({ runs = [] }) => runs),
 }
 /** Those that have the definitions. */
 const apps: Application[] = []
@@ -61,7 +61,7 @@ function warn(message: string, { code }: Record<string, unknown>): void {
   console.error(message)
 }
 
-function optionsFor(role: Role): Pick<JoinOptions, 'actors' | 'sagas' | 'worker' | 'deadlineMs' | 'logger'> {
+function optionsFor(role: Role): Pick<JoinOptions, 'actors' | 'runs' | 'worker' | 'deadlineMs' | 'logger'> {
   const common = { deadlineMs, logger: { info, warn, error: warn } }
   return role === 'storage'
     ? { ...common, actors: [] }

@@ -1,7 +1,7 @@
 /** The traces of an application's functions, from a member and a `connect` worker without an SDK. */
 import { expect, test } from '@playwright/test'
+import { connect } from '../../cluster/src/app/index.ts'
 import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
-import { connect } from '../../cluster/src/app/strict.ts'
 import { loginLink } from '../../cluster/src/node/http/auth/signed-sessions.ts'
 import { Account, Mail, useAccounts } from '../processes/function-traces.fixture.ts'
 import { withDashboard } from './standalone.ts'
@@ -10,7 +10,7 @@ test("[TR16] the list names functions, shows Synod's requests last, and filters 
   page,
 }) => {
   test.setTimeout(300_000)
-  const site = await startOrders(1, { actors: [Account], sagas: [] })
+  const site = await startOrders(1, { actors: [Account], runs: [] })
   const worker = await connect({ urls: [site.url], token: site.token, actors: [Account], runs: [Mail] })
   await withDashboard(site, async dashboard => {
     await Promise.all([useAccounts(worker, 'client'), worker.start(Mail, {}, { key: 'welcome' })])

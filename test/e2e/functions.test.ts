@@ -29,7 +29,7 @@ test('[FC3, FC4, FC8, WK1] the Functions page shows a scan, and the failing job 
   test.setTimeout(400_000)
   const errors: Error[] = []
   page.on('pageerror', error => errors.push(error))
-  const site = await startOrders(1, { actors: [Issue], sagas: [Triage] })
+  const site = await startOrders(1, { actors: [Issue], runs: [Triage] })
   const app = site.app as unknown as Application
   const worker = await connect({ urls: [site.url], token: site.token, actors: [], runs: [Digest] })
   const visit = async (dashboard: string): Promise<void> => {

@@ -96,7 +96,7 @@ test('[DB15] a viewer sees parked sagas, and an operator skips, retries and canc
 test('[DB15] the notice lists a stuck run that is not parked, and links to its report', async ({ page }) => {
   const send = { call: (): Promise<void> => Promise.reject(new Error('connection refused')) }
   const Mail = saga({ type: 'mails', steps: { send } })
-  const site = await startOrders(1, { sagas: [Mail] })
+  const site = await startOrders(1, { runs: [Mail] })
   await withDashboard(site, async dashboard => {
     await site.app.transaction(async tx => void (await tx.run(Mail, 'eu/7', {})))
     await page.goto(loginLink(dashboard, site.token, 'viewer'))

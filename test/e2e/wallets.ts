@@ -13,7 +13,7 @@ export const test = base.extend<{ site: Awaited<ReturnType<typeof startOrders>> 
     async ({ page }, use) => {
       const errors: Error[] = []
       page.on('pageerror', error => errors.push(error))
-      const site = await startOrders(1, { actors: [Wallet, Note, User], sagas: [Receipt] })
+      const site = await startOrders(1, { actors: [Wallet, Note, User], runs: [Receipt] })
       await withDashboard(site, async dashboard => {
         const ann = site.app.get(Wallet, 'acme/ann')
         const deposit = (at: number) => ({

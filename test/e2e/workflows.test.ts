@@ -77,7 +77,7 @@ const test = base.extend<{ site: Awaited<ReturnType<typeof startOrders>> & { das
       const errors: Error[] = []
       page.on('pageerror', error => errors.push(error))
       const site = await startOrders(1, {
-        sagas: [Mail, Summary, Report, Purchase, Import, Export, Delivery],
+        runs: [Mail, Summary, Report, Purchase, Import, Export, Delivery],
       })
       await withDashboard(site, dashboard => use({ ...site, dashboard })).finally(site.stop)
       expect(errors).toEqual([])

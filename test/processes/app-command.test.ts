@@ -10,7 +10,7 @@ import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
 import { clusterProgram } from '../../cluster/src/config/command.ts'
 
 test('[DA1, DA2, DA4, DA5] a scoped token reads all groups, and calls a method from a module', async () => {
-  const site = await startOrders(5, { replicas: 3, sagas: [] })
+  const site = await startOrders(5, { replicas: 3, runs: [] })
   onTestFinished(site.stop)
   const { url } = site
   const runAs = (token: string, ...args: string[]) =>
@@ -22,7 +22,7 @@ test('[DA1, DA2, DA4, DA5] a scoped token reads all groups, and calls a method f
     })
   const token = (await runAs(site.token, 'token', 'create', 'support', '--write', 'app')).out.trim()
   const run = (...args: string[]) => runAs(token, 'app', ...args)
-  const worker = await connect({ urls: [url], token, actors: [Wallet], sagas: [Receipt], deadlineMs: 60_000 })
+  const worker = await connect({ urls: [url], token, actors: [Wallet], runs: [Receipt], deadlineMs: 60_000 })
   onTestFinished(worker.close)
   const keys = Array.from({ length: 300 }, (_, at) => `t${at % 40}/w${at}`).sort()
   await Promise.all(keys.map(key => worker.get(Wallet, key).deposit({ amount: 1 })))

@@ -115,14 +115,13 @@ test('the types for browsers need those of neither Node.js nor React', async () 
   expect((await run(join(root, 'node_modules', '.bin', 'tsc'), ...options, 'page.mts')).stdout).toBe('')
 })
 
-test('[AP200] synod/strict shares one engine with synod', async () => {
+test('[AP200] synod/strict is another name for synod', async () => {
   const program = `
     import * as plain from 'synod'
     import * as strict from 'synod/strict'
-    const names = new Set([...Object.keys(plain), ...Object.keys(strict)])
-    console.log([...names].filter(name => plain[name] !== strict[name]).join(' '))`
+    console.log(plain === strict)`
   const { stdout } = await run(process.execPath, '--input-type=module', '-e', program)
-  expect(stdout).toBe('actor job mutation query saga serve simulate workflow\n')
+  expect(stdout).toBe('true\n')
 })
 
 test('synod/better-auth signs a user up on the engine of synod', async () => {
@@ -162,14 +161,10 @@ test('the package has each page that it names, an index of them, and no images',
 })
 
 test('a page that the package lacks would be noticed', () => {
-  const page = join(folder, 'docs/reference/strict.md')
+  const page = join(folder, 'docs/reference/limits.md')
   renameSync(page, `${page}.moved`)
   onTestFinished(() => renameSync(`${page}.moved`, page))
-  expect(brokenReferences(folder)).toEqual(
-    expect.arrayContaining(
-      ['README.md', 'dist/synod/strict.d.ts'].map(file => `${file}: docs/reference/strict.md`),
-    ),
-  )
+  expect(brokenReferences(folder)).toEqual(expect.arrayContaining(['README.md: docs/reference/limits.md']))
 })
 
 test('the CLI finds its templates', async () => {

@@ -74,7 +74,7 @@ test('[ER9, ER12] the erasures of a scoped client resume after a full restart, a
     urls: [`http://${members.a}`],
     token,
     actors: [Ledger],
-    sagas: [Order],
+    runs: [Order],
     deadlineMs,
   })
   onTestFinished(() => client.close())
@@ -95,7 +95,7 @@ test('[ER9, ER12] the erasures of a scoped client resume after a full restart, a
   expect(JSON.stringify(exported)).toContain('globex/')
   expect(JSON.stringify(exported)).not.toContain('#erasure')
 
-  const restored = await start('restored', { restore: backup, sagas: [Order] })
+  const restored = await start('restored', { restore: backup, runs: [Order] })
   await expect.poll(() => logs.join()).toContain('the erasure of acme/ is not resumed')
   await expect.poll(() => restored.list(Ledger, '')).toHaveLength(1)
   expect(await restored.sagas.status(Order, 'acme/order')).toMatchObject({ state: 'waiting' })

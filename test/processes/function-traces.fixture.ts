@@ -2,7 +2,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises'
 import type { App } from '../../cluster/src/app/application/application.ts'
-import { actor, connect, job, mutation, query, serve } from '../../cluster/src/app/strict.ts'
+import { actor, connect, job, mutation, query, serve } from '../../cluster/src/app/index.ts'
 
 /** The functions take at least this long. A timer may fire slightly early. */
 export const slowMs = 100

@@ -29,7 +29,7 @@ function start(...args: string[]) {
 }
 
 beforeAll(async () => {
-  site = await startOrders(1, { actors: [Account], sagas: [] })
+  site = await startOrders(1, { actors: [Account], runs: [] })
   cleanups.push(site.stop)
   const port = String(await freeBasePort())
   dashboard = `http://127.0.0.1:${port}`

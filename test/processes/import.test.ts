@@ -114,7 +114,7 @@ test('[IM2, IM6] actors move to five partitions whose members have no actor code
   const keys = numbers(20).map(at => `chat${at}`)
   await Promise.all([fill(source.app, 'long', 1_200), ...keys.map(key => fill(source.app, key, 2))])
   const exported = await succeed(['export', '--url', source.url])
-  const target = await startOrders(5, { replicas: 3, sagas: [] })
+  const target = await startOrders(5, { replicas: 3, runs: [] })
   onTestFinished(target.stop)
   const { token } = JSON.parse(
     await succeed(['token', 'create', 'loader', '--write', 'app', '--json', '--url', target.url]),

@@ -27,7 +27,7 @@ const Cart = actor({
 // The result of json() belongs to the outer realm.
 const foreign = () => Response.json({ tags: ['new'] }).json()
 const Order = saga({ type: 'orders', steps: { pay: { call: foreign } } })
-const options = { actors: [Cart], sagas: [Order], deadlineMs: 60_000 }
+const options = { actors: [Cart], runs: [Order], deadlineMs: 60_000 }
 async function useEverything(app) {
   const cart = app.get(Cart, 'a')
   await cart.add(await foreign())

@@ -7,7 +7,7 @@ const sources = join(import.meta.dirname, '..', '..', 'cluster', 'src')
 /** The source file of each entry point. */
 export const libraryPaths = {
   synod: join(sources, 'app', 'index.ts'),
-  'synod/strict': join(sources, 'app', 'strict.ts'),
+  'synod/strict': join(sources, 'app', 'index.ts'),
   'synod/browser': join(sources, 'browser', 'index.ts'),
 } as const
 

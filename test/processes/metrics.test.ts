@@ -73,7 +73,7 @@ async function applicationMetrics() {
       urls: [url],
       token,
       actors: [Reminder],
-      sagas: [Mail],
+      runs: [Mail],
       worker: false,
       deadlineMs: 60_000,
     })

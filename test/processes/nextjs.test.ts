@@ -29,7 +29,7 @@ const files: Record<string, string> = {
   'due-saga.js': `
     import { join } from 'synod'
     import { Receipt } from './lib/shop.js'
-    const app = await join({ actors: [], sagas: [Receipt], data: 'data', worker: false, deadlineMs: 60_000 })
+    const app = await join({ actors: [], runs: [Receipt], data: 'data', worker: false, deadlineMs: 60_000 })
     await app.transaction(tx => tx.run(Receipt, 'due', { user: 'dee' }))
     await app.leave()`,
 }

@@ -174,7 +174,7 @@ test('[HD15, HD26] a handover repeats no running step, and the old process keeps
     },
   })
   const backup = { folder, encryption, momentsMs: 1_000, handover: true }
-  const options = { restore: folder, identity, backup, sagas: [Mail], drainMs: 120_000 }
+  const options = { restore: folder, identity, backup, runs: [Mail], drainMs: 120_000 }
   const old = await start(options)
   await nextRestorePoint()
   await expect(start({ ...options, identity: undefined })).rejects.toThrow('is encrypted')

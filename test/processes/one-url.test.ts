@@ -146,7 +146,7 @@ test('[RT1] an application is operated through a round-robin proxy with a path p
     urls: [await tcpBalancer(ports)],
     token,
     actors: [Wallet],
-    sagas: [TopUp],
+    runs: [TopUp],
     deadlineMs: 120_000,
   })
   onTestFinished(() => app.close())

@@ -59,7 +59,7 @@ const routes = {
   },
 }
 const server = createServer(async ({ url }, response) => response.end(JSON.stringify(await routes[url](await joined) ?? null)))
-const joined = join({ actors: [Seat], sagas: [Order], data, server, secret: '${secret}', deadlineMs: 60000,
+const joined = join({ actors: [Seat], runs: [Order], data, server, secret: '${secret}', deadlineMs: 60000,
   name: 'n1', members: { n1: '127.0.0.1:' + port } })
 joined.then(() => server.listen(Number(port), '127.0.0.1'))
 `

@@ -109,7 +109,7 @@ test('[BU72, BU73] the loss is reported at every step, and the restored applicat
     type: 'edits',
     steps: { set: { change: tx => tx.get(Doc, 'd/40').set(textFor('d/40')) } },
   })
-  await withApp({ data, sagas: [Edit] }, async app => {
+  await withApp({ data, runs: [Edit] }, async app => {
     await app.run(Edit, 'z')
     await app.get(Doc, 'a').set('after the saga')
     await expect.poll(() => hasText(data, 'after the saga')).toBe(true)
@@ -120,7 +120,7 @@ test('[BU72, BU73] the loss is reported at every step, and the restored applicat
   expect((await cli('backup', '--from', data, file)).stdout).toMatch(lost)
   const verified = await cli('verify', file)
   expect([verified.code, verified.stdout + verified.stderr]).toEqual([1, expect.stringMatching(lost)])
-  await withApp({ ...restored(), sagas: [Edit] }, async app => {
+  await withApp({ ...restored(), runs: [Edit] }, async app => {
     expect(await missingIds(app)).toContain('d/40')
     await app.run(Edit, 'z')
     expect(await missingIds(app)).not.toContain('d/40')

@@ -17,7 +17,7 @@ const handlers: Handlers = {
       urls,
       token,
       actors: [Sales],
-      sagas: [checkout(version, service)],
+      runs: [checkout(version, service)],
       worker: true,
       leaseMs: 3_000,
     })

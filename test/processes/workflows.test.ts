@@ -33,7 +33,7 @@ async function connectCaller({ urls, token }: WorkflowCluster, Checkout: typeof 
     urls,
     token,
     actors: [Sales],
-    sagas: [Checkout],
+    runs: [Checkout],
     worker: false,
     deadlineMs: pollTimeoutMs,
   })

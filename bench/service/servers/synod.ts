@@ -2,9 +2,10 @@
  * The service on Synod, with default settings. For `--against`, items and products need only the API of
  * release 6908c58a, and the rest that of d7cd9f5c. Bookings do not run there.
  */
+
 import { createServer } from 'node:http'
 import type * as Synod from '../../../cluster/src/app/index.ts'
-import type { Application as StrictApplication } from '../../../cluster/src/app/strict.ts'
+import { range } from '../../../cluster/src/app/model/indexes/range.ts'
 import { type Booking, bookingMinutes } from '../bookings.ts'
 import type { Item } from '../items.ts'
 import { charge, type Product, serve } from '../routes.ts'
@@ -126,12 +127,12 @@ serve<SynodSettings>(async ({ library, hasIndexes, ...settings }) => {
     calls: id => app.run(Calls, id),
     workflow: PayWorkflow && ((from, to, id) => app.run(PayWorkflow, id, { from, to })),
     book: (id, { room, start }) =>
-      (app as StrictApplication).transaction(async tx => {
-        const overlapping = {
+      (app as Synod.Application).transaction(async tx => {
+        const overlapping = range({
           prefix: [room],
           gt: start - bookingMinutes,
           lt: start + bookingMinutes,
-        } as const
+        })
         if ((await tx.count(Bookings, 'room', overlapping)) > 0) return false
         await tx.get(Bookings, id).create({ room, start })
         return true
@@ -146,8 +147,8 @@ serve<SynodSettings>(async ({ library, hasIndexes, ...settings }) => {
           await Promise.all(items.map(item => tx.get(Items, keyOf(item.id)).set(item)))
         }),
       find: async (gte, limit) =>
-        (await app.find(Items, 'position', { gte }, { limit })).map(({ state }) => state),
-      count: (gte, lt) => app.count(Items, 'position', { gte, lt }),
+        (await app.find(Items, 'position', range({ gte }), { limit })).map(({ state }) => state),
+      count: (gte, lt) => app.count(Items, 'position', range({ gte, lt })),
     },
     isRejection: error => error instanceof DefiniteError,
   }

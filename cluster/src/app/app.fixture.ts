@@ -31,7 +31,7 @@ export async function play<T>(
   return sim.play(environment => {
     const apps = sim.nodes.map((node, process) => {
       const ports = { sim, node, environment, asleepMs: () => 0 }
-      return new Process(ports, { actors: process === 0 ? actors : later, sagas: sagas(process) }).application
+      return new Process(ports, { actors: process === 0 ? actors : later, runs: sagas(process) }).application
     })
     return program({ sim, environment, outside: environment, apps: apps as unknown as Cluster['apps'] })
   })
@@ -48,7 +48,7 @@ export function playGroups<T>(
     const processes = sim.nodes.map((node, at) => {
       return new Process(
         { sim, node, environment, asleepMs: () => 0 },
-        { actors: actors(at), sagas, replicas: 3 },
+        { actors: actors(at), runs: sagas, replicas: 3 },
       )
     })
     const apps = processes.map(({ application }) => application) as unknown as Five['apps']

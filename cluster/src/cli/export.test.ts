@@ -98,7 +98,7 @@ test("[XP2, XP7] an application's export names its actors and counters, and omit
   })
   const Mail = saga({ type: 'mails', steps: { send: { call: async () => 'sent' } } })
   const server = createServer()
-  const app = await joinApplication({ actors: [Show], sagas: [Mail], data: join(folder, 'data'), server })
+  const app = await joinApplication({ actors: [Show], runs: [Mail], data: join(folder, 'data'), server })
   try {
     await app.once('request', tx => tx.get(Show, 'abba/monday').sell('ann'))
     await app.run(Mail, 'ann', {})
@@ -124,7 +124,7 @@ test('[XP7] an export warns of unfinished runs, and so does its import', async (
     run: ctx => ctx.receive('score'),
   })
   const server = createServer()
-  const app = await joinApplication({ actors: [], sagas: [Review], data: join(folder, 'data'), server })
+  const app = await joinApplication({ actors: [], runs: [Review], data: join(folder, 'data'), server })
   try {
     await app.transaction(tx => tx.run(Review, 'a', {}))
     const url = `${await listen(server)}/_synod`

@@ -21,7 +21,7 @@ describe('with a real application', () => {
       flight: { call: () => Promise.reject(new Impossible('sold out')) },
     },
   })
-  const code = { actors: [], sagas: [Mail, Report, Review, Trip] }
+  const code = { actors: [], runs: [Mail, Report, Review, Trip] }
   // Each key is the state in which its run stays.
   const runs = [
     ['job', 'mails', 'retrying'],

@@ -54,7 +54,6 @@ test('[WF14, WF20] an operator repeats a step, and abandons a cleanup that has p
   let stock = 0
   const Order = workflow({
     type: 'orders',
-    unwindOnCancel: true,
     async run(ctx, _args: object) {
       if ((await ctx.step('check', () => stock++)) === 0) throw new Impossible('out of stock')
       await ctx.receive('paid').finally(() => JSON.parse('{'))
@@ -76,6 +75,6 @@ test('[WF14, WF20] an operator repeats a step, and abandons a cleanup that has p
       expect([isParkedInCleanup(parked), applicableCommands(parked)]).toEqual([true, ['retry']])
       expect(await execute('cancel', { force: true })).toMatchObject({ state: 'compensated' })
     },
-    { sagas: [Order] },
+    { runs: [Order] },
   )
 })

@@ -30,7 +30,7 @@ describe.each([
     state: () => ({ history: collection<string>() }),
     on: { open: state => void state.history.append('opened') },
   })
-  const code = { actors: [Account], sagas: [Renewal, Mail, Review, Invoice] }
+  const code = { actors: [Account], runs: [Renewal, Mail, Review, Invoice] }
   let member: Awaited<ReturnType<typeof startOrders>>
   let app: Awaited<ReturnType<typeof connect>>
   const where = () => ['--url', member.url, '--secret-file', member.secretFile]
@@ -39,7 +39,7 @@ describe.each([
   const get = (path: string) =>
     fetch(member.url + path, { headers: { authorization: `Bearer ${member.token}` } })
   beforeAll(async () => {
-    member = await startOrders(1, hasCode ? code : { sagas: [] })
+    member = await startOrders(1, hasCode ? code : { runs: [] })
     app = await connect({
       urls: [member.url],
       token: member.token,

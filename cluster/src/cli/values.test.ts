@@ -29,7 +29,7 @@ const json = async (...args: string[]) => JSON.parse((await run(...args, '--json
 const stateOf = async (key: string) => (await site.app.read(Bill, key)).state
 
 beforeAll(async () => {
-  site = await startOrders(1, { actors: [Bill, Memo], sagas: [Wait] })
+  site = await startOrders(1, { actors: [Bill, Memo], runs: [Wait] })
 })
 afterAll(() => site.stop())
 

@@ -3,7 +3,7 @@
 import type { Operation, OperationResult, ReadAnswer, ReadClaim, ScanAnswer } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { nanoid } from 'nanoid'
-import { warnOnUnknownOptions } from '../config/unknown-options.ts'
+import { optionCheck } from '../config/unknown-options.ts'
 import { Bodies } from './bodies.ts'
 import { ClaimPolicy } from './claim-policy.ts'
 import { type Connection, graceMsOf } from './connection.ts'
@@ -50,7 +50,7 @@ export function connect(urls: readonly string[], options: ConnectOptions = {}): 
   )
 }
 
-const checkConnectOptions = warnOnUnknownOptions<ConnectOptions>('connect', {
+const checkConnectOptions = optionCheck<ConnectOptions>('connect', {
   deadlineMs: true,
   startAt: true,
   token: true,
@@ -58,7 +58,7 @@ const checkConnectOptions = warnOnUnknownOptions<ConnectOptions>('connect', {
   cert: true,
   key: true,
 })
-const checkReadOptions = warnOnUnknownOptions<ReadOptions>('get', { maxAgeMs: true })
+const checkReadOptions = optionCheck<ReadOptions>('get', { maxAgeMs: true })
 
 type Found = Extract<ReadAnswer, { status: 'ok' }>
 

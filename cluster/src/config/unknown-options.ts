@@ -1,42 +1,48 @@
-/** [AP110] Reports the options that a function does not know. */
-import { suggestion } from './suggestions.ts'
-import { printWarning } from './warnings.ts'
+/** [AP110] Rejects the options that a function does not know, because ignoring one would change the result. */
+import { inspect } from 'node:util'
+import { usageError } from '@synod/runtime/protocol'
+import { nearest } from './suggestions.ts'
 
 type KeyOf<Options> = Options extends unknown ? keyof Options & string : never
 
 /** Every option of a type, or of the members of a union. The compiler rejects a missing or an extra name. */
 export type OptionNames<Options> = Readonly<Record<KeyOf<Options>, true>>
 
-/** `subject` replaces the default subject, for example to name a definition. Ignores values that are not objects. */
+/** `subject` replaces the default subject, for example to name a definition. */
 export type OptionCheck = (options: unknown, subject?: string) => void
 
-// Options can come from a request, so neither the memory nor the output may grow with the number of names.
-const maxWarnings = 100
-const maxNameLength = 100
+/** Options can come from a request, so a message shows only the start of a name or value. */
+const maxShownLength = 100
 
 /**
- * Creates the check for a released function, which must keep accepting unknown options. It warns once per subject and
- * name. `synonyms` maps names that other libraries use to the option that was probably meant.
+ * Throws a `TypeError` unless `options` is undefined, or an object with only these names. `synonyms` maps names that other
+ * libraries use to the option that was probably meant.
  */
-export function warnOnUnknownOptions<Options>(
+export function requireKnownOptions(
+  subject: string,
+  options: unknown,
+  names: readonly string[],
+  synonyms: Readonly<Record<string, string>> = {},
+): void {
+  if (options === undefined) return
+  if (typeof options !== 'object' || options === null) {
+    const given = inspect(options, { maxStringLength: maxShownLength })
+    throw usageError(`${subject}: use { ${names.join(', ')} }, not ${given}`)
+  }
+  const unknown = Object.keys(options).find(name => !names.includes(name))
+  if (unknown === undefined) return
+  const shown = unknown.slice(0, maxShownLength)
+  const meant = Object.hasOwn(synonyms, unknown) ? synonyms[unknown] : nearest(shown, names)
+  const remedy = meant === undefined ? `use ${names.join(', ')}` : `did you mean ${meant}?`
+  throw usageError(`${subject} has no option ${JSON.stringify(shown).slice(1, -1)}: ${remedy}`)
+}
+
+/** Creates a check whose names the compiler compares with the type of the options. */
+export function optionCheck<Options>(
   defaultSubject: string,
   names: OptionNames<Options>,
-  synonyms: Readonly<Record<string, KeyOf<Options>>> = {},
+  synonyms?: Readonly<Record<string, KeyOf<Options>>>,
 ): OptionCheck {
-  const known = new Set(Object.keys(names))
-  const reported = new Set<string>()
-  return (options, subject = defaultSubject) => {
-    if (typeof options !== 'object' || options === null || Array.isArray(options)) return
-    for (const name of Object.keys(options)) {
-      if (known.has(name) || reported.size >= maxWarnings) continue
-      const shown = name.slice(0, maxNameLength)
-      const problem = `${subject} ignores the unknown option ${JSON.stringify(shown)}`
-      if (reported.has(problem)) continue
-      reported.add(problem)
-      const meant = Object.hasOwn(synonyms, name) ? String(synonyms[name]) : shown
-      const hint = known.size === 0 ? 'it has no options' : suggestion(meant, [...known])
-      const last = reported.size === maxWarnings ? ' (further unknown options are not reported)' : ''
-      printWarning('SYNOD_UNKNOWN_OPTION', `${problem}; ${hint}${last}`)
-    }
-  }
+  const known = Object.keys(names)
+  return (options, subject = defaultSubject) => requireKnownOptions(subject, options, known, synonyms)
 }

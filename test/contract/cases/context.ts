@@ -28,7 +28,7 @@ const Publish = saga({
 
 export const context: Feature = {
   actors: [Page],
-  sagas: [Publish],
+  runs: [Publish],
   cases: {
     async 'methods that share a commit run in the contexts of their callers'({ app, other }) {
       const edits = users.map((user, at) =>

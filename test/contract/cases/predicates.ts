@@ -1,7 +1,9 @@
 /** Queries in transactions. The first four cases are the predicate tests of Kleppmann's Hermitage, for optimistic transactions. */
+
 import assert from 'node:assert/strict'
 import { type Application, actor, job, mutation, saga, serve } from '@synod/cluster/app'
-import type { Transaction } from '../../../cluster/src/app/strict.ts'
+import type { Transaction } from '../../../cluster/src/app/index.ts'
+import { range as indexRange } from '../../../cluster/src/app/model/indexes/range.ts'
 import { type Feature, range, sorted } from '../case.ts'
 import { deadlineMs } from '../timeouts.ts'
 
@@ -23,7 +25,8 @@ const transact = <Result>(app: Application, body: Body<Result>): Promise<Result>
 const insert = (tx: Pick<Transaction, 'get'>, table: string, id: number, value: number): Promise<unknown> =>
   tx.get(Row, `${table}-${id}`).create({ table, value })
 
-const all = (tx: Pick<Transaction, 'find'>, table: string) => tx.find(Row, 'value', { prefix: [table] })
+const all = (tx: Pick<Transaction, 'find'>, table: string) =>
+  tx.find(Row, 'value', indexRange({ prefix: [table] }))
 
 const valuesOf = (rows: readonly { readonly state: { readonly value: number } }[]): number[] =>
   rows.map(({ state }) => state.value)
@@ -46,7 +49,7 @@ function atFirstCall(work: () => Promise<unknown>): () => Promise<unknown> {
 /** Inserts the number of rows in the table. Serial executions therefore insert 0, 1, 2 and so on. */
 async function appendCount(plain: Pick<Transaction, 'get'>, table: string, id: number): Promise<number> {
   const tx = plain as Transaction
-  const count = await tx.count(Row, 'value', { prefix: [table] })
+  const count = await tx.count(Row, 'value', indexRange({ prefix: [table] }))
   await insert(tx, table, id, count)
   assert.equal((await all(tx, table)).length, count + 1)
   return count
@@ -58,7 +61,7 @@ async function requireSerial(
   append: (id: number) => Promise<unknown>,
 ): Promise<void> {
   await Promise.all(range(3).map(append))
-  assert.deepEqual(valuesOf(await app.find(Row, 'value', { prefix: [table] })), range(3))
+  assert.deepEqual(valuesOf(await app.find(Row, 'value', indexRange({ prefix: [table] }))), range(3))
 }
 
 const AppendInStep = saga({
@@ -73,7 +76,7 @@ const AppendInJob = job({
 
 export const predicates: Feature = {
   actors: [Row],
-  sagas: [AppendInStep, AppendInJob],
+  runs: [AppendInStep, AppendInJob],
   cases: {
     async 'PMP: two predicates agree about a concurrent insert'({ app, other }) {
       await createTable(app, 'pmp')
@@ -99,7 +102,7 @@ export const predicates: Feature = {
         return tx.count(Row, 'value', ['pmp-write', 20])
       })
       assert.equal(left, 0)
-      assert.deepEqual(valuesOf(await app.find(Row, 'value', { prefix: ['pmp-write'] })), [30])
+      assert.deepEqual(valuesOf(await app.find(Row, 'value', indexRange({ prefix: ['pmp-write'] }))), [30])
     },
     async 'G2: of two transactions that insert a match, one sees the other'({ app, other }) {
       await createTable(app, 'g2')

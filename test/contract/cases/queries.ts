@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { AccessDenied, type Application, actor } from '@synod/cluster/app'
+import { range as indexRange } from '../../../cluster/src/app/model/indexes/range.ts'
 import { type Feature, inBackend, range, repeat, type TaskContext } from '../case.ts'
 import { Account } from './calls.ts'
 
@@ -78,14 +79,16 @@ export const queries: Feature = {
       assert.deepEqual(keysOf(await other.find(Courier, 'free', 'north')), keys)
       await app.get(Courier, 'north0').assign()
       assert.deepEqual(keysOf(await other.find(Courier, 'free', 'north')), keys.slice(1))
-      const ranked = await other.find(Courier, 'ranked', { prefix: ['north'], gte: 2 }, { limit: 3 })
+      const ranked = await other.find(Courier, 'ranked', indexRange({ prefix: ['north'], gte: 2 }), {
+        limit: 3,
+      })
       assert.deepEqual(keysOf(ranked), ['north4', 'north3', 'north2'])
     },
     async 'find uses the index if the members define it, and warns otherwise'({ app, variant, warnings }) {
       await app.get(User, 'ann').set({ email: 'Ann@example.org' })
       assert.deepEqual(keysOf(await app.find(User, 'email', 'ann@example.org')), ['ann'])
       assert.deepEqual(keysOf(await app.find(Courier, 'free', 'nowhere')), [])
-      assert.deepEqual(keysOf(await app.find(Courier, 'ranked', { prefix: ['nowhere'] })), [])
+      assert.deepEqual(keysOf(await app.find(Courier, 'ranked', indexRange({ prefix: ['nowhere'] }))), [])
       const scans = warnings.filter(({ code }) => code === 'SYNOD_QUERY_SCAN')
       if (variant.workers === 'member') assert.deepEqual(scans, [])
       else if (variant.caller === 'client') assert.notDeepEqual(scans, [])

@@ -92,7 +92,7 @@ function untilState(
 
 export const sagas: Feature = {
   actors: [],
-  sagas: [Deposit, Order, Approval, Review, Offer, Upload],
+  runs: [Deposit, Order, Approval, Review, Offer, Upload],
   cases: {
     async 'each step runs once, and all callers get the results'({ app, other }) {
       const id = 'completed'

@@ -80,7 +80,7 @@ const Digest = workflow({
 
 export const workflows: Feature = {
   actors: [],
-  sagas: [Draft, Rental, Reminder, Survey, Print, Digest],
+  runs: [Draft, Rental, Reminder, Survey, Print, Digest],
   cases: {
     async 'each operation runs once, and a stream resumes elsewhere'({ app, other }) {
       const id = 'drafted'

@@ -23,7 +23,7 @@ const Job = saga({
     add: { call: ({ key }: { key: string }): Promise<number> => app.get(Counter, key).add('') },
   },
 })
-const app = await join({ actors: [Counter, Ledger], sagas: [Job], data, deadlineMs: 600_000 })
+const app = await join({ actors: [Counter, Ledger], runs: [Job], data, deadlineMs: 600_000 })
 const kinds: Record<string, (key: string) => Promise<unknown>> = {
   methods: key => app.get(Counter, key).add(''),
   'large arguments': key => app.get(Counter, key).add(Buffer.alloc(50_000, key).toString()),

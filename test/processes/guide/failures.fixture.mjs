@@ -15,7 +15,7 @@ const { Order } = await import('./order.ts')
 // The guide's seat, with a way to skip the ten minutes.
 const expire = (_seat, _args, { timer }) => timer('release', 0)
 Object.assign(Seat.definition.on, { expire })
-const app = await join({ actors: [Seat, Account], sagas: [Order], data: 'data/failures' })
+const app = await join({ actors: [Seat, Account], runs: [Order], data: 'data/failures' })
 
 const charges = new Map()
 const cardsByKey = new Map()

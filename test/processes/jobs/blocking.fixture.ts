@@ -21,7 +21,7 @@ const Render = job({
     ends += 1
   },
 })
-const common = { actors: [], sagas: [Render], deadlineMs: 120_000 }
+const common = { actors: [], runs: [Render], deadlineMs: 120_000 }
 
 function serve(app: Pick<Awaited<ReturnType<typeof connect>>, 'startMany'>): void {
   handlers.render = async (count: number) => {

@@ -38,7 +38,7 @@ export async function connectCaller({ urls, token }: JobCluster): Promise<librar
     urls,
     token,
     actors: [],
-    sagas,
+    runs: sagas,
     worker: false,
     deadlineMs: pollTimeoutMs,
   })

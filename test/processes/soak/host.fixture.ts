@@ -47,7 +47,7 @@ const [Task, Limited] = [
   taskIn({ name: 'limited', rate: { count: 1_000, perMs: 1_000 } }),
 ]
 const fails = (round: number): boolean => round % 499 === 498
-const options = { actors: [Tally, Visit], sagas: [Task, Limited], worker: true, deadlineMs: pollTimeoutMs }
+const options = { actors: [Tally, Visit], runs: [Task, Limited], worker: true, deadlineMs: pollTimeoutMs }
 
 /** Every round has new keys, so that anything which is kept for each key grows. */
 async function runRound(app: Application, round: number): Promise<void> {

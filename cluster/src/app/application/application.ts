@@ -1,13 +1,15 @@
 /** The API that `join`, `connect` and `simulate` return. `wiring.ts` builds the components behind it. */
+
 import { usageError } from '@synod/runtime/protocol'
 import type { ReadOptions } from '../../client/read-options.ts'
+import { requireKnownOptions } from '../../config/unknown-options.ts'
 import { withCallSite } from '../calls/call-site.ts'
 import { refuseInBody } from '../calls/nested-calls.ts'
 import { argumentBytesOf } from '../calls/open-calls.ts'
 import { type EraseOptions, type EraseResult, erase } from '../erasure/erase.ts'
 import { type RunHandle, runHandle } from '../jobs/handle.ts'
-import { type ExtendedQueueControl, type QueueControl, queueControl } from '../jobs/queue-control.ts'
-import { type ExtendedScheduleControl, type ScheduleControl, scheduleControl } from '../jobs/schedules.ts'
+import { type QueueControl, queueControl } from '../jobs/queue-control.ts'
+import { type ScheduleControl, scheduleControl } from '../jobs/schedules.ts'
 import { check, type DataCheck, type DataCheckOptions } from '../migration/check.ts'
 import { type Migration, type MigrationOptions, migrate } from '../migration/migrate.ts'
 import type { ScannerPorts } from '../migration/scanner.ts'
@@ -35,7 +37,6 @@ import {
   typeOf,
   type WithArgs,
 } from '../model/jobs/definition.ts'
-import { requireKnownOptions } from '../model/queues/definition.ts'
 import type {
   Database,
   EntriesOptions,
@@ -48,7 +49,7 @@ import type {
   ReadResult,
 } from '../model/reads.ts'
 import type { NotAnActor, ResultsOf, RunInput, RunOptions, Saga, Steps } from '../model/sagas/definition.ts'
-import type { ExtendedTransaction, Transaction } from '../model/transaction.ts'
+import type { Transaction } from '../model/transaction.ts'
 import type { ReadableResult, WorkflowTypes } from '../model/workflows/definition.ts'
 import { count } from '../queries/count.ts'
 import { fetchEntries } from '../queries/entries.ts'
@@ -57,7 +58,7 @@ import type { OffsetPorts } from '../queries/offset.ts'
 import { countQuery } from '../queries/query.ts'
 import { exists, readState } from '../queries/read.ts'
 import { select } from '../queries/sources.ts'
-import { type ExtendedSagaControl, type RunCall, type SagaControl, sagaControl } from '../sagas/control.ts'
+import { type RunCall, type SagaControl, sagaControl } from '../sagas/control.ts'
 import { type ConstraintControl, constraintControl } from '../transactions/constraint-control.ts'
 import type { Update, WatchOptionsWith } from '../watch/update.ts'
 import type { Emitted, StreamOptions } from '../workflows/histories.ts'
@@ -65,11 +66,11 @@ import { type ApplicationPorts, Wiring } from './wiring.ts'
 
 export class Application {
   /** Inspects, cancels and retries the sagas of all processes. */
-  readonly sagas: ExtendedSagaControl
+  readonly sagas: SagaControl
   /** Pauses, resumes and drains queues, and changes their limits. */
-  readonly queues: ExtendedQueueControl
-  /** Starts runs on cron schedules. */
-  readonly schedules: ExtendedScheduleControl
+  readonly queues: QueueControl
+  /** Starts runs on cron schedules, and reports their status. */
+  readonly schedules: ScheduleControl
   /** Lists, enforces and drops unique constraints. */
   readonly constraints: ConstraintControl
   readonly #wiring: Wiring
@@ -111,11 +112,11 @@ export class Application {
     )
   }
 
-  /** Runs `body` as a serializable transaction, which can also query. After a conflict it runs again, so it must have no side effects. */
-  transaction<Result>(
-    body: (tx: ExtendedTransaction) => Promise<Result>,
-    options?: CallOptions,
-  ): Promise<Result> {
+  /**
+   * Runs `body` as a serializable transaction: all of its changes commit, or none do. After a conflict the body runs
+   * again, so it must have no side effects. If it throws, no changes are applied.
+   */
+  transaction<Result>(body: (tx: Transaction) => Promise<Result>, options?: CallOptions): Promise<Result> {
     return withCallSite(() =>
       this.#wiring.calls.run('transaction', '', this.#wiring.transact(body), {
         kind: 'transaction',
@@ -198,10 +199,17 @@ export class Application {
     )
   }
 
-  /** Runs a transaction with an idempotency key. Repeating the key returns the first result, until the key expires. */
+  /**
+   * Runs a transaction with an idempotency key. Repeating the key returns the first result, on any process, until the
+   * key expires (by default after 24 hours). If the body throws, no changes are applied, and the key remains unused.
+   * The key of a running job or step is recorded with its run instead, and lasts as long as that run can repeat it.
+   *
+   * Throws `ResultExpired` if the key is known but its large result has expired, and `CapacityExceeded` if no more
+   * keys can be stored.
+   */
   once<Result>(
     key: string,
-    body: (tx: ExtendedTransaction) => Promise<Result>,
+    body: (tx: Transaction) => Promise<Result>,
     options?: CallOptions,
   ): Promise<Result> {
     const { pacer, stepTransactions } = this.#wiring
@@ -374,7 +382,7 @@ export class Application {
   }
 
   /**
-   * Whether the actor is stored. Without `alwaysStore`, an actor in its initial state is not. The read is linearizable, and does
+   * Whether the actor is stored. With `alwaysStore: false`, an actor in its initial state is not. The read is linearizable, and does
    * not fire due timers.
    */
   exists(actor: Actor, key: string): Promise<boolean> {
@@ -440,60 +448,5 @@ export class Application {
   }
 }
 
-/** The operations on actors and sagas. `join`, `connect` and `simulate` provide this interface. */
-export interface App
-  extends Pick<
-    Application,
-    | 'get'
-    | 'run'
-    | 'read'
-    | 'entries'
-    | 'list'
-    | 'find'
-    | 'count'
-    | 'watch'
-    | 'stream'
-    | 'erase'
-    | 'start'
-    | 'startMany'
-    | 'handle'
-  > {
-  /**
-   * Runs `body` as a serializable transaction: all of its changes commit, or none do. After a conflict the body runs
-   * again, so it must have no side effects. If it throws, no changes are applied.
-   */
-  transaction<Result>(body: (tx: Transaction) => Promise<Result>, options?: CallOptions): Promise<Result>
-  /**
-   * Runs a transaction with an idempotency key. Repeating the key returns the first result, on any process, until the
-   * key expires (by default after 24 hours). If the body throws, no changes are applied, and the key remains unused.
-   * The key of a running job or step is recorded with its run instead, and lasts as long as that run can repeat it.
-   *
-   * Throws `ResultExpired` if the key is known but its large result has expired, and `CapacityExceeded` if no more
-   * keys can be stored.
-   */
-  once<Result>(
-    key: string,
-    body: (tx: Transaction) => Promise<Result>,
-    options?: CallOptions,
-  ): Promise<Result>
-  /** Inspects, cancels and retries the sagas of all processes. */
-  readonly sagas: SagaControl
-  /** Pauses, resumes and drains queues, and changes their limits. */
-  readonly queues: QueueControl
-  /** Starts runs on cron schedules. */
-  readonly schedules: ScheduleControl
-}
-
-/** `Application` of `synod/strict`. Later releases may add members, so do not implement it. */
-export interface ExtendedApplication
-  extends Omit<App, 'transaction' | 'once'>,
-    Pick<Application, 'transaction' | 'once' | 'query' | 'exists' | 'check' | 'migrate'> {
-  /** Lists, enforces and drops unique constraints. */
-  readonly constraints: ConstraintControl
-  /** Inspects, cancels and retries the sagas of all processes. */
-  readonly sagas: ExtendedSagaControl
-  /** Pauses, resumes and drains queues, and changes their limits. */
-  readonly queues: ExtendedQueueControl
-  /** Starts runs on cron schedules, and reports their status. */
-  readonly schedules: ExtendedScheduleControl
-}
+/** The operations on actors and runs. `join`, `connect` and `simulate` provide this interface. */
+export interface App extends Pick<Application, Exclude<keyof Application, 'wiring'>> {}

@@ -8,7 +8,7 @@ import type { Methods, Ref } from '../model/actors/definition.ts'
 import { refTo } from '../model/actors/ref.ts'
 import { controlMethods } from '../sagas/control.ts'
 import { constraintMethods } from '../transactions/constraint-control.ts'
-import type { ExtendedApplication } from './application.ts'
+import type { App } from './application.ts'
 
 export function isBuilding(): boolean {
   const { NEXT_PHASE } = process.env
@@ -38,15 +38,15 @@ export function deferredMethod<Target, Name extends keyof Target>(
 }
 
 /** An application that calls `open` only when it is used. */
-export function deferredApp(open: () => Promise<ExtendedApplication>): ExtendedApplication {
+export function deferredApp(open: () => Promise<App>): App {
   const control = <Part extends 'sagas' | 'queues' | 'schedules' | 'constraints'>(
     part: Part,
-    names: readonly (keyof ExtendedApplication[Part])[],
-  ): ExtendedApplication[Part] =>
+    names: readonly (keyof App[Part])[],
+  ): App[Part] =>
     Object.fromEntries(
       names.map(name => [
         name,
-        deferredMethod<ExtendedApplication[Part], typeof name>(async () => (await open())[part], name),
+        deferredMethod<App[Part], typeof name>(async () => (await open())[part], name),
       ]),
     ) as never
   const sagas = control('sagas', controlMethods)

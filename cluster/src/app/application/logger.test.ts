@@ -30,7 +30,7 @@ test('[AP94] a logger that throws or rejects does not affect the member, and a r
     type: 'orders',
     steps: { pay: { call: () => Promise.reject(new Impossible('declined')) } },
   })
-  const options = { actors: [], sagas: [Order], data, deadlineMs: 60_000 }
+  const options = { actors: [], runs: [Order], data, deadlineMs: 60_000 }
   const broken = () => {
     throw new Error('closed')
   }

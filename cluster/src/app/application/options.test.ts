@@ -1,9 +1,20 @@
-/** Every public function that takes options reports a misspelt one. */
+/** Every public function that takes options rejects a misspelt one. */
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { z } from 'zod'
 import { connect as connectClient } from '../../client/index.ts'
-import { type Application, actor, collection, connect, counter, join, saga, simulate } from '../index.ts'
+import {
+  type Application,
+  actor,
+  collection,
+  connect,
+  counter,
+  join,
+  range,
+  saga,
+  simulate,
+} from '../index.ts'
 
 const Log = actor({
   type: 'logs',
@@ -25,6 +36,7 @@ type Use = (typo: object, app: Application) => unknown
 const uses: Record<string, readonly [string, string, Use]> = {
   actor: ['indexes', 'index', typo => actor({ ...blank, ...typo })],
   schema: ['arg', 'args', schema => actor({ ...blank, schema })],
+  'schema.args': ['ad', 'add', args => actor({ ...blank, on: { add() {} }, schema: { args } })],
   counter: ['maxx', 'max', typo => counter(0, typo)],
   saga: ['onFailur', 'onFailure', typo => saga({ type: 'typos', steps: { send: { call } }, ...typo })],
   step: ['compensate', 'undo', typo => withStep({ call, ...typo })],
@@ -49,7 +61,7 @@ const uses: Record<string, readonly [string, string, Use]> = {
   read: ['maxAge', 'maxAgeMs', (typo, app) => app.read(Log, 'a', typo)],
   list: ['limt', 'limit', (typo, app) => app.list(Log, '', typo)],
   find: ['limits', 'limit', (typo, app) => app.find(Log, 'size', 1, typo)],
-  range: ['gteq', 'gte', (typo, app) => app.find(Log, 'size', typo)],
+  range: ['gteq', 'gte', (typo, app) => app.find(Log, 'size', range(typo))],
   entries: ['reversed', 'reverse', (typo, app) => app.entries(Log, 'a', 'lines', typo)],
   watch: ['signl', 'signal', (typo, app) => app.watch(Log, '', typo).next()],
   erase: ['cancelSaga', 'cancelSagas', (typo, app) => app.erase('acme/', typo)],
@@ -74,18 +86,34 @@ async function leaveUnopened(options: object): Promise<void> {
   await app.leave(options)
 }
 
-test('[AP110] each function names an unknown option and the intended one, in a warning or a TypeError', async () => {
-  const warn = vi.spyOn(console, 'warn').mockReturnValue()
-  onTestFinished(() => warn.mockRestore())
-  await simulate({ actors: [Log], sagas: [Mail], faults: false }, async app => {
+test('[AP110] each function throws for an unknown option, and names the intended one', () =>
+  simulate({ actors: [Log], runs: [Mail], faults: false }, async app => {
     for (const [subject, [typo, intended, use]] of Object.entries(uses)) {
-      warn.mockClear()
       const attempt = async () => void (await use({ [typo]: 1 }, app))
       const error: unknown = await attempt().catch(thrown => thrown)
-      const report = warn.mock.calls.join() || (error instanceof TypeError ? error.message : '')
+      const report = error instanceof TypeError ? error.message : ''
       expect
         .soft(report.split(/\W+/), `${subject}: ${report}`)
         .toEqual(expect.arrayContaining([typo, intended]))
     }
-  })
-})
+  }))
+
+const unusableValues: Record<string, (app: Application) => unknown> = {
+  'must be a function': app => app.list(Log, '', { filter: { owner: 'ann' } as never }),
+  "the offset of a list is '2'": app => app.list(Log, '', { offset: '2' as never }),
+  'is not a cursor': app => app.find(Log, 'size', range({}), { until: 'x' }),
+  'did you mean { state: schema }?': () => actor({ ...blank, schema: z.object({}) as never }),
+  'migrations[2] needs lists of fields': () => actor({ ...blank, migrations: { 2: call as never } }),
+  'migrations needs steps': () => actor({ ...blank, migrations: call as never }),
+  'remove alwaysStore: false': () => actor({ type: 'a', state: () => ({}), alwaysStore: false }),
+  'the result of queue()': () => withStep({ call, queue: { name: 'files', concurrency: 1 } }),
+  'retention: use { completedMs, failedMs }': () =>
+    saga({ type: 'a', steps: { send: { call } }, retention: 5 as never }),
+  'collection takes no argument': () => (collection as (entries: unknown) => unknown)([1]),
+}
+
+test('[AP110] a value that cannot be applied is rejected', () =>
+  simulate({ actors: [Log], faults: false }, async app => {
+    for (const [message, use] of Object.entries(unusableValues))
+      await expect.soft((async () => use(app))()).rejects.toThrow(message)
+  }))

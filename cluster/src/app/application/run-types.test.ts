@@ -3,14 +3,13 @@ import { tmpdir } from 'node:os'
 import { join as inFolder } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { actor, collection, connect, job, join, simulate } from '../index.ts'
-import { mergeRunTypes } from './run-types.ts'
 
 const jobOf = (type: string, result = 1) => job({ type, run: () => result })
 
-test('[AP202] join merges both lists, also after a hot reload', async () => {
+test('[AP202] join runs the listed types, also after a hot reload', async () => {
   const data = mkdtempSync(inFolder(tmpdir(), 'synod-runs-'))
   const [First, Second, Edited] = [jobOf('first'), jobOf('second'), jobOf('second', 2)]
-  const app = await join({ actors: [], sagas: [First], runs: [Second], data, deadlineMs: 60_000 })
+  const app = await join({ actors: [], runs: [First, Second], data, deadlineMs: 60_000 })
   onTestFinished(() => app.leave().finally(() => rmSync(data, { recursive: true })))
   expect([await app.run(First, 'a'), await app.run(Second, 'a')]).toEqual([1, 1])
   const Added = jobOf('added', 3)
@@ -25,9 +24,11 @@ test('[AP202] each function validates the list before it starts anything', async
   await expect(simulate(options, async () => 1)).rejects.toThrow('simulate: runs[1] is undefined')
 })
 
-test('[AP202] a number of runs is still ignored', () => {
-  const options = { runs: 50 as never }
-  expect(mergeRunTypes('simulate', options)).toBe(options)
+test.each([
+  [{ runs: 50 }, 'simulate: runs must be an array'],
+  [{ sagas: [] }, 'simulate has no option sagas: did you mean runs?'],
+])('[AP202] runs is the only list of run types: %j', async (options, message) => {
+  await expect(simulate({ actors: [], ...options } as never, async () => 1)).rejects.toThrow(message)
 })
 
 const User = actor({ type: 'users', state: () => ({ name: '' }) })
@@ -37,15 +38,15 @@ test.each([
   [{ actors: [User, undefined] }, 'actors[1] is undefined'],
   [{ actors: [jobOf('mails')] }, 'actors[0] is mails, which belongs in `runs`'],
   [{ runs: [User] }, 'runs[0] is users, which belongs in `actors`'],
-  [{ sagas: [{ type: 'a' }] }, "sagas[0] is { type: 'a' }: use the result of job()"],
+  [{ runs: [{ type: 'a' }] }, "runs[0] is { type: 'a' }: use the result of job()"],
 ])('[AP202] an entry that is not a definition of its kind is named: %#', async (lists, message) => {
   await expect(join({ actors: [], data: 7, ...lists } as never)).rejects.toThrow(message)
 })
 
-test('[AP202] an actor in sagas is registered, but no method starts it', async () => {
+test('[AP202] no method starts an actor as a run', async () => {
   const data = mkdtempSync(inFolder(tmpdir(), 'synod-runs-'))
   const given = User as never as ReturnType<typeof jobOf>
-  const app = await join({ actors: [], sagas: [given], data, deadlineMs: 60_000 })
+  const app = await join({ actors: [User], data, deadlineMs: 60_000 })
   onTestFinished(() => app.leave().finally(() => rmSync(data, { recursive: true })))
   expect(await app.get(User, 'ann').create({ name: 'Ann' })).toEqual({ name: 'Ann' })
   for (const start of [
@@ -56,9 +57,4 @@ test('[AP202] an actor in sagas is registered, but no method starts it', async (
     () => app.transaction(tx => tx.reschedule(given, 'a', { at: 0 })),
   ])
     await expect(start()).rejects.toThrow('not the actor users: call its methods with get')
-})
-
-test('[AP202] connect still accepts a job in actors', () => {
-  const options = { actors: [jobOf('mails')] }
-  expect(mergeRunTypes('connect', options)).toBe(options)
 })

@@ -1,6 +1,6 @@
 /** Dates and bigints in each feature of a simulated application. */
 import { expect, test, vi } from 'vitest'
-import { actor, collection, counter, saga, workflow } from '../index.ts'
+import { actor, collection, counter, range as indexRange, saga, workflow } from '../index.ts'
 import { countLimits } from '../queries/count.ts'
 import { collect, flow, flows, overrideLimits, range, withCluster } from '../workflows/workflows.fixture.ts'
 
@@ -55,7 +55,7 @@ test.each(['member', 'client'])('[VL1, OQ2] a %s stores values in actors, and qu
       const updates = app.watch(Lot, 'a')
       expect((await updates.next()).value?.actors).toEqual([{ key: 'a', state }])
       await updates.return()
-      expect(await app.find(Lot, 'closing', { gt: new Date(-1) })).toEqual([{ key: 'a', state }])
+      expect(await app.find(Lot, 'closing', indexRange({ gt: new Date(-1) }))).toEqual([{ key: 'a', state }])
       expect(await app.transaction(async tx => (await tx.take(Lot, 'price', sample.cents))?.key)).toBe('b')
       expect((await app.entries(Lot, 'a', 'log')).entries.map(({ value }) => value)).toEqual([
         sample,
@@ -103,7 +103,6 @@ const charging = {
   'workflow with unwindOnCancel': (charge: () => unknown, refund: (receipt: unknown) => void) =>
     workflow({
       ...flows,
-      unwindOnCancel: true,
       run: ctx => ctx.step('charge', charge, { undo: receipt => refund(receipt) }),
     }),
   workflow: (charge: () => unknown, refund: (receipt: unknown) => void) =>
@@ -220,7 +219,7 @@ test('[OQ21] counts span pages and groups, and lists can include counters', () =
         app.count(Lot),
         app.count(Lot, 't1/'),
         app.count(Lot, 'price', 1n),
-        app.count(Lot, 'closing', { gte: new Date(5) }),
+        app.count(Lot, 'closing', indexRange({ gte: new Date(5) })),
       ]
       expect(await Promise.all(counts)).toEqual([12, 4, 6, 7])
       await app.get(Lot, 't0/3').bid()

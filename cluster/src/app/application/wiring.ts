@@ -92,7 +92,7 @@ export interface ApplicationPorts extends WorkerOptions {
   /** Whether the kernel of this process's node is in a turn. */
   readonly isInTurn?: (() => boolean) | undefined
   readonly actors: readonly Actor[]
-  readonly sagas?: readonly Saga[] | undefined
+  readonly runs?: readonly Saga[] | undefined
   readonly sessionNodes: readonly SessionNode[]
   readonly environment: Environment
   /** One for each group. */
@@ -231,7 +231,7 @@ export class Wiring {
       bind: actor => withEarlierDefaults(actor, replicas),
     })
     this.#warn = warn
-    this.#register(ports.actors, ports.sagas)
+    this.#register(ports.actors, ports.runs)
     const budget = applicationBudget(ports.budget, capacityError)
     const limits = idempotencyLimits(ports.idempotency)
 

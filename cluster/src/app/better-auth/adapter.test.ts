@@ -3,7 +3,6 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type BetterAuthOptions, betterAuth, type Where } from 'better-auth'
 import type { DBTransactionAdapter } from 'better-auth/adapters'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { deploy } from '../queries/deployments.fixture.ts'
 import {
   type Application,
   actor,
@@ -11,7 +10,8 @@ import {
   RecordExists,
   simulate,
   UniqueViolation,
-} from '../strict.ts'
+} from '../index.ts'
+import { deploy } from '../queries/deployments.fixture.ts'
 import { authActors, synodAdapter, TransactionConflict } from './index.ts'
 import { maxLockWaitMs } from './locks.ts'
 import { Tombstone } from './rows.ts'

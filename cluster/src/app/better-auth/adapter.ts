@@ -1,4 +1,5 @@
 /** Implements the database operations of Better Auth. Its adapter factory maps names, defaults and joins. */
+
 import { usageError } from '@synod/runtime/protocol'
 import type { BetterAuthOptions } from 'better-auth'
 import {
@@ -7,12 +8,12 @@ import {
   type DBAdapter,
   type DBAdapterInstance,
 } from 'better-auth/adapters'
+import { requireKnownOptions } from '../../config/unknown-options.ts'
 import { printWarning } from '../../config/warnings.ts'
-import type { App, Application, ExtendedApplication } from '../application/application.ts'
+import type { App, Application } from '../application/application.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { RecordExists } from '../model/actors/records.ts'
 import { UniqueViolation } from '../model/indexes/uniqueness.ts'
-import { requireKnownOptions } from '../model/queues/definition.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 import { copyValue } from '../model/values/value.ts'
 import { BufferedStorage } from './buffered-storage.ts'
@@ -43,7 +44,7 @@ export function authActors(options: BetterAuthOptions = {}): Actor[] {
   for (const table of tables.values()) {
     if (table.referencedBy.length === 0) continue
     // [BA15] `erase` deletes the row whose key is the tenant. Those that refer to it have other keys.
-    const eraseDependents = async (app: ExtendedApplication, tenant: string): Promise<void> => {
+    const eraseDependents = async (app: App, tenant: string): Promise<void> => {
       if (await app.exists(table.actor, tenant)) return
       const id = isSerial && keyOf(Number(tenant)) === tenant ? Number(tenant) : tenant
       await cascade({ app, tables, storage: directStorage(app, Number.POSITIVE_INFINITY) }, table, [{ id }])
@@ -74,7 +75,6 @@ export function synodAdapter(app: App, options: SynodAdapterOptions = {}): DBAda
   const { maxScannedRows = 100_000 } = options
   if (!Number.isSafeInteger(maxScannedRows) || maxScannedRows < 1)
     throw usageError(`maxScannedRows is ${maxScannedRows}: use a positive integer`)
-  const extended = app as ExtendedApplication
   const locks = new Locks()
 
   return authOptions => {
@@ -103,8 +103,8 @@ export function synodAdapter(app: App, options: SynodAdapterOptions = {}): DBAda
         },
         adapter: ({ getFieldName }) => reporting(app, operations(session, newId, getFieldName)),
       })(authOptions)
-    const storage = directStorage(extended, maxScannedRows)
-    return adapterOn({ app: extended, tables: tablesOf(authOptions), storage })
+    const storage = directStorage(app, maxScannedRows)
+    return adapterOn({ app: app, tables: tablesOf(authOptions), storage })
   }
 }
 

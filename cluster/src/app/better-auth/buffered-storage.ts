@@ -2,7 +2,7 @@
 import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
 import type { Where } from 'better-auth'
-import type { ExtendedApplication } from '../application/application.ts'
+import type { App } from '../application/application.ts'
 import { RecordExists } from '../model/actors/records.ts'
 import { UniqueViolation } from '../model/indexes/uniqueness.ts'
 import type { Transaction } from '../model/transaction.ts'
@@ -26,7 +26,7 @@ import type { Table } from './tables.ts'
 export class BufferedStorage implements Storage {
   /** The writes that the commit has applied. */
   readonly committed = new Map<Write, Applied>()
-  readonly #app: ExtendedApplication
+  readonly #app: App
   readonly #stored: Storage
   readonly #locks: Locks | undefined
   /** By the name of each lock, the function that releases it. */
@@ -40,7 +40,7 @@ export class BufferedStorage implements Storage {
   #keepsOrder = false
   #isOpen = true
 
-  constructor(app: ExtendedApplication, stored: Storage, locks?: Locks) {
+  constructor(app: App, stored: Storage, locks?: Locks) {
     this.#app = app
     this.#stored = stored
     this.#locks = locks

@@ -1,7 +1,7 @@
 /** Changes and deletes the rows that match conditions, with their cascades, on either storage. */
 import { usageError } from '@synod/runtime/protocol'
 import type { Where } from 'better-auth'
-import type { ExtendedApplication } from '../application/application.ts'
+import type { App } from '../application/application.ts'
 import { RecordExists } from '../model/actors/records.ts'
 import { UniqueViolation } from '../model/indexes/uniqueness.ts'
 import { BufferedStorage } from './buffered-storage.ts'
@@ -20,7 +20,7 @@ import {
 import type { Table } from './tables.ts'
 
 export interface Session {
-  readonly app: ExtendedApplication
+  readonly app: App
   /** By the configured name of each model. */
   readonly tables: ReadonlyMap<string, Table>
   readonly storage: Storage

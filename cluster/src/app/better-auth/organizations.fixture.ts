@@ -1,7 +1,7 @@
 import type { BetterAuthOptions } from 'better-auth'
 import { organization } from 'better-auth/plugins'
+import { actor, PublicError, query } from 'synod'
 import { findMember } from 'synod/better-auth'
-import { actor, PublicError, query } from 'synod/strict'
 import { z } from 'zod'
 
 export const authOptions = {

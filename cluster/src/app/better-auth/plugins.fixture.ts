@@ -7,7 +7,7 @@ import { admin, magicLink, organization, twoFactor } from 'better-auth/plugins'
 import { createAccessControl, type Statements } from 'better-auth/plugins/access'
 import { defaultStatements } from 'better-auth/plugins/organization/access'
 import { onTestFinished } from 'vitest'
-import { type Actor, join } from '../strict.ts'
+import { type Actor, join } from '../index.ts'
 
 export const seatsPerTeam = 3
 const password = 'a long password'

@@ -3,10 +3,10 @@ import { createHash } from 'node:crypto'
 import { type BetterAuthOptions, betterAuth } from 'better-auth'
 import { admin, organization } from 'better-auth/plugins'
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import { type Application, UniqueViolation, unique } from '../index.ts'
 import { deploy } from '../queries/deployments.fixture.ts'
 import { define, keysOf, type LooseState } from '../queries/loose-types.fixture.ts'
 import { ScanLog } from '../replica/scan-reports.ts'
-import { type Application, UniqueViolation, unique } from '../strict.ts'
 import { authActors, synodAdapter } from './index.ts'
 
 afterEach(() => vi.restoreAllMocks())

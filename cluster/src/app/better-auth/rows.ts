@@ -66,9 +66,6 @@ function define({ type, indexes, expiryColumn, defaults }: RowLayout): RowActor 
     type,
     // A hot reload needs a field that both definitions have.
     state: (): Record<string, unknown> => ({ id: null, ...defaults }),
-    alwaysStore: true,
-    explicitRanges: true,
-    completeResults: true,
     index: Object.fromEntries(declarations) as never,
     // A bundler must not change the identity of a function.
     indexIds: Object.fromEntries(
@@ -126,7 +123,6 @@ type TombstoneMethods = { mark(state: object): void; isMarked(state: object): bo
 export const Tombstone: Actor<TombstoneMethods> = actor({
   type: 'auth-tombstones',
   state: () => ({}),
-  alwaysStore: true,
   timers: { expire: (_state, { deleteActor }) => deleteActor() },
   on: {
     mark: (_state, _: undefined, { timer }: Context<'expire'>) => timer('expire', keepTombstoneMs),
@@ -138,6 +134,5 @@ export const Tombstone: Actor<TombstoneMethods> = actor({
 export const Sequence: Actor<{ next(state: object): number }> = actor({
   type: 'auth-sequences',
   state: () => ({ last: 0 }),
-  alwaysStore: true,
   on: { next: sequence => ++sequence.last },
 }) as never

@@ -1,6 +1,6 @@
 /** Reads and writes rows directly, outside the transactions of Better Auth. */
 import { DefiniteError, IndefiniteError } from '../../client/errors.ts'
-import type { ExtendedApplication } from '../application/application.ts'
+import type { App } from '../application/application.ts'
 import { isStorageFull } from '../budget/storage-pause.ts'
 import { isKey } from '../model/actors/keys.ts'
 import { RecordExists } from '../model/actors/records.ts'
@@ -50,7 +50,7 @@ export interface Storage {
 /** [BA7] This leaves room in a transaction for tombstones, and for the checks of unique indexes. */
 export const maxWrites = 200
 
-export function directStorage(app: ExtendedApplication, maxScannedRows: number): Storage {
+export function directStorage(app: App, maxScannedRows: number): Storage {
   return {
     search: (table, where, options) => search({ db: app, maxScannedRows }, table, where, options),
     count: (table, where) => countEntries(app, table, where),
@@ -88,7 +88,7 @@ export function partlyApplied(message: string, cause: unknown): IndefiniteError 
 
 /** Applies the writes in one transaction, which `check` can abort by throwing. */
 export async function commitBatch(
-  app: ExtendedApplication,
+  app: App,
   writes: readonly Write[],
   check?: (tx: Transaction, applied: readonly (Applied | undefined)[]) => Promise<void>,
 ): Promise<(Applied | undefined)[]> {

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import * as suites from '@better-auth/test-utils/adapter'
-import { type Actor, join } from '../strict.ts'
+import { type Actor, join } from '../index.ts'
 import { authActors, synodAdapter } from './index.ts'
 
 const data = mkdtempSync(`${tmpdir()}/synod-better-auth-`)

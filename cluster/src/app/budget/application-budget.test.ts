@@ -46,7 +46,7 @@ const File = actor({
 })
 const large = 'x'.repeat(100_000)
 
-function play(sagas: ProcessOptions['sagas'], program: (member: Member) => Promise<void>): Promise<void> {
+function play(sagas: ProcessOptions['runs'], program: (member: Member) => Promise<void>): Promise<void> {
   const sim = new Simulation({ seed: 1, nodes: ['n1'] })
   const [disk, errors, ended] = [
     { isFull: false, rejects: storageGrowth.rows as number },
@@ -56,7 +56,7 @@ function play(sagas: ProcessOptions['sagas'], program: (member: Member) => Promi
   const budget = new Budget({ onEnd: activity => ended.push(activity) })
   const options: ProcessOptions = {
     actors: [File],
-    sagas,
+    runs: sagas,
     budget,
     capacityError: left => (disk.isFull && left >= disk.rejects ? 'the disk is full' : undefined),
     logger: (level, message) => void (level === 'error' && errors.push(message)),

@@ -41,7 +41,7 @@ function withBacklog(ending: Ending, program: Parameters<typeof play>[0]): Retur
       await world.jump(600 * day, 0)
       await program(world)
     },
-    { actors: [Lease], sagas: [], deadlineMs: 120 },
+    { actors: [Lease], runs: [], deadlineMs: 120 },
   )
 }
 

@@ -143,7 +143,7 @@ test.each([
               isOrdered: true,
             })
           },
-          { actors: [Auction], sagas: [], deadlineMs },
+          { actors: [Auction], runs: [], deadlineMs },
         ),
       ),
       { numRuns: 3, endOnFailure: true },

@@ -2,8 +2,8 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Application } from '../application/application.ts'
+import { actor, IncompleteResult, NewerState, range } from '../index.ts'
 import { deploy } from '../queries/deployments.fixture.ts'
-import { actor, IncompleteResult, NewerState, range } from '../strict.ts'
 
 type State = Record<string, number>
 

@@ -93,7 +93,7 @@ test('[OT4, OT5, OT6] a member that joins within a request adds only the work of
   await request('POST', async () => {
     const app = await join({
       actors: [Seat],
-      sagas: [Mail],
+      runs: [Mail],
       data,
       deadlineMs: 60_000,
       logger: { info: log, warn: log, error: log },
@@ -131,7 +131,7 @@ test('[OT9] a seed runs the same with and without an SDK', async () => {
   const Order = saga({ type: 'orders', steps: { draw: { call: async () => [Math.random(), Date.now()] } } })
   const results: unknown[] = []
   const run = () =>
-    simulate({ actors: [], sagas: [Order], seeds: 1, deadlineMs: 600_000 }, async app =>
+    simulate({ actors: [], runs: [Order], seeds: 1, deadlineMs: 600_000 }, async app =>
       results.push(await app.run(Order, 'a')),
     )
   await run()

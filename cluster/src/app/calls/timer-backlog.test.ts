@@ -42,7 +42,7 @@ const Rental = actor({
   },
 })
 
-const code = { actors: [Rental], sagas: [Mail] }
+const code = { actors: [Rental], runs: [Mail] }
 const onClients = { actors: [], sagas: [], clients: 1 }
 const stops = {
   call: (app: Application) => app.get(Rental, 'a').stop(),
@@ -117,7 +117,7 @@ test.each([
         { labels: { type: 'rentals', reason: 'cancelled' }, value: 300 - runs },
       ])
     },
-    { ...code, sagas: [], deadlineMs: 2_000 },
+    { ...code, runs: [], deadlineMs: 2_000 },
   ),
 )
 
@@ -197,7 +197,7 @@ test.each([{}, undefined])(
       )
       await request('POST d', () => client.transaction(tx => tx.get(Rental, 'a').mail('d')))
       for (const one of processes) one.startApplication(immortal, { ...code, worker: false, spanAttributes })
-      connect({ sagas: [Mail], spanAttributes: {} })
+      connect({ runs: [Mail], spanAttributes: {} })
       await jump(0, 3_000)
     }, onClients)
     const outbox = spanAttributes === undefined ? '' : ' > rentals outbox'

@@ -36,7 +36,7 @@ test.each([{}, { replicas: 3 }, { replicas: 3, clients: 2 }])(
   '[CO2] calls, sagas and transactions append once under faults: %o',
   layout =>
     simulate(
-      { actors: [Chat], sagas: [Announce], seeds: 10, ...layout },
+      { actors: [Chat], runs: [Announce], seeds: 10, ...layout },
       async app => {
         const allowedCounts: number[][] = []
         for (const round of numbers(3))

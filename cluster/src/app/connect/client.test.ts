@@ -39,7 +39,7 @@ const never = () => new Promise<never>(() => {})
 test.each([undefined, 3])('[CN1] a client has the operations of a member (replicas: %s)', replicas =>
   play({ replicas }, async ({ connect, member }) => {
     const TopUp = chargedBy('client')
-    const app = connect({ sagas: [TopUp] })
+    const app = connect({ runs: [TopUp] })
     const updates = app.watch(Wallet, '')
     expect((await next(updates)).actors).toEqual([])
     expect(await app.get(Wallet, 'a').add()).toBe(1)
@@ -90,9 +90,9 @@ test.each([
   ['have several groups', { replicas: 3 }],
 ])('[CN6] [CN7] a worker runs a saga at once if the members %s', (_, options) =>
   play(options, async ({ sim, environment, connect }) => {
-    connect({ sagas: [chargedBy('worker')] })
+    connect({ runs: [chargedBy('worker')] })
     const TopUp = chargedBy('script')
-    const script = connect({ sagas: [TopUp], worker: false })
+    const script = connect({ runs: [TopUp], worker: false })
     await environment.sleep(2_000)
     expect(await script.run(TopUp, 'a', {})).toEqual({ charge: 'worker', credit: 1 })
     expect(sim.now).toBeLessThan(2_500)
@@ -103,7 +103,7 @@ test('[SG41] a worker that loses the race to start a saga runs the saga of the w
   play({ actors: [] }, async ({ sim, environment, connect }) => {
     const change = () => environment.sleep(100).then(() => 'done')
     const Job = saga({ type: 'jobs', steps: { work: { change } } })
-    const callers = [connect({ sagas: [Job] }), connect({ sagas: [Job], worker: false })]
+    const callers = [connect({ runs: [Job] }), connect({ runs: [Job], worker: false })]
     await environment.sleep(2_000)
     for (const results of await Promise.all(callers.map(caller => caller.run(Job, 'a', {}))))
       expect(results).toEqual({ work: 'done' })
@@ -113,12 +113,12 @@ test('[SG41] a worker that loses the race to start a saga runs the saga of the w
 test('[CN6] a saga and a timer wait for a worker that connects much later', () =>
   play({ actors: [] }, async ({ environment, connect }) => {
     const TopUp = chargedBy('script')
-    const script = connect({ sagas: [TopUp], worker: false })
+    const script = connect({ runs: [TopUp], worker: false })
     await script.transaction(tx => tx.run(TopUp, 'a', {}))
     await script.get(Wallet, 'b').bonusIn({ ms: 1_000 })
     await script.wiring.end()
     await environment.sleep(70_000)
-    const worker = connect({ sagas: [chargedBy('worker')] })
+    const worker = connect({ runs: [chargedBy('worker')] })
     await environment.sleep(65_000)
     expect((await worker.list(Wallet, '')).map(({ state }) => state.balance)).toEqual([1, 100])
   }))
@@ -127,7 +127,7 @@ test('[CN6] members without the code do not park a saga that waits for a busy wo
   play({ actors: [] }, async ({ environment, connect }) => {
     const call = () => environment.sleep(22_000).then(() => 'sent')
     const Mail = saga({ type: 'mails', steps: { send: { call, concurrency: 1, irreversible: true } } })
-    const app = connect({ sagas: [Mail] })
+    const app = connect({ runs: [Mail] })
     const results = await Promise.all(['a', 'b', 'c', 'd'].map(key => app.run(Mail, key, {})))
     expect(results).toEqual(Array(4).fill({ send: 'sent' }))
   }))
@@ -146,7 +146,7 @@ test.each([
         },
       },
     })
-    const code = { ...plans, sagas: [...plans.sagas, Checkout] }
+    const code = { ...plans, sagas: [...plans.runs, Checkout] }
     connect(code)
     const web = connect({ ...code, worker: false })
     await web.get(Plan, 'a').set(['renew', { at: 0 }])
@@ -164,11 +164,11 @@ test.each(['closes', 'crashes'])(
   '[CN6] a member finishes the saga of a client that %s during a step',
   how => {
     const TopUp = chargedBy('member')
-    return play({ sagas: [TopUp] }, async ({ environment, connect, member }) => {
+    return play({ runs: [TopUp] }, async ({ environment, connect, member }) => {
       let isDead = false
       const Hanging = topUp(never)
       const script = connect(
-        { sagas: [Hanging] },
+        { runs: [Hanging] },
         { ...immortal, sending: send => (isDead ? never() : send()) },
       )
       await script.transaction(tx => tx.run(Hanging, 'a', {}))
@@ -190,7 +190,7 @@ test.each([{}, { replicas: 3 }])('[CN2] [CN3] outcomes are truthful under faults
   return simulate(
     {
       actors: [Wallet],
-      sagas: [TopUp],
+      runs: [TopUp],
       ...layout,
       clients: 1,
       callers: 4,

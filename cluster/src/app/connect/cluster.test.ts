@@ -17,6 +17,7 @@ import {
   connect,
   type JoinOptions,
   join,
+  range,
   saga,
 } from '../index.ts'
 import { Ledger, Plan, Renewal } from '../timers/plans.fixture.ts'
@@ -100,7 +101,7 @@ test('[CN1] [CN2] [CN6] all features work while five members with replicas: 3 ar
   const members = await Promise.all(numbers.map(number => deploy(number)))
   let connections = 0
   await balancer(() => 1 + (connections++ % 5))
-  const code = { actors: [Account, Plan, Ledger], sagas: [Checkout, Renewal] }
+  const code = { actors: [Account, Plan, Ledger], runs: [Checkout, Renewal] }
   const web = await open({ ...code, worker: false })
   await open(code)
   const keys = numbers.map(number => keyIn(number - 1, 'tenant/main'))
@@ -120,7 +121,7 @@ test('[CN1] [CN2] [CN6] all features work while five members with replicas: 3 ar
     expect(entries.map(({ value }) => value)).toEqual([10 + at, 1, 1, 1, 1, 1])
   }
   await next(updates, ({ actors }) => actors.some(({ state }) => state.cents === 19))
-  const richest = await web.find(Account, 'byCents', {}, { reverse: true, limit: 2 })
+  const richest = await web.find(Account, 'byCents', range({}), { reverse: true, limit: 2 })
   expect(richest.map(({ state }) => state.cents)).toEqual([19, 18])
   await expect.poll(() => web.get(Ledger, 'plan').dates()).not.toEqual([])
   await web.get(Plan, 'plan').cancel('renew')

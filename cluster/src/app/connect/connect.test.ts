@@ -85,8 +85,8 @@ afterAll(async () => {
 
 test('[CN1] long keys, large results, claims and sagas pass the socket', async () => {
   const TopUp = topUp(async () => 'web')
-  const app = await open({ sagas: [TopUp], worker: false })
-  const worker = await open({ sagas: [topUp(async () => 'worker')], urls: [`${options.urls[0]}/_synod/`] })
+  const app = await open({ runs: [TopUp], worker: false })
+  const worker = await open({ runs: [topUp(async () => 'worker')], urls: [`${options.urls[0]}/_synod/`] })
   const key = 'k'.repeat(900)
   await Promise.all([app, worker, app, worker].map(one => one.transaction(tx => tx.get(Wallet, key).add())))
   expect(await app.run(TopUp, key, {})).toEqual({ charge: 'worker', credit: 5 })
@@ -112,8 +112,8 @@ test('[CN36] a client reports its own calls and steps, also without a connection
     run: (_, { attempt }): Promise<string> | string =>
       attempt === 1 ? Promise.reject(new Error('busy')) : worker.metrics(),
   })
-  const app = await open({ sagas: [Job], worker: false })
-  const worker = await open({ sagas: [Job] })
+  const app = await open({ runs: [Job], worker: false })
+  const worker = await open({ runs: [Job] })
   const during = await (await app.start(Job)).result()
   expect(during).toContain('synod_client_connections 1\n')
   expect(during).toContain('synod_client_active_runs 1\n')
@@ -134,8 +134,8 @@ test('[CN36] a client reports its own calls and steps, also without a connection
 
 test('[CN5] a read-only token follows runs, queues and schedules, but changes none', async () => {
   const Job = job({ type: 'followed', queue: queue({ name: 'followed' }), run: () => 7 })
-  const { key } = await (await open({ sagas: [Job] })).start(Job)
-  const app = await open({ sagas: [Job], token: await tokens('PUT', 'follower', { read: ['app'] }) })
+  const { key } = await (await open({ runs: [Job] })).start(Job)
+  const app = await open({ runs: [Job], token: await tokens('PUT', 'follower', { read: ['app'] }) })
   expect(await app.handle(Job, key).result()).toBe(7)
   expect([await app.queues.list(), await app.schedules.list()]).toMatchObject([
     [{ name: 'followed' }],
@@ -237,8 +237,8 @@ test('[CN1] a trace continues in the member and in a worker', async () => {
   const begin = vi.spyOn(RequestRecorder.prototype, 'begin')
   onTestFinished(() => begin.mockRestore())
   const TopUp = topUp(async () => trace.getActiveSpan()?.spanContext().traceId ?? '')
-  await open({ sagas: [TopUp] })
-  const app = await open({ sagas: [TopUp], worker: false })
+  await open({ runs: [TopUp] })
+  const app = await open({ runs: [TopUp], worker: false })
   await inSpan('PUT', () => app.get(Wallet, 'traced').add())
   expect(begin.mock.calls.map(call => call[2]).join()).toContain(named('PUT')[0]?.spanContext().traceId)
   const { charge } = await inSpan('POST', () => app.run(TopUp, 'traced', {}))

@@ -4,13 +4,13 @@ import { hostname } from 'node:os'
 import { usageError } from '@synod/runtime/protocol'
 import { checkedOptions, checkedTls, checkUrls } from '../../client/options.ts'
 import { detached } from '../../client/tracing.ts'
-import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import { optionCheck } from '../../config/unknown-options.ts'
 import { flushStandardError, withStandardError } from '../../node/logging/standard-error.ts'
-import { type App, Application, type ExtendedApplication } from '../application/application.ts'
+import { type App, Application } from '../application/application.ts'
 import { startBackgroundWork } from '../application/build-phase.ts'
 import { checkLogger, type Logger, type PinoLogger, warningsTo, withLogger } from '../application/logger.ts'
 import { releasableTimers, environment as system } from '../application/releasable-timers.ts'
-import { mergeRunTypes } from '../application/run-types.ts'
+import { checkRunTypes } from '../application/run-types.ts'
 import { runStartupCheck } from '../application/startup-check.ts'
 import { checkWorker, path } from '../join/join-options.ts'
 import { type Actor, byType } from '../model/actors/definition.ts'
@@ -35,9 +35,6 @@ export interface ConnectionOptions extends WorkerOptions {
   /** The job, workflow and saga types that this process starts or runs. */
   // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
   readonly runs?: readonly Saga<any>[] | undefined
-  /** The earlier name of `runs`. Both lists are merged. */
-  // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
-  readonly sagas?: readonly Saga<any>[] | undefined
   /**
    * Whether this process runs the steps of its sagas, and the timers that the members do not define. With `false`, it
    * only starts and awaits sagas. Default: true, unless the token is read-only.
@@ -66,9 +63,6 @@ export interface Connected extends App {
   close(): Promise<void>
 }
 
-/** `Connected` of `synod/strict`. Later releases may add members, so do not implement it. */
-export interface ExtendedConnected extends ExtendedApplication, Omit<Connected, keyof App> {}
-
 /**
  * Connects to the members of an application as a client, which has no data folder and does not vote. It resolves when
  * one member has accepted the token. Afterwards, it reconnects and fails over automatically.
@@ -88,10 +82,10 @@ export function connect(options: ConnectionOptions): Promise<Connected> {
 /** How long after its start a client delays `close` to record its definitions. */
 const maxRecordingMs = 1_000
 
-async function openClient(given: ConnectionOptions): Promise<ExtendedConnected> {
-  const options = mergeRunTypes('connect', given)
+async function openClient(options: ConnectionOptions): Promise<Connected> {
+  checkRunTypes('connect', options)
   checkOptions(options)
-  const { actors, sagas, worker, logger, token = '' } = options
+  const { actors, runs, worker, logger, token = '' } = options
   const urls = options.urls.map(mountUrl)
   const { deadlineMs } = checkedOptions(urls, { token, deadlineMs: options.deadlineMs ?? 10_000 })
   const tls = checkedTls(urls, options)
@@ -122,7 +116,7 @@ async function openClient(given: ConnectionOptions): Promise<ExtendedConnected> 
     const app = new Application({
       ...clientPorts(pool, info, environment),
       actors,
-      sagas,
+      runs,
       deadlineMs,
       worker: worker ?? info.canWrite,
       process: { host: hostname(), pid: process.pid },
@@ -163,21 +157,24 @@ async function openClient(given: ConnectionOptions): Promise<ExtendedConnected> 
   }
 }
 
-const checkOptionNames = warnOnUnknownOptions<ConnectionOptions>('connect', {
-  urls: true,
-  token: true,
-  actors: true,
-  runs: true,
-  sagas: true,
-  worker: true,
-  drainMs: true,
-  leaseMs: true,
-  ca: true,
-  cert: true,
-  key: true,
-  deadlineMs: true,
-  logger: true,
-})
+const checkOptionNames = optionCheck<ConnectionOptions>(
+  'connect',
+  {
+    urls: true,
+    token: true,
+    actors: true,
+    runs: true,
+    worker: true,
+    drainMs: true,
+    leaseMs: true,
+    ca: true,
+    cert: true,
+    key: true,
+    deadlineMs: true,
+    logger: true,
+  },
+  { sagas: 'runs' },
+)
 
 function checkOptions(options: ConnectionOptions): void {
   if (!Array.isArray(options?.urls) || !Array.isArray(options.actors)) {
@@ -189,7 +186,7 @@ function checkOptions(options: ConnectionOptions): void {
   checkUrls(options.urls)
   if (!options.token)
     throw usageError('connect needs a token: create one with synod token create NAME --write app')
-  byType([...options.actors, ...(options.sagas ?? [])])
+  byType([...options.actors, ...(options.runs ?? [])])
   checkLogger(options.logger)
   checkWorker(options.worker)
   workerSettings(options)

@@ -30,7 +30,7 @@ test('[ER1] any process erases one tenant, without its definitions or a replica'
         expect(await app.erase(`acme${at}2/`)).toEqual({ rows })
       }
     },
-    definitions.sagas,
+    definitions.runs,
   ))
 
 test('[ER1] other prefixes and unknown options are rejected', () =>

@@ -99,7 +99,7 @@ test('[ER7] a client without actor definitions erases a tenant from three member
     urls: [`http://${members.b}`],
     token: adminToken(secret),
     actors: [],
-    sagas: [Signup],
+    runs: [Signup],
     deadlineMs: 60_000,
   })
   try {

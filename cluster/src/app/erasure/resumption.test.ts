@@ -52,7 +52,7 @@ function clusterOf(sim: Simulation, environment: Outside, options: Partial<Proce
       ),
     /** Leaves a saga that cannot be compensated until a worker connects. */
     async startOrder(): Promise<void> {
-      const worker = connect({ sagas: [Order] })
+      const worker = connect({ runs: [Order] })
       await worker.transaction(tx => tx.run(Order, 'acme/order'))
       await worker.wiring.end()
     },
@@ -147,7 +147,7 @@ test('[ER9, ER11] an erasure that was cancelling sagas stays pending until they 
     await expect(connect().erase('acme/')).rejects.toThrow('resumes automatically')
     while (!logs.some(line => line.includes('run orders acme/order has not finished'))) await sleep(100)
     expect(await count()).toBe(1)
-    connect({ sagas: [Order] })
+    connect({ runs: [Order] })
     await untilEnded()
     expect(await count()).toBe(0)
   }))
@@ -177,7 +177,7 @@ test('[ER9] below cluster version 4, an erasure writes no marker', () =>
     const erased = app.erase('acme/', cancel)
     await sleep(500)
     expect(phase()).toBeUndefined()
-    connect({ sagas: [Order] })
+    connect({ runs: [Order] })
     expect(await erased).toEqual({ rows: 1 })
   }))
 
@@ -193,7 +193,7 @@ test('[ER10] a paused eraser neither cancels the sagas of a reopened tenant, nor
   play({}, async ({ connect, startOrder, freezeIn }) => {
     await startOrder()
     const thaw = await freezeIn('cancelling', 'acme/', cancel)
-    const worker = connect({ sagas: [Order] })
+    const worker = connect({ runs: [Order] })
     await worker.erase('acme/', cancel)
     await worker.transaction(tx => tx.run(Order, 'acme/new'))
     expect(await thaw()).toBeInstanceOf(ErasureIncomplete)
@@ -218,7 +218,7 @@ test('[ER10] a delayed first commit leaves no marker in a tenant that has been e
     const delayed = vi.spyOn(Store.prototype, 'commitAlone')
     onTestFinished(() => delayed.mockRestore())
     delayed.mockImplementationOnce(async function (this: Store, ...args) {
-      await connect({ sagas: [Order] }).erase('acme/', cancel)
+      await connect({ runs: [Order] }).erase('acme/', cancel)
       await Promise.allSettled([commitAlone.apply(this, args)])
       throw new Error('crashed')
     })
@@ -248,7 +248,7 @@ test('[ER4, ER9] an erasure that gives up on a busy tenant leaves no marker', ()
 test('[ER3] an erasure that waits for the report of a failure asks for a worker', () =>
   play({}, async ({ connect }) => {
     const Invoice: Saga = saga({ type: 'invoices', steps: { paid: { wait: 'paid' } } })
-    const client = connect({ sagas: [Invoice], worker: false })
+    const client = connect({ runs: [Invoice], worker: false })
     await client.transaction(tx => tx.run(Invoice, 'acme/1'))
     await expect(client.erase('acme/', cancel)).rejects.toThrow('start a worker')
   }))

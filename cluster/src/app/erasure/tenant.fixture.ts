@@ -35,7 +35,7 @@ export const Signup = saga({
 
 export const Checkout = saga({ type: 'checkouts', steps: { paid: { wait: 'paid', timeoutMs: 3_600_000 } } })
 
-export const definitions = { actors: [Account], sagas: [Signup, Checkout] }
+export const definitions = { actors: [Account], runs: [Signup, Checkout] }
 
 /** Resolves to the number of rows. */
 export async function populate(app: App, tenant: string): Promise<number> {

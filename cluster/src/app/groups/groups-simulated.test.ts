@@ -43,7 +43,7 @@ test('[AP40] [AP72] [AP73] [AP74] [AP76] subscriptions, timers, sagas and indexe
   simulate(
     {
       actors: [Bell],
-      sagas: [Taking],
+      runs: [Taking],
       replicas: 3,
       seeds: 5,
       deadlineMs: 3_600_000,

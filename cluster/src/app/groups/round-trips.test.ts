@@ -51,7 +51,7 @@ function onCluster<Result>(
   const network = { minDelayMs: roundTripMs / 2, maxDelayMs: roundTripMs / 2 }
   const sim = new Simulation({ seed: 1, nodes: nodesFor(replicas), network })
   return sim.play(async environment => {
-    const options = { actors: [Account, User], sagas: [Pay, Mail], replicas }
+    const options = { actors: [Account, User], runs: [Pay, Mail], replicas }
     const processes = sim.nodes.map(
       node => new Process({ sim, node, environment, asleepMs: () => 0 }, options),
     )

@@ -94,7 +94,7 @@ test.each(['job', 'workflow'] as const)('[JB14] a %s with invalid stored argumen
     const define = kind === 'job' ? job : (workflow as typeof job)
     const Earlier = define({ type: 'runs', run })
     cluster.deploy(define({ type: 'runs', args, run, onFailure }))
-    const started = await cluster.connect({ sagas: [Earlier], worker: false }).start(Earlier, invalid)
+    const started = await cluster.connect({ runs: [Earlier], worker: false }).start(Earlier, invalid)
     await expect(started.result()).rejects.toThrow(kind === 'job' ? Undone : SagaParked)
     await cluster.sleep(15_000)
     expect(JSON.stringify(await started.status())).toContain('the argument of runs')

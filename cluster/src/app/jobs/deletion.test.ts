@@ -74,7 +74,7 @@ test('[JB30] a workflow is deleted with its collections, by a process without it
     await cluster.start('a', { text: 'x'.repeat(5_000) })
     await cluster.settles('waiting')
     expect(rowsOf(cluster, 'flows').length).toBeGreaterThan(5)
-    expect(await cluster.connect({ sagas: [] }).sagas.delete(Long, 'a')).toBe(true)
+    expect(await cluster.connect({ runs: [] }).sagas.delete(Long, 'a')).toBe(true)
     await cluster.until(() => rowsOf(cluster, 'flows').length + rowsOf(cluster, '#garbage').length === 0)
   }))
 
@@ -147,18 +147,14 @@ test.each([
       await ctx.receive('never')
     }),
   ],
-  [
-    'finally blocks',
-    'compensation',
-    workflow({ type: 'flows', unwindOnCancel: true, run: ctx => ctx.receive('never') }),
-  ],
+  ['finally blocks', 'compensation', workflow({ type: 'flows', run: ctx => ctx.receive('never') })],
   ['a child', 'waiting for a child', flow(ctx => ctx.child('child', Child, {}))],
 ])('[JB31] a run with %s is not deleted', (_, reason, definition) =>
   withCluster(async cluster => {
     cluster.deploy(definition, Child)
     await cluster.start()
     await cluster.sleep(1_000)
-    const { sagas } = cluster.connect({ sagas: [] })
+    const { sagas } = cluster.connect({ runs: [] })
     const error = await sagas.delete(definition, 'a').catch((thrown: unknown) => thrown)
     expect(error).toBeInstanceOf(SagaCommandRejected)
     expect(String(error)).toContain(reason)

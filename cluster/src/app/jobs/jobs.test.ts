@@ -25,7 +25,7 @@ test('[JB1, JB2] a job has one result, for a handle on any process, for run, and
     const { app } = cluster
     const { key, result } = await app.start(Echo, { run: 'a' }, { delayMs: 300 })
     expectTypeOf(result).returns.resolves.toEqualTypeOf<string>()
-    expect(await cluster.connect({ sagas: [] }).handle(Echo, key).result()).toBe(`a echoes/${key}/run`)
+    expect(await cluster.connect({ runs: [] }).handle(Echo, key).result()).toBe(`a echoes/${key}/run`)
     expect(await app.run(Echo, 'k', { run: 'b' })).toBe('b echoes/k/run')
     expect(await (await app.start(Parent)).result()).toMatch(/^c echoes\//)
     expect((await (await app.start(Steps)).result()).one).toBe(1)
@@ -189,7 +189,7 @@ test.each([
         run: (_, { key }) => dates.push(Date.parse(key.slice(14, -4))) && cluster.sleep(2_500),
       })
       cluster.deploy()
-      const { schedules } = cluster.connect({ sagas: [Job] })
+      const { schedules } = cluster.connect({ runs: [Job] })
       await schedules.set(Job, { cron: '*/2 * * * * *', overlap })
       await cluster.until(() => dates.length === seconds.length)
       expect((await cluster.app.schedules.list()).schedules).toMatchObject([
@@ -259,7 +259,7 @@ test('[QU10, QU12] a paused queue outlasts a deployment, and a drain cancels onl
       range(70).map(n => ({ args: { n } })),
     )
     cluster.restart()
-    const { queues } = cluster.connect({ sagas: [] })
+    const { queues } = cluster.connect({ runs: [] })
     const delayed = await cluster.app.start(Job, { n: -1 }, { delayMs: 4_000 })
     await cluster.sleep(1_500)
     expect(await queues.list()).toMatchObject([{ isPaused: true, depth: 70 }])

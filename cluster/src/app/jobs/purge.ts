@@ -1,11 +1,12 @@
 /** Finds the runs of a queue, and deletes them in batches (JB32). */
+
 import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
+import { requireKnownOptions } from '../../config/unknown-options.ts'
 import { purgePhases } from '../../node/admin/saga-messages.ts'
 import type { Group } from '../groups/groups.ts'
 import type { RunResponses, RunSummary } from '../groups/remote/run-queries.ts'
 import { checkType } from '../model/actors/definition.ts'
-import { requireKnownOptions } from '../model/queues/definition.ts'
 import { isTerminal, type Journal, outstanding } from '../model/sagas/journal.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { type RunPhase, runPhase } from '../model/sagas/phase.ts'

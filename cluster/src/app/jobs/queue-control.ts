@@ -1,14 +1,10 @@
 /** Operates queues without a deployment (../queues/SPEC.md, QU10 to QU12). */
+
 import { usageError } from '@synod/runtime/protocol'
+import { requireKnownOptions } from '../../config/unknown-options.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
-import {
-  isQueue,
-  type Queue,
-  type QueueLimits,
-  queue,
-  requireKnownOptions,
-} from '../model/queues/definition.ts'
+import { isQueue, type Queue, type QueueLimits, queue } from '../model/queues/definition.ts'
 import { type QueueSettings, queueRow } from '../model/queues/queue-actor.ts'
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import { ticketsOf } from '../model/sagas/lanes.ts'
@@ -39,10 +35,6 @@ export interface QueueControl {
   setLimits(queue: Queue | string, limits: QueueLimits | null): Promise<void>
   /** Cancels the runs that are waiting for a slot now. After an error, call it again. */
   drain(queue: Queue | string): Promise<DrainResult>
-}
-
-/** `QueueControl` of `synod/strict`. Later releases may add members, so do not implement it. */
-export interface ExtendedQueueControl extends QueueControl {
   /**
    * Deletes the runs that are in the queue now, as `sagas.delete` does, but in batches. It also works while storage is full.
    * After an error, some runs may have been deleted: call it again.
@@ -59,7 +51,7 @@ export interface QueueControlPorts extends ControlPorts {
 
 const drainPageSize = 64
 
-export function queueControl(ports: QueueControlPorts, run: RunCall): ExtendedQueueControl {
+export function queueControl(ports: QueueControlPorts, run: RunCall): QueueControl {
   const configure = async (
     command: string,
     given: Queue | string,

@@ -6,7 +6,7 @@ import { type Random, Simulation } from '@synod/runtime/simulation'
 import { expect, test } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { sliceLimits } from '../budget/time-slices.ts'
-import { type ExtendedJobContext, job } from '../model/jobs/definition.ts'
+import { type JobContext, job } from '../model/jobs/definition.ts'
 import { queue } from '../model/queues/definition.ts'
 import { RetryAfter } from '../model/sagas/errors.ts'
 import type { Transaction } from '../model/transaction.ts'
@@ -60,7 +60,7 @@ async function play(seed: number): Promise<void> {
     let wakesAtMs = 0
 
     const outageMs = ({ id }: Args): number => ((started.get(id) as Started).day + 1.5) * dayMs - sim.now
-    const behave = async (args: Args, context: ExtendedJobContext, worker: FallibleWorker): Promise<void> => {
+    const behave = async (args: Args, context: JobContext, worker: FallibleWorker): Promise<void> => {
       const credit = (tx: Transaction) => tx.get(Ledger, args.id).append('credit')
       await (args.usesOnce ? worker.app.once(context.key, credit) : context.transaction('credit', credit))
       await environment.sleep(args.waitMs).then(() => worker.responsive())
@@ -76,7 +76,7 @@ async function play(seed: number): Promise<void> {
           for (;;) await tx.get(Ledger, `${args.id} loop`).read()
         })
     }
-    const run = async (args: Args, context: ExtendedJobContext, worker: FallibleWorker): Promise<void> => {
+    const run = async (args: Args, context: JobContext, worker: FallibleWorker): Promise<void> => {
       const { attempts } = started.get(args.id) as Started
       if (attempts.some(one => !one.hasThrown && !one.worker.isDead))
         violations.push(
@@ -119,7 +119,7 @@ async function play(seed: number): Promise<void> {
     const startWorker = (): FallibleWorker => {
       const worker: FallibleWorker = new FallibleWorker(environment, life =>
         (members[0] as Process).connect(members, life, () => false, {
-          sagas: define(() => worker),
+          runs: define(() => worker),
         }),
       )
       return worker

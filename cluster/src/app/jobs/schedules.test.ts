@@ -31,7 +31,7 @@ test('[JB12] pages return each schedule once', () =>
     cluster.deploy(Job)
     const names = range(3).map(at => `tenant${at}/report`)
     for (const name of names) await cluster.app.schedules.set(Job, { name, cron: yearly })
-    for (const { schedules } of [cluster.app, cluster.connect({ sagas: [] })]) {
+    for (const { schedules } of [cluster.app, cluster.connect({ runs: [] })]) {
       const first = await schedules.list({ limit: 2 })
       const last = await schedules.list({ limit: 1_000, after: first.next })
       expect([...first.schedules, ...last.schedules].map(({ name }) => name)).toEqual(names)
@@ -74,7 +74,7 @@ test.each(['skip', 'wait'] as const)(
       const run = () => Promise.reject(new Error('refused '.repeat(100)))
       const Failing = job({ type: 'failing', backoff: { initialMs: 60_000, maxMs: 60_000 }, run })
       cluster.deploy()
-      const client = cluster.connect({ sagas: [Failing] })
+      const client = cluster.connect({ runs: [Failing] })
       const status = () => client.schedules.status(Failing)
       expect(await status()).toBeUndefined()
       await client.schedules.set(Failing, { cron: '* * * * * *', overlap })
@@ -112,7 +112,7 @@ test('[JB41] the metrics distinguish a long run from a date that no process can 
     const Slow = job({ type: 'slow', run: hang })
     cluster.deploy(Slow)
     await cluster.app.schedules.set(Slow, { cron: '* * * * * *' })
-    await cluster.connect({ sagas: [Job], worker: false }).schedules.set(Job, { cron: '* * * * * *' })
+    await cluster.connect({ runs: [Job], worker: false }).schedules.set(Job, { cron: '* * * * * *' })
     await cluster.sleep(3_200)
     expect(scheduleMetrics(cluster.follower)).toEqual({
       'blocked unfinished_run': 1,

@@ -1,6 +1,8 @@
 /** Starts runs on a cron schedule (JB8, JB9). A schedule is a row with an ordinary cron timer. */
+
 import { inspect } from 'node:util'
 import { rangeError, usageError, withoutUndefined } from '@synod/runtime/protocol'
+import { requireKnownOptions } from '../../config/unknown-options.ts'
 import { checkType } from '../model/actors/definition.ts'
 import { checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
@@ -16,7 +18,6 @@ import {
   scheduleKey,
   scheduleType,
 } from '../model/jobs/rows.ts'
-import { requireKnownOptions } from '../model/queues/definition.ts'
 import type { Saga, Steps } from '../model/sagas/definition.ts'
 import { isTerminal } from '../model/sagas/journal.ts'
 import { latestError } from '../model/sagas/phase.ts'
@@ -92,10 +93,6 @@ export interface ScheduleControl {
   remove(type: { readonly type: string }, name?: string): Promise<boolean>
   /** Resolves to a page of schedules. */
   list(options?: ScheduleListOptions): Promise<ScheduleList>
-}
-
-/** Schedules are stored in the cluster, and outlast deployments. Later releases may add members. */
-export interface ExtendedScheduleControl extends ScheduleControl {
   /** Resolves to undefined if there is no such schedule. */
   status(type: { readonly type: string }, name?: string): Promise<ScheduleStatus | undefined>
 }
@@ -112,7 +109,7 @@ export interface SchedulePorts extends Pick<ControlPorts, 'journals' | 'sagaRequ
 const defaultName = 'schedule'
 const maxPageSize = 1_000
 
-export function scheduleControl(ports: SchedulePorts, run: RunCall): ExtendedScheduleControl {
+export function scheduleControl(ports: SchedulePorts, run: RunCall): ScheduleControl {
   return {
     async set(given, options) {
       const where = `the schedule of ${typeOf('schedules.set', given)}`

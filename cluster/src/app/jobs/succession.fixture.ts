@@ -10,16 +10,13 @@ export function typeWith(
   kind: (typeof kinds)[number],
   work: (n: number) => unknown,
   queue?: Queue,
-  exclusiveDebounce = true,
 ): Job<{ n: number }> {
   const options = { backoff: { initialMs: 200, maxMs: 400 }, queue }
   const call = ({ n }: { n: number }): unknown => work(n)
   if (kind === 'job') return job({ type: 'runs', ...options, run: call })
-  if (kind === 'saga')
-    return saga({ type: 'runs', exclusiveDebounce, steps: { work: { ...options, call } } }) as never
+  if (kind === 'saga') return saga({ type: 'runs', steps: { work: { ...options, call } } }) as never
   return workflow({
     type: 'runs',
-    exclusiveDebounce,
     run: (ctx, args: { n: number }) => ctx.step('work', () => call(args) as Promise<number>, options),
   }) as never
 }

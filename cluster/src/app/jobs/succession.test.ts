@@ -48,25 +48,6 @@ test('[JB15] with dedupe, a workflow does not wait for the previous run', () =>
     expect(await (await cluster.app.start(Flow, { n: 1 }, { dedupe: 'a' })).result()).toBe(1)
   }))
 
-test.each(['saga', 'workflow'] as const)(
-  '[JB15] without exclusiveDebounce, the runs of a %s are independent',
-  kind =>
-    withCluster(async cluster => {
-      let isDown = true
-      const Type = typeWith(kind, n => (n === 0 && isDown ? reject() : n), undefined, false)
-      cluster.deploy(Type)
-      const first = await cluster.app.start(Type, { n: 0 }, debounce)
-      await cluster.sleep(300)
-      await (await cluster.app.start(Type, { n: 1 }, debounce)).result()
-      expect((await first.status())?.phase).toBe('retrying')
-      await first.cancel()
-      await cluster.settles('compensated', first.key)
-      isDown = false
-      await cluster.app.sagas.restart(Type, first.key)
-      await cluster.settles('completed', first.key)
-    }),
-)
-
 test.each(['waiting', 'cancelled'])(
   '[JB15] a request without exclusiveDebounce releases a %s successor',
   phase =>
@@ -313,7 +294,6 @@ test('[JB17] a superseded saga is compensated first, and is parked if that keeps
     overrideLimits(handoverLimits, { failingMs: 500, uncancellableMs: 3_000 })
     const Saga = saga({
       type: 'runs',
-      exclusiveDebounce: true,
       steps: {
         book: {
           change: (tx, { n }: { n: number }) => tx.get(Ledger, 'a').append(`${n}`),

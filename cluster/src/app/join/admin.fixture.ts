@@ -48,7 +48,7 @@ export async function startOrders(size = 1, options: Partial<JoinOptions> = {}) 
     ...(size > 1 && { members }),
     secret,
     actors: [],
-    sagas: [Order, Invoice],
+    runs: [Order, Invoice],
     deadlineMs: 60_000,
     ...options,
   }

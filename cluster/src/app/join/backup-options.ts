@@ -10,7 +10,7 @@ import {
 } from '../../config/backup.ts'
 import type { BackupSettings } from '../../config/config.ts'
 import { nearest, suggestion } from '../../config/suggestions.ts'
-import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import { optionCheck } from '../../config/unknown-options.ts'
 
 /** The options of `app.backup`. */
 export interface BackupOptions {
@@ -27,8 +27,8 @@ const settingNames = {
   leaseMs: true,
   handover: true,
 } as const
-const checkSettingNames = warnOnUnknownOptions<BackupSettings>('backup of join', settingNames)
-const checkOptionNames = warnOnUnknownOptions<BackupOptions>('backup', { encryption: true })
+const checkSettingNames = optionCheck<BackupSettings>('backup of join', settingNames)
+const checkOptionNames = optionCheck<BackupOptions>('backup', { encryption: true })
 
 export function backupSettingsOf(backup: Partial<BackupSettings> | undefined): BackupSettings | undefined {
   if (backup === undefined) return undefined

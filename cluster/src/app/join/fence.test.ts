@@ -38,7 +38,7 @@ async function start() {
   const secret = 'a secret of the test'
   const started = vi.spyOn(host, 'startHost')
   const data = inFolder(folder, 'data')
-  const app = await join({ actors: [Counter], sagas: [Order], data, server, secret, drainMs: 600_000 })
+  const app = await join({ actors: [Counter], runs: [Order], data, server, secret, drainMs: 600_000 })
   const hosted: host.HostedNode = await started.mock.results.at(-1)?.value
   hosted.fence.addCondition(() => (state.isClosed ? reason : undefined))
   await once(server.listen(0, '127.0.0.1'), 'listening')

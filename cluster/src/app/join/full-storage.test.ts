@@ -3,7 +3,7 @@ import { readdirSync, statSync } from 'node:fs'
 import { join as inFolder } from 'node:path'
 import { organization } from 'better-auth/plugins'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import type { App, ExtendedApplication } from '../application/application.ts'
+import type { App } from '../application/application.ts'
 import { authActors, synodAdapter } from '../better-auth/index.ts'
 import { isStorageFull } from '../budget/storage-pause.ts'
 import { connect } from '../connect/connect.ts'
@@ -54,7 +54,7 @@ async function start(where: string, actors: readonly Actor[] = []) {
     maxAttempts: 1,
     run: (_: object, { key }): Promise<unknown> => app.get(Note, key).write('charged'),
   })
-  const code = { actors: [Note, ...actors], sagas: [Mail, Digest, Charge], deadlineMs: 60_000 }
+  const code = { actors: [Note, ...actors], runs: [Mail, Digest, Charge], deadlineMs: 60_000 }
   const member = await startOrders(1, { ...code, worker: where === 'member' })
   onTestFinished(member.stop)
   const open = async () => {
@@ -69,7 +69,7 @@ async function start(where: string, actors: readonly Actor[] = []) {
     return client
   }
   await member.app.queues.pause(Mails)
-  const app = (where === 'member' ? member.app : await open()) as App as ExtendedApplication
+  const app = (where === 'member' ? member.app : await open()) as App
   await app.get(Note, 'digest').write('open')
   /** Resolves to whether full storage rejects this text. Its length decides whether the write enlarges the actor. */
   const rejects = (key: string, text: string): Promise<boolean> =>

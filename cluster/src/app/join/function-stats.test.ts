@@ -9,7 +9,6 @@ import { functionsOf } from '../live/definition.ts'
 import { Endpoint } from '../live/endpoint.ts'
 import { limitsOf } from '../live/options.ts'
 import { localTransport } from '../live/transports.ts'
-import type { ExtendedTransaction } from '../model/transaction.ts'
 import { startOrders } from './admin.fixture.ts'
 
 const Issue = actor({
@@ -58,7 +57,7 @@ let app: Application
 beforeAll(async () => {
   site = await startOrders(1, {
     actors: [Issue],
-    sagas: [Mail, Limited, Report, Refund],
+    runs: [Mail, Limited, Report, Refund],
     logger: { info() {}, warn() {}, error() {} },
   })
   app = site.app as unknown as Application
@@ -161,7 +160,7 @@ test('[FC1, FC3] live queries and mutations are counted by their keys, and unkno
     top: query({ run: async db => (await db.list(Issue, '')).slice(0, 4) }),
     hangs: query({ run: () => new Promise(() => started.resolve()) }),
     pick: mutation({
-      run: async tx => (await (tx as ExtendedTransaction).list(Issue, '', { limit: 6 })).slice(0, 3),
+      run: async tx => (await tx.list(Issue, '', { limit: 6 })).slice(0, 3),
     }),
   }
   const endpoint = new Endpoint(app, { functions: functionsOf(api), limits: limitsOf({}) }, () => ({

@@ -12,7 +12,7 @@ import type { BackupSettings, Member, NodeConfig } from '../../config/config.ts'
 import { endpointForm, splitEndpoint } from '../../config/endpoint.ts'
 import { pathFrom } from '../../config/path.ts'
 import { defaultLimits } from '../../config/schema.ts'
-import { type OptionNames, warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import { type OptionNames, optionCheck } from '../../config/unknown-options.ts'
 import { checkLogger, type Logger, type PinoLogger } from '../application/logger.ts'
 import { carried, layoutFor } from '../groups/layout.ts'
 import { type Actor, byType } from '../model/actors/definition.ts'
@@ -33,9 +33,6 @@ export interface JoinOptions extends WorkerOptions {
   /** All job, workflow and saga types. Include those that this process does not start, because it may resume them. */
   // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
   readonly runs?: readonly Saga<any>[] | undefined
-  /** The earlier name of `runs`. Both lists are merged. */
-  // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
-  readonly sagas?: readonly Saga<any>[] | undefined
   /**
    * Whether this process runs the steps of its sagas. With `false`, it only starts and awaits them, and other members or
    * the clients of `connect` run them. Default: true.
@@ -167,7 +164,6 @@ const alone = { name: 'n1', members: { n1: '127.0.0.1:1' } }
 const optionNames: OptionNames<JoinOptions> = {
   actors: true,
   runs: true,
-  sagas: true,
   worker: true,
   drainMs: true,
   leaseMs: true,
@@ -197,15 +193,15 @@ const optionNames: OptionNames<JoinOptions> = {
   finalizeUpgrade: true,
   onFatal: true,
 }
-const checkOptionNames = warnOnUnknownOptions<JoinOptions>('join', optionNames)
+const checkOptionNames = optionCheck<JoinOptions>('join', optionNames, { sagas: 'runs' })
 
 /** Throws a `TypeError` that says what to change. */
 export function configOf(options: JoinOptions): NodeConfig {
   if (options.backup?.encryption === undefined)
     rejectMisplacedEncryption(options, optionNames, /backup.*(crypt|recip)|crypt.*backup/i)
   checkOptionNames(options)
-  const { actors, sagas = [], data, secret, replicas, deadlineMs = 10_000 } = options
-  byType([...actors, ...sagas])
+  const { actors, runs = [], data, secret, replicas, deadlineMs = 10_000 } = options
+  byType([...actors, ...runs])
   idempotencyLimits(options.idempotency)
   checkLogger(options.logger)
   checkWorker(options.worker)

@@ -104,7 +104,7 @@ test('[SG14] the log of a process says why a step is tried again', async () => {
   let attempts = 0
   const call = () => (++attempts === 1 ? Promise.reject(new Error('no paper')) : Promise.resolve('sent'))
   const Sending = saga({ type: 'sendings', steps: { send: { call } } })
-  const app = await join({ actors: [], sagas: [Sending], data, deadlineMs: 120_000 })
+  const app = await join({ actors: [], runs: [Sending], data, deadlineMs: 120_000 })
   apps.push(app)
   expect(await app.run(Sending, 'a', {})).toEqual({ send: 'sent' })
   await expect

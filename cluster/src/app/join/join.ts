@@ -4,18 +4,11 @@ import { detached } from '../../client/tracing.ts'
 import { loadTls } from '../../config/tls-material.ts'
 import { writableFolder } from '../../process/failure.ts'
 import { deferredApp, deferredMethod, isBuilding } from '../application/build-phase.ts'
-import { mergeRunTypes } from '../application/run-types.ts'
+import { checkRunTypes } from '../application/run-types.ts'
 import { explainBusyStore, lockFolder } from './join-folder.ts'
 import { configOf, type JoinOptions } from './join-options.ts'
 import { LaunchedMember } from './launched.ts'
-import {
-  checkLeaveOptions,
-  type ExtendedJoined,
-  type Joined,
-  Member,
-  operationFailed,
-  Resources,
-} from './member.ts'
+import { checkLeaveOptions, type Joined, Member, operationFailed, Resources } from './member.ts'
 import { claimFolder, ownerOf } from './open-folders.ts'
 
 /**
@@ -34,14 +27,14 @@ import { claimFolder, ownerOf } from './open-folders.ts'
  * await app.get(Counter, 'visits').add({ by: 1 })
  */
 export function join(options: JoinOptions): Promise<Joined> {
-  const open = (): Promise<ExtendedJoined> => detached(() => openMember(options)).catch(operationFailed)
+  const open = (): Promise<Joined> => detached(() => openMember(options)).catch(operationFailed)
   return isBuilding() ? openOnFirstUse(open) : open()
 }
 
 /** [AP114] */
-async function openOnFirstUse(open: () => Promise<ExtendedJoined>): Promise<ExtendedJoined> {
-  let opening: Promise<ExtendedJoined> | undefined
-  const member = (): Promise<ExtendedJoined> => (opening ??= open())
+async function openOnFirstUse(open: () => Promise<Joined>): Promise<Joined> {
+  let opening: Promise<Joined> | undefined
+  const member = (): Promise<Joined> => (opening ??= open())
   return {
     ...deferredApp(member),
     ready: Promise.resolve(),
@@ -53,8 +46,8 @@ async function openOnFirstUse(open: () => Promise<ExtendedJoined>): Promise<Exte
   }
 }
 
-async function openMember(given: JoinOptions): Promise<ExtendedJoined> {
-  const options = mergeRunTypes('join', given)
+async function openMember(options: JoinOptions): Promise<Joined> {
+  checkRunTypes('join', options)
   const launched = LaunchedMember.of(options)
   const config = configOf(options)
   writableFolder(config.data)

@@ -12,7 +12,7 @@ import { urlOfMember } from '../../config/endpoint.ts'
 import { mapOf } from '../../config/shard-map.ts'
 import { readLayout } from '../../config/stored-layout.ts'
 import type { TlsMaterial } from '../../config/tls-material.ts'
-import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import { optionCheck } from '../../config/unknown-options.ts'
 import type { Warn } from '../../config/warnings.ts'
 import { type HostedNode, startHost } from '../../node/host.ts'
 import { adminToken } from '../../node/http/auth/access.ts'
@@ -21,7 +21,7 @@ import { type Log, logTo } from '../../node/logging/log.ts'
 import { LogOutput } from '../../node/logging/log-output.ts'
 import { flushStandardError, withStandardError } from '../../node/logging/standard-error.ts'
 import { waitText } from '../../node/status/readiness.ts'
-import { type App, Application, type ExtendedApplication } from '../application/application.ts'
+import { type App, Application } from '../application/application.ts'
 import { startBackgroundWork } from '../application/build-phase.ts'
 import { warningsTo, withLogger } from '../application/logger.ts'
 import { environment, releasableTimers } from '../application/releasable-timers.ts'
@@ -51,7 +51,7 @@ export interface LeaveOptions {
   readonly forGood?: boolean | undefined
 }
 
-export const checkLeaveOptions = warnOnUnknownOptions<LeaveOptions>('leave', { forGood: true })
+export const checkLeaveOptions = optionCheck<LeaveOptions>('leave', { forGood: true })
 
 /** The result of `join`: an `Application`, and the lifecycle of its member. */
 export interface Joined extends App {
@@ -74,9 +74,6 @@ export interface Joined extends App {
    */
   backup(file: string, options?: BackupOptions): Promise<void>
 }
-
-/** `Joined` of `synod/strict`. Later releases may add members, so do not implement it. */
-export interface ExtendedJoined extends ExtendedApplication, Omit<Joined, keyof App> {}
 
 const stopReason = 'the application is shutting down'
 const maxCheckWaitMs = 5_000
@@ -123,7 +120,7 @@ export class Member {
   #server: Server | undefined
   #attachments: (() => void)[] = []
   #hosted: HostedNode | undefined
-  #app: (Application & ExtendedJoined) | undefined
+  #app: (Application & Joined) | undefined
   #ending: Promise<void> | undefined
   #lastBackup: Promise<void> = Promise.resolve()
 
@@ -173,7 +170,7 @@ export class Member {
     defineIndexes(this.#replicas, options.actors)
   }
 
-  async start(options: JoinOptions, launched?: LaunchedMember): Promise<ExtendedJoined> {
+  async start(options: JoinOptions, launched?: LaunchedMember): Promise<Joined> {
     // [AP92] Until `join` resolves, a fatal error rejects it.
     const failure = Promise.withResolvers<{ readonly error: unknown }>()
     let reportFatal = (error: unknown): void => failure.resolve({ error })
@@ -216,7 +213,7 @@ export class Member {
 
   #createApplication(options: JoinOptions, hosted: HostedNode, started: Promise<void>): Application {
     const { running, calls, capacityError, budget, part, fence } = hosted
-    const { actors, sagas, worker, deadlineMs, drainMs, leaseMs } = options
+    const { actors, runs, worker, deadlineMs, drainMs, leaseMs } = options
     const idempotency = withResultBudget(options.idempotency, this.#config.data)
     const { node } = running
     const { host, port } = this.#config.listen
@@ -228,7 +225,7 @@ export class Member {
     const app = new Application({
       ...shared,
       actors,
-      sagas,
+      runs,
       worker,
       drainMs,
       leaseMs,
@@ -286,11 +283,11 @@ export class Member {
   }
 
   /** [AP91] Resolves to undefined, once the folder is free, if the member is leaving. */
-  async rejoin(next: JoinOptions): Promise<ExtendedJoined | undefined> {
+  async rejoin(next: JoinOptions): Promise<Joined | undefined> {
     if (this.#ending !== undefined) return Promise.allSettled([this.#ending]).then(() => undefined)
     requireSameSettings(this.#settings, next)
     this.#logger = next.logger ?? this.#logger
-    this.#app?.wiring.define(next.actors, next.sagas)
+    this.#app?.wiring.define(next.actors, next.runs)
     defineIndexes(this.#replicas, next.actors)
     this.#onFatal = next.onFatal ?? this.#onFatal
     if (next.server !== undefined && next.server !== this.#server) this.#mountOn(next.server)

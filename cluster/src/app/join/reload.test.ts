@@ -47,7 +47,7 @@ const mails = (text: string) => saga({ type: 'mails', steps: { send: { call: () 
 
 test('[AP90] a definition that is evaluated again takes effect, and a different one is rejected', async () => {
   const [Old, New] = [counts(1), counts(10)]
-  const app = await start([Old], { sagas: [mails('old')] })
+  const app = await start([Old], { runs: [mails('old')] })
   await app.get(Old, 'a').add()
   expect(await app.find(Old, 'step', 1)).toHaveLength(1)
   expect(await app.find(New, 'step', 10)).toHaveLength(1)
@@ -64,7 +64,7 @@ test('[AP90] a definition that is evaluated again takes effect, and a different 
 
 test('[AP90] using a definition cannot change an initial value or drop a step', async () => {
   const steps = { charge: { call: () => 1 }, send: { call: () => 2 } }
-  const app = await start([counts(1)], { sagas: [saga({ type: 'mails', steps })] })
+  const app = await start([counts(1)], { runs: [saga({ type: 'mails', steps })] })
   await expect(app.get(counts(1, 500), 'a').add()).rejects.toThrow('call join again with it')
   await expect(app.run(mails('free'), 'a')).rejects.toThrow('call join again with it')
 })

@@ -19,7 +19,7 @@ async function pagesOf(query: Record<string, string>): Promise<string[][]> {
 }
 
 beforeAll(async () => {
-  member = await startOrders(1, { sagas: [Mail] })
+  member = await startOrders(1, { runs: [Mail] })
   for (let at = 0; at < keys.length; at += 100)
     await member.app.transaction(async tx => {
       await Promise.all(keys.slice(at, at + 100).map(key => tx.run(Mail, key, {}, { delayMs: 3_600_000 })))

@@ -1,12 +1,15 @@
 /** A board whose cards move between columns, and a log of its mutations. */
 import { z } from 'zod'
 import type { LiveClient } from '../../browser/types.ts'
-import { mutation, query } from '../strict.ts'
+import { mutation, query, range } from '../index.ts'
 import { auction, Lot } from './live.fixture.ts'
 
 export const board = {
   ...auction,
-  column: query({ args: z.string(), run: (db, _, name) => db.find(Lot, 'byPrice', { prefix: [name] }) }),
+  column: query({
+    args: z.string(),
+    run: (db, _, name) => db.find(Lot, 'byPrice', range({ prefix: [name] })),
+  }),
   log: query({
     args: z.string(),
     run: async (db, _, key) => (await db.entries(Lot, key, 'bids')).entries.map(({ value }) => value),

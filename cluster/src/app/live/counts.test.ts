@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { actor, each } from '../index.ts'
+import { actor, each, query, range } from '../index.ts'
 import { previousRowLimits } from '../replica/previous-rows.ts'
-import { query, range } from '../strict.ts'
 import { overrideLimits } from '../workflows/workflows.fixture.ts'
 import { Lot, observe, playLive, sleep } from './live.fixture.ts'
 

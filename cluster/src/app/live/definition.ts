@@ -1,11 +1,12 @@
 /** The functions that an application exposes to browsers. */
+
 import { usageError } from '@synod/runtime/protocol'
 import { isReservedName } from '../../browser/client.ts'
 import { DefiniteError } from '../../client/errors.ts'
+import { requireKnownOptions } from '../../config/unknown-options.ts'
 import type { Schema, SchemaType } from '../model/actors/schema.ts'
-import { requireKnownOptions } from '../model/queues/definition.ts'
-import type { ExtendedQueryDatabase, QueryDatabase } from '../model/reads.ts'
-import type { ExtendedTransaction, Transaction } from '../model/transaction.ts'
+import type { QueryDatabase } from '../model/reads.ts'
+import type { Transaction } from '../model/transaction.ts'
 import type { StorableRun } from '../model/values/storable.ts'
 
 /** The result of `authenticate`. Add your own fields, such as a role, and annotate the parameter of `run` with that type. */
@@ -27,41 +28,15 @@ export interface LiveDefinition<Access, Args, Caller, Result> {
 }
 
 /** The argument of `query`. */
-export interface QueryDefinition<Args, Caller, Result, Access = QueryDatabase>
-  extends LiveDefinition<Access, Args, Caller, Result> {
-  /**
-   * With `replicas`, rows in several groups may change so often that no consistent result is found. If true, the previous
-   * result then stays, and is marked stale. Default: false, which sends a result from one snapshot of each group.
-   */
-  readonly alwaysConsistent?: boolean | undefined
-}
+export interface QueryDefinition<Args, Caller, Result>
+  extends LiveDefinition<QueryDatabase, Args, Caller, Result> {}
 
 /** The argument of `mutation`. */
-export interface MutationDefinition<Args, Caller, Result, Access = Transaction>
-  extends LiveDefinition<Access, Args, Caller, Result> {
-  /** The mutations with this option commit in the order in which their client has called them. Default: false. */
+export interface MutationDefinition<Args, Caller, Result>
+  extends LiveDefinition<Transaction, Args, Caller, Result> {
+  /** The mutations with this option commit in the order in which their client has called them. Default: true. */
   readonly ordered?: boolean | undefined
 }
-
-/** `query` of `synod/strict`, whose function gets the extended reads. */
-export type StrictQuery = <
-  Result,
-  ArgsSchema extends Schema | undefined = undefined,
-  Caller extends LiveCaller = LiveCaller,
->(
-  definition: QueryDefinition<ArgsSchema, Caller, Result, ExtendedQueryDatabase> &
-    StorableRun<ArgsBy<ArgsSchema, 'input'>, Awaited<Result>>,
-) => LiveFunction<'query', ArgsBy<ArgsSchema, 'input'>, Awaited<Result>, Caller>
-
-/** `mutation` of `synod/strict`, whose transaction can query. */
-export type StrictMutation = <
-  Result,
-  ArgsSchema extends Schema | undefined = undefined,
-  Caller extends LiveCaller = LiveCaller,
->(
-  definition: MutationDefinition<ArgsSchema, Caller, Result, ExtendedTransaction> &
-    StorableRun<ArgsBy<ArgsSchema, 'input'>, Awaited<Result>>,
-) => LiveFunction<'mutation', ArgsBy<ArgsSchema, 'input'>, Awaited<Result>, Caller>
 
 /** The result of `query` or `mutation`. */
 export interface LiveFunction<Kind extends 'query' | 'mutation', Args, Result, Caller> {
@@ -71,8 +46,6 @@ export interface LiveFunction<Kind extends 'query' | 'mutation', Args, Result, C
   readonly args: Schema | undefined
   /** The function, which only `serve` calls. */
   readonly run: (access: never, caller: Caller, args: never) => unknown
-  /** The option of a query. */
-  readonly alwaysConsistent?: boolean
   /** The option of a mutation. */
   readonly ordered?: boolean
   /** Only for type inference. */
@@ -113,10 +86,7 @@ export function query<
   definition: QueryDefinition<ArgsSchema, Caller, Result> &
     StorableRun<ArgsBy<ArgsSchema, 'input'>, Awaited<Result>>,
 ): LiveFunction<'query', ArgsBy<ArgsSchema, 'input'>, Awaited<Result>, Caller> {
-  const args = checkedSchema('query', definition, ['alwaysConsistent'])
-  const { run, alwaysConsistent = false } = definition
-  if (typeof alwaysConsistent !== 'boolean') throw usageError('alwaysConsistent must be true or false')
-  return { kind: 'query', args, run, ...(alwaysConsistent && { alwaysConsistent }) }
+  return { kind: 'query', args: checkedSchema('query', definition), run: definition.run }
 }
 
 /**
@@ -137,7 +107,7 @@ export function mutation<
     StorableRun<ArgsBy<ArgsSchema, 'input'>, Awaited<Result>>,
 ): LiveFunction<'mutation', ArgsBy<ArgsSchema, 'input'>, Awaited<Result>, Caller> {
   const args = checkedSchema('mutation', definition, ['ordered'])
-  const { run, ordered = false } = definition
+  const { run, ordered = true } = definition
   if (typeof ordered !== 'boolean') throw usageError('ordered must be true or false')
   return { kind: 'mutation', args, run, ...(ordered && { ordered }) }
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { actor, each, query, range } from '../strict.ts'
+import { actor, each, query, range } from '../index.ts'
 import { Lot, observe, playLive, sleep } from './live.fixture.ts'
 
 const Post = actor({

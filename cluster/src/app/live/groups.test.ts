@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { keyIn } from '../app.fixture.ts'
+import * as strict from '../index.ts'
 import { PublicError, query } from '../index.ts'
 import { numbered } from '../queries/deployments.fixture.ts'
 import { previousRowLimits } from '../replica/previous-rows.ts'
-import * as strict from '../strict.ts'
 import { overrideLimits } from '../workflows/workflows.fixture.ts'
 import { Lot, observe, playLive, sleep } from './live.fixture.ts'
 

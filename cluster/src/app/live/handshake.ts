@@ -74,7 +74,7 @@ export interface Authenticator {
 
 /** Never rejects. */
 export async function identify(
-  { authenticate, api, log }: Authenticator,
+  { authenticate, log }: Authenticator,
   request: LiveRequest,
 ): Promise<Identity | Failure> {
   try {
@@ -93,9 +93,8 @@ export async function identify(
     if (error instanceof Unavailable || error instanceof IndefiniteError)
       return { code: 'UNAVAILABLE', message: 'the server cannot check the credentials at present' }
     const failure = log.failureOf(error, 'authentication')
-    // Programs without the option let their libraries reject a token by throwing.
-    const isUnknown = api.retryAuthentication === true && failure.code !== 'REJECTED'
-    return { ...failure, code: isUnknown ? 'UNAVAILABLE' : 'UNAUTHENTICATED' }
+    // An outage of the session store must not sign pages out.
+    return { ...failure, code: failure.code === 'REJECTED' ? 'UNAUTHENTICATED' : 'UNAVAILABLE' }
   }
 }
 

@@ -85,19 +85,12 @@ interface Options extends Partial<ProcessOptions> {
   readonly seed?: number
   readonly limits?: Partial<LiveLimits>
   readonly authenticate?: Authenticate
-  readonly retryAuthentication?: boolean
 }
 
 export function playLive<Api extends LiveApi>(
   api: Api,
   program: (cluster: LiveCluster<Api>) => Promise<unknown>,
-  {
-    seed = 1,
-    limits,
-    retryAuthentication,
-    authenticate = ({ token = 'guest' }) => ({ user: token }),
-    ...options
-  }: Options = {},
+  { seed = 1, limits, authenticate = ({ token = 'guest' }) => ({ user: token }), ...options }: Options = {},
 ) {
   const sim = new Simulation({ seed, nodes: nodesFor(options.replicas) })
   return sim.play(environment => {
@@ -118,7 +111,7 @@ export function playLive<Api extends LiveApi>(
       const endpoint = (at: number) => {
         endpoints[at] ??= new Endpoint(
           apps[at] as Application,
-          { functions: functionsOf(api), limits: limitsOf(limits), retryAuthentication },
+          { functions: functionsOf(api), limits: limitsOf(limits) },
           authenticate,
         )
         return endpoints[at]

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { sliceLimits } from '../budget/time-slices.ts'
-import { actor, mutation, type QueryDatabase, query } from '../index.ts'
+import { actor, range as indexRange, mutation, type QueryDatabase, query } from '../index.ts'
 import { validateWithinLimit, validationLimits } from '../model/actors/bounded-validation.ts'
 import { overrideLimits, range } from '../workflows/workflows.fixture.ts'
 import { auction, Lot, observe, playLive, sleep } from './live.fixture.ts'
@@ -12,7 +12,7 @@ const maxCalls = 50_000
 test.each<[string, (db: QueryDatabase) => Promise<unknown>]>([
   ['read', db => db.read(Lot, 'a')],
   ['list', db => db.list(Lot, '')],
-  ['find', db => db.find(Lot, 'byPrice', {})],
+  ['find', db => db.find(Lot, 'byPrice', indexRange({}))],
   ['entries', db => db.entries(Lot, 'a', 'bids')],
   ['an invalid read', db => db.read(Lot, '')],
 ])('[LQ17] a query that repeats %s is abandoned and stops, and its connection is served', (_, read) => {

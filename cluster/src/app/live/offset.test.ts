@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { query } from '../index.ts'
+import { query, range } from '../index.ts'
 import { Lot, observe, playLive, sleep } from './live.fixture.ts'
 
 const keysOf = (listed: readonly { key: string }[]): string => listed.map(({ key }) => key).join()
@@ -12,7 +12,7 @@ describe.each([
   test('[LQ2] [OQ24] a change before a page with an offset moves that page', () => {
     const options = { offset: 2, limit: 1 }
     const found = query({
-      run: async db => keysOf(await db.find(Lot, 'byPrice', { prefix: ['art'] }, options)),
+      run: async db => keysOf(await db.find(Lot, 'byPrice', range({ prefix: ['art'] }), options)),
     })
     const listed = query({ run: async db => keysOf(await db.list(Lot, '', options)) })
     return playLive(
@@ -43,7 +43,7 @@ test.each([1, 3])('[LQ1] a page with an offset stays consistent while the rows b
     async run(db) {
       const { state } = await db.read(Lot, 'first')
       await sleep(40)
-      const [third] = await db.find(Lot, 'byPrice', { prefix: ['art'] }, { offset: 2, limit: 1 })
+      const [third] = await db.find(Lot, 'byPrice', range({ prefix: ['art'] }), { offset: 2, limit: 1 })
       return (third?.state.price ?? 0) - state.price
     },
   })

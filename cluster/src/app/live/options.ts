@@ -1,8 +1,9 @@
 /** The options of `serve`, and their defaults. */
+
 import type { IncomingHttpHeaders, Server } from 'node:http'
 import { usageError } from '@synod/runtime/protocol'
+import { requireKnownOptions } from '../../config/unknown-options.ts'
 import { oldLimitBytes } from '../../node/capacity/heap-limit.ts'
-import { requireKnownOptions } from '../model/queues/definition.ts'
 import type { LiveApi, LiveCaller } from './definition.ts'
 
 /** The argument of `authenticate`. */
@@ -39,12 +40,10 @@ export interface LiveLimits {
 export interface ServeOptions<Api, Caller extends LiveCaller> {
   /** The queries and mutations. A client can reach nothing else. */
   readonly api: Api & LiveApi<NoInfer<Caller>>
-  /** Identifies the user of each connection. To reject it, return nothing, or throw a `PublicError`. */
+  /** Identifies the user of each connection. To reject it, return nothing, or throw a `PublicError`. Any other error is an outage: the page keeps its data, and retries. */
   readonly authenticate: (
     request: LiveRequest,
   ) => Caller | null | undefined | Promise<Caller | null | undefined>
-  /** If true, any other error of `authenticate` is an outage: the page keeps its data, and retries. Default: false, which signs it out. */
-  readonly retryAuthentication?: boolean | undefined
   /** The HTTP or HTTPS server that accepts the connections. Omit it in `simulate`. */
   readonly server?: Server | undefined
   /** The path of the endpoint. Default: `/live`. */
@@ -59,7 +58,6 @@ export function checkServeOptions(options: ServeOptions<LiveApi, LiveCaller>): v
   requireKnownOptions('serve', options ?? null, [
     'api',
     'authenticate',
-    'retryAuthentication',
     'server',
     'path',
     'origins',
@@ -70,8 +68,6 @@ export function checkServeOptions(options: ServeOptions<LiveApi, LiveCaller>): v
     throw usageError(
       "serve needs authenticate. For a public API, use authenticate: () => ({ user: 'anonymous' })",
     )
-  if (typeof (options.retryAuthentication ?? false) !== 'boolean')
-    throw usageError('retryAuthentication must be true or false')
   if (server !== undefined && typeof server?.close !== 'function')
     throw usageError(
       'server must be a server of node:http or node:https, such as the result of listen() in Express',

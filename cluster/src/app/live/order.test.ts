@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import { type LiveClient, type LiveError, withOptimisticUpdate } from '../../browser/index.ts'
-import { mutation, PublicError, query, serve, simulate, Unavailable } from '../strict.ts'
+import { mutation, PublicError, query, serve, simulate, Unavailable } from '../index.ts'
 import { board, renders } from './board.fixture.ts'
 import { Lot, observe, playLive, sleep } from './live.fixture.ts'
 

@@ -33,7 +33,6 @@ export class RequestError extends Error {
 export interface Api {
   readonly functions: ReadonlyMap<string, AnyFunction>
   readonly limits: LiveLimits
-  readonly retryAuthentication?: boolean | undefined
 }
 
 export interface Call {

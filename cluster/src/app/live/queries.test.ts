@@ -2,9 +2,8 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import { GroupReader } from '../groups/pages.ts'
-import { actor, PublicError, query, serve, simulate } from '../index.ts'
+import { actor, PublicError, query, range, serve, simulate, query as strictQuery } from '../index.ts'
 import { checked } from '../model/actors/schema.ts'
-import { query as strictQuery } from '../strict.ts'
 import { auction, Lot, observe, playLive, sleep } from './live.fixture.ts'
 
 const Paging = z
@@ -21,7 +20,9 @@ describe.each([
       async run(db) {
         runs++
         await Promise.all([db.read(Lot, 'own'), db.list(Lot, 'p/')])
-        return (await db.find(Lot, 'byPrice', { prefix: ['art'] }, { limit: 2 })).map(({ key }) => key).join()
+        return (await db.find(Lot, 'byPrice', range({ prefix: ['art'] }), { limit: 2 }))
+          .map(({ key }) => key)
+          .join()
       },
     })
     return playLive({ page }, async ({ apps: [app], connect }) => {
@@ -56,7 +57,7 @@ describe.each([
       async run(db) {
         const { state } = await db.read(Lot, 'a')
         await sleep(40)
-        const [cheapest] = await db.find(Lot, 'byPrice', { prefix: ['art'] }, { limit: 1 })
+        const [cheapest] = await db.find(Lot, 'byPrice', range({ prefix: ['art'] }), { limit: 1 })
         return [state.price, cheapest?.state.price ?? 0]
       },
     })
@@ -79,7 +80,7 @@ describe.each([
 test.each([false, true])('[LQ2] pages that end at a cursor leave no gap (reverse: %s)', reverse => {
   const page = query({
     args: Paging,
-    run: (db, _, paging) => db.find(Lot, 'byPrice', {}, { ...paging, reverse }),
+    run: (db, _, paging) => db.find(Lot, 'byPrice', range({}), { ...paging, reverse }),
   })
   return playLive({ page }, async ({ apps: [app], connect }) => {
     const add = (price: number) => app.get(Lot, `${price}`).set({ category: 'art', price })
@@ -208,7 +209,7 @@ test('[LQ5] in simulate, a query expires after a day of skipped time', () =>
   }))
 
 test('[LQ1] a range that depends on the time stays current under constant writes', () => {
-  const before = (time: number) => ({ prefix: ['art'], lt: time }) as const
+  const before = (time: number) => range({ prefix: ['art'], lt: time })
   const api = {
     single: query({ run: db => db.find(Lot, 'byPrice', before(Date.now())) }),
     several: query({ run: db => db.find(Lot, 'byPrice', before(db.now), { counters: true }) }),
@@ -326,12 +327,12 @@ test('[LQ13] a read that the function has not awaited neither fails nor delays t
 })
 
 test('[SN4] a count and a page agree if a row leaves their range between the two reads', () => {
-  const range = { prefix: ['art'] } as const
+  const art = range({ prefix: ['art'] })
   const summary = strictQuery({
     async run(db) {
-      const total = await db.count(Lot, 'byPrice', range)
+      const total = await db.count(Lot, 'byPrice', art)
       await sleep(200)
-      return [total, (await db.find(Lot, 'byPrice', range)).length]
+      return [total, (await db.find(Lot, 'byPrice', art)).length]
     },
   })
   return playLive({ summary }, async ({ apps: [app], connect }) => {

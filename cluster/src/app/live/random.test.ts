@@ -8,15 +8,15 @@ import type { LiveError } from '../../browser/types.ts'
 import { sliceLimits } from '../budget/time-slices.ts'
 import {
   type Application,
+  type Database,
+  range as indexRange,
   mutation,
   PublicError,
-  type QueryDatabase,
   query,
   serve,
   simulate,
   type Transaction,
 } from '../index.ts'
-import type { ExtendedQueryDatabase } from '../model/reads.ts'
 import { overrideLimits, range } from '../workflows/workflows.fixture.ts'
 import { Lot, observe, sleep } from './live.fixture.ts'
 
@@ -27,8 +27,6 @@ interface Write {
   readonly fields: { category: string; price: number }
 }
 
-type Database = Omit<QueryDatabase, 'expiresAt' | 'now'>
-
 const keys = ['s/a', 's/b', 's/c', 's/p/a', 's/p/b', 's/p/c']
 const pick = <Item>(items: readonly Item[]) => items[Math.floor(Math.random() * items.length)] as Item
 
@@ -36,13 +34,18 @@ const reads: ((db: Database) => Promise<unknown>)[] = [
   async db => (await db.read(Lot, 's/a')).state,
   db => db.list(Lot, 's/p/', { limit: 2, counters: true }),
   db => db.list(Lot, 's/', { limit: 2, reverse: true, after: 's/p/b' }),
-  db => db.find(Lot, 'byPrice', { prefix: ['art'] }, { limit: 2 }),
-  db => db.find(Lot, 'byPrice', { prefix: ['cars'], gte: 2 }, { limit: 1, reverse: true, counters: true }),
+  db => db.find(Lot, 'byPrice', indexRange({ prefix: ['art'] }), { limit: 2 }),
+  db =>
+    db.find(Lot, 'byPrice', indexRange({ prefix: ['cars'], gte: 2 }), {
+      limit: 1,
+      reverse: true,
+      counters: true,
+    }),
   db => db.find(Lot, 'byPrice', ['art', 1]),
-  db => (db as ExtendedQueryDatabase).count(Lot, 'byPrice', { prefix: ['art'], gte: 2 }),
-  db => db.find(Lot, 'byPrice', { prefix: ['art'] }, { offset: 1, limit: 1 }),
+  db => db.count(Lot, 'byPrice', indexRange({ prefix: ['art'], gte: 2 })),
+  db => db.find(Lot, 'byPrice', indexRange({ prefix: ['art'] }), { offset: 1, limit: 1 }),
   async db => {
-    const [first] = await db.find(Lot, 'byPrice', {}, { limit: 1 })
+    const [first] = await db.find(Lot, 'byPrice', indexRange({}), { limit: 1 })
     await sleep(Math.random() * 30)
     return (
       first && [

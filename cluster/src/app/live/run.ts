@@ -108,8 +108,7 @@ export class Run {
       hasMet = meeting !== undefined
       if (hasMet) await meeting
       this.#requireResult(returned)
-      const acceptsSkew = count === maxPasses - 1 && api.functions.get(call.name)?.alwaysConsistent !== true
-      const snapshotAt = pass.snapshotAt(acceptsSkew)
+      const snapshotAt = pass.snapshotAt()
       if (snapshotAt === 'now' || (!hasMet && snapshotAt !== undefined && snapshotAt >= since))
         return publish(returned, snapshotAt)
     }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import { job, mutation, query, queue, serve, simulate } from '../strict.ts'
+import { job, mutation, query, queue, serve, simulate } from '../index.ts'
 import { observe, sleep } from './live.fixture.ts'
 
 const Report = job({

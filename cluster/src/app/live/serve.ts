@@ -51,11 +51,10 @@ export function serve<Api, Caller extends LiveCaller>(
   options: ServeOptions<Api, Caller>,
 ): LiveServer<Api> {
   checkServeOptions(options as ServeOptions<LiveApi, LiveCaller>)
-  const { server, authenticate, path = '/live', origins = [], retryAuthentication } = options
+  const { server, authenticate, path = '/live', origins = [] } = options
   const api = {
     functions: functionsOf(options.api as LiveApi),
     limits: limitsOf(options.limits),
-    retryAuthentication,
   }
   const host = hostOf(application, server)
   const endpoints = new Map<Application, Endpoint>()

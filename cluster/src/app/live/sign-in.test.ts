@@ -52,31 +52,27 @@ test('[LQ26] a connection without a token repeats its handshake', () =>
   ))
 
 test.each([
-  [true, new Error('no session store'), { data: 0, isStale: true }, 'connected'],
-  [false, new Error('no session store'), { error: { code: 'UNAUTHENTICATED' } }, 'connected'],
-  [true, new PublicError('banned'), { error: { message: 'banned' } }, 'signedOut'],
-])(
-  '[LQ27] with retryAuthentication: %s, authenticate throws %s for a while',
-  (retryAuthentication, error, during, status) => {
-    let isFailing = false
-    return playLive(
-      auction,
-      async ({ connect, endpoint }) => {
-        const [client] = connect()
-        const price = observe(client.price, 'a')
-        await sleep(300)
-        isFailing = true
-        endpoint(0).disconnectAll()
-        await sleep(10_000)
-        expect(price.last()).toMatchObject(during)
-        isFailing = false
-        await sleep(10_000)
-        expect(connectionOf(client).state().status).toBe(status)
-      },
-      { retryAuthentication, authenticate: () => (isFailing ? Promise.reject(error) : { user: 'u' }) },
-    )
-  },
-)
+  [new Error('no session store'), { data: 0, isStale: true }, 'connected'],
+  [new PublicError('banned'), { error: { message: 'banned' } }, 'signedOut'],
+])('[LQ27] authenticate throws %s for a while', (error, during, status) => {
+  let isFailing = false
+  return playLive(
+    auction,
+    async ({ connect, endpoint }) => {
+      const [client] = connect()
+      const price = observe(client.price, 'a')
+      await sleep(300)
+      isFailing = true
+      endpoint(0).disconnectAll()
+      await sleep(10_000)
+      expect(price.last()).toMatchObject(during)
+      isFailing = false
+      await sleep(10_000)
+      expect(connectionOf(client).state().status).toBe(status)
+    },
+    { authenticate: () => (isFailing ? Promise.reject(error) : { user: 'u' }) },
+  )
+})
 
 test.each(['a mutation', 'a read', 'a return to the page', 'a new token'])(
   '[LQ27] a signed-out client reconnects only after %s',
@@ -156,5 +152,5 @@ test('[LQ27] an outage of the session store forces a refresh of the token at mos
       expect([2, 3]).toContain(token.mock.calls.filter(([{ forceRefresh }]) => forceRefresh).length)
       expect(new Set(await Promise.all(calls))).toEqual(new Set(['UNAVAILABLE']))
     },
-    { retryAuthentication: true, authenticate: () => Promise.reject(new Error('no session store')) },
+    { authenticate: () => Promise.reject(new Error('no session store')) },
   ))

@@ -1,7 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest'
-import { actor, each, saga, unique, workflow } from '../index.ts'
+import { actor, each, saga, simulate, unique, workflow } from '../index.ts'
 import { deploy, numbered } from '../queries/deployments.fixture.ts'
-import { simulate } from '../strict.ts'
 import type { DataCheck } from './check.ts'
 import { duplicateLimits } from './duplicates.ts'
 import { dump, insert, oldStates, oldUser, User, unindexableAge, userWith } from './releases.fixture.ts'

@@ -1,6 +1,7 @@
 /** [MG1 to MG5] `app.check`: reads all data with given definitions, and changes nothing. */
 
 import { isConstraintKey } from '@synod/actors'
+import { requireKnownOptions } from '../../config/unknown-options.ts'
 import type { Records } from '../calls/initial-state.ts'
 import { recordRows } from '../calls/version-record.ts'
 import { type Actor, byType } from '../model/actors/definition.ts'
@@ -10,7 +11,6 @@ import { isRow } from '../model/actors/row.ts'
 import { type EntryName, parseEntryKey } from '../model/collections/format.ts'
 import { requirePositions } from '../model/indexes/index-values.ts'
 import { internalTypes } from '../model/internal-types.ts'
-import { requireKnownOptions } from '../model/queues/definition.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { isJournalState } from '../model/sagas/journal-format.ts'
 import type { SagaControl } from '../sagas/control.ts'

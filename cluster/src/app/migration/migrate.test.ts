@@ -1,11 +1,10 @@
 import type { Operation } from '@synod/actors'
 import { afterEach, expect, test, vi } from 'vitest'
 import type { Application } from '../application/application.ts'
-import { actor, DefiniteError, type Refused, saga, Unavailable, unique } from '../index.ts'
+import { actor, DefiniteError, type Refused, saga, simulate, Unavailable, unique } from '../index.ts'
 import { indexIds } from '../model/indexes/labels.ts'
 import { type Deployment, deploy, numbered } from '../queries/deployments.fixture.ts'
 import type { ProcessOptions } from '../simulation/process.ts'
-import { simulate } from '../strict.ts'
 import type { Migration } from './migrate.ts'
 import {
   dump,
@@ -91,7 +90,7 @@ test('[MG6] due timers, dates and the outbox stay, and so does a state that equa
   const Next = actor({ ...Bell.definition, version: 2, state: () => state, migrate } as never)
   // No worker defines the type, so its timers and requests stay where they are.
   return deploy({}, async ({ connect, environment }) => {
-    const [old, app] = [connect({ actors: [Bell], sagas: [Mail] }), connect({ actors: [Next] })]
+    const [old, app] = [connect({ actors: [Bell], runs: [Mail] }), connect({ actors: [Next] })]
     await Promise.all([old.get(Bell, 'a').arm(), old.get(Bell, 'b').tune(), old.get(Bell, 'c').request()])
     await environment.sleep(100)
     const rows = () => Promise.all(['a', 'b', 'c'].map(key => storedRow(app, key, 'bells')))

@@ -1,5 +1,7 @@
 /** [MG6 to MG11] `app.migrate`: rewrites the outdated rows of the application, and then enforces its constraints. */
+
 import { rangeError, usageError } from '@synod/runtime/protocol'
+import { requireKnownOptions } from '../../config/unknown-options.ts'
 import { type Actor, byType } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
@@ -7,7 +9,6 @@ import { isRow } from '../model/actors/row.ts'
 import { stateVersionOf } from '../model/actors/row-encoding.ts'
 import { isMarked } from '../model/indexes/constraints.ts'
 import { uniqueIndexesOf } from '../model/indexes/markers.ts'
-import { requireKnownOptions } from '../model/queues/definition.ts'
 import { constraintControl } from '../transactions/constraint-control.ts'
 import { entryIn, isRecorded } from '../transactions/constraint-entries.ts'
 import {

@@ -2,7 +2,7 @@
 
 import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
-import { type OptionCheck, warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import { type OptionCheck, optionCheck } from '../../config/unknown-options.ts'
 import type { FunctionKind } from '../../recording/origin.ts'
 
 export type { FunctionKind }
@@ -104,7 +104,7 @@ export function runName(run: RunType): FunctionName {
   return functionName(runKind(run), run.type)
 }
 
-const checkOptions: OptionCheck = warnOnUnknownOptions<CallOptions>('transaction', { name: true })
+const checkOptions: OptionCheck = optionCheck<CallOptions>('transaction', { name: true })
 
 /** Without the option `name`, the name is the kind. Throws a `TypeError` for an invalid name. */
 export function givenName(kind: 'transaction' | 'query', options: CallOptions | undefined): FunctionName {

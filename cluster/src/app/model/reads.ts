@@ -54,7 +54,7 @@ export interface ListOptions extends ReadOptions {
   readonly offset?: number | undefined
   /** The page size: 1 to 10,000. */
   readonly limit?: number | undefined
-  /** Accepts a result that omits unreadable actors, although their type has `completeResults`. Check its `unreadable`. */
+  /** Accepts a result that omits unreadable actors. Check its `unreadable`. */
   readonly allowIncomplete?: boolean | undefined
 }
 
@@ -154,10 +154,6 @@ export interface QueryDatabase {
   ): Promise<EntryPage<EntryOf<Type, Name>>>
   /** Runs the query again at this time, even without a change. The earliest call counts, and a past time is ignored. */
   expiresAt(time: Date | number): void
-}
-
-/** `QueryDatabase` of `synod/strict`. Later releases may add members, so do not implement it. */
-export interface ExtendedQueryDatabase extends QueryDatabase {
   /** Counts the stored actors whose keys start with `prefix`, by default all. */
   count(actor: Actor, prefix?: string): Promise<number>
   /** Counts the actors that match a value or a range of an index. */
@@ -172,8 +168,5 @@ export interface ExtendedQueryDatabase extends QueryDatabase {
   runStatus<Of extends Steps>(type: Saga<Of>, key: string): Promise<RunSnapshot<RunResult<Of>> | undefined>
 }
 
-/**
- * The argument of `app.query`. A function that takes this type also accepts the `db` of a live query, and the application of
- * `synod/strict`. Later releases may add members, so do not implement it.
- */
-export interface Database extends Omit<ExtendedQueryDatabase, 'now' | 'expiresAt' | 'runStatus'> {}
+/** The argument of `app.query`. A function that takes this type also accepts the `db` of a live query, a transaction and the application. */
+export interface Database extends Omit<QueryDatabase, 'now' | 'expiresAt' | 'runStatus'> {}

@@ -18,13 +18,23 @@ import type { SignalOutcome } from './sagas/waits.ts'
 export interface TakeOptions {
   /**
    * Makes an empty result serializable: if an actor gains the value before the commit, the transaction runs again.
-   * Needs cluster version 4. Default false.
+   * Default: false.
    */
   readonly validate?: boolean | undefined
 }
 
-/** The parameter of a transaction body. It is valid until the body returns, so await every call. */
-export interface Transaction {
+/**
+ * The parameter of a transaction body. It is valid until the body returns, so await every call.
+ *
+ * It has the reads of `app.query`, which see the transaction's own writes. If another transaction changes their results before
+ * the commit, the body runs again. Its queries can return 900 actors in total.
+ *
+ * @example
+ * const overlapping = range({ prefix: [room], gte: from, lt: to })
+ * if ((await tx.count(Booking, 'room', overlapping)) > 0) throw new Error('the room is taken')
+ * await tx.get(Booking, id).create({ room, from })
+ */
+export interface Transaction extends Database {
   /** Returns a reference to an actor, whose calls are part of this transaction. */
   get<On extends Methods>(actor: Actor<On>, key: string): Ref<On>
   /**
@@ -66,15 +76,3 @@ export interface Transaction {
   /** Moves a date of a saga if this transaction commits. Throws `SagaCommandRejected` if the saga is past that date. */
   reschedule<Of extends Steps>(saga: Saga<Of>, key: string, options: RescheduleOptions): Promise<void>
 }
-
-/**
- * `Transaction` of `synod/strict`. It has the reads of `app.query`, which see the transaction's own writes. If another
- * transaction changes their results before the commit, the body runs again. Queries need cluster version 6, and can return
- * 900 actors in total. Later releases may add members, so do not implement it.
- *
- * @example
- * const overlapping = range({ prefix: [room], gte: from, lt: to })
- * if ((await tx.count(Booking, 'room', overlapping)) > 0) throw new Error('the room is taken')
- * await tx.get(Booking, id).create({ room, from })
- */
-export interface ExtendedTransaction extends Transaction, Database {}

@@ -4,6 +4,7 @@ import { keyIn } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
 import { RemoteClient } from '../groups/remote/client.ts'
 import { actor } from '../model/actors/definition.ts'
+import { range } from '../model/indexes/range.ts'
 import type { Database, ListOptions } from '../model/reads.ts'
 import { ChangeFeed } from '../replica/change-feed.ts'
 import { countLimits } from './count.ts'
@@ -74,8 +75,8 @@ async function matchesModel(
       .sort((a, b) => sign * order(a.key, b.key))
     const byValue = byKey.toSorted((a, b) => sign * order(a.value, b.value))
     const [prefix, exact, bound] = [random.pick(['', '', 'a/', 'a/x/', '😀/']), value(), value()]
-    const range = random.pick([{}, { gte: bound }])
-    const isInRange = (one: Value) => !('gte' in range) || (typeof one === typeof bound && one >= bound)
+    const match = range(random.pick([{}, { gte: bound }]))
+    const isInRange = (one: Value) => !('gte' in match) || (typeof one === typeof bound && one >= bound)
     for (const app of readers) {
       const queries = [
         {
@@ -90,8 +91,8 @@ async function matchesModel(
         },
         {
           all: keysOf(byValue.filter(({ value }) => isInRange(value))),
-          read: (options: ListOptions) => app.find(Item, 'value', range, options),
-          count: () => app.count(Item, 'value', range),
+          read: (options: ListOptions) => app.find(Item, 'value', match, options),
+          count: () => app.count(Item, 'value', match),
         },
       ]
       for (const { all, read, count } of queries) {
@@ -203,7 +204,7 @@ test('[OQ23] a count in many steps is one snapshot, and outlasts its deadline', 
     })()
     const startMs = environment.nowMs()
     const responses = watchPages()
-    const counts = await Promise.all([member, connect()].map(app => app.count(Account, 'balance', {})))
+    const counts = await Promise.all([member, connect()].map(app => app.count(Account, 'balance', range({}))))
     isCounting = false
     await moving
     expect(counts).toEqual([600, 600])
@@ -228,7 +229,7 @@ describe.each([
         const pages = [
           await app.list(Account, '', options),
           await app.find(Account, 'balance', 1, options),
-          await app.find(Account, 'balance', {}, options),
+          await app.find(Account, 'balance', range({}), options),
         ]
         expect(pages.map(page => `${keysOf(page)} without ${keysOf(page.unreadable).sort()}`)).toEqual([
           'c,e without d',
@@ -236,7 +237,7 @@ describe.each([
           'e,f without b,d',
         ])
         expect(await app.count(Account)).toBe(6)
-        for (const match of [1, { gt: 5 }])
+        for (const match of [1, range({ gt: 5 })])
           await expect(app.count(Account, 'balance', match)).rejects.toThrow('the count is unknown')
       }
     }))
@@ -262,7 +263,7 @@ test.each([{}, { replicas: 3 }])(
       const pages = [
         (db: Database, options: ListOptions) => db.list(Account, '', options),
         (db: Database, options: ListOptions) => db.find(Account, 'balance', 1, options),
-        (db: Database, options: ListOptions) => db.find(Account, 'balance', { gte: 0 }, options),
+        (db: Database, options: ListOptions) => db.find(Account, 'balance', range({ gte: 0 }), options),
       ]
       for (const page of pages)
         for (const reverse of [false, true]) {
@@ -284,10 +285,12 @@ test('[OQ40] the application ignores an invalid until with a warning, and a quer
     await open(app, ['a', 'b'])
     for (const until of [1, null, '', new Date(0), {}])
       expect(keysOf(await app.list(Account, '', { until } as never))).toEqual(['a', 'b'])
-    expect(keysOf(await app.find(Account, 'balance', {}, { until: 'a' }))).toEqual(['a', 'b'])
+    expect(keysOf(await app.find(Account, 'balance', range({}), { until: 'a' }))).toEqual(['a', 'b'])
     expect(warn.mock.calls).toEqual([[expect.stringContaining('ignore an until that is not a cursor')]])
     await expect(app.list(Account, 'a', { until: 'b' })).rejects.toThrow('must end with a slash')
-    await expect(app.query(db => db.find(Account, 'balance', {}, { until: 'a' }))).rejects.toThrow(TypeError)
+    await expect(app.query(db => db.find(Account, 'balance', range({}), { until: 'a' }))).rejects.toThrow(
+      TypeError,
+    )
   }))
 
 test('[OQ25] an invalid offset is ignored with a warning', () =>

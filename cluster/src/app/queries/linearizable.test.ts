@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Application } from '../application/application.ts'
 import { Barriers } from '../groups/barriers.ts'
-import { actor, collection } from '../index.ts'
+import { actor, collection, range } from '../index.ts'
 import { loseDisk } from '../simulation/lost-disk.ts'
 import { immortal, nodesFor, Process } from '../simulation/process.ts'
 
@@ -27,9 +27,9 @@ const testSeed = Number(process.env.SYNOD_TEST_SEED || 1)
 /** Each returns a value that the meter has had. `floor` is the lowest that it may be. */
 const queries: Record<string, (app: Application, key: string, floor: number) => Promise<number>> = {
   find: async (app, key) =>
-    (await app.find(Meter, 'n', { gte: 0 })).find(one => one.key === key)?.state.n ?? 0,
+    (await app.find(Meter, 'n', range({ gte: 0 }))).find(one => one.key === key)?.state.n ?? 0,
   list: async (app, key) => (await app.list(Meter, '')).find(one => one.key === key)?.state.n ?? 0,
-  count: async (app, _, floor) => ((await app.count(Meter, 'n', { lt: floor })) === 0 ? floor : -1),
+  count: async (app, _, floor) => ((await app.count(Meter, 'n', range({ lt: floor }))) === 0 ? floor : -1),
   entries: async (app, key) =>
     (await app.entries(Meter, key, 'log', { reverse: true, limit: 1 })).entries[0]?.value ?? 0,
   query: (app, key) => app.query(async db => (await db.read(Meter, key)).state.n),

@@ -1,9 +1,9 @@
 /** Lists actors page by page. Without `maxAgeMs`, a list includes every acknowledged change. */
 
+import { inspect } from 'node:util'
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import { ageBoundOf } from '../../client/read-options.ts'
-import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
-import { warnOnce } from '../../config/warnings.ts'
+import { optionCheck } from '../../config/unknown-options.ts'
 import type { Actor, Methods, StateOf } from '../model/actors/definition.ts'
 import { addRowsRead, type Caller } from '../model/environment.ts'
 import type {
@@ -22,7 +22,7 @@ import { addCounters } from './read.ts'
 import { type Item, longestList, type Merged } from './selection.ts'
 import { type ListPorts, select } from './sources.ts'
 
-const checkNames = warnOnUnknownOptions<ListOptionsWith<boolean> & FilterOptions<object>>(
+const checkNames = optionCheck<ListOptionsWith<boolean> & FilterOptions<object>>(
   'list',
   {
     maxAgeMs: true,
@@ -57,7 +57,7 @@ export async function list<On extends Methods, State extends object>(
   checkNames(options)
   return run(
     ports,
-    tolerantlyBounded(paging => listQuery(actor, prefix, paging), options),
+    bounded(paging => listQuery(actor, prefix, paging), options),
     options,
     caller,
   )
@@ -75,25 +75,22 @@ export async function find<Type extends Actor>(
   checkNames(options, 'find')
   return run(
     ports,
-    tolerantlyBounded(paging => findQuery(actor, name, match, paging), options),
+    bounded(paging => findQuery(actor, name, match, paging), options),
     options,
     caller,
   )
 }
 
 /**
- * [QF6] The options with which `app.list` or `app.find` runs as a query, or undefined if it has no filter. Earlier releases
- * ignored the option, so a working program may pass any value.
+ * [QF6] The options with which `app.list` or `app.find` runs as a query, or undefined if it has no filter.
  */
 export function filteredOptions<State>(
   method: 'list' | 'find',
   options: ListOptionsWith<boolean> & FilterOptions<State>,
 ): (LiveListOptions<boolean> & FilterOptions<State>) | undefined {
   if (options?.filter === undefined) return undefined
-  if (typeof options.filter !== 'function') {
-    warnOnce('SYNOD_UNKNOWN_OPTION', 'list and find ignore a filter that is not a function')
-    return undefined
-  }
+  if (typeof options.filter !== 'function')
+    throw usageError(`the filter of ${method} must be a function, like note => note.owner === 'ann'`)
   checkNames(options, method)
   const { limit, after, until, offset, reverse, counters, allowIncomplete, filter, maxExamined } = options
   return { limit, after, until, offset, reverse, counters, allowIncomplete, filter, maxExamined }
@@ -136,7 +133,7 @@ async function readPage<State extends object>(
   const canSkip = query.prefix !== '' || ports.groups.all.length === 1
   const merged = await selectAtOffset(
     { environment: ports.store.environment, read },
-    { query, limit, offset: tolerantOffset(options), canSkip, dueAt: caller.dueAt, usage: caller.usage },
+    { query, limit, offset: options.offset ?? 0, canSkip, dueAt: caller.dueAt, usage: caller.usage },
   )
   return pageOf(query, merged, limit, bound && ageMs)
 }
@@ -147,36 +144,6 @@ export function bounded(queryFor: (options: ListOptions) => Query, options: List
   if (options.until === undefined) return query
   const { from, to = '', reverse } = queryFor({ ...options, after: options.until }).interval
   return { ...query, interval: reverse ? intersect(query.interval, to) : intersect(query.interval, '', from) }
-}
-
-/** [OQ40] Earlier releases ignored `until`, so a working program may pass any value. */
-function tolerantlyBounded(queryFor: (options: ListOptions) => Query, options: ListOptions): Query {
-  try {
-    return bounded(queryFor, options)
-  } catch {
-    // If another argument is invalid, this throws the same error again.
-    const query = queryFor(options)
-    warnOnce(
-      'SYNOD_UNKNOWN_OPTION',
-      'list and find ignore an until that is not a cursor; pass the `after` of the following page',
-    )
-    return query
-  }
-}
-
-export function isOffset(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0
-}
-
-/** [OQ25] Earlier releases ignored the option, so a working program may pass any value. */
-function tolerantOffset({ offset = 0 }: ListOptions): number {
-  if (isOffset(offset)) return offset
-  const given = typeof offset === 'number' ? 'negative or not an integer' : 'not a number'
-  warnOnce(
-    'SYNOD_UNKNOWN_OPTION',
-    `list and find ignore an offset that is ${given}; use an integer of 0 or more`,
-  )
-  return 0
 }
 
 /**
@@ -223,7 +190,9 @@ export function listing<State extends object>(
   return Object.defineProperty(states, 'unreadable', { value: unreadable }) as never
 }
 
-export function checkListOptions({ limit = longestList, reverse = false }: ListOptions): void {
+export function checkListOptions({ limit = longestList, reverse = false, offset = 0 }: ListOptions): void {
+  if (!(Number.isSafeInteger(offset) && offset >= 0))
+    throw rangeError(`the offset of a list is ${inspect(offset)}: use an integer of 0 or more`)
   if (typeof reverse !== 'boolean') throw usageError('the option reverse must be true or false')
   if (!(Number.isInteger(limit) && limit >= 1 && limit <= longestList)) {
     throw rangeError(`the limit of a list is ${limit}: use 1 to ${longestList}`)

@@ -3,7 +3,7 @@ import type { Application } from '../application/application.ts'
 import { actor, collection, counter, each, saga, unique } from '../index.ts'
 import { countTypes, listActors, readActor } from '../inspection/reads.ts'
 import { encode } from '../model/indexes/encoding.ts'
-import type { ExtendedTransaction as Tx } from '../model/transaction.ts'
+import type { Transaction as Tx } from '../model/transaction.ts'
 import { validationLimits } from '../replica/index-validation.ts'
 import { type Deployment, deploy } from './deployments.fixture.ts'
 
@@ -200,7 +200,7 @@ test('[OQ50] the start of a run does not store a deleted actor whose initial sta
       },
     },
   })
-  return deploy({ actors: [Ticket], sagas: [Mail] }, async ({ members: [app], environment }) => {
+  return deploy({ actors: [Ticket], runs: [Mail] }, async ({ members: [app], environment }) => {
     await app.get(Ticket, 'a').close()
     await environment.sleep(2_000)
     expect(await app.exists(Ticket, 'a')).toBe(false)
@@ -271,7 +271,7 @@ test('[OQ50] an actor with only a timer is stored, until its handler deletes it 
 })
 
 test('[OQ50] no read returns an actor of an erased tenant', () =>
-  deploy({ actors, sagas: [Mail] }, async ({ members: [app] }) => {
+  deploy({ actors, runs: [Mail] }, async ({ members: [app] }) => {
     for (const [at, [, leave]] of ways.entries()) await leave(app.get(Seat, `show/${at}`))
     await seatIn(app).sell('bo')
     await app.erase('show/', { cancelSagas: true })

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Application } from '../application/application.ts'
 import * as synod from '../index.ts'
-import * as strict from '../strict.ts'
+import * as strict from '../index.ts'
 import { deploy } from './deployments.fixture.ts'
 import { Omissions } from './omissions.ts'
 
@@ -30,7 +30,7 @@ const reads: Record<string, Read> = {
 }
 
 test.each([
-  ['synod/strict', User],
+  ['synod', User],
   ['synod', synod.actor(definition)],
 ])('[SC6] an incomplete result with an actor of %s', (_, type) =>
   deploy({ actors: [type] }, async ({ members: [app], connect }) => {

@@ -41,11 +41,11 @@ export class Omissions {
     this.#environment = environment
   }
 
-  /** Logs and counts an incomplete result. Throws if its type has `completeResults`, unless the caller accepts it. */
-  check({ type, definition }: Actor, unreadable: readonly Unreadable[], allowIncomplete: unknown): void {
+  /** Logs and counts an incomplete result. Throws unless the caller accepts it. */
+  check({ type }: Actor, unreadable: readonly Unreadable[], allowIncomplete: unknown): void {
     if (unreadable.length === 0) return
     this.record(type, unreadable)
-    if (definition.completeResults === true && allowIncomplete !== true)
+    if (allowIncomplete !== true)
       throw new IncompleteResult(type, unreadable, 'To get the other actors, pass allowIncomplete: true')
   }
 

@@ -6,6 +6,7 @@ import { RemoteClient } from '../groups/remote/client.ts'
 import { type Actor, actor, type IndexValue } from '../model/actors/definition.ts'
 import { encode, type IndexKey, keyAt } from '../model/indexes/encoding.ts'
 import type { IndexRange } from '../model/indexes/range.ts'
+import { range } from '../model/indexes/range.ts'
 import type { Listing, ListOptions } from '../model/reads.ts'
 import { ChangeFeed } from '../replica/change-feed.ts'
 import { simulate } from '../simulation/simulate.ts'
@@ -127,10 +128,10 @@ const matchesModel: Program = async ({ apps: [app] }) => {
     expect(await allPages(page => app.find(Item, 'value', exact, page), { ...options, after })).toEqual(
       keysOf(later.filter(({ value }) => compare(value, exact) === 0)),
     )
-    const range = { prefix: leading, ...bounds }
-    expect(await allPages(page => app.find(Item, 'value', range, page), options)).toEqual(
+    const match = range({ prefix: leading, ...bounds })
+    expect(await allPages(page => app.find(Item, 'value', match, page), options)).toEqual(
       keysOf(
-        byKey.filter(({ value }) => inRange(value, range)).sort((a, b) => sign * compare(a.value, b.value)),
+        byKey.filter(({ value }) => inRange(value, match)).sort((a, b) => sign * compare(a.value, b.value)),
       ),
     )
   }
@@ -146,15 +147,15 @@ describe.each([
     run(async ({ apps: [app] }) => {
       const keys = Array.from({ length: 600 }, (_, at) => `${keyIn(at % 5)}/${1_000 + at}`)
       await fill(app, Object.fromEntries(keys.map((key, at) => [key, at])))
-      expect(keysOf(await app.find(Item, 'value', {}, { reverse: true }))).toEqual(keys.toReversed())
+      expect(keysOf(await app.find(Item, 'value', range({}), { reverse: true }))).toEqual(keys.toReversed())
       const tenant = keyIn(2)
       const latest = { limit: 20, reverse: true }
       const queries: [number, (after?: string) => Promise<Listing<unknown>>][] = [
         [1, after => app.list(Item, `${tenant}/`, { limit: 20, after })],
         [1, after => app.list(Item, `${tenant}/`, { ...latest, after })],
-        [1, after => app.find(Item, 'tenant', { prefix: [tenant] }, { ...latest, after })],
+        [1, after => app.find(Item, 'tenant', range({ prefix: [tenant] }), { ...latest, after })],
         [groups, after => app.list(Item, '', { ...latest, after })],
-        [groups, after => app.find(Item, 'value', { lt: 500 }, { limit: 20, after })],
+        [groups, after => app.find(Item, 'value', range({ lt: 500 }), { limit: 20, after })],
       ]
       for (const [involved, query] of queries) {
         const first = await query()
@@ -169,13 +170,20 @@ describe.each([
   test('[OQ4] a cursor survives writes, and stays within the range', () =>
     run(async ({ apps: [app, other] }) => {
       await fill(app, { a: 1, b: 2, c: 2, d: 3, e: 4 })
-      const { next: after } = await app.find(Item, 'value', {}, { limit: 2 })
+      const { next: after } = await app.find(Item, 'value', range({}), { limit: 2 })
       await fill(app, { b: null, aa: 2, bb: 2 })
-      expect(keysOf(await other.find(Item, 'value', {}, { after }))).toEqual(['bb', 'c', 'd', 'e'])
-      expect(keysOf(await other.find(Item, 'value', { gt: 3 }, { after }))).toEqual(['e'])
-      expect(keysOf(await other.find(Item, 'value', { gte: 2, lte: 3 }))).toEqual(['aa', 'bb', 'c', 'd'])
-      await expect(app.find(Item, 'tenant', {}, { after })).rejects.toThrow('not a cursor of this index')
-      await expect(app.find(Item, 'value', {}, { after: 'c' })).rejects.toThrow('pass `next`')
+      expect(keysOf(await other.find(Item, 'value', range({}), { after }))).toEqual(['bb', 'c', 'd', 'e'])
+      expect(keysOf(await other.find(Item, 'value', range({ gt: 3 }), { after }))).toEqual(['e'])
+      expect(keysOf(await other.find(Item, 'value', range({ gte: 2, lte: 3 })))).toEqual([
+        'aa',
+        'bb',
+        'c',
+        'd',
+      ])
+      await expect(app.find(Item, 'tenant', range({}), { after })).rejects.toThrow(
+        'not a cursor of this index',
+      )
+      await expect(app.find(Item, 'value', range({}), { after: 'c' })).rejects.toThrow('pass `next`')
     }))
 
   test('[OQ2] take matches a whole compound value', () =>
@@ -200,8 +208,8 @@ describe.each([
   test('[OQ7] unreadable actors are reported, and do not shorten a page', () =>
     run(async ({ apps: [app, other] }) => {
       await fill(other, { a: 1, b: [null], c: 1, d: [{}], e: 1 }, Unindexed)
-      const range = await app.find(Item, 'value', { gt: 0 }, { limit: 1 })
-      expect([keysOf(range), keysOf(range.unreadable).sort()]).toEqual([['a'], ['b', 'd']])
+      const found = await app.find(Item, 'value', range({ gt: 0 }), { limit: 1 })
+      expect([keysOf(found), keysOf(found.unreadable).sort()]).toEqual([['a'], ['b', 'd']])
       const exact = await app.find(Item, 'value', 1, { limit: 2, reverse: true, after: 'd' })
       expect([keysOf(exact), keysOf(exact.unreadable)]).toEqual([['c', 'a'], ['b']])
       await expect(app.count(Item, 'value', 1)).rejects.toThrow('the count is unknown')
@@ -229,7 +237,7 @@ test('[OQ6] a caller that cannot catch up reads from another member', () =>
       Object.fromEntries(Array.from({ length: 1_010 }, (_, at) => [`a/${1_000 + at}`, at % 1_000])),
     )
     vi.spyOn(app.wiring.groups.all[0].feed, 'point', 'get').mockReturnValue(0)
-    expect(keysOf(await app.find(Item, 'value', { gt: 0 }, { limit: 3 }))).toEqual([
+    expect(keysOf(await app.find(Item, 'value', range({ gt: 0 }), { limit: 3 }))).toEqual([
       'a/1001',
       'a/2001',
       'a/1002',
@@ -245,7 +253,7 @@ test('[OQ6] the order is that of the caller if the same ID gives members other v
     at => [at === 0 ? Own : Other],
     async ({ apps: [app] }) => {
       await fill(app, { [keyIn(2, 'a')]: 1, [keyIn(2, 'b')]: 2 }, Own)
-      expect(keysOf(await app.find(Own, 'value', {}, { limit: 1 }))).toEqual([keyIn(2, 'a')])
+      expect(keysOf(await app.find(Own, 'value', range({}), { limit: 1 }))).toEqual([keyIn(2, 'a')])
     },
   )
 })
@@ -257,7 +265,7 @@ test('[OQ2] [OQ3] invalid values and ranges are rejected', () =>
     await expect(find({ prefix: undefined })).rejects.toThrow('prefix must be an array')
     await expect(find({ prefix: [undefined] })).rejects.toThrow('element 0 is undefined')
     await expect(find({ lt: Number.NaN })).rejects.toThrow('is NaN')
-    for (const match of [new Date(Number.NaN), { lt: new Date(Number.NaN) }])
+    for (const match of [new Date(Number.NaN), range({ lt: new Date(Number.NaN) })])
       await expect(find(match)).rejects.toThrow('an invalid Date')
     await expect(fill(app, { a: [[1]] })).rejects.toThrow('element 0 is a value of type object')
     await expect(fill(app, { a: Array(17).fill(0) })).rejects.toThrow('17 elements')
@@ -277,6 +285,6 @@ test('[OQ8] the key does not replace a default parameter', () => {
 test('[OQ4] a client pages through a range in a simulation', () =>
   simulate({ actors: [Item], clients: 1, seeds: 1 }, async app => {
     await fill(app as Application, { 'a/x': 2, 'a/y': -1, 'a/z': 2, 'b/x': 3 })
-    const latest = (page: ListOptions) => app.find(Item, 'tenant', { prefix: ['a'] }, page)
+    const latest = (page: ListOptions) => app.find(Item, 'tenant', range({ prefix: ['a'] }), page)
     expect(await allPages(latest, { reverse: true, limit: 2 })).toEqual(['a/z', 'a/x', 'a/y'])
   }))

@@ -1,6 +1,7 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { RemoteClient } from '../groups/remote/client.ts'
+import { range } from '../model/indexes/range.ts'
 import type { Listing } from '../model/reads.ts'
 import { ChangeFeed } from '../replica/change-feed.ts'
 import { AccessDenied } from '../store/access-errors.ts'
@@ -38,9 +39,9 @@ test.each([
       expect(total(await app.list(Account, 'a/'))).toBe(count)
       expect(total(await app.list(Account, 'a/', { maxAgeMs: 0, limit: 2_000 }))).toBe(count)
       expect(total(await app.list(Account, '', { reverse: true }))).toBe(count)
-      expect(total(await app.find(Account, 'balance', {}))).toBe(count)
+      expect(total(await app.find(Account, 'balance', range({})))).toBe(count)
     }
-    expect(total(await connect({ actors: [Reversed] }).find(Reversed, 'balance', {}))).toBe(count)
+    expect(total(await connect({ actors: [Reversed] }).find(Reversed, 'balance', range({})))).toBe(count)
   }),
 )
 
@@ -51,7 +52,7 @@ test('[OQ19] a read restarts if the changes between its requests are lost', () =
     const after = vi.spyOn(ChangeFeed.prototype, 'after')
     for (const Type of [Account, Reversed]) {
       after.mockReturnValueOnce(undefined)
-      expect(total(await connect({ actors: [Type] }).find(Type, 'balance', {}))).toBe(12)
+      expect(total(await connect({ actors: [Type] }).find(Type, 'balance', range({})))).toBe(12)
     }
     after.mockReturnValue(undefined)
     expect(total(await connect().list(Account, 'a/'))).toBe(12)

@@ -70,7 +70,7 @@ function rangeQuery(
 ): Query {
   checkIndexName(actor, index)
   const subject = `${actor.type}, index ${index}`
-  if (actor.definition.explicitRanges === true) requireExplicitRange(subject, range)
+  requireExplicitRange(subject, range)
   checkRange(subject, range, declaredIndex(actor, index).fields !== undefined)
   const header = `${actor.type}/${index}\0`
   const cursorAt = (position: string): string => Buffer.from(header + position).toString('base64url')
@@ -89,7 +89,7 @@ const bounds = ['gt', 'gte', 'lt', 'lte'] as const
 function requireExplicitRange(subject: string, range: IndexRange<IndexedValue>): void {
   if (!isExplicitRange(range)) {
     throw usageError(
-      `${subject}: the value is an object: pass a string, a finite number, a Date, a bigint, true or false, or use range({ … }) for a range, because this type does not accept a plain object as one`,
+      `${subject}: the value is an object: pass a string, a finite number, a Date, a bigint, true or false, or use range({ … }) for a range`,
     )
   }
   const missing = bounds.find(name => name in range && range[name] === undefined)

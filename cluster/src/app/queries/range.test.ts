@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
+import * as strict from '../index.ts'
 import { range } from '../model/indexes/range.ts'
-import * as strict from '../strict.ts'
 import { deploy } from './deployments.fixture.ts'
 
 const Reset = strict.actor({
@@ -8,13 +8,7 @@ const Reset = strict.actor({
   state: () => ({ token: '', at: 0 }),
   index: { token: reset => reset.token, byTime: reset => [reset.token, reset.at] },
 })
-const Released = strict.actor({
-  type: 'released',
-  state: () => ({ at: 0 }),
-  index: { at: row => row.at },
-  explicitRanges: false,
-})
-const actors = [Reset, Released]
+const actors = [Reset]
 const keysOf = (listed: readonly { key: string }[]): string => listed.map(({ key }) => key).join()
 
 test('[OQ31] find and count accept a range, also from another copy of the library', () =>
@@ -68,11 +62,4 @@ test('[OQ32] a strict actor rejects objects from JSON, and conditions that are u
       await expect(app.transaction(tx => tx.take(Reset, 'token', token))).rejects.toThrow('the value must be')
     }
     expect(await app.count(Reset, 'token', [] as never)).toBe(0)
-  }))
-
-test('[OQ32] without explicitRanges, any object is a range, and an undefined bound is absent', () =>
-  deploy({ actors }, async ({ members: [app] }) => {
-    await app.get(Released, 'a').create()
-    for (const match of [{}, { gte: undefined }, range({ gte: undefined })])
-      expect(await app.count(Released, 'at', match)).toBe(1)
   }))

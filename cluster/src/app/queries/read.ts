@@ -2,7 +2,7 @@
 
 import type { AgeBound } from '../../client/read-options.ts'
 import { ageBoundOf, type ReadOptions } from '../../client/read-options.ts'
-import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import { optionCheck } from '../../config/unknown-options.ts'
 import type { ActorCalls } from '../calls/actor-calls.ts'
 import { loadDefaults } from '../calls/version-record.ts'
 import type { Actor, Methods } from '../model/actors/definition.ts'
@@ -20,7 +20,7 @@ import type { Listed, ReadResult } from '../model/reads.ts'
 import type { Store } from '../store/store.ts'
 
 const countersPerRead = 500
-const checkOptions = warnOnUnknownOptions<ReadOptions>('read', { maxAgeMs: true })
+const checkOptions = optionCheck<ReadOptions>('read', { maxAgeMs: true })
 
 export async function readState<On extends Methods, State extends object>(
   store: Store,

@@ -4,6 +4,7 @@ import { join as joinPath } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { join } from '../join/join.ts'
 import { actor } from '../model/actors/definition.ts'
+import { range } from '../model/indexes/range.ts'
 
 test('[OQ10] [AP54] after a restart, the first query uses a variable that was set after join', async () => {
   const data = mkdtempSync(joinPath(tmpdir(), 'synod-indexes-'))
@@ -19,7 +20,7 @@ test('[OQ10] [AP54] after a restart, the first query uses a variable that was se
     const settings: { limit: number } = { limit }
     try {
       for (const n of values) await app.get(Item, `${n}`).set(n)
-      return (await app.find(Item, 'above', { gte: true }, { reverse: true })).map(({ key }) => key)
+      return (await app.find(Item, 'above', range({ gte: true }), { reverse: true })).map(({ key }) => key)
     } finally {
       await app.leave()
     }

@@ -1,6 +1,7 @@
 import type { StateReader } from '@synod/runtime/protocol'
 import { afterEach, expect, test, vi } from 'vitest'
 import type { Application } from '../application/application.ts'
+import { range } from '../model/indexes/range.ts'
 import { ChangeFeed } from '../replica/change-feed.ts'
 import { validationLimits } from '../replica/index-validation.ts'
 import { accountWith, deploy, numbered, open } from './deployments.fixture.ts'
@@ -51,7 +52,7 @@ test('[OQ22] [OQ23] [OQ24] the work of a query on a state file', () =>
     // The first query checks the stored index.
     await app.find(Counted, 'balance', 0)
     const none = { statements: 0, rows: 0, rowScans: 0, calls: 0 }
-    const page = (limit: number) => () => app.find(Counted, 'balance', { gte: 1 }, { limit })
+    const page = (limit: number) => () => app.find(Counted, 'balance', range({ gte: 1 }), { limit })
     const count = () => app.count(Counted, 'balance', 1)
 
     expect(await costOf(app, count)).toEqual({ ...none, statements: 6 })

@@ -5,7 +5,7 @@ import { keyIn, next, play, playGroups } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
 import { handleQuery } from '../groups/remote/handlers.ts'
 import { indexId, indexName } from '../groups/remote/protocol.ts'
-import { collection, counter } from '../index.ts'
+import { collection, counter, range } from '../index.ts'
 import { type Actor, actor } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import { inRowOrder } from '../model/compat/row-order.ts'
@@ -267,7 +267,7 @@ test('[OQ10] an index is rebuilt if more actors have become readable than a quer
       .catch(() => undefined)
     await environment.sleep(5_000)
     settings.limit = { value: -1 }
-    expect(await app.find(Late, 'above', { gte: true })).toHaveLength(300)
+    expect(await app.find(Late, 'above', range({ gte: true }))).toHaveLength(300)
   })
 })
 

@@ -62,7 +62,7 @@ test.each([
       cluster.deploy(mails(hang))
       const run: Run = async () => (await cluster.app.sagas.list()).runs[0]?.state
       // Only the worker's code has the options.
-      cluster.connect({ worker: true, sagas: [mails(run, options)] })
+      cluster.connect({ worker: true, runs: [mails(run, options)] })
       expect(await (await cluster.app.start(mails(hang), {}, start)).result()).toBe('running')
     },
     { worker: false },
@@ -76,7 +76,7 @@ test.each([4, 5])('[QU14] steps without a worker hold no slots (cluster version 
         saga({ type, steps: { send: { queue: Mail, call: () => 1 } } }),
       )
       cluster.deploy(New as never, Old as never)
-      cluster.connect({ worker: true, sagas: [Old as never] })
+      cluster.connect({ worker: true, runs: [Old as never] })
       for (const key of 'abc') await cluster.start(key)
       expect(await cluster.app.run(Old as never, 'a')).toEqual({ send: 1 })
       expect(await statusOf(cluster)).toMatchObject({ depth: 3, ready: 0, running: 0 })

@@ -31,7 +31,7 @@ test.each([undefined, 3])(
         cluster.deploy(Old)
         await cluster.app.startMany(Old, backlog)
         expect(await statusOf(cluster)).toMatchObject({ limits: { concurrency: 5 } })
-        cluster.connect({ worker: true, sagas: [mails(2, run)] })
+        cluster.connect({ worker: true, runs: [mails(2, run)] })
         for (const _ of range(5)) {
           await cluster.sleep(2_000)
           await cluster.app.start(Old, {})
@@ -71,7 +71,7 @@ test('[QU22] a rollback to workers of 0.5.0 takes effect', () =>
     // This code runs the job, but publishes no role, like a worker of 0.5.0.
     const run = vi.fn(hang)
     cluster.restart({ worker: false })
-    cluster.connect({ sagas: [job({ type: 'mails', run })] })
+    cluster.connect({ runs: [job({ type: 'mails', run })] })
     await cluster.app.startMany(Job, backlog)
     await publishAsEarlierRelease(cluster, 5)
     await cluster.sleep(2_000)
@@ -114,7 +114,7 @@ test.each([{ level: () => 4 }, { replicas: 3 }])(
         saga({ type: 'mails', steps: { [step]: { queue: Mail, call: () => 1 } } })
       const Old = named('send')
       cluster.deploy(named('deliver'))
-      const client = cluster.connect({ worker: false, sagas: [Old] })
+      const client = cluster.connect({ worker: false, runs: [Old] })
       await client.transaction(tx => tx.run(Old, 'a', {}))
       const cause = 'the deployed code does not define this step'
       await cluster.until(async () => (await client.sagas.status(Old, 'a'))?.waitingFor?.includes(cause))
@@ -133,7 +133,7 @@ test.each([{ level: () => 4 }, { replicas: 3 }])(
           step: 'send',
         },
       ])
-      cluster.connect({ sagas: [Old] })
+      cluster.connect({ runs: [Old] })
       await cluster.settles('completed')
       expect((await statusOf(cluster))?.waitReasons).toBeUndefined()
     }, options),

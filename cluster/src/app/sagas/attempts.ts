@@ -8,13 +8,8 @@ import type { Environment } from '../model/environment.ts'
 import { CapacityExceeded } from '../model/idempotency/records.ts'
 import { isCausedByMissingConstraint, MissingConstraint } from '../model/indexes/constraints.ts'
 import { UniqueViolation } from '../model/indexes/uniqueness.ts'
-import type { ExtendedJobContext } from '../model/jobs/definition.ts'
-import {
-  backoffMs,
-  defaultTimeoutMs,
-  type ExtendedStepContext,
-  type StepOptions,
-} from '../model/sagas/definition.ts'
+import type { JobContext } from '../model/jobs/definition.ts'
+import { backoffMs, defaultTimeoutMs, type StepContext, type StepOptions } from '../model/sagas/definition.ts'
 import {
   Fenced,
   Impossible,
@@ -119,7 +114,7 @@ export class Attempts {
   async call(
     attempt: Attempt,
     fence: Fence,
-    run: (context: ExtendedStepContext) => unknown,
+    run: (context: StepContext) => unknown,
     onWake: () => string | undefined,
   ): Promise<Invocation> {
     const client = this.#client
@@ -187,11 +182,11 @@ export class Attempts {
     running: RunningAttempt,
     signal: AbortSignal,
     onProgress: () => void,
-  ): ExtendedStepContext {
+  ): StepContext {
     const attempt = 1 + earlierAttempts(step, task.type === 'execute')
     const context = { signal, attempt, idempotencyKey: running.uniqueKey }
     if (!step.isJob) return context
-    const jobContext: Omit<ExtendedJobContext, 'key'> = {
+    const jobContext: Omit<JobContext, 'key'> = {
       ...context,
       progress: value => {
         this.#client.setProgress(running.fence, value)

@@ -94,7 +94,7 @@ const onClient = { actors: [], sagas: [], clients: 1 }
 
 test('[SG34] retried, limited and queued steps keep the context of their caller', () =>
   playCluster(async ({ connect }) => {
-    const app = connect({ sagas: [Job] })
+    const app = connect({ runs: [Job] })
     const names = ['ann', 'bob', 'cat', 'dan']
     const runs = names.map(name => user.run(name, () => app.run(Job, name, {})))
     expect(await Promise.all(runs)).toEqual(names.map(jobOf))
@@ -102,7 +102,7 @@ test('[SG34] retried, limited and queued steps keep the context of their caller'
 
 test('[SG34] a caller that repeats a key does not pass its context to the saga', () =>
   playCluster(async ({ connect }) => {
-    const app = connect({ sagas: [Job] })
+    const app = connect({ runs: [Job] })
     const results = await Promise.all(['ann', 'bob'].map(name => user.run(name, () => app.run(Job, 'a', {}))))
     expect(results[1]).toEqual(results[0])
     expect([jobOf('ann'), jobOf('bob')]).toContainEqual(results[0])
@@ -112,7 +112,7 @@ test('[SG34] a caller that repeats a key does not pass its context to the saga',
 
 test('[SG34] the steps of a workflow have the context of its caller, but its function and children do not', () =>
   playCluster(async ({ connect }) => {
-    const app = connect({ sagas: [Job, Flow] })
+    const app = connect({ runs: [Job, Flow] })
     expect(await user.run('ann', () => app.run(Flow, 'a', {}))).toEqual({
       steps: ['ann', 'ann'],
       body: 'none',
@@ -132,7 +132,7 @@ test('[SG34] a worker that starts after its caller has timed out has no context'
         },
       },
     })
-    const app = connect({ sagas: [Late] })
+    const app = connect({ runs: [Late] })
     await expect(user.run('ann', () => app.run(Late, 'a', {}, { withinMs: 100 }))).rejects.toMatchObject({
       name: 'Undone',
     })

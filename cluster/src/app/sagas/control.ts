@@ -1,11 +1,11 @@
 /** [SG15] Inspects and repairs runs, for applications and operators. */
 
 import { usageError } from '@synod/runtime/protocol'
+import { requireKnownOptions } from '../../config/unknown-options.ts'
 import type { RunSummary } from '../groups/remote/run-queries.ts'
 import { checkType } from '../model/actors/definition.ts'
 import { checkKey } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
-import { requireKnownOptions } from '../model/queues/definition.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { obstacleTexts } from '../model/sagas/deletion.ts'
 import { messageOf, SagaCommandRejected } from '../model/sagas/errors.ts'
@@ -50,7 +50,7 @@ export interface RestartOptions {
 
 /** The options of `sagas.cancel`. */
 export interface CancelOptions {
-  /** Does not wait for the `finally` blocks of a workflow with `unwindOnCancel`. Use it if they cannot finish. */
+  /** Does not wait for the `finally` blocks of a workflow. Use it if they cannot finish. */
   readonly force?: boolean | undefined
 }
 
@@ -99,10 +99,6 @@ export interface SagaControl {
   check(workflow: Saga<any>): Promise<CheckResult>
   /** Resolves to the state of all queues. */
   queues(): Promise<readonly QueueStatus[]>
-}
-
-/** `SagaControl` of `synod/strict`. Later releases may add members, so do not implement it. */
-export interface ExtendedSagaControl extends SagaControl {
   /**
    * Deletes a run with its history, and frees its key. It calls neither compensations nor `onFailure`, and also works while
    * storage is full. Resolves to whether the run existed. It throws `SagaCommandRejected` if an attempt is running, or if a
@@ -151,7 +147,7 @@ export interface ControlPorts extends RunListPorts, DeletionPorts {
 
 const bulkLimits = { restarts: 64, replays: 4, problems: 100 } as const
 
-export function sagaControl(ports: ControlPorts, run: RunCall): ExtendedSagaControl {
+export function sagaControl(ports: ControlPorts, run: RunCall): SagaControl {
   const { journals: store, sagaRequests, histories } = ports
   /** A run that changes meanwhile moves to the front of the list, so it is not visited twice. */
   const forEach = async (

@@ -22,7 +22,7 @@ import { statusOf } from '../model/sagas/status.ts'
 import { type StepOrigin, startStepSpan } from '../model/sagas/step-spans.ts'
 import { preview } from '../model/sagas/transitions.ts'
 import { overdueMs as timerOverdueMs } from '../model/schedules/timers.ts'
-import type { ExtendedTransaction } from '../model/transaction.ts'
+import type { Transaction } from '../model/transaction.ts'
 import type { QueueStore } from '../queues/queue-store.ts'
 import { type VersionWait, versionWait } from '../store/version-gate.ts'
 import { CallerContexts } from './caller-contexts.ts'
@@ -71,7 +71,7 @@ export interface SagaEnginePorts extends WorkerOptions {
   transaction<Result>(
     name: string,
     key: string,
-    body: (tx: ExtendedTransaction) => Promise<Result>,
+    body: (tx: Transaction) => Promise<Result>,
     span?: CallSpan,
     label?: string,
   ): Promise<Result>

@@ -12,7 +12,7 @@ import { isTerminal, sagaLimits } from '../model/sagas/journal.ts'
 import type { Applied, EventBatch } from '../model/sagas/journal-actor.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { holdsLease, preview } from '../model/sagas/transitions.ts'
-import type { ExtendedTransaction, Transaction } from '../model/transaction.ts'
+import type { Transaction } from '../model/transaction.ts'
 import { capture } from '../model/values/value.ts'
 import { lacksArgs, withArgsFrom } from '../model/workflows/moved-args.ts'
 import type { DeferredStart } from './deferred-start.ts'
@@ -31,7 +31,7 @@ export interface JournalPorts {
   transaction<Result>(
     name: string,
     span: CallSpan | undefined,
-    body: (tx: ExtendedTransaction) => Promise<Result>,
+    body: (tx: Transaction) => Promise<Result>,
   ): Promise<Result>
   /** Notifies the callers of `run`. A follower's replica may not learn of the commit until the next heartbeat. */
   onCommitted(journal: StoredJournal): void
@@ -336,13 +336,11 @@ export class JournalClient {
   async commitWith(
     name: string,
     span: CallSpan | undefined,
-    body: (tx: ExtendedTransaction) => Promise<readonly SagaEvent[]>,
+    body: (tx: Transaction) => Promise<readonly SagaEvent[]>,
   ): Promise<void> {
     const { environment, apply, transaction } = this.#ports
     const start = this.#deferred?.start
-    const attempt = async (
-      tx: ExtendedTransaction,
-    ): Promise<readonly [Applied, readonly SagaEvent[], number]> => {
+    const attempt = async (tx: Transaction): Promise<readonly [Applied, readonly SagaEvent[], number]> => {
       const events = await (this.#deferred === undefined ? body(tx) : this.#flushIfSlow(body(tx)))
       const sentMs = environment.nowMs()
       const batch = { ...this.#batchOf(events), deferred: this.#deferred?.events }

@@ -15,7 +15,7 @@ async function order(seeds: number, keyOf = (key: string) => key) {
   const sagas = [placingWith(() => bank, keyOf)]
   const [Placing] = sagas as [(typeof sagas)[0]]
   const ends = new Map<string, number>()
-  const options: SimulateOptions = { actors: [Packet, Courier], sagas, seeds }
+  const options: SimulateOptions = { actors: [Packet, Courier], runs: sagas, seeds }
   await simulate(
     { ...options, callers: 6 },
     async (app, caller) => {

@@ -3,6 +3,7 @@
 import { milliseconds, usageError } from '@synod/runtime/protocol'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { CallSpan } from '../../client/tracing.ts'
+import { requireKnownOptions } from '../../config/unknown-options.ts'
 import { checkKey } from '../model/actors/keys.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import type { Caller } from '../model/environment.ts'
@@ -10,7 +11,6 @@ import { requireNotErased, requireSagaNotErased } from '../model/erasure/tombsto
 import type { OnceActor } from '../model/idempotency/once.ts'
 import { type StartOptions, startOptionNames, typeOf } from '../model/jobs/definition.ts'
 import { dedupeActor } from '../model/jobs/rows.ts'
-import { requireKnownOptions } from '../model/queues/definition.ts'
 import {
   type RescheduleOptions,
   type RunOptions,
@@ -243,8 +243,8 @@ export class SagaRequests implements SagaCommands {
       async write() {
         const latest = await latestRunOf(tx, store, name)
         const { joinableKey } = latest
-        // A saga or workflow can wait for days, so its successor waits only if the definition asks for that.
-        const isOrdered = debounce === undefined ? saga.specs[0]?.isJob : saga.exclusiveDebounce
+        // A saga or workflow can wait for days, so with `dedupe` its successor does not wait.
+        const isOrdered = debounce !== undefined || saga.specs[0]?.isJob
         if (joinableKey === undefined) {
           const waiting =
             isOrdered && store.supportsIsolatedRuns()

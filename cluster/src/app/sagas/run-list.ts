@@ -1,12 +1,13 @@
 /** [SG44] Lists the runs of all groups. */
+
 import { inspect } from 'node:util'
 import { rangeError, usageError } from '@synod/runtime/protocol'
+import { requireKnownOptions } from '../../config/unknown-options.ts'
 import type { Points } from '../groups/groups.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
 import { maxRunItems, type RunSummary } from '../groups/remote/run-queries.ts'
 import { checkType } from '../model/actors/definition.ts'
 import type { Caller } from '../model/environment.ts'
-import { requireKnownOptions } from '../model/queues/definition.ts'
 import { unixMsOf } from '../model/sagas/evaluation.ts'
 import type { SagaState } from '../model/sagas/journal.ts'
 import type { QueueStore } from '../queues/queue-store.ts'

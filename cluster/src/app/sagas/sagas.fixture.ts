@@ -54,7 +54,7 @@ export class Service {
     const hears = <T>(promise: Promise<T>) => promise.finally(gate)
     app = (this.#processes[at] as Process).startApplication(
       { hears, sending: send => hears(gate().then(send)) },
-      { sagas: order ? [order] : [], logger: (_, message) => void this.logs.push(message) },
+      { runs: order ? [order] : [], logger: (_, message) => void this.logs.push(message) },
     )
     this.apps[at] = app
     if (order) this.#sagas.set(app, order)
@@ -64,7 +64,7 @@ export class Service {
   connect(): number {
     const order = this.saga()
     const client = (this.#processes[0] as Process).connect(this.#processes, immortal, () => false, {
-      sagas: [order],
+      runs: [order],
     })
     this.#sagas.set(client, order)
     return this.apps.push(client) - 1

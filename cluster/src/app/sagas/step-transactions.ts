@@ -4,13 +4,13 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { inspect } from 'node:util'
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import { DefiniteError, Unavailable } from '../../client/errors.ts'
+import { requireKnownOptions } from '../../config/unknown-options.ts'
 import type { CallPacer } from '../calls/call-pacer.ts'
 import type { CallDetails } from '../calls/call-runner.ts'
 import { markRecordedWithRun } from '../model/erasure/tombstones.ts'
 import { type FunctionName, functionName, labelOf } from '../model/function-names.ts'
 import { type OnceActor, runOnce, stepResultKey } from '../model/idempotency/once.ts'
 import { ResultExpired, resultExpired } from '../model/idempotency/records.ts'
-import { requireKnownOptions } from '../model/queues/definition.ts'
 import type { Fence } from '../model/sagas/events.ts'
 import { nounOf, type StepRecord } from '../model/sagas/journal.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
@@ -24,7 +24,7 @@ import {
   transactionRecordLimits,
   uniqueKeyOf,
 } from '../model/sagas/step-transactions.ts'
-import type { ExtendedTransaction } from '../model/transaction.ts'
+import type { Transaction } from '../model/transaction.ts'
 import { copyValue } from '../model/values/value.ts'
 import type { OperationOptions } from '../model/workflows/definition.ts'
 import { checkedId, labelFor } from '../model/workflows/operation-ids.ts'
@@ -33,7 +33,7 @@ import type { VersionWait } from '../store/version-gate.ts'
 import type { JournalClient } from './journal-client.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
 
-type Body<Result> = (tx: ExtendedTransaction) => Result | Promise<Result>
+type Body<Result> = (tx: Transaction) => Result | Promise<Result>
 
 export interface StepTransactionPorts {
   readonly journals: JournalStore
@@ -46,7 +46,7 @@ export interface StepTransactionPorts {
   run<Result>(
     name: string,
     key: string,
-    body: (tx: ExtendedTransaction) => Promise<Result>,
+    body: (tx: Transaction) => Promise<Result>,
     origin: CallDetails,
   ): Promise<Result>
 }
@@ -207,7 +207,7 @@ export class StepTransactions {
   /** Implements `app.once`. A key of the calling attempt is recorded with its run, and any other key on its own. */
   once<Result>(
     key: string,
-    body: (tx: ExtendedTransaction) => Promise<Result>,
+    body: (tx: Transaction) => Promise<Result>,
     named: FunctionName,
   ): Promise<Result> {
     const { cluster, attempt } = currentAttempt.getStore() ?? {}
@@ -223,7 +223,7 @@ export class StepTransactions {
 
   #onceAlone<Result>(
     key: string,
-    body: (tx: ExtendedTransaction) => Promise<Result>,
+    body: (tx: Transaction) => Promise<Result>,
     origin: CallDetails,
   ): Promise<Result> {
     return this.#ports.run('once', key, tx => runOnce(tx, this.#ports.records, key, body), origin)
@@ -232,7 +232,7 @@ export class StepTransactions {
   async #onceInRun<Result>(
     attempt: RunningAttempt,
     key: string,
-    body: (tx: ExtendedTransaction) => Promise<Result>,
+    body: (tx: Transaction) => Promise<Result>,
   ): Promise<Result> {
     const { journals, records, awaitVersion, run } = this.#ports
     const { client, step } = attempt
@@ -249,7 +249,7 @@ export class StepTransactions {
       )
         return this.#onceAlone(key, body, attempt.origin)
       // An attempt before the upgrade may have used an ordinary record.
-      const adopt = async (tx: ExtendedTransaction): Promise<unknown> => {
+      const adopt = async (tx: Transaction): Promise<unknown> => {
         const ordinary = await tx.get(records, key).read()
         if (ordinary?.isExpired) throw resultExpired(key)
         return ordinary === undefined ? body(tx) : ordinary.result
@@ -280,13 +280,13 @@ export class StepTransactions {
     toRecord: (
       value: unknown,
       journal: StoredJournal,
-      tx: ExtendedTransaction,
+      tx: Transaction,
     ) => RecordedTransaction | Promise<RecordedTransaction>,
   ): Promise<RecordedTransaction> {
     const { journals, run } = this.#ports
     const { client, step, epoch } = attempt
     const { type, key } = attempt.run
-    const commit = async (tx: ExtendedTransaction): Promise<StoredJournal> => {
+    const commit = async (tx: Transaction): Promise<StoredJournal> => {
       // The journal is read last, because each renewal of the lease would conflict with a slow body.
       const [outcome] = await Promise.allSettled([(async () => body(tx))()])
       const actor = tx.get(journals.actor(type), key)

@@ -14,7 +14,7 @@ const Invoice = saga({
   type: 'invoices',
   steps: { paid: { wait: 'paid', at: () => Date.parse('2030-02-10') } },
 })
-const code = { ...plans, sagas: [Renewal, Checkout, Invoice], deadlineMs: 60_000 }
+const code = { ...plans, runs: [Renewal, Checkout, Invoice], deadlineMs: 60_000 }
 
 function setDate(date: string): void {
   const aheadMs = Date.parse(date) - performance.now()

@@ -28,7 +28,7 @@ test.each([{}, { replicas: 3 }, { clients: 2, deadlineMs: 120_000 }])(
   async layout => {
     const seen = new Set<string>()
     const seeds = Number(process.env.SEEDS ?? 2)
-    await simulate({ actors: [Ledger], sagas: [Checkout], seeds, ...layout }, async app => {
+    await simulate({ actors: [Ledger], runs: [Checkout], seeds, ...layout }, async app => {
       const keys = Array.from({ length: 10 }, (_, at) => `order-${at}`)
       const dueMs = Date.now() + 30 * dayMs
       const pause = () => sleep(Math.random() * 2_000)

@@ -2,7 +2,7 @@
 
 import type { Random } from '@synod/runtime/simulation'
 import type { ReadOptions } from '../../client/read-options.ts'
-import type { App, ExtendedApplication } from '../application/application.ts'
+import type { App } from '../application/application.ts'
 import { runHandle } from '../jobs/handle.ts'
 import { queueMethods } from '../jobs/queue-control.ts'
 import { scheduleMethods } from '../jobs/schedules.ts'
@@ -20,7 +20,7 @@ import type {
   ReadResult,
 } from '../model/reads.ts'
 import type { ResultsOf, RunInput, Saga, Steps } from '../model/sagas/definition.ts'
-import type { ExtendedTransaction } from '../model/transaction.ts'
+import type { Transaction } from '../model/transaction.ts'
 import type { Replica } from '../replica/replicas.ts'
 import { controlMethods } from '../sagas/control.ts'
 import { constraintMethods } from '../transactions/constraint-control.ts'
@@ -32,7 +32,7 @@ import { hasStoredOutcome } from './queued-work.ts'
 /** The program that calls. */
 type Calling = Pick<Program, 'calling' | 'watching' | 'sleep'>
 
-export class AnyProcess implements ExtendedApplication, LiveHost {
+export class AnyProcess implements App, LiveHost {
   readonly #losesMessage: () => boolean
   readonly #processes: readonly Pick<Process, 'application' | 'isUp'>[]
   readonly #program: Calling
@@ -42,18 +42,16 @@ export class AnyProcess implements ExtendedApplication, LiveHost {
   readonly #awaited = new Map<Process['application'], number>()
   readonly entries: App['entries'] = (...args) =>
     this.#program.calling(this.#one().application.entries(...args))
-  readonly exists: ExtendedApplication['exists'] = (...args) =>
-    this.#program.calling(this.#one().application.exists(...args))
-  readonly query: ExtendedApplication['query'] = (body, options) =>
+  readonly exists: App['exists'] = (...args) => this.#program.calling(this.#one().application.exists(...args))
+  readonly query: App['query'] = (body, options) =>
     this.#program.calling(this.#one().application.query(body, options))
-  readonly check: ExtendedApplication['check'] = options =>
-    this.#program.calling(this.#one().application.check(options))
-  readonly migrate: ExtendedApplication['migrate'] = options =>
+  readonly check: App['check'] = options => this.#program.calling(this.#one().application.check(options))
+  readonly migrate: App['migrate'] = options =>
     this.#program.calling(this.#one().application.migrate(options))
-  readonly sagas: ExtendedApplication['sagas'] = this.#control('sagas', controlMethods)
-  readonly queues: ExtendedApplication['queues'] = this.#control('queues', queueMethods)
-  readonly schedules: ExtendedApplication['schedules'] = this.#control('schedules', scheduleMethods)
-  readonly constraints: ExtendedApplication['constraints'] = this.#control('constraints', constraintMethods)
+  readonly sagas: App['sagas'] = this.#control('sagas', controlMethods)
+  readonly queues: App['queues'] = this.#control('queues', queueMethods)
+  readonly schedules: App['schedules'] = this.#control('schedules', scheduleMethods)
+  readonly constraints: App['constraints'] = this.#control('constraints', constraintMethods)
   readonly start: App['start'] = async (type, ...input) =>
     this.handle(type, (await this.#program.calling(this.#one().application.start(type, ...input))).key)
   readonly startMany: App['startMany'] = async (type, runs) =>
@@ -93,16 +91,13 @@ export class AnyProcess implements ExtendedApplication, LiveHost {
     })
   }
 
-  transaction<Result>(
-    body: (tx: ExtendedTransaction) => Promise<Result>,
-    options?: CallOptions,
-  ): Promise<Result> {
+  transaction<Result>(body: (tx: Transaction) => Promise<Result>, options?: CallOptions): Promise<Result> {
     return this.#program.calling(this.#one().application.transaction(body, options))
   }
 
   once<Result>(
     key: string,
-    body: (tx: ExtendedTransaction) => Promise<Result>,
+    body: (tx: Transaction) => Promise<Result>,
     options?: CallOptions,
   ): Promise<Result> {
     return this.#program.calling(this.#one().application.once(key, body, options))
@@ -192,15 +187,11 @@ export class AnyProcess implements ExtendedApplication, LiveHost {
 
   #control<Part extends 'sagas' | 'queues' | 'schedules' | 'constraints'>(
     part: Part,
-    names: readonly (keyof ExtendedApplication[Part])[],
-  ): ExtendedApplication[Part] {
-    const call = (name: keyof ExtendedApplication[Part], ...args: unknown[]): Promise<unknown> =>
+    names: readonly (keyof App[Part])[],
+  ): App[Part] {
+    const call = (name: keyof App[Part], ...args: unknown[]): Promise<unknown> =>
       this.#program.calling(
-        Reflect.apply(
-          (this.#one().application as ExtendedApplication)[part][name] as () => unknown,
-          undefined,
-          args,
-        ),
+        Reflect.apply((this.#one().application as App)[part][name] as () => unknown, undefined, args),
       )
     return Object.fromEntries(names.map(name => [name, call.bind(undefined, name)])) as never
   }

@@ -25,7 +25,7 @@ const Lot = actor({
   },
   on: { open: (_lot, name: string, { timer }) => timer(name as 'close', 100) },
 })
-const code = { actors: [Lot], sagas: [Body, Undo, Condition], deadlineMs: 120_000 }
+const code = { actors: [Lot], runs: [Body, Undo, Condition], deadlineMs: 120_000 }
 const strict = { ...code, failOnBackgroundErrors: true }
 const starts: Record<string, (app: Application) => Promise<unknown>> = {
   'workflow bodies a is parked': app => app.transaction(tx => tx.run(Body, 'a', {} as never)),
@@ -85,7 +85,7 @@ test('[AP141] under faults, a run that timeouts have parked is not a bug', () =>
     },
   })
   return simulate(
-    { ...strict, sagas: [Slow], seeds: 1 },
+    { ...strict, runs: [Slow], seeds: 1 },
     app => app.transaction(tx => tx.run(Slow, 'a', {})),
     async app => {
       while ((await app.sagas.status(Slow, 'a'))?.state !== 'parked') await sleep(1_000)

@@ -18,7 +18,6 @@ export class ErrorPrinter {
     if (printed.has(identity) || printed.size === maxPrintedErrors) return
     printed.add(identity)
     const lines = [describeError(seed, error)]
-    if (printed.size === 1) lines.push('To fail the test on such errors, set `failOnBackgroundErrors: true`.')
     if (printed.size === maxPrintedErrors) lines.push('Further errors of this simulation are not printed.')
     process.stderr.write(`${lines.join('\n')}\n`)
   }

@@ -46,7 +46,7 @@ test('[AP113] steps run once, and timeouts occur at their virtual time', async (
       paid: { wait: 'paid', timeoutMs: 30 * dayMs },
     },
   })
-  await simulate({ actors: [], sagas: [Order], faults: false }, app =>
+  await simulate({ actors: [], runs: [Order], faults: false }, app =>
     expect(app.run(Order, 'a')).rejects.toThrow('did not arrive in time').then(record),
   )
   expect(seconds).toEqual([0, 2, 2 + 30 * 86_400])
@@ -54,7 +54,7 @@ test('[AP113] steps run once, and timeouts occur at their virtual time', async (
 
 test('[AP113] the errors of a program are thrown unchanged, and a blocked program fails', async () => {
   const Approval = saga({ type: 'approvals', steps: { approved: { wait: 'approved' } } })
-  const options = { actors: [], sagas: [Approval], faults: false }
+  const options = { actors: [], runs: [Approval], faults: false }
   const error = new Error('expected 1')
   const fail = () => Promise.reject(error)
   await expect(simulate(options, fail)).rejects.toBe(error)

@@ -46,10 +46,10 @@ export async function playSeed(
     const storms = new Storms(sim, environment.beside('storms'), user, faults)
     const asleepMs = () => storms.asleepMs
     const stepFaults =
-      faults && options.sagas ? new StepFaults(options.sagas, user, sim.random.fork('steps')) : undefined
+      faults && options.runs ? new StepFaults(options.runs, user, sim.random.fork('steps')) : undefined
     const errors =
       onBackgroundError &&
-      new BackgroundErrors(options.sagas ?? [], faults, error => onBackgroundError(error, user.failed))
+      new BackgroundErrors(options.runs ?? [], faults, error => onBackgroundError(error, user.failed))
     const { clients } = options
     const ofMembers = clients === undefined ? options : { ...options, worker: false }
     // The steps of sagas see the world of the program, too.

@@ -49,7 +49,7 @@ export interface ProcessOptions
   // biome-ignore lint/suspicious/noExplicitAny: methods and states are private to each type.
   readonly actors: readonly Actor<any, any>[]
   // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
-  readonly sagas?: readonly Saga<any>[] | undefined
+  readonly runs?: readonly Saga<any>[] | undefined
   readonly deadlineMs?: number | undefined
   readonly replicas?: number | undefined
   readonly clients?: number | undefined

@@ -12,7 +12,7 @@ test.each([
   { options: { from: 3, clients: 1 }, delayed: 'the request for a result' },
   { options: { from: 5, replicas: 3 }, delayed: 'the delivery of a result' },
 ])('[AP44] no time is skipped while faults delay $delayed', ({ options }) =>
-  simulate({ actors: [], sagas: [Mail], seeds: 1, deadlineMs: 120_000, ...options }, async app => {
+  simulate({ actors: [], runs: [Mail], seeds: 1, deadlineMs: 120_000, ...options }, async app => {
     const startMs = Date.now()
     const handle = await app.start(Mail, undefined, { key: 'a', delayMs: 60_000 })
     await sleep(hourMs)
@@ -31,7 +31,7 @@ test('[AP44] time is skipped while steps wait for a pause, a rate limit or their
     if (attempts++ === 0) throw new RetryAfter(2 * hourMs)
   }
   const Post = saga({ type: 'posts', steps: { send: { queue: Ordered, queueKey: () => 'topic', call } } })
-  await simulate({ actors: [], sagas: [Mail, Report, Post], faults: false }, async app => {
+  await simulate({ actors: [], runs: [Mail, Report, Post], faults: false }, async app => {
     await app.run(Mail, 'a')
     await app.queues.pause(Outgoing)
     await app.start(Mail)
@@ -45,7 +45,7 @@ test('[AP44, QU14] skipped time does not count as time without a worker', async 
   const send = { queue: Limited, call: () => 0, undo: { call: () => undefined } }
   const bill = { call: () => Promise.reject(new Impossible('declined')) }
   const Order = saga({ type: 'orders', steps: { send, bill } })
-  await simulate({ actors: [], sagas: [Order], faults: false, failOnBackgroundErrors: true }, async app => {
+  await simulate({ actors: [], runs: [Order], faults: false, failOnBackgroundErrors: true }, async app => {
     const handle = await app.start(Order)
     for (let wakes = 0; wakes < 4; wakes++) await sleep(hourMs / 3)
     expect(await handle.status()).toMatchObject({ state: 'compensated' })

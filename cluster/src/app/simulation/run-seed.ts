@@ -13,7 +13,7 @@ import type { SimulateOptions } from './simulate.ts'
 
 export async function runSeed(
   seed: number,
-  { record, failOnBackgroundErrors, ...options }: SimulateOptions & { readonly callers?: number },
+  { record, failOnBackgroundErrors = true, ...options }: SimulateOptions & { readonly callers?: number },
   programs: Programs,
   printer: ErrorPrinter,
 ): Promise<void> {

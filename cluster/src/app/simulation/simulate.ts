@@ -1,8 +1,8 @@
 /** Runs a program of an application against its actors in virtual time, under faults. One seed draws everything. */
 import { rangeError, usageError } from '@synod/runtime/protocol'
-import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import { optionCheck } from '../../config/unknown-options.ts'
 import type { App } from '../application/application.ts'
-import { mergeRunTypes } from '../application/run-types.ts'
+import { checkRunTypes } from '../application/run-types.ts'
 import { checkReplicas } from '../groups/layout.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { IdempotencyOptions } from '../model/idempotency/records.ts'
@@ -17,9 +17,6 @@ export interface SimulateOptions {
   /** All job, workflow and saga types. */
   // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
   readonly runs?: readonly Saga<any>[] | undefined
-  /** The earlier name of `runs`. Both lists are merged. */
-  // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
-  readonly sagas?: readonly Saga<any>[]
   /**
    * Whether to inject faults. Use `false` for a unit test in virtual time: the program runs once, against one process
    * unless `replicas` is set, and its errors are thrown unchanged. Default: true.
@@ -27,7 +24,7 @@ export interface SimulateOptions {
   readonly faults?: boolean
   /**
    * Whether the simulation fails when an error in your code parks a workflow or saga, or fails a timer. Otherwise the
-   * error is only printed. Injected faults do not count. Default: false; true in `synod/strict`.
+   * error is only printed. Injected faults do not count. Default: true.
    */
   readonly failOnBackgroundErrors?: boolean
   /** The number of runs, each with its own seed. Default: 100, or 1 without faults. */
@@ -49,28 +46,11 @@ export interface SimulateOptions {
   readonly idempotency?: IdempotencyOptions
 }
 
-/** The signatures of `simulate`, for another type of application. */
-export interface Simulate<Host> {
-  /** Runs `callers` concurrent instances of `program`. Each may crash, and its result is then undefined. */
-  <Result>(
-    options: SimulateOptions & { readonly callers: number },
-    program: (app: Host, caller: number) => Promise<Result>,
-    afterwards?: (app: Host, results: readonly (Result | undefined)[]) => Promise<unknown>,
-  ): Promise<void>
-  /** Runs `program` for each seed, with injected faults. `afterwards` then receives its result to check invariants. */
-  <Result>(
-    options: SimulateOptions,
-    program: (app: Host) => Promise<Result>,
-    afterwards?: (app: Host, result: Result) => Promise<unknown>,
-  ): Promise<void>
-}
-
-const checkOptionNames = warnOnUnknownOptions<SimulateOptions & { readonly callers: number }>(
+const checkOptionNames = optionCheck<SimulateOptions & { readonly callers: number }>(
   'simulate',
   {
     actors: true,
     runs: true,
-    sagas: true,
     faults: true,
     failOnBackgroundErrors: true,
     seeds: true,
@@ -82,7 +62,7 @@ const checkOptionNames = warnOnUnknownOptions<SimulateOptions & { readonly calle
     idempotency: true,
     callers: true,
   },
-  { seed: 'from' },
+  { seed: 'from', sagas: 'runs' },
 )
 
 /**
@@ -128,11 +108,11 @@ export function simulate<Result>(
   afterwards?: (app: App, result: Result) => Promise<unknown>,
 ): Promise<void>
 export async function simulate(
-  given: SimulateOptions & { readonly callers?: number },
+  options: SimulateOptions & { readonly callers?: number },
   program: (app: App, caller: number) => Promise<unknown>,
   afterwards: (app: App, result: never) => Promise<unknown> = async () => {},
 ): Promise<void> {
-  const options = mergeRunTypes('simulate', given)
+  checkRunTypes('simulate', options)
   checkOptionNames(options)
   const { faults = true, seeds = faults === false ? 1 : 100, from = 1, callers = 1, clients = 1 } = options
   if (typeof faults !== 'boolean') throw usageError('faults must be true or false')

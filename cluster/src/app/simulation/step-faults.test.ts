@@ -10,7 +10,7 @@ async function outcomes(seeds: number, steps: Record<string, Step>, check = (_en
   const Order = saga({ type: 'orders', steps: steps as never }) as Saga
   const ends: string[] = []
   await simulate(
-    { actors: [Ledger], sagas: [Order], seeds, deadlineMs: 60_000 },
+    { actors: [Ledger], runs: [Order], seeds, deadlineMs: 60_000 },
     app =>
       app.run(Order, 'a').then(
         () => 'completed',

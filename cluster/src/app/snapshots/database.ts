@@ -1,8 +1,8 @@
 /** The `db` of a query. It reduces its reads to three: rows by key, pages of a range, and counts. */
 
-import { inspect } from 'node:util'
-import { rangeError, usageError } from '@synod/runtime/protocol'
+import { usageError } from '@synod/runtime/protocol'
 import type { Found, OnKey } from '../../client/optimistic-retry.ts'
+import { requireKnownOptions } from '../../config/unknown-options.ts'
 import type { Pacing } from '../budget/time-slices.ts'
 import { loadDefaults } from '../calls/version-record.ts'
 import type { Actor } from '../model/actors/definition.ts'
@@ -11,19 +11,18 @@ import type { Registry } from '../model/actors/registry.ts'
 import { stateOf } from '../model/actors/row.ts'
 import { counterValues, rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import { addRowsRead, type CallUsage } from '../model/environment.ts'
-import { requireKnownOptions } from '../model/queues/definition.ts'
 import type {
   EntriesOptions,
-  ExtendedQueryDatabase,
   FilterOptions,
   Listed,
   Listing,
   LiveListOptions,
+  QueryDatabase,
 } from '../model/reads.ts'
 import { copyValue } from '../model/values/value.ts'
 import { readEntries } from '../queries/entries.ts'
 import { checkFilterOptions, filteredPage, type PositionedPage } from '../queries/filter.ts'
-import { bounded, checkListOptions, isOffset } from '../queries/list.ts'
+import { bounded, checkListOptions } from '../queries/list.ts'
 import { countQuery, findQuery, listQuery, type Query } from '../queries/query.ts'
 import { addCounters, exists } from '../queries/read.ts'
 import { readRunStatus } from '../queries/run-status.ts'
@@ -69,7 +68,7 @@ export function databaseOf(
   { registry, lists }: DatabasePorts,
   pacing: Pacing,
   usage?: CallUsage,
-): ExtendedQueryDatabase {
+): QueryDatabase {
   /** Calls `read` synchronously if it can, so that a read sees exactly the writes that its transaction has made before it. */
   function withDefaults<Result>(actor: Actor, read: (actor: Actor) => Promise<Result>): Promise<Result> {
     const dueAt = lists.store.environment.nowMs() + loadTimeoutMs
@@ -112,8 +111,6 @@ export function databaseOf(
     ])
     checkListOptions(options)
     const { offset = 0 } = options
-    if (!isOffset(offset))
-      throw rangeError(`the offset of ${method} is ${inspect(offset)}: use an integer of 0 or more`)
     checkFilterOptions(options as FilterOptions<object>, offset)
     const query = bounded(queryFor, options)
     const { filter, maxExamined } = options as FilterOptions<object>

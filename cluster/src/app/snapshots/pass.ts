@@ -409,13 +409,13 @@ export class Pass implements Reader {
 
   /**
    * After `verify`: `now` if the reads are a snapshot of the present, a ticket if they are an earlier one, and otherwise
-   * undefined. With `acceptsSkew`, a snapshot of each group is enough.
+   * undefined.
    */
-  snapshotAt(acceptsSkew = false): 'now' | Ticket | undefined {
+  snapshotAt(): 'now' | Ticket | undefined {
     if (this.#changes.length === 0 || !isAffected(this.reads, this.#changes)) return 'now'
     const isPerGroup = [...this.#moved].every(source => this.#singlePages.has(source)) || this.#isAsOfCount()
     if (!isPerGroup) return undefined
-    if (this.sources.size > 1 && !acceptsSkew && !this.#isConsistentAcrossGroups()) return undefined
+    if (this.sources.size > 1 && !this.#isConsistentAcrossGroups()) return undefined
     return Math.min(...Array.from(this.sources, source => this.#startTickets.get(source) ?? 0))
   }
 

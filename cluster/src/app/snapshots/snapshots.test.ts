@@ -3,8 +3,8 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { Unavailable } from '../../client/errors.ts'
 import { keyIn, play, playGroups } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
-import { actor, counter, type Database, job } from '../index.ts'
-import type { ExtendedTransaction } from '../model/transaction.ts'
+import { actor, counter, type Database, job, range } from '../index.ts'
+import type { Transaction } from '../model/transaction.ts'
 import { Account, deploy, numbered, open } from '../queries/deployments.fixture.ts'
 import { previousRowLimits } from '../replica/previous-rows.ts'
 import { immortal, nodesFor, Process } from '../simulation/process.ts'
@@ -24,8 +24,8 @@ const Cell = actor({
 const numberIn = async (db: Database, key: string) => (await db.read(Cell, key)).state.n
 const summary = async (db: Database) => ({
   total: await db.count(Cell),
-  positive: await db.count(Cell, 'n', { gt: 0 }),
-  found: (await db.find(Cell, 'n', { gt: 0 })).length,
+  positive: await db.count(Cell, 'n', range({ gt: 0 })),
+  found: (await db.find(Cell, 'n', range({ gt: 0 }))).length,
   hasFirst: await db.exists(Cell, 'k0'),
 })
 
@@ -68,8 +68,8 @@ test('[SN6] a deleted actor does not exist while it waits to start a run', () =>
       },
     },
   })
-  return deploy({ actors: [Door], sagas: [Notify] }, async ({ members: [app] }) => {
-    const close = (tx: ExtendedTransaction) =>
+  return deploy({ actors: [Door], runs: [Notify] }, async ({ members: [app] }) => {
+    const close = (tx: Transaction) =>
       tx
         .get(Door, 'a')
         .close()

@@ -119,7 +119,7 @@ test('[WT9] old code keeps dates and requests until a follower has the new code'
       await jump(0, 10_000)
       expect(await app.get(Ledger, 'a').dates()).toEqual(['2026-01-02T00'])
     },
-    { actors: [OldPlan, Ledger], sagas: [] },
+    { actors: [OldPlan, Ledger], runs: [] },
   ))
 
 test('[WT7] below cluster version 3, only delays are written', () =>

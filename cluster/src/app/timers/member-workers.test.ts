@@ -16,7 +16,7 @@ test.each([1, 3])('[CN15] a member runs a saga if %i replicas of its group are n
       (node, at) =>
         new Process(
           { sim, node, environment, asleepMs: () => 0 },
-          { actors: [], sagas: [Job], replicas: 3, worker: at >= count },
+          { actors: [], runs: [Job], replicas: 3, worker: at >= count },
         ),
     )
     const app = (first as Process).application

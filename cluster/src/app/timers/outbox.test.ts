@@ -17,7 +17,7 @@ const Lot = actor({
     close: (_lot, _args, { timer }) => timer('close', 0),
   },
 })
-const options = { actors: [Lot], sagas: [Notice], faults: false, failOnBackgroundErrors: true }
+const options = { actors: [Lot], runs: [Notice], faults: false, failOnBackgroundErrors: true }
 const deployments = [{}, { clients: 1 }]
 
 function expectNotices(count: number, more: object, program: (app: Application) => Promise<unknown>) {
@@ -83,7 +83,7 @@ test('[WT25] a stalled outbox delays calls only once', () =>
       }
       await expect(app.transaction(tx => tx.get(Lot, 'a').notify(1))).rejects.toThrow('have not started')
     },
-    { actors: [Lot], sagas: [] },
+    { actors: [Lot], runs: [] },
   ))
 
 test.each([{ from: 1 }, { from: 3, clients: 2 }])(

@@ -48,4 +48,4 @@ export const Plan = actor({
   },
 })
 
-export const plans = { actors: [Plan, Ledger], sagas: [Renewal] }
+export const plans = { actors: [Plan, Ledger], runs: [Renewal] }

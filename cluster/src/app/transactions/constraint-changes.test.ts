@@ -96,7 +96,7 @@ test('[UQ9] timers, requested runs and migrate obey a constraint that the code l
       },
     },
   })
-  return deploy({ actors: [Timed], sagas: [Report] }, async ({ members: [app], connect, environment }) => {
+  return deploy({ actors: [Timed], runs: [Report] }, async ({ members: [app], connect, environment }) => {
     const first = connect({ actors: [Listed] })
     await first.get(Listed, 'a').create({ email: 'a' })
     expect((await connect({ actors: [Timed] }).migrate()).types).toMatchObject([{ rewritten: 1 }])
@@ -204,7 +204,7 @@ test('[UQ11] a missing function is reported, and steps retry until its constrain
   ] as ReturnType<typeof saga>[]
   const logs: string[] = []
   const logger = (_: string, message: string): void => void logs.push(message)
-  return deploy({ actors: [Old], sagas: runs, logger }, async ({ members: [app], connect, environment }) => {
+  return deploy({ actors: [Old], runs: runs, logger }, async ({ members: [app], connect, environment }) => {
     outside = app
     await connect({ actors: [User] })
       .get(User, 'a')

@@ -5,7 +5,7 @@ import { assert, supports, usageError } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
 import { type Found, isUnderHold, type OnKey, type PrefetchedRows } from '../../client/optimistic-retry.ts'
 import type { CallSpan } from '../../client/tracing.ts'
-import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import { optionCheck } from '../../config/unknown-options.ts'
 import type { Pace } from '../budget/time-slices.ts'
 import { predicateOf } from '../calls/compat/predicates.ts'
 import type { TransactionBacklogs } from '../calls/timer-backlog.ts'
@@ -35,16 +35,12 @@ import type {
   Steps,
 } from '../model/sagas/definition.ts'
 import type { SignalOutcome } from '../model/sagas/waits.ts'
-import type { ExtendedTransaction, TakeOptions, Transaction } from '../model/transaction.ts'
+import type { TakeOptions, Transaction } from '../model/transaction.ts'
 import { findQuery } from '../queries/query.ts'
 import { type QueryPorts, TransactionQueries } from './queries.ts'
 import type { Taking, Wanted } from './take.ts'
 
-const checkTakeOptions = warnOnUnknownOptions<TakeOptions>(
-  'take',
-  { validate: true },
-  { serializable: 'validate' },
-)
+const checkTakeOptions = optionCheck<TakeOptions>('take', { validate: true }, { serializable: 'validate' })
 
 /** Far below the number of rows that `checks` can validate. */
 const maxGuessedRows = 500
@@ -103,7 +99,7 @@ export interface DraftPorts {
 }
 
 /** The actors that the body of a transaction has used. */
-export class Drafts implements ExtendedTransaction {
+export class Drafts implements Transaction {
   readonly #ports: DraftPorts
   readonly #drafts = new Map<string, Promise<Draft>>()
   readonly #taken = new Set<string>()

@@ -2,7 +2,7 @@ import { windowLimits } from '@synod/actors'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { actor, unique } from '../index.ts'
-import type { ExtendedTransaction as Tx } from '../model/transaction.ts'
+import type { Transaction as Tx } from '../model/transaction.ts'
 import { type Deployment, deploy } from '../queries/deployments.fixture.ts'
 
 const Post = actor({

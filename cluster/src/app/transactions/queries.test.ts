@@ -1,8 +1,8 @@
 import { describe, expect, test, vi } from 'vitest'
 import type { Application } from '../application/application.ts'
-import { actor, collection, counter, UniqueViolation, unique } from '../index.ts'
+import { actor, collection, counter, range, UniqueViolation, unique } from '../index.ts'
 import { labelBounds, mergedLabels } from '../model/indexes/labels.ts'
-import type { ExtendedTransaction as Tx } from '../model/transaction.ts'
+import type { Transaction as Tx } from '../model/transaction.ts'
 import { type Deployment, deploy, numbered } from '../queries/deployments.fixture.ts'
 import { maxQueriedRows } from './reader.ts'
 import { WriteBatch } from './write-batch.ts'
@@ -28,7 +28,7 @@ const Log = actor({
   },
 })
 const actors = [Booking, User, Log]
-const inRoom = (room: string) => ({ prefix: [room] as [string] })
+const inRoom = (room: string) => range({ prefix: [room] })
 const keysOf = (page: readonly { key: string }[]) => page.map(({ key }) => key)
 const book = (app: Pick<Tx, 'get'>, key: string, room: string, at: number) =>
   app.get(Booking, key).create({ room, at })
@@ -265,7 +265,7 @@ describe.each<[string, number | undefined, boolean]>([
       for (const key of numbered('new', 3)) await app.get(User, key).create({ email: key })
       isOver = true
       await Promise.all(loops)
-      expect(await app.count(User, 'email', {})).toBe(3)
+      expect(await app.count(User, 'email', range({}))).toBe(3)
     }))
 })
 

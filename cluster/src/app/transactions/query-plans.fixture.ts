@@ -1,7 +1,8 @@
 /** Random transactions with queries, and their execution through the library. */
+
 import type { Random } from '@synod/runtime/simulation'
-import { actor, each, RecordNotFound, unique } from '../index.ts'
-import type { Transaction } from '../strict.ts'
+import type { Transaction } from '../index.ts'
+import { actor, each, RecordNotFound, range, unique } from '../index.ts'
 
 export interface Item {
   readonly rank: number
@@ -138,7 +139,7 @@ export class Planner {
         ? { prefix: random.pick(['', this.key().slice(0, -1)]) }
         : {
             index: random.pick(['rank', 'rank', 'tag', 'serial'] as const),
-            match: random.chance(0.2) ? gte : { gte, lt: gte + random.integer(1, 5) },
+            match: random.chance(0.2) ? gte : range({ gte, lt: gte + random.integer(1, 5) }),
           }
     if (random.chance(0.35)) return { op: 'count', source }
     const options = {

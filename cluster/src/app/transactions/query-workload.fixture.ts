@@ -4,10 +4,10 @@ import { drawMix, type Application as Outside, type Random, Simulation } from '@
 import { expect } from 'vitest'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Application } from '../application/application.ts'
+import type { Transaction } from '../index.ts'
 import { UniqueViolation } from '../index.ts'
 import { loseDisk } from '../simulation/lost-disk.ts'
 import { immortal, nodesFor, Process } from '../simulation/process.ts'
-import type { Transaction } from '../strict.ts'
 import {
   type Code,
   codes,

@@ -58,7 +58,7 @@ test.each(['a call', 'a transaction', 'the other actor'])(
 )
 
 test('[UQ1] a deletion that starts a job is no duplicate of the initial state', () =>
-  deploy({ actors: [Page], sagas: [Report] }, async ({ members: [app], environment }) => {
+  deploy({ actors: [Page], runs: [Report] }, async ({ members: [app], environment }) => {
     for (const key of ['a', 'b']) await app.get(Page, key).rename(key)
     await app.transaction(tx => Promise.all(['a', 'b'].map(key => tx.get(Page, key).remove())))
     await environment.sleep(5_000)
@@ -82,7 +82,7 @@ test('[UQ7] a violation ends a job, a saga and a workflow after one attempt', ()
     workflow({ type: 'transaction', run: ctx => ctx.transaction('add', duplicate) }),
   ]
   const Compensated = saga({ type: 'undo', steps: { add: { call, undo: { call: () => undefined } } } })
-  return deploy({ actors: [User], sagas: [...failing, Compensated] }, async ({ members: [app] }) => {
+  return deploy({ actors: [User], runs: [...failing, Compensated] }, async ({ members: [app] }) => {
     outside = app
     await app.get(User, 'a').create({ email: 'a' })
     const message = expect.stringContaining('unique index email')

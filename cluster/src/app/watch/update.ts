@@ -20,7 +20,7 @@ export interface WatchOptions {
   readonly snapshot?: boolean | undefined
   /** Ends the subscription, even while it waits for a change. */
   readonly signal?: AbortSignal | undefined
-  /** Accepts updates that omit unreadable actors, although their type has `completeResults`. Check their `unreadable`. */
+  /** Accepts updates that omit unreadable actors. Check their `unreadable`. */
   readonly allowIncomplete?: boolean | undefined
 }
 

@@ -1,6 +1,6 @@
 /** Creates the subscriptions of an application, as asynchronous generators. */
 
-import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import { optionCheck } from '../../config/unknown-options.ts'
 import type { CallRunner } from '../calls/call-runner.ts'
 import type { Group } from '../groups/groups.ts'
 import type { Actor } from '../model/actors/definition.ts'
@@ -30,7 +30,7 @@ const startingIn = new WeakMap<object, Set<Promise<unknown>>>()
 /** How long calls wait for a snapshot after its read point. An index that is being built must not delay them. */
 const snapshotWaitMs = 250
 
-const checkOptions = warnOnUnknownOptions<WatchOptionsWith<boolean>>(
+const checkOptions = optionCheck<WatchOptionsWith<boolean>>(
   'watch',
   { after: true, snapshot: true, signal: true, counters: true, allowIncomplete: true },
   { cursor: 'after', since: 'after', from: 'after' },

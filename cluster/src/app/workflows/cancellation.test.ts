@@ -14,7 +14,7 @@ import {
 } from './workflows.fixture.ts'
 
 const unwinding = (run: (ctx: WorkflowContext) => Promise<unknown>, type: string = flows.type) =>
-  workflow({ type, unwindOnCancel: true, run })
+  workflow({ type, run })
 
 test.each(['cancelled', 'deadline'])(
   '[WF20] %s: calls and children end, all branches clean up, and then compensation runs',
@@ -293,7 +293,7 @@ test.each<[string, (ctx: WorkflowContext, slow: (step: { signal: AbortSignal }) 
         start(ctx, slow)
         return ctx.continueAs({ isLast: true })
       }
-      cluster.deploy(workflow({ ...flows, unwindOnCancel: true, run }))
+      cluster.deploy(workflow({ ...flows, run }))
       expect(await cluster.run()).toBe(7)
       expect(slow).toHaveResolvedWith(false)
     },

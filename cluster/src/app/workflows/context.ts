@@ -1,21 +1,23 @@
 /** The `ctx` of a workflow: validates each call, and turns it into a request to the replay. */
+
 import { inspect } from 'node:util'
 import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
+import { requireKnownOptions } from '../../config/unknown-options.ts'
 import { jsonBytes } from '../model/collections/format.ts'
 import { parseArgs } from '../model/jobs/arguments.ts'
-import { requireKnownOptions, ticketFor } from '../model/queues/definition.ts'
+import { ticketFor } from '../model/queues/definition.ts'
 import { checkWork, type RunOptions, type Saga } from '../model/sagas/definition.ts'
 import { Cancelled, Impossible, StepFailed } from '../model/sagas/errors.ts'
 import { unixMsOf } from '../model/sagas/evaluation.ts'
 import type { Ticket } from '../model/sagas/journal.ts'
 import { requireStorable } from '../model/sagas/results.ts'
+import { uniqueKeyOf } from '../model/sagas/step-transactions.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { storedSizeOf } from '../model/values/tags.ts'
 import { copyValue } from '../model/values/value.ts'
 import type {
   EffectOptions,
   OperationOptions,
-  RacingContext,
   Workflow,
   WorkflowContext,
   WorkflowStepContext,
@@ -96,7 +98,7 @@ const stepOptions = [
 const maxAcceptedLength = 300
 
 export interface Context {
-  readonly ctx: WorkflowContext & RacingContext
+  readonly ctx: WorkflowContext
   /** The operations whose `ctx.undo` is in progress. It may still be waiting for their outcome. */
   readonly undoing: ReadonlySet<string>
 }
@@ -149,7 +151,7 @@ export function contextFor(ports: ContextPorts): Context {
       return undoable(name, {
         kind: 'call',
         id: checkedId(where, options.id),
-        cancellable: checkedCancellable(where, saga, options),
+        cancellable: checkedCancellable(where, options),
         call,
         options: { ...options } as WorkflowStepOptions<unknown>,
         ticket,
@@ -162,7 +164,7 @@ export function contextFor(ports: ContextPorts): Context {
       return undoable(name, {
         kind: 'change',
         id: checkedId(where, options.id),
-        cancellable: checkedCancellable(where, saga, options),
+        cancellable: checkedCancellable(where, options),
         body,
         undo: options.undo as never,
       })
@@ -306,18 +308,18 @@ async function compensate(
   }
   const { undo, undoOptions, queue } = operation.options
   const key = idempotencyKeyOf(saga.type, run, entry)
+  // The keys are those of the step, as when the failure of the run compensates it.
+  const idempotencyKey = uniqueKeyOf(run.id, key)
   const call = async ({ signal, attempt }: WorkflowStepContext): Promise<void> =>
-    void (await undo?.(result(), { signal, attempt, key }))
+    void (await undo?.(result(), { signal, attempt, key, idempotencyKey }))
   await request('undo', { ...operation, ...target, call, options: { ...undoOptions, queue } }).promise
   if (entry.abandoned === undefined) return
   const message = 'it was compensated, but an attempt that ignored its abort signal may still take effect'
   throw new StepFailed(name, { name: 'Error', message }, true)
 }
 
-function checkedCancellable(where: string, saga: Saga, { cancellable = true }: EffectOptions): boolean {
+function checkedCancellable(where: string, { cancellable = true }: EffectOptions): boolean {
   if (typeof cancellable !== 'boolean') throw usageError(`${where}: cancellable must be true or false`)
-  if (!cancellable && !saga.specs[0]?.unwindOnCancel)
-    throw usageError(`${where}: cancellable: false needs the workflow option unwindOnCancel`)
   return cancellable
 }
 

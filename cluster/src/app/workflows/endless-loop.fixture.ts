@@ -1,12 +1,12 @@
 /** Replays one of these loops in its own process, whose heap the test limits, and prints how it has ended. */
-import { type ExtendedWorkflowContext, workflow } from '../model/workflows/definition.ts'
+import { type WorkflowContext, workflow } from '../model/workflows/definition.ts'
 import { newWorkflow } from '../model/workflows/state.ts'
 import { Replay, type Run } from './replay.ts'
 
 type Operations = Record<'done' | 'failed' | 'stop', Promise<unknown>>
 const helper = async (operation: Promise<unknown>) => await operation
 const ids: unknown[] = []
-const bodies: Record<string, (ctx: ExtendedWorkflowContext, operations: Operations) => unknown> = {
+const bodies: Record<string, (ctx: WorkflowContext, operations: Operations) => unknown> = {
   done: (_, { done }) => done,
   failed: (_, { failed }) => failed,
   helper: (_, { done }) => helper(done),

@@ -1,14 +1,15 @@
 /** Reads the histories and streams of workflows. It needs neither their code nor write permission. */
+
 import { inspect } from 'node:util'
 import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
 import { DefiniteError, Unavailable } from '../../client/errors.ts'
+import { requireKnownOptions } from '../../config/unknown-options.ts'
 import { Pace, type TimeSlicer } from '../budget/time-slices.ts'
 import { checkKey, keyspace } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
 import { entryPrefix, headIn } from '../model/collections/format.ts'
 import type { Caller } from '../model/environment.ts'
 import { ResultExpired } from '../model/idempotency/records.ts'
-import { requireKnownOptions } from '../model/queues/definition.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import { isTerminal, type Journal } from '../model/sagas/journal.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { sliceLimits } from '../budget/time-slices.ts'
-import type { ExtendedWorkflowContext as WorkflowContext } from '../model/workflows/definition.ts'
+import type { WorkflowContext } from '../model/workflows/definition.ts'
 import { Ledger } from '../sagas/sagas.fixture.ts'
 import { loopLimits } from './loop-guard.ts'
 import { book, flow, overrideLimits, range, withCluster } from './workflows.fixture.ts'

@@ -1,6 +1,6 @@
 import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 import { workflow } from '../index.ts'
-import type { ExtendedWorkflowContext as Context } from '../model/workflows/definition.ts'
+import type { WorkflowContext as Context } from '../model/workflows/definition.ts'
 import { isPureCallback } from './compat/pure-callbacks.ts'
 import { Replay } from './replay.ts'
 import { book, type Cluster, flow, flows, range, withCluster } from './workflows.fixture.ts'
@@ -238,7 +238,7 @@ test('[WF20, WF25] a cancellation lets every function of a race clean up', () =>
         }),
       )
     const clean = vi.fn()
-    cluster.deploy(workflow({ ...flows, unwindOnCancel: true, run }))
+    cluster.deploy(workflow({ ...flows, run }))
     await cluster.start()
     await cluster.settles('waiting')
     await cluster.app.sagas.cancel(flows, 'a')

@@ -1,7 +1,7 @@
 /** Generates workflows as syntax trees, and interprets them. Each operation knows its own identity, which the engine does not. */
 import fc from 'fast-check'
 import { Impossible, type Workflow, workflow } from '../index.ts'
-import type { ExtendedWorkflowContext as WorkflowContext } from '../model/workflows/definition.ts'
+import type { WorkflowContext } from '../model/workflows/definition.ts'
 import { Ledger } from '../sagas/sagas.fixture.ts'
 
 export interface Leaf {

@@ -240,7 +240,7 @@ test('[WF4] ctx in a compensation parks it', () =>
 
 test('[WF4] simulate detects a function that is not deterministic', () => {
   const Random = flow(async () => Math.random())
-  return simulate({ actors: [], sagas: [Random], faults: false }, app =>
+  return simulate({ actors: [], runs: [Random], faults: false }, app =>
     expect(app.run(Random, 'a')).rejects.toThrow('not deterministic'),
   )
 })
@@ -256,7 +256,7 @@ test('[WF5] check finds incompatible code without effects, and a run keeps its v
     cluster.deploy(flow(original))
     await cluster.start()
     const before = await cluster.settles('waiting')
-    const { sagas } = cluster.connect({ sagas: [], worker: false })
+    const { sagas } = cluster.connect({ runs: [], worker: false })
     expect(await sagas.check(auditedFrom(1))).toEqual({
       checked: 1,
       incompatible: 1,
@@ -279,7 +279,7 @@ test('[WF5] older code leaves a newer run to a worker with its version', () =>
     cluster.deploy(flow(older))
     await cluster.signal('go')
     await cluster.sleep(3_000)
-    cluster.connect({ sagas: [flow(original, 2)] })
+    cluster.connect({ runs: [flow(original, 2)] })
     expect(await cluster.run()).toBe(2)
     expect(older).not.toHaveBeenCalled()
   }))

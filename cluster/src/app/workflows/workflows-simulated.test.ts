@@ -37,7 +37,7 @@ test('[WF6, WF12] under faults, charges minus refunds equal the completed runs',
     await book(ctx, 'sold')
   })
   await simulate(
-    { actors: [Ledger], sagas: [Order, Shipment], callers: 5, seeds: Number(process.env.SEEDS ?? 8) },
+    { actors: [Ledger], runs: [Order, Shipment], callers: 5, seeds: Number(process.env.SEEDS ?? 8) },
     (app, n) => app.run(Order, `k${n}`, { n }, n === 4 ? { withinMs: 500 } : {}).catch(String),
     async app => {
       for (

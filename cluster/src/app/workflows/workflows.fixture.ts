@@ -5,23 +5,18 @@ import type { Application } from '../application/application.ts'
 import type { StepContext } from '../model/sagas/definition.ts'
 import { Impossible } from '../model/sagas/errors.ts'
 import type { SagaStatus } from '../model/sagas/status.ts'
-import {
-  type ExtendedWorkflowContext,
-  type Workflow,
-  type WorkflowContext,
-  workflow,
-} from '../model/workflows/definition.ts'
+import { type Workflow, type WorkflowContext, workflow } from '../model/workflows/definition.ts'
 import { FallibleWorker } from '../sagas/fallible-worker.fixture.ts'
 import { hang, Ledger, untilAborted } from '../sagas/sagas.fixture.ts'
 import { immortal, nodesFor, Process, type ProcessOptions } from '../simulation/process.ts'
 
-type Definition = NonNullable<ProcessOptions['sagas']>[number]
+type Definition = NonNullable<ProcessOptions['runs']>[number]
 type Clock = Pick<Cluster, 'sleep' | 'nowMs' | 'random'>
 
 export const flows = { type: 'flows' } as const
 
 export function flow<Args extends object, Result>(
-  run: (ctx: ExtendedWorkflowContext, args: Args) => Promise<Result>,
+  run: (ctx: WorkflowContext, args: Args) => Promise<Result>,
   version = 1,
 ): Workflow<Args, Result> {
   return workflow({ ...flows, version, run })
@@ -138,7 +133,7 @@ export class Cluster {
   }
 
   get #code(): Partial<ProcessOptions> {
-    return { sagas: this.#definitions, logger: (_, message) => void this.logs.push(message) }
+    return { runs: this.#definitions, logger: (_, message) => void this.logs.push(message) }
   }
 
   /** The member receives no timers or responses meanwhile. */

@@ -9,7 +9,7 @@ export type CommandClient = Application & Pick<Connected, 'close'>
 /** The client runs no background work. The caller closes it. */
 export async function connectCommand(
   { nodes, token }: FoundCluster,
-  code: Pick<ConnectionOptions, 'actors' | 'sagas' | 'deadlineMs'>,
+  code: Pick<ConnectionOptions, 'actors' | 'runs' | 'deadlineMs'>,
 ): Promise<CommandClient> {
   const urls = [...new Set((await clientNodes(nodes, token)).map(({ url }) => url))]
   return (await connect({ urls, token, ...code, worker: false })) as unknown as CommandClient

@@ -42,7 +42,7 @@ async function run(
   call: MethodCall,
   idempotencyKey: string,
 ): Promise<CallResult> {
-  const app = await connectCommand(found, { actors: [actor], sagas })
+  const app = await connectCommand(found, { actors: [actor], runs: sagas })
   try {
     return await callMethod(app, actor, call, idempotencyKey)
   } finally {

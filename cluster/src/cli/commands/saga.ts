@@ -144,7 +144,7 @@ export const saga: CommandDefinition = {
       if (name === 'cancel')
         own
           .option('--reason <text>', 'recorded as the cause of the failure')
-          .option('--force', 'do not wait for the finally blocks of a workflow with unwindOnCancel')
+          .option('--force', 'do not wait for the finally blocks of a workflow')
     }
     subcommand(command, 'restart <type> [key]', summaries.restart, restart)
       .option(

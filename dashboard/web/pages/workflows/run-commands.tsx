@@ -26,7 +26,7 @@ function labelOf(command: Command, { kind, failure, needsConfirmation }: SagaVie
 
 function consequenceOf(command: Command, { steps, failure, workflow, needsConfirmation }: SagaView): string {
   if (command === 'cancel' && workflow !== undefined)
-    return 'The run fails, and its steps are compensated. With unwindOnCancel, its finally blocks run first.'
+    return 'The run fails, and its steps are compensated. Its finally blocks run first.'
   if (command === 'cancel') return 'The run fails, and its steps are compensated.'
   if (command === 'restart')
     return 'The run starts again with the same arguments. Steps that still have their effect are not repeated, unless you name them below. Compensated calls are repeated with new idempotency keys.'

@@ -3,7 +3,7 @@
  * Transactional Method_, TODS 1986): the cluster only makes sure that the bounds hold whatever commits first.
  */
 import { SynodError, usageError } from '@synod/runtime/protocol'
-import { warnOnUnknownOptions } from '../../../config/unknown-options.ts'
+import { optionCheck } from '../../../config/unknown-options.ts'
 import { markField } from './field-values.ts'
 
 /** The inclusive integer bounds of a counter. */
@@ -20,7 +20,7 @@ export class OutOfBounds extends SynodError {
   override readonly name = 'OutOfBounds'
 }
 
-const checkBounds = warnOnUnknownOptions<Bounds>(
+const checkBounds = optionCheck<Bounds>(
   'counter',
   { min: true, max: true },
   { minimum: 'min', maximum: 'max' },

@@ -2,8 +2,7 @@
 
 import { type Nothing, type Synchronous, usageError } from '@synod/runtime/protocol'
 import { suggestion } from '../../../config/suggestions.ts'
-import { warnOnUnknownOptions } from '../../../config/unknown-options.ts'
-import { warnOnce } from '../../../config/warnings.ts'
+import { optionCheck } from '../../../config/unknown-options.ts'
 import type { Collection } from '../collections/collection.ts'
 import type { Caller } from '../environment.ts'
 import type { IndexResult } from '../indexes/encoding.ts'
@@ -18,7 +17,7 @@ import type { EarlierDefaults } from './earlier-defaults.ts'
 import { type RecordMethods, recordMethods } from './records.ts'
 import type { Schema } from './schema.ts'
 import type { CallWithInput, CheckedMethods, MethodsFor, WithSchemas } from './schema-types.ts'
-import { declaresSteps, type MigrationStep, stepsOf, validateSteps } from './steps.ts'
+import { type MigrationStep, stepsOf, validateSteps } from './steps.ts'
 
 /** The last parameter of a method or timer handler. It is valid only until that function returns. */
 export interface Context<Timers extends string = string> {
@@ -26,7 +25,7 @@ export interface Context<Timers extends string = string> {
   readonly key: string
   /** The cluster's wall clock in Unix milliseconds, which also fires dates. A method that runs again after a conflict reads it again. */
   now(): number
-  /** Whether the actor was stored when this method began. With `alwaysStore`, that is from its first write until `deleteActor`. */
+  /** Whether the actor was stored when this method began. By default, that is from its first write until `deleteActor`. */
   exists(): boolean
   /**
    * Sets a durable timer, or reschedules it if it is already set. A number is a delay in milliseconds on the group's
@@ -107,13 +106,13 @@ export interface Definition<
    */
   readonly state: () => State
   /**
-   * Stores the actor from its first write until `deleteActor`, even if its state equals the initial state. Otherwise such
-   * a state is not stored, so it changes when a later release changes `state`. Default: false; true in `synod/strict`.
+   * Stores the actor from its first write until `deleteActor`, even if its state equals the initial state. With false,
+   * such a state is not stored, so it changes when a later release changes `state`. Default: true.
    */
   readonly alwaysStore?: boolean
   /**
    * Whether `Object.keys`, `Object.values`, spreading and `JSON.stringify` include the counters of the state in a method or
-   * timer. Default: true. Set it to false for the behaviour of 0.3.0. Either value silences `SYNOD_ENUMERABLE_COUNTERS`.
+   * timer. Default: true.
    */
   readonly enumerableCounters?: boolean
   /** Raise it to accept a change of the initial state that is reported at startup; default 1. */
@@ -136,16 +135,6 @@ export interface Definition<
    * function change, or a constant or helper that the function uses.
    */
   readonly index?: Index & IndexDeclarations<State>
-  /**
-   * Makes `find` and `count` accept a range only from `range`, and reject a bound that is undefined. Otherwise any object is a
-   * range, even one from a request. Default: false; true in `synod/strict`.
-   */
-  readonly explicitRanges?: boolean
-  /**
-   * Makes `list`, `find` and `watch` throw `IncompleteResult` instead of omitting an actor that they cannot read, unless the
-   * caller passes `allowIncomplete`. Default: false; true in `synod/strict`.
-   */
-  readonly completeResults?: boolean
   /**
    * By index: an identity of 1 to 100 characters, for a function that Synod does not recognize after bundling. Functions
    * with the same ID are assumed to be equal, so change the ID whenever the results change.
@@ -207,7 +196,7 @@ export interface Actor<
 > {
   /** The name of the actor type. */
   readonly type: string
-  /** The definition that was passed to `actor`. That of a record has its methods and `alwaysStore` filled in, and each field index is a function. */
+  /** The definition that was passed to `actor`. That of a record has its methods filled in, and each field index is a function. */
   readonly definition: Definition<object, Readonly<Record<string, Method<object>>>>
   /** A record of the library itself, which may grow while the cluster is full (SG18). @internal */
   readonly isInternal?: true
@@ -306,7 +295,7 @@ export type Taken<Type extends Actor> = Omit<Ref<Phantom<Type>['on']>, 'key'> & 
 
 type AnyDefinition = Actor['definition']
 
-const checkDefinition = warnOnUnknownOptions<AnyDefinition>(
+const checkDefinition = optionCheck<AnyDefinition>(
   'actor',
   {
     type: true,
@@ -317,8 +306,6 @@ const checkDefinition = warnOnUnknownOptions<AnyDefinition>(
     on: true,
     timers: true,
     index: true,
-    explicitRanges: true,
-    completeResults: true,
     indexIds: true,
     indexVersions: true,
     version: true,
@@ -328,7 +315,7 @@ const checkDefinition = warnOnUnknownOptions<AnyDefinition>(
   },
   { methods: 'on', handlers: 'on', indices: 'index', initialState: 'state' },
 )
-const checkSchemas = warnOnUnknownOptions<NonNullable<AnyDefinition['schema']>>(
+const checkSchemas = optionCheck<NonNullable<AnyDefinition['schema']>>(
   'schema',
   { state: true, args: true, entries: true },
   { arguments: 'args' },
@@ -343,7 +330,6 @@ export const typeForm = /^[A-Za-z][\w.-]{0,62}$/
  * @example
  * const Counter = actor({
  *   type: 'counters',
- *   alwaysStore: true,
  *   state: () => ({ count: 0 }),
  *   on: {
  *     add(counter, { by }: { by: number }) {
@@ -379,16 +365,12 @@ export function actor<
 
 function validateDefinition(definition: AnyDefinition): void {
   const { type, state, on, timers = {}, index = {} } = definition
-  warnOnUnknownNames(definition)
+  checkNames(definition)
   for (const [name, part] of Object.entries({ state, ...on, ...timers, ...index })) {
     if (typeof part !== 'function') throw usageError(`actor type ${type}: ${name} is not a function`)
   }
-  const { alwaysStore = false, enumerableCounters = true, initialStateRevision = 1 } = definition
+  const { alwaysStore = true, enumerableCounters = true, initialStateRevision = 1 } = definition
   if (typeof alwaysStore !== 'boolean') throw usageError(`actor type ${type}: alwaysStore must be a boolean`)
-  if (typeof (definition.explicitRanges ?? false) !== 'boolean')
-    throw usageError(`actor type ${type}: explicitRanges must be a boolean`)
-  if (typeof (definition.completeResults ?? false) !== 'boolean')
-    throw usageError(`actor type ${type}: completeResults must be a boolean`)
   if (typeof enumerableCounters !== 'boolean')
     throw usageError(`actor type ${type}: enumerableCounters must be a boolean`)
   if (!Number.isSafeInteger(initialStateRevision) || initialStateRevision < 1) {
@@ -425,32 +407,28 @@ function copyOfDefinition(definition: AnyDefinition): AnyDefinition {
 /** [AP210] Completes the definition of a record, in a copy. */
 function withMethods(definition: AnyDefinition): AnyDefinition {
   if (definition.on !== undefined) return definition
-  if (definition.alwaysStore === false) {
-    const problem = `actor type ${definition.type} ignores alwaysStore: false`
-    warnOnce('SYNOD_UNKNOWN_OPTION', `${problem}, because an actor without \`on\` is always stored`)
-  }
+  if (definition.alwaysStore === false)
+    throw usageError(
+      `actor type ${definition.type}: an actor without \`on\` is always stored; remove alwaysStore: false`,
+    )
   const copy = copyOfDefinition(definition)
-  return Object.assign(copy, { alwaysStore: true, on: recordMethods(copy) })
+  return Object.assign(copy, { on: recordMethods(copy) })
 }
 
 /** [AP110] */
-function warnOnUnknownNames(definition: AnyDefinition): void {
-  const { type, on, schema, migrations } = definition
+function checkNames(definition: AnyDefinition): void {
+  const { type, on, schema } = definition
   checkDefinition(definition, `actor type ${type}`)
-  const isEmpty = typeof migrations !== 'function' && Object.keys(migrations ?? {}).length === 0
-  if (!isEmpty && !declaresSteps(migrations))
-    warnOnce(
-      'SYNOD_UNKNOWN_OPTION',
-      `actor type ${type} ignores migrations, which needs steps like { 2: { from, to, run } }`,
-    )
   if (schema && '~standard' in Object(schema))
-    warnOnce('SYNOD_UNKNOWN_OPTION', `actor type ${type} ignores its schema; did you mean { state: schema }?`)
-  else checkSchemas(schema, `schema of actor type ${type}`)
+    throw usageError(
+      `actor type ${type}: schema must name what it validates; did you mean { state: schema }?`,
+    )
+  checkSchemas(schema, `schema of actor type ${type}`)
   const methodNames = Object.keys(on ?? {})
   for (const name of Object.keys(schema?.args ?? {})) {
     if (methodNames.includes(name)) continue
-    const problem = `schema.args of actor type ${type} ignores the unknown method ${JSON.stringify(name)}`
-    warnOnce('SYNOD_UNKNOWN_OPTION', `${problem}; ${suggestion(name, methodNames)}`)
+    const problem = `actor type ${type}: schema.args names ${JSON.stringify(name)}, which is not a method`
+    throw usageError(`${problem}; ${suggestion(name, methodNames)}`)
   }
 }
 

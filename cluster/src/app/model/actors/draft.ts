@@ -218,7 +218,7 @@ export class Draft {
 
   /** An assignment of an equal value matters only while some part of the actor is not stored. */
   get #mustObserve(): boolean {
-    if (this.actor.definition.alwaysStore !== true || this.#mustStore) return false
+    if (this.actor.definition.alwaysStore === false || this.#mustStore) return false
     return (
       !holdsActor(this.#row) || this.#migrated !== this.#stored.row || this.#counters?.areAllStored === false
     )
@@ -306,7 +306,7 @@ export class Draft {
     options: RunOptions,
   ): void {
     const { actor } = this
-    const { alwaysStore = false } = actor.definition
+    const { alwaysStore = true } = actor.definition
     collections?.requireFields(changed)
     const heads = collections && this.#collections?.apply(collections, this.#row?.collections)
     this.#captured = captureState(actor, rowFields(actor, changed, counters))

@@ -86,7 +86,7 @@ export function compare(
   hasOlderData: boolean,
   versions: readonly VersionDefaults[] = [],
 ): Comparison {
-  const { version = 1, initialStateRevision: revision = 1, alwaysStore = false } = actor.definition
+  const { version = 1, initialStateRevision: revision = 1, alwaysStore = true } = actor.definition
   const latest = initialStateOf(actor)
   const mayOmit = !alwaysStore || (stored?.mayOmit ?? hasOlderData)
   const record = { version, revision, mayOmit, accepted: latest, latest }

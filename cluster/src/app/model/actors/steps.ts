@@ -38,18 +38,12 @@ type StepsOwner = Pick<Actor, 'definition'>
 const stepOptions = ['from', 'to', 'run', 'defaults']
 const stepsByDefinition = new WeakMap<Actor['definition'], readonly Step[]>()
 
-/** Earlier releases ignored `migrations` with a warning, so a program may use that name for something else. */
-export function declaresSteps(migrations: unknown): boolean {
-  const isStep = (step: unknown): boolean => ['from', 'to'].some(list => Array.isArray(Object(step)[list]))
-  return typeof migrations === 'object' && Object.values(migrations ?? {}).some(isStep)
-}
-
 /** In ascending order. */
 export function stepsOf({ definition }: StepsOwner): readonly Step[] {
   const known = stepsByDefinition.get(definition)
   if (known !== undefined) return known
   const { migrations = {} } = definition
-  const steps = Object.entries(declaresSteps(migrations) ? migrations : {})
+  const steps = Object.entries(migrations ?? {})
     .map(([version, step]) => ({ ...step, version: Number(version) }))
     .sort((a, b) => a.version - b.version)
   stepsByDefinition.set(definition, steps)
@@ -65,6 +59,8 @@ export function migrateTarget(actor: StepsOwner): number {
 /** Throws a `TypeError` if a step is invalid. */
 export function validateSteps(actor: StepsOwner): void {
   const { type, version = 1, migrate, migrations = {} } = actor.definition
+  if (typeof migrations !== 'object' || migrations === null)
+    throw usageError(`actor type ${type}: migrations needs steps, like { 2: { from, to, run } }`)
   const steps = stepsOf(actor)
   if (steps.length === 0) return
   for (const [name, step] of Object.entries(migrations)) {

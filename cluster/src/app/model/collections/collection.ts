@@ -1,6 +1,5 @@
 /** An append-only list in an actor's state, whose entries are stored outside the actor's row. */
 import { usageError } from '@synod/runtime/protocol'
-import { warnOnce } from '../../../config/warnings.ts'
 import { markField } from '../actors/field-values.ts'
 
 /** The state of a collection during one method. */
@@ -72,8 +71,8 @@ export class Collection<Entry = unknown> {
  * takes constant time. In results, lists and index functions, a collection becomes its length.
  */
 export function collection<Entry>(): Collection<Entry>
-export function collection<Entry>(ignored?: unknown): Collection<Entry> {
-  if (ignored !== undefined)
-    warnOnce('SYNOD_UNKNOWN_OPTION', 'collection ignores its argument: it has no options, and starts empty')
+export function collection<Entry>(given?: unknown): Collection<Entry> {
+  if (given !== undefined)
+    throw usageError('collection takes no argument: it has no options, and starts empty')
   return new Collection()
 }

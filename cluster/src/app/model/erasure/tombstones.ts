@@ -16,6 +16,7 @@ import { KeyErased } from './errors.ts'
 const Tombstone = {
   ...actor({
     type: onceType,
+    alwaysStore: false,
     state: (): object => ({}),
     timers: { [timerNames.expire]: (state: object): void => replaceState(state, {}) },
     on: {

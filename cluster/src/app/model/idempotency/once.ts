@@ -6,7 +6,7 @@ import { emptyLegacyJournal, isLegacyJournal } from '../compat/legacy-journal.ts
 import { requireNotErased } from '../erasure/tombstones.ts'
 import { timerNames } from '../sagas/journal-format.ts'
 import { requireStorable } from '../sagas/results.ts'
-import type { ExtendedTransaction } from '../transaction.ts'
+import type { Transaction } from '../transaction.ts'
 import { onceType, type RecordSettings, replaceState, resultExpired } from './records.ts'
 
 export { onceType }
@@ -38,6 +38,7 @@ export function decodeOnce(state: object): OnceRecord | undefined {
 export function onceActor(settings: RecordSettings): OnceActor {
   const { definition } = actor({
     type: onceType,
+    alwaysStore: false,
     state: (): object => ({}),
     timers: { [timerNames.expire]: (state: object) => replaceState(state, {}) },
     on: {
@@ -75,10 +76,10 @@ export function stepResultKey(runKey: string, id: string): string {
 
 /** `retentionMs` replaces the retention of the application. */
 export async function runOnce<Result>(
-  tx: ExtendedTransaction,
+  tx: Transaction,
   records: OnceActor,
   key: string,
-  body: (tx: ExtendedTransaction) => Promise<Result>,
+  body: (tx: Transaction) => Promise<Result>,
   retentionMs?: number,
 ): Promise<Result> {
   checkKey(onceType, key, 'an idempotency key')

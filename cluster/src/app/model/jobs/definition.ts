@@ -1,13 +1,14 @@
 /** Defines jobs, and the options with which any run starts. */
+
 import { inspect } from 'node:util'
 import { type Json, usageError } from '@synod/runtime/protocol'
+import { requireKnownOptions } from '../../../config/unknown-options.ts'
 import { checkType } from '../actors/definition.ts'
-import { isQueue, type Queue, requireKnownOptions } from '../queues/definition.ts'
+import { isQueue, type Queue } from '../queues/definition.ts'
 import {
+  checkedExclusivity,
   checkedRetention,
   checkWork,
-  type ExtendedStepContext,
-  exclusivityOf,
   type ResultsOf,
   type RunInput,
   type RunOptions,
@@ -19,7 +20,7 @@ import {
   saga,
 } from '../sagas/definition.ts'
 import { Impossible, messageOf } from '../sagas/errors.ts'
-import type { ExtendedTransaction } from '../transaction.ts'
+import type { Transaction } from '../transaction.ts'
 import type { MustReturnStorableData, StorableRun } from '../values/storable.ts'
 import type { OperationOptions, Workflow, WorkflowStep } from '../workflows/definition.ts'
 import { type ArgsSchema, checkArgsSchema, parseArgs, type StartArgs } from './arguments.ts'
@@ -30,10 +31,6 @@ export interface JobContext extends StepContext {
   readonly key: string
   /** Publishes the progress of this attempt: a value of up to 1 KiB. The latest value is stored at most twice a second. */
   progress(value: unknown): void
-}
-
-/** The second parameter of a job's function. Later releases may add members. */
-export interface ExtendedJobContext extends JobContext, ExtendedStepContext {
   /**
    * Runs a transaction that commits at most once for this run, however often the job is retried or restarted. Later attempts
    * get its recorded result. If `body` throws, no changes are applied, and the error is rethrown.
@@ -42,14 +39,14 @@ export interface ExtendedJobContext extends JobContext, ExtendedStepContext {
    */
   transaction<Result>(
     name: string,
-    body: ((tx: ExtendedTransaction) => Result) & MustReturnStorableData<NoInfer<Awaited<Result>>>,
+    body: ((tx: Transaction) => Result) & MustReturnStorableData<NoInfer<Awaited<Result>>>,
     options?: OperationOptions,
   ): Promise<Awaited<Result>>
 }
 
 /** The argument of `job`. */
-export interface JobDefinition<Args = never, Result = unknown, Input = unknown, Context = JobContext>
-  extends Omit<SagaDefinition, 'steps' | 'exclusiveDebounce'>,
+export interface JobDefinition<Args = never, Result = unknown, Input = unknown>
+  extends Omit<SagaDefinition, 'steps'>,
     StepOptions {
   /** A synchronous Standard Schema. A start with other arguments throws `Invalid`, and `run` receives the schema's output. */
   readonly args?: ArgsSchema<Input, Args> | undefined
@@ -58,7 +55,7 @@ export interface JobDefinition<Args = never, Result = unknown, Input = unknown, 
   /** Jobs with different keys take turns in the queue. */
   readonly queueKey?: ((args: NoInfer<Args>) => string) | undefined
   /** Does the work. It is retried after any error except `Impossible`. */
-  run(args: Args, context: Context): Result
+  run(args: Args, context: JobContext): Result
 }
 
 /** A job type, as returned by `job`. It is accepted wherever a saga is. */
@@ -72,7 +69,7 @@ export interface StartOptions extends RunOptions {
   readonly priority?: number | undefined
   /** Instead of `key`: if a run with this ID is still waiting for its first attempt, the result is that run. A job also waits for the previous run with this ID. */
   readonly dedupe?: string | undefined
-  /** Like `dedupe`, but the waiting run takes the new arguments and options, and its delay starts again. With `exclusiveDebounce`, sagas and workflows wait for the previous run too. */
+  /** Like `dedupe`, but the waiting run takes the new arguments and options, and its delay starts again. A run of any kind waits for the previous run with this ID. */
   readonly debounce?: string | undefined
   /** With `debounce`: the run is due at most this long after this request, however many others follow. Default: no limit. */
   readonly maxWaitMs?: number | undefined
@@ -117,6 +114,9 @@ export type WithArgs<Of extends Steps> = undefined extends RunInput<Of>[0]
   ? { readonly args?: RunInput<Of>[0] }
   : { readonly args: RunInput<Of>[0] }
 
+/** A job that keeps failing must end, or it would block its schedule and its queue key. */
+const defaultMaxAttempts = 20
+
 const optionNames = [
   'type',
   'args',
@@ -144,7 +144,7 @@ const optionNames = [
  */
 export function job<Args extends object, Result = unknown, Input = unknown>(
   // A job completes whatever it returns, so its result is checked where a caller reads it.
-  definition: JobDefinition<Args, Result, Input, ExtendedJobContext> & StorableRun<StartArgs<Args, Input>>,
+  definition: JobDefinition<Args, Result, Input> & StorableRun<StartArgs<Args, Input>>,
 ): Job<StartArgs<Args, Input>, Awaited<Result>> {
   const {
     type,
@@ -153,10 +153,13 @@ export function job<Args extends object, Result = unknown, Input = unknown>(
     onFailure,
     retention,
     exclusiveAttempts,
+    maxAttempts = defaultMaxAttempts,
     ...given
   } = Object(definition) as JobDefinition
-  const options =
-    given.maxAttempts === Number.POSITIVE_INFINITY ? { ...given, maxAttempts: undefined } : given
+  const options = {
+    ...given,
+    maxAttempts: maxAttempts === Number.POSITIVE_INFINITY ? undefined : maxAttempts,
+  }
   checkType(type)
   const where = `job ${type}`
   requireKnownOptions(where, definition, optionNames)
@@ -182,7 +185,7 @@ export function job<Args extends object, Result = unknown, Input = unknown>(
     type,
     onFailure,
     retention: checkedRetention(where, retention),
-    ...exclusivityOf(where, { exclusiveAttempts, exclusiveDebounce: true }),
+    exclusiveAttempts: checkedExclusivity(where, exclusiveAttempts),
     steps: { run: { ...options, call } } as never,
   })
   return {

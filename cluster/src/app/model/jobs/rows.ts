@@ -41,6 +41,7 @@ export const dedupeActor: Actor<{
   isInternal: true,
   definition: actor({
     type: dedupeType,
+    alwaysStore: false,
     state: (): DedupeState => ({ run: null, checkIntervalMs: 0 }),
     timers: {
       // A timer cannot read the journal, so the transaction that fires it does the check.
@@ -124,6 +125,7 @@ export const scheduleActor: Actor<{
   isInternal: true,
   definition: actor({
     type: scheduleType,
+    alwaysStore: false,
     state: (): ScheduleState => ({ schedule: null, dueAtMs: null, lastKey: null, retryMs: retryMs.first }),
     timers: {
       // Any call can fire this timer, so the date stays in the row until a transaction starts its run.

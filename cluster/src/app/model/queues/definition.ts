@@ -1,7 +1,9 @@
 /** Defines queues, and the options that place a step in one. */
+
 import { createHash } from 'node:crypto'
 import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
+import { requireKnownOptions } from '../../../config/unknown-options.ts'
 import type { Ticket } from '../sagas/journal.ts'
 
 /** The limits of a queue. They apply to the whole cluster, and each is optional. */
@@ -54,19 +56,6 @@ export function queue(definition: QueueDefinition): Queue {
       throw usageError(`${where}: ${option} is ${inspect(value)}: use an integer of at least 1`)
   }
   return { name, limits: JSON.parse(JSON.stringify({ concurrency, rate, perKey })) }
-}
-
-/** @internal */
-export function requireKnownOptions(
-  where: string,
-  options: object | undefined,
-  names: readonly string[],
-): void {
-  if (options === undefined) return
-  if (typeof options !== 'object' || options === null)
-    throw usageError(`${where}: use { ${names.join(', ')} }, not ${inspect(options)}`)
-  const unknown = Object.keys(options).find(name => !names.includes(name))
-  if (unknown !== undefined) throw usageError(`${where} has no option ${unknown}: use ${names.join(', ')}`)
 }
 
 /** @internal */

@@ -139,6 +139,7 @@ export const queueActor: Actor<{
   isInternal: true,
   definition: actor({
     type: queueType,
+    alwaysStore: false,
     state: initialState,
     // The change of the row starts an admission.
     timers: { refill(): void {}, cleanup(): void {} },

@@ -2,11 +2,11 @@
 
 import { inspect } from 'node:util'
 import { milliseconds, usageError } from '@synod/runtime/protocol'
-import { warnOnce } from '../../../config/warnings.ts'
+import { requireKnownOptions } from '../../../config/unknown-options.ts'
 import { checkType, type methods } from '../actors/definition.ts'
 import type { Schema } from '../actors/schema.ts'
-import { isQueue, type Queue, requireKnownOptions } from '../queues/definition.ts'
-import type { ExtendedTransaction } from '../transaction.ts'
+import { isQueue, type Queue } from '../queues/definition.ts'
+import type { Transaction } from '../transaction.ts'
 import type { MustReturnStorableData, MustTakeStorableData } from '../values/storable.ts'
 import type { WorkflowCode, WorkflowStep, WorkflowTypes } from '../workflows/definition.ts'
 import {
@@ -24,12 +24,12 @@ import type { SagaStatus } from './status.ts'
  * A transaction that commits exactly once. `args` has the arguments of the saga, and the results of earlier steps by
  * step name. `key` is the key of the saga.
  */
-type Change = (tx: ExtendedTransaction, args: never, key: string) => unknown
+type Change = (tx: Transaction, args: never, key: string) => unknown
 /**
  * Calls an external service, at least once. `key` is the same for every attempt, like `orders/order-7/charge`. A later run
  * with the same key has it too, so pass `context.idempotencyKey` to the service.
  */
-type Call = (args: never, key: string, context: ExtendedStepContext) => unknown
+type Call = (args: never, key: string, context: StepContext) => unknown
 
 /** The third parameter of a `call`. */
 export interface StepContext {
@@ -37,10 +37,6 @@ export interface StepContext {
   readonly signal: AbortSignal
   /** The number of this attempt, starting at 1. */
   readonly attempt: number
-}
-
-/** The third parameter of a `call`. Later releases may add members. */
-export interface ExtendedStepContext extends StepContext {
   /**
    * A UUID to pass to an external service as the idempotency key. It is the same for every attempt of the step and for its
    * `undo`. Unlike `key`, it differs for a later run with the same key.
@@ -62,7 +58,7 @@ export interface Backoff {
 export interface StepOptions {
   /** Aborts the signal of a `call` after this time. Default: 10 minutes, doubled after each timeout, and counted from a job's latest `progress`. */
   readonly timeoutMs?: number | undefined
-  /** After this many attempts, a `call` fails the saga, and an `undo` parks it. Default: unlimited. A job also accepts `Infinity`. */
+  /** After this many attempts, a `call` fails the saga, and an `undo` parks it. Default: unlimited, but 20 for a job, which also accepts `Infinity`. */
   readonly maxAttempts?: number | undefined
   /** The delay between attempts. */
   readonly backoff?: Backoff | undefined
@@ -275,10 +271,8 @@ export interface SagaDefinition<Of extends Steps = Steps> {
   readonly onFailure?: ((saga: SagaStatus) => unknown) | undefined
   /** How long its finished runs are kept, by outcome. */
   readonly retention?: RunRetention | undefined
-  /** The retry of a call that ignores its timeout waits until that call returns or its worker is lost. Default: false; true in `synod/strict`. */
+  /** The retry of a call that ignores its timeout waits until that call returns or its worker is lost. Default: true. */
   readonly exclusiveAttempts?: boolean | undefined
-  /** A run that `debounce` starts waits until the previous run with its ID has ended. Default: false; true in `synod/strict`. */
-  readonly exclusiveDebounce?: boolean | undefined
 }
 
 declare const steps: unique symbol
@@ -300,8 +294,6 @@ export interface Saga<Of extends Steps = Steps> {
   readonly retention?: RunRetention | undefined
   /** @internal */
   readonly exclusiveAttempts?: boolean | undefined
-  /** @internal */
-  readonly exclusiveDebounce?: boolean | undefined
   /** The function of a job. Its step has only a wrapper, whose source is the same for all jobs (AP90). @internal */
   readonly run?: unknown
   /** For the compiler only. */
@@ -346,27 +338,16 @@ export function saga<const Of extends Steps>(
   if (onFailure !== undefined && typeof onFailure !== 'function') {
     throw usageError(`saga ${type}: onFailure is not a function`)
   }
-  const { retention } = definition
-  const defined = { type, steps, specs, onFailure, ...exclusivityOf(`saga ${type}`, definition) }
-  if ((retention?.completedMs ?? retention?.failedMs) !== undefined)
-    return { ...defined, retention: checkedRetention(`saga ${type}`, retention) }
-  // Earlier releases ignored this name.
-  if (retention !== undefined)
-    warnOnce(
-      'SYNOD_UNKNOWN_OPTION',
-      `saga ${type}: retention is ignored unless it has completedMs or failedMs`,
-    )
-  return defined
+  const retention = checkedRetention(`saga ${type}`, definition.retention)
+  const exclusiveAttempts = checkedExclusivity(`saga ${type}`, definition.exclusiveAttempts)
+  return { type, steps, specs, onFailure, exclusiveAttempts, ...(retention && { retention }) }
 }
 
-type Exclusivity = Pick<SagaDefinition, 'exclusiveAttempts' | 'exclusiveDebounce'>
-
-/** Validates these options, and fills in their defaults. @internal */
-export function exclusivityOf(where: string, given: Exclusivity): Exclusivity {
-  const { exclusiveAttempts = false, exclusiveDebounce = false } = given
-  for (const [name, value] of Object.entries({ exclusiveAttempts, exclusiveDebounce }))
-    if (typeof value !== 'boolean') throw usageError(`${where}: ${name} must be true or false`)
-  return { exclusiveAttempts, exclusiveDebounce }
+/** Validates `exclusiveAttempts`, and fills in its default. @internal */
+export function checkedExclusivity(where: string, exclusiveAttempts: boolean = true): boolean {
+  if (typeof exclusiveAttempts !== 'boolean')
+    throw usageError(`${where}: exclusiveAttempts must be true or false`)
+  return exclusiveAttempts
 }
 
 /** Returns a copy. @internal */
@@ -416,12 +397,8 @@ function workSpecOf(where: string, work: Step): Omit<StepSpec, 'name'> {
     // The start computes the key and the priority.
     return { kind, maxAttempts, queue: { name: queue.name, key: '', priority: 0 } }
   }
-  // Earlier releases ignored these names.
   if ((queue ?? queueKey ?? priority) !== undefined)
-    warnOnce(
-      'SYNOD_UNKNOWN_OPTION',
-      `${where}: queue, queueKey and priority are ignored unless queue is the result of queue()`,
-    )
+    throw usageError(`${where}: queue, queueKey and priority need a queue that is the result of queue()`)
   if (kind === 'call' || maxAttempts === undefined) return { kind, maxAttempts }
   throw usageError(`${where}: maxAttempts applies to a \`call\`; a \`change\` that throws fails the saga`)
 }

@@ -87,7 +87,7 @@ export class StepFailed extends SynodError {
   }
 }
 
-/** With `unwindOnCancel`, the pending operations of a workflow throw this after `cancel`, the deadline, or an uncaught error. */
+/** The pending operations of a workflow throw this after `cancel`, the deadline, or an uncaught error. */
 export class Cancelled extends SynodError {
   static override readonly code: string = 'SYNOD_CANCELLED'
   override readonly name = 'Cancelled'

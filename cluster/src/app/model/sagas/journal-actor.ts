@@ -196,6 +196,7 @@ export function journalActor(
   }
   const defined = actor({
     type,
+    alwaysStore: false,
     state: (): object =>
       hasHistory ? { history: collection(), stream: collection(), input: collection() } : {},
     timers: {

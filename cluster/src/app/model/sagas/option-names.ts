@@ -1,5 +1,5 @@
-/** [AP110] The option names of sagas. Waits and `backoff` reject unknown names instead (definition.ts). */
-import { type OptionCheck, warnOnUnknownOptions } from '../../../config/unknown-options.ts'
+/** [AP110] The option names of sagas. Those of waits and `backoff` are in definition.ts. */
+import { type OptionCheck, optionCheck } from '../../../config/unknown-options.ts'
 import type { RescheduleOptions, RunOptions, SagaDefinition, Step } from './definition.ts'
 
 const work = {
@@ -17,7 +17,7 @@ const workSynonyms = {
   attempts: 'maxAttempts',
 } as const
 
-export const checkSagaOptions: OptionCheck = warnOnUnknownOptions<SagaDefinition>(
+export const checkSagaOptions: OptionCheck = optionCheck<SagaDefinition>(
   'saga',
   {
     type: true,
@@ -25,12 +25,11 @@ export const checkSagaOptions: OptionCheck = warnOnUnknownOptions<SagaDefinition
     onFailure: true,
     retention: true,
     exclusiveAttempts: true,
-    exclusiveDebounce: true,
   },
   { onError: 'onFailure' },
 )
 
-export const checkStepOptions: OptionCheck = warnOnUnknownOptions<Step>(
+export const checkStepOptions: OptionCheck = optionCheck<Step>(
   'a step',
   {
     ...work,
@@ -52,19 +51,19 @@ export const checkStepOptions: OptionCheck = warnOnUnknownOptions<Step>(
   },
 )
 
-export const checkUndoOptions: OptionCheck = warnOnUnknownOptions<Step['undo']>(
+export const checkUndoOptions: OptionCheck = optionCheck<Step['undo']>(
   'undo',
   { ...work, byKey: true },
   workSynonyms,
 )
 
-export const checkRunOptions: OptionCheck = warnOnUnknownOptions<RunOptions>(
+export const checkRunOptions: OptionCheck = optionCheck<RunOptions>(
   'run',
   { delayMs: true, at: true, withinMs: true },
   { timeout: 'withinMs', timeoutMs: 'withinMs', deadline: 'withinMs', deadlineMs: 'withinMs' },
 )
 
-export const checkRescheduleOptions: OptionCheck = warnOnUnknownOptions<RescheduleOptions>('reschedule', {
+export const checkRescheduleOptions: OptionCheck = optionCheck<RescheduleOptions>('reschedule', {
   at: true,
   step: true,
 })

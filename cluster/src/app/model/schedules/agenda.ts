@@ -4,7 +4,6 @@ import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
 import { Unavailable } from '../../../client/errors.ts'
 import type { CallSpan } from '../../../client/tracing.ts'
 import { nearest } from '../../../config/suggestions.ts'
-import { warnOnUnknownOptions } from '../../../config/unknown-options.ts'
 import { checkKey } from '../actors/keys.ts'
 import type { ClusterTime } from '../environment.ts'
 import { parseArgs } from '../jobs/arguments.ts'
@@ -23,8 +22,6 @@ export const outboxLimits = { requests: 100, argsBytes: 8_192 } as const
 
 /** [WT16] From this length on, a chain of timers that are due at once is treated as a loop. */
 export const maxChainLength = 32
-
-const checkRunOptions = warnOnUnknownOptions<object>('context.run, which unlike tx.run takes no options,', {})
 
 /** [WT18] A backlog pauses at half of the outbox, to leave capacity for the methods that wait for it. */
 export function isOutboxBusy(row: Scheduled | undefined): boolean {
@@ -115,7 +112,7 @@ export class Agenda {
     if (!Array.isArray(saga?.specs)) throw usageError('context.run: the first argument must be a saga')
     const { type } = saga
     checkKey(type, key)
-    checkRunOptions(options)
+    if (options !== undefined) throw usageError('context.run takes no options: use tx.run in a transaction')
     const args = requireStorable(given, `the arguments of ${type}`) as Json
     if (storedSizeOf(args) > outboxLimits.argsBytes) {
       throw usageError(

@@ -2,8 +2,8 @@
 import { expectTypeOf, test } from 'vitest'
 import { z } from 'zod'
 import type * as synod from '../../index.ts'
+import * as strict from '../../index.ts'
 import { type Application, actor, job, mutation, query, type RunHandle, saga, workflow } from '../../index.ts'
-import * as strict from '../../strict.ts'
 
 interface Tree {
   children: Tree[]

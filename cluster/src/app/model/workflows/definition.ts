@@ -2,12 +2,12 @@
 
 import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
+import { requireKnownOptions } from '../../../config/unknown-options.ts'
 import { checkType } from '../actors/definition.ts'
 import type { Schema, SchemaType } from '../actors/schema.ts'
 import { type ArgsSchema, checkArgsSchema, parseArgs, type StartArgs } from '../jobs/arguments.ts'
-import { isQueue, type Queue, requireKnownOptions } from '../queues/definition.ts'
+import { isQueue, type Queue } from '../queues/definition.ts'
 import type {
-  ExtendedStepContext,
   NotAnActor,
   ResultsOf,
   RunInput,
@@ -18,8 +18,8 @@ import type {
   StepOptions,
   Steps,
 } from '../sagas/definition.ts'
-import { checkedRetention, exclusivityOf } from '../sagas/definition.ts'
-import type { ExtendedTransaction, Transaction } from '../transaction.ts'
+import { checkedExclusivity, checkedRetention } from '../sagas/definition.ts'
+import type { Transaction } from '../transaction.ts'
 import type { MustReturnStorableData, StorableRun } from '../values/storable.ts'
 import { bodyName } from './state.ts'
 
@@ -43,7 +43,7 @@ export interface OperationOptions {
 
 /** The options that steps and transactions share. */
 export interface EffectOptions extends OperationOptions {
-  /** With `unwindOnCancel`, false lets the operation finish instead of throwing `Cancelled`. Use it in `finally`. Default: true. */
+  /** False lets the operation finish instead of throwing `Cancelled`. Use it in `finally`. Default: true. */
   readonly cancellable?: boolean | undefined
 }
 
@@ -52,11 +52,9 @@ type ChildInput<Of extends Steps> =
   | [args: RunInput<Of>[0], options: RunOptions & OperationOptions]
 
 /** The options of `ctx.step`. */
-export interface WorkflowStepOptions<Result, Extension = unknown>
-  extends EffectOptions,
-    Omit<StepOptions, 'concurrency'> {
+export interface WorkflowStepOptions<Result> extends EffectOptions, Omit<StepOptions, 'concurrency'> {
   /** Compensates the step if the run fails. */
-  readonly undo?: ((result: Result, context: UndoContext & Extension) => unknown) | undefined
+  readonly undo?: ((result: Result, context: UndoContext) => unknown) | undefined
   /** The retry options of `undo`. With `byKey`, a call in doubt is compensated without a result, instead of being repeated first. */
   readonly undoOptions?:
     | (Omit<StepOptions, 'concurrency'> & { readonly byKey?: boolean | undefined })
@@ -80,11 +78,7 @@ type Named<Signals, Name> = Name extends keyof Signals
   : never
 
 /** The first parameter of a workflow. The function may await only these operations. Their results consist of JSON, dates and bigints. */
-export interface WorkflowContext<
-  Signals = Record<string, unknown>,
-  Extension = unknown,
-  Tx extends Transaction = Transaction,
-> {
+export interface WorkflowContext<Signals = Record<string, unknown>> {
   /** The key that was passed to `run`. */
   readonly key: string
   /** The `version` of the definition that started this run. */
@@ -92,22 +86,28 @@ export interface WorkflowContext<
   /** Calls an external service, at least once. Errors are retried; `Impossible` and `maxAttempts` end in `StepFailed`. */
   step<Result>(
     name: string,
-    call: ((context: WorkflowStepContext & Extension) => Result) &
-      MustReturnStorableData<NoInfer<Awaited<Result>>>,
-    options?: WorkflowStepOptions<Awaited<Result>, Extension>,
+    call: ((context: WorkflowStepContext) => Result) & MustReturnStorableData<NoInfer<Awaited<Result>>>,
+    options?: WorkflowStepOptions<Awaited<Result>>,
   ): Promise<Awaited<Result>>
   /** Runs a transaction that commits exactly once. If `body` throws, it has no effect, and this throws `StepFailed`. */
   transaction<Result>(
     name: string,
-    body: ((tx: Tx) => Result) & MustReturnStorableData<NoInfer<Awaited<Result>>>,
+    body: ((tx: Transaction) => Result) & MustReturnStorableData<NoInfer<Awaited<Result>>>,
     options?: {
       readonly id?: OperationOptions['id']
       readonly cancellable?: EffectOptions['cancellable']
-      readonly undo?: ((tx: Tx, result: Awaited<Result>) => unknown) | undefined
+      readonly undo?: ((tx: Transaction, result: Awaited<Result>) => unknown) | undefined
     },
   ): Promise<Awaited<Result>>
   /** Waits for a step or transaction, such as the loser of a race, and runs its `undo` if it took effect. The run continues. */
   undo(operation: Promise<unknown>): Promise<void>
+  /**
+   * Settles like the first of these operations or functions, and withdraws the others. A losing `receive` takes no signal, and a
+   * losing function starts no further operation. Steps, transactions and children that were already requested continue.
+   */
+  race<const Entrants extends readonly (Promise<unknown> | (() => unknown))[]>(
+    entrants: Entrants,
+  ): Promise<Outcome<Entrants[number]>>
   /** Waits for a number of milliseconds, or until a date. The run needs no worker meanwhile. */
   sleep(until: number | { readonly at: Date | number }): Promise<void>
   /** Waits for the next signal with this name. */
@@ -149,24 +149,6 @@ export interface WorkflowContext<
   continueAs(args?: object): Promise<never>
 }
 
-/** The parameter of a compensating call. Later releases may add members. */
-export interface ExtendedUndoContext extends UndoContext, ExtendedStepContext {}
-
-/** The parameter of `ctx.step`. Later releases may add members. */
-export interface ExtendedWorkflowStepContext extends WorkflowStepContext, ExtendedStepContext {}
-
-/** The first parameter of a workflow. Later releases may add members. */
-export interface ExtendedWorkflowContext<Signals = Record<string, unknown>>
-  extends WorkflowContext<Signals, ExtendedStepContext, ExtendedTransaction> {
-  /**
-   * Settles like the first of these operations or functions, and withdraws the others. A losing `receive` takes no signal, and a
-   * losing function starts no further operation. Steps, transactions and children that were already requested continue.
-   */
-  race<const Entrants extends readonly (Promise<unknown> | (() => unknown))[]>(
-    entrants: Entrants,
-  ): Promise<Outcome<Entrants[number]>>
-}
-export type RacingContext = Pick<ExtendedWorkflowContext, 'race'>
 type Outcome<Entrant> = Awaited<Entrant extends () => infer Result ? Result : Entrant>
 
 type SignalValues<Schemas, Side extends 'input' | 'output'> = {
@@ -179,9 +161,6 @@ export interface WorkflowDefinition<
   Result = unknown,
   Schemas = Record<string, Schema>,
   Input = unknown,
-  Extension = unknown,
-  Tx extends Transaction = Transaction,
-  Context = unknown,
 > extends Omit<SagaDefinition, 'steps'> {
   /** A synchronous, deterministic Standard Schema. A start with other arguments throws `Invalid`, and `run` receives the schema's output. */
   readonly args?: ArgsSchema<Input, Args> | undefined
@@ -193,13 +172,8 @@ export interface WorkflowDefinition<
   readonly concurrency?: number | undefined
   /** The queues that its steps use. Optional: it lets a deployment change their limits while all runs are waiting. */
   readonly queues?: readonly Queue[] | undefined
-  /** Lets `cancel`, deadlines and the failure of another branch throw `Cancelled` in the function, so that its `finally` blocks run. Default: false; true in `synod/strict`. */
-  readonly unwindOnCancel?: boolean | undefined
   /** It is replayed, so it must be deterministic, and do all I/O in steps. */
-  run(
-    ctx: WorkflowContext<SignalValues<Schemas, 'output'>, Extension, Tx> & Context,
-    args: Args,
-  ): Promise<Result>
+  run(ctx: WorkflowContext<SignalValues<Schemas, 'output'>>, args: Args): Promise<Result>
 }
 
 export interface WorkflowStep<Args, Result, Signals> {
@@ -248,16 +222,7 @@ export function workflow<
   Schemas extends Record<string, Schema> = Record<string, Schema>,
   Input = unknown,
 >(
-  definition: WorkflowDefinition<
-    Args,
-    Result,
-    Schemas,
-    Input,
-    ExtendedStepContext,
-    ExtendedTransaction,
-    RacingContext
-  > &
-    StorableRun<StartArgs<Args, Input>, Result>,
+  definition: WorkflowDefinition<Args, Result, Schemas, Input> & StorableRun<StartArgs<Args, Input>, Result>,
 ): Workflow<StartArgs<Args, Input>, Result, SignalValues<Schemas, 'input'>> {
   const {
     type,
@@ -266,7 +231,6 @@ export function workflow<
     signals,
     concurrency,
     queues = [],
-    unwindOnCancel = false,
     run,
     onFailure,
   } = Object(definition) as WorkflowDefinition
@@ -279,16 +243,13 @@ export function workflow<
     'signals',
     'concurrency',
     'queues',
-    'unwindOnCancel',
     'run',
     'onFailure',
     'retention',
     'exclusiveAttempts',
-    'exclusiveDebounce',
   ])
   if (!Array.isArray(queues) || !queues.every(isQueue))
     throw usageError(`${where}: queues must be an array of results of queue()`)
-  if (typeof unwindOnCancel !== 'boolean') throw usageError(`${where}: unwindOnCancel must be true or false`)
   if (typeof run !== 'function') throw usageError(`${where}: run is not a function`)
   if (onFailure !== undefined && typeof onFailure !== 'function')
     throw usageError(`${where}: onFailure is not a function`)
@@ -307,10 +268,10 @@ export function workflow<
     type,
     argsSchema,
     steps: { [bodyName]: { call: run as never, concurrency } },
-    specs: [{ name: bodyName, kind: 'workflow', version, ...(unwindOnCancel && { unwindOnCancel }) }],
+    specs: [{ name: bodyName, kind: 'workflow', version, unwindOnCancel: true }],
     onFailure,
     retention: checkedRetention(where, definition.retention),
-    ...exclusivityOf(where, definition),
+    exclusiveAttempts: checkedExclusivity(where, definition.exclusiveAttempts),
     workflow: { version, run: argsSchema === undefined ? run : parseAndRun, signals, queues },
   }
   return defined as never
