@@ -139,7 +139,7 @@ export async function expectSaleResult(
   expect(history.slice(0, recorded.length), key).toMatchObject(recorded)
 }
 
-async function expectSaleCompletes(
+export async function expectSaleCompletes(
   auction: Auction,
   key: keyof typeof sales,
   confirmed: ConfirmedByAuction,

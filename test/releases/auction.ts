@@ -1,20 +1,26 @@
 /**
  * An application with migration steps, indexes and constraints of both kinds, queued jobs, and workflows that wait in races.
- * It stands for a program that follows the manual of 0.7.0, so it imports `synod/strict`. The fixture contains histories of
+ * It stands for a program that follows the manual of 0.7.0. The fixture contains histories of
  * its workflow, whose operations therefore cannot be edited.
  */
 import { createServer, type IncomingMessage } from 'node:http'
-import { createRequire } from 'node:module'
 import { text } from 'node:stream/consumers'
-import type * as Synod from '../../cluster/src/app/strict.ts'
+import {
+  actor,
+  each,
+  type JobContext,
+  type JoinOptions,
+  job,
+  join,
+  queue,
+  type StartOptions,
+  unique,
+  type WorkflowContext,
+  workflow,
+} from '@synod/cluster/app'
 import type { Start } from './office.ts'
 
-// Only the package `synod` has this entry point, and only the library's own folder resolves that name.
-const synod: typeof Synod = createRequire(import.meta.resolve('@synod/cluster/app'))('synod/strict')
-const { actor, each, job, join, queue, unique, workflow } = synod
-
-export interface AuctionSettings
-  extends Pick<Synod.JoinOptions, 'restore' | 'leaseMs' | 'replicas' | 'worker'> {
+export interface AuctionSettings extends Pick<JoinOptions, 'restore' | 'leaseMs' | 'replicas' | 'worker'> {
   /** The URL of the service that jobs and workflows call. */
   readonly provider: string
   /**
@@ -100,7 +106,7 @@ async function call(action: string, order: string, { key }: { readonly key: stri
   if (!response.ok) throw new Error(`${action} failed with ${response.status}`)
 }
 
-async function bill({ order }: { order: string }, context: Synod.JobContext): Promise<void> {
+async function bill({ order }: { order: string }, context: JobContext): Promise<void> {
   await context.transaction('book', tx => tx.get(Ledger, order).append('billed'))
   await call('bill', order, context)
 }
@@ -119,7 +125,7 @@ export interface SalePlan {
   readonly laterBids: number
 }
 
-function raceForBid(ctx: Synod.WorkflowContext, plan: SalePlan): Promise<unknown> {
+function raceForBid(ctx: WorkflowContext, plan: SalePlan): Promise<unknown> {
   const receive = () => ctx.receive('bid') as Promise<string>
   const ask = async () => await receive()
   // This loser has taken a signal in the recorded history, which `ctx.race` could not replay.
@@ -173,7 +179,7 @@ const routes: Readonly<Record<string, (call: never) => Promise<unknown>>> = {
   '/constraints': () => app.constraints.list(),
   '/enforce': ({ type, index }: Row) => app.constraints.enforce(typeOf(type), index as 'name'),
   '/check': async () => (await app.check({ actors })).problems,
-  '/start': async ({ type, args, ...options }: RunName & Synod.StartOptions & { args: { order: string } }) =>
+  '/start': async ({ type, args, ...options }: RunName & StartOptions & { args: { order: string } }) =>
     (await app.start(runs[type] as typeof runs.fees, args, options)).key,
   '/bid': ({ key, bid }: RunName & { bid: string }) =>
     app.transaction(tx => tx.signal(runs.sales, key, 'bid', bid)),

@@ -1,22 +1,22 @@
 /** The timelines in the bucket of a release, and their continuation by the current code. */
-import { globSync, mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { newestClusterVersion } from '@synod/runtime/host'
-import { supports } from '@synod/runtime/protocol'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { cli } from '../processes/cluster.fixture.ts'
 import { type Machine, Platform } from '../processes/disposable.fixture.ts'
-import { commitOf, named } from './archives.fixture.ts'
+import { named } from './archives.fixture.ts'
 import { latestMarkers, markersOf, openBucket } from './bucket.fixture.ts'
 import { finalize } from './club.fixture.ts'
 import { outputOf } from './commands.ts'
 import { MockBucket } from './mock-bucket.ts'
 import { officeOf, secret, studioToday } from './offices.ts'
-import { checkOut, releases } from './released.ts'
+import { previousSources } from './previous.fixture.ts'
+import { previous, previousCommit } from './released.ts'
 import { startStudio } from './studio.fixture.ts'
 import type { Studio } from './studio-films.ts'
 
@@ -34,12 +34,6 @@ describe.each(named('bucket'))('%s', name => {
     )
     for (const timeline of ['original', confirmed.abandonedTimeline, 'latest'])
       await outputOf(cli('verify', ...where, '--timeline', timeline))
-  })
-
-  test('[HD17] the prefix has a head if the release had cluster version 5', async () => {
-    const { data } = await openBucket(name)
-    const records = globSync(join(data, 'bucket/studio/*-head/*'))
-    expect(records.length > 0).toBe(supports(releases[commitOf(name)].clusterVersion, 'backupHead'))
   })
 
   test('[HD19] the options of the last restore of the release do not take effect again', async () => {
@@ -69,34 +63,41 @@ describe.each(named('bucket'))('%s', name => {
     expect(await markersOf(drill)).toEqual(['first', 'second', 'third', 'abandoned'])
   })
 
-  test('[LV5, HD17] the prefix stays restorable through an upgrade, a rollback and finalization', async () => {
-    const checkout = await checkOut(commitOf(name))
-    onTestFinished(() => rmSync(checkout, { recursive: true }))
+  test('the last writer continues its prefix from its own folder', async () => {
     const { data, confirmed, source } = await openBucket(name)
     const settings = { ...source, backup: confirmed.backup }
     await markAndLeave(await startStudio(data, 1, settings), 'upgraded')
-
-    const released = await startStudio(join(data, 'a'), 1, settings, () => officeOf(checkout, studioToday))
-    await markAndLeave(released, 'rolled back')
-
-    const upgraded = await startStudio(join(data, 'a'), 1, settings)
-    await finalize(upgraded.app)
-    await markAndLeave(upgraded, 'finalized')
-
-    const restored = await startStudio(join(data, 'b'), 1, settings)
-    expect(await markersOf(restored)).toEqual([...latestMarkers, 'upgraded', 'rolled back', 'finalized'])
-    await restored.app.verified()
+    const restored = await startStudio(join(data, 'a'), 1, settings)
+    expect(await markersOf(restored)).toEqual([...latestMarkers, 'upgraded'])
   })
 })
 
-test('[BU106, HD24] on disposable machines, 0.5.0 can take over again until the upgrade is finalized', async () => {
-  const checkout = await checkOut('6908c58a')
+test('[LV5, HD17] the prefix stays restorable through an upgrade, a rollback and finalization', async () => {
+  const checkout = await previousSources()
+  const { data, confirmed, source } = await openBucket(`${previousCommit}-bucket.tar.br`)
+  const settings = { ...source, backup: confirmed.backup }
+  await markAndLeave(await startStudio(data, 1, settings), 'upgraded')
+
+  const released = await startStudio(join(data, 'a'), 1, settings, () => officeOf(checkout, studioToday))
+  await markAndLeave(released, 'rolled back')
+
+  const upgraded = await startStudio(join(data, 'a'), 1, settings)
+  await finalize(upgraded.app)
+  await markAndLeave(upgraded, 'finalized')
+
+  const restored = await startStudio(join(data, 'b'), 1, settings)
+  expect(await markersOf(restored)).toEqual([...latestMarkers, 'upgraded', 'rolled back', 'finalized'])
+  await restored.app.verified()
+})
+
+test('[BU106, HD24] on disposable machines, the previous release can take over again until the upgrade is finalized', async () => {
+  const checkout = await previousSources()
   const folder = mkdtempSync(join(tmpdir(), 'synod-bucket-'))
   const bucket = new MockBucket(folder)
   await bucket.listen()
   onTestFinished(() => {
     bucket.close()
-    for (const path of [checkout, folder]) rmSync(path, { recursive: true })
+    rmSync(folder, { recursive: true })
   })
   const platform = new Platform('s3://backups/app')
   const backup = { ...platform.options.backup, leaseMs: 10_000, handover: true }
@@ -120,10 +121,10 @@ test('[BU106, HD24] on disposable machines, 0.5.0 can take over again until the 
 
   const original = await platform.write(launch(released, 0))
   const upgraded = await replace(original, undefined, 1)
-  expect(await clusterVersionOf(1)).toBe(releases['6908c58a'].clusterVersion)
+  expect(await clusterVersionOf(1)).toBe(previous.clusterVersion)
   const rolledBack = await replace(upgraded, released, 2)
   const current = await replace(rolledBack, undefined, 3)
-  expect(await clusterVersionOf(3)).toBe(releases['6908c58a'].clusterVersion)
+  expect(await clusterVersionOf(3)).toBe(previous.clusterVersion)
   await expect.poll(() => cli('upgrade', '--confirm', '--url', urlOf(3))).toMatchObject({ code: 0 })
   await expect.poll(() => clusterVersionOf(3)).toBe(newestClusterVersion)
 

@@ -1,11 +1,19 @@
 /**
  * A partitioned application with collections, an ordered index, a counter, schedules, and sagas that wait. It stands for
- * a user's program: it uses only the API of 686c67cb, and must keep working unchanged. Editing a `state` or index
- * function would also rebuild the stored indexes, so that no test reads them.
+ * a user's program. The fixtures contain its sagas and actors, so its steps and states cannot be edited.
  */
 import { createServer, type IncomingMessage } from 'node:http'
 import { text } from 'node:stream/consumers'
-import { actor, collection, counter, Impossible, type JoinOptions, join, saga } from '@synod/cluster/app'
+import {
+  actor,
+  collection,
+  counter,
+  Impossible,
+  type JoinOptions,
+  join,
+  range,
+  saga,
+} from '@synod/cluster/app'
 import type { Start } from './office.ts'
 
 export interface ClubSettings extends Pick<JoinOptions, 'backup' | 'restore' | 'at'> {
@@ -117,7 +125,7 @@ const routes: Readonly<Record<string, (call: never) => Promise<unknown>>> = {
     return entries.map(({ value }) => value)
   },
   '/ranking': async ({ team, gte }: { team: string; gte: number }) =>
-    (await app.find(Wallet, 'byTeam', { prefix: [team], gte })).map(({ key }) => key),
+    (await app.find(Wallet, 'byTeam', range({ prefix: [team], gte }))).map(({ key }) => key),
   '/team': ({ key }: Call) => app.get(Team, key).read(),
   '/ledger': ({ key }: Call) => app.get(Ledger, key).read(),
   '/schedule': ({ key, schedule }: Call<{ schedule: Schedule }>) => app.get(Calendar, key).set(schedule),
@@ -147,5 +155,5 @@ const server = createServer((request, response) => {
   )
 })
 const actors = [Wallet, Team, Ledger, Calendar]
-const app = await join({ ...start, actors, sagas: [Signup], replicas: 3, server })
+const app = await join({ ...start, actors, runs: [Signup], replicas: 3, server })
 server.listen(Number(start.members[start.name]?.split(':')[1]), '127.0.0.1')

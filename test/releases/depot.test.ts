@@ -1,23 +1,22 @@
 /** The jobs in the fixture `depot`, on other paths than the one that the CI suite checks. */
-import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, onTestFinished, test } from 'vitest'
-import { commitOf, named, opened } from './archives.fixture.ts'
+import { describe, test } from 'vitest'
+import { named, opened } from './archives.fixture.ts'
 import { finalize } from './club.fixture.ts'
 import type { ConfirmedByDepot } from './confirmed.ts'
 import { expectDepotResumes, startDepot } from './depot.fixture.ts'
 import { depotToday, officeOf } from './offices.ts'
-import { checkOut } from './released.ts'
+import { previousSources } from './previous.fixture.ts'
+import { previousCommit } from './released.ts'
+
+test('the release itself makes the calls that the tests expect, with the same idempotency keys', async () => {
+  const source = await previousSources()
+  const { data, confirmed } = await opened<ConfirmedByDepot>(`${previousCommit}-depot.tar.br`)
+  const released = officeOf(source, depotToday)
+  await expectDepotResumes(await startDepot(data, 3, { replicas: 3 }, () => released), confirmed)
+})
 
 describe.each(named('depot'))('%s', name => {
-  test('the release itself makes the calls that the tests expect, with the same idempotency keys', async () => {
-    const source = await checkOut(commitOf(name))
-    onTestFinished(() => rmSync(source, { recursive: true }))
-    const { data, confirmed } = await opened<ConfirmedByDepot>(name)
-    const released = officeOf(source, depotToday)
-    await expectDepotResumes(await startDepot(data, 3, { replicas: 3 }, () => released), confirmed)
-  })
-
   test('the jobs resume if the upgrade is finalized before any of them runs', async () => {
     const { data, confirmed } = await opened<ConfirmedByDepot>(name)
     const idle = await startDepot(data, 3, { replicas: 3, worker: false })

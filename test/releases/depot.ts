@@ -1,6 +1,6 @@
 /**
- * An application with jobs, schedules, dates, bigints and live queries. It stands for a user's program: it uses only the
- * API of 6908c58a, and must keep working unchanged. It runs as a member, or as a `connect` client.
+ * An application with jobs, schedules, dates, bigints and live queries. It stands for a user's program.
+ * It runs as a member, or as a `connect` client.
  */
 import { createServer, type IncomingMessage } from 'node:http'
 import { text } from 'node:stream/consumers'
@@ -199,7 +199,7 @@ const server = createServer((request, response) => {
 })
 const definitions = {
   actors: [Account],
-  sagas: definedTypes?.map(type => types[type]) ?? Object.values(types),
+  runs: definedTypes?.map(type => types[type]) ?? Object.values(types),
 }
 const { deadlineMs, leaseMs, worker } = start
 const started: Promise<Application> =

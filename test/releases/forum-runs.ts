@@ -38,7 +38,6 @@ export const idleCases: Readonly<Record<string, DebounceCase>> = {
   'behind-polling-job': { type: 'digests', active: 'decline', start: { delayMs } },
   'behind-job-with-transaction': { type: 'invoices', active: 'fail', start: { delayMs } },
   'behind-strict-workflow': { type: 'reviews', active: 'signal' },
-  // Without the date, 0.7.0 would start this run beside its predecessor.
   'behind-workflow': { type: 'audits', active: 'signal', start: { at: pastDate } },
 }
 

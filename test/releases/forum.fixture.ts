@@ -134,12 +134,14 @@ export async function expectNextDeployment({ app }: Forum): Promise<void> {
       interval,
     })
     .toContainEqual(expect.stringMatching(/\bbadges\b.*\bstars\b.*version: 3/))
-  await expect
-    .poll(async () => JSON.stringify(await app.call(0, '/check-skins')), {
-      message: '0.6.0 needs `added` in the record of version 2, and later releases need only the rows',
-      interval,
-    })
-    .toMatch(/version 2\b.*\btheme\b|returns undefined for skin/)
+  expect(await app.call(0, '/get', { type: 'pages', key: '3' })).toEqual({
+    name: 'ann',
+    tier: 'none',
+    skin: 'dark',
+  })
+  await expect(app.call(0, '/get', { type: 'pages', key: '1' }), 'its step is missing').rejects.toThrow(
+    /step/,
+  )
 }
 
 async function expectPostsStayOrdered(app: Offices): Promise<void> {
@@ -210,7 +212,7 @@ async function expectRunsHappenOnce(
   }
 
   const isDelayed = start?.delayMs !== undefined && start.maxWaitMs === undefined
-  // Only `synod/strict` guarantees that a workflow keeps waiting for its predecessor.
+  // Only the stored runs of `reviews` are certain to wait for their predecessor.
   if (isDelayed || (active !== undefined && type === 'reviews'))
     expect(await statusOf(app, waiting), order).toMatchObject({ phase: 'delayed' })
   if (active !== undefined && !supersedes) await finish(active, 1)

@@ -1,26 +1,22 @@
 /** The fixture `forum`, on other paths than the one that the CI suite checks. */
-import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, onTestFinished, test } from 'vitest'
-import { commitOf, named, opened } from './archives.fixture.ts'
+import { describe, test } from 'vitest'
+import { named, opened } from './archives.fixture.ts'
 import { expectClusterVersion, finalize } from './club.fixture.ts'
 import type { ConfirmedByForum } from './confirmed.ts'
 import { expectForumResumes, expectNextDeployment, startForum } from './forum.fixture.ts'
 import { forumToday, officeOf } from './offices.ts'
-import { checkOut, releases } from './released.ts'
+import { previousSources } from './previous.fixture.ts'
+import { previous, previousCommit } from './released.ts'
 
-describe.each(named('forum'))('%s', name => {
-  async function releasedForum(): Promise<string> {
-    const source = await checkOut(commitOf(name))
-    onTestFinished(() => rmSync(source, { recursive: true }))
-    return officeOf(source, forumToday)
-  }
+describe('beside the previous release', () => {
+  const name = `${previousCommit}-forum.tar.br`
 
   test('the release itself passes the checks, after a rollback from the current code', async () => {
-    const released = await releasedForum()
+    const released = officeOf(await previousSources(), forumToday)
     const { data, confirmed } = await opened<ConfirmedByForum>(name)
     const upgraded = await startForum(data, 3, { replicas: 3, worker: false })
-    await expectClusterVersion(upgraded.app, releases[commitOf(name)].clusterVersion)
+    await expectClusterVersion(upgraded.app, previous.clusterVersion)
     await upgraded.app.verified()
     await upgraded.app.stop('SIGTERM')
     const forum = await startForum(data, 3, { replicas: 3 }, () => released)
@@ -30,7 +26,7 @@ describe.each(named('forum'))('%s', name => {
   })
 
   test('members of the release and of the current code share the data', async () => {
-    const released = await releasedForum()
+    const released = officeOf(await previousSources(), forumToday)
     const { data, confirmed } = await opened<ConfirmedByForum>(name)
     const forum = await startForum(data, 3, { replicas: 3 }, member =>
       member === 'n3' ? released : forumToday,
@@ -38,7 +34,9 @@ describe.each(named('forum'))('%s', name => {
     await expectForumResumes(forum, confirmed)
     await forum.app.verified()
   })
+})
 
+describe.each(named('forum'))('%s', name => {
   test('the data keeps its meaning if the upgrade is finalized first, and in the next deployment', async () => {
     const { data, confirmed } = await opened<ConfirmedByForum>(name)
     const idle = await startForum(data, 3, { replicas: 3, worker: false })

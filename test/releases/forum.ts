@@ -1,7 +1,6 @@
 /**
  * An application with unique constraints, migrations, debounced runs, ordered mutations and Better Auth. It stands for a
- * user's program: it uses only the API of 759e6106, and must keep working unchanged. Its stored constraints record the
- * identities of these index functions, so an edit of one would make its constraint pending.
+ * user's program. The fixtures were written with `migrate` functions, which these steps replace with the same results.
  */
 import { createServer, type IncomingMessage } from 'node:http'
 import { createRequire } from 'node:module'
@@ -11,20 +10,22 @@ import {
   each,
   type JoinOptions,
   job,
+  join,
+  mutation,
   RetryAfter,
   type StartOptions,
+  serve,
   unique,
+  type WorkflowContext,
   workflow,
 } from '@synod/cluster/app'
 import { betterAuth } from 'better-auth'
 import { organization } from 'better-auth/plugins/organization'
 import type * as Adapter from '../../cluster/src/app/better-auth/index.ts'
-import type * as Strict from '../../cluster/src/app/strict.ts'
 import type { Start } from './office.ts'
 
-// Only the package `synod` has these entry points, and only the library's own folder resolves that name.
+// Only the package `synod` has this entry point, and only the library's own folder resolves that name.
 const load = createRequire(import.meta.resolve('@synod/cluster/app'))
-const strict: typeof Strict = load('synod/strict')
 const { authActors, synodAdapter }: typeof Adapter = load('synod/better-auth')
 
 export interface ForumSettings extends Pick<JoinOptions, 'restore' | 'leaseMs' | 'replicas' | 'worker'> {
@@ -61,47 +62,39 @@ const constrained = [
 
 type Fields = Record<string, unknown>
 
+const toTier = { from: ['plan'], to: ['tier'], run: ({ plan }: Fields) => ({ tier: plan }) }
+const toSkin = { from: ['theme'], to: ['skin'], run: ({ theme }: Fields) => ({ skin: theme }) }
+const unchanged = { from: [], to: [] }
+
 /** Deployment 2 adds `plan`, and 3 renames it and adds `theme`. Afterwards, only the cluster's record has the default of `plan`. */
 const planned = {
   1: { state: named },
   2: { state: () => ({ name: '', plan: 'free' }) },
-  3: {
-    version: 2,
-    state: () => ({ name: '', tier: 'none', theme: 'dark' }),
-    migrate: ({ plan, ...rest }: Fields) => ({ ...rest, tier: plan }),
-  },
+  3: { state: () => ({ name: '', tier: 'none', theme: 'dark' }), migrations: { 2: toTier } },
 }
 /** Here the same holds for the default of `theme`. */
 const skinned = {
-  version: 3,
   state: () => ({ name: '', tier: 'none', skin: 'none' }),
-  migrate: ({ name, plan, tier, theme }: Named & { plan: string; tier?: string; theme: string }) => ({
-    name,
-    tier: tier ?? plan,
-    skin: theme,
-  }),
+  migrations: { 2: toTier, 3: toSkin },
 }
 const histories = {
   profiles: { ...planned, 4: skinned },
-  pages: {
-    ...planned,
-    // A mistake: this edit no longer passes on the default of `theme`, which version 2 has added.
-    4: { ...planned[3], migrate: (old: Fields) => Object.assign({}, { name: old.name, tier: old.plan }) },
-  },
+  // A mistake: deployment 4 lacks the step that the actors of version 1 still need.
+  pages: { ...planned, 4: { ...skinned, migrations: { 3: toSkin } } },
   badges: {
     1: { state: named },
-    2: { version: 2, state: () => ({ name: '', stars: 1 }), migrate: (old: Fields) => ({ ...old }) },
+    2: { state: () => ({ name: '', stars: 1 }), migrations: { 2: unchanged } },
     // A rollback.
     3: { state: named },
     // A mistake: it uses version 2 again, with another type of `stars`.
-    4: { version: 2, state: () => ({ name: '', stars: '*' }), migrate: (old: Fields) => ({ ...old }) },
+    4: { state: () => ({ name: '', stars: '*' }), migrations: { 2: unchanged } },
   },
 }
 const versioned = Object.entries(histories).map(([type, history]) =>
   actor({ type, ...(history[deployment] as { state: () => Named }) }),
 )
 
-const Thread = strict.actor({
+const Thread = actor({
   type: 'threads',
   state: () => ({ posts: [] as unknown[] }),
   on: { post: (thread, post: unknown) => thread.posts.push(post) },
@@ -127,7 +120,7 @@ async function send(args: Request, { key }: { readonly key: string }): Promise<n
   return args.revision
 }
 
-async function review(ctx: Strict.WorkflowContext, args: Request): Promise<number> {
+async function review(ctx: WorkflowContext, args: Request): Promise<number> {
   await ctx.transaction('post', tx => tx.get(Thread, args.order).post(args.revision))
   await ctx.receive('approved')
   return ctx.step('send', context => send(args, context), { backoff })
@@ -135,7 +128,7 @@ async function review(ctx: Strict.WorkflowContext, args: Request): Promise<numbe
 
 const runs = {
   digests: job({ type: 'digests', backoff, run: send }),
-  invoices: strict.job({
+  invoices: job({
     type: 'invoices',
     backoff,
     async run(args: Request, context) {
@@ -143,7 +136,8 @@ const runs = {
       return send(args, context)
     },
   }),
-  reviews: strict.workflow({ type: 'reviews', run: review }),
+  // The releases wrote `reviews` with exclusive debouncing, and `audits` without it.
+  reviews: workflow({ type: 'reviews', run: review }),
   audits: workflow({ type: 'audits', run: review }),
 }
 
@@ -153,7 +147,7 @@ export interface RunName {
 }
 
 const api = {
-  post: strict.mutation({
+  post: mutation({
     args: { '~standard': { validate: (value: unknown) => ({ value }) } },
     run: (tx, { user }, post) => tx.get(Thread, user).post(post),
   }),
@@ -214,7 +208,6 @@ const routes: Readonly<Record<string, (call: never) => Promise<unknown>>> = {
   '/constraints': () => app.constraints.list(),
   '/enforce': ({ type }: Row) => app.constraints.enforce(recordType(type), 'name'),
   '/interrupt-enforcement': interruptEnforcement,
-  '/check-skins': async () => (await app.check({ actors: [actor({ type: 'pages', ...skinned })] })).problems,
   '/warnings': async () => warnings,
   '/start': async ({ type, args, ...options }: RunName & StartOptions & { args: Request }) =>
     (await app.start(runs[type] as typeof runs.digests, args, options)).key,
@@ -248,7 +241,7 @@ const server = createServer((request, response) => {
   )
 })
 const warnings: string[] = []
-const app = await strict.join({
+const app = await join({
   ...start,
   server,
   actors: [...constrained, ...versioned, Thread, ...authActors(authOptions)],
@@ -262,7 +255,7 @@ const auth = betterAuth({
   logger: { level: 'error' },
   database: synodAdapter(app),
 })
-strict.serve(app, {
+serve(app, {
   api,
   server,
   authenticate: ({ token }) => (token === undefined ? undefined : { user: token }),

@@ -1,7 +1,7 @@
 /** Starts the processes of a fixture's application, such as the ticket office, and calls them. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { copyFileSync, mkdirSync, symlinkSync } from 'node:fs'
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
@@ -32,13 +32,13 @@ type Settings =
   | DepotSettings
   | ForumSettings
 
-/** The program with the library of a release, from its sources. */
+/** Copies a program into a checkout, where it imports the entry point that the manual of that release shows. */
 export function officeOf(source: string, file: string = officeToday): string {
-  const scope = join(source, 'programs/node_modules/@synod')
-  if (mkdirSync(scope, { recursive: true }) !== undefined)
-    symlinkSync(join(source, 'cluster'), join(scope, 'cluster'))
+  const modules = join(source, 'programs/node_modules')
+  if (mkdirSync(modules, { recursive: true }) !== undefined)
+    symlinkSync(join(source, 'cluster/src/app'), join(modules, 'synod'))
   const program = join(source, 'programs', basename(file))
-  copyFileSync(file, program)
+  writeFileSync(program, readFileSync(file, 'utf8').replaceAll("'@synod/cluster/app'", "'synod/strict'"))
   return program
 }
 
@@ -79,8 +79,8 @@ export class Offices {
         ...this.#settings,
       }
       const program = this.#programOf(name)
-      // The test build lacks the entry points of these programs, which would load a second copy of the library.
-      const build = [forumToday, auctionToday].includes(program) && { SYNOD_TEST_BUILD: '' }
+      // The test build lacks the forum's adapter for Better Auth, which would load a second copy of the library.
+      const build = program === forumToday && { SYNOD_TEST_BUILD: '' }
       const child = spawn(process.execPath, [...applicationFlags, program, JSON.stringify(start)], {
         stdio: 'inherit',
         // Most of a start is spent on compiling the library.

@@ -207,14 +207,13 @@ export function untilState(app: Offices, run: RunName, state: SagaState, waiting
   })
 }
 
-/** Omits messages, which any release may reword, and `needsConfirmation`, which 0.4.0 does not report. */
+/** Omits messages, which any release may reword, and two fields that the oldest fixtures lack. */
 export async function viewOf(app: Offices, run: RunName, member: number): Promise<FilmView> {
   const view = {
     status: await statusOf(app, run, member),
     history: await app.call(member, '/history', run),
     stream: await app.call(member, '/stream', { ...run, limit: 2 }),
   }
-  // After a rollback, a release that predates `phase` reads what the current code has written.
   const omitted = ['waitingFor', 'error', 'message', 'stack', 'needsConfirmation', 'phase']
   return JSON.parse(JSON.stringify(view, (name, value) => (omitted.includes(name) ? undefined : value)))
 }

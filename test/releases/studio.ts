@@ -1,6 +1,6 @@
 /**
- * An application with workflows and queues. It stands for a user's program: it uses only the API of 6d6827d0, and must
- * keep working unchanged. The fixtures contain histories of these workflows, so their operations cannot be edited.
+ * An application with workflows and queues. It stands for a user's program.
+ * The fixtures contain histories of these workflows, so their operations cannot be edited.
  */
 import { createServer, type IncomingMessage } from 'node:http'
 import { text } from 'node:stream/consumers'
@@ -220,7 +220,7 @@ async function startArchives({ keys, token }: { keys: readonly string[]; token: 
     urls,
     token,
     actors: [],
-    sagas: [types.archives],
+    runs: [types.archives],
     worker: false,
     deadlineMs: start.deadlineMs,
   })
@@ -263,7 +263,7 @@ const server = createServer((request, response) => {
     (error: Error) => response.writeHead(409).end(JSON.stringify(error.message)),
   )
 })
-const sagas = Object.values(types).filter(({ type }) => deployment === 2 || type !== 'archives')
-const app = await join({ ...start, actors: [Ledger], sagas, server })
+const runs = Object.values(types).filter(({ type }) => deployment === 2 || type !== 'archives')
+const app = await join({ ...start, actors: [Ledger], runs, server })
 server.listen(Number(start.members[start.name]?.split(':')[1]), '127.0.0.1')
 process.once('SIGTERM', () => void app.leave().then(() => process.exit()))

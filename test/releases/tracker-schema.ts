@@ -32,7 +32,6 @@ export function issueOf(
   }
   return actor({
     type: 'issues',
-    completeResults: true,
     state: () => ({
       project: 'p',
       number: 0,

@@ -8,7 +8,7 @@ import type { LooseActor, LooseState } from '../../cluster/src/app/queries/loose
 import { issueOf, type Schema } from './tracker-schema.ts'
 
 export interface TrackerStart {
-  /** The path of the library's entry point. */
+  /** The path of a file in the library, which resolves the name `synod`. */
   readonly library: string
   readonly schema: Schema
   readonly data: string
@@ -34,7 +34,7 @@ const {
   startNumber,
   cluster,
 }: TrackerStart = JSON.parse(process.argv[2] as string)
-const library: typeof current = createRequire(import.meta.url)(path)
+const library: typeof current = createRequire(path)('synod/strict')
 const Issue: LooseActor = issueOf(library, schema, startNumber)
 const Padding = library.actor({ type: 'padding', state: () => ({ text: '' }) })
 const server = createServer()
@@ -55,10 +55,15 @@ async function fillLog(): Promise<void> {
   await padding.delete()
 }
 
+/** A message cannot carry a range, so a plain object stands for one. */
+function searchOf({ value }: { readonly value: unknown }): unknown {
+  return value?.constructor === Object ? library.range(value as object) : value
+}
+
 async function run(command: TrackerCommand): Promise<unknown> {
   if (command.type === 'fillLog') return fillLog()
   if (command.type === 'find')
-    return (await app.find(Issue, command.index, command.value as never)).map(({ key }) => key)
+    return (await app.find(Issue, command.index, searchOf(command) as never)).map(({ key }) => key)
   if (command.type === 'storedIds') {
     // A replica gives an index a new ID whenever it builds it.
     const feed = (app as unknown as Application).wiring.groups.all[0]?.feed

@@ -1,6 +1,6 @@
 /**
  * An application with sagas, `once`, a timer and an index. A released library runs it first, and the current one resumes
- * from its folders. It stands for a user's program: it uses only the API of d7cd9f5c, and must keep working unchanged.
+ * from its folders. It stands for a user's program, whose steps cannot be edited.
  */
 import { createServer, type IncomingMessage } from 'node:http'
 import { text } from 'node:stream/consumers'
@@ -112,5 +112,5 @@ const server = createServer((request, response) => {
     (error: Error) => response.writeHead(409).end(JSON.stringify(error.message)),
   )
 })
-const app = await join({ ...start, actors: [Ledger, Courier], sagas: [Order], server })
+const app = await join({ ...start, actors: [Ledger, Courier], runs: [Order], server })
 server.listen(Number(start.members[start.name]?.split(':')[1]), '127.0.0.1')
