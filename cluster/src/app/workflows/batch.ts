@@ -35,6 +35,7 @@ import {
   restartRecordOf,
 } from '../model/workflows/transitions.ts'
 import { storedBytes } from './context.ts'
+import { exceedsLimits, type LostSignal, lostSignalError, lostSignalsCode } from './lost-signals.ts'
 import type { Pending, Replay, Run } from './replay.ts'
 
 /** What an operation has come to. */
@@ -142,6 +143,16 @@ export class Batch {
     )
   }
 
+  /** [WF26] The signals that the run has kept for the case that it needs them. */
+  get lostSignals(): LostSignal[] {
+    const { lostSignals = [] } = this.view.workflow
+    return this.#mayLoseSignals ? [] : lostSignals.flatMap(id => this.#replay.lostSignals.get(id) ?? [])
+  }
+
+  get #mayLoseSignals(): boolean {
+    return this.view.workflow.confirmed?.includes(lostSignalsCode) === true
+  }
+
   get #isEnding(): boolean {
     return isStopping(this.view) || (this.#replay.ending !== undefined && this.#replay.problem === undefined)
   }
@@ -198,7 +209,18 @@ export class Batch {
   }
 
   /** Like `close`, but the function sees the entry only if it is delivered later. */
-  record(
+  record(operation: Operation, result: Result): HistoryEntry {
+    const entry = this.#entryFor(operation, result)
+    this.#append(entry)
+    return entry
+  }
+
+  #append(entry: HistoryEntry): void {
+    this.entries.push(entry)
+    this.add({ type: 'close', entry, bytes: storedBytes(entry as unknown as Json) })
+  }
+
+  #entryFor(
     {
       isRunning: _running,
       backoffMs: _backoff,
@@ -210,7 +232,7 @@ export class Batch {
   ): HistoryEntry {
     endAttempt(operation, this.#nowMs)
     const { requestedAt, id, undoes, origin } = this.#replay.requestNamed(operation.name) ?? {}
-    const entry = copyValue({
+    return copyValue({
       ...operation,
       ...result,
       closedMs: this.#nowMs,
@@ -221,9 +243,44 @@ export class Batch {
       isCancelled: (isCancelling(this.view) && !this.#isShielded(operation)) || undefined,
       execution: this.view.restarts,
     }) as HistoryEntry
-    this.entries.push(entry)
-    this.add({ type: 'close', entry, bytes: storedBytes(entry as unknown as Json) })
-    return entry
+  }
+
+  /**
+   * [WF26] Only the function can show whether a signal goes to a loser, so it sees the entry first. If the run then parks, the
+   * signal stays in the journal. The replay is ahead of the history in that case, and the planner replaces it.
+   */
+  async #closeReceive(operation: Operation): Promise<void> {
+    const replay = this.#replay
+    if (!this.#mayLoseSignals && replay.displacesReceive(operation)) {
+      replay.problem ??= lostSignalError(operation)
+      return
+    }
+    const entry = this.#entryFor(operation, { state: 'done', result: operation.result })
+    await replay.deliver(entry)
+    const lost = this.#mayLoseSignals ? undefined : replay.lostSignals.get(entry.name)
+    const kept = lost === undefined ? [] : [...this.lostSignals, lost]
+    if (lost !== undefined && (lost.hasEffect || replay.needsSignal(entry.received) || exceedsLimits(kept))) {
+      replay.problem ??= lostSignalError(entry)
+      return
+    }
+    this.#append(entry)
+    if (lost !== undefined) this.add({ type: 'keepSignals', ids: kept.map(one => one.entry.name) })
+    await this.#pacing?.pause()
+  }
+
+  /** [WF26] Parks a run that needs a signal that a loser has taken, until `ctx.race` has withdrawn that loser. */
+  #recoverSignals(): void {
+    const { lostSignals } = this
+    const needed = lostSignals.filter(({ entry }) => this.#replay.needsSignal(entry.received))
+    if (needed.length === 0 || !this.isForward) return
+    const taken = needed.find(({ isWithdrawn }) => !isWithdrawn)
+    if (taken !== undefined) this.#replay.problem = lostSignalError(taken.entry)
+    else
+      this.add({
+        type: 'keepSignals',
+        ids: lostSignals.filter(one => !needed.includes(one)).map(({ entry }) => entry.name),
+        returned: needed.map(({ entry: { received, result } }) => ({ received, result })),
+      })
   }
 
   /** Closes the operations that have an outcome, and opens the requested ones. `mayStartChildren`: the commit can include them. */
@@ -238,6 +295,7 @@ export class Batch {
       this.isThrottled = this.isForward && !this.#isEnding && !reserveCalls()
       if (this.#replay.decisions.size > 0) await this.#applyDecisions()
       this.#withdrawWaits(({ name }) => this.#replay.hasLostRace(name))
+      this.#recoverSignals()
       this.#openRequested(mayStartChildren)
       if (this.#replay.sleeps.size > 0) this.#openSleeps()
     }
@@ -273,6 +331,10 @@ export class Batch {
       const { state, result, error } = operation
       const isAbandoned = this.#isEnding && state === 'inDoubt' && !this.#isShielded(operation)
       if (!isCompleted(operation) && !isExhausted(operation) && !isAbandoned) continue
+      if (operation.received !== undefined) {
+        await this.#closeReceive(operation)
+        continue
+      }
       const message = state === 'inDoubt' ? (error ?? 'the run ended first') : error
       await this.close(operation, {
         state,

@@ -99,13 +99,10 @@ export class Driver {
       )
   }
 
-  #collectWarnings({ unstartedSteps: steps }: Batch, { promises, wastedSignals }: Replay): void {
+  #collectWarnings({ unstartedSteps: steps, lostSignals, view }: Batch, { promises }: Replay): void {
     const errors = promises
       .unhandledErrors(this.#firstPosition)
       .filter(error => !(error instanceof Cancelled))
-    const wasted = [...wastedSignals].flatMap(([position, name]) =>
-      position >= this.#firstPosition ? name : [],
-    )
     this.#warnings = []
     if (steps.length > 0)
       this.#warnings.push([
@@ -116,9 +113,9 @@ export class Driver {
         `the function has not handled ${errors.length} errors of background tasks; the first is: ${messageOf(errors[0])}`,
         stackOf(errors[0]),
       ])
-    if (wasted.length > 0)
+    if (lostSignals.length > 0 && bodyOf(view).state === 'done')
       this.#warnings.push([
-        `branches that had already lost a race consumed ${wasted.length} signals; the first went to ${wasted[0]}. To withdraw such a branch, pass it to ctx.race as a function`,
+        `it completed, and ${lostSignals.length} signals reached only branches that had lost a race; the first went to ${lostSignals[0]?.entry.name}. To withdraw such a branch, use ctx.race`,
       ])
   }
 

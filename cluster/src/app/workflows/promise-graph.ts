@@ -1,6 +1,6 @@
 /**
  * Runs a workflow's function until it blocks, and observes its promises meanwhile. JavaScript does not notify a promise that
- * has lost a race, and `Promise.all` discards all errors but the first. The engine needs both facts (WF15, WF18), and also
+ * has lost a race, and `Promise.all` discards all errors but the first. The engine needs both facts (WF15, WF26), and also
  * the errors that nothing handles (WF19). The hooks are installed only while a function runs.
  */
 import { promiseHooks } from 'node:v8'
@@ -8,7 +8,6 @@ import { inEmptyContext } from '../../client/async-context.ts'
 import { currentWorkflow } from '../calls/nested-calls.ts'
 import { failedStepsIn } from '../model/sagas/errors.ts'
 import { type Combinator, callingCombinator } from './call-stack.ts'
-import { isPureCallback } from './compat/pure-callbacks.ts'
 import { disconnect, type LoopGuard } from './loop-guard.ts'
 
 type AnyPromise = Promise<unknown>
@@ -30,7 +29,7 @@ interface PromiseNode {
   resolvedIn?: number
   /** The number of `await` expressions and callbacks that receive its outcome. */
   consumers: number
-  /** The promises to which its outcome only flows on: results of combinators, and of callbacks without side effects. */
+  /** The promises to which its outcome only flows on: results of combinators, and of callbacks that lead to a race. */
   successors?: PromiseNode[]
   /** The branch that has created it. */
   branch?: Branch
@@ -54,18 +53,30 @@ interface PromiseNode {
   sources?: PromiseNode[]
   /** It is the result of `ctx.race`. */
   isDeclared?: true | undefined
-  /** It is the result of a `then`, and a successor of its source. Only `ctx.race` withdraws a callback with effects. */
-  callback?: 'pure' | 'any'
+  /** It is the result of a `then`, and a successor of its source. */
+  isCallback?: true
+  /** The callbacks between it and its operations are successors. */
+  isTraced?: true
+  /** It holds or awaits the outcomes of losers. These run when it gets a subscriber. */
+  claims?: (() => void)[] | undefined
+  /** The latest pending promise without a parent, such as that of an async function, that the code had not yet subscribed to. */
+  scope?: PromiseNode | undefined
   error?: unknown
   /** The operations whose errors have rejected it. */
   failedSteps?: readonly string[]
 }
 
+/** The promises that one activation has resolved, of which some had lost a race before. */
+export interface ResolvedLosers {
+  /** Whether a callback of a loser has not finished yet. */
+  readonly isContinuing: boolean
+  /** `claim` runs when the function subscribes to one of the promises again. */
+  onClaim(claim: () => void): void
+}
+
 export class PromiseGraph {
   /** Whether the function has called `Promise.allSettled`. */
   hasAllSettled = false
-  /** Whether the latest activation has completed a branch that had lost a race before. Set it to false to start watching. */
-  hasCompletedLoser: boolean | undefined
   /** The IDs of the withdrawn waits that may have resumed. */
   readonly woken = new Set<string>()
   readonly #guard: LoopGuard
@@ -77,6 +88,8 @@ export class PromiseGraph {
   /** The rejected promises that a combinator awaits, with the length of the history at each rejection. */
   readonly #rejectedBranches = new Map<PromiseNode, number>()
   #resolved: AnyPromise[] = []
+  /** The promises that have been resolved since `watchLosers`. */
+  #watched: PromiseNode[] | undefined
   #latest: { readonly promise: AnyPromise; readonly parent: PromiseNode | undefined } | undefined
   /** The branch whose function `ctx.race` is calling. */
   #entered: Branch | undefined
@@ -89,10 +102,10 @@ export class PromiseGraph {
     this.#guard = guard
   }
 
-  /** Call it from a microtask. Resolves when the function has blocked. */
+  /** Call it from a microtask, after `untilIdle`. Resolves when the function has blocked. */
   async activate(position: number, resume: () => void): Promise<void> {
     this.#position = position
-    this.hasCompletedLoser = undefined
+    this.#watched = undefined
     this.#guard.counts = {}
     this.#created = 0
     const blocked = untilBlocked()
@@ -149,7 +162,7 @@ export class PromiseGraph {
   hasLostRace(promise: AnyPromise, isDeclared = false, watcher?: string): boolean {
     const node = this.#nodeOf(promise)
     const seen: PromiseNode[] = []
-    const isLost = hasLost(node, race => race.isDeclared ?? !(isDeclared || isPoll(race, node)), seen)
+    const isLost = hasLost(node, race => race.isDeclared ?? !isDeclared, seen)
     if (isLost && watcher !== undefined)
       for (const one of seen) one.watchers = (one.watchers ?? new Set()).add(watcher)
     return isLost
@@ -161,8 +174,45 @@ export class PromiseGraph {
     node.watchers = undefined
   }
 
+  /**
+   * Whether an async function that has lost a race may have requested this operation. V8 does not link an `await` to the
+   * promise of its function, so the answer is also true for other code between the call of that function and its race.
+   */
+  mayBeInLoser(operation: AnyPromise): boolean {
+    for (let { scope } = this.#nodeOf(operation); scope !== undefined; scope = scope.scope)
+      if (scope.resolvedIn === undefined && hasLost(scope, () => true)) return true
+    return false
+  }
+
+  /** Call it in an activation, before the function resumes with the outcome of this promise. */
+  watchLosers(promise: AnyPromise): void {
+    // If other code has resumed a withdrawn wait, it uses the outcome, although that also completes the loser.
+    if (!this.#hasLostConsumer(promise) || this.hasLostRace(promise, true)) this.#watched = []
+  }
+
+  /** Call it after that activation. Undefined if it has completed nothing that had already lost a race. */
+  takeResolvedLosers(): ResolvedLosers | undefined {
+    const resolved = this.#watched ?? []
+    this.#watched = undefined
+    const isEarlier = ({ resolvedIn = 0 }: PromiseNode): boolean => resolvedIn < this.#activation - 1
+    const losers = resolved.filter(node => hasLost(node, isEarlier))
+    if (losers.length === 0) return undefined
+    return {
+      isContinuing: losers.some(({ successors = [] }) =>
+        successors.some(next => next.isCallback && next.resolvedIn === undefined),
+      ),
+      onClaim: claim => {
+        const nodes = new Set(resolved)
+        for (const node of nodes) {
+          node.claims = [...(node.claims ?? []), claim]
+          for (const next of node.successors ?? []) if (!isDeadEnd(next)) nodes.add(next)
+        }
+      },
+    }
+  }
+
   /** Whether a branch that has lost a race still awaits the promise. */
-  hasLostConsumer(promise: AnyPromise): boolean {
+  #hasLostConsumer(promise: AnyPromise): boolean {
     const { lostConsumers, branchConsumers = [] } = this.#nodeOf(promise)
     return lostConsumers !== undefined || [...branchConsumers].some(({ branch }) => isWithdrawn(branch, []))
   }
@@ -187,6 +237,7 @@ export class PromiseGraph {
       disconnect(promise)
       if (input?.isOwn) disconnect(parent as AnyPromise)
     }
+    this.#enterScope(node, input)
     while (roots.at(-1)?.resolvedIn !== undefined) roots.pop()
     const root = input && this.#mayBeCombined(parent, input) ? roots.at(-1) : undefined
     const combinator = root === undefined || root === input ? undefined : callingCombinator(hook)
@@ -195,16 +246,29 @@ export class PromiseGraph {
     if (input === undefined) return void roots.push(node)
     this.#unhandled.delete(input)
     this.#wake(input)
+    if (input.claims !== undefined) for (const claim of input.claims.splice(0)) claim()
     if (input.successors?.slice(-1).some(isDeadEnd)) input.hasLostBefore = true
     const derived = root && combinator ? Object.assign(root, { combinator }) : node
     if (derived.sources === undefined) derived.sources = [input]
     else derived.sources.push(input)
+    if (combinator === 'race' || combinator === 'any' || (branch !== undefined && input.branch !== branch))
+      this.#linkCallbacks(input)
     if (combinator) return void this.#link(input, derived)
     input.consumers += 1
     if (branch !== undefined) addBranchConsumer(input, node)
     // If a callback returns a promise, the last job of its `then` subscribes to that one.
     const job = running && this.#nodes.get(running)
     if (job !== undefined) job.adoption = node
+  }
+
+  /** A call of an async function has returned at the latest when its promise gets a subscriber. */
+  #enterScope(node: PromiseNode, input: PromiseNode | undefined): void {
+    if (input !== undefined && input.sources === undefined && input.createdIn === this.#activation)
+      latestScope = { scope: input.scope }
+    let scope = (latestScope ?? (running && this.#nodes.get(running)))?.scope
+    while (scope !== undefined && (scope.resolvedIn ?? scope.sources) !== undefined) scope = scope.scope
+    if (scope !== undefined) node.scope = scope
+    if (input === undefined) latestScope = { scope: node }
   }
 
   /** Saves stack traces. A combinator creates its result after its inputs, except for those that wrap a constant. */
@@ -223,7 +287,7 @@ export class PromiseGraph {
     for (const node of nodes) {
       for (const source of node.sources ?? []) nodes.add(source)
       const isCallback = node.sources?.[0] !== undefined && !node.combinator
-      this.#linkCallback(node, 'any')
+      this.#linkCallback(node)
       if (!isCallback || node.callbackBranch || node.failedSteps) continue
       node.callbackBranch = { parent: node.branch, result: node, state: 'racing' }
       // The callback may already have returned a promise, which must then lead to operations too.
@@ -250,26 +314,28 @@ export class PromiseGraph {
     this.#nodeOf(result).isDeclared = undefined
   }
 
-  /** `derived` is the result of a `then` whose callback only converts the value. */
-  onMapped(derived: AnyPromise): void {
-    this.#linkCallback(this.#nodeOf(derived), 'pure')
+  /** The promise may lose a race, and the operations from which it derives then lose too. */
+  #linkCallbacks(start: PromiseNode): void {
+    const nodes = [start]
+    for (const node of nodes) {
+      if (node.isTraced) continue
+      node.isTraced = true
+      this.#linkCallback(node)
+      for (const source of node.sources ?? []) nodes.push(source)
+    }
   }
 
-  #linkCallback(node: PromiseNode, callback: 'pure' | 'any'): void {
+  #linkCallback(node: PromiseNode): void {
     const source = node.sources?.[0]
-    if (source === undefined || node.combinator || node.callback || source.isFulfilled) return
-    node.callback = callback
+    if (source === undefined || node.combinator || node.isCallback || source.isFulfilled) return
+    node.isCallback = true
     removeConsumer(source, node)
     this.#link(source, node)
   }
 
   onResolved(promise: AnyPromise): void {
     const node = this.#nodeOf(promise)
-    if (this.hasCompletedLoser === false)
-      this.hasCompletedLoser = hasLost(
-        node,
-        race => race.resolvedIn !== this.#activation && !isPoll(race, node),
-      )
+    if (this.#watched !== undefined && this.#watched.length < batchSize) this.#watched.push(node)
     this.#wake(node)
     node.adoption &&= undefined
     if (node.resolvedIn !== undefined) return
@@ -311,7 +377,7 @@ export class PromiseGraph {
   #link(input: PromiseNode, successor: PromiseNode): void {
     // A promise that a loop races again must not accumulate the earlier races.
     const { successors = [] } = input
-    if (successors.length > 0 || input.callback)
+    if (successors.length > 0 || input.isCallback)
       this.#guard.count('repeated uses of a pending or failed promise')
     while (successors.length > 0 && isDeadEnd(successors.at(-1) as PromiseNode)) successors.pop()
     // A literal takes a fraction of the memory of an array that has grown.
@@ -370,7 +436,13 @@ const examined = new Set<PromiseNode>()
  * Whether all paths from a promise end in decided races that `counts` accepts. With `seen`, they may also end in branches
  * that have lost, and it collects the promises on which the answer depends.
  */
-function hasLost(node: PromiseNode, counts: (race: PromiseNode) => boolean, seen?: PromiseNode[]): boolean {
+function hasLost(start: PromiseNode, counts: (race: PromiseNode) => boolean, seen?: PromiseNode[]): boolean {
+  let node = start
+  // A chain of callbacks can be longer than the call stack.
+  while (node.consumers === 0 && node.successors?.length === 1 && node.successors[0]?.isCallback) {
+    seen?.push(node)
+    node = node.successors[0]
+  }
   const { consumers, successors, branchConsumers, lostConsumers = 0 } = node
   if (consumers > lostConsumers + (branchConsumers?.size ?? 0)) return false
   if (examined.has(node)) return true
@@ -382,13 +454,7 @@ function hasLost(node: PromiseNode, counts: (race: PromiseNode) => boolean, seen
     for (const next of branchConsumers ?? [])
       if (!isInLoser(next) || !hasLost(next, counts, seen)) return false
     return (successors ?? []).every(next =>
-      isDeadEnd(next)
-        ? counts(next) || isInLoser(next)
-        : hasLost(
-            next,
-            next.callback === 'any' ? race => race.isDeclared === true && counts(race) : counts,
-            seen,
-          ),
+      isDeadEnd(next) ? counts(next) || isInLoser(next) : hasLost(next, counts, seen),
     )
   } finally {
     examined.delete(node)
@@ -406,36 +472,14 @@ function isWithdrawn(branch: Branch | undefined, seen: PromiseNode[]): boolean {
   )
 }
 
-/** `Promise.race([stop, undefined])` tests whether an older promise has settled, so that promise must remain able to. */
-function isPoll(race: PromiseNode, input: PromiseNode): boolean {
-  return race.resolvedIn === race.createdIn && race.createdIn > input.createdIn
-}
-
-/** Its `constructor` is still `Promise`, so `await` takes the same number of microtasks as for any other promise. */
-const mappablePrototype: object = Object.setPrototypeOf(
-  {
-    // `callingCombinator` recognizes this frame by its name. A minifier keeps the name of a method, but not of a function.
-    // biome-ignore lint/suspicious/noThenProperty: this object is the prototype of real promises.
-    then(this: AnyPromise, ...callbacks: Parameters<AnyPromise['then']>): AnyPromise {
-      const derived = Promise.prototype.then.apply(this, callbacks)
-      if (!isPureCallback(callbacks[0])) return derived
-      currentGraph()?.onMapped(derived)
-      return trackMappings(derived)
-    },
-  },
-  Promise.prototype,
-)
-
-/** Lets `promise.then(value => ({ value }))` lose a race like the promise itself. */
-export function trackMappings<Value>(promise: Promise<Value>): Promise<Value> {
-  return Object.setPrototypeOf(promise, mappablePrototype)
-}
-
 /** The activations of one tick share the hooks. */
 let tick: { readonly graphs: Set<PromiseGraph>; readonly drained: Promise<void> } | undefined
 
 /** The promises without a parent that the running microtask has created. A combinator creates its result just before it subscribes. */
 let roots: PromiseNode[] = []
+
+/** The `scope` of the next promise, if the running microtask has changed it. */
+let latestScope: Pick<PromiseNode, 'scope'> | undefined
 
 /** The promise whose callback or `await` is running. */
 let running: AnyPromise | undefined
@@ -450,6 +494,13 @@ function onInit(promise: AnyPromise, parent: AnyPromise | undefined): void {
   currentGraph()?.onInit(promise, parent, onInit)
 }
 
+/** Resolves after the pending microtasks, so that the host's promises do not run under the hooks (WF27). */
+export async function untilIdle(): Promise<void> {
+  // Only a tick that a microtask schedules runs after all microtasks.
+  await undefined
+  await new Promise(resolve => process.nextTick(resolve))
+}
+
 /** Resolves when no microtasks are left. */
 function untilBlocked(): Promise<void> {
   if (tick !== undefined) return tick.drained
@@ -459,6 +510,7 @@ function untilBlocked(): Promise<void> {
     init: onInit,
     before: promise => {
       running = promise
+      latestScope = undefined
       if (roots.length > 0) roots = []
     },
     after: () => {
@@ -469,6 +521,7 @@ function untilBlocked(): Promise<void> {
   const finish = (): void => {
     tick = undefined
     roots = []
+    latestScope = undefined
     stop()
     for (const graph of graphs) graph.observeOutcomes()
     resolve()

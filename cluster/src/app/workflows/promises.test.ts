@@ -16,44 +16,12 @@ import {
 
 type Program = (ctx: WorkflowContext) => Promise<unknown>
 
-test.each<[string, Program]>([
-  ['a race', ctx => Promise.race([ctx.receive('event'), ctx.sleep(10)])],
-  ['Promise.any', ctx => Promise.any([ctx.sleep(10), ctx.receive('event')])],
-  [
-    'a race against a helper',
-    ctx => Promise.race([(async () => await ctx.sleep(10))(), ctx.receive('event')]),
-  ],
-  ['a race that is already decided', ctx => Promise.race([1, ctx.receive('event')])],
-  [
-    'a race, with a mapping',
-    ctx => Promise.race([ctx.receive('event').then(value => ({ value })), ctx.sleep(10)]),
-  ],
-  [
-    'a nested race',
-    ctx => Promise.race([Promise.all([ctx.receive('event'), ctx.receive('event')]), ctx.sleep(10)]),
-  ],
-])('[WF18] a receive that loses %s takes no signal', (_, race) =>
-  withCluster(async cluster => {
-    cluster.deploy(
-      flow(async ctx => {
-        await race(ctx)
-        await ctx.receive('go')
-        return ctx.receive('event')
-      }),
-    )
-    await cluster.start()
-    await cluster.until(async () => (await cluster.status())?.waitingFor?.includes('go#1'))
-    for (const name of ['event', 'go']) await cluster.signal(name, name)
-    expect(await cluster.run()).toBe('event')
-  }),
-)
-
-test('[WF18] a race between stored signals loses none, and keeps their order', () =>
+test('[WF25] a race between stored signals loses none, and keeps their order', () =>
   withCluster(async cluster => {
     cluster.deploy(
       flow(async ctx => {
         const values: unknown[] = []
-        for (const _ of range(4)) values.push(await Promise.race([ctx.receive('a'), ctx.receive('b')]))
+        for (const _ of range(4)) values.push(await ctx.race([ctx.receive('a'), ctx.receive('b')]))
         return values
       }),
     )
@@ -61,47 +29,17 @@ test('[WF18] a race between stored signals loses none, and keeps their order', (
     expect(await cluster.run()).toEqual(['a1', 'a2', 'b1', 'b2'])
   }))
 
-test.each<[string, Program]>([
-  [
-    'awaited again',
-    async ctx => {
-      const stop = ctx.receive('stop')
-      await Promise.race([stop, ctx.sleep(10)])
-      await ctx.sleep(10)
-      await stop
-    },
-  ],
-  [
-    'polled',
-    async ctx => {
-      const stop = ctx.receive('stop')
-      while (!(await Promise.race([stop, false]))) await ctx.sleep(200)
-    },
-  ],
-  [
-    'handled by a callback',
-    async ctx => {
-      const stops: unknown[] = []
-      await Promise.race([ctx.receive('stop').then(value => stops.push(value)), ctx.sleep(10)])
-      while (stops.length === 0) await ctx.sleep(200)
-    },
-  ],
-  [
-    'raced until its timeout',
-    async ctx => {
-      const timeout = ctx.receive('never', { timeoutMs: 1_000 }).then(() => true)
-      while (!(await Promise.race([timeout, ctx.sleep(200)]))) await ctx.sleep(10)
-    },
-  ],
-])('[WF18] a losing receive still ends if it is %s', (_, program) =>
+test('[WF26] a receive that has lost Promise.race still times out', () =>
   withCluster(async cluster => {
-    cluster.deploy(flow(program))
+    cluster.deploy(
+      flow(async ctx => {
+        const timeout = ctx.receive('never', { timeoutMs: 1_000 }).then(() => true)
+        while (!(await Promise.race([timeout, ctx.sleep(200)]))) await ctx.sleep(10)
+      }),
+    )
     await cluster.start()
-    await cluster.sleep(800)
-    expect(await cluster.signal('stop')).toBe('accepted')
     await cluster.settles('completed')
-  }),
-)
+  }))
 
 test.each<[string, Program]>([
   ['its timeout', ctx => ctx.receive('event', { timeoutMs: 300 })],

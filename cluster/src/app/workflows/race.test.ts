@@ -1,7 +1,6 @@
 import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 import { workflow } from '../index.ts'
 import type { WorkflowContext as Context } from '../model/workflows/definition.ts'
-import { isPureCallback } from './compat/pure-callbacks.ts'
 import { Replay } from './replay.ts'
 import { book, type Cluster, flow, flows, range, withCluster } from './workflows.fixture.ts'
 
@@ -31,6 +30,10 @@ const receivers: Record<string, (ctx: Context) => Entrant> = {
     }),
   'an earlier receive that a function awaits': ctx => {
     const event = ctx.receive('event')
+    return async () => identity(await event)
+  },
+  'an earlier callback that a function awaits': ctx => {
+    const event = ctx.receive('event').then(identity)
     return async () => identity(await event)
   },
   'a nested race': ctx => ctx.race([ctx.receive('event'), ctx.sleep(60_000)]),
@@ -271,48 +274,6 @@ test('[WF25] ctx.race accepts a compensation, and a combinator without operation
     await cluster.start()
     await cluster.settles('completed')
   }))
-
-test.each<[string, (ctx: Context) => Promise<unknown>, string]>([
-  ['a method call', ctx => ctx.receive('event').then(value => String(value).trim()), 'yes'],
-  ['a catch', ctx => ctx.receive('event').catch(identity), 'yes'],
-  ['an unknown call', ctx => ctx.receive('event').then(value => identity(value)), 'lost'],
-  ['an async function', helper, 'lost'],
-])('[WF18] a loser of Promise.race with %s takes no signal, or is reported once', (_, receiver, result) =>
-  withCluster(async cluster => {
-    expect(await signalAfter(cluster, ctx => Promise.race([receiver(ctx), ctx.sleep(10)]))).toBe(result)
-    expect(warningsOf(cluster)).toEqual(result === 'lost' ? [expect.stringContaining('event#1')] : [])
-  }),
-)
-
-test('[WF18] the inference for the callbacks of Promise.race is frozen', () => {
-  const pure = [
-    "a => ({ isApproved: a === 'yes', isLarge: a.size >= 3 })",
-    'a => JSON.parse(a.trim().replace(/\'/g, "")).items.join(", ")',
-    'function (a) { return { a } }',
-    'async ({ a }) => { const b = Number(a) /* x = 1 */; if (b) return (b) }',
-    // biome-ignore lint/suspicious/noTemplateCurlyInString: this is the source text of a callback.
-    'a => `got (${a.id})`',
-    "() => { throw new Error('a = b') }",
-    'String',
-  ]
-  const impure = [
-    'a => { stop = a }',
-    'a => { let b\n stop = a }',
-    "a => { a.replace(/'/g, \"\"); stop = 'yes' }",
-    'a => list.push(a)',
-    'a => room.join(a)',
-    'a => String(record(a))',
-    // biome-ignore lint/suspicious/noTemplateCurlyInString: this is the source text of a callback.
-    'a => `${record(a)}`',
-    'a => handler?.(a)',
-    'a => count++',
-    'a => (mask >>= a)',
-    'a => new Order(a)',
-    '(a => a).bind()',
-  ]
-  const isPure = (source: string) => isPureCallback(new Function(`return ${source}`)())
-  expect([...pure, ...impure].filter(isPure)).toEqual(pure)
-})
 
 test.each(range(4))('[WF1, WF8, WF25] random races lose no signal, despite crashes (seed %i)', seed =>
   withCluster(

@@ -2,7 +2,7 @@
 import { usageError } from '@synod/runtime/protocol'
 import { Cancelled } from '../model/sagas/errors.ts'
 import type { LoopGuard } from './loop-guard.ts'
-import { type Branch, type PromiseGraph, trackMappings } from './promise-graph.ts'
+import type { Branch, PromiseGraph } from './promise-graph.ts'
 
 /** Whether the branch may start no further operations. */
 export function isStopped(branch: Branch | undefined): boolean {
@@ -38,5 +38,5 @@ export function race(entrants: readonly unknown[], promises: PromiseGraph, guard
     }
     promises.onRaced(input, Promise.prototype.then.call(input, decide(resolve), decide(reject)), promise)
   }
-  return trackMappings(promise)
+  return promise
 }

@@ -25,6 +25,7 @@ import {
   type Operation,
   type Origin,
   type StoredError,
+  workflowLimits,
 } from '../model/workflows/state.ts'
 import { bodyOf, restartRecordOf, type WorkflowJournal } from '../model/workflows/transitions.ts'
 import { callSite } from './call-stack.ts'
@@ -34,8 +35,9 @@ import { contextFor, type Request, requirePayload } from './context.ts'
 import { EarlierRuns, hasSucceeded } from './earlier-runs.ts'
 import { FailureTracker, type Reaction } from './failure-tracker.ts'
 import { LoopGuard } from './loop-guard.ts'
+import type { LostSignal } from './lost-signals.ts'
 import { type Decision, OperationMatcher } from './operation-matcher.ts'
-import { type Branch, PromiseGraph, trackMappings } from './promise-graph.ts'
+import { type Branch, PromiseGraph, untilIdle } from './promise-graph.ts'
 import { isStopped, race } from './race.ts'
 import { ResultOrder } from './result-order.ts'
 
@@ -95,8 +97,8 @@ export class Replay {
     this.park(message)
   })
   readonly promises: PromiseGraph = new PromiseGraph(this.pacing)
-  /** [WF18] The `receive` operations that have taken a signal for a decided race, by their position in the history. */
-  readonly wastedSignals = new Map<number, string>()
+  /** [WF26] By the ID of the `receive`: the signals that only losers of races have seen. */
+  readonly lostSignals = new Map<string, LostSignal>()
   /** The number of entries that it has seen. */
   position = 0
   ending: Ending | undefined
@@ -278,10 +280,8 @@ export class Replay {
     if (this.#start > 0) this.#undecided.push(pending)
     if (pending.kind === 'change') this.changes.set(name, pending)
     else this.#addPending(pending)
-    if (pending.kind === 'wait') {
-      trackMappings(pending.settle.promise)
-      if (!this.#cleanup) for (const signal of pending.accepts ?? []) this.#awaitedSignals.add(signal)
-    }
+    if (pending.kind === 'wait' && !this.#cleanup)
+      for (const signal of pending.accepts ?? []) this.#awaitedSignals.add(signal)
   }
 
   #addPending(request: Pending<'call' | 'wait' | 'child'>): void {
@@ -298,11 +298,21 @@ export class Replay {
 
   #setAsideLosers(): void {
     for (const [name, request] of this.pending) {
-      if (request.kind !== 'wait' || !this.#isLoser(request, name)) continue
-      for (const requests of [this.pending, this.sleeps, this.receives]) requests.delete(name)
-      this.#withdrawn.set(name, request)
-      this.#onLost(request)
+      if (request.kind === 'wait' && this.#isWithdrawn(request, name)) this.#setAside(request)
     }
+    if (this.receives.size <= workflowLimits.lostReceives) return
+    // The losers of a loop would take all places. The earliest keep theirs, because a signal would go to them (WF26).
+    const losers = [...this.receives.values()].filter(({ settle }) =>
+      this.promises.hasLostRace(settle.promise),
+    )
+    for (const request of losers.slice(workflowLimits.lostReceives))
+      if (this.promises.hasLostRace(request.settle.promise, false, request.name)) this.#setAside(request)
+  }
+
+  #setAside(request: Pending<'wait'>): void {
+    for (const requests of [this.pending, this.sleeps, this.receives]) requests.delete(request.name)
+    this.#withdrawn.set(request.name, request)
+    this.#onLost(request)
   }
 
   /** Restores the order of the requests too, so that a cached replay opens them in the same order as a new one. */
@@ -397,10 +407,10 @@ export class Replay {
     if (this.ending !== undefined || !this.#unsettled.delete(name)) return
     this.#matcher?.onShown(entry)
     this.#handles = thrown === undefined ? request.handles : name
+    const isWithdrawn = received !== undefined && this.#isWithdrawn(request)
+    const exit = this.#exit
     await this.#activate(() => {
-      // Other code has resumed such a `receive`, so its signal is not wasted even if it also completes the loser.
-      if (received !== undefined && !this.promises.hasLostConsumer(request.settle.promise))
-        this.promises.hasCompletedLoser = false
+      if (received !== undefined) this.promises.watchLosers(request.settle.promise)
       const value = copyValue(result)
       const error = thrown && new StepFailed(name, thrown, state !== 'rejected')
       if (error) this.#cleanup?.onError(error)
@@ -410,8 +420,38 @@ export class Replay {
           request.kind === 'wait' && request.isNamed && received ? { name: received, value } : value,
         )
     })
-    if (this.promises.hasCompletedLoser) this.wastedSignals.set(this.position, name)
+    if (received !== undefined && this.#exit === exit) this.#noteLostSignal(entry, isWithdrawn)
     if (this.#cleanup?.deferred.delete(name)) await this.#interrupt(this.#cleanup, this.#latestRequests)
+  }
+
+  /** [WF26] Call it after the function has seen the signal. */
+  #noteLostSignal(entry: HistoryEntry, isWithdrawn: boolean): void {
+    const losers = this.promises.takeResolvedLosers()
+    const hasEffect = this.#latestRequests.length > 0
+    // If all losers have ended, the requests come from other code, which the signal has also reached.
+    if (losers === undefined || (hasEffect && !losers.isContinuing)) return
+    this.lostSignals.set(entry.name, { entry, isWithdrawn, hasEffect })
+    losers.onClaim(() => this.lostSignals.delete(entry.name))
+  }
+
+  /** [WF26] Whether a signal with this name would reach code that has lost no race, in this history or after `continueAs`. */
+  needsSignal(name: string | undefined): boolean {
+    const ending = this.ending ?? this.deferredEnding
+    return ending === undefined ? this.#liveReceives(name).length > 0 : ending.type === 'continue'
+  }
+
+  /** [WF26] Whether this `receive` may be in an async function that has lost a race, while other code awaits the same signal. */
+  displacesReceive({ name, received }: Operation): boolean {
+    const mayBeInLoser = ({ settle }: Pending): boolean => this.promises.mayBeInLoser(settle.promise)
+    const request = this.receives.get(name)
+    return request !== undefined && mayBeInLoser(request) && !this.#liveReceives(received).every(mayBeInLoser)
+  }
+
+  #liveReceives(signal: string | undefined): Pending[] {
+    return [...this.receives.values()].filter(
+      ({ accepts, settle }) =>
+        accepts?.some(one => one === signal) && !this.promises.hasLostRace(settle.promise),
+    )
   }
 
   /** Whether the operation continues through a cancellation, and through an error in another branch (WF23). */
@@ -467,16 +507,17 @@ export class Replay {
     }
   }
 
-  /** Whether this is a `receive` that must not take a signal (WF18), or a sleep that must not end (WF25). */
+  /** Whether this is a `receive` that must not take a signal, or a sleep that must not end (WF25). */
   hasLostRace(name: string): boolean {
     const request = this.requestNamed(name)
     if (request?.kind !== 'wait') return false
     // The result is fixed while the run awaits its last cleanups, so a signal could no longer affect it.
-    return (request.accepts !== undefined && this.deferredEnding !== undefined) || this.#isLoser(request)
+    if (request.accepts !== undefined && this.deferredEnding !== undefined) return true
+    return this.#withdrawn.has(name) || this.#isWithdrawn(request)
   }
 
-  #isLoser({ settle, accepts }: Pending<'wait'>, watcher?: string): boolean {
-    return this.promises.hasLostRace(settle.promise, accepts === undefined, watcher)
+  #isWithdrawn({ settle }: Pending, watcher?: string): boolean {
+    return this.promises.hasLostRace(settle.promise, true, watcher)
   }
 
   /** [WF3] Call it at the end of the history. */
@@ -540,9 +581,12 @@ export class Replay {
   /** [WF4] Equal for two replays of a deterministic function. */
   get fingerprint(): string {
     const { ending } = this
-    this.#setAsideLosers()
+    // Which losers are set aside depends on where the batches have ended.
+    const live = [...this.pending.values()].filter(
+      ({ kind, settle }) => kind !== 'wait' || !this.promises.hasLostRace(settle.promise),
+    )
     return JSON.stringify([
-      [...this.pending.keys(), ...this.changes.keys()],
+      [...live.map(({ name }) => name), ...this.changes.keys()],
       ending?.type === 'fail' ? ending.step : asJson(ending),
     ])
   }
@@ -556,8 +600,7 @@ export class Replay {
   }
 
   async #activate(resume: () => void): Promise<void> {
-    // The function must resume in a microtask.
-    await undefined
+    await untilIdle()
     this.#isActive = true
     this.#latestRequests = []
     await this.promises.activate(this.position, () => asWorkflow(this, resume))

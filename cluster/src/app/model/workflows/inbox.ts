@@ -1,6 +1,6 @@
 import type { Signal } from '../sagas/journal.ts'
 import { storedSizeOf } from '../values/tags.ts'
-import { isCompleted, type Operation, resultBytes, workflowLimits } from './state.ts'
+import { isCompleted, type Operation, type Received, resultBytes, workflowLimits } from './state.ts'
 import type { WorkflowJournal } from './transitions.ts'
 
 export function takeSignal(journal: WorkflowJournal, operation: Operation): void {
@@ -10,7 +10,7 @@ export function takeSignal(journal: WorkflowJournal, operation: Operation): void
   Object.assign(operation, { state: 'done', received: signal.name, result: signal.value })
 }
 
-export function returnSignals(journal: WorkflowJournal, operations: readonly Operation[]): void {
+export function returnSignals(journal: WorkflowJournal, operations: readonly Received[]): void {
   const returned = operations.flatMap(({ received, result }) =>
     received === undefined ? [] : { name: received, digest: '', value: result },
   )

@@ -25,12 +25,14 @@ export const workflowLimits = {
   abandonedEntries: 100,
   /** Further places for `receive` operations, when all others are taken. */
   reservedReceives: 16,
+  /** [WF26] Of the open `receive` operations that have lost a `Promise.race`, and of the signals that they have taken. */
+  lostReceives: 64,
   retriedRanges: 500,
   discardedEntries: 100,
 } as const
 
 export const bodyName = 'run'
-/** [WF17] The name of an error whose `code` identifies what `skip` confirms. */
+/** [WF17, WF26] The name of an error whose `code` identifies what `skip` confirms. */
 export const confirmableError = 'RestartConflict'
 
 export interface StoredError {
@@ -58,6 +60,8 @@ export interface Operation extends StepRecord {
   /** The `id` option. Only history entries store it. */
   readonly id?: string | undefined
 }
+
+export type Received = Pick<Operation, 'received' | 'result'>
 
 /** Where the function requested an operation. A first execution stores only `site`, because its history implies the rest. */
 export interface Origin {
@@ -139,6 +143,8 @@ export interface WorkflowState {
   /** [WF17] The conflict that has parked the run, and those that an operator has confirmed. */
   conflict?: string | undefined
   confirmed?: readonly string[] | undefined
+  /** [WF26] The IDs of the entries whose signals only losers of races had seen when they were recorded. */
+  lostSignals?: readonly string[] | undefined
   /** The arguments are large, and do not come from a client of 0.4.0, which could not follow the run after a move (SG49). */
   mayMoveArgs?: true | undefined
   /** Set while the collection `input` has the arguments. The stored `args` is then null. */
@@ -168,6 +174,8 @@ export type Action =
   | { readonly type: 'drop' }
   /** Removes a `receive` or a sleep without an entry, so that it can open again. */
   | { readonly type: 'withdraw'; readonly name: string }
+  /** [WF26] Sets `lostSignals`, and puts the signals of `returned` back into the inbox. */
+  | { readonly type: 'keepSignals'; readonly ids: readonly string[]; readonly returned?: readonly Received[] }
   | { readonly type: 'stopOrdering' }
   | { readonly type: 'returned' }
   /** The function has thrown, and its other branches clean up before the run fails. */

@@ -132,6 +132,11 @@ export function applyAction(journal: WorkflowJournal, action: Action, nowMs: num
     case 'withdraw':
       onWithdraw(journal, operationNamed(workflow, action.name))
       break
+    case 'keepSignals':
+      workflow.lostSignals = action.ids.length === 0 ? undefined : action.ids
+      returnSignals(journal, action.returned ?? [])
+      for (const operation of workflow.open) if (!isCompleted(operation)) takeSignal(journal, operation)
+      break
     case 'stopOrdering':
       workflow.restart &&= { ...workflow.restart, unorderedFrom: workflow.length }
       break
@@ -226,6 +231,7 @@ function onRelease(journal: WorkflowJournal, action: Release, out: SagaEffects):
       abandoned: undefined,
       restart: undefined,
       hasReturned: undefined,
+      lostSignals: undefined,
     })
     out.history?.clear()
     if (workflow.stream !== undefined && workflow.stream.bytes > workflowLimits.streamBytes / 2) {

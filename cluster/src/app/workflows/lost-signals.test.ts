@@ -1,0 +1,362 @@
+import { promiseHooks } from 'node:v8'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { newWorkflow, workflowLimits } from '../model/workflows/state.ts'
+import { Batch } from './batch.ts'
+import { Replay, type Run } from './replay.ts'
+import { type Cluster, flow, flows, overrideLimits, range, withCluster } from './workflows.fixture.ts'
+
+type Context = Parameters<Parameters<typeof flow>[0]>[0]
+type Program = (ctx: Context) => Promise<unknown>
+const identity = (value: unknown) => value
+const helper = async (ctx: Context) => identity(await ctx.receive('event'))
+
+/** Each takes the signal `event` if it wins, and resolves to it. */
+const receivers: Record<string, Program> = {
+  'a receive': ctx => ctx.receive('event'),
+  'a callback': ctx => ctx.receive('event').then(identity).finally(Math.random),
+  'a combinator': ctx => Promise.all([ctx.receive('event'), 1]).then(([value]) => value),
+  'a nested race': ctx => ctx.race([ctx.receive('event'), ctx.sleep(600_000)]),
+  'a receive that a callback returns': ctx => ctx.sleep(1).then(() => ctx.receive('event')),
+  'an async function': helper,
+}
+
+type Race = (ctx: Context, receiver: Program, timeoutMs: number) => Promise<unknown>
+const plain: Race = (ctx, receiver, ms) => Promise.race([receiver(ctx), ctx.sleep(ms)])
+const declared: Race = (ctx, receiver, ms) => ctx.race([() => receiver(ctx), () => ctx.sleep(ms)])
+
+async function expectParked(cluster: Cluster): Promise<void> {
+  expect((await cluster.settles('parked')).waitingFor).toMatch(/event#1 has lost a race.*ctx\.race/)
+}
+
+test.each(Object.entries(receivers).flatMap(([name, one]) => [0, 5_000].map(ms => [name, ms, one] as const)))(
+  '[WF26] %s that has lost Promise.race parks the run, and ctx.race recovers the signal (next receive after %i ms)',
+  (_, pauseMs, receiver) =>
+    withCluster(
+      async cluster => {
+        const version = (race: Race) =>
+          flow(async ctx => {
+            await race(ctx, receiver, 200)
+            await ctx.sleep(pauseMs)
+            return [await ctx.receive('event'), await ctx.receive('event', { timeoutMs: 500 })]
+          })
+        cluster.deploy(version(plain))
+        await cluster.start()
+        await cluster.sleep(2_000)
+        expect(await cluster.signal('event', 'yes')).toBe('accepted')
+        await expectParked(cluster)
+        cluster.deploy(version(declared))
+        await cluster.settles('completed')
+        expect(await cluster.run()).toEqual(['yes', undefined])
+      },
+      { verifiesReplay: true },
+    ),
+)
+
+test('[WF26] a loser of Promise.any starts no step because of a signal, until skip confirms that', () =>
+  withCluster(async cluster => {
+    const pay = vi.fn()
+    cluster.deploy(
+      flow(async ctx => {
+        await Promise.any([ctx.receive('event').then(() => ctx.step('pay', pay)), ctx.sleep(10)])
+        await ctx.receive('go')
+      }),
+    )
+    await cluster.start()
+    await cluster.sleep(1_000)
+    await cluster.signal('event')
+    await expectParked(cluster)
+    expect(pay).not.toHaveBeenCalled()
+    await cluster.app.sagas.skip(flows, 'a')
+    await cluster.until(() => pay.mock.calls.length > 0)
+  }))
+
+test('[WF26] a losing function with steps does not take the signal of a later receive', () =>
+  withCluster(async cluster => {
+    const record = vi.fn()
+    const ask = async (ctx: Context) => {
+      await ctx.step('ask', () => 1)
+      const answer = await helper(ctx)
+      await ctx.step('record', record)
+      return answer
+    }
+    const version = (race: Race) =>
+      flow(async ctx => {
+        await race(ctx, ask, 500)
+        return await helper(ctx)
+      })
+    cluster.deploy(version(plain))
+    await cluster.start()
+    await cluster.sleep(2_000)
+    await cluster.signal('event', 'yes')
+    await expectParked(cluster)
+    cluster.deploy(version(declared))
+    await cluster.settles('completed')
+    expect([await cluster.run(), record.mock.calls]).toEqual(['yes', []])
+  }))
+
+test('[WF26] consumers of one signal continue beside functions that have lost a race', () =>
+  withCluster(async cluster => {
+    const consume = async (ctx: Context) => {
+      const values: unknown[] = []
+      for (const _ of range(3)) {
+        values.push(await helper(ctx))
+        await Promise.race([(async () => await ctx.sleep(60_000))(), ctx.sleep(10)])
+      }
+      return values
+    }
+    cluster.deploy(flow(ctx => Promise.all(range(2).map(() => consume(ctx)))))
+    await cluster.start()
+    for (const value of range(6)) await cluster.sleep(300).then(() => cluster.signal('event', value))
+    expect(await cluster.run()).toEqual([
+      [0, 2, 4],
+      [1, 3, 5],
+    ])
+  }))
+
+test('[WF13, WF26] continueAs does not leave a signal with a loser', () =>
+  withCluster(async cluster => {
+    const version = (race: Race) =>
+      flow(async (ctx, { isNext }: { isNext?: true }) => {
+        if (isNext) return ctx.receive('event')
+        await race(ctx, helper, 10)
+        await ctx.sleep(3_000)
+        return ctx.continueAs({ isNext: true })
+      })
+    cluster.deploy(version(plain))
+    await cluster.start()
+    await cluster.sleep(1_000)
+    await cluster.signal('event', 'yes')
+    await expectParked(cluster)
+    cluster.deploy(version(declared))
+    await cluster.settles('completed')
+    expect(await cluster.run()).toBe('yes')
+  }))
+
+test('[WF12, WF26] a run that has parked with a signal can be cancelled', () =>
+  withCluster(async cluster => {
+    cluster.deploy(flow(ctx => plain(ctx, helper, 10).then(() => ctx.receive('event'))))
+    await cluster.start()
+    await cluster.sleep(1_000)
+    await cluster.signal('event')
+    await expectParked(cluster)
+    await cluster.app.sagas.cancel(flows, 'a')
+    await cluster.settles('compensated')
+  }))
+
+/** Each gets a promise for the next signal, and resolves to its value. */
+const consumers: Record<string, (ctx: Context, event: Promise<unknown>) => Promise<unknown>> = {
+  'raced again': async (ctx, event) => {
+    for (;;) {
+      const value = await Promise.race([event, ctx.sleep(50)])
+      if (value !== undefined) return value
+      await ctx.step('work', () => 1).then(() => ctx.sleep(300))
+    }
+  },
+  'mapped and raced again': async (ctx, event) => {
+    for (;;) {
+      const winner = await Promise.race([event.then(value => ({ value })), ctx.sleep(200)])
+      if (winner) return winner.value
+      await ctx.sleep(200)
+    }
+  },
+  'awaited later': async (ctx, event) => {
+    await Promise.race([event, ctx.sleep(10)])
+    await ctx.sleep(700)
+    return event
+  },
+  polled: async (ctx, event) => {
+    while ((await Promise.race([event, undefined])) === undefined) await ctx.sleep(200)
+    return event
+  },
+  'part of Promise.all': async (ctx, event) => {
+    const both = Promise.all([event, ctx.sleep(400)])
+    await Promise.any([both, ctx.sleep(10)])
+    await ctx.sleep(700)
+    return (await both)[0]
+  },
+  'beside a race of steps': async (ctx, event) => {
+    await Promise.race(range(2).map(n => ctx.step('work', () => n)))
+    return event
+  },
+}
+
+test.each(range(3))('[WF8, WF26] losers that the function awaits again park no run (seed %i)', seed =>
+  withCluster(
+    async cluster => {
+      const below = (limit: number) => Math.floor(cluster.random() * limit)
+      const [sources, uses] = [Object.values(receivers), Object.values(consumers)]
+      const Flow = flow(async (ctx, { rounds }: { rounds: [number, number][] }) => {
+        const values: unknown[] = []
+        for (const [source, use] of rounds)
+          values.push(await uses[use]?.(ctx, sources[source]?.(ctx) as Promise<unknown>))
+        return values
+      })
+      cluster.deploy(Flow)
+      const client = cluster.connect({ worker: false })
+      const runs = range(uses.length).map(async at => {
+        const key = `k${at}`
+        const rounds = range(4).map((round): [number, number] => [
+          below(sources.length),
+          (at + round) % uses.length,
+        ])
+        await cluster.start(key, { rounds }, client)
+        for (const value of range(rounds.length)) {
+          await cluster.sleep(below(1_500))
+          await client.transaction(tx => tx.signal(Flow, key, 'event', value))
+        }
+        return { key, rounds }
+      })
+      await cluster.sleep(below(3_000)).then(() => cluster.restart())
+      for (const { key, rounds } of await Promise.all(runs))
+        expect(await cluster.run(key, { rounds }), JSON.stringify(rounds)).toEqual(range(4))
+      expect(cluster.logs.filter(line => line.includes('lost a race'))).toEqual([])
+    },
+    { verifiesReplay: true },
+    seed + 1,
+  ),
+)
+
+test.each(range(4))(
+  '[WF8, WF26] random races deliver each signal once and in order, or park (seed %i)',
+  seed =>
+    withCluster(
+      async cluster => {
+        const below = (limit: number) => Math.floor(cluster.random() * limit)
+        const kinds = Object.values(receivers)
+        type Round = { readonly kind: number; readonly timeoutMs: number; readonly pauseMs: number }
+        const version = (race: Race) =>
+          flow(async (ctx, { rounds }: { rounds: Round[] }) => {
+            const values: unknown[] = []
+            for (const { kind, timeoutMs, pauseMs } of rounds) {
+              values.push(await race(ctx, kinds[kind] as Program, timeoutMs))
+              await ctx.sleep(pauseMs)
+            }
+            await ctx.receive('end')
+            do values.push(await ctx.receive('event', { timeoutMs: 0 }))
+            while (values.at(-1) !== undefined)
+            return values.filter(value => value !== undefined)
+          })
+        cluster.deploy(version(plain))
+        const runs = range(8).map(async at => {
+          const key = `k${at}`
+          const rounds = range(4).map(() => ({
+            kind: below(kinds.length),
+            timeoutMs: 100 + below(600),
+            pauseMs: below(1_500),
+          }))
+          await cluster.start(key, { rounds })
+          for (const value of range(5))
+            await cluster.sleep(below(1_200)).then(() => cluster.signal('event', value, { key }))
+          await cluster.signal('end', true, { key })
+          return { key, rounds, outcome: await cluster.run(key, { rounds }) }
+        })
+        const ended = await Promise.all(runs)
+        const parked = ended.filter(({ outcome }) => outcome instanceof Error)
+        expect(parked).not.toEqual([])
+        for (const { key } of parked) expect((await cluster.status(key))?.waitingFor).toContain('ctx.race')
+        cluster.deploy(version(declared))
+        for (const { key, rounds } of ended) {
+          await cluster.until(async () => (await cluster.status(key))?.state === 'completed')
+          expect(await cluster.run(key, { rounds }), JSON.stringify(rounds)).toEqual(range(5))
+        }
+      },
+      { verifiesReplay: true },
+      seed + 1,
+    ),
+)
+
+test.each<[string, Program, number]>([
+  [
+    'its callback sets a flag',
+    async ctx => {
+      const stops: unknown[] = []
+      await Promise.race([ctx.receive('event').then(value => stops.push(value)), ctx.sleep(10)])
+      while (stops.length === 0) await ctx.sleep(200)
+    },
+    1,
+  ],
+  ['the function ends without the signal', ctx => plain(ctx, helper, 10).then(() => ctx.sleep(2_000)), 1],
+  [
+    'a handler resolves a promise that has lost',
+    async ctx => {
+      const condition = Promise.withResolvers<unknown>()
+      void (async () => {
+        for (;;) condition.resolve(await ctx.receive('event'))
+      })()
+      await Promise.race([condition.promise, ctx.sleep(10)])
+      await ctx.sleep(2_000)
+    },
+    0,
+  ],
+])('[WF26] a run completes after a lost race if %s', (_, program, warnings) =>
+  withCluster(async cluster => {
+    cluster.deploy(flow(program))
+    await cluster.start()
+    await cluster.sleep(800)
+    expect(await cluster.signal('event')).toBe('accepted')
+    await cluster.settles('completed')
+    expect(cluster.logs.filter(line => line.includes('lost a race'))).toHaveLength(warnings)
+  }),
+)
+
+test('[WF7, WF26] the losers of a long loop leave places for its steps', () => {
+  overrideLimits(workflowLimits, { openOperations: 6, lostReceives: 2 })
+  return withCluster(
+    async cluster => {
+      cluster.deploy(
+        flow(async ctx => {
+          const events = range(20).map(identity)
+          for (const at of range(20)) {
+            events[at] = ctx.receive(`event ${at}`).then(identity)
+            await Promise.race([events[at], ctx.step('work', () => 1)])
+          }
+          return events[10]
+        }),
+      )
+      await cluster.start()
+      await cluster.settles('waiting')
+      await cluster.signal('event 10', 'yes')
+      expect(await cluster.run()).toBe('yes')
+    },
+    { verifiesReplay: true },
+  )
+})
+
+test.each([
+  ['withdrawn', []],
+  ['given a signal', ['ignored']],
+])('[WF26] a stored history continues if its loser was %s', async (_, consumed) => {
+  const Flow = flow(ctx => plain(ctx, receivers['a receive'] as Program, 1).then(() => ctx.receive('event')))
+  const received = { kind: 'wait', accepts: ['event'], state: 'done', received: 'event' } as const
+  const open = [{ ...received, name: 'event#2', result: 'yes' }]
+  const workflow = { ...newWorkflow(), beganMs: 0, checkedFrom: 0, length: 1 + consumed.length, open }
+  const run = { id: '', args: {}, failure: null, steps: Flow.specs, workflow } as unknown as Run
+  const replay = await Replay.start(Flow, 'a', run, 0)
+  await replay.deliver({ name: 'sleep#1', kind: 'wait', state: 'done', closedMs: 1 })
+  for (const result of consumed) await replay.deliver({ ...received, name: 'event#1', result, closedMs: 2 })
+  replay.checkOpen(open)
+  await new Batch(run, replay, 3).plan(false)
+  expect([replay.problem, replay.ending]).toEqual([undefined, { type: 'complete', result: 'yes' }])
+})
+
+test("[WF27] the promises of the host do not run under the hooks of a workflow's function", async () => {
+  let isHooked = false
+  const { createHook } = promiseHooks
+  const spy = vi.spyOn(promiseHooks, 'createHook').mockImplementation(hooks => {
+    const stop = createHook(hooks)
+    isHooked = true
+    return () => {
+      isHooked = false
+      stop()
+    }
+  })
+  onTestFinished(() => spy.mockRestore())
+  const seen = { host: new Set<boolean>(), workflow: new Set<boolean>() }
+  const host = async () => {
+    for (const _ of range(100)) seen.host.add((await undefined) ?? isHooked)
+  }
+  const Flow = flow(async () => void seen.workflow.add(isHooked))
+  const run = { id: '', args: {}, steps: Flow.specs, workflow: newWorkflow() } as Run
+  await Promise.all([host(), Replay.start(Flow, 'a', run, 0).then(host)])
+  expect(seen).toEqual({ host: new Set([false]), workflow: new Set([true]) })
+})

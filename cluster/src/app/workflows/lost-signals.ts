@@ -1,0 +1,40 @@
+/**
+ * The signals that losers of `Promise.race` and `Promise.any` have taken (WF26). JavaScript does not stop a loser, and nothing shows
+ * whether the function will await it again. So the loser gets its signal, and the run parks only when that would do harm.
+ */
+import type { Json } from '@synod/runtime/protocol'
+import {
+  confirmableError,
+  type HistoryEntry,
+  type Operation,
+  type StoredError,
+  workflowLimits,
+} from '../model/workflows/state.ts'
+import { storedBytes } from './context.ts'
+
+/** What `skip` confirms: that losers may consume signals in this run. */
+export const lostSignalsCode = 'Promise.race'
+
+export interface LostSignal {
+  readonly entry: HistoryEntry
+  /** The code has changed since the entry was recorded, and `ctx.race` now withdraws its `receive`. */
+  readonly isWithdrawn: boolean
+  /** The loser has requested an operation because of it. */
+  readonly hasEffect: boolean
+}
+
+/** Whether the journal could not take all of them back. */
+export function exceedsLimits(signals: readonly LostSignal[]): boolean {
+  const bytes = storedBytes(signals.map(({ entry }) => entry.result ?? null) as Json)
+  return (
+    signals.length > workflowLimits.lostReceives || (signals.length > 1 && bytes > workflowLimits.inboxBytes)
+  )
+}
+
+export function lostSignalError({ name, received }: Operation): StoredError {
+  return {
+    name: confirmableError,
+    code: lostSignalsCode,
+    message: `${name} has lost a race, but would still consume the signal ${received}. The signal is kept. Use ctx.race instead of Promise.race or Promise.any, and pass a helper as a function, as in () => helper(ctx). To let losers consume signals in this run, use skip`,
+  }
+}
