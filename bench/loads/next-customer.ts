@@ -5,8 +5,5 @@ export const Customer = actor({
   type: 'customers',
   version: 2,
   state: () => ({ name: '', email: '', cents: 0, active: false }),
-  migrate: ({ balance, ...rest }: { name: string; email: string; balance: number; active: boolean }) => ({
-    ...rest,
-    cents: 100 * balance,
-  }),
+  migrations: { 2: { from: ['balance'], to: ['cents'], run: ({ balance }) => ({ cents: 100 * balance }) } },
 })

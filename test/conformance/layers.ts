@@ -38,6 +38,7 @@ const outside = ['bench', 'test']
 /** The folders of the library, from the bottom up. Each may import all that precede it. */
 const library: Readonly<Record<string, string>> = {
   model: 'the data model: definitions, rows, drafts, journals; no I/O',
+  upgrade: 'readers of what earlier releases have stored',
   budget: 'memory and disk budgets',
   store: 'reads and commits through a session',
   replica: 'the local replica of a group: change feed, clock and indexes',
@@ -67,6 +68,9 @@ const library: Readonly<Record<string, string>> = {
 }
 const belowLibrary = ['process', 'config', 'recording', 'backup', 'node', 'client', 'browser']
 
+/** The files of `app/upgrade/` that the data model itself needs. */
+const upgradesOfModel = ['app/upgrade/adapter-indexes.ts']
+
 function libraryLayers(): Record<string, Layer> {
   const folders = Object.keys(library).map(name => `app/${name}`)
   return Object.fromEntries(
@@ -74,7 +78,7 @@ function libraryLayers(): Record<string, Layer> {
       folders[at],
       {
         holds,
-        imports: [...belowLibrary, ...folders.slice(0, at)],
+        imports: [...belowLibrary, ...(at === 0 ? upgradesOfModel : folders.slice(0, at))],
         summary: 'as `app/`, and the `app/` folders listed before it',
       },
     ]),

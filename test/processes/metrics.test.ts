@@ -90,7 +90,10 @@ async function applicationMetrics() {
     } finally {
       await client.close()
     }
-    const Unreadable = actor({ ...Reminder.definition, version: 2, migrate: () => JSON.parse('') })
+    const Unreadable = actor({
+      ...Reminder.definition,
+      migrations: { 2: { from: [], to: ['note'], run: () => JSON.parse('') } },
+    })
     expect((await orders.app.list(Unreadable, '')).unreadable).toHaveLength(1)
     const api = { user: query({ run: (_, { user }) => user }) }
     const live = serve(orders.app, { api, authenticate: () => ({ user: 'guest' }) })

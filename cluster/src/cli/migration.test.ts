@@ -78,15 +78,12 @@ test('[MG13] a check that reaches no cluster exits with 1', async () => {
 
 test('[MG10] migrate names the steps that no actor needs any more', () => {
   const step = { from: ['old'], to: [] }
-  const advice = (oldestVersion: number, more = {}) => {
-    const type = actor({ type: 'users', state: () => ({}), migrations: { 3: step, 4: step }, ...more })
+  const advice = (oldestVersion: number) => {
+    const type = actor({ type: 'users', state: () => ({}), migrations: { 3: step, 4: step } })
     const types = [{ type: 'users', version: 4, count: 0, rewritten: 0, oldestVersion, enforced: [] }]
     return migrationLines({ types, problems: [] }, [type], new Date()).join('\n')
   }
-  const migrate = (old: object) => old
   expect(advice(3)).toMatch(/keep migrations\[4],.*delete migrations\[3] \(but set version: 4\)/s)
-  expect(advice(1, { migrate })).toMatch(
-    /keep the branches of migrate for version 1 and migrations\[3].*need$/,
-  )
-  expect(advice(4, { migrate })).toContain('delete migrate and migrations[3], migrations[4]')
+  expect(advice(1)).toMatch(/keep migrations\[3], migrations\[4].*need$/)
+  expect(advice(4)).toContain('delete migrations[3], migrations[4]')
 })

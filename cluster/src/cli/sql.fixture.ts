@@ -7,7 +7,7 @@ export const Account = actor({
   type: 'accounts',
   version: 2,
   state: () => ({ credit: 0, deposits: counter(), ledger: collection<Deposit>() }),
-  migrate: ({ euros }: { euros: number }) => ({ credit: euros * 100 }),
+  migrations: { 2: { from: ['euros'], to: ['credit'], run: ({ euros }) => ({ credit: euros * 100 }) } },
   on: {
     deposit(account, deposit: Deposit) {
       account.credit += deposit.amount

@@ -50,7 +50,13 @@ test('[XP11, SC1] a SQLite export migrates with the recorded defaults', async ({
     type: 'profiles',
     version: 2,
     state: () => ({ visibility: '' }),
-    migrate: ({ isPrivate }: typeof fields) => ({ visibility: isPrivate ? 'private' : 'public' }),
+    migrations: {
+      2: {
+        from: ['isPrivate'],
+        to: ['visibility'],
+        run: ({ isPrivate }) => ({ visibility: isPrivate ? 'private' : 'public' }),
+      },
+    },
   })
   const copy = new TemporaryCopy()
   onTestFinished(() => copy.close())

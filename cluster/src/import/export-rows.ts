@@ -4,12 +4,11 @@ import { shopKeyspaces } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { z } from 'zod'
 import { carried } from '../app/groups/layout.ts'
-import type { VersionDefaults } from '../app/model/actors/earlier-defaults.ts'
+import { shownDefaults, type VersionDefaults } from '../app/model/actors/earlier-defaults.ts'
 import { actorIn, keyspace as actorKeyspace, rowKey } from '../app/model/actors/keys.ts'
-import { isFields, isRow, type Row } from '../app/model/actors/row.ts'
+import { isFields, isRow, type Row, withDefaults } from '../app/model/actors/row.ts'
 import { decodeRow, encodeRow, isTaggedRow, stateVersionOf } from '../app/model/actors/row-encoding.ts'
 import { type EntryName, parseEntryKey } from '../app/model/collections/format.ts'
-import { defaultsFor, withDefaults } from '../app/model/compat/migrate.ts'
 import { valuesEqual } from '../app/model/values/value.ts'
 import { isShopValue } from '../node/socket/shop-import.ts'
 import { socketLimits } from '../node/socket/socket-codes.ts'
@@ -234,9 +233,7 @@ export class ExportRows {
     const { source = [], target = [], targetVersion } = this.#defaults.get(type) ?? {}
     const version = stateVersionOf(stored)
     if (source.length === 0 || version === targetVersion) return stored
-    const [shown, known] = [source, target].map(
-      all => defaultsFor(all, version, Number.POSITIVE_INFINITY).fields,
-    )
+    const [shown, known] = [source, target].map(all => shownDefaults(all, version))
     const needed = Object.entries(shown ?? {}).filter(([name, value]) => !valuesEqual(value, known?.[name]))
     const row = decodeRow<Row>(stored)
     const state = withDefaults(row.state as object, row, Object.fromEntries(needed))

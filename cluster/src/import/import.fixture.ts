@@ -16,8 +16,14 @@ import type { Cluster } from './target.ts'
 export const Wallet = actor({
   type: 'wallets',
   version: 2,
-  migrate: (): never => {
-    throw new Error('an imported state must not be migrated')
+  migrations: {
+    2: {
+      from: [],
+      to: ['balance'],
+      run: (): never => {
+        throw new Error('an imported state must not be migrated')
+      },
+    },
   },
   state: () => ({ zip: '', balance: 0, points: counter(0, { max: 100 }), ledger: collection<unknown>() }),
   schema: { state: z.object({ zip: z.string(), balance: z.number().min(0) }) },

@@ -11,9 +11,16 @@ const initial = { note: '', paidAt: null, shipping: { dueAt: new Date(0), cents:
 const Order = actor({
   type: 'orders',
   version: 2,
-  migrate: (state: { readonly isBroken?: true }) => {
-    if (state.isBroken) throw new Error('no note')
-    return initial
+  migrations: {
+    2: {
+      from: ['isBroken'],
+      to: Object.keys(initial),
+      defaults: { isBroken: false },
+      run({ isBroken }) {
+        if (isBroken) throw new Error('no note')
+        return initial
+      },
+    },
   },
   state: () => ({ ...initial, views: counter(0), log: collection<unknown>() }),
   on: {},

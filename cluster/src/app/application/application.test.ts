@@ -282,7 +282,7 @@ test('[AP35] newer code migrates an older state, which older code then leaves al
     type: 'users',
     version: 2,
     state: () => ({ names: [] as string[] }),
-    migrate: ({ name }: { name: string }) => ({ names: name.split(' ') }),
+    migrations: { 2: { from: ['name'], to: ['names'], run: ({ name }) => ({ names: name.split(' ') }) } },
     on: {
       names: user => user.names,
       add(user, { name }: { name: string }) {

@@ -1,11 +1,20 @@
-/** Runs the comparison of a process's definitions with the stored data (AP82, VD10). */
+/** Runs the comparison of a process's definitions with the stored data (AP82, OQ10). */
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Warn } from '../../config/warnings.ts'
 import { isStorageFull } from '../budget/storage-pause.ts'
+import type { Groups } from '../groups/groups.ts'
+import type { Actor } from '../model/actors/definition.ts'
 import type { Environment } from '../model/environment.ts'
+import { fieldIndexOf } from '../model/indexes/field-index.ts'
+import { declaredIndex } from '../model/indexes/markers.ts'
 import { messageOf } from '../model/sagas/errors.ts'
+import type { IndexFinding } from '../replica/index-validation.ts'
+import type { NamedIndex } from '../replica/indexes.ts'
+import type { ConstraintRecord } from '../transactions/constraint-record.ts'
 
 const firstRetryMs = 500
+/** Of one attempt. The check of an index continues where the last attempt has ended. */
+const attemptTimeoutMs = 10_000
 
 /**
  * Retries until the cluster is available and has space. Any other failure becomes a warning. The host must release the timers of
@@ -30,4 +39,52 @@ export async function runStartupCheck(
       await environment.sleep(retryMs * (1 - environment.random() / 2))
     }
   }
+}
+
+/** [OQ10] `actors` is live, so a reload during the check does not bring back an earlier definition. */
+export async function checkIndexes(
+  groups: Groups,
+  actors: ReadonlyMap<string, Actor>,
+  environment: Pick<Environment, 'nowMs'>,
+): Promise<void> {
+  for (const actor of actors.values())
+    for (const index of Object.keys(actor.definition.index ?? {}))
+      for (const { isHere, indexes } of groups.all) {
+        if (!isHere || actors.get(actor.type) !== actor || fieldIndexOf(actor, index)?.isComputed === false)
+          continue
+        await indexes.check({ actor, index }, environment.nowMs() + attemptTimeoutMs)
+      }
+}
+
+export interface FindingPorts {
+  readonly constraints: ConstraintRecord
+  readonly environment: Environment
+  readonly warn: Warn
+  hasEnded(): boolean
+}
+
+/** [OQ10, UQ15] The replica corrects its entries itself. */
+export function onIndexFinding(
+  { constraints, environment, warn, hasEnded }: FindingPorts,
+  { actor, index }: NamedIndex,
+  finding: IndexFinding,
+): void {
+  const { isUnique } = declaredIndex(actor, index)
+  if (finding === 'difference')
+    warn(
+      'SYNOD_INDEX_CHANGED',
+      `the index ${index} of ${actor.type} gives other values than its stored entries, which this process corrects. ` +
+        `When its results change, raise indexVersions.${index}, so that processes with the old and the new code can tell` +
+        (isUnique
+          ? `. Its constraint is pending: run synod app enforce ${actor.type} ${index} --module FILE`
+          : ''),
+    )
+  if (!isUnique) return
+  void runStartupCheck(
+    () => constraints.suspend(actor, index, { dueAt: environment.nowMs() + attemptTimeoutMs }),
+    warn,
+    hasEnded,
+    environment,
+    `return the constraint ${index} of ${actor.type} to pending`,
+  )
 }

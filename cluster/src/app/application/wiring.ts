@@ -82,7 +82,7 @@ import { type PlannerPorts, WorkflowPlanner } from '../workflows/planner.ts'
 import { ReplayCache } from '../workflows/replay-cache.ts'
 import { type BackgroundPorts, BackgroundWork } from './background.ts'
 import { warnOfConstraints } from './constraint-status.ts'
-import { runStartupCheck } from './startup-check.ts'
+import { checkIndexes, onIndexFinding, runStartupCheck } from './startup-check.ts'
 
 export interface ApplicationPorts extends WorkerOptions {
   /** [WF4] */
@@ -283,8 +283,15 @@ export class Wiring {
     const omissions = new Omissions(log, environment)
     this.listPorts = { store, groups, members: this.remote, barriers, readPoints, omissions }
 
-    const constraints = new ConstraintRecord(this.listPorts, level, () => this.#defineRecordedIndexes())
+    const constraints = new ConstraintRecord(this.listPorts, () => this.#defineRecordedIndexes())
     this.constraints = constraints
+    for (const { indexes } of groups.all)
+      indexes.onFinding = (index, finding) =>
+        onIndexFinding(
+          { constraints, environment, warn: this.#warn, hasEnded: () => this.hasEnded },
+          index,
+          finding,
+        )
     this.actorCalls = new ActorCalls(store, groups, level, drops, {
       lookUp: uniqueLookup(this.listPorts),
       beforeWrite: (draft, caller) => constraints.beforeWrite(draft, caller),
@@ -541,6 +548,11 @@ export class Wiring {
   /** [UQ3] Records the constraints of types that this process has not written yet. */
   declareConstraints(): Promise<void> {
     return this.constraints.declareAll([...this.registry.actors.values()], checkTimeoutMs)
+  }
+
+  /** [OQ10] Checks the stored entries of index functions before a query needs them. */
+  checkIndexes(): Promise<void> {
+    return checkIndexes(this.groups, this.registry.actors, this.store.environment)
   }
 
   /** [UQ11] Warns at startup, because the first rejected write may come much later. */

@@ -1,10 +1,10 @@
 /** The actors that store one row of a Better Auth model, record its deletion, and issue serial IDs. */
 import { type Actor, actor, type Context, type IndexElement } from '../model/actors/definition.ts'
-import { adapterIndexId } from '../model/compat/adapter-indexes.ts'
 import { hashIfLong, hashSuffix } from '../model/indexes/field-values.ts'
 import { unique } from '../model/indexes/markers.ts'
 import { isTagKey } from '../model/values/tags.ts'
 import { isDate } from '../model/values/value.ts'
+import { adapterIndexId } from '../upgrade/adapter-indexes.ts'
 
 /** By column name. Better Auth passes arrays and JSON as strings. */
 export type Row = Readonly<Record<string, unknown>>

@@ -1,6 +1,8 @@
 /** Three releases of one actor type, and the start of a member with one of them. */
 import type { Application } from '../application/application.ts'
 import { type Actor, actor, collection } from '../index.ts'
+import { decodeRecord, encodeRecord } from '../model/values/tags.ts'
+import { recordRows, type VersionRecord } from './version-record.ts'
 
 export const profiles = (state: () => object, more = {}) =>
   actor({ type: 'profiles', state, ...more }) as never
@@ -11,11 +13,16 @@ export const third = (version = 2) =>
     type: 'profiles',
     version,
     state: () => ({ name: '', visibility: '', log: collection<string>() }),
-    migrate: ({ name, isPrivate }: { name: string; isPrivate: boolean }) => ({
-      name,
-      visibility: isPrivate ? 'private' : 'public',
-      log: [String(isPrivate)],
-    }),
+    migrations: {
+      [version]: {
+        from: ['isPrivate'],
+        to: ['visibility', 'log'],
+        run: ({ isPrivate }: { isPrivate: boolean }) => ({
+          visibility: isPrivate ? 'private' : 'public',
+          log: [String(isPrivate)],
+        }),
+      },
+    },
     index: { visibility: profile => profile.visibility },
   })
 export type Profile = ReturnType<typeof third>
@@ -33,4 +40,20 @@ export async function start<Type extends Actor>(
   return type
 }
 
-export const rename = ({ phone, ...rest }: { phone?: string }) => ({ mobile: phone, ...rest })
+/** Changes the record as if the code of this version had converted the earlier ones with a `migrate` function. */
+export async function recordMigrate(
+  { wiring }: Application,
+  { type, definition }: Actor,
+  more = {},
+): Promise<void> {
+  const [, row] = recordRows(type)
+  await wiring.calls.unrecorded(async caller => {
+    const [found] = await wiring.store.readRows([row], caller)
+    const versions = decodeRecord<VersionRecord>(found?.value ?? null).versions.map(entry =>
+      entry.version === definition.version
+        ? { ...entry, coversEarlier: false, migratesTo: entry.version, ...more }
+        : entry,
+    )
+    await wiring.store.commitAlone([{ op: 'put', ...row, value: encodeRecord({ versions }) }], caller, false)
+  })
+}

@@ -3,6 +3,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { actor, IncompleteResult, NewerState, range } from '../index.ts'
+import type { MigrationStep } from '../model/actors/steps.ts'
 import { deploy } from '../queries/deployments.fixture.ts'
 
 type State = Record<string, number>
@@ -17,7 +18,7 @@ interface Release {
   readonly version: number
   readonly fields: readonly Field[]
   /** By the version that each one produces. */
-  readonly migrations: readonly { readonly version: number; convert(state: State): State }[]
+  readonly migrations: Readonly<Record<number, MigrationStep>>
   readonly indexed: number
 }
 
@@ -25,15 +26,13 @@ const defaultOf = (position: number) => 10 + position
 const keys = ['a', 'b', 'c', 'd']
 
 function define({ version, fields, migrations, indexed }: Release) {
-  const migrate = (stored: State, from: number) =>
-    migrations.reduce((state, step) => (step.version > from ? step.convert(state) : state), stored)
   const { name } = fields[indexed] as Field
   return actor({
     type: 'things',
     version,
     state: (): State =>
       Object.fromEntries(fields.map((field, at) => [field.name, defaultOf(at) * field.scale])),
-    ...(migrations.length > 0 && { migrate }),
+    migrations,
     index: { value: state => state[name] as number },
   })
 }
@@ -48,15 +47,12 @@ function next(release: Release, kind: string, choice: number): Release {
   }
   const { name, scale } = fields[at] as Field
   const changed = kind === 'rename' ? { name: `${name}r`, scale } : { name, scale: 2 * scale }
-  // Real code names its fields. With computed names, it would not receive the defaults of added fields (SC1).
-  const convert = new Function(
-    `return ({ ${name}: value, ...rest }) => ({ ${changed.name}: value * ${changed.scale / scale}, ...rest })`,
-  )()
+  const run = (old: State): State => ({ [changed.name]: ((old[name] as number) * changed.scale) / scale })
   return {
     ...release,
     version: version + 1,
     fields: fields.with(at, changed),
-    migrations: [...migrations, { version: version + 1, convert }],
+    migrations: { ...migrations, [version + 1]: { from: [name], to: [changed.name], run } },
   }
 }
 
@@ -83,14 +79,14 @@ const steps = fc.array(
 )
 
 test(
-  '[SC1, SC2, SC6, SC7] every read equals that of the model, or fails with the cause',
+  '[SC1, SC2, SC6] every read equals that of the model, or fails with the cause',
   { timeout: 600_000 },
   () =>
     fc.assert(
       fc.asyncProperty(steps, plan =>
         deploy({ actors: [] }, async ({ members }) => {
           const releases: Release[] = [
-            { version: 1, fields: [{ name: 'f0', scale: 1 }], migrations: [], indexed: 0 },
+            { version: 1, fields: [{ name: 'f0', scale: 1 }], migrations: {}, indexed: 0 },
           ]
           const running = new Map<Application, { release: Release; type: ReturnType<typeof define> }>()
           const model = new Map<string, { version: number; values: Map<number, number> }>()

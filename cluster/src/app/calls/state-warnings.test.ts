@@ -1,22 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Actor } from '../index.ts'
 import { deploy } from '../queries/deployments.fixture.ts'
-import { first, profiles, second, start, third } from './profiles.fixture.ts'
-import { recordRows } from './version-record.ts'
-
-test('[SC5] a migrate that copies its argument causes no warning, even if it rejects a version that has no record', () =>
-  deploy({ actors: [] }, async ({ members: [app] }) => {
-    const warnings: string[] = []
-    const trim = (old: { name: string }) => ({ ...old, name: old.name.trim() })
-    await start(
-      app,
-      profiles(() => ({ name: '' }), { version: 2, migrate: (old: object) => ({ ...old }) }),
-      warnings,
-    )
-    await start(app, second({ version: 2, migrate: trim }), warnings)
-    await start(app, third(3), warnings)
-    expect(warnings).toEqual([])
-  }))
+import { first, profiles, start } from './profiles.fixture.ts'
 
 test('[SC5] a member that takes over the type of a client reports its changes', () =>
   deploy({ actors: [] }, async ({ members: [app], connect }) => {
@@ -32,17 +17,17 @@ test('[SC5] a member that takes over the type of a client reports its changes', 
 
 describe.each([true, false])('with alwaysStore: %s', alwaysStore => {
   type Settable = { set(fields: object): Promise<unknown> }
-  type Release = readonly [state: () => object, version?: number, migrate?: unknown]
+  type Release = readonly [state: () => object, version?: number, step?: object]
   /** Stores Ann with the first release, and returns the warnings of the last one, and her state in it. */
   async function afterReleases(...releases: Release[]) {
     const outcome = { warnings: [] as string[], state: {} }
     await deploy({ actors: [] }, async ({ members: [app] }) => {
-      for (const [at, [state, version, migrate]] of releases.entries()) {
+      for (const [at, [state, version, step]] of releases.entries()) {
         outcome.warnings = []
         const more = {
           alwaysStore,
           version,
-          migrate,
+          ...(step && { migrations: { 2: step } }),
           on: { set: (own: object, to: object) => Object.assign(own, to) },
         }
         const type: Actor = await start(app, profiles(state, more), outcome.warnings)
@@ -53,26 +38,13 @@ describe.each([true, false])('with alwaysStore: %s', alwaysStore => {
     })
     return outcome
   }
-  type Old = Record<string, string>
   const v1: Release = [() => ({ name: '', email: '' })]
-  const copy = (old: Old) => ({ ...old })
-  const toVisibility = ({ isPrivate, ...rest }: Old) => ({ ...rest, visibility: Boolean(isPrivate) })
   const withPrivacy = (isPrivate: boolean) => () => ({ name: '', email: '', isPrivate })
   const withVisibility = () => ({ name: '', email: '', visibility: true })
 
-  test('[SC1] an old actor keeps the default of the first version that had the field', async () => {
-    const { state } = await afterReleases(
-      v1,
-      [withPrivacy(true), 2, copy],
-      [withPrivacy(false), 3, copy],
-      [withVisibility, 4, toVisibility],
-    )
-    expect(state).toMatchObject({ visibility: true })
-  })
-
   test('[SC5] a change after a rollback is reported at each start', async () => {
     const renamed: Release = [() => ({ fullName: '', email: '' })]
-    const rolledBack: Release[] = [v1, [withPrivacy(true), 2, copy], v1]
+    const rolledBack: Release[] = [v1, [withPrivacy(true), 2], v1]
     expect((await afterReleases(...rolledBack, v1)).warnings).toEqual([])
     const { warnings } = await afterReleases(...rolledBack, renamed, renamed)
     expect(warnings).toEqual([expect.stringContaining('as in a rename')])
@@ -82,27 +54,31 @@ describe.each([true, false])('with alwaysStore: %s', alwaysStore => {
     const withSite = (site: object) => () => ({ name: '', email: '', site })
     const before: Release = [withSite({})]
     const nested: Release = [withSite({ host: '' })]
-    const { warnings } = await afterReleases(before, [withSite({}), 2, copy], before, nested, nested)
+    const { warnings } = await afterReleases(before, [withSite({}), 2], before, nested, nested)
     expect(warnings.filter(warning => warning.includes('Set version: 2'))).toEqual([])
     if (alwaysStore) expect(warnings).toEqual([expect.stringMatching(/site\.host.*Set version: 3/)])
   })
 
   test('[SC5] a corrected release is compared with the one that was rolled back', async () => {
-    const reverted: Release = [withPrivacy(true), 2, copy]
+    const reverted: Release = [withPrivacy(true), 2]
     expect((await afterReleases(v1, reverted, v1, v1, reverted)).warnings).toEqual([])
-    const { warnings } = await afterReleases(v1, reverted, v1, v1, [withVisibility, 2, copy])
+    const { warnings } = await afterReleases(v1, reverted, v1, v1, [withVisibility, 2])
     expect(warnings).toEqual([
       expect.stringMatching(/isPrivate removed and visibility added.*Set version: 3/),
     ])
   })
 
-  test('[SC5] a nested field that migrate adds causes no warning, even if it rejects the initial state', async () => {
-    const migrate = (old: { email: string; site: object }) => ({
-      ...old,
+  test('[SC5] a nested field that a step adds causes no warning, even if it rejects the initial state', async () => {
+    const run = (old: { email: string; site: object }) => ({
+      email: old.email,
       site: { ...old.site, host: (old.email.split('@')[1] as string).trim() },
     })
     const before: Release = [() => ({ name: '', email: '', site: { path: '' } })]
-    const after: Release = [() => ({ name: '', email: '', site: { path: '', host: '' } }), 2, migrate]
+    const after: Release = [
+      () => ({ name: '', email: '', site: { path: '', host: '' } }),
+      2,
+      { from: ['email', 'site'], to: ['email', 'site'], run },
+    ]
     expect((await afterReleases(before, after)).warnings).toEqual([])
     expect((await afterReleases(before, after, after)).warnings).toEqual([])
   })
@@ -134,20 +110,3 @@ test.each([true, false])(
       expect(warnings).toEqual([])
     }),
 )
-
-test('[SC8] a default that 0.6.0 found to depend on the date stays unrecorded, until it is blank', () =>
-  deploy({ actors: [] }, async ({ members: [app], environment }) => {
-    const warnings: string[] = []
-    const release = (day: string, more = {}) => profiles(() => ({ name: '', day }), { on: {}, ...more })
-    await start(app, release('Monday'))
-    const value = { versions: [{ version: 1, fields: { name: '' }, excluded: ['day'], coversEarlier: true }] }
-    const [, row] = recordRows('profiles')
-    const caller = () => ({ dueAt: environment.nowMs() + 10_000 })
-    const recorded = async () => (await app.wiring.store.readRows([row], caller()))[0]?.value
-    await app.wiring.store.commitAlone([{ op: 'put', ...row, value }], caller(), false)
-    for (const day of ['Tuesday', 'Wednesday']) await start(app, release(day), warnings)
-    expect(warnings).toEqual([])
-    expect(await recorded()).toMatchObject({ versions: [{ excluded: ['day'] }] })
-    await start(app, release(''))
-    expect(await recorded()).toMatchObject({ versions: [{ fields: { day: '' }, excluded: [] }] })
-  }))

@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import type { Application } from '../application/application.ts'
-import { actor, collection, type MigrationStep } from '../index.ts'
+import { collection, type MigrationStep } from '../index.ts'
 import { deploy } from '../queries/deployments.fixture.ts'
 import { define, keysOf, type LooseActor, type LooseState } from '../queries/loose-types.fixture.ts'
 import { start } from './profiles.fixture.ts'
@@ -117,17 +117,13 @@ test('[MT2] an optional field stays absent through several steps', async () => {
   expect(await stateAfter({ a: 1 }, release({ name: '', a: undefined }), last)).toEqual({ name: '', c: 1 })
 })
 
-test('[MT3] migrate converts only the versions before the first step', async () => {
-  const migrate = vi.fn(({ euros }: { euros: number }) => ({ credit: euros }))
-  const second = release({ credit: 0 }, { version: 2, migrate })
-  const third = actor({
-    type: 'issues',
-    state: () => ({ cents: 0 }),
-    migrate,
-    migrations: { 3: { from: ['credit'], to: ['cents'], run: ({ credit }) => ({ cents: 100 * credit }) } },
-  }) as unknown as LooseActor
-  expect(await stateAfter({ euros: 2 }, release({ euros: 0 }), second, third)).toEqual({ cents: 200 })
-  expect(await stateAfter({ credit: 3 }, second, third)).toEqual({ cents: 300 })
+test('[MT3] a definition with migrate is rejected, and the error shows the step to write', () => {
+  expect(() => release({}, { version: 3, migrate: Object })).toThrow(
+    /no option migrate.*migrations: { 3: { from/,
+  )
+  expect(() => release({}, { migrate: Object, migrations: { 5: toCents } })).toThrow(
+    'migrations: { 4: { from',
+  )
 })
 
 test.each([
@@ -142,8 +138,6 @@ test.each([
   [{ migrations: { 2: { ...toCents, to: [] } } }, 'has run, but no field in to'],
   [{ migrations: { 2: { ...toCents, default: {} } } }, 'defaults'],
   [{ migrations: { 2: { ...toCents, defaults: { a: 1 } } } }, 'which is not in from'],
-  [{ migrate: Object, migrations: { 2: toCents } }, 'only the versions before the first step'],
-  [{ migrate: Object, version: 4, migrations: { 3: toCents } }, 'only the versions before the first step'],
 ])('[MT3] an invalid step is rejected (%#)', (options, message) => {
   expect(() => release({}, options)).toThrow(message)
 })

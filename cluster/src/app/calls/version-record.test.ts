@@ -1,16 +1,23 @@
 import { describe, expect, test, vi } from 'vitest'
 import type { Application } from '../application/application.ts'
-import { actor } from '../index.ts'
-import { keyspace } from '../model/actors/keys.ts'
 import { deploy } from '../queries/deployments.fixture.ts'
-import { first, type Profile, profiles, rename, second, start, third } from './profiles.fixture.ts'
-import { versionRecordPrefix } from './version-record.ts'
+import { first, type Profile, profiles, second, start, third } from './profiles.fixture.ts'
 
 async function createAnn(app: Application): Promise<void> {
   await app.get(await start<Profile>(app, first()), 'ann').create({ name: 'Ann' })
 }
 
 const visibilityIn = async (app: Application, type: Profile) => (await app.read(type, 'ann')).state.visibility
+
+/** A step that stores in `name` which of these fields have a recorded default. */
+const listing = (...from: string[]) => ({
+  2: {
+    from,
+    to: ['name'],
+    defaults: Object.fromEntries(from.map(name => [name, undefined])),
+    run: (old: Record<string, unknown>) => ({ name: from.filter(name => old[name] !== undefined).join() }),
+  },
+})
 
 const reads: Record<string, (app: Application, type: Profile) => Promise<unknown>> = {
   call: (app, type) => app.get(type, 'ann').get(),
@@ -67,7 +74,7 @@ test('[SC2] a restart of the previous release keeps the default of a field that 
     expect(await visibilityIn(app, await start(app, third()))).toBe('private')
   }))
 
-test('[SC1] a version without migrate adds its defaults to earlier states too', () =>
+test('[SC1] a version without a step adds its defaults to earlier states too', () =>
   deploy({ actors: [] }, async ({ members: [app] }) => {
     await createAnn(app)
     await start(app, second({ version: 2 }))
@@ -81,23 +88,11 @@ test('[SC1] a random default is not recorded', () =>
       app,
       profiles(() => ({ name: '', token: Math.random() })),
     )
-    const migrate = (old: object) => ({ name: Object.keys(old).join() })
     const type = await start<Profile>(
       app,
-      profiles(() => ({ name: '' }), { version: 2, migrate }),
+      profiles(() => ({ name: '' }), { migrations: listing('name', 'token') }),
     )
     expect((await app.read(type, 'ann')).state.name).toBe('name')
-  }))
-
-test('[SC4] the record of 0.5.0 supplies the defaults, before and after a member has replaced it', () =>
-  deploy({ actors: [] }, async ({ members: [app], connect, environment }) => {
-    await createAnn(app)
-    await start(app, second())
-    const asReleased = [{ op: 'delete', keyspace, key: `${versionRecordPrefix}profiles` }] as const
-    await app.wiring.store.commitAlone(asReleased, { dueAt: environment.nowMs() + 10_000 }, false)
-    expect(await visibilityIn(connect({ actors: [] }), third())).toBe('private')
-    await start(app, third())
-    expect(await visibilityIn(connect({ actors: [] }), third())).toBe('private')
   }))
 
 test('[SC1, MG2, MG6] check and migrate use the defaults, and check reports the warnings of a start', () =>
@@ -131,81 +126,12 @@ test('[SC1, MG2, MG6] check and migrate use the defaults, and check reports the 
     expect(await visibilityIn(connect({ actors: [] }), Plain)).toBe('private')
   }))
 
-test('[AP35] an async migrate fails the call, instead of giving the initial state', () =>
+test('[AP35] an async step fails the call, instead of giving the initial state', () =>
   deploy({ actors: [] }, async ({ members: [app] }) => {
     await createAnn(app)
-    const type = await start<Profile>(app, second({ version: 2, migrate: async (old: object) => old }))
-    await expect(app.get(type, 'ann').update({})).rejects.toThrow('migrate of profiles is synchronous')
-  }))
-
-test.each([
-  ['passes it on', (old: object) => ({ ...old })],
-  ['drops it', ({ name }: { name: string }) => ({ name })],
-])('[SC1] a field is added beside a migrate that %s', (_, migrate) =>
-  deploy({ actors: [] }, async ({ members: [app] }) => {
-    const warnings: string[] = []
-    await createAnn(app)
-    await start(
-      app,
-      profiles(() => ({ name: '' }), { version: 2, migrate }),
-      warnings,
-    )
-    await start(app, second({ version: 2, migrate }), warnings)
-    expect(warnings).toEqual([])
-    expect(await visibilityIn(app, await start(app, third(3)))).toBe('private')
-  }),
-)
-
-class Converter {
-  convert = rename
-}
-const converter = new Converter()
-const convertWith = ({ convert }: Converter, old: object) => convert(old)
-
-test.each([
-  ['an optional field', rename],
-  ['a condition', (old: { phone?: string }) => (old.phone ? rename(old) : old)],
-  ['a nested object', ({ contact, ...rest }: { contact?: object }) => ({ ...contact, ...rest })],
-  ['Object.assign', ({ contact, ...rest }: { contact?: object }) => Object.assign(contact ?? {}, rest)],
-  [
-    'a computed name',
-    ({ phone, ...rest }: { phone?: string }) => ({ ['mob'.concat('ile')]: phone, ...rest }),
-  ],
-  ['an escaped name', new Function('return ({ phone, ...rest }) => ({ \\u006Dobile: phone, ...rest })')()],
-  ['code that cannot be inspected', (old: object) => convertWith(converter, old)],
-])('[SC1] no default replaces a value that an earlier migrate has produced from %s', (_, migrate) =>
-  deploy({ actors: [] }, async ({ members: [app] }) => {
-    const on = {
-      setPhone: (profile: object) =>
-        void Object.assign(profile, { phone: '555', contact: { mobile: '555' } }),
-    }
-    const Plain = await start(app, actor({ type: 'profiles', state: () => ({ name: '' }), on }))
-    await app.get(Plain, 'ann').setPhone()
-    for (const version of [2, 3]) {
-      const type = await start<Profile>(
-        app,
-        profiles(() => ({ name: '', mobile: null }), { version, migrate }),
-      )
-      expect((await app.read(type, 'ann')).state).toMatchObject({ name: '', mobile: '555' })
-    }
-  }),
-)
-
-test('[SC1] a field beside a migrate also reaches the states of a version without a record', () =>
-  deploy({ actors: [] }, async ({ members: [app] }) => {
-    const Unrecorded: Profile = first()
-    app.wiring.define([Unrecorded])
-    await app.get(Unrecorded, 'ann').create({ name: 'Ann' })
-    await start(app, second({ version: 2, migrate: (old: object) => old }))
-    expect(await visibilityIn(app, await start(app, third(3)))).toBe('private')
-  }))
-
-test('[SC2] a removed field does not come back through a migrate that copies its argument', () =>
-  deploy({ actors: [] }, async ({ members: [app] }) => {
-    await start(app, second())
-    await createAnn(app)
-    const type = profiles(() => ({ name: '' }), { version: 2, migrate: (old: object) => ({ ...old }) })
-    expect((await app.read(await start<Profile>(app, type), 'ann')).state).toEqual({ name: 'Ann' })
+    const migrations = { 2: { from: ['name'], to: ['name'], run: async (old: object) => old } }
+    const type = await start<Profile>(app, second({ migrations }))
+    await expect(app.get(type, 'ann').update({})).rejects.toThrow('version 2 of profiles is synchronous')
   }))
 
 test('[SC2, SC5] clients record and check a type until a member defines it', () =>
@@ -265,31 +191,11 @@ test('[SC2] the defaults of a version that was rolled back do not replace those 
     await createAnn(app)
     for (const type of [second(), profiles(() => ({ name: '', isPrivate: false }), { version: 2 }), second()])
       await start(app, type)
-    expect(await visibilityIn(app, await start(app, third(3)))).toBe('private')
-  }))
-
-test('[SC4] a sample of 0.5.0 that may be random is not used, and causes a warning', () =>
-  deploy({ actors: [] }, async ({ members: [app], environment }) => {
-    await createAnn(app)
-    await start(
-      app,
-      profiles(() => ({ name: '', token: Math.random(), locale: 'en' }), { initialStateRevision: 2 }),
-    )
-    const asReleased = [{ op: 'delete', keyspace, key: `${versionRecordPrefix}profiles` }] as const
-    await app.wiring.store.commitAlone(asReleased, { dueAt: environment.nowMs() + 10_000 }, false)
-    const warnings: string[] = []
-    const migrate = (old: object) => ({ name: Object.keys(old).sort().join(), locale: 'en' })
-    const type = profiles(() => ({ name: '', locale: 'en' }), {
-      version: 2,
-      migrate,
-      initialStateRevision: 2,
-    })
-    expect((await app.read(await start<Profile>(app, type, warnings), 'ann')).state.name).toBe('locale,name')
-    expect(warnings).toEqual([expect.stringContaining('of token was random')])
+    expect(await visibilityIn(app, await start(app, third()))).toBe('private')
   }))
 
 test('[SC3] a read with maxAgeMs needs no quorum, even as the first use of a type', () => {
-  const type = profiles(() => ({ name: '' }), { version: 2, migrate: (old: object) => old }) as Profile
+  const type = profiles(() => ({ name: '' }), { version: 2 }) as Profile
   return deploy({ actors: [type] }, async ({ members: [app, other], environment }) => {
     await other.get(type, 'ann').create({ name: 'Ann' })
     await environment.sleep(2_000)

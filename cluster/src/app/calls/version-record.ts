@@ -1,10 +1,11 @@
-/** [SC1 to SC4] The replicated record of each version's defaults. Its key belongs to no actor, and earlier releases ignore it. */
+/** [SC1 to SC4] The replicated record of each version's defaults. Its key belongs to no actor. */
 
 import type { Json } from '@synod/runtime/protocol'
 import type { OnKey } from '../../client/optimistic-retry.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { only, type VersionDefaults, without } from '../model/actors/earlier-defaults.ts'
 import {
+  clockFieldsOf,
   type InitialState,
   type InitialStateRecord,
   initialStateKey,
@@ -13,14 +14,13 @@ import {
 } from '../model/actors/initial-state.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import { firstState } from '../model/actors/row.ts'
-import { recordOfMigrations } from '../model/actors/steps.ts'
+import { recordOfSteps } from '../model/actors/steps.ts'
 import { collectionsOf } from '../model/collections/fields.ts'
-import { clockFieldsOf, isBlank } from '../model/compat/clock-defaults.ts'
-import { unmigratedFields } from '../model/compat/migrate.ts'
 import type { Caller } from '../model/environment.ts'
 import { decodeRecord } from '../model/values/tags.ts'
 import { valuesEqual } from '../model/values/value.ts'
 import type { Store } from '../store/store.ts'
+import { completeVersions } from '../upgrade/recorded-defaults.ts'
 
 /** `unchanged` names the fields that are omitted because the previous entry has the same defaults, which can be large. */
 export type VersionRecord = {
@@ -37,28 +37,17 @@ export function recordRows(type: string): readonly [initialState: OnKey, version
   ]
 }
 
-/**
- * [SC4] Members of 0.5.0 record only the initial state of the latest version, so that record completes the other one. It has one
- * sample of each default, which is used only if it cannot be random: if it is blank, or the same in `actor`.
- */
+/** In the order of their last starts. `actor` is the reader's own definition. */
 export function recordedVersions(
   initialState: Json,
   versionRecord: Json,
   actor?: Actor,
 ): readonly VersionDefaults[] {
-  const versions = versionsIn(decodeRecord<VersionRecord | null>(versionRecord))
-  const released = decodeRecord<InitialStateRecord | null>(initialState)
-  if (released === null) return versions
-  const { version, latest } = released
-  const current = actor && initialStateOf(actor).fields
-  const fixed = Object.entries(latest.fields).filter(
-    ([name, value]) => isBlank(value) || valuesEqual(value, current?.[name]),
+  return completeVersions(
+    versionsIn(decodeRecord<VersionRecord | null>(versionRecord)),
+    decodeRecord<InitialStateRecord | null>(initialState),
+    actor && initialStateOf(actor).fields,
   )
-  const known = versions.find(entry => entry.version === version)
-  const { excluded = Object.keys(latest.counters), coversEarlier = false } = known ?? {}
-  const fields = { ...without(Object.fromEntries(fixed), excluded), ...known?.fields }
-  const entry = { ...known, version, fields, excluded, coversEarlier }
-  return known === undefined ? [...versions, entry] : versions.with(versions.indexOf(known), entry)
 }
 
 function versionsIn(record: VersionRecord | null): VersionDefaults[] {
@@ -88,7 +77,7 @@ export function withDefinition(
   latest: InitialState,
   sample: InitialState,
 ): readonly VersionDefaults[] {
-  const { version = 1, migrate } = actor.definition
+  const { version = 1 } = actor.definition
   const known = versions.find(entry => entry.version === version)
   const varying = varyingFields(latest, sample)
   const clockFields = clockFieldsOf(versions, latest.fields, varying)
@@ -98,25 +87,19 @@ export function withDefinition(
   const excluded = [...new Set([...own, ...earlier])].sort()
   const fields = without({ ...known?.fields, ...latest.fields }, excluded)
   const retired = Object.keys(without(fields, Object.keys(latest.fields))).sort()
-  const unmigrated = [
-    ...unmigratedFields(actor, Object.keys(without(fields, retired))),
-    ...retired.filter(name => known?.unmigrated?.includes(name)),
-  ].sort()
   const optional = Object.entries(firstState(actor).state).flatMap(([name, value]) =>
     value === undefined ? [name] : [],
   )
   const entry = {
-    // It keeps what only 0.6.0 records, for a rollback.
     ...known,
     version,
     fields,
     excluded,
-    coversEarlier: migrate === undefined,
+    coversEarlier: true,
     clockFields,
-    unmigrated,
     retired,
     ...((optional.length > 0 || known?.optional) && { optional }),
-    ...recordOfMigrations(actor, known),
+    ...recordOfSteps(actor, known),
   }
   return [...versions.filter(other => other !== known), entry]
 }

@@ -193,7 +193,7 @@ test('[CO6] migrate fills a collection, and keeps those that it omits', () => {
     type: 'chats',
     version: 2,
     state: () => ({ log: collection(), topics: collection<string>() }),
-    migrate: ({ topic }: { topic: string }) => ({ topics: [topic] }),
+    migrations: { 2: { from: ['topic'], to: ['topics'], run: ({ topic }) => ({ topics: [topic] }) } },
     on: { rename: (chat, topic: string) => [chat.log.length, chat.topics.append(topic)] },
   })
   return play(

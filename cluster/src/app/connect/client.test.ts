@@ -60,7 +60,9 @@ test('[CN1] a client uses its own indexes and versions', () =>
       type: 'wallets',
       version: 2,
       state: () => ({ cents: 0 }),
-      migrate: old => ({ cents: 100 * (old as { balance: number }).balance }),
+      migrations: {
+        2: { from: ['balance'], to: ['cents'], run: ({ balance }) => ({ cents: 100 * balance }) },
+      },
       index: { funded: ({ cents }) => cents },
       on: { add: wallet => ++wallet.cents },
     })

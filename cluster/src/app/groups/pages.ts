@@ -5,9 +5,11 @@
 import { assert, type NodeId } from '@synod/runtime/protocol'
 import type { Change } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
+import type { NamedIndex } from '../replica/indexes.ts'
 import type { Group, Points } from './groups.ts'
 import type { RangeName } from './range.ts'
 import type { Received, RemoteClient } from './remote/client.ts'
+import type { Served } from './remote/index-comparisons.ts'
 import type { Barrier, QueryOf } from './remote/protocol.ts'
 
 /** Its response has only the position of the replica. */
@@ -77,6 +79,15 @@ export class GroupReader {
 
   seek(seek: NonNullable<QueryOf<'page'>['seek']>): Promise<Received<QueryOf<'page'>>> {
     return this.#ask(seekRequest(this.#range.type, seek, this.#point), ({ isOrdered }) => isOrdered === true)
+  }
+
+  /** [OQ16] See `IndexComparisons`. */
+  accepts(index: NamedIndex, served: Served): Promise<boolean | undefined> {
+    return this.#members.comparisons.accepts(this.#group, index, served, this.#caller)
+  }
+
+  reject(index: NamedIndex, served: Served): void {
+    this.#members.comparisons.reject(this.#group, index, served)
   }
 
   /** The changes up to the last batch or beyond. Undefined if they are lost, so that the read must start again. */

@@ -331,6 +331,15 @@ export class Member {
         'record the unique constraints',
       ),
     )
+    void checked.then(() =>
+      runStartupCheck(
+        () => app.wiring.checkIndexes(),
+        warn,
+        () => this.#ending !== undefined,
+        this.#timers.environment,
+        'check the stored indexes',
+      ),
+    )
     // Members cannot wait for each other here: their servers may not listen yet. A server that does needs `app` now.
     if (this.#hasPeers || this.#server?.listening === true) return
     const timeout = Promise.withResolvers<void>()

@@ -169,7 +169,7 @@ test('[LQ9] a list that omits an actor of newer code is stale, unless the functi
     actor({
       type: 'notes',
       version,
-      migrate: () => ({ n: 0 }),
+      migrations: { [version]: { from: [], to: ['n'], run: () => ({ n: 0 }) } },
       state: () => ({ n: 0 }),
       on: { add: note => ++note.n },
     })

@@ -123,7 +123,7 @@ test('[LQ9] an actor of newer code makes a query stale, and a mutation waits for
     actor({
       type: 'notes',
       version,
-      migrate: () => ({ n: 0 }),
+      migrations: { [version]: { from: [], to: ['n'], run: () => ({ n: 0 }) } },
       state: () => ({ n: 0 }),
       on: { add: note => ++note.n },
     })

@@ -1,14 +1,7 @@
 /** [MG20] Finds the steps that were edited after they had converted actors. */
 import type { Actor } from '../model/actors/definition.ts'
 import type { VersionDefaults } from '../model/actors/earlier-defaults.ts'
-import {
-  fieldsOfSteps,
-  migrateTarget,
-  type RecordedStep,
-  recordedSteps,
-  recordedTarget,
-  stepsOf,
-} from '../model/actors/steps.ts'
+import { fieldsOfSteps, type RecordedStep, recordedSteps, stepsOf } from '../model/actors/steps.ts'
 import type { Findings } from './fields.ts'
 import type { TypeHistory } from './history.ts'
 
@@ -45,8 +38,8 @@ export function reportMissingSteps(
 ): void {
   const { type, version: own = 1 } = actor.definition
   for (const [version, count] of counts) {
-    const first = Math.max(version, migrateTarget(actor))
-    if (first >= own || stepsOf(actor).filter(step => step.version > first).length === own - first) continue
+    if (version >= own || stepsOf(actor).filter(step => step.version > version).length === own - version)
+      continue
     const subject = { kind: 'step', type, name: `after ${version}` } as const
     const message =
       `the code lacks a step between version ${version} and ${own}, so those actors keep their values: ` +
@@ -62,7 +55,7 @@ function recordedStep(versions: readonly VersionDefaults[], version: number): Re
   const entry = versions.find(one => one.version === version)
   // The first recorded version had no earlier actors to convert.
   const hadNoStep =
-    entry !== undefined && recordedTarget(entry) < version && versions.some(one => one.version < version)
+    entry !== undefined && (entry.migratesTo ?? 0) < version && versions.some(one => one.version < version)
   if (steps.length === 0 && !hadNoStep) return undefined
   const all = (side: 'from' | 'to'): string[] => [...new Set(steps.flatMap(step => step[side]))]
   return { version, from: all('from'), to: all('to') }

@@ -18,6 +18,7 @@ import { checkConstraints } from './constraints.ts'
 import { type CurrentRow, currentRow, kindOfUnreadable, requireValidState } from './current-row.ts'
 import type { DeploymentEffects } from './deployment.ts'
 import { DuplicateSearch } from './duplicates.ts'
+import { compareIndexes } from './edited-indexes.ts'
 import { EntryCheck } from './entries.ts'
 import { memberDefinitions } from './members.ts'
 import { type DataProblem, Problems } from './problems.ts'
@@ -136,6 +137,8 @@ class Checker {
     const types = [...this.#types]
     if (types.length === 0) return []
     const members = await this.#scanner.call(caller => memberDefinitions(lists, caller))
+    for (const [type] of types)
+      await compareIndexes(this.#actors.get(type) as Actor, members, lists, this.#scanner, this.#problems)
     await lists.store.environment.sleep(Math.max(...types.map(([, one]) => one.delayMs)))
     return types.flatMap(([type, one]) => {
       try {

@@ -15,7 +15,7 @@ export interface DeploymentEffects {
   readonly type: string
   /**
    * The indexes that members must build from all actors of the type. Queries wait for them meanwhile. `unknown` means that a
-   * member has not reported its indexes, because it is down or runs Synod 0.6.0 or earlier.
+   * member has not reported its indexes, because it is down.
    */
   readonly indexes: readonly { readonly name: string; readonly change: 'built' | 'rebuilt' | 'unknown' }[]
   /** Why the running code could not read the actors that this code writes. Empty if it can. */
@@ -47,8 +47,7 @@ export class DeploymentCheck {
   effects(members: MemberDefinitions, history: TypeHistory): DeploymentEffects {
     const { type, definition } = this.#actor
     const running = [...members.values()].flatMap(all => all?.filter(one => one.type === type) ?? [])
-    const isKnown =
-      ![...members.values()].includes(undefined) && running.every(({ indexes }) => indexes !== undefined)
+    const isKnown = ![...members.values()].includes(undefined)
     const indexes = Object.keys(definition.index ?? {}).flatMap(name => {
       const change = this.#changeOf(name, running, isKnown)
       return change === undefined ? [] : [{ name, change }]
@@ -65,7 +64,7 @@ export class DeploymentCheck {
     const own = indexDefinitionOf(this.#actor, name)
     const { fields = [] } = declaredIndex(this.#actor, name)
     const count = (at: string): number => this.#lacking.get(fields[Number(at)] ?? '') ?? 0
-    const reported = running.flatMap(({ indexes }) => (indexes === undefined ? [] : [indexes]))
+    const reported = running.map(({ indexes }) => indexes)
     const keeps = ({ storedName, fingerprint }: { storedName: string; fingerprint: string }): boolean =>
       storedName === own.name &&
       (fingerprint === own.fingerprint || own.accepts?.(fingerprint, count) === true)

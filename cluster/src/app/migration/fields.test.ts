@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { z } from 'zod'
 import type { Application } from '../application/application.ts'
-import { profiles, rename, start } from '../calls/profiles.fixture.ts'
+import { profiles, start } from '../calls/profiles.fixture.ts'
 import { type Collection, collection, unique } from '../index.ts'
 import { deploy, numbered } from '../queries/deployments.fixture.ts'
 import type { DataCheck } from './check.ts'
@@ -93,14 +93,14 @@ describe('[MG16] values of another type', () => {
     ['the new default is null', [sized, removed, [() => ({ name: '', size: null })]], ['reused size: 2']],
     ['the type changes', [sized, [numeric]], ['fieldType size: 2', 'definition: 1']],
     [
-      'migrate forgets it',
-      [sized, [numeric, { version: 2, migrate: (old: object) => old }]],
-      ['fieldType size: 2'],
+      'a new version has no step for it',
+      [sized, [numeric, { migrations: { 2: { from: [], to: [] } } }]],
+      ['fieldType size: 2', 'definition: 1'],
     ],
     [
-      'that migrate is already deployed',
-      [sized, ...Array<Release>(2).fill([numeric, { version: 2, migrate: (old: object) => old }])],
-      ['fieldType size: 2'],
+      'that version is already deployed',
+      [sized, ...Array<Release>(2).fill([numeric, { migrations: { 2: { from: [], to: [] } } }])],
+      ['fieldType size: 2', 'definition: 1'],
     ],
     [
       'a step misses one value',
@@ -177,7 +177,11 @@ describe('[MG16] values of another type', () => {
         union,
         [
           () => ({ name: '', fit: 'S' }),
-          { version: 2, migrate: ({ name, size }: Record<string, unknown>) => ({ name, fit: size }) },
+          {
+            migrations: {
+              2: { from: ['size'], to: ['fit'], run: ({ size }: Record<string, unknown>) => ({ fit: size }) },
+            },
+          },
         ],
       ],
       ['note fieldType fit: 1'],
@@ -204,28 +208,35 @@ describe('[MG16] values of another type', () => {
   })
 })
 
-test('[MG17] a stored value that migrate omits is a problem, and one that it resets is listed', async () => {
+test('[MG17] a stored value that a step resets is listed', async () => {
   const stored: Release = [sized[0], {}, { ...sized[2], cem: { name: 'Cem' } }]
-  const after = (migrate: unknown) => findingsAfter(stored, [sized[0], { version: 2, migrate }])
-  expect(await after(({ name }: { name: string }) => ({ name }))).toEqual(['reset size: 2'])
-  expect(await after((old: object) => ({ ...old, size: 'S' }))).toEqual(['note reset size: 2'])
-  expect(await after((old: object) => ({ ...old }))).toEqual([])
+  const after = (run: unknown) =>
+    findingsAfter(stored, [sized[0], { migrations: { 2: { from: ['size'], to: ['size'], run } } }])
+  expect(await after(() => ({ size: 'S' }))).toEqual(['note reset size: 2'])
+  expect(await after((old: object) => old)).toEqual([])
 })
 
-test('[MG17] a recorded default that replaces a converted value is a problem', async () => {
-  const phone: Release = [() => ({ phone: '' }), {}, { ann: { phone: '555' } }]
-  const mobile = () => ({ mobile: '' })
-  const after = (migrate: unknown) => findingsAfter(phone, [mobile], [mobile, { version: 2, migrate }])
-  expect(await after(rename)).toEqual(['reset mobile: 1'])
-  expect(await after(({ phone, ...rest }: { phone: string }) => ({ ...rest, mobile: phone }))).toEqual([])
-  expect(await findingsAfter(phone, [mobile, { version: 2, migrate: rename }])).toEqual([])
+test('[MG23] an edited index function is a problem until it declares the change', async () => {
+  const byName = (fold: (name: string) => string | undefined, more = {}) => ({
+    index: { name: ({ name }: { name: string }) => fold(name) },
+    ...more,
+  })
+  const stored = Object.fromEntries(
+    [...numbered('a', 1_100), 'Z'].map(name => [name.toLowerCase(), { name }]),
+  )
+  const after = (options: object) =>
+    findingsAfter([sized[0], byName(name => name), stored], [sized[0], options])
+  const lower = (name: string) => name.toLowerCase()
+  expect(await after(byName(String))).toEqual([])
+  expect(await after(byName(lower))).toEqual(['index name: 1'])
+  expect(await after(byName(lower, { indexVersions: { name: 2 } }))).toEqual([])
 })
 
 test('[MG18] actors that would get another value on each read are counted', async () => {
-  const copy = { version: 2, migrate: (old: object) => old }
+  const copy = { migrations: { 2: { from: [], to: [] } } }
   for (const value of [() => Math.random(), () => new Date(nowMs()), () => Math.floor(nowMs() / 1_000)]) {
     const state = () => ({ ...sized[0](), since: value() })
-    expect(await findingsAfter(sized, [state, copy])).toEqual(['varying since: 2'])
+    expect(await findingsAfter(sized, [state, copy])).toEqual(['definition: 1', 'varying since: 2'])
     expect(await findingsAfter(sized, [state, { initialStateRevision: 2 }])).toEqual([
       'note varying since: 2',
     ])
@@ -245,8 +256,8 @@ test('[MG19] a new nested field that a migration does not add is counted', async
     { ann: { site: { path: '/' } }, bob: { site: {} } },
   ]
   const state = () => ({ site: { path: '', host: '' } })
-  const after = (migrate: unknown, more = {}) =>
-    findingsAfter(before, [state, { version: 2, migrate, ...more }])
+  const after = (run: unknown, more = {}) =>
+    findingsAfter(before, [state, { migrations: { 2: { from: ['site'], to: ['site'], run } }, ...more }])
   expect(await after((old: object) => old)).toEqual(['missingField site.host: 2'])
   expect(await after((old: object) => old, { initialStateRevision: 2 })).toEqual([])
   expect(await after((old: { site: object }) => ({ site: { ...old.site, host: '' } }))).toEqual([])
@@ -284,7 +295,10 @@ test('[MG21] it says which indexes are built, and what prevents a rollback', asy
   expect(
     await after(running, [
       state(),
-      { index: { name, lower: (user: State) => user.name, both: ['name', 'size'] } },
+      {
+        index: { name, lower: (user: State) => user.name, both: ['name', 'size'] },
+        indexVersions: { lower: 2 },
+      },
     ]),
   ).toEqual(['lower rebuilt', 'both built'])
   const migrations = { 2: { from: ['size'], to: ['size'], run: (old: object) => old } }
@@ -308,14 +322,11 @@ test('[MG3] null is no duplicate', async () => {
 
 test('[MG21] the indexes of a member that does not report them are unknown', () => {
   const type = define([sized[0], { index: { size: 'size' } }])
-  const released = { type: 'profiles', version: 1, collections: [], uniqueIndexes: [] }
-  for (const response of [undefined, [released]]) {
-    const effects = new DeploymentCheck(type).effects(
-      new Map([['n1', response]]),
-      new TypeHistory(type, null, []),
-    )
-    expect(effects).toMatchObject({ indexes: [{ name: 'size', change: 'unknown' }], rollbackObstacles: [] })
-  }
+  const effects = new DeploymentCheck(type).effects(
+    new Map([['n1', undefined]]),
+    new TypeHistory(type, null, []),
+  )
+  expect(effects).toMatchObject({ indexes: [{ name: 'size', change: 'unknown' }], rollbackObstacles: [] })
 })
 
 test('[MG17] a declared field that a step only reads is a problem', async () => {

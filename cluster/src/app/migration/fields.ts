@@ -8,11 +8,10 @@ import {
   consumedFields,
   describeConsumed,
   fieldsOfSteps,
-  migrateTarget,
+  migratedDefaults,
   stepsOf,
 } from '../model/actors/steps.ts'
 import { collectionsOf } from '../model/collections/fields.ts'
-import { replacedByDefaults } from '../model/compat/migrate.ts'
 import { fieldIndexOf } from '../model/indexes/field-index.ts'
 import { copyValue, valuesEqual } from '../model/values/value.ts'
 import type { CurrentRow } from './current-row.ts'
@@ -118,8 +117,16 @@ export class FieldCheck {
     const version = row.form ?? 1
     const steps = stepsOf(this.#actor).filter(step => step.version > version)
     const [named, read] = [fieldsOfSteps(steps), steps.flatMap(({ from }) => from)]
+    const inherited = migratedDefaults(this.#actor, version)
     for (const name of Object.keys(this.#declared)) {
       const isReturned = Object.hasOwn(converted, name)
+      const passes = !isReturned && !named.includes(name)
+      if (passes && Object.hasOwn(inherited, name) && !valuesEqual(inherited[name], state[name])) {
+        const message =
+          `the state lacks ${name}, and earlier code with migrate gave it another default: to keep that value, add ${name} to ` +
+          'from and to of a step, and return it. To reset it, remove it in a step without run'
+        this.#add(true, 'reset', key, name, message)
+      }
       // Two results also differ if the clock has just ticked, so a third one must differ again.
       const differs = (other: Fields): boolean => !valuesEqual(converted[name], other[name])
       if (isReturned && differs(state) && differs(this.#convert(row))) {
@@ -127,10 +134,7 @@ export class FieldCheck {
         this.#add(!this.#history.acceptsVarying(name), 'varying', key, name, message)
       }
       if (!Object.hasOwn(stored, name) || valuesEqual(stored[name], state[name])) continue
-      if (!isReturned && !named.includes(name)) {
-        const message = `migrate does not return ${name}, so its stored value is lost: return that value, or the default if you intend this`
-        this.#add(true, 'reset', key, name, message)
-      } else if (consumedFields(this.#actor, version).includes(name)) {
+      if (consumedFields(this.#actor, version).includes(name)) {
         this.#add(true, 'reset', key, name, describeConsumed(name))
       } else if (
         !isReturned ||
@@ -140,15 +144,6 @@ export class FieldCheck {
         const message = `the migration replaces the stored value of ${name}: if you do not intend this, read the field and return its value`
         this.#add(false, 'reset', key, name, message)
       }
-    }
-    if (version >= migrateTarget(this.#actor)) return
-    for (const name of replacedByDefaults(
-      this.#actor,
-      row,
-      Object.keys(this.#defaults).filter(this.#history.isNew),
-    )) {
-      const message = `an earlier release added ${name}, so migrate receives its default, which replaces the converted value: set ${name} after any spread, and do not rely on its absence`
-      this.#add(true, 'reset', key, name, message)
     }
   }
 

@@ -1,5 +1,5 @@
 /**
- * [MG16] What earlier releases of a type have recorded about its fields. A default shows only one of the types that its field can
+ * [MG16] What the deployed definitions of a type have recorded about its fields. A default shows only one of the types that its field can
  * have, so a stored value is evidence of a mistake only if the declaration of the field has changed.
  */
 import type { Actor } from '../model/actors/definition.ts'

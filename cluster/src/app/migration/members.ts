@@ -38,7 +38,7 @@ export function requireSameDefinitions(members: MemberDefinitions, actors: reado
   const silent = [...members.keys()].filter(member => members.get(member) === undefined)
   if (silent.length > 0)
     throw new Unavailable(
-      `cannot tell which code runs on ${silent.join(', ')} (down, or Synod 0.5.0 or earlier): start or upgrade every member, or override this check with the option force (--force)`,
+      `cannot tell which code runs on ${silent.join(', ')}: start every member, or override this check with the option force (--force)`,
     )
 }
 

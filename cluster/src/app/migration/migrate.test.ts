@@ -86,8 +86,8 @@ test('[MG6] due timers, dates and the outbox stay, and so does a state that equa
     },
   })
   const state = { pitch: 5, at: new Date(0) }
-  const migrate = ({ at }: { at: Date }) => ({ pitch: 5, at })
-  const Next = actor({ ...Bell.definition, version: 2, state: () => state, migrate } as never)
+  const migrations = { 2: { from: ['tone'], to: ['pitch'], run: () => ({ pitch: 5 }) } }
+  const Next = actor({ ...Bell.definition, version: 2, state: () => state, migrations } as never)
   // No worker defines the type, so its timers and requests stay where they are.
   return deploy({}, async ({ connect, environment }) => {
     const [old, app] = [connect({ actors: [Bell], runs: [Mail] }), connect({ actors: [Next] })]
@@ -123,7 +123,7 @@ test('[MG6] a value that only the rewrite adds to a unique index is looked up', 
   let calls = 0
   // Each evaluation gives another value.
   const Varying = userWith({
-    migrate: () => ({ email: `${calls++}`, age: 0 }),
+    migrations: { 2: { from: ['mail'], to: ['email'], run: () => ({ email: `${calls++}` }) } },
     index: { email: unique(({ email }: { email: string }) => email) },
   })
   return deploy({}, async ({ connect }) => {
@@ -134,7 +134,7 @@ test('[MG6] a value that only the rewrite adds to a unique index is looked up', 
   })
 })
 
-test('[MG7] [MG10] [MG11] rows that fail stay unchanged, and keep their branch and the constraint pending', () =>
+test('[MG7] [MG10] [MG11] rows that fail stay unchanged, and keep their step and the constraint pending', () =>
   run({}, async (app, old, { connect }) => {
     const failing = { bob: { mail: 'unmigratable' }, cem: { age: -1 }, dee: { age: unindexableAge } }
     await insert(old, Old, { ...failing, ...oldStates(['ann', 'zoe']) })
@@ -156,12 +156,12 @@ test('[MG7] [MG10] [MG11] rows that fail stay unchanged, and keep their branch a
     expect(await rows()).toEqual(before)
   }))
 
-test('[MG7] the result of a faulty migrate does not replace the state', () =>
+test('[MG7] the result of a faulty step does not replace the state', () =>
   deploy({}, async ({ connect }) => {
     await insert(connect({ actors: [Old] }), Old, oldStates(['ann']))
-    const inPlace = (user: object): object => Object.assign(user, { email: new Map() })
-    for (const migrate of [async () => ({ email: 'ann' }), () => undefined, inPlace]) {
-      const app = connect({ actors: [userWith({ migrate, schema: {}, index: {} })] })
+    for (const run of [async () => ({ email: 'ann' }), () => undefined, () => ({ email: new Map() })]) {
+      const migrations = { 2: { from: ['mail'], to: ['email'], run } }
+      const app = connect({ actors: [userWith({ migrations, schema: {}, index: {} })] })
       expect(keysByKind(await app.migrate())).toEqual({ migration: ['ann'] })
     }
   }))
@@ -172,14 +172,14 @@ test('[MG7] [MG11] a rejected write and a duplicate are reported', () =>
     expect(keysByKind(await app.migrate())).toEqual({ duplicate: ['ann', 'bob'] })
     await app.get(User, 'bob').set({ email: 'y' })
     expect(await app.migrate()).toMatchObject({ problems: [], types: [{ enforced: ['email'] }] })
-    const Unchecked = userWith({ version: 3, index: {}, migrate: undefined })
+    const Unchecked = userWith({ version: 3, index: {} })
     expect(keysByKind(await connect({ actors: [Unchecked] }).migrate({ force: true }))).toEqual({
       write: ['ann', 'bob'],
     })
   }))
 
 test.each([
-  [{ version: 1 }, 'with version 1 instead of 2'],
+  [{ version: 1, migrations: {} }, 'with version 1 instead of 2'],
   [{ version: 3 }, 'with version 3 instead of 2'],
   [{ index: {} }, 'without the unique index email'],
   [{ state: () => ({ email: '', age: 0 }), schema: {} }, 'without the collection notes'],

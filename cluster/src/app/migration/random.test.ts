@@ -45,7 +45,7 @@ const New = actor({
   type: 'accounts',
   version: 2,
   state: () => ({ ...shared(), cents: 0, ledger: collection<number>() }),
-  migrate: ({ credit, ...rest }: { credit: number; armed: number }) => ({ ...rest, cents: 100 * credit }),
+  migrations: { 2: { from: ['credit'], to: ['cents'], run: ({ credit }) => ({ cents: 100 * credit }) } },
   index: { cents: account => account.cents },
   timers,
   on: {
@@ -57,10 +57,10 @@ const New = actor({
   },
 })
 
-/** The release after the branch was deleted. */
+/** The release after all rows were converted. */
 const Final = actor({
   ...New.definition,
-  migrate: () => expect.unreachable('an old row is left'),
+  migrations: { 2: { from: ['credit'], to: ['cents'], run: () => expect.unreachable('an old row is left') } },
 } as never) as unknown as typeof New
 
 /** A process that can be killed before or after each of its requests. */

@@ -25,9 +25,15 @@ export const User = actor({
   type: 'users',
   version: 2,
   state: () => ({ email: '', age: 0, notes: collection<string>(), visits: counter(0) }),
-  migrate({ mail, age, notes }: { mail: string; age: number; notes: string[] }) {
-    if (mail === 'unmigratable') throw new Error('the address is unknown')
-    return { email: mail, age, notes }
+  migrations: {
+    2: {
+      from: ['mail'],
+      to: ['email'],
+      run: ({ mail }: { mail: string }) => {
+        if (mail === 'unmigratable') throw new Error('the address is unknown')
+        return { email: mail }
+      },
+    },
   },
   schema: { state: z.object({ email: z.string(), age: z.number().min(0) }), entries: { notes: z.string() } },
   index: {

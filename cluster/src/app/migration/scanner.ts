@@ -121,6 +121,11 @@ export class Scanner {
     }
   }
 
+  /** Returns a promise if the caller has used up its time slice. */
+  pause(): Promise<void> | undefined {
+    return this.#pace.pause()
+  }
+
   /** `step` must be safe to repeat after an unknown outcome. */
   readonly call = <Result>(step: (caller: Caller) => Promise<Result>): Promise<Result> =>
     this.retry(() => this.#ports.call(step))

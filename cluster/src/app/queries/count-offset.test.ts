@@ -130,15 +130,6 @@ test('[OQ23] [OQ24] counts and offsets match a model if the members have another
     return matchesModel(4, client, [client])
   }))
 
-test('[OQ23] a member does not count for a caller whose index has only the same ID', () => {
-  const indexIds = { balance: 'shared' }
-  const Own = accountWith({ indexIds, index: { balance: ({ balance }: { balance: number }) => balance + 1 } })
-  return deploy({ actors: [accountWith({ indexIds })] }, async ({ connect }) => {
-    await open(connect(), numbered('a/', 5))
-    expect(await connect({ actors: [Own], logger: () => {} }).count(Own, 'balance', 1)).toBe(0)
-  })
-})
-
 test.each([
   ['one group', undefined, 1],
   ['five groups', 3, 5],

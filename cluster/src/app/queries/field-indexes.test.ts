@@ -2,12 +2,12 @@ import { seededRandom } from '@synod/runtime/simulation'
 import { afterEach, expect, expectTypeOf, test, vi } from 'vitest'
 import { play } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
-import { start } from '../calls/profiles.fixture.ts'
+import { recordMigrate, start } from '../calls/profiles.fixture.ts'
 import { counter } from '../model/actors/counter.ts'
 import { type Actor, actor, type ValueOf } from '../model/actors/definition.ts'
 import { collection } from '../model/collections/collection.ts'
-import { identityOf, isSameIndex } from '../model/index-identity/identity.ts'
 import { encode, hasNull } from '../model/indexes/encoding.ts'
+import { identityOf, isSameIndex } from '../model/indexes/identity.ts'
 import { each, unique } from '../model/indexes/markers.ts'
 import { range } from '../model/indexes/range.ts'
 import { IndexDefinitions } from '../replica/index-definitions.ts'
@@ -238,7 +238,7 @@ test('[FI3] a row that lacks a field with a varying default is unknown', () => {
   )
 })
 
-test('[FI5] an index on a field that a step or migrate writes, or on a collection, uses the migrated state', () => {
+test('[FI5] an index on a field that a step writes, or on a collection, uses the migrated state', () => {
   const Old = define({ state: () => ({ credit: 0, name: '', log: [] }) })
   const shared = {
     state: () => ({ cents: 0, name: '', log: collection() }),
@@ -246,32 +246,21 @@ test('[FI5] an index on a field that a step or migrate writes, or on a collectio
   }
   const run = ({ credit }: { credit: number }) => ({ cents: 100 * credit })
   const Stepped = define({ ...shared, migrations: { 2: { from: ['credit'], to: ['cents'], run } } })
-  const Migrated = define({
-    ...shared,
-    version: 2,
-    migrate: ({ credit, ...rest }: { credit: number }) => ({ ...rest, ...run({ credit }) }),
-  })
   expect(definitionsOf(Stepped).map(({ pure }) => pure)).toEqual([false, true, false, true])
-  expect(definitionsOf(Migrated).map(({ pure }) => pure)).toEqual([false, false, false, true])
-  return Promise.all(
-    [Stepped, Migrated].map(New =>
-      play(
-        [Old],
-        async ({ apps }) => {
-          const [old, current] = apps
-          await old.get(Old, 'a').create({ credit: 2, name: 'ann', log: [1, 2, 3] })
-          for (const [index, value] of [
-            ['cents', 200],
-            ['name', 'ann'],
-            ['log', 3],
-          ] as const) {
-            expect(keysOf(await current.find(New, index, value))).toEqual(['a'])
-            expect(await current.count(New, index, value)).toBe(1)
-          }
-        },
-        [New],
-      ),
-    ),
+  return play(
+    [Old],
+    async ({ apps: [old, current] }) => {
+      await old.get(Old, 'a').create({ credit: 2, name: 'ann', log: [1, 2, 3] })
+      for (const [index, value] of [
+        ['cents', 200],
+        ['name', 'ann'],
+        ['log', 3],
+      ] as const) {
+        expect(keysOf(await current.find(Stepped, index, value))).toEqual(['a'])
+        expect(await current.count(Stepped, index, value)).toBe(1)
+      }
+    },
+    [Stepped],
   )
 })
 
@@ -348,13 +337,14 @@ test.each(['member', 'client'])(
 )
 
 test.each([
-  ['has migrate', { version: 2, migrate: (old: object) => old }, true],
+  ['has had migrate', { version: 2 }, true],
   ['is not recorded', { migrations: { 2: { from: ['phone'], to: [] } } }, false],
 ])('[FI7] old code trusts no field if the newer version %s', async (_, options, isMember) => {
   const V2 = define({ ...users, index: {}, state: V1.definition.state, ...options })
   const Old = define({ ...users, index: { email: 'email' }, state: V1.definition.state })
   const check = async (old: Application, current: Application): Promise<void> => {
     await record(old, current)
+    if (isMember) await recordMigrate(current, V2)
     await current.get(V2, 'b').create({ email: 'bob' })
     await expect(old.find(Old, 'email', 'ann')).rejects.toThrow('may omit actors')
   }

@@ -5,7 +5,6 @@ import type { RemoteClient } from '../groups/remote/client.ts'
 import { indexId, indexName } from '../groups/remote/protocol.ts'
 import type { Change } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
-import { codeDigest, hasSameCaptures, stabilityOf } from '../model/index-identity/stability.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
 import type { ScanCause } from '../replica/scan-reports.ts'
 import { batchBytes, type Entry, maxPageBytes, type Skip } from '../replica/seek.ts'
@@ -33,7 +32,7 @@ export async function selectRemotely(
   const { query, limit, caller, onBatch } = page
   const { actor, prefix, index, value } = query
   const reader = new GroupReader(members, target, { type: actor.type, keys: prefix }, caller)
-  const outcome = await seekAll(reader, { ...page, skip: remoteSkip(page) }, batchBytes)
+  const outcome = await seekAll(reader, page, batchBytes)
   if (outcome instanceof Selection) return outcome
   // Members of 0.2.0 can at least filter by a single value.
   const canFilter =
@@ -61,13 +60,6 @@ export async function selectRemotely(
   }
 }
 
-/** [OQ23] The caller never sees the skipped rows, so the member must have its code, and that code must be deterministic. */
-function remoteSkip({ query: { actor, index }, skip }: PageRequest): Skip | undefined {
-  if (skip === undefined || index === undefined) return skip
-  if (stabilityOf({ actor, index, hasDerivedStates: false }) === 'volatile') return undefined
-  return { ...skip, code: codeDigest(actor, index) }
-}
-
 async function seekAll(
   reader: GroupReader,
   page: PageRequest,
@@ -84,9 +76,15 @@ async function seekAll(
     const actors = items.filter(({ kept }) => kept?.isPlaceholder !== true)
     // Without `exact`, a row whose value is unknown has no position, so only evaluated positions match.
     const isVerified = hasPositions({ ...query, interval: { ...query.interval, exact: undefined } }, actors)
-    if (!isVerified && !hasPositions(query, actors)) return 'values_differ'
-    if (typeof skipped === 'number' && !isUnchanged(query))
-      return seekAll(reader, { ...page, skip: undefined }, maxBytes)
+    if (!isVerified && !hasPositions(query, actors)) {
+      if (query.index !== undefined) reader.reject({ actor: query.actor, index: query.index }, response)
+      return 'values_differ'
+    }
+    if (query.index !== undefined && response.definitionId !== undefined) {
+      const isAccepted = await reader.accepts({ actor: query.actor, index: query.index }, response)
+      if (isAccepted === undefined) return seekAll(reader, page, maxBytes)
+      if (!isAccepted) return 'values_differ'
+    }
     selection.addPage({
       entries: items.filter((item): item is Entry => item.position !== undefined),
       unknown: items.filter(item => item.position === undefined),
@@ -116,9 +114,4 @@ function hasPositions(query: Query, items: readonly (Change & { readonly positio
     const positions = new Set<string | undefined>(positionsOf(query, entries[0] as Change) ?? [undefined])
     return entries.every(({ position }) => positions.has(position))
   })
-}
-
-/** Whether the caller's function still has the captured values that its `codeDigest` covers. */
-function isUnchanged({ actor, index }: Query): boolean {
-  return index === undefined || hasSameCaptures({ actor, index, hasDerivedStates: false })
 }

@@ -3,18 +3,10 @@ import { afterEach, expect, test, vi } from 'vitest'
 import type { Application } from '../application/application.ts'
 import { range } from '../model/indexes/range.ts'
 import { ChangeFeed } from '../replica/change-feed.ts'
-import { validationLimits } from '../replica/index-validation.ts'
 import { accountWith, deploy, numbered, open } from './deployments.fixture.ts'
-import { findQuery } from './query.ts'
-import { selectLocally } from './sources.ts'
 
-const defaults = { ...validationLimits }
-afterEach(() => {
-  vi.restoreAllMocks()
-  Object.assign(validationLimits, defaults)
-})
+afterEach(() => vi.restoreAllMocks())
 
-/** The normal form ignores an increment of a captured counter, as it does for coverage. */
 const counters = { calls: 0 }
 const Counted = accountWith({
   index: {
@@ -58,10 +50,10 @@ test('[OQ22] [OQ23] [OQ24] the work of a query on a state file', () =>
     expect(await costOf(app, count)).toEqual({ ...none, statements: 6 })
     expect(await costOf(app, count)).toEqual(none)
     await page(100)()
-    expect(await costOf(app, page(10))).toEqual({ ...none, rows: 10 })
-    expect(await costOf(app, page(100))).toEqual({ ...none, rows: 100 })
+    expect(await costOf(app, page(10))).toEqual({ ...none, rows: 10, calls: 10 })
+    expect(await costOf(app, page(100))).toEqual({ ...none, rows: 100, calls: 100 })
     const deep = () => app.find(Counted, 'balance', 1, { offset: 700, limit: 10 })
-    expect(await costOf(app, deep)).toEqual({ ...none, statements: 1, rows: 10 })
+    expect(await costOf(app, deep)).toEqual({ ...none, statements: 1, rows: 10, calls: 10 })
     expect(await costOf(app, () => app.count(Counted, 'a/'))).toMatchObject({ rows: 0, rowScans: 0 })
     expect(await costOf(app, () => app.count(Counted))).toMatchObject({ rows: 0, rowScans: 0 })
     const last = () => app.list(Counted, 'a/', { offset: 700, limit: 10, reverse: true })
@@ -75,6 +67,8 @@ test('[OQ22] a client evaluates each row once, and each caller gets its own copy
     for (const app of members) await app.find(Counted, 'balance', 1)
     const client = connect({ actors: [Counted] })
     const find = (app: Application) => app.find(Counted, 'balance', 1, { limit: 10 })
+    // The first query compares the function with that of the member.
+    await find(client)
     expect(await costOf(member, () => find(client))).toMatchObject({ rows: 10, calls: 10 })
     for (const app of [member, client]) {
       for (const { state } of await find(app)) state.note = 'changed'
@@ -82,91 +76,30 @@ test('[OQ22] a client evaluates each row once, and each caller gets its own copy
     }
   }))
 
-/** A declared ID may have kept the entries of another function, so this index needs the background pass (OQ10). */
-const Declared = accountWith({ ...Counted.definition, indexIds: { balance: 'one' } })
-
-test('[OQ22] rows are evaluated again until the background pass has checked all entries', () =>
-  deploy({ actors: [Declared] }, async ({ members: [app], connect, environment }) => {
-    Object.assign(validationLimits, { actors: 10, samples: 0, actorsPerStep: 0 })
-    await open(connect(), numbered('a/', 30))
-    const [group] = app.wiring.groups.all
-    const request = { query: findQuery(Declared, 'balance', 1, {}), limit: 10, caller: { dueAt: 0 } }
-    const callsOfPage = (): number => {
-      const before = counters.calls
-      expect(selectLocally(group, request)).toMatchObject({ size: 10 })
-      return counters.calls - before
-    }
-    await app.find(Declared, 'balance', 0)
-    expect(callsOfPage()).toBe(10)
-    await environment.sleep(3_000)
-    expect(callsOfPage()).toBe(0)
-  }))
-
 let threshold = 0
-const isAbove = (balance: number): boolean => balance > threshold
-type State = { balance: number; least: number }
+const Drifting = accountWith({
+  index: { balance: ({ balance }: { balance: number }) => balance > threshold },
+})
 
-test.each([
-  ['a variable', { index: { balance: ({ balance }: State) => balance > threshold } }],
-  ['a helper', { index: { balance: ({ balance }: State) => isAbove(balance) } }],
-  ['the clock', { index: { balance: ({ balance }: State) => balance > Date.now() } }],
-  ['random numbers', { index: { balance: ({ balance }: State) => balance > Math.random() } }],
-  [
-    'the initial state',
-    {
-      state: () => ({ balance: 0, note: '', least: threshold }),
-      index: { balance: ({ balance, least }: State) => balance > least },
-    },
-  ],
-  [
-    'migrate',
-    {
-      version: 2,
-      migrate: (old: State) => ({ ...old, least: threshold }),
-      index: { balance: ({ balance, least }: State) => balance > least },
-    },
-  ],
-])('[OQ22] [OQ23] an entry that is stale because of %s is neither found nor counted', (cause, changes) => {
+test('[OQ22] an entry that is stale because of a variable is not found', () => {
   threshold = 0
-  const Drifting = accountWith(changes)
   return deploy({ actors: [Drifting] }, async ({ members, connect }) => {
-    if (cause === 'the clock') vi.spyOn(Date, 'now').mockImplementation(() => threshold)
-    if (cause === 'random numbers') vi.spyOn(Math, 'random').mockImplementation(() => threshold)
     await open(connect(), numbered('a/', 250))
     const apps = [...members, connect({ actors: [Drifting] })]
-    const results = async (app: Application) => [
-      (await app.find(Drifting, 'balance', true as never)).length,
-      (await app.find(Drifting, 'balance', true as never, { offset: 240 })).length,
-      await app.count(Drifting, 'balance', true as never),
-    ]
-    for (const app of apps) expect(await results(app)).toEqual([250, 10, 250])
+    for (const app of apps) expect(await app.find(Drifting, 'balance', true as never)).toHaveLength(250)
     threshold = 1
-    for (const app of apps.slice(-2)) expect(await results(app)).toEqual([0, 0, 0])
+    for (const app of apps) expect(await app.find(Drifting, 'balance', true as never)).toEqual([])
   })
 })
 
-test('[OQ23] a count reads no state if the captured values are unchanged', () => {
+test('[OQ23] a count reads no state', () => {
   threshold = 0
-  const Captured = accountWith({ index: { balance: ({ balance }: State) => isAbove(Math.floor(balance)) } })
-  return deploy({ actors: [Captured] }, async ({ members: [member], connect }) => {
+  return deploy({ actors: [Drifting] }, async ({ members: [member], connect }) => {
     await open(connect(), numbered('a/', 250))
-    for (const app of [member, connect({ actors: [Captured] })]) {
-      const count = async () => expect(await app.count(Captured, 'balance', true as never)).toBe(250)
+    for (const app of [member, connect({ actors: [Drifting] })]) {
+      const count = async () => expect(await app.count(Drifting, 'balance', true as never)).toBe(250)
+      await count()
       expect(await costOf(member, count)).toMatchObject({ rows: 0 })
     }
-  })
-})
-
-test('[OQ23] a client whose own captured value has changed does not use the count of a member', () => {
-  const above = (limit: { value: number }) =>
-    accountWith({ index: { balance: ({ balance }: State) => balance > limit.value } })
-  const limit = { value: 0 }
-  const Own = above(limit)
-  return deploy({ actors: [above({ value: 0 })] }, async ({ connect }) => {
-    await open(connect(), numbered('a/', 250))
-    const client = connect({ actors: [Own], logger: () => {} })
-    expect(await client.count(Own, 'balance', true as never)).toBe(250)
-    limit.value = 1
-    expect(await client.count(Own, 'balance', true as never)).toBe(0)
   })
 })

@@ -5,30 +5,18 @@ import { keyIn, next, play, playGroups } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
 import { handleQuery } from '../groups/remote/handlers.ts'
 import { indexId, indexName } from '../groups/remote/protocol.ts'
-import { collection, counter, range } from '../index.ts'
 import { type Actor, actor } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
-import { inRowOrder } from '../model/compat/row-order.ts'
 import { ChangeFeed } from '../replica/change-feed.ts'
-import { IndexDefinitions, storedNameOf } from '../replica/index-definitions.ts'
+import { IndexDefinitions } from '../replica/index-definitions.ts'
 import { validationLimits } from '../replica/index-validation.ts'
+import { inRowOrder } from '../replica/row-order.ts'
 
-/** Hides a constant from the identity of an index. */
-class Threshold {
-  readonly #limit: number
-  constructor(limit: number) {
-    this.#limit = limit
-  }
-  isBelow(n: number): boolean {
-    return this.#limit < n
-  }
-}
-
-const above = (limit: number, changes: object = {}, threshold = new Threshold(limit)) =>
+const above = (limit: number, changes: object = {}) =>
   actor({
     type: 'items',
     state: () => ({ n: -1, tags: [] as string[] }),
-    index: { above: item => threshold.isBelow(item.n) },
+    index: { above: item => item.n > limit },
     on: {
       set(item, n: number) {
         item.n = n
@@ -81,91 +69,22 @@ test('[OQ6] keys are converted to row order from any cursor', () => {
   )
 })
 
-test('[OQ9] the fingerprint covers all that determines a value, but not the methods', () => {
+test('[OQ9] the fingerprint covers the declared identity, but no code', () => {
   const fingerprintOf = (changes: object) => {
     const definitions = new IndexDefinitions()
     definitions.define(above(0, changes))
     return definitions.all.at(-1)?.fingerprint
   }
   const versioned = { indexVersions: { above: 2 } }
-  const changes = [
-    {},
-    versioned,
-    { version: 2 },
-    { initialStateRevision: 2 },
-    { migrate: Object },
-    { state: Object },
-    { index: { above: String } },
-  ]
+  const changes = [{}, versioned, { version: 2 }, { initialStateRevision: 2 }, { indexIds: { above: 'one' } }]
   expect(new Set(changes.map(fingerprintOf)).size).toBe(changes.length)
-  expect(fingerprintOf({ on: {}, indexVersions: { above: 1 } })).toBe(fingerprintOf({}))
+  expect(fingerprintOf({ on: {}, index: { above: String }, indexVersions: { above: 1 } })).toBe(
+    fingerprintOf({}),
+  )
   expect(indexId(above(0, versioned), 'above')).not.toEqual(indexId(Item, 'above'))
   expect(() => above(0, { indexVersions: { below: 2 } })).toThrow('below, which is not an index')
   expect(() => above(0, { indexVersions: { above: 0 } })).toThrow('at least 1')
   expect(() => above(0, { indexVersions: 2 })).toThrow('like { above: 2 }')
-})
-
-test.each<[string, (state: never) => unknown, object, boolean]>([
-  ['a new field', ({ n }: { n: number }) => n, { note: '' }, true],
-  [
-    'a new counter and collection',
-    (item: { n: number }) => item.n + 1,
-    { a: counter(), b: collection() },
-    true,
-  ],
-  ['another default of an unread field', (item: { n: number }) => [item.n], { tags: ['x'] }, true],
-  ['another default of a field that is read', (item: { n: number }) => item.n, { n: 0 }, false],
-  ['a new field that was read as undefined', (item: { note?: string }) => item.note, { note: '' }, false],
-  [
-    'a new field that a callback reads',
-    (item: { tags: string[]; note?: string }) => item.tags.map(() => item.note),
-    { note: '' },
-    false,
-  ],
-  [
-    'an array that becomes a collection',
-    (item: { tags: string[] }) => String(item.tags),
-    { tags: collection() },
-    false,
-  ],
-  ['a new field, if the state is used whole', (item: object) => JSON.stringify(item), { note: '' }, false],
-  [
-    'a new field, with a computed name',
-    (item: Record<string, string>) => item[item.tags as string],
-    { note: '' },
-    false,
-  ],
-  [
-    'a new field, with a rest pattern',
-    ({ n: _, ...rest }: { n: number }) => Object.keys(rest),
-    { note: '' },
-    false,
-  ],
-])('[SC7] whether an index is kept after %s', (_, value, fields, isKept) => {
-  const indexOf = (state: () => object) => {
-    const definitions = new IndexDefinitions()
-    definitions.define(above(0, { state, index: { value } }))
-    return definitions.all.at(-1)
-  }
-  const before = indexOf(() => ({ n: -1, tags: [] }))
-  expect(indexOf(() => ({ n: -1, tags: [], ...fields }))?.accepts?.(before?.fingerprint ?? '')).toBe(isKept)
-})
-
-test('[OQ9] an index is rebuilt once when `state` stops capturing a default, which may have changed unnoticed', () => {
-  const indexOf = (state: () => object) => {
-    const definitions = new IndexDefinitions()
-    definitions.define(above(0, { state, index: { value: (item: { n: number }) => item.n } }))
-    return definitions.all.at(-1) ?? expect.unreachable()
-  }
-  const capturing = (n: number) => indexOf(() => ({ n }))
-  const releases = [
-    capturing(1),
-    capturing(2),
-    indexOf(() => ({ n: 2 })),
-    indexOf(() => ({ n: 2, note: '' })),
-  ]
-  const isKept = releases.slice(1).map((index, at) => index.accepts?.(releases[at]?.fingerprint ?? ''))
-  expect(isKept).toEqual([true, false, true])
 })
 
 test('[OQ9] a function that mutates the state or rejects affects neither the row nor another index', () => {
@@ -183,92 +102,6 @@ test('[OQ9] a function that mutates the state or rejects affects neither the row
     },
     [Faulty],
   )
-})
-
-test.each([
-  ['a small type', 20_000, 290],
-  ['the sample of a large type', 100, 280],
-])('[OQ10] a changed constant takes effect at once in %s', (_, actors, limit) =>
-  play([Item], async ({ apps: [app] }) => {
-    validationLimits.actors = actors
-    await fill(app, 300)
-    app.wiring.define([above(299)])
-    expect(await app.find(Item, 'above', true)).toEqual([])
-    app.wiring.define([above(limit)])
-    expect(await app.find(Item, 'above', true)).toHaveLength(299 - limit)
-  }),
-)
-
-test('[OQ10] beyond the sample, the background pass finds a changed constant', () =>
-  play([Item], async ({ apps: [app], environment }) => {
-    validationLimits.actors = 100
-    await fill(app, 300)
-    app.wiring.define([above(280)])
-    expect(await app.find(Item, 'above', true)).toHaveLength(19)
-    Object.assign(validationLimits, { samples: 0, actorsPerStep: 0 })
-    app.wiring.define([above(270)])
-    expect(await app.find(Item, 'above', true)).toHaveLength(19)
-    await environment.sleep(3_000)
-    expect(await app.find(Item, 'above', true)).toHaveLength(29)
-  }))
-
-const byLocale = ({ n }: { n: number }) => n.toLocaleString()
-test.each([
-  ['depends only on the rows', {}, false],
-  ['has a migration', { version: 2, migrate: (item: object) => item }, true],
-  ['has a declared ID', { indexIds: { above: 'one' } }, true],
-  ['has a default that is captured', { state: () => ({ n: validationLimits.actors }) }, true],
-  ['depends on the locale', { index: { above: byLocale } }, true],
-])(
-  '[OQ10] a large index that %s gets a background pass only if its entries can differ',
-  (_, changes, expected) =>
-    play([Item], async ({ apps: [app] }) => {
-      validationLimits.actors = 100
-      await fill(app, 300)
-      const index = { above: ({ n }: { n: number }) => n > 280 }
-      const type = above(0, { state: () => ({ n: -1 }), index, ...changes })
-      app.wiring.define([type])
-      await app.find(type, 'above', true)
-      expect(app.wiring.groups.all[0].feed.storedIndex(storedNameOf(type, 'above'))?.isRevalidating).toBe(
-        expected,
-      )
-    }),
-)
-
-test('[OQ10] the background pass also corrects an index that was built before its variable was set', () => {
-  let limit = 280
-  const Late = above(0, { index: { above: ({ n }: { n: number }) => n > limit } })
-  return play([Item], async ({ apps: [app], environment }) => {
-    Object.assign(validationLimits, { actors: 100, samples: 0, actorsPerStep: 0 })
-    await fill(app, 300)
-    app.wiring.define([Late])
-    app.wiring.groups.all[0].feed.definitions.define(Late)
-    await environment.sleep(3_000)
-    limit = 270
-    expect(await app.find(Item, 'above', true)).toHaveLength(19)
-    await environment.sleep(3_000)
-    expect(await app.find(Item, 'above', true)).toHaveLength(29)
-  })
-})
-
-test('[OQ10] an index is rebuilt if more actors have become readable than a query checks', () => {
-  const settings: { limit?: { value: number } } = {}
-  const Late = above(0, {
-    index: { above: ({ n }: { n: number }) => n > (settings.limit as { value: number }).value },
-  })
-  return play([Item], async ({ apps: [app], environment }) => {
-    Object.assign(validationLimits, { actors: 20, samples: 0, actorsPerStep: 10 })
-    await fill(app, 300)
-    for (const { feed } of app.wiring.groups.all) feed.definitions.define(Late)
-    app.wiring.define([Late])
-    await app
-      .get(Late, 'other')
-      .set(0)
-      .catch(() => undefined)
-    await environment.sleep(5_000)
-    settings.limit = { value: -1 }
-    expect(await app.find(Late, 'above', range({ gte: true }))).toHaveLength(300)
-  })
 })
 
 test('[OQ14] queries from before and after a reload both complete, each with its own definition', () =>

@@ -44,7 +44,7 @@ export function placeOf(after: unknown): LogPosition | undefined {
   return placesOf(after, 1).get(firstGroup)
 }
 
-/** [AP106] The cursor within a snapshot that has delivered the keys below `nextKey`. For 0.3.0 it is invalid. */
+/** [AP106] The cursor within a snapshot that has delivered the keys below `nextKey`. */
 export function partialCursor(cursor: string, nextKey: string): string {
   const text = `${cursor.replaceAll(':', '_')}~${Buffer.from(nextKey).toString('base64url')}`
   // A damaged key would skip actors.

@@ -3,14 +3,15 @@
 import type { IndexDefinition } from '@synod/actors'
 import type { Actor } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
-import { holdsActor, isDerived, type Row } from '../model/actors/row.ts'
+import { holdsActor, type Row } from '../model/actors/row.ts'
 import { onceType } from '../model/idempotency/records.ts'
-import { identityOf, storedFingerprint } from '../model/index-identity/identity.ts'
 import { afterElements } from '../model/indexes/encoding.ts'
 import { countsVersions, fieldIndexOf } from '../model/indexes/field-index.ts'
+import { identityOf } from '../model/indexes/identity.ts'
 import { keyOf, positionsIn } from '../model/indexes/index-values.ts'
 import { declaredIndex } from '../model/indexes/markers.ts'
 import { coversType, rowIndex } from '../model/indexes/row-index.ts'
+import { isFingerprintOf } from '../upgrade/index-identities.ts'
 import { fieldIndexName, pureFieldIndex, versionIndex } from './field-indexes.ts'
 import { systemIndexes } from './system-indexes.ts'
 
@@ -64,10 +65,7 @@ function counterIn(row: string): ReturnType<typeof actorIn> {
 /** [OQ7] Precedes the key of an actor whose value cannot be computed. It sorts after all values. */
 export const unknownPrefix = afterElements
 
-/**
- * [OQ35] A multi-entry index has a name that no other index can have. After a rollback, 0.5.0 would otherwise rebuild it in place,
- * and leave entries behind, because it expects one stored position for each row.
- */
+/** [OQ35] A multi-entry index has a name of its own, because it stores its positions in another form. */
 export function storedName(type: string, index: string, isMultiEntry = false): string {
   return isMultiEntry ? `${type}[]/${index}` : `${type}/${index}`
 }
@@ -82,8 +80,6 @@ export function storedNameOf(actor: Actor, index: string): string {
 interface DefinedType {
   readonly actor: Actor
   readonly own: IndexDefinition[]
-  /** [OQ22] `state` or a migration has contributed to a state that one of these indexes has evaluated. */
-  hasDerivedStates: boolean
 }
 
 export class IndexDefinitions {
@@ -107,11 +103,11 @@ export class IndexDefinitions {
     if (actor.recorded !== undefined) this.define(actor.recorded.base)
     const types = actor.recorded === undefined ? this.#types : this.#recorded
     if (types.get(actor.type)?.actor === actor) return
-    const defined: DefinedType = { actor, own: [], hasDerivedStates: false }
+    const defined: DefinedType = { actor, own: [] }
     const names = Object.keys(actor.definition.index ?? {})
     // Two names with the same fields are one index.
     for (const name of new Map(names.map(name => [storedNameOf(actor, name), name])).values())
-      defined.own.push(applicationIndex(defined, name))
+      defined.own.push(indexDefinitionOf(actor, name))
     if (names.some(name => countsVersions(actor, name))) defined.own.push(versionIndex(actor))
     types.set(actor.type, defined)
     this.#all = undefined
@@ -120,42 +116,26 @@ export class IndexDefinitions {
   dropRecorded(type: string): void {
     if (this.#recorded.delete(type)) this.#all = undefined
   }
-
-  hasDerivedStates(type: string): boolean {
-    return [this.#types, this.#recorded].some(types => types.get(type)?.hasDerivedStates)
-  }
 }
 
 /** The definition that a replica would store for one index. */
 export function indexDefinitionOf(actor: Actor, name: string): IndexDefinition {
-  return applicationIndex({ actor, own: [], hasDerivedStates: false }, name)
-}
-
-function applicationIndex(defined: DefinedType, name: string): IndexDefinition {
-  const { actor } = defined
   const { type } = actor
   const storedName = storedNameOf(actor, name)
   const fieldIndex = fieldIndexOf(actor, name)
   const positionsOf = (row: string, kept: Row): readonly string[] =>
     positionsIn(actor, name, { row, kept }) ?? [unknownPrefix + keyOf(row)]
   if (fieldIndex?.isComputed === false) return pureFieldIndex(storedName, type, fieldIndex, positionsOf)
-  const evaluate = (row: string, kept: Row): readonly string[] => {
-    const positions = positionsOf(row, kept)
-    if (!positions[0]?.startsWith(unknownPrefix)) defined.hasDerivedStates ||= isDerived(actor, kept)
-    return positions
-  }
-  const { fingerprint, accepts } = fieldIndex
-    ? { fingerprint: identityOf(actor, name).key, accepts: undefined }
-    : storedFingerprint(actor, name)
+  const { identity, key } = identityOf(actor, name)
   return {
     ...rowIndex({
       name: storedName,
-      version: fingerprint,
+      version: key,
       ...(declaredIndex(actor, name).isMultiEntry
-        ? { entries: (row, kept) => ({ positions: evaluate(row, kept), tally: [] }) }
-        : { position: (row, kept) => evaluate(row, kept)[0] }),
+        ? { entries: (row, kept) => ({ positions: positionsOf(row, kept), tally: [] }) }
+        : { position: (row, kept) => positionsOf(row, kept)[0] }),
     }),
-    ...(accepts && { accepts }),
+    accepts: stored => isFingerprintOf(identity, stored),
     pure: false,
     mustWait: () => actor.earlierDefaults?.isLoaded === false,
     covers: coversType(type),

@@ -1,36 +1,59 @@
 /**
- * [OQ10] Checks a stored index before its first query. The fingerprint does not cover the variables and helpers that an
- * index function uses, and a program may set those after `join`.
+ * [OQ10] Compares the stored entries of an index with its function, and corrects them. The identity of an index does not cover
+ * its code, so any start or reload may have changed the results.
  */
 import { type IndexReader, sizeOf } from '@synod/actors'
+import type { Actor } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
-import { firstKeys, keysUnder, randomKey } from '../model/indexes/key-ranges.ts'
+import type { Environment } from '../model/environment.ts'
+import { hasNull, keyAt } from '../model/indexes/encoding.ts'
+import { declaredId } from '../model/indexes/identity.ts'
+import { positionsIn } from '../model/indexes/index-values.ts'
+import { keysUnder } from '../model/indexes/key-ranges.ts'
+import { declaredIndex } from '../model/indexes/markers.ts'
 import { namePrefix } from '../model/indexes/row-index.ts'
 import type { ChangeFeed } from './change-feed.ts'
 import { placeholderPrefix, unknownPrefix } from './index-definitions.ts'
 
-/** A type with more than `actors` is only sampled. */
+/** A type with more than `actors` is large. A step ends at the first of its three limits. */
 export const validationLimits = {
   actors: 20_000,
-  samples: 2_000,
-  actorsPerStep: 100,
-  bytesPerStep: 128 << 10,
+  recheckedActors: 2_000,
+  actorsPerStep: 1_000,
+  bytesPerStep: 1 << 20,
+  stepMs: 4,
 }
 
+/** `difference`: other code has stored other entries. `duplicate`: two actors have the same value in a unique index. */
+export type IndexFinding = 'difference' | 'duplicate'
+
+export interface ValidationPorts {
+  readonly feed: ChangeFeed
+  readonly environment: Pick<Environment, 'nowMs'>
+  report(finding: IndexFinding): void
+}
+
+type Phase = 'placeholders' | 'unknown' | 'actors' | 'duplicates' | 'done'
+
 export class IndexValidation {
-  readonly #feed: ChangeFeed
-  readonly #type: string
-  readonly #isReproducible: boolean
-  #phase: 'placeholders' | 'unknown' | 'all' | 'sample' | 'done' = 'placeholders'
-  /** The next key of this phase. */
+  /** The earliest time of the next step, by the local clock. The queries that wait share the steps. */
+  nextStepMs = Number.NEGATIVE_INFINITY
+  readonly #actor: Actor
+  readonly #name: string
+  readonly #ports: ValidationPorts
+  readonly #isRecheck: boolean
+  #phase: Phase = 'placeholders'
+  /** The next key or position of this phase. */
   #from = ''
   #checked = 0
   #differs = false
 
-  constructor(feed: ChangeFeed, type: string, isReproducible: boolean) {
-    this.#feed = feed
-    this.#type = type
-    this.#isReproducible = isReproducible
+  /** A recheck follows a complete check. Of a large type, it evaluates only the first actors, unless one of those differs. */
+  constructor(actor: Actor, name: string, ports: ValidationPorts, isRecheck = false) {
+    this.#actor = actor
+    this.#name = name
+    this.#ports = ports
+    this.#isRecheck = isRecheck
   }
 
   get isDone(): boolean {
@@ -42,73 +65,83 @@ export class IndexValidation {
   }
 
   /** `keys` must be ready. Returns false if it must wait for the backfill or a checkpoint. */
-  step(index: IndexReader, keys: IndexReader, random: () => number): boolean {
+  step(index: IndexReader, keys: IndexReader): boolean {
+    const { type } = this.#actor
     const { repair } = index
-    const isLarge = keys.count(this.#type) > validationLimits.actors
+    const isLarge = keys.count(type) > validationLimits.actors
+    // Only the backfill observes the disk budget of an index.
     if (repair.mustWait || (isLarge && !index.isReady)) return false
     if (this.#phase === 'placeholders') {
-      // [OQ51] 0.6.0 gave them entries. Removing those is no sign that the function has changed.
-      if (this.#refresh(index, keysUnder(keys, placeholderPrefix(this.#type), { from: this.#from })))
-        return true
+      // [OQ51] Their entries are no sign that the function has changed.
+      if (this.#refresh(index, keysUnder(keys, placeholderPrefix(type), { from: this.#from }))) return true
       this.#begin('unknown')
     }
     if (this.#phase === 'unknown') {
-      // Queries report these actors, so a change is no sign that results are missing.
-      const hasMore = isLarge && this.#refresh(index, keysUnder(index, unknownPrefix, { from: this.#from }))
-      if (hasMore && this.#checked < validationLimits.actors) return true
-      // A range evaluates only the first of those that remain, so it would omit the others without a report.
-      if (hasMore && this.#differs) {
-        repair.rebuild()
-        this.#phase = 'done'
+      // Neither are these, which may have been evaluated before the defaults of earlier versions were loaded.
+      if (index.isReady && this.#refresh(index, keysUnder(index, unknownPrefix, { from: this.#from })))
         return true
-      }
-      this.#begin(isLarge ? 'sample' : 'all')
+      const isVouchedFor = isLarge && declaredId(this.#actor, this.#name) !== undefined
+      if (isVouchedFor && !this.#isRecheck) repair.revalidate()
+      this.#begin(isVouchedFor ? 'done' : 'actors')
     }
-    const prefix = `${this.#type}/`
-    if (this.#phase === 'all' && !isLarge) {
-      if (this.#refresh(index, keysUnder(keys, prefix, { from: this.#from }))) return true
+    if (this.#phase === 'actors') {
+      const hasMore = this.#refresh(index, keysUnder(keys, `${type}/`, { from: this.#from }))
+      const isSample = this.#isRecheck && isLarge && !this.#differs
+      if (hasMore && !(isSample && this.#checked >= validationLimits.recheckedActors)) return true
       repair.markReady()
-    } else {
-      this.#phase = 'sample'
-      const hasMore = this.#refresh(index, sample(keys, prefix, random))
-      if (this.#differs) repair.rebuild()
-      else if (hasMore && this.#checked < validationLimits.samples) return true
-      else if (!this.#isReproducible) repair.revalidate()
+      this.#begin(declaredIndex(this.#actor, this.#name).isUnique && !isSample ? 'duplicates' : 'done')
     }
-    this.#phase = 'done'
+    if (this.#phase === 'duplicates' && !this.#searchDuplicates(index)) this.#begin('done')
     return true
   }
 
-  #begin(phase: 'unknown' | 'all' | 'sample'): void {
+  #begin(phase: Phase): void {
     this.#phase = phase
     this.#from = ''
-    this.#checked = 0
-    this.#differs = false
+    if (phase === 'actors') this.#checked = 0
   }
 
   /** Refreshes as many actors as fit in a step. Returns whether more remain. */
-  #refresh({ repair }: IndexReader, keys: Iterable<string>): boolean {
+  #refresh(index: IndexReader, keys: Iterable<string>): boolean {
+    const { feed, environment } = this.#ports
+    const { repair } = index
+    const endMs = environment.nowMs() + validationLimits.stepMs
     let [actors, bytes] = [0, 0]
     for (const key of keys) {
       this.#from = key
-      if (actors++ >= validationLimits.actorsPerStep || bytes >= validationLimits.bytesPerStep) return true
-      const row = rowKey(this.#type, key)
-      bytes += sizeOf(this.#feed.found(row).value)
-      if (repair.refresh(namePrefix + row)) this.#differs = true
+      const isFull = actors >= validationLimits.actorsPerStep || bytes >= validationLimits.bytesPerStep
+      if (isFull || (actors > 0 && environment.nowMs() >= endMs)) return true
+      const row = rowKey(this.#actor.type, key)
+      actors++
+      bytes += sizeOf(feed.found(row).value)
+      if (repair.refresh(namePrefix + row) && this.#phase === 'actors' && index.isReady) this.#onChange(row)
       this.#checked++
     }
     return false
   }
-}
 
-const keysPerSeek = 5
+  /** A function that fails has no value that could differ. It may only lack a variable that the program has yet to set. */
+  #onChange(row: string): void {
+    if (this.#differs || positionsIn(this.#actor, this.#name, this.#ports.feed.read(row)) === null) return
+    this.#differs = true
+    this.#ports.report('difference')
+  }
 
-/** Short runs from random keys, without end unless there are no keys. States often correlate with the order of keys. */
-function* sample(index: IndexReader, prefix: string, random: () => number): Iterable<string> {
-  const head = firstKeys(keysUnder(index, prefix, {}), validationLimits.actorsPerStep)
-  const [last] = keysUnder(index, prefix, { reverse: true })
-  while (last !== undefined) {
-    const from = randomKey(head, last, random)
-    yield* from > last ? [last] : firstKeys(keysUnder(index, prefix, { from }), keysPerSeek)
+  /** [UQ15] The entries of a replayed log come from this function, so they show no difference. Returns whether more remain. */
+  #searchDuplicates(index: IndexReader): boolean {
+    let previous: string | undefined
+    let entries = 0
+    // The next step starts with the last entry of this one, so that each pair is of one snapshot.
+    for (const position of index.scan({ from: this.#from, to: unknownPrefix })) {
+      const value = position.slice(0, -keyAt(position).length)
+      if (value === previous && !hasNull(value)) {
+        this.#ports.report('duplicate')
+        return false
+      }
+      previous = value
+      this.#from = position
+      if (entries++ > validationLimits.actorsPerStep) return true
+    }
+    return false
   }
 }

@@ -5,9 +5,8 @@ import { Unavailable } from '../../client/errors.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
-import { inRowOrder } from '../model/compat/row-order.ts'
 import type { Environment } from '../model/environment.ts'
-import { isReproducible, stabilityOf } from '../model/index-identity/stability.ts'
+import { noteDifference } from '../model/indexes/differences.ts'
 import { encode, type IndexedValue, keyAt } from '../model/indexes/encoding.ts'
 import { countsVersions, fieldIndexOf } from '../model/indexes/field-index.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
@@ -24,8 +23,9 @@ import type { ChangeFeed } from './change-feed.ts'
 import type { Candidates } from './choices.ts'
 import { haveSameEntries, type StoredShape, shapeOf, versionIndexName } from './field-indexes.ts'
 import { counterIndex, keyIndex, storedNameOf, unknownPrefix } from './index-definitions.ts'
-import { IndexValidation } from './index-validation.ts'
+import { type IndexFinding, IndexValidation } from './index-validation.ts'
 import type { ReadPacer } from './read-pacer.ts'
+import { inRowOrder } from './row-order.ts'
 import {
   type Entry,
   firstRows,
@@ -36,7 +36,7 @@ import {
   type Seek,
   type SeekPage,
 } from './seek.ts'
-import { pageFrom, skipEntries, skipValues } from './skipper.ts'
+import { pageFrom, skipEntries } from './skipper.ts'
 
 /** An index of the application. Where it is undefined, the index of keys is meant. */
 export interface NamedIndex {
@@ -45,7 +45,12 @@ export interface NamedIndex {
 }
 
 /** What a read needs: an index, or only the rows. */
-type Needs = NamedIndex | undefined | 'rows'
+type Needs = WantedIndex | undefined | 'rows'
+
+interface WantedIndex extends NamedIndex {
+  /** No query waits for it. */
+  readonly isEarly?: true
+}
 
 export function needsOfList(interval: Interval): Needs {
   return rowRangeOf('', interval) && 'rows'
@@ -78,9 +83,11 @@ const pollMs = 20
 const stepPauseMs = 1
 
 /** By `IndexReader.identity`. In a simulation, several applications share a replica. */
-const validations = new WeakMap<object, { readonly validation: IndexValidation; nextStepMs: number }>()
+const validations = new WeakMap<object, { readonly validation: IndexValidation; readonly isEarly: boolean }>()
 
 export class Indexes {
+  /** [OQ10] Receives what the check of an index finds. */
+  onFinding: ((index: NamedIndex, finding: IndexFinding) => void) | undefined
   readonly #feed: ChangeFeed
   readonly #environment: Environment
   readonly #pacer: ReadPacer
@@ -139,6 +146,11 @@ export class Indexes {
     return first instanceof Promise ? first.then(finish) : finish(first)
   }
 
+  /** [OQ10] Checks an index before a query needs it. */
+  async check(index: NamedIndex, dueAt: number): Promise<void> {
+    await this.whenReady({ ...index, isEarly: true }, dueAt, () => undefined)
+  }
+
   /** Returns the function that ends the wait. */
   #enqueue(actor: Actor): () => void {
     const query = { actor }
@@ -176,25 +188,36 @@ export class Indexes {
       if (!versions.isReady) return building(subject, versions)
     }
     if (index.isPure) return index.isReady ? undefined : building(subject, index)
-    const state = validations.get(index.identity) ?? {
-      validation: new IndexValidation(feed, actor.type, isReproducible(actor, name)),
-      nextStepMs: Number.NEGATIVE_INFINITY,
-    }
-    const { validation } = state
-    if (!validation.isDone && this.#environment.nowMs() >= state.nextStepMs) {
-      validations.set(index.identity, state)
-      if (!validation.step(index, keys, () => this.#environment.random())) {
+    const validation = this.#validationOf(wanted, index)
+    if (!validation.isDone && this.#environment.nowMs() >= validation.nextStepMs) {
+      if (!validation.step(index, keys)) {
         return index.isReady
           ? { reason: `${subject} is waiting for a checkpoint`, retryMs: pollMs }
           : building(subject, index)
       }
-      state.nextStepMs = this.#environment.nowMs() + stepPauseMs / 2
+      validation.nextStepMs = this.#environment.nowMs() + stepPauseMs / 2
+      if (this.#validationOf(wanted, index) !== validation) return this.#delay(wanted, point)
     }
     if (validation.isDone) return index.isReady ? undefined : building(subject, index)
     return {
-      reason: `${subject} is being checked (${validation.checked} actors so far)`,
+      reason: `${subject} is being checked (${validation.checked} actors so far; an entry in indexIds avoids this wait)`,
       retryMs: stepPauseMs,
     }
+  }
+
+  /** The first query repeats an early check, because a program may set the variables of a function after `join`. */
+  #validationOf({ actor, index: name, isEarly }: WantedIndex, index: IndexReader): IndexValidation {
+    const known = validations.get(index.identity)
+    const isRecheck = known?.isEarly === true && known.validation.isDone && !isEarly
+    if (known !== undefined && !isRecheck) return known.validation
+    const environment = this.#environment
+    const report = (finding: IndexFinding): void => {
+      if (finding === 'difference') noteDifference(actor, name, () => environment.unique())
+      this.onFinding?.({ actor, index: name }, finding)
+    }
+    const validation = new IndexValidation(actor, name, { feed: this.#feed, environment, report }, isRecheck)
+    validations.set(index.identity, { validation, isEarly: isEarly === true })
+    return validation
   }
 
   /** Unlike the methods below, it may be called at any time. */
@@ -309,15 +332,10 @@ export class Indexes {
     const index = this.#index(actor, name)
     const seek = intersect(request, '', unknownPrefix)
     const { exact } = seek
-    const inputs = {
-      actor,
-      index: name,
-      hasDerivedStates: this.#feed.definitions.hasDerivedStates(actor.type),
-    }
     const hasUnknown = !cachedKeysUnder(index, unknownPrefix, {}).next().done
     // The actors with unknown values lie among the matches of a single value, but not among its entries.
     const mergesUnknown = hasUnknown && exact !== undefined
-    const start = mergesUnknown ? undefined : skipValues(index, inputs, seek)
+    const start = mergesUnknown ? undefined : skipEntries(index, undefined, seek)
     const page = pageFrom(start, seek, rest => {
       const positions = mergesUnknown
         ? positionsWithUnknown(index, exact, rest)
@@ -328,7 +346,7 @@ export class Indexes {
       ...page,
       shape: this.shape(actor, name),
       unknown: hasUnknown && exact === undefined ? this.unknown(actor, name) : [],
-      isVerified: !mergesUnknown && !index.isRevalidating && stabilityOf(inputs) === 'constant',
+      isVerified: !mergesUnknown && index.isPure,
     }
   }
 

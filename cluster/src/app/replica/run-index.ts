@@ -126,19 +126,18 @@ export interface QueueCounts extends Readonly<Record<QueuedStep['status'], numbe
   readonly priorities: readonly string[]
   /** When the oldest waiting step arrived, in Unix milliseconds. */
   readonly oldestMs: number | null
-  /** The lanes of the waiting steps, and how many runs are ready in each. A member of 0.4.0 omits them. */
+  /** The lanes of the waiting steps, and how many runs are ready in each. */
   readonly lanes?: readonly (readonly [lane: string, ready: number])[]
-  /** The priorities of the waiting retries, and how many retries hold a slot. A member of 0.5.0 omits it. */
+  /** The priorities of the waiting retries, and how many retries hold a slot. */
   readonly retries?: { readonly priorities: readonly string[]; readonly holders: number }
 }
 
-/** A member of 0.4.0 ignores it. */
 export interface TicketFilter {
   /** The lanes for which no worker has a free slot. */
   readonly starved: readonly string[]
   /** The rows that are leased, although they look as if they wait. */
   readonly leased: readonly string[]
-  /** Selects either the retries or the first attempts. Release 0.5.0 does not distinguish them, and treats all as first attempts. */
+  /** Selects either the retries or the first attempts. */
   readonly isRetry?: boolean
 }
 
@@ -147,7 +146,7 @@ export interface WaitingStep {
   readonly queuedAt: number
   /** Of the row, roughly. */
   readonly bytes: number
-  /** With its version. A member of 0.4.0 omits it. */
+  /** With its version. */
   readonly lane?: string
   readonly isLeasable?: boolean
   readonly isRetry?: true

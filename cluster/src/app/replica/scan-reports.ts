@@ -3,15 +3,14 @@ import type { Log } from '../../node/logging/log.ts'
 import { counter, type Metric, type Sample } from '../../node/metrics/metric.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { Environment } from '../model/environment.ts'
-import { identityOf } from '../model/index-identity/identity.ts'
 
 const explanations = {
   index_missing:
     'the members do not define this index. Add the actor type with its index to `actors` of `join`',
   index_differs:
-    'the members have a different function, captured value, list of fields, default or version. Deploy the same definition everywhere; if a function is the same, give the index an entry in `indexIds`',
+    'the members have a different list of fields, default, version or entry in `indexIds`. Deploy the same definition everywhere',
   values_differ:
-    'the members compute different index values. Make the function depend only on the state and key, and change `indexIds` or `indexVersions` when its results change',
+    'the members compute different index values. Deploy the same function everywhere, make it depend only on the state and key, and change `indexIds` or `indexVersions` when its results change',
   old_release:
     'the members run an earlier release of Synod, which cannot use an index for this caller. Upgrade the members',
   // Only 0.5.0 and earlier releases scan for this reason.
@@ -55,10 +54,8 @@ export class ScanLog {
     if (this.#recent.size >= maxSeries) this.#recent.clear()
     this.#recent.set(key, { nextLogMs: nowMs + logIntervalMs, scans: 0 })
     const subject = index === undefined ? 'a list' : `a query of the index ${index}`
-    const obstacle = cause === 'index_differs' && identityOf(actor, notice.index).obstacle
-    const detail = obstacle ? `. Without one, this function is compared by its source text: ${obstacle}` : ''
     const fields = { code: 'SYNOD_QUERY_SCAN', type, ...notice, scans: recent.scans }
-    this.#log('warn', `${subject} scans all ${type}, because ${explanations[cause]}${detail}`, fields)
+    this.#log('warn', `${subject} scans all ${type}, because ${explanations[cause]}`, fields)
     return notice
   }
 }

@@ -18,11 +18,11 @@ export interface Interval {
 
 export interface Seek extends Interval {
   readonly limit: number
-  /** At most `maxPageBytes`, the default. 0.3.0 ignores it. */
+  /** At most `maxPageBytes`, the default. */
   readonly maxBytes?: number
-  /** [DA8] An ascending list without an upper bound also returns the actors that store only counters. 0.3.0 ignores it. */
+  /** [DA8] An ascending list without an upper bound also returns the actors that store only counters. */
   readonly withCounters?: boolean
-  /** The replica may decline it, and 0.5.0 ignores it. The page then starts at the first entry, and has no `skipped`. */
+  /** The replica may decline it. The page then starts at the first entry, and has no `skipped`. */
   readonly skip?: Skip | undefined
 }
 
@@ -31,8 +31,6 @@ export interface Skip {
   readonly entries: number
   /** Of the page that follows them. It replaces the limit of the seek. */
   readonly limit: number
-  /** The `codeDigest` of a caller in another process. */
-  readonly code?: string | undefined
 }
 
 /** The number of entries that a replica has skipped. With `pending`, it is still counting them, and the page is empty. */

@@ -1,11 +1,5 @@
-/** [OQ23] Serves the `skip` of a seek from the entry counts of an index, if they can stand in for the rows. */
+/** [OQ23] Serves the `skip` of a seek from the entry counts of an index. */
 import type { IndexReader } from '@synod/actors'
-import {
-  codeDigest,
-  hasSameCaptures,
-  type IndexInputs,
-  stabilityOf,
-} from '../model/index-identity/stability.ts'
 import { rangeUnder } from '../model/indexes/key-ranges.ts'
 import { beyond, type Seek, type SeekPage, type SkipResult } from './seek.ts'
 
@@ -16,24 +10,9 @@ export interface PageStart {
   readonly rest: Seek | undefined
 }
 
-/** Checking up to this many rows is cheaper than reading the captured values of a function. */
-export const skipperLimits = { maxRecheckedRows: 200 } as const
-
 const pending: PageStart = { skipped: 'pending', rest: undefined }
 
-/** For an index of the application. Undefined if the seek has no `skip`, or if the caller must read the rows. */
-export function skipValues(index: IndexReader, inputs: IndexInputs, seek: Seek): PageStart | undefined {
-  if (seek.skip === undefined) return undefined
-  const { code } = seek.skip
-  const stability = stabilityOf(inputs)
-  if (stability === 'volatile') return undefined
-  if (code !== undefined && code !== codeDigest(inputs.actor, inputs.index)) return undefined
-  const start = skipEntries(index, undefined, seek)
-  if (stability === 'constant' || typeof start?.skipped !== 'number') return start
-  return start.skipped > skipperLimits.maxRecheckedRows && hasSameCaptures(inputs) ? start : undefined
-}
-
-/** With `prefix`, the seek is over the keys that follow it in the positions. */
+/** Undefined if the seek has no `skip`. With `prefix`, the seek is over the keys that follow it in the positions. */
 export function skipEntries(
   index: IndexReader,
   prefix: string | undefined,

@@ -17,7 +17,7 @@ describe.each([undefined, 3])('with replicas: %s', replicas => {
   test('[UQ8] a write under another function makes the constraint pending, and migrate checks it again', () =>
     deploy({ actors: [User], replicas }, async ({ members: [app], connect }) => {
       const index = { email: unique(({ email }: { email: string }) => email.toLowerCase()) }
-      const Folded = define({ state: User.definition.state, index })
+      const Folded = define({ state: User.definition.state, index, indexVersions: { email: 2 } })
       const next = connect({ actors: [Folded] })
       await app.get(User, 'a').create({ email: 'ann' })
       for (const key of numbered('k', 20)) {
@@ -118,7 +118,10 @@ test.each([
       on: { create: (user: object, fields: object) => void Object.assign(user, fields) },
     },
   ],
-  ['has migrate', { version: 2, migrate: (old: object) => old }],
+  [
+    'has a step for the field',
+    { migrations: { 2: { from: ['email'], to: ['email'], run: (old: object) => old } } },
+  ],
 ])('[UQ9] code that %s can write, and makes the constraint pending', (_, changes) => {
   const Required = define({ state: () => ({ email: '' }), index: { email: unique('email') } })
   return deploy({ actors: [Required] }, async ({ members: [app], connect }) => {
@@ -131,7 +134,7 @@ test.each([
   })
 })
 
-test('[UQ8] a writer of 0.6.0 can write after the switch to a list of fields, also during enforce', () =>
+test('[UQ8] a writer that only names the constraint can write after the switch to a list of fields, also during enforce', () =>
   deploy({ actors: [Listed] }, async ({ members: [app] }) => {
     await app.get(Listed, 'a').create({ email: 'a' })
     await writeByName(app, 'b', { email: 'b', name: '' })
@@ -145,19 +148,6 @@ test('[UQ8] a writer of 0.6.0 can write after the switch to a list of fields, al
     }
     await expect(app.constraints.enforce(Listed, 'email')).rejects.toThrow('has written during its check')
   }))
-
-test('[UQ8] a constraint that was enforced before the finalization is watched after it', () => {
-  let version = 6
-  return deploy({ actors: [User], level: () => version }, async ({ members: [app] }) => {
-    await app.get(User, 'a').create({ email: 'a' })
-    await writeByName(app, 'b', { email: 'b', name: '' })
-    version = 7
-    await app.get(User, 'c').create({ email: 'c' })
-    expect(await stateOf(app)).toBe('enforced')
-    await writeByName(app, 'b', { email: 'a', name: '' })
-    expect(await stateOf(app)).toBe('pending')
-  })
-})
 
 test.each([
   [false, 'enforced'],

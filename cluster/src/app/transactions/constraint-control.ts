@@ -83,7 +83,7 @@ async function enforce(
     const concluded = await call(caller =>
       record.update(caller, entries =>
         entryIn(entries, actor, index)?.checkId === checkId
-          ? withEntry(entries, actor, index, state, watch?.period)
+          ? withEntry(entries, actor, index, state, watch?.period ?? record.newPeriod())
           : entries,
       ),
     )
@@ -108,8 +108,7 @@ async function enforce(
   }
   if (duplicates.length === 0 && isMarked(started, await call(caller => record.readMarks(caller))))
     return fail(
-      'code with another definition of the index has written during its check: deploy the same code everywhere, and repeat ' +
-        'the call. If the code is the same, give the index an ID in `indexIds`',
+      'code with another definition of the index has written during its check: deploy the same code everywhere, and repeat the call',
     )
   const isEnforced = await conclude(duplicates.length === 0)
   if (isEnforced || duplicates.length > 0)
@@ -129,18 +128,17 @@ async function startCheck(
   const guarded = await call(caller =>
     record.update(caller, async entries => {
       const entry = entryIn(entries, actor, index)
-      const period = record.newPeriod()
       // Concurrent and repeated calls share one period, so that they do not invalidate each other.
       const canShare =
         isRecorded(entry, actor) &&
         entry.checkId !== undefined &&
         entry.label === (label ?? entry.label) &&
-        (period === undefined || isWatched(entry, actor))
+        isWatched(entry, actor)
       if (canShare && !isMarked(entry, await record.readMarks(caller))) return entries
       const checkId = lists.store.environment.unique()
       const staysGuarded = entry?.staysGuarded ?? entry?.rejectsOtherWriters === true
       const state = { state: 'pending', rejectsOtherWriters: true, checkId, staysGuarded, label } as const
-      return withEntry(entries, actor, index, state, period)
+      return withEntry(entries, actor, index, state, record.newPeriod())
     }),
   )
   return entryIn(guarded, actor, index) as StoredConstraint

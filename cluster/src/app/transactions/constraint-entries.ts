@@ -1,9 +1,10 @@
 /** [UQ2, UQ8, UQ9] Compares the entries of the record with a definition, and creates them. */
 import type { Actor } from '../model/actors/definition.ts'
-import { identityOf, isSameIndex } from '../model/index-identity/identity.ts'
 import type { StoredConstraint } from '../model/indexes/constraints.ts'
-import { checkLabels, indexIds } from '../model/indexes/labels.ts'
+import { identityOf, isSameIndex } from '../model/indexes/identity.ts'
+import { checkLabels } from '../model/indexes/labels.ts'
 import { acknowledgementOf, hasLabel, recordedFields } from '../model/indexes/recorded-indexes.ts'
+import { withRecordedDigests } from '../upgrade/index-identities.ts'
 
 export type Entries = readonly StoredConstraint[]
 
@@ -14,7 +15,7 @@ export type EntryState = Pick<
 
 /** Every writer of a type pays for its recorded lists of fields. Further ones are treated like functions. */
 export const maxRecordedIndexes = 16
-/** Of a watch. One function can have several labels, for example with and without `indexIds`. */
+/** Of a watch. One function can have several labels, for example with and without `indexIds`, or in two releases of Synod. */
 const maxLabels = 8
 
 export function entryIn(
@@ -37,13 +38,13 @@ export function isWatched({ watch, index, label }: StoredConstraint, actor: Acto
   return watch?.labels.includes(label ?? checkLabels(actor, index).general) === true
 }
 
-/** Adds or replaces an entry. Without a period, it has no watch. */
+/** Adds or replaces an entry. */
 export function withEntry(
   entries: Entries,
   actor: Actor,
   index: string,
   { state, rejectsOtherWriters, checkId, staysGuarded, label: given }: EntryState,
-  period: string | undefined,
+  period: string,
 ): Entries {
   const { type } = actor
   const replaced = entryIn(entries, actor, index)
@@ -52,19 +53,16 @@ export function withEntry(
   const recorded = others.length < maxRecordedIndexes ? fields : undefined
   const { general } = checkLabels(actor, index)
   const label = fields && (given ?? general)
-  // Writers of 0.6.0 have only the label of the index itself.
-  const earlier = isRecorded(replaced, actor) ? (replaced.watch?.labels ?? []) : []
-  const ofFunction = [...new Set([general, indexIds(actor).get(index) as number, ...earlier])]
+  const same = isRecorded(replaced, actor) ? replaced : undefined
+  // [UQ14] The writers that have the recorded labels may still run.
+  const ofFunction = [...new Set([general, ...(same?.watch?.labels ?? [])])]
   const labels = label === undefined ? ofFunction.slice(0, maxLabels) : [label]
-  const watch =
-    period === undefined
-      ? undefined
-      : { period, labels, acknowledgement: recorded && acknowledgementOf(label) }
+  const watch = { period, labels, acknowledgement: recorded && acknowledgementOf(label) }
   const { identity } = identityOf(actor, index)
   const entry = {
     type,
     index,
-    identity,
+    identity: same === undefined ? identity : withRecordedDigests(identity, same.identity),
     state,
     rejectsOtherWriters,
     checkId,

@@ -6,8 +6,8 @@ import {
   entriesOfRecord,
   type Operation,
 } from '@synod/actors'
-import { type Json, supports } from '@synod/runtime/protocol'
-import { Refused, Unavailable } from '../../client/errors.ts'
+import type { Json } from '@synod/runtime/protocol'
+import { Refused } from '../../client/errors.ts'
 import { type Attempt, type Found, readOnly, untilCommitted } from '../../client/optimistic-retry.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { Draft } from '../model/actors/draft.ts'
@@ -20,7 +20,6 @@ import { hasFieldsOf, recordedFields } from '../model/indexes/recorded-indexes.t
 import { decodeRecord } from '../model/values/tags.ts'
 import { listQuery } from '../queries/query.ts'
 import type { ListPorts } from '../queries/sources.ts'
-import { type VersionWait, versionWait } from '../store/version-gate.ts'
 import { type Entries, entryIn, isRecorded, isWatched, withEntry } from './constraint-entries.ts'
 import { ConstraintsChanged, KnownConstraints } from './known-constraints.ts'
 import { RangeReader } from './range-reader.ts'
@@ -32,18 +31,14 @@ const maxKnownAgeMs = 60_000
 export class ConstraintRecord {
   readonly known: KnownConstraints
   readonly #lists: ListPorts
-  readonly #level: () => number
-  readonly #awaitVersion: VersionWait
-  /** A promise while the declaration is in progress, and then whether the cluster version allowed watches. */
-  readonly #declared = new WeakMap<Actor, Promise<void> | boolean>()
+  /** A promise while the declaration is in progress. */
+  readonly #declared = new WeakMap<Actor, Promise<void> | true>()
   readonly #reads = { started: 0, learned: 0 }
   #readAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(lists: ListPorts, level: () => number, onChange: () => void) {
+  constructor(lists: ListPorts, onChange: () => void) {
     this.known = new KnownConstraints({ reload: caller => this.read(caller), onChange })
     this.#lists = lists
-    this.#level = level
-    this.#awaitVersion = versionWait(lists.store.environment)
   }
 
   /** The state of an entry holds only if it has no mark. */
@@ -73,7 +68,7 @@ export class ConstraintRecord {
   async recover(error: unknown, actors: readonly Actor[], caller: Caller, earlier?: number): Promise<number> {
     if (error instanceof ConstraintsChanged) return -1
     const isInvalid = error instanceof Refused && error.reason === 'invalid'
-    if (!isInvalid || actors.length === 0 || !this.#hasLabels()) throw error
+    if (!isInvalid || actors.length === 0) throw error
     // The group that has rejected the write may be about to apply a change of the record.
     await this.awaitCopies(caller)
     const { value, version } = await this.#readFirst(caller)
@@ -89,9 +84,8 @@ export class ConstraintRecord {
     return version
   }
 
-  /** For a new entry. Undefined while the groups may have replicas that would ignore a watch. */
-  newPeriod(): string | undefined {
-    return this.#hasWatches() ? this.#lists.store.environment.unique() : undefined
+  newPeriod(): string {
+    return this.#lists.store.environment.unique()
   }
 
   /** Resolves when every group has applied the changes that have committed. */
@@ -113,7 +107,6 @@ export class ConstraintRecord {
       const ranges = new RangeReader({ lists: this.#lists, caller, mayBeStale: false })
       const after = await change(before, ranges)
       if (after === before) return { result: after, operations: [] }
-      await this.#lists.store.requireRangeReads(caller)
       // An identity can have undefined fields, which a value cannot.
       const record: Json = JSON.parse(JSON.stringify(after))
       const writes = copies.map(
@@ -141,16 +134,13 @@ export class ConstraintRecord {
     const hasRecorded = draft.obligations?.actor !== undefined
     if (uniqueIndexesOf(actor).length === 0 && !hasRecorded) return undefined
     if (draft.row === undefined || !draft.isChanged) return undefined
-    // The drain of an outbox has a definition of its own, and changes no state.
-    if (actor.isOutbox && this.#hasLabels()) return undefined
     return this.declare(actor, caller) ?? (hasRecorded ? this.refresh(caller) : undefined)
   }
 
-  /** Records the constraints of a definition once, and again for their watches after an upgrade. Returns a promise until that has succeeded. */
+  /** Records the constraints of a definition once. Returns a promise until that has succeeded. */
   declare(actor: Actor, caller: Caller): Promise<void> | undefined {
     const known = this.#declared.get(actor)
     if (known === true || uniqueIndexesOf(actor).length === 0) return undefined
-    if (known === false && !this.#hasWatches()) return undefined
     if (known instanceof Promise) {
       // The caller that started it may have an earlier deadline.
       return known.catch((error: unknown) => {
@@ -166,41 +156,47 @@ export class ConstraintRecord {
     return declaring
   }
 
-  /** For the start of a member. Throws `Unavailable` while the cluster version is too low, so that the member tries again. */
+  /** For the start of a member. */
   async declareAll(actors: readonly Actor[], timeoutMs: number): Promise<void> {
-    for (const actor of actors.filter(one => uniqueIndexesOf(one).length > 0)) {
-      if (!this.#hasLabels()) throw new Unavailable('unique constraints need cluster version 6')
+    for (const actor of actors)
       await this.declare(actor, { dueAt: this.#lists.store.environment.nowMs() + timeoutMs })
-    }
   }
 
-  /** Whether writes can state their constraints. */
-  readonly #hasLabels = (): boolean => supports(this.#level(), 'rangeReads')
-
-  #hasWatches(): boolean {
-    return supports(this.#level(), 'constraintWatches')
+  /** [UQ15] Returns an enforced constraint to pending. Other writers stay rejected. */
+  async suspend(actor: Actor, index: string, caller: Caller): Promise<void> {
+    await this.update(caller, entries => {
+      const entry = entryIn(entries, actor, index)
+      if (!isRecorded(entry, actor) || entry.state !== 'enforced') return entries
+      return withEntry(entries, actor, index, { ...entry, state: 'pending' }, this.newPeriod())
+    })
   }
 
   async #declare(actor: Actor, caller: Caller): Promise<void> {
-    if (await this.#awaitVersion(this.#hasLabels, caller.dueAt)) {
-      const hasWatches = this.#hasWatches()
-      await this.update(caller, (entries, ranges) => this.#withDeclared(entries, actor, ranges, caller))
-      this.#declared.set(actor, hasWatches)
-    } else if ((await this.read(caller)).some(one => one.type === actor.type && one.rejectsOtherWriters)) {
-      // The record shows that the version has been reached. The group would take this process for an earlier release.
-      throw new Unavailable('this process has not yet learned the cluster version; no changes were applied')
-    }
+    const entries = await this.update(caller, (before, ranges) => {
+      const labelled = this.#withOwnLabels(before, actor)
+      // The drain of an outbox changes no state, so it must not bring back a constraint that was dropped or redefined.
+      return actor.isOutbox ? labelled : this.#withDeclared(labelled, actor, ranges, caller)
+    })
+    // [UQ14] A group that has yet to apply an added label would mark the first write. Another process may have added it.
+    const hasAddedLabels = ({ type, watch }: StoredConstraint): boolean =>
+      type === actor.type && watch !== undefined && watch.labels.length > 1
+    if (entries.some(hasAddedLabels)) await this.awaitCopies(caller)
+    this.#declared.set(actor, true)
   }
 
-  async #withDeclared(before: Entries, actor: Actor, ranges: RangeReader, caller: Caller): Promise<Entries> {
-    const entries = uniqueIndexesOf(actor).reduce((all, index) => {
+  /** [UQ14] Makes the groups accept the labels of this definition for the constraints that it shares with the record. */
+  #withOwnLabels(entries: Entries, actor: Actor): Entries {
+    return uniqueIndexesOf(actor).reduce((all, index) => {
       const entry = entryIn(all, actor, index)
       if (!isRecorded(entry, actor)) return all
-      // [BA10] A function of 0.6.0 can have the identity of a list of fields.
+      // [BA10] A recorded function can have the identity of a list of fields.
       const lacksFields = entry.label === undefined && recordedFields(actor, index) !== undefined
-      if (!lacksFields && (!this.#hasWatches() || isWatched(entry, actor))) return all
+      if (!lacksFields && isWatched(entry, actor)) return all
       return withEntry(all, actor, index, entry, entry.watch?.period ?? this.newPeriod())
-    }, before)
+    }, entries)
+  }
+
+  async #withDeclared(entries: Entries, actor: Actor, ranges: RangeReader, caller: Caller): Promise<Entries> {
     const changed = uniqueIndexesOf(actor).filter(index => !isRecorded(entryIn(entries, actor, index), actor))
     if (changed.length === 0) return entries
     const own = new RangeReader({ lists: this.#lists, caller, mayBeStale: false })

@@ -128,7 +128,6 @@ test('[UQ2] [UQ4] code with another version or index function can write, and nee
     const Next = actor({
       type: 'users',
       version: 2,
-      migrate: user => user as { email: string; name: string },
       state: () => ({ email: '', name: '' }),
       index: { email: unique(({ email }) => email.toLowerCase() || undefined) },
     })
@@ -144,25 +143,6 @@ test('[UQ2] [UQ4] code with another version or index function can write, and nee
       duplicates: [['A', 'a']],
     })
   }))
-
-test('[UQ3] a process that does not know the cluster version yet is not taken for another writer', () => {
-  let version = 6
-  return deploy({ actors, level: () => version }, async ({ members: [app, late], environment }) => {
-    await app.get(User, 'a').create({ email: 'a' })
-    version = 2
-    const learned = environment.sleep(3_000).then(() => (version = 6))
-    await Promise.all([late.get(User, 'a').update({ name: 'Ann' }), learned])
-  })
-})
-
-test('[UQ3] a process that stays without the cluster version gets an error that it can retry', () => {
-  let version = 6
-  return deploy({ actors, level: () => version }, async ({ members: [app, late] }) => {
-    await app.get(User, 'a').create({ email: 'a' })
-    version = 5
-    await expect(late.get(User, 'a').update({ name: 'Ann' })).rejects.toMatchObject({ name: 'Unavailable' })
-  })
-})
 
 test('[UQ3] an empty type is not new if a member has defined it without the constraint', () =>
   run(undefined, async (app, old) => {

@@ -11,7 +11,7 @@ import { type Group, nowhereIn } from '../groups/groups.ts'
 import type { BarrierTarget } from '../groups/pages.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
-import { indexIds, keyIndex, labelBounds, otherDefaults } from '../model/indexes/labels.ts'
+import { keyIndex, labelBounds, labelId, otherDefaults } from '../model/indexes/labels.ts'
 import type { Listing } from '../model/reads.ts'
 import { count } from '../queries/count.ts'
 import { pageOf } from '../queries/list.ts'
@@ -257,6 +257,6 @@ function defaultsRanges(group: Group, reads: readonly Read[]): RangeRead[] {
 function rangeIn(group: Group, { query: { actor, index }, interval, positions }: Read): RangeRead[] {
   const position = positions.get(group)
   if (position === undefined) return []
-  const id = index === undefined ? keyIndex : (indexIds(actor).get(index) as number)
+  const id = index === undefined ? keyIndex : labelId(actor, index)
   return [{ type: actor.type, index: id, ...labelBounds(interval.from, interval.to), position }]
 }

@@ -197,15 +197,19 @@ export class Taking {
     const point = points.get(group) ?? 0
     const question = { type: 'choice', index: indexName(actor, index, value), known, how, point } as const
     const isGood = ({ status }: QueryResponses['choice']) => status !== 'otherCode'
-    const told = await remoteClient.until(group, caller, () =>
-      remoteClient.round(group, question, { ...caller, isGood }),
-    )
+    const { told, isAccepted } = await remoteClient.until(group, caller, async () => {
+      const told = await remoteClient.round(group, question, { ...caller, isGood })
+      // The caller evaluates a chosen row itself.
+      const isAccepted =
+        told?.status !== 'none' || (await remoteClient.comparisons.accepts(group, search, told, caller))
+      return told === undefined || isAccepted === undefined ? undefined : { told, isAccepted }
+    })
     if (told.status === 'chosen') return told
     const unknown = told.status === 'none' ? told.unknown : undefined
     // The member may lack a migration step. Any of the rows that it cannot read may then match.
     const readsMore = unknown !== undefined && positionsIn(actor, index, unknown) !== null
     search.unknown.set(group, unknown)
-    if (told.status === 'none' && !readsMore) return void addVersions(search, told.shape)
+    if (told.status === 'none' && isAccepted && !readsMore) return void addVersions(search, told.shape)
     // No member has this index, so this process looks at all actors of the type.
     const scan = remoteClient.scans.report(
       actor,

@@ -17,9 +17,14 @@ export function userWithoutIndex() {
   return actor({ type: 'users', state })
 }
 
-/** Writes like 0.6.0 with a unique function that no other code has: it names the constraint, and never reads the record again. */
-export async function writeByName({ wiring }: Application, key: string, state: Json): Promise<void> {
-  const indexLabels = [constraintId('users', 'email')]
+/** Writes with a unique function that no other code has: it names the constraint, and never reads the record again. */
+export async function writeByName(
+  { wiring }: Application,
+  key: string,
+  state: Json,
+  labels: readonly number[] = [],
+): Promise<void> {
+  const indexLabels = [constraintId('users', 'email'), ...labels]
   const put = { op: 'put', keyspace: 'app', key: `${key}/users`, value: { state }, indexLabels } as const
   await wiring.calls.unrecorded(caller => wiring.store.commitAlone([put], caller, false))
 }

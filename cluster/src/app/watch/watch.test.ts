@@ -214,7 +214,7 @@ test('[AP39] an actor that cannot be read is named, and hides no other', () => {
     type: 'users',
     version: 2,
     state: () => ({ names: [] as string[] }),
-    migrate: ({ name }: { name: string }) => ({ names: [name] }),
+    migrations: { 2: { from: ['name'], to: ['names'], run: ({ name }) => ({ names: [name] }) } },
     on: {
       add(user, { name }: { name: string }) {
         user.names.push(name)

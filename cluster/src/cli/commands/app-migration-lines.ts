@@ -4,7 +4,7 @@ import type { DeploymentEffects } from '../../app/migration/deployment.ts'
 import type { MigratedType, Migration } from '../../app/migration/migrate.ts'
 import type { DataProblem, DataProblemKind } from '../../app/migration/problems.ts'
 import type { Actor } from '../../app/model/actors/definition.ts'
-import { migrateTarget, stepsOf } from '../../app/model/actors/steps.ts'
+import { stepsOf } from '../../app/model/actors/steps.ts'
 
 export const problemTitles: Readonly<Record<DataProblemKind, string>> = {
   definition: 'problems of the definition',
@@ -51,7 +51,7 @@ export function checkLines({
 const indexChanges = {
   built: 'will be built',
   rebuilt: 'will be rebuilt',
-  unknown: 'may be rebuilt; a member is down, or runs Synod 0.6.0 or earlier',
+  unknown: 'may be rebuilt; a member is down',
 } as const
 
 function deploymentLines(types: readonly DeploymentEffects[]): string[] {
@@ -86,29 +86,17 @@ export function migrationLines(
 
 /** [MG10] Neither clients nor backups can be inspected, so the advice names them as conditions. */
 function cleanupLines({ version, oldestVersion }: MigratedType, actor: Actor, end: Date): string[] {
-  const target = migrateTarget(actor)
   const steps = stepsOf(actor).map(step => step.version)
-  const branches = (first: number, end: number): string[] =>
-    first < end ? [`the branches of migrate for ${versions(first, end)}`] : []
-  const stepsTo = (own: readonly number[]): string[] =>
-    own.length > 0 ? [`migrations[${own.join('], migrations[')}]`] : []
-  const needed = [...branches(oldestVersion, target), ...stepsTo(steps.filter(step => step > oldestVersion))]
-  const finished = stepsTo(steps.filter(step => step <= oldestVersion))
-  // Without its first step, a type would apply `migrate` to later versions too.
-  const whole = target > 0 ? ['migrate', ...finished] : finished
-  const unused = finished.length > 0 ? whole : branches(1, Math.min(oldestVersion, target))
-  const keep = `  keep ${needed.join(' and ')}, which stored actors or members may still need`
+  const needed = steps.filter(step => step > oldestVersion)
+  const finished = steps.filter(step => step <= oldestVersion)
+  const names = (own: readonly number[]): string => own.map(step => `migrations[${step}]`).join(', ')
+  const keep = `  keep ${names(needed)}, which stored actors or members may still need`
   const remove = [
-    `  you can delete ${unused.join(' and ')}${finished.length > 0 ? ` (but set version: ${version})` : ''}, if`,
+    `  you can delete ${names(finished)} (but set version: ${version}), if`,
     '    - no client with an earlier version still runs (if one does, stop it and migrate again), and',
     `    - you will not restore a backup or import an export from before ${end.toISOString()}`,
   ]
-  return [...(needed.length > 0 ? [keep] : []), ...(unused.length > 0 ? remove : [])]
-}
-
-/** `end` is excluded. */
-function versions(first: number, end: number): string {
-  return end - first === 1 ? `version ${first}` : `versions ${first} to ${end - 1}`
+  return [...(needed.length > 0 ? [keep] : []), ...(finished.length > 0 ? remove : [])]
 }
 
 /** Examples with one key and the same message share a line. */

@@ -189,9 +189,15 @@ const Wallet = actor({
   type: 'wallets',
   version: 2,
   state: () => ({ cents: 0, currency: 'EUR', visits: counter(1), ledger: collection<number>() }),
-  migrate({ euros, ...rest }: { euros: number }) {
-    if (euros < 0) throw new Error('negative balance')
-    return { ...rest, cents: euros * 100 } as never
+  migrations: {
+    2: {
+      from: ['euros'],
+      to: ['cents'],
+      run: ({ euros }) => {
+        if (euros < 0) throw new Error('negative balance')
+        return { cents: euros * 100 }
+      },
+    },
   },
   on: {},
 })

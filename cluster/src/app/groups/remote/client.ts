@@ -8,6 +8,7 @@ import type { SessionEndpoint } from '../../store/session-client.ts'
 import type { Group } from '../groups.ts'
 import type { WorkResponse } from './client-protocol.ts'
 import { handleQuery } from './handlers.ts'
+import { IndexComparisons } from './index-comparisons.ts'
 import { type Barrier, maxQueryWaitMs, type NotReady, type QueryResponses } from './protocol.ts'
 import type { ResponderPorts } from './responder.ts'
 import { type AnyQuery, maxChunkMs, type ResponseChunk, type ServerRequest, serverAddress } from './server.ts'
@@ -42,6 +43,7 @@ const maxLongPolls = 5_000
 
 export class RemoteClient {
   readonly scans: ScanLog
+  readonly comparisons: IndexComparisons
   readonly #sessionNodes: readonly SessionNode[]
   readonly #ports: ResponderPorts
   readonly #lastResponder = new Map<Group, NodeId>()
@@ -51,6 +53,7 @@ export class RemoteClient {
   /** The first node is that of this process. */
   constructor(sessionNodes: readonly SessionNode[], ports: ResponderPorts) {
     this.scans = new ScanLog(ports.log, ports.environment)
+    this.comparisons = new IndexComparisons(this, ports.environment)
     this.#sessionNodes = sessionNodes
     this.#ports = ports
     this.#longPolls = new CallQueue(ports.environment.nowMs, maxLongPolls)

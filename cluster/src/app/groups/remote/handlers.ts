@@ -16,8 +16,10 @@ import {
   rowStart,
 } from '../../model/collections/format.ts'
 import type { Environment, SessionNode } from '../../model/environment.ts'
-import { identityOf, isSameIndex } from '../../model/index-identity/identity.ts'
 import type { IndexedValue } from '../../model/indexes/encoding.ts'
+import { fieldIndexOf } from '../../model/indexes/field-index.ts'
+import { identityOf, isSameIndex } from '../../model/indexes/identity.ts'
+import { positionsIn } from '../../model/indexes/index-values.ts'
 import { declaredIndex } from '../../model/indexes/markers.ts'
 import { untag } from '../../model/values/tags.ts'
 import type { ChangeFeed } from '../../replica/change-feed.ts'
@@ -32,8 +34,8 @@ import { commitFor, maxSnapshotBytes, type Range, rangeOf, snapshotRows } from '
 import {
   type AnyResponse,
   type GroupQuery,
+  type IndexedRow,
   type IndexId,
-  indexId,
   maxQueryWaitMs,
   type QueryOf,
   type QueryResponses,
@@ -124,6 +126,8 @@ function read(group: Group, query: GroupQuery, ports: HandlerPorts): AnyResponse
       return snapshot(group, query)
     case 'page':
       return orderedPage(group, query, ports) ?? page(group, query, ports)
+    case 'indexedRows':
+      return indexedRows(group, query, ports)
     case 'types':
       return types(group)
     case 'choice':
@@ -240,13 +244,14 @@ function awaitChange(feed: ChangeFeed, range: Range, timeout: Promise<void>): Pr
 
 /** Undefined if this process lacks the index, or defines it differently. */
 function ownIndex(id: IndexId, ports: HandlerPorts): NamedIndex | undefined {
-  const { name, identity, counters, code, defaults } = id
+  const { name, identity = id.functionIdentity, counters, defaults } = id
   if (defaults !== undefined) return ownFieldIndex(id, ports)
   const actor = definingActor(id, ports)
   if (actor === undefined) return undefined
-  const isSame = identity
-    ? counters === countersOf(actor).join() && isSameIndex(identity, identityOf(actor, name).identity)
-    : code === indexId(actor, name).code
+  const isSame =
+    identity &&
+    counters === countersOf(actor).join() &&
+    isSameIndex(identity, identityOf(actor, name).identity)
   return isSame ? { actor, index: name } : undefined
 }
 
@@ -291,7 +296,15 @@ function orderedPage(
   if (index && own === undefined) return { items: [], more: true, mismatch: mismatchOf(index, ports) }
   const found = own ? group.indexes.seek(own.actor, own.index, seek) : group.indexes.seekKeys(of, seek)
   const { entries, unknown, more, skipped, shape } = found
-  return { items: [...entries, ...unknown], more, isOrdered: true, skipped, ...(shape && { shape }) }
+  const served = index && own && servedBy(own, index, ports)
+  return {
+    items: [...entries, ...unknown],
+    more,
+    isOrdered: true,
+    skipped,
+    ...(shape && { shape }),
+    ...served,
+  }
 }
 
 function page(
@@ -316,6 +329,46 @@ function page(
   return { items, more: false }
 }
 
+const definitionIds = new WeakMap<Actor, string>()
+
+function definitionIdOf(actor: Actor, { environment }: HandlerPorts): string {
+  const id = definitionIds.get(actor) ?? environment.unique()
+  definitionIds.set(actor, id)
+  return id
+}
+
+/** [OQ16] Undefined if the identity determines the entries, so that the caller has nothing to compare. */
+function servedBy(
+  { actor, index }: NamedIndex,
+  { identity }: IndexId,
+  ports: HandlerPorts,
+): { readonly definitionId: string } | undefined {
+  const isVouchedFor =
+    identity?.declared !== undefined && identityOf(actor, index).identity.declared !== undefined
+  if (isVouchedFor || fieldIndexOf(actor, index)?.isComputed === false) return undefined
+  return { definitionId: definitionIdOf(actor, ports) }
+}
+
+function indexedRows(
+  { indexes }: Group,
+  { index, after, limit }: QueryOf<'indexedRows'>,
+  ports: HandlerPorts,
+): QueryResponses['indexedRows'] | undefined {
+  const own = ownIndex(index, ports)
+  if (own === undefined) return { items: [], more: false }
+  if (own.actor.earlierDefaults?.isLoaded === false) return undefined
+  const definitionId = definitionIdOf(own.actor, ports)
+  const items: IndexedRow[] = []
+  let bytes = 0
+  for (const change of indexes.ofType(index.type, after)) {
+    if (items.length >= limit || bytes > batchBytes) return { items, more: true, definitionId }
+    const item = { ...change, positions: positionsIn(own.actor, own.index, change) }
+    items.push(item)
+    bytes += sizeOf(item as unknown as Json)
+  }
+  return { items, more: false, definitionId }
+}
+
 function choice(
   group: Group,
   { index, known, how }: QueryOf<'choice'>,
@@ -334,7 +387,7 @@ function choice(
     how === 'look' ? otherIn(rows, isKnown) : choices.lend({ rows, isKnown, isBold: how === 'bold' })
   if (row === undefined) {
     const [unknown] = indexes.unknown(actor, name)
-    return { status: 'none', unknown, shape: indexes.shape(actor, name) }
+    return { status: 'none', unknown, shape: indexes.shape(actor, name), ...servedBy(own, index, ports) }
   }
   indexes.refresh(actor, name, row)
   return {

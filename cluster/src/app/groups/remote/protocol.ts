@@ -1,6 +1,5 @@
 /** The queries that a member of a group serves, and their responses. This is a wire format between releases. */
 
-import { hash32 } from '@synod/actors'
 import type { Found } from '../../../client/optimistic-retry.ts'
 import type { Actor } from '../../model/actors/definition.ts'
 import type { Change } from '../../model/actors/row.ts'
@@ -8,10 +7,10 @@ import { countersOf } from '../../model/actors/stored-actor.ts'
 import { collectionsOf } from '../../model/collections/fields.ts'
 import type { EntryRange } from '../../model/collections/format.ts'
 import type { ClusterTime } from '../../model/environment.ts'
-import { type IndexIdentity, identityOf } from '../../model/index-identity/identity.ts'
 import type { IndexedValue } from '../../model/indexes/encoding.ts'
 import { fieldIndexOf } from '../../model/indexes/field-index.ts'
-import { declaredIndex, takesKey, uniqueIndexesOf } from '../../model/indexes/markers.ts'
+import { type IndexIdentity, identityOf } from '../../model/indexes/identity.ts'
+import { declaredIndex, uniqueIndexesOf } from '../../model/indexes/markers.ts'
 import { tag } from '../../model/values/tags.ts'
 import type { Commit } from '../../replica/change-feed.ts'
 import type { LogPosition } from '../../replica/cursor.ts'
@@ -20,20 +19,28 @@ import { indexDefinitionOf } from '../../replica/index-definitions.ts'
 import type { TypeCount } from '../../replica/indexes.ts'
 import type { Mismatch, ScanNotice } from '../../replica/scan-reports.ts'
 import type { Seek, SkipResult } from '../../replica/seek.ts'
+import { sourceHash } from '../../upgrade/index-identities.ts'
 import type { RangeName } from '../range.ts'
 import type { RunQuery, RunResponses } from './run-queries.ts'
 
 export interface IndexId {
   readonly type: string
   readonly name: string
-  /** [AP74] The member may run other code, with another index of this name. 0.3.0 neither sends nor observes it. */
+  /** [AP74] The member may run other code, with another index of this name. */
   readonly identity?: IndexIdentity
-  /** The names of the type's counters. It is sent with `identity`. */
-  readonly counters?: string
+  /** In place of `identity` for a function without an ID, for which a member of 0.7.0 then compares `code`. */
+  readonly functionIdentity?: IndexIdentity
+  /** The names of the type's counters. */
+  readonly counters: string
   /** [FI4] For a field index, a hash of the default of each field. */
   readonly defaults?: readonly number[] | undefined
-  /** A hash of the source text, which 0.3.0 compares instead. */
+  /** Only 0.7.0 reads it. */
   readonly code: number
+}
+
+/** A row, and its entries in the index of a member. They are null if its value is unknown. */
+export interface IndexedRow extends Change {
+  readonly positions: readonly string[] | null
 }
 
 type TaggedElement =
@@ -50,23 +57,15 @@ export interface IndexName extends IndexId {
 }
 
 export function indexId(actor: Actor, name: string): IndexId {
-  const { version = 1, indexVersions, initialStateRevision = 1 } = actor.definition
-  const index = declaredIndex(actor, name)
-  // 0.2.0 passes no key, so the same function is a different index there.
-  const keyed = takesKey(index) ? ' keyed' : ''
-  const each = index.isMultiEntry ? ' each' : ''
-  const own = indexVersions?.[name] ?? 1
-  const versioned = own === 1 ? '' : ` ${own}`
-  const revised = initialStateRevision === 1 ? '' : ` revision ${initialStateRevision}`
+  const { identity } = identityOf(actor, name)
+  const { fields } = declaredIndex(actor, name)
   return {
     type: actor.type,
     name,
-    identity: identityOf(actor, name).identity,
+    ...(fields || identity.declared ? { identity } : { functionIdentity: identity }),
     counters: countersOf(actor).join(),
-    ...(index.fields && { defaults: fieldIndexOf(actor, name)?.defaultHashes }),
-    code: hash32(
-      `${version} ${countersOf(actor)} ${index.fields ?? index.target}${keyed}${versioned}${revised}${each}`,
-    ),
+    ...(fields && { defaults: fieldIndexOf(actor, name)?.defaultHashes }),
+    code: sourceHash(actor, name),
   }
 }
 
@@ -80,8 +79,8 @@ export interface DefinitionSummary {
   readonly version: number
   readonly collections: readonly string[]
   readonly uniqueIndexes: readonly string[]
-  /** [MG21] What decides whether a replica keeps each index. Members of 0.6.0 omit it. */
-  readonly indexes?: readonly {
+  /** [MG21] What decides whether a replica keeps each index. */
+  readonly indexes: readonly {
     readonly name: string
     readonly storedName: string
     readonly fingerprint: string
@@ -175,6 +174,15 @@ type QueryBody =
       readonly barrier?: Barrier
       readonly point: number
     }
+  /** [OQ16] Rows of a type, in their order, with their entries. 0.7.0 does not respond. */
+  | {
+      readonly type: 'indexedRows'
+      readonly barrier?: Barrier
+      readonly index: IndexId
+      readonly after: string | undefined
+      readonly limit: number
+      readonly point: number
+    }
   /** Any row of an index but the `known` ones. `look` reserves nothing; `bold` also accepts a reserved row. */
   | {
       readonly type: 'choice'
@@ -228,6 +236,14 @@ export interface QueryResponses extends RunResponses {
     /** Present if the member has served a field index. */
     readonly shape?: StoredShape | undefined
     readonly readPoint?: PassedBarrier
+    /** [OQ16] Identifies the member's code until its next start or reload, if the index runs code for which no ID vouches. */
+    readonly definitionId?: string | undefined
+  }
+  /** Without `definitionId`, the member has another index, and there are no items. */
+  readonly indexedRows: {
+    readonly items: readonly IndexedRow[]
+    readonly more: boolean
+    readonly definitionId?: string
   }
   readonly choice: /** `found`: the row, and those of its counters. */
     | { readonly status: 'chosen'; readonly row: string; readonly found: readonly Found[] }
@@ -235,6 +251,7 @@ export interface QueryResponses extends RunResponses {
     | {
         readonly status: 'none'
         readonly unknown: Change | undefined
+        readonly definitionId?: string | undefined
         readonly shape?: StoredShape | undefined
       }
     | { readonly status: 'otherCode'; readonly mismatch?: Mismatch }

@@ -17,7 +17,7 @@ import type { EarlierDefaults } from './earlier-defaults.ts'
 import { type RecordMethods, recordMethods } from './records.ts'
 import type { Schema } from './schema.ts'
 import type { CallWithInput, CheckedMethods, MethodsFor, WithSchemas } from './schema-types.ts'
-import { type MigrationStep, stepsOf, validateSteps } from './steps.ts'
+import { type MigrationStep, rejectMigrate, stepsOf, validateSteps } from './steps.ts'
 
 /** The last parameter of a method or timer handler. It is valid only until that function returns. */
 export interface Context<Timers extends string = string> {
@@ -131,16 +131,16 @@ export interface Definition<
   >
   /**
    * Secondary indexes for `find` and `take`, as in `{ recent: ['project', 'updatedAt'] }`. For a computed value, use a function
-   * that depends only on the state and key. Each member stores its own indexes, and rebuilds one when its fields or its
-   * function change, or a constant or helper that the function uses.
+   * that depends only on the state and key. Each member stores its own indexes. After a start, it checks all
+   * entries of a function before the first query, unless `indexIds` names that index.
    */
   readonly index?: Index & IndexDeclarations<State>
   /**
-   * By index: an identity of 1 to 100 characters, for a function that Synod does not recognize after bundling. Functions
-   * with the same ID are assumed to be equal, so change the ID whenever the results change.
+   * By index: an identity of 1 to 100 characters, with which the stored entries of a function can be used at once
+   * after a start. Functions with the same ID are assumed to be equal, so change the ID whenever the results change.
    */
   readonly indexIds?: Readonly<Record<string, string>>
-  /** By index; default 1. Raise it to rebuild an index after a change that Synod cannot detect, as in a class instance. */
+  /** By index; default 1. Raise it when the results of a function change, so that processes with the old and the new code can tell. */
   readonly indexVersions?: Readonly<Record<string, number>>
   /**
    * The schema version of the state. Calls to an actor that was stored with a higher version throw `NewerState`.
@@ -161,12 +161,6 @@ export interface Definition<
     /** By collection: validates each appended entry. The schema's output is stored. */
     readonly entries?: Readonly<Record<string, Schema>>
   }
-  /**
-   * Prefer `migrations`. Converts a state of an earlier `version`, excluding counters, to the current version, or to the one before
-   * the first step. It receives the state as that version showed it, with the defaults of fields that
-   * were never written. Omit a collection to keep it, or return an array to fill an empty one.
-   */
-  readonly migrate?: (state: never, version: number) => Migrated<State>
 }
 
 /** A `Definition` in which `on` is optional. */
@@ -175,12 +169,8 @@ interface ActorOptions<
   On extends Readonly<Record<string, Method<State, Timers>>>,
   Timers extends string,
   Index extends IndexDeclarations<State>,
-  Given,
-> extends Omit<Definition<State, On, Timers, Index>, 'on' | 'migrate'>,
-    Partial<Pick<Definition<State, On, Timers, Index>, 'on'>> {
-  /** Prefer `migrations`. Converts a state of an earlier `version` to the current one, or to the one before the first step. */
-  readonly migrate?: (state: never, version: number) => 'migrations' extends Given ? object : Migrated<State>
-}
+> extends Omit<Definition<State, On, Timers, Index>, 'on'>,
+    Partial<Pick<Definition<State, On, Timers, Index>, 'on'>> {}
 
 /** `Given` has the names of the options in a definition. An overload for records would make every compiler error less precise. */
 type DefinedMethods<Given, On, State, Schemas> = 'on' extends Given
@@ -254,9 +244,6 @@ type EntryIn<Field> = Field extends Collection<infer Entry> ? Entry : never
 type CollectionNames<State> = {
   [Name in keyof State]-?: 0 extends 1 & State[Name] ? never : State[Name] extends Collection ? Name : never
 }[keyof State]
-type Migrated<State> = {
-  [Name in keyof State as State[Name] extends Counter | Collection ? never : Name]: State[Name]
-} & { [Name in CollectionNames<State>]?: readonly EntryIn<State[Name]>[] }
 
 /** The collection names of an actor type: `CollectionOf<typeof Wallet>`. */
 export type CollectionOf<Type extends Actor> = CollectionNames<Phantom<Type>['state']> & string
@@ -310,7 +297,6 @@ const checkDefinition = optionCheck<AnyDefinition>(
     indexVersions: true,
     version: true,
     schema: true,
-    migrate: true,
     migrations: true,
   },
   { methods: 'on', handlers: 'on', indices: 'index', initialState: 'state' },
@@ -350,7 +336,7 @@ export function actor<
   Schemas = unknown,
   Given extends keyof AnyDefinition = 'on',
 >(
-  definition: ActorOptions<State, On, Timers, Index, Given> & {
+  definition: ActorOptions<State, On, Timers, Index> & {
     readonly state: NoInfer<MustReturnStorableData<State>>
     readonly on?: Synchronous<On> &
       NoInfer<MethodsFor<State, Schemas, Context<Timers>> & CheckedMethods<On, Schemas>>
@@ -365,6 +351,7 @@ export function actor<
 
 function validateDefinition(definition: AnyDefinition): void {
   const { type, state, on, timers = {}, index = {} } = definition
+  rejectMigrate(definition)
   checkNames(definition)
   for (const [name, part] of Object.entries({ state, ...on, ...timers, ...index })) {
     if (typeof part !== 'function') throw usageError(`actor type ${type}: ${name} is not a function`)

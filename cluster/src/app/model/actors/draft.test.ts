@@ -152,7 +152,7 @@ test('[AP4] readers get migrated states of their own', () => {
     type: 'users',
     version: 2,
     state: () => ({ name: '', roles: noRoles }),
-    migrate: ({ name }: { name: string }) => ({ name, roles: noRoles }),
+    migrations: { 2: { from: [], to: ['roles'], run: () => ({ roles: noRoles }) } },
     on,
   })
   return play(

@@ -4,7 +4,6 @@
  */
 import type { Json } from '@synod/runtime/protocol'
 import { Unavailable } from '../../../client/errors.ts'
-import { declaredIndex } from '../indexes/markers.ts'
 import type { Actor } from './definition.ts'
 import type { RecordedStep } from './steps.ts'
 
@@ -17,14 +16,11 @@ export type VersionDefaults = {
   readonly fields: Fields
   /** The fields without a fixed default: random ones, counters and collections. */
   readonly excluded: readonly string[]
-  /** The code had no `migrate`, so it also added its defaults to the states of earlier versions. */
+  /** The code also added its defaults to the states of earlier versions. False only if it had a `migrate` function. */
   readonly coversEarlier: boolean
-  /** Only 0.6.0 writes and reads this and `dropped`, for its warnings. */
-  readonly added?: readonly string[]
-  readonly dropped?: readonly string[]
-  /** [SC8] The fields that are excluded because 0.6.0 has seen them vary. That release omits this list. */
+  /** [SC8] The fields that are excluded because they were found to vary slowly, like the current day. */
   readonly clockFields?: readonly string[]
-  /** The fields that its `migrate` can only copy. It showed their defaults for the states of earlier versions too. */
+  /** Without `coversEarlier`: the fields whose defaults it showed for the states of earlier versions nevertheless. */
   readonly unmigrated?: readonly string[]
   /** The fields that its latest start lacked. */
   readonly retired?: readonly string[]
@@ -32,7 +28,7 @@ export type VersionDefaults = {
   readonly optional?: readonly string[]
   /** [MT4] The steps that any start of this version has had. */
   readonly steps?: readonly RecordedStep[]
-  /** The highest version to which a `migrate` of this version has converted states. */
+  /** [MT5] The highest version to which a `migrate` function of this version has converted states. */
   readonly migratesTo?: number
 }
 
@@ -74,14 +70,29 @@ export function without(fields: Fields, names: readonly string[]): Fields {
   return Object.fromEntries(Object.entries(fields).filter(([name]) => !names.includes(name)))
 }
 
+/** [XP16] The defaults that a row of this version has been read with, by its own code or by a later version. */
+export function shownDefaults(versions: readonly VersionDefaults[], stored: number): Fields {
+  let defaults: Fields = {}
+  const copying: VersionDefaults[] = []
+  for (const entry of versions.filter(({ version }) => version >= stored)) {
+    const { version, fields, excluded, coversEarlier, unmigrated = [] } = entry
+    if (version === stored || coversEarlier) defaults = { ...without(defaults, excluded), ...fields }
+    else copying.push({ ...entry, fields: only(fields, unmigrated) })
+  }
+  // An eager migration would have stored the default of the first version that has the field.
+  let added: Fields = {}
+  for (const { fields, retired = [] } of copying.sort((a, b) => b.version - a.version))
+    added = { ...fields, ...added, ...without(fields, retired) }
+  return { ...added, ...defaults }
+}
+
 const copies = new WeakMap<object, WeakMap<Actor, Actor>>()
 
 /** The copy of a definition for one source of data, such as the replicas of a process. */
 export function withEarlierDefaults<Type extends Actor>(actor: Type, source: object): Type {
-  const { version = 1, migrate, index = {} } = actor.definition
-  const hasEarlierVersions = version > 1 || migrate !== undefined
-  const hasFieldIndex = (): boolean => Object.keys(index).some(name => declaredIndex(actor, name).fields)
-  if (actor.isInternal || !(hasEarlierVersions || hasFieldIndex())) return actor
+  const { version = 1, index = {} } = actor.definition
+  const hasEarlierVersions = version > 1
+  if (actor.isInternal || !(hasEarlierVersions || Object.keys(index).length > 0)) return actor
   const own = copies.get(source) ?? new WeakMap<Actor, Actor>()
   const copy = own.get(actor) ?? { ...actor, earlierDefaults: new EarlierDefaults(hasEarlierVersions) }
   copies.set(source, own.set(actor, copy).set(copy, copy))

@@ -40,7 +40,7 @@ export function numberOf(field: Readonly<Record<string, unknown>>): unknown {
 export function withNumbers<Value>(value: Value, schema?: Schema): Value {
   const converted = replaceFields(value, numberOf, [])
   if (converted === value || schema === undefined || accepts(schema, converted)) return converted as Value
-  // Up to 0.3.0, copies had no counters, and a strict schema may rely on that.
+  // A strict schema of a copy may omit the counters.
   const omitted = replaceFields(value, field => ('value' in field ? undefined : numberOf(field)), [])
   return (accepts(schema, omitted) ? omitted : converted) as Value
 }

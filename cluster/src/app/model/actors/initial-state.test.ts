@@ -9,7 +9,9 @@ const always = { alwaysStore: true }
 const cents = (value: number) => ({
   state: () => ({ cents: value }),
   version: 2,
-  migrate: (old: { credit: number }) => ({ cents: old.credit * 100 }),
+  migrations: {
+    2: { from: ['credit'], to: ['cents'], run: (old: { credit: number }) => ({ cents: old.credit * 100 }) },
+  },
 })
 const lowered = 'credit from 100 to 0'
 
@@ -35,7 +37,13 @@ test('[AP122] a new nested field is reported until a migration or a revision acc
   const after = (more = {}) => credit({ since: new Date(0), limit: 5n }, { ...always, ...more })
   const migration = {
     version: 2,
-    migrate: (old: { credit: object }) => ({ credit: { limit: 5n, ...old.credit } }),
+    migrations: {
+      2: {
+        from: ['credit'],
+        to: ['credit'],
+        run: (old: { credit: object }) => ({ credit: { limit: 5n, ...old.credit } }),
+      },
+    },
   }
   for (const remedy of [migration, { initialStateRevision: 2 }])
     expect(reportsOf([before, after(), after(), after(remedy)])).toEqual([
@@ -97,11 +105,13 @@ describe('[SC5]', () => {
       {
         ...changed(() => ({ due: new Date(0), fullName: '', age: 0 }), 'name'),
         version: 2,
-        migrate: (old: { due: number; name: string }) => ({
-          ...old,
-          due: new Date(old.due),
-          fullName: old.name,
-        }),
+        migrations: {
+          2: {
+            from: ['due', 'name'],
+            to: ['due', 'fullName'],
+            run: (old: { due: number; name: string }) => ({ due: new Date(old.due), fullName: old.name }),
+          },
+        },
       },
     ],
   ])('%s is not reported', (_, next) => {
@@ -109,10 +119,7 @@ describe('[SC5]', () => {
   })
 })
 
-function reportsOf(
-  releases: { state: () => object; version?: number; migrate?: (old: never) => object }[],
-  hasOlderData = false,
-) {
+function reportsOf(releases: { state: () => object; version?: number }[], hasOlderData = false) {
   let stored: InitialStateRecord | null = null
   return releases.map(release => {
     const Account = actor({ type: 'accounts', on: {}, ...release })

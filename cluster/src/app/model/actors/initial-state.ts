@@ -4,15 +4,13 @@
  */
 import type { Json } from '@synod/runtime/protocol'
 import { collectionsOf } from '../collections/fields.ts'
-import { clockFieldsOf } from '../compat/clock-defaults.ts'
-import { migrateUnstored } from '../compat/migrate.ts'
 import { uniqueIndexesOf } from '../indexes/markers.ts'
 import { asJson } from '../values/tags.ts'
 import { copyValue, isDate, valuesEqual } from '../values/value.ts'
 import type { Actor } from './definition.ts'
 import { type Fields, type VersionDefaults, without } from './earlier-defaults.ts'
 import { firstState, isFields, storableState } from './row.ts'
-import { fieldsOfSteps, migrateTarget, recordedSteps, runSteps, stepsOf } from './steps.ts'
+import { fieldsOfSteps, recordedSteps, runSteps, stepsOf } from './steps.ts'
 
 export type InitialState = { readonly fields: Fields; readonly counters: Fields }
 
@@ -69,13 +67,29 @@ export interface Comparison {
   readonly added: readonly string[]
   /** [SC5] The changes that need a migration. */
   readonly incompatible: readonly string[]
-  /** [SC4] The defaults that a migration would miss, each with its remedy. */
-  readonly missing: readonly string[]
 }
 
 /** The top-level fields that differ between two evaluations of one function. */
 export function varyingFields(one: InitialState, other: InitialState): string[] {
   return Object.keys(one.fields).filter(name => !valuesEqual(one.fields[name], other.fields[name]))
+}
+
+/** [SC8] The recorded fields that vary too slowly for one start to see it. `varying` has those that this start has seen to vary. */
+export function clockFieldsOf(
+  versions: readonly VersionDefaults[],
+  fields: Fields,
+  varying: readonly string[],
+): string[] {
+  return (versions.at(-1)?.clockFields ?? []).filter(
+    name => !varying.includes(name) && Object.hasOwn(fields, name) && !isBlank(fields[name]),
+  )
+}
+
+/** Whether a value is too plain to come from a clock or a random generator. */
+export function isBlank(value: unknown): boolean {
+  if (isDate(value)) return value.getTime() === 0
+  if (typeof value === 'object' && value !== null) return Object.values(value).every(isBlank)
+  return !value || value === true
 }
 
 /** `sample`: an earlier evaluation of the same definition. Fields that differ from it are nondeterministic. */
@@ -90,21 +104,20 @@ export function compare(
   const latest = initialStateOf(actor)
   const mayOmit = !alwaysStore || (stored?.mayOmit ?? hasOlderData)
   const record = { version, revision, mayOmit, accepted: latest, latest }
-  const fresh = { record, changes: [], added: [], incompatible: [], missing: [] }
+  const fresh = { record, changes: [], added: [], incompatible: [] }
   if (stored === null || revision > stored.revision) return fresh
   const before = comparable(actor, stored.accepted, stored, versions)
-  const canCompareFields = version >= stored.version && migrateTarget(actor) <= stored.version
-  const inSample = new Set(canCompareFields ? addedFields(before.fields, sample.fields) : [])
+  const inSample = new Set(version >= stored.version ? addedFields(before.fields, sample.fields) : [])
   const added = [...addedFields(before.fields, latest.fields)].filter(path => inSample.has(path))
   const isOlder = version < stored.version || revision < stored.revision
   const follows = (release: Release): boolean => version >= release.version && revision === release.revision
   const releases = [stored, stored.rollback ?? []].flat().filter(follows)
-  const findAll = (find: (release: Release) => string[]): string[] => [...new Set(releases.flatMap(find))]
-  const incompatible = findAll(release => incompatibleChanges(actor, release, latest, sample, versions))
-  const missing = findAll(release => missingDefaults(actor, release, versions))
+  const incompatible = [
+    ...new Set(releases.flatMap(release => incompatibleChanges(actor, release, latest, sample, versions))),
+  ]
   const withRollback = (next: InitialStateRecord, rollback: Release | undefined): InitialStateRecord =>
     rollback === undefined || follows(rollback) ? next : { ...next, rollback }
-  if (!stored.mayOmit && added.length + incompatible.length + missing.length === 0) {
+  if (!stored.mayOmit && added.length + incompatible.length === 0) {
     const { version, revision, latest } = stored
     return {
       ...fresh,
@@ -120,9 +133,9 @@ export function compare(
   ])
   for (const path of changesFrom(sample).keys()) changed.delete(path)
   const changes = Array.from(stored.mayOmit ? changed : [], ([path, change]) => `${path} ${change}`)
-  const findings = { changes, added, incompatible, missing }
+  const findings = { changes, added, incompatible }
   // The record stays as it is, so that each start finds the same changes.
-  if (incompatible.length + missing.length > 0) return { record: { ...stored, mayOmit }, ...findings }
+  if (incompatible.length > 0) return { record: { ...stored, mayOmit }, ...findings }
   if (isOlder) return { record: { ...stored, rollback: { version, revision, latest } }, ...findings }
   const accepted = {
     fields: { ...latest.fields, ...before.fields },
@@ -138,11 +151,7 @@ function comparable(
   { version, mayOmit }: InitialStateRecord,
   versions: readonly VersionDefaults[],
 ): InitialState {
-  let { fields } = state
-  if (version < migrateTarget(actor))
-    fields = mayOmit
-      ? migrateUnstored(actor, fields, version, own => storableState(actor, own) as Fields)
-      : {}
+  const { fields } = state
   const converted = mayOmit ? convertUnstored(actor, fields, version) : undefined
   return { ...state, fields: converted ?? without(fields, convertedFields(actor, version, versions)) }
 }
@@ -167,7 +176,7 @@ function convertedFields(actor: Actor, other: number, versions: readonly Version
   ])
 }
 
-/** [SC5] The changes to the initial state that would alter stored actors. `migrate` may convert any field, so it excuses them all. */
+/** [SC5] The changes to the initial state that would alter stored actors. */
 function incompatibleChanges(
   actor: Actor,
   stored: Release,
@@ -175,7 +184,6 @@ function incompatibleChanges(
   sample: InitialState,
   versions: readonly VersionDefaults[],
 ): string[] {
-  if (stored.version < migrateTarget(actor)) return []
   const converted = convertedFields(actor, stored.version, versions)
   const namesIn = ({ fields, counters }: InitialState): string[] =>
     Object.keys(without({ ...fields, ...counters }, converted))
@@ -190,18 +198,6 @@ function incompatibleChanges(
       .filter(name => added.includes(name))
       .map(name => `${name} has a random default, so a stored actor gets another value on each read`),
   ]
-}
-
-/** [SC4] The defaults that `migrate` cannot receive, because only 0.5.0 has recorded their version. */
-function missingDefaults(actor: Actor, stored: Release, versions: readonly VersionDefaults[]): string[] {
-  const previous = versions.find(entry => entry.version === stored.version)
-  if (previous === undefined || stored.version >= migrateTarget(actor)) return []
-  return Object.entries(
-    without(stored.latest.fields, [...Object.keys(previous.fields), ...previous.excluded]),
-  ).map(
-    ([name, value]) =>
-      `Synod 0.5.0 did not record whether the default ${show(value)} of ${name} was random, so give that parameter of migrate a default`,
-  )
 }
 
 function show(value: Json): string {

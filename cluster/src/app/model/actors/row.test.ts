@@ -25,12 +25,12 @@ test('[AP37] where a counter takes the name of another field, calls and readers 
   return play([Numbered], program, [Counted])
 })
 
-test('[AP36, AP7] migrate need not name the counters', () => {
+test('[AP36, AP7] a step need not name the counters', () => {
   const Counted = actor({
     type: 'shows',
     version: 2,
     state: () => ({ name: '', places: counter(5) }),
-    migrate: ({ title }: { title: string }) => ({ name: title }),
+    migrations: { 2: { from: ['title'], to: ['name'], run: ({ title }) => ({ name: title }) } },
     on,
   })
   const program = async ({ apps: [old, newer] }: Parameters<Parameters<typeof play>[1]>[0]) => {

@@ -3,7 +3,6 @@ import { type Json, SynodError, usageError } from '@synod/runtime/protocol'
 import { clusterLine } from '../../../config/command.ts'
 import { collectionsOf, withLengths, withoutCollections } from '../collections/fields.ts'
 import { type Heads, headIn } from '../collections/format.ts'
-import { runMigrate } from '../compat/migrate.ts'
 import type { ClusterTime } from '../environment.ts'
 import { journalVersion } from '../sagas/journal-format.ts'
 import type { Scheduled } from '../schedules/timers.ts'
@@ -11,9 +10,10 @@ import { asJson } from '../values/tags.ts'
 import { type Captured, capture, copyValue, isDate } from '../values/value.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
+import type { Fields } from './earlier-defaults.ts'
 import { keyspace } from './keys.ts'
-import { decodeRow, stateVersionOf } from './row-encoding.ts'
-import { migrateTarget, runSteps, stepsOf } from './steps.ts'
+import { decodeRow } from './row-encoding.ts'
+import { runSteps } from './steps.ts'
 
 export interface Row extends Scheduled {
   readonly state: Json
@@ -97,17 +97,17 @@ export function migratedState(actor: Actor, key: string, stored: Row | undefined
   return state === copy ? state : (storableState(actor, state) as object)
 }
 
-/**
- * Converts the state of an older row, but adds no defaults. `migrate` converts it up to the version before the first step, and the
- * steps continue from there. They may change `copy`.
- */
+/** Converts the state of an older row, but adds no defaults. The steps may change `copy`. */
 export function convertedState(actor: Actor, copy: object, row: Row): object {
-  const { form = 1 } = row
-  const migrate = (): object =>
-    runMigrate(actor, copy, row, name => Object.hasOwn(firstState(actor).state, name))
-  if (stepsOf(actor).length === 0 && actor.definition.migrate !== undefined) return migrate()
-  const state = form < migrateTarget(actor) ? (storableState(actor, migrate()) as object) : copy
-  return runSteps(actor, state, row, namesIn(actor).fields)
+  return runSteps(actor, copy, row, namesIn(actor).fields)
+}
+
+/** Returns `state` itself if it lacks none of the defaults. A collection has left the state, so it gets none. */
+export function withDefaults(state: object, { collections }: Row, defaults: Fields): object {
+  const missing = Object.entries(defaults).filter(
+    ([name]) => !Object.hasOwn(state, name) && headIn(collections, name) === undefined,
+  )
+  return missing.length === 0 ? state : { ...(copyValue(Object.fromEntries(missing)) as object), ...state }
 }
 
 /** [AP37] The `kv` commands can write anything anywhere. */
@@ -210,14 +210,6 @@ export function isPresent(actor: Actor, row: Row): boolean {
   const state = row.state as object
   if (collectionsOf(actor).some(name => Object.hasOwn(state, name))) return false
   return missingIn(actor, state) === undefined && counterIn(actor, state) === undefined
-}
-
-/** Whether `stateOf` may need a migration or the initial state for this readable row. */
-export function isDerived(actor: Actor, row: Row): boolean {
-  const isMigrated =
-    (actor.definition.migrate !== undefined || stepsOf(actor).length > 0) &&
-    stateVersionOf(row) !== versionOf(actor, row.state)
-  return isMigrated || missingIn(actor, row.state as object) !== undefined
 }
 
 export interface Change {

@@ -30,7 +30,11 @@ const withEmail = { visits: 0, email: '' }
 
 test.each([
   ['a new field', { visits: 0 }, {}],
-  ['a migration', { visits: 0 }, { version: 2, migrate: (user: User) => ({ ...user, email: '' }) }],
+  [
+    'a migration',
+    { visits: 0 },
+    { migrations: { 2: { from: [], to: ['email'], run: () => ({ email: '' }) } } },
+  ],
   ['a stricter schema', withEmail, {}],
 ])('[AP100, AP101] %s does not lock an actor that fails the schema', (_, initial, more) => {
   const [Old, New] = [users(initial), users(withEmail, { schema, ...more })]

@@ -8,9 +8,8 @@ import { consumedFields, describeConsumed } from './steps.ts'
 const maxReportedFields = 10
 
 export function warningsFor(actor: Actor, comparison: Comparison): string[] {
-  const { record, changes, added, incompatible, missing } = comparison
+  const { record, changes, added, incompatible } = comparison
   return [
-    ...(missing.length > 0 ? [missingDefaultWarning(actor, missing, record)] : []),
     ...(incompatible.length > 0 ? [incompatibleWarning(actor, incompatible, record)] : []),
     ...(added.length > 0 ? [nestedFieldWarning(actor, added, record)] : []),
     ...(changes.length > 0 ? [warningFor(actor, changes, record)] : []),
@@ -39,17 +38,6 @@ function incompatibleWarning(
     `the state of actor type ${type} changed in a way that does not apply to stored actors: ${changes.slice(0, maxReportedFields).join('; ')}. ` +
     `Set version: ${step}, and convert these fields with migrations: { ${step}: { from, to, run } }. ` +
     `If the stored values are still correct, set initialStateRevision: ${record.revision + 1}.`
-  )
-}
-
-function missingDefaultWarning(
-  { type }: Actor,
-  causes: readonly string[],
-  { revision }: InitialStateRecord,
-): string {
-  return (
-    `a migration of actor type ${type} can get undefined in place of a default: ${causes.slice(0, maxReportedFields).join('; ')}. ` +
-    `If migrate has the defaults that it needs, set initialStateRevision: ${revision + 1}.`
   )
 }
 

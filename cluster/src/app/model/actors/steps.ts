@@ -4,7 +4,7 @@ import { suggestion } from '../../../config/suggestions.ts'
 import { headIn } from '../collections/format.ts'
 import { capture, copyValue } from '../values/value.ts'
 import type { Actor } from './definition.ts'
-import type { VersionDefaults } from './earlier-defaults.ts'
+import { type Fields, shownDefaults, type VersionDefaults } from './earlier-defaults.ts'
 import type { Row } from './row.ts'
 
 /** An entry of `migrations`: it converts a state of the previous version. */
@@ -50,15 +50,9 @@ export function stepsOf({ definition }: StepsOwner): readonly Step[] {
   return steps
 }
 
-/** The version to which `migrate` converts earlier states. It is 0 without `migrate`. */
-export function migrateTarget(actor: StepsOwner): number {
-  const { version = 1, migrate } = actor.definition
-  return migrate === undefined ? 0 : (stepsOf(actor)[0]?.version ?? version + 1) - 1
-}
-
 /** Throws a `TypeError` if a step is invalid. */
 export function validateSteps(actor: StepsOwner): void {
-  const { type, version = 1, migrate, migrations = {} } = actor.definition
+  const { type, version = 1, migrations = {} } = actor.definition
   if (typeof migrations !== 'object' || migrations === null)
     throw usageError(`actor type ${type}: migrations needs steps, like { 2: { from, to, run } }`)
   const steps = stepsOf(actor)
@@ -70,11 +64,18 @@ export function validateSteps(actor: StepsOwner): void {
         : 'must be named by the version that it produces, which is at least 2'
     if (problem !== undefined) throw usageError(`actor type ${type}: migrations[${name}] ${problem}`)
   }
-  // Otherwise the author probably expects `migrate` to run after the steps.
-  if (migrate !== undefined && (migrateTarget(actor) < 2 || migrateTarget(actor) + steps.length < version))
-    throw usageError(
-      `actor type ${type}: migrate converts only the versions before the first step, so the steps must start above 2, and continue up to version ${version}`,
-    )
+}
+
+/** [MT3] */
+export function rejectMigrate(definition: Actor['definition']): void {
+  if (Reflect.get(definition, 'migrate') === undefined) return
+  const { type, version = 2 } = definition
+  const last = Math.max(2, (stepsOf({ definition })[0]?.version ?? version + 1) - 1)
+  throw usageError(
+    `actor type ${type} has no option migrate. Replace it with a step for each version that it has produced, like ` +
+      `migrations: { ${last}: { from: ['old'], to: ['new'], run: fields => ({ new: fields.old }) } }. ` +
+      'from names the fields that the step reads or removes, to names those that it returns, and all others pass through',
+  )
 }
 
 function problemOfStep(step: MigrationStep, exceedsVersion: boolean): string | undefined {
@@ -110,11 +111,11 @@ export function recordedSteps(
   )
 }
 
-/** [MT4] What the record of this version must say about its migrations. It keeps those of earlier starts, whose rows may remain. */
-export function recordOfMigrations(
+/** [MT4] What the record of this version must say about its steps. It keeps those of earlier starts, whose rows may remain. */
+export function recordOfSteps(
   actor: Actor,
   known: VersionDefaults | undefined,
-): Pick<VersionDefaults, 'steps' | 'migratesTo'> {
+): Pick<VersionDefaults, 'steps'> {
   const all = [...(known?.steps ?? []), ...stepsOf(actor)]
   const steps = Array.from(
     Map.groupBy(all, ({ version }) => version),
@@ -124,13 +125,7 @@ export function recordOfMigrations(
       to: [...new Set(same.flatMap(({ to }) => to))],
     }),
   )
-  const migratesTo = Math.max(migrateTarget(actor), known === undefined ? 0 : recordedTarget(known))
-  return { ...(steps.length > 0 && { steps }), ...(migratesTo > 0 && { migratesTo }) }
-}
-
-/** Earlier releases record only whether the code had `migrate`. */
-export function recordedTarget({ version, coversEarlier, migratesTo }: VersionDefaults): number {
-  return migratesTo ?? (coversEarlier ? 0 : version)
+  return steps.length > 0 ? { steps } : {}
 }
 
 /** [MG17] The fields that a step above this version reads for another field, and that no later step names. They lose their values. */
@@ -153,10 +148,34 @@ export function describeConsumed(name: string): string {
 /** [MT5] The recorded steps that a row of this version still needs, but that the definition no longer has. */
 function deletedSteps(actor: Actor, stored: number): RecordedStep[] {
   const { earlierDefaults, definition } = actor
-  const after = Math.max(stored, migrateTarget(actor))
-  return recordedSteps(earlierDefaults?.versions(actor) ?? [], after, definition.version ?? 1).filter(
+  return recordedSteps(earlierDefaults?.versions(actor) ?? [], stored, definition.version ?? 1).filter(
     ({ version, from, to }) =>
       from.length + to.length > 0 && !stepsOf(actor).some(own => own.version === version),
+  )
+}
+
+/** The versions above this one that a `migrate` function has produced, according to the record. */
+function migratedVersions(actor: Actor, stored: number): number[] {
+  const { earlierDefaults, definition } = actor
+  return (earlierDefaults?.versions(actor) ?? []).flatMap(({ version, migratesTo = 0 }) =>
+    version <= (definition.version ?? 1) && migratesTo > stored ? [migratesTo] : [],
+  )
+}
+
+/** [MT5] */
+function unportedVersion(actor: Actor, stored: number): number | undefined {
+  return migratedVersions(actor, stored).find(
+    target => !stepsOf(actor).some(({ version }) => version === target),
+  )
+}
+
+/** [SC1] The defaults that a `migrate` function has received for the rows of this version. */
+export function migratedDefaults(actor: Actor, stored: number): Fields {
+  const target = Math.max(0, ...migratedVersions(actor, stored))
+  const versions = actor.earlierDefaults?.versions(actor) ?? []
+  return shownDefaults(
+    versions.filter(({ version }) => version < target),
+    stored,
   )
 }
 
@@ -166,14 +185,15 @@ function deletedSteps(actor: Actor, stored: number): RecordedStep[] {
  */
 export function changedFields(actor: Actor, stored: number): readonly string[] | undefined {
   const { version: own = 1 } = actor.definition
-  if (stored < own) return fieldsOfSteps(deletedSteps(actor, stored))
+  if (stored < own)
+    return unportedVersion(actor, stored) ? undefined : fieldsOfSteps(deletedSteps(actor, stored))
   const versions = actor.earlierDefaults?.latest ?? []
   if (!versions.some(({ version }) => version === stored)) return undefined
-  if (versions.some(entry => entry.version <= stored && recordedTarget(entry) > own)) return undefined
+  if (versions.some(({ version, migratesTo = 0 }) => version <= stored && migratesTo > own)) return undefined
   return fieldsOfSteps(recordedSteps(versions, own, stored))
 }
 
-/** Converts the state of an older row, after `migrate` if that applies. It returns `original` if no step applies. */
+/** Converts the state of an older row. It returns `original` if no step applies. */
 export function runSteps(actor: Actor, original: object, row: Row, required: readonly string[]): object {
   const { form: stored = 1 } = row
   const [deleted] = deletedSteps(actor, stored)
@@ -181,6 +201,12 @@ export function runSteps(actor: Actor, original: object, row: Row, required: rea
     throw usageError(
       `${actor.type}: the state has version ${stored}, and needs the step for version ${deleted.version}, which this code lacks: ` +
         'restore that step until synod app migrate has finished. To skip it, declare it as { from: [], to: [] }',
+    )
+  const unported = unportedVersion(actor, stored)
+  if (unported !== undefined)
+    throw usageError(
+      `${actor.type}: the state has version ${stored}, and needs a step for version ${unported}, which earlier code produced with migrate: ` +
+        `add migrations: { ${unported}: { from, to, run } }. If that version changed no field, declare the step as { from: [], to: [] }`,
     )
   let state = original as State
   for (const step of stepsOf(actor)) {
@@ -210,8 +236,10 @@ function inputOf(
   const last = stepsOf(actor).findLast(
     ({ version, from, to }) => version < step.version && [...from, ...to].includes(name),
   )
+  const inherited = last !== undefined && last.version > form ? {} : migratedDefaults(actor, form)
+  if (Object.hasOwn(inherited, name)) return copyValue(inherited[name])
   // The version before the step may never have run on this cluster. A default from before another step has another meaning.
-  const earliest = Math.max(form, migrateTarget(actor), last?.version ?? 0)
+  const earliest = Math.max(form, last?.version ?? 0)
   const [shown] = (actor.earlierDefaults?.versions(actor) ?? [])
     .filter(({ version }) => version >= earliest && version < step.version)
     .sort((a, b) => b.version - a.version)

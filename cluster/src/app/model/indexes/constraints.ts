@@ -3,7 +3,7 @@ import { entriesOfRecord, type GuardedConstraint } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { Refused } from '../../../client/errors.ts'
 import type { Actor } from '../actors/definition.ts'
-import type { IndexIdentity } from '../index-identity/identity.ts'
+import type { IndexIdentity } from './identity.ts'
 import { uniqueIndexesOf } from './markers.ts'
 
 /** A unique index of an actor type, and how far it is guaranteed. */

@@ -14,7 +14,7 @@ import { declaredIndex } from './markers.ts'
 export interface ResolvedFieldIndex {
   readonly fields: readonly string[]
   readonly paths: readonly FieldPath[]
-  /** [FI5] An entry can depend on more than the stored row: `migrate` or a step writes a field, or one is a collection. */
+  /** [FI5] An entry can depend on more than the stored row: a step writes a field, or one is a collection. */
   readonly isComputed: boolean
   /** For each field, its value in a row that lacks it: null if it is optional, or `varyingDefault`. */
   readonly defaults: readonly unknown[]
@@ -51,7 +51,7 @@ function resolve(actor: Actor, name: string, fields: readonly string[]): Resolve
   return {
     fields,
     paths,
-    isComputed: actor.definition.migrate !== undefined || paths.some(([field]) => computed.includes(field)),
+    isComputed: paths.some(([field]) => computed.includes(field)),
     defaults,
     defaultHashes: defaults.map(hashOf),
   }

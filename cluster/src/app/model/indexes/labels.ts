@@ -11,10 +11,11 @@ import {
 import type { Actor } from '../actors/definition.ts'
 import { holdsActor, type Row } from '../actors/row.ts'
 import { stateVersionOf } from '../actors/row-encoding.ts'
-import { identityOf } from '../index-identity/identity.ts'
+import { differenceOf } from './differences.ts'
 import { afterElements } from './encoding.ts'
 import { missingIn, type RowWrite, rowWrite } from './entry-changes.ts'
 import { fieldIndexOf, needsStep, type ResolvedFieldIndex, usesDefaults } from './field-index.ts'
+import { identityOf } from './identity.ts'
 import { uniqueIndexesOf } from './markers.ts'
 
 /** The keys of a type count as one more index, for `list`. */
@@ -23,7 +24,7 @@ export const keyIndex = 0
 const labelOverhead = 8
 const idsByActor = new WeakMap<Actor, ReadonlyMap<string, number>>()
 
-/** By name. Code with another definition of an index has another ID, so its labels are never mistaken for these. */
+/** By name. Code with another identity of an index has another ID, so its labels are never mistaken for these. */
 export function indexIds(actor: Actor): ReadonlyMap<string, number> {
   const known = idsByActor.get(actor)
   if (known !== undefined) return known
@@ -37,6 +38,11 @@ export function indexIds(actor: Actor): ReadonlyMap<string, number> {
   )
   idsByActor.set(actor, ids)
   return ids
+}
+
+/** [OQ16] The ID in the labels and ranges of this process. */
+export function labelId(actor: Actor, name: string): number {
+  return differenceOf(actor, name)?.labelId ?? (indexIds(actor).get(name) as number)
 }
 
 /** [FI6] The label of a write whose removed entries came from these defaults. It sorts after all entries. */
@@ -97,7 +103,7 @@ function constraintLabels(
 ): Set<number> {
   const labels = new Set([readsRecordLabel, ...(obligations?.labels ?? [])])
   const addChecked = (owner: Actor, name: string): void => {
-    if (isUnconverted(owner, name, row)) return
+    if (isUnconverted(owner, name, row) || differenceOf(owner, name)?.isFromMembers) return
     const { general, withDefaults } = checkLabels(owner, name)
     const fields = fieldIndexOf(owner, name)
     labels.add(withDefaults)
@@ -123,7 +129,7 @@ function addEntryLabels(
 ): void {
   let length = lengthOf(labels)
   for (const { index, added, removed, isKnown } of entryChanges) {
-    const id = indexIds(actor).get(index) as number
+    const id = labelId(actor, index)
     // Two names can have the same fields.
     if (!isKnown || labels.includes(id) || isUnconverted(actor, index, row)) continue
     const own = [id, ...added.map(truncated), ...removed.map(truncated)]

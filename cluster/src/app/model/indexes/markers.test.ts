@@ -3,8 +3,8 @@ import { indexId } from '../../groups/remote/protocol.ts'
 import { type Actor, actor, type IndexFunctions, type ValueOf } from '../actors/definition.ts'
 import { rowKey } from '../actors/keys.ts'
 import { Registry } from '../actors/registry.ts'
-import { storedFingerprint } from '../index-identity/identity.ts'
 import { encode } from './encoding.ts'
+import { identityOf } from './identity.ts'
 import { positionsIn } from './index-values.ts'
 import { each, unique, uniqueIndexesOf } from './markers.ts'
 
@@ -17,7 +17,7 @@ const slug = (article: State): string => article.slug
 test('[OQ30] unique keeps the identity of an index, and marks only that index', () => {
   const [Plain, Marked] = [articlesWith({ slug }), articlesWith({ slug: unique(slug), other: slug })]
   expect([uniqueIndexesOf(Plain), uniqueIndexesOf(Marked)]).toEqual([[], ['slug']])
-  expect(storedFingerprint(Marked, 'slug').fingerprint).toBe(storedFingerprint(Plain, 'slug').fingerprint)
+  expect(identityOf(Marked, 'slug').key).toBe(identityOf(Plain, 'slug').key)
   expect(indexId(Marked, 'slug')).toEqual(indexId(Plain, 'slug'))
   expect(() => unique(7 as never)).toThrow('unique needs fields or an index function')
 })

@@ -8,7 +8,7 @@ import { pathOf, valueAt } from './field-values.ts'
 
 /** An entry of `index`, with its markers taken off. */
 export interface DeclaredIndex {
-  /** The application's own function. Only this is called, and only this determines the identity of the index. */
+  /** The application's own function. Only this is called. */
   readonly target: (state: never, key: string) => unknown
   /** Of a field index, whose `target` returns the values of these fields. */
   readonly fields?: readonly string[] | undefined

@@ -1,6 +1,6 @@
-/** [BA10] The Better Auth adapter of 0.6.0 has index functions where the current one has lists of hashed fields. */
+/** [BA10] The Better Auth adapter of 0.6.0 has index functions where later ones have lists of hashed fields. Both store these IDs. */
 import { createHash } from 'node:crypto'
-import { type FieldPath, hashSuffix } from '../indexes/field-values.ts'
+import { type FieldPath, hashSuffix } from '../model/indexes/field-values.ts'
 
 /**
  * The `indexIds` entry of the function that has the same entries as this list, if there is one. It omits only the values with a

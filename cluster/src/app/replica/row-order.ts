@@ -1,5 +1,5 @@
-/** [OQ6] Callers of 0.2.0 page in row order, whereas indexes are in key order. */
-import { actorIn, rowKey } from '../actors/keys.ts'
+/** [OQ6] Scans and the snapshots of subscriptions are in row order, whereas the index of keys is in key order. */
+import { actorIn, rowKey } from '../model/actors/keys.ts'
 
 /**
  * The rows of a set of keys that follow the row `after`. The orders differ only for a key without a slash, whose row sorts

@@ -1,0 +1,33 @@
+/**
+ * [OQ16] The indexes for which this process has found other values than other code with the same identity. They belong to the
+ * copy of a definition that one process uses (SC3).
+ */
+import { hash32 } from '@synod/actors'
+import type { Actor } from '../actors/definition.ts'
+
+interface Difference {
+  /** Replaces the ID of the index in labels and ranges. No other process has it. */
+  readonly labelId: number
+  /** The member that has responded last computes other values, so a write may add a value that is a duplicate there. */
+  isFromMembers: boolean
+}
+
+const differences = new WeakMap<Actor, Map<string, Difference>>()
+
+export function differenceOf(actor: Actor, name: string): Readonly<Difference> | undefined {
+  return differences.get(actor)?.get(name)
+}
+
+/** `unique` returns a string that no other process has. */
+export function noteDifference(actor: Actor, name: string, unique: () => string): Difference {
+  const byName = differences.get(actor) ?? new Map<string, Difference>()
+  const difference = byName.get(name) ?? { labelId: hash32(unique()) || 1, isFromMembers: false }
+  differences.set(actor, byName.set(name, difference))
+  return difference
+}
+
+/** Notes the result of a comparison with the index of a member. */
+export function noteComparison(actor: Actor, name: string, isSame: boolean, unique: () => string): void {
+  const difference = isSame ? differences.get(actor)?.get(name) : noteDifference(actor, name, unique)
+  if (difference !== undefined) difference.isFromMembers = !isSame
+}

@@ -1,0 +1,44 @@
+/** Completes the record of a type's versions with what releases before 0.7.0 have stored in another form. */
+import { type Fields, type VersionDefaults, without } from '../model/actors/earlier-defaults.ts'
+import { type InitialStateRecord, isBlank } from '../model/actors/initial-state.ts'
+import { valuesEqual } from '../model/values/value.ts'
+
+/** Only 0.6.0 reads these lists, for its warnings. */
+type StoredVersion = VersionDefaults & { readonly added?: unknown; readonly dropped?: unknown }
+
+/** `current` has the defaults of the reader's own definition. */
+export function completeVersions(
+  versions: readonly VersionDefaults[],
+  initialState: InitialStateRecord | null,
+  current: Fields = {},
+): VersionDefaults[] {
+  const all: readonly StoredVersion[] = initialState
+    ? withInitialState(versions, initialState, current)
+    : versions
+  return all.map(({ added: _added, dropped: _dropped, ...entry }) => ({
+    // [SC8] 0.6.0 found defaults such as the current day with a shifted clock, and did not list them apart from the random ones.
+    clockFields: entry.excluded,
+    // [MT5] It recorded only whether the code had `migrate`, and 0.5.0 not even that.
+    ...(!entry.coversEarlier && { migratesTo: entry.version }),
+    ...entry,
+  }))
+}
+
+/**
+ * [SC4] 0.5.0 recorded only the initial state of the latest version. That has one sample of each default, which is used only if
+ * it cannot be random: if it is blank, or the same in `current`.
+ */
+function withInitialState(
+  versions: readonly VersionDefaults[],
+  { version, latest }: InitialStateRecord,
+  current: Fields,
+): readonly VersionDefaults[] {
+  const fixed = Object.entries(latest.fields).filter(
+    ([name, value]) => isBlank(value) || valuesEqual(value, current[name]),
+  )
+  const known = versions.find(entry => entry.version === version)
+  const { excluded = Object.keys(latest.counters), coversEarlier = false } = known ?? {}
+  const fields = { ...without(Object.fromEntries(fixed), excluded), ...known?.fields }
+  const entry = { ...known, version, fields, excluded, coversEarlier }
+  return known === undefined ? [...versions, entry] : versions.with(versions.indexOf(known), entry)
+}
