@@ -21,7 +21,6 @@ import type { Operation, OperationResult, Outcome, TxId } from '../../actors/src
 import type { table } from '../../actors/src/transactions/rows.ts'
 import type { loggedValues } from '../../cluster/src/admin-client/logged-values.ts'
 import type { saveRecording } from '../../cluster/src/admin-client/save-recording.ts'
-import type { LegacyCountersRecord } from '../../cluster/src/app/calls/compat/legacy-counters.ts'
 import type { VersionRecord } from '../../cluster/src/app/calls/version-record.ts'
 import type { connect } from '../../cluster/src/app/connect/connect.ts'
 import type {
@@ -148,7 +147,6 @@ export interface DeclaredTypes {
   'library constraint': StoredConstraint
   'library initial state': InitialStateRecord
   'library version defaults': VersionRecord
-  'library legacy counters': LegacyCountersRecord
   'library saga journal': StoredJournal
   'library workflow history entry': HistoryEntry
   'library workflow stream entry': StreamEntry

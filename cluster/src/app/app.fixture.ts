@@ -22,8 +22,7 @@ type Sagas = readonly Saga<any>[]
 /** `later`: the actors of the second and third process, if they have other code. */
 export async function play<T>(
   actors: Actors,
-  // The example tests of earlier releases import this file, and call the environment `outside`.
-  program: (cluster: Cluster & { readonly outside: Outside }) => Promise<T>,
+  program: (cluster: Cluster) => Promise<T>,
   later: Actors = actors,
   sagas: (process: number) => Sagas = () => [],
 ): Promise<T> {
@@ -33,7 +32,7 @@ export async function play<T>(
       const ports = { sim, node, environment, asleepMs: () => 0 }
       return new Process(ports, { actors: process === 0 ? actors : later, runs: sagas(process) }).application
     })
-    return program({ sim, environment, outside: environment, apps: apps as unknown as Cluster['apps'] })
+    return program({ sim, environment, apps: apps as unknown as Cluster['apps'] })
   })
 }
 

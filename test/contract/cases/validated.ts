@@ -36,8 +36,6 @@ export const validated: Feature = {
       assert.equal(new Set(await Promise.all(hires)).size, 1)
     },
     async 'only a matching write restarts an empty take'({ app, other }) {
-      // [VD4, VD6] Waits until the writer has learned the version of the new cluster, and so labels its writes.
-      await other.transaction(tx => tx.take(Mover, 'zone', 'south', { validate: true }))
       for (const [zone, expected] of [
         ['west', 1],
         ['east', 2],

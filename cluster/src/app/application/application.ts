@@ -268,8 +268,8 @@ export class Application {
    * Throws `DefiniteError` if a member has other definitions. Actors that fail are listed in the result.
    */
   migrate(options?: MigrationOptions): Promise<Migration> {
-    const { registry, pacer, constraints: record, level } = this.#wiring
-    const ports = { ...this.#scannerPorts('migrate'), registry, record, level }
+    const { registry, pacer, constraints: record } = this.#wiring
+    const ports = { ...this.#scannerPorts('migrate'), registry, record }
     return withCallSite(() => pacer.pace(() => migrate(ports, options)))
   }
 

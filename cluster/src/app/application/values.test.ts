@@ -140,53 +140,6 @@ test.each([
   }),
 )
 
-test('[VL4] no tags are stored until the upgrade is finalized', () => {
-  let level = 4
-  return withCluster(
-    async cluster => {
-      const load = vi.fn(() => 5)
-      const Mail = saga({ type: 'mails', steps: { send: { call: () => sample } } })
-      const Step = workflow({ type: 'steps', run: ctx => ctx.step('load', () => sample) })
-      cluster.deploy(
-        flow(async ctx => new Date(await ctx.step('load', load))),
-        Mail,
-        Step,
-      )
-      const { app } = cluster
-      const lot = app.get(Lot, 'a')
-      const outcomes = await Promise.allSettled([
-        lot.set({ value: 1n }),
-        lot.note(1n),
-        lot.set({ value: sample.own }),
-      ])
-      const rejected = { reason: { message: expect.stringContaining('need cluster version 5') } }
-      expect(outcomes).toMatchObject([rejected, rejected, { status: 'fulfilled' }])
-      const results = await app.run(Mail, 'a')
-      expect(() => results.send).toThrow('finalize the upgrade')
-      await expect(app.run(Step, 'a')).rejects.toThrow('finalize the upgrade')
-      expect(await cluster.run()).toMatchObject({ name: 'SagaParked' })
-      level = 5
-      await cluster.settles('completed')
-      expect([await cluster.run(), load.mock.calls.length]).toEqual([new Date(5), 1])
-    },
-    { actors, level: () => level },
-  )
-})
-
-test('[VL4] a member that is about to learn the cluster version keeps a result', () => {
-  let level = 0
-  return withCluster(
-    async cluster => {
-      cluster.deploy(saga({ ...flows, steps: { load: { call: () => sample } } }))
-      const result = cluster.run()
-      await cluster.sleep(3_000)
-      level = 5
-      expect(await result).toEqual({ load: sample })
-    },
-    { level: () => level },
-  )
-})
-
 test('[AP121] a method knows the time, and whether its actor exists', () =>
   withCluster(
     async cluster => {

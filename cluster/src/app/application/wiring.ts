@@ -3,7 +3,7 @@
 import { getHeapStatistics } from 'node:v8'
 import type { Attributes } from '@opentelemetry/api'
 import { newestClusterVersion } from '@synod/runtime/host'
-import { type Budget, errorMessage, milliseconds, type Request, supports } from '@synod/runtime/protocol'
+import { type Budget, errorMessage, milliseconds, type Request } from '@synod/runtime/protocol'
 import { Bodies } from '../../client/bodies.ts'
 import type { WorkerProcess } from '../../node/admin/worker-messages.ts'
 import { oldLimitBytes, oldUsedBytes } from '../../node/capacity/heap-limit.ts'
@@ -14,7 +14,6 @@ import { ActorCalls } from '../calls/actor-calls.ts'
 import type { CallLog } from '../calls/call-log.ts'
 import { CallPacer } from '../calls/call-pacer.ts'
 import { CallRunner } from '../calls/call-runner.ts'
-import { type CounterCheck, checkLegacyCounters } from '../calls/compat/legacy-counters.ts'
 import { DropRecorder } from '../calls/dropped-runs.ts'
 import { FenceGuard } from '../calls/fence-guard.ts'
 import { type CountsListener, FunctionStats } from '../calls/function-stats.ts'
@@ -65,7 +64,7 @@ import type { WorkerOptions } from '../sagas/worker-options.ts'
 import { SingleQueries, type ValidatedReads } from '../snapshots/single-queries.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { Store } from '../store/store.ts'
-import { versionGate, versionWait } from '../store/version-gate.ts'
+import { versionWait } from '../store/version-gate.ts'
 import { ConstraintRecord } from '../transactions/constraint-record.ts'
 import type { Drafts } from '../transactions/drafts.ts'
 import { type TransactionPorts, transact } from '../transactions/execution.ts'
@@ -268,16 +267,9 @@ export class Wiring {
       const { isHere, replica } = groups.of(row)
       return isHere && !replica.hasLeader
     }
-    this.store = new Store(
-      sessionNodes,
-      environment,
-      capacityError,
-      groupOf,
-      versionGate(environment, level),
-      lacksLeader,
-    )
+    this.store = new Store(sessionNodes, environment, capacityError, groupOf, lacksLeader)
     const { groups, store, registry, drops } = this
-    const readPoints = new ReadPoints({ store, groups, members: this.remote, level })
+    const readPoints = new ReadPoints({ store, groups, members: this.remote })
     this.readPoints = readPoints
     this.points = readPoints.all
     const omissions = new Omissions(log, environment)
@@ -292,7 +284,7 @@ export class Wiring {
           index,
           finding,
         )
-    this.actorCalls = new ActorCalls(store, groups, level, drops, {
+    this.actorCalls = new ActorCalls(store, groups, drops, {
       lookUp: uniqueLookup(this.listPorts),
       beforeWrite: (draft, caller) => constraints.beforeWrite(draft, caller),
       obligationsOf: constraints.known.obligationsOf,
@@ -316,7 +308,7 @@ export class Wiring {
     })
 
     const following = { groups, members: this.remote, environment, readPoints }
-    this.freshness = new Freshness({ ...following, log, level })
+    this.freshness = new Freshness({ ...following, log })
     const { freshness, cluster } = this
     this.subscriptions = new Subscriptions({
       ...following,
@@ -432,9 +424,8 @@ export class Wiring {
       lists: this.listPorts,
       constraints,
       drops,
-      level,
       slicer: this.pacer.functions,
-      sequencer: new Sequencer(store, level),
+      sequencer: new Sequencer(store),
       bodies: new Bodies(environment, deadlineMs, bodyGraceMs),
       largeStates: new LargeStateQueues(environment, 'transactions'),
       catchUp: readPoints.all,
@@ -528,9 +519,8 @@ export class Wiring {
     }
   }
 
-  /** [SN7] Undefined below cluster version 6. */
-  validatedReads(pace: Pace, caller: Caller): ValidatedReads | undefined {
-    if (!supports(this.level(), 'rangeReads')) return undefined
+  /** [SN7] */
+  validatedReads(pace: Pace, caller: Caller): ValidatedReads {
     return validatedReads({ lists: this.listPorts, registry: this.registry, pace, caller })
   }
 
@@ -578,17 +568,6 @@ export class Wiring {
       .refresh({ dueAt: this.store.environment.nowMs() + checkTimeoutMs }, checkTimeoutMs)
       ?.catch(error => this.log('debug', `cannot read the unique constraints: ${errorMessage(error)}`))
     return this.constraints.known.obligationsOf(actor)?.actor
-  }
-
-  /** `upgradedFrom` is the earlier cluster version that a member's data folder records. */
-  async checkLegacyCounters(
-    host: Pick<CounterCheck, 'isMember' | 'warn'>,
-    upgradedFrom?: number,
-  ): Promise<void> {
-    const { store, registry } = this
-    const caller = { dueAt: store.environment.nowMs() + checkTimeoutMs }
-    const versions = [upgradedFrom, this.#ports.level?.()]
-    await checkLegacyCounters({ ...host, store, caller, versions, actors: [...registry.actors.values()] })
   }
 
   #plannerPorts(): PlannerPorts {

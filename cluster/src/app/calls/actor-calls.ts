@@ -140,7 +140,6 @@ export class ActorCalls {
   readonly #groups: Groups
   readonly #drops: DropRecorder
   readonly #unique: UniquePorts
-  readonly #clusterVersion: () => number
   readonly #largeStates: LargeStateQueues
   /** Separate, because a call may wait for a transaction that reads, and only stale reads work without a quorum. */
   readonly #readQueues: Readonly<Record<ReadKind, LargeStateQueues>>
@@ -149,16 +148,9 @@ export class ActorCalls {
   /** [AP78] The methods, like `seats.hold`, whose last call to a remote group changed its actor. */
   readonly #remoteWriters = new Set<string>()
 
-  constructor(
-    store: Store,
-    groups: Groups,
-    clusterVersion: () => number,
-    drops: DropRecorder,
-    unique: UniquePorts,
-  ) {
+  constructor(store: Store, groups: Groups, drops: DropRecorder, unique: UniquePorts) {
     this.#unique = unique
     this.#drops = drops
-    this.#clusterVersion = clusterVersion
     this.#store = store
     this.#largeStates = new LargeStateQueues(store.environment, 'calls')
     this.#readQueues = {
@@ -397,10 +389,7 @@ export class ActorCalls {
     const declared = this.#unique.beforeWrite(draft, caller)
     if (declared !== undefined) await declared
     const violation = added.length > 0 ? violationOf(await lookUp(added)) : undefined
-    const own =
-      draft.isChanged || checks.length > 0
-        ? commitOperations(draft, this.#clusterVersion(), prefetched.size > 0)
-        : []
+    const own = draft.isChanged || checks.length > 0 ? commitOperations(draft, prefetched.size > 0) : []
     const operations = checks.length === 0 ? own : [...checks, ...own]
     if (violation !== undefined)
       return { result: { draft, settlers, violation }, operations: checksOf(operations) }

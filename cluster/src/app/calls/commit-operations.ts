@@ -1,13 +1,11 @@
 /** What a writer adds to the operations of a draft, so that other transactions can validate their reads. */
 import type { Operation } from '@synod/actors'
-import { supports } from '@synod/runtime/protocol'
 import type { OnKey } from '../../client/optimistic-retry.ts'
 import type { Draft } from '../model/actors/draft.ts'
 import { actorIn, keyspace, rowKey } from '../model/actors/keys.ts'
 import { countersOf } from '../model/actors/stored-actor.ts'
 import type { RowWrite } from '../model/indexes/entry-changes.ts'
 import { labelsOf } from '../model/indexes/labels.ts'
-import { withValueLabels } from './compat/predicates.ts'
 
 /**
  * The operations of a draft, with index labels (TQ3) and adds that yield to validated readers (VD2). `isClaimed`: the
@@ -15,19 +13,17 @@ import { withValueLabels } from './compat/predicates.ts'
  */
 export function commitOperations(
   draft: RowWrite & Pick<Draft, 'rowKey' | 'operations'>,
-  level: number,
   isClaimed: boolean,
 ): readonly Operation[] {
   const { actor } = draft
   const operations = draft.operations()
   // No query reads the library's own records, so only their counters matter.
   const isLabelled = !actor.isInternal || actor.isOutbox === true
-  if (!supports(level, 'validatedReads') || !(isLabelled || countersOf(actor).length > 0)) return operations
+  if (!isLabelled && countersOf(actor).length === 0) return operations
   return operations.map((operation): Operation => {
     if (operation.op === 'add' && !isClaimed) return { yields: true, ...operation }
     if ((operation.op !== 'put' && operation.op !== 'delete') || operation.key !== draft.rowKey)
       return operation
-    if (!supports(level, 'rangeReads')) return withValueLabels(actor, operation)
     return isLabelled ? { indexLabels: labelsOf(draft), ...operation } : operation
   })
 }

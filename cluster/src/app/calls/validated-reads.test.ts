@@ -1,16 +1,10 @@
-import { Simulation } from '@synod/runtime/simulation'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { type Cluster, keyIn, play, playGroups } from '../app.fixture.ts'
 import type { App } from '../application/application.ts'
-import type { Transaction as WithQueries } from '../index.ts'
 import { counter } from '../model/actors/counter.ts'
 import { type Actor, actor } from '../model/actors/definition.ts'
-import { collection } from '../model/collections/collection.ts'
 import type { Transaction } from '../model/transaction.ts'
 import { Courier } from '../queries/courier.fixture.ts'
-import { nodesFor, Process, type ProcessOptions } from '../simulation/process.ts'
-import { Store } from '../store/store.ts'
-import { predicateOf } from './compat/predicates.ts'
 
 const Stock = actor({
   type: 'stock',
@@ -68,28 +62,11 @@ function interrupted<Result>(
   )
 }
 
-/** The members report cluster version 5, so a validated take uses tracked predicates. `later`: the code of all but the first. */
-function playAtVersion5(
-  program: Program,
-  { replicas, later = actors }: { replicas?: number; later?: ProcessOptions['actors'] } = {},
-): Promise<void> {
-  const sim = new Simulation({ seed: 1, nodes: nodesFor(replicas) })
-  return sim.play(environment => {
-    const apps = sim.nodes.map((node, at) => {
-      const options = { actors: at === 0 ? actors : later, replicas, level: () => 5 }
-      return new Process({ sim, node, environment, asleepMs: () => 0 }, options).application
-    })
-    return program({ environment, apps: apps as unknown as Cluster['apps'] })
-  })
-}
-
 afterEach(() => void vi.restoreAllMocks())
 
 describe.each<[string, (program: Program) => Promise<void>]>([
   ['one group', program => play(actors, program)],
   ['five groups', program => playGroups(() => actors, program)],
-  ['one group at cluster version 5', program => playAtVersion5(program)],
-  ['five groups at cluster version 5', program => playAtVersion5(program, { replicas: 3 })],
 ])('with %s', (_, run) => {
   test('[VD1] concurrent calls read distinct values, and a read before an error is validated', () =>
     run(async ({ apps }) => {
@@ -153,7 +130,7 @@ describe.each<[string, (program: Program) => Promise<void>]>([
       expect(await interrupted(a, body, () => b.get(Courier, 'ann').start({ zone: 'north' }))).toBe('ann')
     }))
 
-  test('[VD4] writes with other values cause no retry', () =>
+  test('[VD3] writes with other values cause no retry', () =>
     run(async ({ apps }) => {
       const move = (tx: Pick<Transaction, 'get'>, round: number) =>
         tx.get(Courier, 'hot').start({ zone: `south${round}` })
@@ -170,7 +147,7 @@ describe.each<[string, (program: Program) => Promise<void>]>([
       expect(attempts).toBe(apps.length)
     }))
 
-  test('[VD5] a read-only transaction finishes although its actor keeps changing', () =>
+  test('[VD2] a read-only transaction finishes although its actor keeps changing', () =>
     run(async ({ apps: [a, b] }) => {
       let attempts = 0
       await during([() => b.get(Stock, 'a').add()], () =>
@@ -183,33 +160,8 @@ describe.each<[string, (program: Program) => Promise<void>]>([
     }))
 })
 
-test('[VD5] a retry takes a match of its snapshot that has since left the index', () =>
-  playAtVersion5(async ({ apps: [a, b], environment }) => {
-    const ann = b.get(Courier, 'ann')
-    await ann.start({ zone: 'north' })
-    const gates = [() => b.get(Stock, 'a').add(), () => ann.assign({ order: 'o' })].map(write => {
-      const { promise, resolve } = Promise.withResolvers<void>()
-      const done = promise.then(write).then(() => environment.sleep(300))
-      return (): Promise<void> => {
-        resolve()
-        return done
-      }
-    })
-    let attempts = 0
-    const [wasTaken, isFree] = await a.transaction(async tx => {
-      if (++attempts === 2) await gates[1]?.()
-      const taken = await takeFree(tx)
-      await takeFree(tx)
-      await tx.get(Stock, 'a').exact()
-      const state = await tx.get(Courier, 'ann').look()
-      if (attempts === 1) await gates[0]?.()
-      return [taken !== undefined, state.isFree]
-    })
-    expect(wasTaken).toBe(isFree)
-  }))
-
 test.each([{}, { free: (): string => 'elsewhere' }])(
-  '[VD4] a match is detected if its writer has the indexes %o',
+  '[VD3] a match is detected if its writer has the indexes %o',
   async index => {
     const Other = actor({ ...Courier.definition, index } as never) as Actor as typeof Courier
     const program: Program = async ({ apps: [a, b] }) => {
@@ -217,53 +169,11 @@ test.each([{}, { free: (): string => 'elsewhere' }])(
       expect(taken?.key).toBe('ann')
     }
     await play([Courier], program, [Other])
-    await playAtVersion5(program, { later: [Other] })
   },
 )
 
-test('[VD3] [TQ6] at cluster version 5, an empty take checks a predicate, and a query is refused', () =>
-  playAtVersion5(async ({ apps: [app] }) => {
-    const commit = vi.spyOn(Store.prototype, 'commitAlone')
-    expect(await app.transaction(takeFree)).toBeUndefined()
-    expect(commit.mock.lastCall?.[0]).toMatchObject([
-      { op: 'check', predicate: predicateOf(Courier, 'free', 'north') },
-    ])
-    await expect(app.transaction(tx => (tx as WithQueries).find(Courier, 'free', 'north'))).rejects.toThrow(
-      /queries in transactions .* need cluster version 6.*synod upgrade --confirm/,
-    )
-  }))
-
-test('[VD6] below cluster version 4, only a validated take is rejected', () => {
-  const sim = new Simulation({ seed: 1, nodes: ['n1'] })
-  const commit = vi.spyOn(Store.prototype, 'commitAlone')
-  let level = 3
-  return sim.play(async environment => {
-    const [app] = sim.nodes.map(
-      node =>
-        new Process({ sim, node, environment, asleepMs: () => 0 }, { actors, level: () => level })
-          .application,
-    ) as unknown as [App]
-    await app.get(Courier, 'ann').start({ zone: 'north' })
-    expect(await app.transaction(tx => tx.get(Stock, 'a').next())).toBe(1)
-    expect(JSON.stringify(commit.mock.calls.map(([operations]) => operations))).not.toMatch(/labels|yields/)
-    await expect(app.transaction(takeFree)).rejects.toThrow('validated takes need cluster version 4')
-    level = 4
-    expect(await app.transaction(tx => takeFree(tx, 'south'))).toBeUndefined()
-  })
-})
-
-test('[VD6] [AP110] take, counter and collection report wrong options', () =>
+test('[AP110] take rejects a validate that is not a boolean', () =>
   play(actors, async ({ apps: [app] }) => {
-    const warn = vi.spyOn(console, 'warn').mockReturnValue()
-    const take = (options: object) => app.transaction(tx => tx.take(Courier, 'free', 'north', options))
-    counter(0, { maximum: 1 } as object)
-    await take({ validated: true })
-    expect(warn.mock.calls.join()).toMatch(/counter .*"maximum".*max.*take .*"validated".*validate/s)
-    Reflect.apply(collection, undefined, [[1]])
-    expect(warn).toHaveBeenLastCalledWith(expect.stringContaining('collection ignores its argument'))
-    await expect(take({ validate: 'yes' })).rejects.toThrow('validate must be true or false')
+    const take = app.transaction(tx => tx.take(Courier, 'free', 'north', { validate: 'yes' as never }))
+    await expect(take).rejects.toThrow('validate must be true or false')
   }))
-
-test('[VD4] the label of a value is stable, because releases compare each other’s labels', () => {
-  expect(predicateOf(Courier, 'free', ['north', 1, true]).value).toBe(2140685638)
-})

@@ -8,7 +8,7 @@ import { NewerState, type StoredActor } from '../model/actors/row.ts'
 import { Invalid } from '../model/actors/schema.ts'
 import { type Collection, collection } from '../model/collections/collection.ts'
 import { readEntries } from '../queries/entries.ts'
-import { immortal, type Process } from '../simulation/process.ts'
+import type { Process } from '../simulation/process.ts'
 import type { Store } from '../store/store.ts'
 import { Chat, fill, numbers, readAll } from './chat.fixture.ts'
 
@@ -316,28 +316,3 @@ test('[CO9] timers that are too large together fire in separate commits', () => 
     expect((await app.entries(Meter, 'a', 'log')).length).toBe(1_002)
   })
 })
-
-test('[CO10] an append waits for level 3, and is rejected alone without it', () =>
-  playGroups(
-    () => [Chat],
-    async ({ processes, environment }) => {
-      let level = 2
-      const [app, joining] = processes.map(one => one.startApplication(immortal, { level: () => level })) as [
-        Application,
-        Application,
-      ]
-      const chat = app.get(Chat, 'a')
-      await Promise.all([
-        chat.show(),
-        expect(chat.post('early')).rejects.toThrow('cluster version 3'),
-        chat.show(),
-      ])
-      await expect(app.transaction(tx => tx.get(Chat, 'a').post('early'))).rejects.toThrow(
-        'cluster version 3',
-      )
-      const waiting = joining.get(Chat, 'a').post('first')
-      await environment.sleep(2_000)
-      level = 3
-      expect(await waiting).toBe(0)
-    },
-  ))

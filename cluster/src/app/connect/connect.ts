@@ -134,7 +134,6 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
     let closing: Promise<void> | undefined
     // The check runs in the background, because a client can connect while the cluster has no quorum.
     const check = async (): Promise<void> => {
-      await app.wiring.checkLegacyCounters({ isMember: false, warn })
       if (!info.canWrite) return
       await app.wiring.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))
       await app.wiring.reportConstraints()

@@ -134,15 +134,7 @@ export class Group {
   #observe(reading: ClockReading | undefined): void {
     if (reading === undefined || (this.#lastReading?.askedAt ?? Number.NEGATIVE_INFINITY) > reading.askedAt)
       return
-    // 0.2.0 sends no wall clock.
-    const {
-      askedAt,
-      receivedAt,
-      keyCount = 0,
-      earliestMs,
-      latestMs,
-      wallMs = Number.NEGATIVE_INFINITY,
-    } = reading
+    const { askedAt, receivedAt, keyCount, earliestMs, latestMs, wallMs } = reading
     this.clock.set({ earliestMs, latestMs: latestMs + receivedAt - askedAt, wallMs }, receivedAt)
     this.#lastReading = { askedAt, keyCount }
   }

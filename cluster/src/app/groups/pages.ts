@@ -13,15 +13,19 @@ import type { Served } from './remote/index-comparisons.ts'
 import type { Barrier, QueryOf } from './remote/protocol.ts'
 
 /** Its response has only the position of the replica. */
-export const positionRequest = { type: 'snapshot', range: { type: '~', keys: '~' }, point: 0 } as const
+export const positionRequest = {
+  type: 'snapshot',
+  range: { type: '~', keys: '~' },
+  point: 0,
+  maxBytes: 0,
+} as const
 
-/** A member of 0.2.0 ignores `seek`, and sends no rows because of the limit. */
 export function seekRequest(
   type: string,
   seek: NonNullable<QueryOf<'page'>['seek']>,
   point: number,
 ): QueryOf<'page'> {
-  return { type: 'page', of: type, index: undefined, after: undefined, limit: 0, point, seek }
+  return { type: 'page', of: type, after: undefined, limit: 0, point, seek }
 }
 
 /** Only a response from `member` is certain to cover the batch that it has sent. */
@@ -143,7 +147,7 @@ export class GroupReader {
     const response = await this.#members.until(this.#group, this.#caller, round, pending?.barrier)
     if (pending !== undefined) {
       const { readPoint } = response as Received<QueryOf<'page'>>
-      assert(readPoint !== undefined, 'OQ20: every member of cluster version 6 observes a barrier')
+      assert(readPoint !== undefined, 'OQ20: a member observes a barrier')
       this.#point = readPoint.point
       pending.ageMs = readPoint.ageMs
       pending.passedAt = readPoint.point

@@ -12,9 +12,9 @@ export interface RangeName {
   readonly type: string
   /** The key of one actor, or `abba/` for all whose keys begin with it, or `''` for all of the type. */
   readonly keys: string
-  /** Changes also include the rows of these types, such as counters. It needs cluster version 5. */
+  /** Changes also include the rows of these types, such as counters. */
   readonly otherTypes?: readonly string[]
-  /** [SN8] The commits that change these types also have the rows that they replace. 0.6.0 ignores it. */
+  /** [SN8] The commits that change these types also have the rows that they replace. */
   readonly countedTypes?: readonly string[]
 }
 

@@ -2,12 +2,11 @@
  * [OQ20] A read point of a group is a log position that includes every acknowledged change. A replica gets one by passing a
  * barrier (`barriers.ts`), which writes nothing to the log.
  */
-import { type NodeId, supports } from '@synod/runtime/protocol'
+import type { NodeId } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
 import type { AgeBound } from '../../client/read-options.ts'
 import type { Caller } from '../model/environment.ts'
 import type { Store } from '../store/store.ts'
-import { awaitPrepared, legacyPoint } from './compat/empty-commands.ts'
 import { type Group, type Groups, nowhereIn, type Points } from './groups.ts'
 import { type BarrierTarget, type PointTarget, positionRequest } from './pages.ts'
 import type { RemoteClient, RoundOptions } from './remote/client.ts'
@@ -18,15 +17,12 @@ export interface ReadPointPorts {
   readonly store: Store
   readonly groups: Groups
   readonly members: RemoteClient
-  level(): number
 }
 
 export interface ReadPoint extends PointTarget {
   readonly ageMs: number
   /** The position of the last change to an actor, at or before `point`. */
   readonly changedAt: number
-  /** False only for a client that may not write, while a member of 0.3.0 is down. */
-  readonly isCertain: boolean
 }
 
 /** What a read covers. */
@@ -43,18 +39,11 @@ export class ReadPoints {
     this.#ports = ports
   }
 
-  /** Whether every member passes the barrier of a query before it reads, which saves a request. */
-  get hasInlineBarriers(): boolean {
-    return supports(this.#ports.level(), 'readPoints')
-  }
-
-  /** One target for each group of the scope. It makes no request, so it is valid only with `hasInlineBarriers`. */
+  /** One target for each group of the scope. It makes no request: a member passes the barrier before it reads. */
   barriers({ prefix, bound }: Scope): BarrierTarget[] {
     const { groups } = this.#ports
     const needed = prefix === '' ? groups.all : [groups.of(prefix)]
-    // Members of 0.4.0 ignore `awaitsPrepared`, so only a new read index is certain to follow the wait in `targets`.
-    const acceptsAge = needed.length === 1 || supports(this.#ports.level(), 'liveQueries')
-    const maxAgeMs = (acceptsAge && bound?.maxAgeMs) || 0
+    const maxAgeMs = bound?.maxAgeMs ?? 0
     const awaitsPrepared = groups.all.length > 1 && prefix === ''
     return needed.map(group => {
       // Only a transaction over several groups is ever prepared. Otherwise all reads can share one barrier.
@@ -68,12 +57,10 @@ export class ReadPoints {
   }
 
   /** A read point of each group of the scope, after the acknowledged transactions on its rows have finished. */
-  async targets(scope: Scope, caller: Caller, prefer?: NodeId): Promise<ReadPoint[]> {
-    const { store, level } = this.#ports
-    const targets = this.barriers(scope)
-    // Members of 0.4.0 ignore `awaitsPrepared`.
-    if (targets.length > 1 && !supports(level(), 'liveQueries')) await awaitPrepared(store, '', caller)
-    return Promise.all(targets.map(({ group, barrier }) => this.#get(group, barrier, caller, prefer)))
+  targets(scope: Scope, caller: Caller, prefer?: NodeId): Promise<ReadPoint[]> {
+    return Promise.all(
+      this.barriers(scope).map(({ group, barrier }) => this.#get(group, barrier, caller, prefer)),
+    )
   }
 
   /** The same for all groups. If every process has all actors, the local replica has reached the point. */
@@ -99,29 +86,21 @@ export class ReadPoints {
   async attempt(
     group: Group,
     barrier: Barrier,
-    caller: Caller,
     options: RoundOptions<QueryOf<'snapshot'>>,
   ): Promise<ReadPoint | undefined> {
-    const { members, level } = this.#ports
-    const response = await members.round(
+    const response = await this.#ports.members.round(
       group,
       { ...positionRequest, barrier },
       { ...options, isGood: ({ ageMs }) => ageMs !== undefined },
     )
-    if (response?.ageMs !== undefined) {
-      const { point, place, member, ageMs } = response
-      return { group, point, changedAt: place.point, member, ageMs, isCertain: true }
-    }
-    if (this.hasInlineBarriers) return undefined
-    const legacy = await legacyPoint(this.#ports, group, barrier.prefix, caller)
-    // A member of 0.5.0 has only been waiting for the first command of its group, and now serves the barrier.
-    if (legacy === undefined || supports(level(), 'liveQueries')) return undefined
-    return legacy.isCertain || response ? { group, ...legacy, changedAt: legacy.point, ageMs: 0 } : undefined
+    if (response?.ageMs === undefined) return undefined
+    const { point, place, member, ageMs } = response
+    return { group, point, changedAt: place.point, member, ageMs }
   }
 
   #get(group: Group, barrier: Barrier, caller: Caller, prefer?: NodeId): Promise<ReadPoint> {
     const round = (): Promise<ReadPoint | undefined> =>
-      this.attempt(group, barrier, caller, { dueAt: caller.dueAt, prefer })
+      this.attempt(group, barrier, { dueAt: caller.dueAt, prefer })
     return this.#ports.members.until(group, caller, round, barrier)
   }
 

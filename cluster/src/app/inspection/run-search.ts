@@ -10,7 +10,6 @@ import type { Caller } from '../model/environment.ts'
 import type { TargetPorts } from '../queries/stored-rows.ts'
 import { seekRows } from '../queries/stored-rows.ts'
 import { countRuns, type RunListPorts } from '../sagas/run-list.ts'
-import { countTypes } from './reads.ts'
 
 /** The work of one request. */
 const budget = { seeks: 32, rows: 1_000, bytes: 8 << 20 } as const
@@ -53,9 +52,8 @@ export async function searchRuns(
   return { runs }
 }
 
-/** A member of 0.4.0 does not report which types have runs, so all types are searched then. */
 async function typesOf(ports: TargetPorts & RunListPorts, caller: Caller): Promise<string[]> {
-  const counts = (await countRuns(ports, caller)) ?? (await countTypes(ports, caller)).types
+  const counts = await countRuns(ports, caller)
   return [...new Set(counts.map(({ type }) => type))].sort()
 }
 

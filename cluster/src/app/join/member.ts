@@ -10,7 +10,6 @@ import { detached } from '../../client/tracing.ts'
 import type { NodeConfig } from '../../config/config.ts'
 import { urlOfMember } from '../../config/endpoint.ts'
 import { mapOf } from '../../config/shard-map.ts'
-import { readLayout } from '../../config/stored-layout.ts'
 import type { TlsMaterial } from '../../config/tls-material.ts'
 import { optionCheck } from '../../config/unknown-options.ts'
 import type { Warn } from '../../config/warnings.ts'
@@ -312,10 +311,6 @@ export class Member {
     if (app === undefined || this.#ending !== undefined) return
     const warn = this.#warn
     const check = async (): Promise<void> => {
-      await app.wiring.checkLegacyCounters(
-        { isMember: true, warn },
-        readLayout(this.#config.data)?.upgradedFrom,
-      )
       await app.wiring.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))
     }
     const checked = app.ready.then(() =>

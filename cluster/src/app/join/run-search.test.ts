@@ -1,7 +1,6 @@
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { RunList } from '../../node/admin/saga-messages.ts'
 import { job } from '../model/jobs/definition.ts'
-import { RunIndex } from '../replica/run-index.ts'
 import { startOrders } from './admin.fixture.ts'
 
 const Mail = job({ type: 'mails', run: () => 'sent' })
@@ -37,15 +36,4 @@ test.each(['a', 'a/', 'a/2', 'b10', 'c', '/'])(
 
 test('[DA10] a request ends at its budget, and the next one continues', async () => {
   await expect.poll(() => pagesOf({ prefix: 'b', state: 'failed' })).toEqual([[], ['b999']])
-})
-
-test('[DA9] if a group reports no counts, there are none, and a search still works', async () => {
-  const counts = vi.spyOn(RunIndex.prototype, 'runCounts')
-  onTestFinished(() => counts.mockRestore())
-  // A member of 0.4.0 omits only the counts. The list of types, which the search requests next, calls the same method.
-  const omitCounts = () => counts.mockReturnValueOnce(undefined as never)
-  omitCounts()
-  expect(await get('counts')).toEqual({})
-  omitCounts()
-  expect(await pagesOf({ prefix: 'a/' })).toEqual([['a/1', 'a/2']])
 })

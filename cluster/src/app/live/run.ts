@@ -117,14 +117,12 @@ export class Run {
       dueAt: store.environment.nowMs() + validationTimeoutMs,
       usage: this.usage,
     })
-    if (reads !== undefined) {
-      const startedAt = freshness.now()
-      const returned = await this.#invoke(api, call, caller, reads.database, pace)
-      const isValid = this.pass.failure === undefined && (await reads.areValid())
-      this.#requireResult(returned)
-      this.validatedAt = freshness.now()
-      if (isValid) return publish(returned, startedAt)
-    }
+    const startedAt = freshness.now()
+    const returned = await this.#invoke(api, call, caller, reads.database, pace)
+    const isValid = this.pass.failure === undefined && (await reads.areValid())
+    this.#requireResult(returned)
+    this.validatedAt = freshness.now()
+    if (isValid) return publish(returned, startedAt)
     throw new Unavailable(
       `it has read other changing rows in each of ${maxPasses} attempts: if a range depends on the time, use db.now. If the rows lie in several replication groups, give their keys one prefix`,
     )

@@ -320,7 +320,7 @@ test('[MG3] null is no duplicate', async () => {
   ])
 })
 
-test('[MG21] the indexes of a member that does not report them are unknown', () => {
+test('[MG21] the indexes of a member that does not respond are unknown', () => {
   const type = define([sized[0], { index: { size: 'size' } }])
   const effects = new DeploymentCheck(type).effects(
     new Map([['n1', undefined]]),

@@ -21,7 +21,6 @@ export interface RewriterPorts {
   readonly lists: ListPorts
   readonly record: ConstraintRecord
   /** The cluster version. */
-  level(): number
 }
 
 /** `superseded`: the row was current or gone when it was read again. A write with an unknown outcome can be the cause. */
@@ -91,7 +90,7 @@ export class Rewriter {
   }
 
   #plan(actor: Actor, key: string, found: ScannedRow): Rewrite | Failure | undefined {
-    const { lists, level, record } = this.#ports
+    const { lists, record } = this.#ports
     let kind: DataProblemKind | undefined
     try {
       const { storedRow, row, puts, bytes } = currentRow(actor, key, found, () =>
@@ -118,7 +117,7 @@ export class Rewriter {
         actor,
         key,
         rowKey: found.key,
-        operations: commitOperations({ ...write, operations: () => puts }, level(), false),
+        operations: commitOperations({ ...write, operations: () => puts }, false),
         bytes,
         uniqueEntries: uniqueEntriesAddedBy(write),
         isLarger: growth > 0,

@@ -21,8 +21,8 @@ afterEach(() => {
 const keysOf = (listed: readonly { key: string }[]): string[] => listed.map(({ key }) => key)
 const { round } = RemoteClient.prototype
 
-/** Records the responses to requests for pages. With `isReleased`, members do not see `skip`, as those of 0.5.0. */
-function watchPages(isReleased = false): { items: readonly unknown[]; skipped?: unknown }[] {
+/** Records the responses to requests for pages. With `ignoresSkip`, members do not see `skip`. */
+function watchPages(ignoresSkip = false): { items: readonly unknown[]; skipped?: unknown }[] {
   const responses: ReturnType<typeof watchPages> = []
   vi.spyOn(RemoteClient.prototype, 'round').mockImplementation(async function (
     this: RemoteClient,
@@ -31,7 +31,7 @@ function watchPages(isReleased = false): { items: readonly unknown[]; skipped?: 
     options,
   ) {
     if (query.type !== 'page') return round.call(this, group, query, options)
-    const seek = isReleased && query.seek ? { ...query.seek, skip: undefined } : query.seek
+    const seek = ignoresSkip && query.seek ? { ...query.seek, skip: undefined } : query.seek
     const response = await round.call(this, group, { ...query, seek } as never, options)
     responses.push(response as never)
     return response
@@ -115,12 +115,12 @@ async function matchesModel(
 test.each([
   ['one group', 1, undefined, false],
   ['five groups', 2, 3, false],
-  ['members of 0.5.0', 3, undefined, true],
-])('[OQ21] [OQ23] [OQ24] random counts and offsets match a model with %s', (_, seed, replicas, isReleased) =>
+  ['members that do not skip', 3, undefined, true],
+])('[OQ21] [OQ23] [OQ24] random counts and offsets match a model with %s', (_, seed, replicas, ignoresSkip) =>
   deploy({ actors: [Item], replicas }, ({ members: [writer, member], connect }) => {
-    watchPages(isReleased)
+    watchPages(ignoresSkip)
     const client = connect({ actors: [Item] })
-    return matchesModel(seed, writer, isReleased ? [client] : [member, client])
+    return matchesModel(seed, writer, ignoresSkip ? [client] : [member, client])
   }),
 )
 
@@ -159,8 +159,8 @@ test('[OQ23] a count is right if only some groups report a number', () =>
       query,
       options,
     ) {
-      const isReleased = query.type === 'page' && group.name === 'app.2'
-      const sent = isReleased ? { ...query, seek: { ...query.seek, skip: undefined } } : query
+      const ignoresSkip = query.type === 'page' && group.name === 'app.2'
+      const sent = ignoresSkip ? { ...query, seek: { ...query.seek, skip: undefined } } : query
       return round.call(this, group, sent as never, options)
     })
     expect(await connect().count(Account, 'balance', 1)).toBe(100)
@@ -239,8 +239,8 @@ test('[OQ24] skipped states do not count towards the size of a page', () =>
     const keys = numbered('a/', 45)
     await open(member, keys, 'x'.repeat(900_000))
     const client = connect()
-    for (const isReleased of [false, true]) {
-      watchPages(isReleased)
+    for (const ignoresSkip of [false, true]) {
+      watchPages(ignoresSkip)
       expect(keysOf(await client.find(Account, 'balance', 1, { offset: 40 }))).toEqual(keys.slice(40))
     }
   }))

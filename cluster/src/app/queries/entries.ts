@@ -46,7 +46,7 @@ interface Collection {
   readonly field: string
 }
 
-/** Like `readEntries`, after a single request to a replica. Members of 0.5.0 cannot serve it, so their leader gets two. */
+/** Like `readEntries`, after a single request to a replica. */
 export async function fetchEntries(
   { store, members, readPoints }: ListPorts,
   collection: Collection,
@@ -55,7 +55,6 @@ export async function fetchEntries(
 ): Promise<EntryPage<Json>> {
   const loading = loadDefaults(store, collection.actor, caller)
   if (loading !== undefined) await loading
-  if (!readPoints.hasInlineBarriers) return readEntries(store, collection, options, caller)
   const { actor, key, field } = collection
   let fetched: Promise<ReadonlyMap<string, Found>> | undefined
   const fetch = async (): Promise<ReadonlyMap<string, Found>> => {

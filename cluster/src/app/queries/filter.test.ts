@@ -131,7 +131,7 @@ test('[QF2] a call throws beyond the bound, unless it accepts short pages', () =
     expect([keysOf(page), page.next]).toEqual([['p/1000'], 'p/1019'])
   }))
 
-test('[QF1, QF3, QF6] invalid options are named, and those that earlier releases ignored stay ignored', () =>
+test('[QF1, QF3, QF6] invalid options are named', () =>
   deploy({ actors }, async ({ members: [app] }) => {
     await create(app, 2, () => ({}))
     const list = (options: object) => app.list(Issue, '', options)
@@ -146,7 +146,7 @@ test('[QF1, QF3, QF6] invalid options are named, and those that earlier releases
     await expect(app.query(db => db.list(Issue, '', { filter: 'open' as never }))).rejects.toThrow(
       'must be a function',
     )
-    expect(await list({ filter: 'open', maxExamined: 'all' })).toHaveLength(2)
+    await expect(list({ filter: 'open' })).rejects.toThrow('must be a function')
     const page = await list({ filter: () => true, maxAgeMs: 1_000 })
     expect([page.ageMs, page.unreadable, Object.keys(page)]).toEqual([0, [], ['0', '1']])
   }))

@@ -36,11 +36,11 @@ const queries: Record<string, (app: Application, key: string, floor: number) => 
   transaction: (app, key) => app.transaction(tx => tx.get(Meter, key).value()),
 }
 
-function run(seed: number, replicas: number | undefined, level: number): Promise<void> {
+function run(seed: number, replicas: number | undefined): Promise<void> {
   const sim = new Simulation({ seed, nodes: nodesFor(replicas) })
   const random = sim.random.fork('test')
   return sim.play(async environment => {
-    const options = { actors: [Meter], replicas, level: () => level, deadlineMs: 3_000 }
+    const options = { actors: [Meter], replicas, deadlineMs: 3_000 }
     const processes = sim.nodes.map(
       node => new Process({ sim, node, environment, asleepMs: () => 0 }, options),
     )
@@ -90,17 +90,12 @@ function run(seed: number, replicas: number | undefined, level: number): Promise
   })
 }
 
-test.each([
-  [undefined, 6],
-  [undefined, 5],
-  [3, 6],
-  [3, 5],
-])('[OQ20] queries are linearizable with replicas: %s at cluster version %i', async (replicas, level) => {
-  for (const offset of [0, 1]) await run(2 * testSeed + offset, replicas, level)
+test.each([undefined, 3])('[OQ20] queries are linearizable with replicas: %s', async replicas => {
+  for (const offset of [0, 1]) await run(2 * testSeed + offset, replicas)
 })
 
 test('[OQ20] the test finds a query that passes no barrier', async () => {
   const pass = vi.spyOn(Barriers.prototype, 'pass').mockResolvedValue(0)
   onTestFinished(() => pass.mockRestore())
-  await expect(run(1, undefined, 6)).rejects.toThrow(/on process \d.*to be greater than or equal/)
+  await expect(run(1, undefined)).rejects.toThrow(/on process \d.*to be greater than or equal/)
 })

@@ -231,7 +231,7 @@ test.each([20_000, 1])(
       expect(await app.count(Seat, 'isFree', true)).toBe(0)
       const { feed } = app.wiring.groups.all[0]
       const index = feed.definitions.all.find(({ name }) => name === 'seats/isFree')
-      // This is the entry that 0.6.0 stores.
+      // An old folder can hold such an entry.
       const position = vi.spyOn(index as Required<NonNullable<typeof index>>, 'position')
       position.mockReturnValue(`${encode(true)}show/b`)
       await seatIn(app).mail()

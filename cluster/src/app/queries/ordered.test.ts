@@ -2,7 +2,6 @@ import fc from 'fast-check'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { keyIn, next, play, playGroups } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
-import { RemoteClient } from '../groups/remote/client.ts'
 import { type Actor, actor, type IndexValue } from '../model/actors/definition.ts'
 import { encode, type IndexKey, keyAt } from '../model/indexes/encoding.ts'
 import type { IndexRange } from '../model/indexes/range.ts'
@@ -215,19 +214,6 @@ describe.each([
       await expect(app.count(Item, 'value', 1)).rejects.toThrow('the count is unknown')
       expect(await app.count(Item)).toBe(5)
     }, Unindexed))
-})
-
-test('[OQ6] queries match the model if members ignore seek, as 0.2.0 does', () => {
-  const { round } = RemoteClient.prototype
-  vi.spyOn(RemoteClient.prototype, 'round').mockImplementation(function (
-    this: RemoteClient,
-    group,
-    question,
-    options,
-  ) {
-    return round.call(this, group, { ...question, seek: undefined } as never, options)
-  })
-  return fiveGroups(matchesModel)
 })
 
 test('[OQ6] a caller that cannot catch up reads from another member', () =>

@@ -80,29 +80,12 @@ test('[OQ19] a page that skips unreadable actors is full, and one snapshot', () 
     expect([page.length, page.unreadable.length, total(page)]).toEqual([2, 5, 100])
   }))
 
-test.each([
-  ['current', undefined],
-  ['current', 3],
-  ['0.3.0', undefined],
-])('[OQ20] a read-only client uses the index of %s members (replicas: %s)', (release, replicas) =>
-  deploy(
-    { replicas, level: () => (release === 'current' ? 6 : 3) },
-    async ({ sim, members: [writer], connect }) => {
+test.each([undefined, 3])(
+  '[OQ20] a read-only client uses the index of the members (replicas: %s)',
+  replicas =>
+    deploy({ replicas }, async ({ sim, members: [writer], connect }) => {
       const logger = vi.fn()
       const client: Application = connect({ logger })
-      vi.spyOn(RemoteClient.prototype, 'round').mockImplementation(function (
-        this: RemoteClient,
-        group,
-        question,
-        options,
-      ) {
-        return round.call(
-          this,
-          group,
-          release === 'current' ? question : ({ ...question, barrier: undefined } as never),
-          options,
-        )
-      })
       const scansFor = async (key: string): Promise<number> => {
         await writer.get(Account, key).add(key.length)
         const commit = vi.spyOn(Store.prototype, 'commit').mockRejectedValue(new AccessDenied('read-only'))
@@ -113,8 +96,7 @@ test.each([
       }
       expect(await scansFor('a')).toBe(0)
       sim.pause('n3', 600_000)
-      expect(await scansFor('bb')).toBe(release === 'current' ? 0 : 1)
-      expect(logger).toHaveBeenCalledTimes(release === 'current' ? 0 : 1)
-    },
-  ),
+      expect(await scansFor('bb')).toBe(0)
+      expect(logger).not.toHaveBeenCalled()
+    }),
 )

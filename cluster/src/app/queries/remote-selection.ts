@@ -2,10 +2,9 @@
 
 import { GroupReader, type ReadTarget } from '../groups/pages.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
-import { indexId, indexName } from '../groups/remote/protocol.ts'
+import { indexId } from '../groups/remote/protocol.ts'
 import type { Change } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
-import { declaredIndex } from '../model/indexes/markers.ts'
 import type { ScanCause } from '../replica/scan-reports.ts'
 import { batchBytes, type Entry, maxPageBytes, type Skip } from '../replica/seek.ts'
 import { isMultiEntry, positionOf, positionsOf, type Query } from './query.ts'
@@ -22,7 +21,7 @@ export interface PageRequest {
 }
 
 /** The rows of one request of a scan. */
-export const scanRows = 1_000
+const scanRows = 1_000
 
 export async function selectRemotely(
   members: RemoteClient,
@@ -30,21 +29,12 @@ export async function selectRemotely(
   page: PageRequest,
 ): Promise<Selection> {
   const { query, limit, caller, onBatch } = page
-  const { actor, prefix, index, value } = query
+  const { actor, prefix, index } = query
   const reader = new GroupReader(members, target, { type: actor.type, keys: prefix }, caller)
   const outcome = await seekAll(reader, page, batchBytes)
   if (outcome instanceof Selection) return outcome
-  // Members of 0.2.0 can at least filter by a single value.
-  const canFilter =
-    outcome === 'old_release' &&
-    index !== undefined &&
-    declaredIndex(actor, index).fields === undefined &&
-    value !== undefined &&
-    typeof value !== 'object' &&
-    typeof value !== 'bigint'
   const request = {
     of: actor.type,
-    index: canFilter ? indexName(actor, index, value) : undefined,
     after: undefined,
     limit: scanRows,
     scan: members.scans.report(actor, index, outcome),
@@ -70,13 +60,11 @@ async function seekAll(
   const selection = new Selection(query, limit, 0, skip)
   for (let isFirst = true; isFirst || !selection.isSufficient; isFirst = false) {
     const response = await reader.seek({ ...selection.nextSeek(maxBytes), index })
-    const { items, more, isOrdered, mismatch, skipped, shape } = response
-    if (!isOrdered) return mismatch ?? 'old_release'
-    // The placeholders from a member of 0.6.0 are no sign that it has another index.
-    const actors = items.filter(({ kept }) => kept?.isPlaceholder !== true)
+    const { items, more, mismatch, skipped, shape } = response
+    if (mismatch !== undefined) return mismatch
     // Without `exact`, a row whose value is unknown has no position, so only evaluated positions match.
-    const isVerified = hasPositions({ ...query, interval: { ...query.interval, exact: undefined } }, actors)
-    if (!isVerified && !hasPositions(query, actors)) {
+    const isVerified = hasPositions({ ...query, interval: { ...query.interval, exact: undefined } }, items)
+    if (!isVerified && !hasPositions(query, items)) {
       if (query.index !== undefined) reader.reject({ actor: query.actor, index: query.index }, response)
       return 'values_differ'
     }

@@ -61,7 +61,7 @@ const compatible: [string, LooseActor, LooseActor, built: string[], scans: boole
   ['delete a step', Retyped, release({ ...fields, price: '' }, { version: 2 }), ['price'], true],
 ]
 
-test.each(compatible)('[FI4] %s: old members keep working', (_, Old, New, built) => {
+test.each(compatible)('[FI4] %s: members with the old code keep working', (_, Old, New, built) => {
   expect(builtIndexes(Old, New)).toEqual(built)
   const program = async (old: Application, current: Application): Promise<void> => {
     await record(old, current)

@@ -312,7 +312,7 @@ export class Selection {
     evaluated?: Map<string, readonly string[]>,
   ): Item['result'] | undefined {
     const { actor, index, interval } = this.#query
-    // A list with a prefix reads rows instead of an index, and a member of 0.6.0 has entries for placeholders.
+    // A list with a prefix reads rows instead of an index.
     if (change.kept?.isPlaceholder === true) return undefined
     try {
       if (index === undefined || isVerified) return listed(actor, change)

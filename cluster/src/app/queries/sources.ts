@@ -11,7 +11,6 @@ import { rowKey } from '../model/actors/keys.ts'
 import { needsOfList } from '../replica/indexes.ts'
 import { isSkipPending } from '../replica/seek.ts'
 import type { Store } from '../store/store.ts'
-import { scanLeaders } from './compat/leader-scan.ts'
 import type { Omissions } from './omissions.ts'
 import { type PageRequest, selectRemotely } from './remote-selection.ts'
 import { Selection } from './selection.ts'
@@ -57,17 +56,13 @@ async function selectInGroups(ports: ListPorts, request: Request): Promise<Selec
     const { group, barrier } = targets[0] as BarrierTarget
     const ageMs = await barriers.pass(group, barrier, caller.dueAt)
     if (ageMs !== undefined) return { selections: [await selectLocally(group, request)], ageMs }
-  }
-  if (groups.remoteClient === undefined || !readPoints.hasInlineBarriers) {
+    // The local replica has just failed to catch up.
     const { node, members: nodes } = groups.all[0].replica
-    // If there is a local replica, it has just failed to catch up.
-    const prefer = groups.remoteClient ? undefined : nodes.find(member => member !== node)
-    const points = await readPoints.targets(scope, caller, prefer)
-    if (!points.every(({ isCertain }) => isCertain)) {
-      members.scans.report(query.actor, query.index, 'old_release')
-      return { selections: [await scanLeaders(store, scope.prefix, request)], ageMs: 0 }
-    }
-    targets = points
+    targets = await readPoints.targets(
+      scope,
+      caller,
+      nodes.find(member => member !== node),
+    )
   }
   const selections = await Promise.all(targets.map(target => selectRemotely(members, target, request)))
   return { selections, ageMs: Math.max(...targets.map(({ ageMs }) => ageMs)) }

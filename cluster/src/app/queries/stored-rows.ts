@@ -1,7 +1,6 @@
 /** Pages through the rows of a type without its definition. */
 import { mergePages } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
-import { Unavailable } from '../../client/errors.ts'
 import { type ActorQuery, pageLimits } from '../../node/routes/actor-messages.ts'
 import { GroupReader, type PointTarget } from '../groups/pages.ts'
 import { checkType } from '../model/actors/definition.ts'
@@ -46,13 +45,10 @@ export async function seekRows(
   return mergePages(pages, limit)
 }
 
-export async function targetsOf(
+export function targetsOf(
   ports: TargetPorts,
   prefix: string,
   caller: Caller,
 ): Promise<readonly PointTarget[]> {
-  const targets = await ports.readPoints.targets({ prefix }, caller)
-  if (!targets.every(({ isCertain }) => isCertain))
-    throw new Unavailable('no replica is known to be up to date')
-  return targets
+  return ports.readPoints.targets({ prefix }, caller)
 }

@@ -67,11 +67,10 @@ describe('an index', () => {
     let at = 0
     const feed = new ChangeFeed(() => replicas[at])
     const indexes = new Indexes(feed, environment, new ReadPacer(environment))
-    const found = () =>
-      [indexes.find(Courier, 'free', 'north'), indexes.ofType('couriers')].map(changes => [...changes])
-    expect(found()).toMatchObject([[{ row: 'ann/couriers' }], [{ row: 'ann/couriers' }]])
+    const found = () => [...indexes.ofType('couriers')]
+    expect(found()).toMatchObject([{ row: 'ann/couriers' }])
     at = 1
-    expect(found()).toMatchObject([[{ row: 'bob/couriers' }], [{ row: 'bob/couriers' }]])
+    expect(found()).toMatchObject([{ row: 'bob/couriers' }])
   })
 
   test('[AP54] may be another one in newer code, which works beside the older', () => {

@@ -358,12 +358,6 @@ export class Indexes {
     )
   }
 
-  /** For callers of 0.2.0: the actors with this value or an unknown one, in row order. */
-  find(actor: Actor, name: string, value: IndexedValue, after?: string): Iterable<Change> {
-    const keysFrom = (from: string): Keys => matchesOf(this.#index(actor, name), encode(value), { from })
-    return mapped(inRowOrder(actor.type, keysFrom, after), row => this.#feed.read(row))
-  }
-
   #keys(type: string, range: IndexScan): Keys {
     return keysUnder(this.#stored(keyIndex.name), `${type}/`, range)
   }

@@ -11,11 +11,6 @@ const explanations = {
     'the members have a different list of fields, default, version or entry in `indexIds`. Deploy the same definition everywhere',
   values_differ:
     'the members compute different index values. Deploy the same function everywhere, make it depend only on the state and key, and change `indexIds` or `indexVersions` when its results change',
-  old_release:
-    'the members run an earlier release of Synod, which cannot use an index for this caller. Upgrade the members',
-  // Only 0.5.0 and earlier releases scan for this reason.
-  replica_lagging:
-    'the replica in this process has not caught up in time. Check the load and the connections of this member',
 } as const
 
 export type ScanCause = keyof typeof explanations
@@ -42,8 +37,8 @@ export class ScanLog {
     this.#environment = environment
   }
 
-  /** Returns the notice for the member. An earlier release gives no cause. */
-  report(actor: Actor, index: string | undefined, cause: ScanCause = 'old_release'): ScanNotice {
+  /** Returns the notice for the member. */
+  report(actor: Actor, index: string | undefined, cause: ScanCause): ScanNotice {
     const { type } = actor
     const notice = { index: index ?? '', cause }
     const key = `${type} ${cause} ${notice.index}`

@@ -86,19 +86,15 @@ export async function listRuns(
   }
 }
 
-/** [DA9] By type and state. Undefined if a member of 0.4.0 has responded for a group. @internal */
-export async function countRuns(
-  { remote, points }: RunListPorts,
-  caller: Caller,
-): Promise<RunCount[] | undefined> {
+/** [DA9] By type and state. @internal */
+export async function countRuns({ remote, points }: RunListPorts, caller: Caller): Promise<RunCount[]> {
   const pages = await Promise.all(
     Array.from(await points(caller), ([group, point]) =>
       remote.ask(group, { type: 'runs', point, filter: {}, limit: 0, withCounts: true }, caller),
     ),
   )
   const totals = new Map<string, RunCount>()
-  for (const { counts } of pages) {
-    if (counts === undefined) return undefined
+  for (const { counts = [] } of pages) {
     for (const { type, state, count } of counts) {
       const id = `${type}/${state}`
       totals.set(id, { type, state, count: count + (totals.get(id)?.count ?? 0) })

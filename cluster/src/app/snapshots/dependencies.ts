@@ -72,7 +72,7 @@ export class Dependencies<Owner> {
   }
 }
 
-/** The entries that a change adds or removes. Null if they are unknown, as for a change from a member of 0.6.0. */
+/** The entries that a change adds or removes. Null if they are unknown. */
 function changedPositions(actor: Actor, index: string, change: RowChange): readonly string[] | null {
   if (change.previous === undefined) return null
   const before = trustedPositions(actor, index, { row: change.row, kept: change.previous ?? undefined })

@@ -15,8 +15,8 @@ export interface SingleQueryPorts extends DatabasePorts {
   readonly reads: SourcePorts
   readonly slicer: TimeSlicer
   readonly cluster: object
-  /** [SN7] Undefined below cluster version 6. */
-  validatedReads(pace: Pace, caller: Caller): ValidatedReads | undefined
+  /** [SN7] */
+  validatedReads(pace: Pace, caller: Caller): ValidatedReads
 }
 
 export interface ValidatedReads {
@@ -161,7 +161,6 @@ export class SingleQueries {
     const { cluster, slicer, validatedReads } = this.#ports
     const pace = new Pace(slicer)
     const reads = validatedReads(pace, caller)
-    if (reads === undefined) return undefined
     const called = asBody(cluster, pace, async () => body(reads.database), true).then(
       value => ({ value }),
       (error: unknown) => ({ error }),

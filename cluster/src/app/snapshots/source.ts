@@ -52,7 +52,6 @@ export class Source {
     if (latest === undefined || isStale) throw this.#unavailable()
     const { freshness, fence } = this.#ports
     fence.requireOpen()
-    freshness.requireVersion('app.query or a live query')
     const tail = this.#tail ?? this.#newTail(latest.point)
     const size = this.#types.size + this.#countedTypes.size
     for (const type of types) if (!this.#types.has(type)) this.#types.set(type, freshness.now())

@@ -30,11 +30,11 @@ import type {
   SessionNode,
 } from '../model/environment.ts'
 import { CallQueue } from './call-queue.ts'
+import { checkCollectionLimits } from './collection-limits.ts'
 import { CommitBatcher, type GroupOf, Stalled } from './commit-batcher.ts'
 import { batchedReads, type Read } from './read-batcher.ts'
 import { holdReads } from './read-holds.ts'
 import { SessionClient } from './session-client.ts'
-import type { VersionGate } from './version-gate.ts'
 
 /** A claim expires after this time anyway (TX31). */
 const releaseTimeoutMs = 1_000
@@ -45,8 +45,6 @@ const maxRunningCalls = 1_000
 const responsiveMs = 200
 /** [TB11] Longer than a failover. */
 const maxSharedMs = 2_000
-
-const rangeCheck: readonly Operation[] = [{ op: 'check', keyspace, key: '', version: 0, ranges: [] }]
 
 type ReadMode = Pick<Extract<SessionRequest, { type: 'read' }>, 'claim' | 'fast'>
 /** Whether the local replica of a row's group reaches no leader. False without such a replica: the first read then shows it. */
@@ -66,7 +64,6 @@ export class Store {
   /** For commits with claims, because a claim ends with the next commit of its session. */
   readonly #claimSession: Session
   readonly #capacityError: CapacityCheck
-  readonly #versionGate: VersionGate
   readonly #commitBatcher: CommitBatcher
   /** A batched, linearizable read of one actor's rows. */
   readonly readRows: Read
@@ -85,11 +82,9 @@ export class Store {
     environment: Environment & EventLoop,
     capacityError: CapacityCheck = () => undefined,
     groupOf?: GroupOf,
-    versionGate: VersionGate = () => undefined,
     lacksLeader: LeaderCheck = () => false,
   ) {
     this.#lacksLeader = lacksLeader
-    this.#versionGate = versionGate
     this.hasOneGroup = groupOf === undefined
     this.defer = environment.defer ?? process.nextTick
     this.#groupOf = groupOf ?? (() => undefined)
@@ -127,11 +122,6 @@ export class Store {
     if (changes.length === 0 || this.#capacityError(storageGrowth.rows) === undefined) return
     const reason = rejectionOf(growthOfChanges(changes), this.#capacityError)
     if (reason !== undefined) throw storageFull(reason)
-  }
-
-  /** Returns a promise if the cluster version may not support ranges, which throws `Refused` unless it does soon. */
-  requireRangeReads(caller: Caller): Promise<void> | undefined {
-    return this.#versionGate(rangeCheck, caller)
   }
 
   /** A clock that advances only between ticks, so that it measures waiting and not the CPU time of other calls. */
@@ -290,8 +280,7 @@ export class Store {
     hasClaims: boolean,
     stallsAt?: number,
   ): Promise<readonly OperationResult[]> {
-    const admitted = this.#versionGate(operations, caller)
-    if (admitted !== undefined) await admitted
+    checkCollectionLimits(operations)
     checkOperationCount(operations)
     const valueBytes = checkValueSizes(operations)
     if (!this.#client.isRemote) checkLogEntries(operations, valueBytes, this.#groupOf)

@@ -121,17 +121,3 @@ test('[WT9] old code keeps dates and requests until a follower has the new code'
     },
     { actors: [OldPlan, Ledger], runs: [] },
   ))
-
-test('[WT7] below cluster version 3, only delays are written', () =>
-  play(
-    async ({ plan, jump, fired, ledger }) => {
-      await expect(plan.set(['note', { at: 0 }])).rejects.toThrow('cluster version 3')
-      await expect(plan.set(['note', { cron: '@daily' }])).rejects.toThrow('cluster version 3')
-      await expect(plan.close(['x'])).rejects.toThrow('cluster version 3')
-      await jump(day)
-      expect([await fired(), await ledger.dates()]).toEqual([[], []])
-      await plan.set(['note', 0])
-      expect(await plan.fired()).toHaveLength(1)
-    },
-    { level: () => 2 },
-  ))

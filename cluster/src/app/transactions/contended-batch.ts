@@ -39,8 +39,6 @@ export interface BatchMember {
 
 export interface ContendedBatchPorts {
   readonly store: Store
-  /** [TB12] */
-  readonly hasFastClaims: boolean
   nextVersion(): number
   onContended(key: string): void
   /** Set if the members may be unrelated. Called if their claim fails, or their bodies wait too long. */
@@ -71,7 +69,7 @@ export class ContendedBatch {
     const caller = callerOf(members)
     const timeoutMs = ports.onStalled === undefined ? claimTimeoutMs : maxSharedWaitMs
     const dueAt = Math.min(caller.dueAt, store.environment.nowMs() + timeoutMs)
-    this.#committer = store.committer({ ...caller, dueAt }, ports.hasFastClaims)
+    this.#committer = store.committer({ ...caller, dueAt }, true)
   }
 
   /** Never rejects. Resolves to the members that need another batch, and settles the others. */

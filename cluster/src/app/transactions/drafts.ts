@@ -1,13 +1,12 @@
 /** One attempt of a transaction: the drafts of the actors that its body uses, and the checks of what it has read. */
 
-import { defaultSessionLimits, type Operation, type Predicate } from '@synod/actors'
-import { assert, supports, usageError } from '@synod/runtime/protocol'
+import { defaultSessionLimits, type Operation } from '@synod/actors'
+import { usageError } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
 import { type Found, isUnderHold, type OnKey, type PrefetchedRows } from '../../client/optimistic-retry.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import { optionCheck } from '../../config/unknown-options.ts'
 import type { Pace } from '../budget/time-slices.ts'
-import { predicateOf } from '../calls/compat/predicates.ts'
 import type { TransactionBacklogs } from '../calls/timer-backlog.ts'
 import { loadDefaults } from '../calls/version-record.ts'
 import type { Group, Groups } from '../groups/groups.ts'
@@ -20,9 +19,9 @@ import type { Row, StoredActor } from '../model/actors/row.ts'
 import { foundIn, rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import type { Caller } from '../model/environment.ts'
 import { foldTombstoneChecks, needsLeaderRead } from '../model/erasure/tombstones.ts'
-import { encode, type IndexedValue } from '../model/indexes/encoding.ts'
+import type { IndexedValue } from '../model/indexes/encoding.ts'
 import type { Obligations } from '../model/indexes/entry-changes.ts'
-import { checkIndex, positionsIn } from '../model/indexes/index-values.ts'
+import { checkIndex } from '../model/indexes/index-values.ts'
 import { TimerUniqueness, uniqueEntriesAddedBy } from '../model/indexes/uniqueness.ts'
 import type { StartInput, StartOptions } from '../model/jobs/definition.ts'
 import type { Database } from '../model/reads.ts'
@@ -38,7 +37,7 @@ import type { SignalOutcome } from '../model/sagas/waits.ts'
 import type { TakeOptions, Transaction } from '../model/transaction.ts'
 import { findQuery } from '../queries/query.ts'
 import { type QueryPorts, TransactionQueries } from './queries.ts'
-import type { Taking, Wanted } from './take.ts'
+import type { Taking } from './take.ts'
 
 const checkTakeOptions = optionCheck<TakeOptions>('take', { validate: true }, { serializable: 'validate' })
 
@@ -92,10 +91,6 @@ export interface DraftPorts {
   readonly backlogs: TransactionBacklogs
   /** [UQ9] The recorded constraints that a write must obey, although its definition lacks them. */
   readonly obligationsOf: (actor: Actor) => Obligations | undefined
-  /** The cluster version. */
-  readonly level: () => number
-  /** [VD3] Resolves to the checks of the predicate. */
-  readonly track: (predicate: Predicate) => Promise<readonly Operation[]>
 }
 
 /** The actors that the body of a transaction has used. */
@@ -105,8 +100,6 @@ export class Drafts implements Transaction {
   readonly #taken = new Set<string>()
   readonly #checks: { readonly own: Operation[]; readonly counters: Operation[] } = { own: [], counters: [] }
   readonly #withCounters: Draft[] = []
-  /** [VD3] Below cluster version 6: one for each group and each value for which a validated `take` found nothing. */
-  readonly predicateChecks: Operation[] = []
   readonly afterCommit: (() => void)[] = []
   /** The drafts that are open, which `#queries` needs when it is created. */
   readonly #opened: Draft[] = []
@@ -239,14 +232,8 @@ export class Drafts implements Transaction {
     return { ...this.get(given, key), key } as unknown as Taken<Type>
   }
 
-  #search(
-    actor: Actor,
-    index: string,
-    value: IndexedValue,
-    track?: Wanted['track'],
-  ): Promise<string | undefined> {
+  #search(actor: Actor, index: string, value: IndexedValue): Promise<string | undefined> {
     return this.#ports.taking.take({
-      track,
       actor,
       index,
       value,
@@ -260,7 +247,6 @@ export class Drafts implements Transaction {
 
   /** [VD3] The query decides whether there is a match. The search only chooses one that other transactions have not chosen. */
   async #searchValidated(actor: Actor, index: string, value: IndexedValue): Promise<string | undefined> {
-    if (!supports(this.#ports.level(), 'rangeReads')) return this.#searchTracked(actor, index, value)
     const query = findQuery(actor, index, value, {})
     const passed = new Set<string>()
     for (;;) {
@@ -274,40 +260,6 @@ export class Drafts implements Transaction {
       this.#taken.add(match)
       return match
     }
-  }
-
-  /** The same below cluster version 6. */
-  async #searchTracked(actor: Actor, index: string, value: IndexedValue): Promise<string | undefined> {
-    let checks: Promise<readonly Operation[]> | undefined
-    const track = (): Promise<readonly Operation[]> =>
-      (checks ??= this.#ports.track(predicateOf(actor, index, value)))
-    // [VD6] Fails whether or not an actor matches.
-    if (!supports(this.#ports.level(), 'validatedReads')) await track()
-    const row =
-      (await this.#takePrefetched(actor, index, value)) ?? (await this.#search(actor, index, value, track))
-    if (row !== undefined) return row
-    assert(checks !== undefined, 'a search tracks its predicate before it finds nothing')
-    for (const check of await checks) {
-      // The first search of a value began tracking before it read, so its check covers later ones.
-      if (!this.predicateChecks.some(({ key }) => key === check.key)) this.predicateChecks.push(check)
-    }
-    return undefined
-  }
-
-  /** [VD5] A match among the rows that were read before the attempt. The index may no longer have it. */
-  async #takePrefetched(actor: Actor, index: string, value: IndexedValue): Promise<string | undefined> {
-    for (const [place, found] of this.#ports.ahead) {
-      const row = place.slice(keyspace.length + 1)
-      const name = actorIn(row)
-      if (name?.type !== actor.type || this.#drafts.has(row)) continue
-      const positions = positionsIn(actor, index, { row, kept: storedActorOf(actor, [found]).row })
-      if (!positions?.includes(encode(value) + name.key)) continue
-      const draft = this.#ports.backlogs.requireCurrent(await this.#draftOf(actor, name.key))
-      if (this.#taken.has(row) || !draft.hasValue(index, value)) continue
-      this.#taken.add(row)
-      return row
-    }
-    return undefined
   }
 
   /** Opens the actor as a replica knows it, if it has the value. A timer that is due may change it. */
@@ -409,12 +361,12 @@ export class Drafts implements Transaction {
   checks(least: number): readonly Operation[] {
     const { own, counters } = this.#checks
     const validated = this.#withCounters.flatMap(draft => draft.counterChecks)
-    if (validated.length > 0 || this.predicateChecks.length > 0) {
+    if (validated.length > 0) {
       const keys = new Set(validated.map(({ key }) => key))
       const { required = [], optional = [] } = Object.groupBy(counters, ({ key }) =>
         keys.has(key) ? 'required' : 'optional',
       )
-      const checks = foldTombstoneChecks([...own, ...required, ...this.predicateChecks])
+      const checks = foldTombstoneChecks([...own, ...required])
       return [...checks, ...optional].slice(0, Math.max(checks.length, defaultSessionLimits.operations))
     }
     const checks = foldTombstoneChecks([...own, ...counters])

@@ -7,7 +7,6 @@ import {
   type Attempt,
   type Found,
   hasRanges,
-  isConflict,
   type OnKey,
   type PrefetchedRows,
   untilCommitted,
@@ -15,7 +14,6 @@ import {
 import { Pace, type TimeSlicer } from '../budget/time-slices.ts'
 import type { ActorCalls } from '../calls/actor-calls.ts'
 import { commitOperations, counterClaims } from '../calls/commit-operations.ts'
-import { checksAtSnapshot, trackPredicate } from '../calls/compat/predicates.ts'
 import type { DropRecorder } from '../calls/dropped-runs.ts'
 import { type LargeStateQueues, StateReservation } from '../calls/large-states.ts'
 import { TransactionBacklogs } from '../calls/timer-backlog.ts'
@@ -35,8 +33,7 @@ import type { Sequencer } from './sequencer.ts'
 import { Taking } from './take.ts'
 import type { RowOperation, WriteBatch } from './write-batch.ts'
 
-export interface TransactionPorts
-  extends Pick<DraftPorts, 'groups' | 'lists' | 'registry' | 'level' | 'sagas'> {
+export interface TransactionPorts extends Pick<DraftPorts, 'groups' | 'lists' | 'registry' | 'sagas'> {
   readonly store: Store
   readonly sequencer: Sequencer
   readonly constraints: ConstraintRecord
@@ -57,8 +54,6 @@ interface Run<Result> extends Attempt<CallResult<Result>> {
   readonly afterCommit: readonly (() => void)[]
   /** The operations, if they can be part of a batch. */
   readonly shareable: readonly RowOperation[] | undefined
-  /** [VD5] Checks that also validate the attempt if its operations have a conflict. */
-  readonly fallback: readonly Operation[] | undefined
   /** The time for which the body waited for anything but its reads. */
   readonly waitedMs: number
   /** The time for which it computed. */
@@ -191,7 +186,9 @@ class Execution<Result> {
       // A client's token may be read-only, so its checks must not be sent with writes.
       const canShare = operations === first?.shareable && operations.every(({ key }) => groups.of(key).isHere)
       const results = await this.#inTurn(hasClaims, () =>
-        canShare ? store.commitAnywhere(operations, caller) : this.#commitOwn(operations, hasClaims),
+        canShare
+          ? store.commitAnywhere(operations, caller)
+          : store.commitAlone(operations, caller, hasClaims),
       )
       this.#onCommitted(results)
       return results
@@ -218,19 +215,6 @@ class Execution<Result> {
       // [TB2] A stale row may have made the transaction too large.
       await this.#commitAlone([])
     }
-  }
-
-  #commitOwn(operations: readonly Operation[], hasClaims: boolean): Promise<readonly OperationResult[]> {
-    const { store } = this.#parts
-    const { operations: attempted, fallback } = this.#last as Run<Result>
-    const committed = store.commitAlone(operations, this.#caller, hasClaims)
-    if (fallback === undefined || operations !== attempted) return committed
-    return committed.catch((conflict: unknown) => {
-      if (!isConflict(conflict)) throw conflict
-      return store.commitAlone(fallback, this.#caller, hasClaims).catch((error: unknown) => {
-        throw isConflict(error) ? conflict : error
-      })
-    })
   }
 
   /** Transactions that wait for this one's claims may occupy the whole queue. */
@@ -264,7 +248,7 @@ class Execution<Result> {
   }
 
   async #attempt(ahead: PrefetchedRows, guess?: DraftPorts['guess']): Promise<Run<Result>> {
-    const { store, bodies, groups, lists, sagas, registry, level } = this.#parts
+    const { store, bodies, groups, lists, sagas, registry } = this.#parts
     const [caller, taking] = [this.#caller, this.#taking]
     const claimed = this.#claimed
     this.#claimed = undefined
@@ -302,7 +286,6 @@ class Execution<Result> {
         readMs += store.tickMs() - sinceMs
       })
     }
-    const track: DraftPorts['track'] = predicate => trackPredicate(store, groups, predicate, caller)
     const backlogs = this.#backlogs
     backlogs.beginAttempt()
     // [CY3] Writers would get in during each pause, so a long body would lose every conflict. One that has finished
@@ -324,8 +307,6 @@ class Execution<Result> {
       sagas,
       registry,
       caller,
-      level,
-      track,
     })
     let used: readonly Draft[] = []
     const run = async (): Promise<Result> => {
@@ -343,11 +324,9 @@ class Execution<Result> {
       if (declared !== undefined) await declared
     }
     const operationsOf = (draft: Draft): readonly Operation[] =>
-      commitOperations(draft, level(), claimed?.has(draft.rowKey) === true)
+      commitOperations(draft, claimed?.has(draft.rowKey) === true)
     const operations = drafts.withQueryChecks(
-      changed.length > 0
-        ? foldTombstoneChecks(used.flatMap(operationsOf).concat(drafts.predicateChecks))
-        : drafts.checks(used.length),
+      changed.length > 0 ? foldTombstoneChecks(used.flatMap(operationsOf)) : drafts.checks(used.length),
     )
     // Of several actors, the first stands for all.
     if (caller.open !== undefined)
@@ -361,7 +340,6 @@ class Execution<Result> {
       changed,
       afterCommit: drafts.afterCommit,
       shareable: isShareable ? operations : undefined,
-      fallback: this.#last && checksAtSnapshot(operations, this.#last.operations, ahead),
       waitedMs,
       busyMs: pace.busyMs,
       refreshed: () => drafts.refreshed(operations),

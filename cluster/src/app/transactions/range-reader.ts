@@ -176,8 +176,6 @@ export class RangeReader {
 
   async #begin(query: Query): Promise<Read> {
     const { lists, caller } = this.#ports
-    const upgraded = lists.store.requireRangeReads(caller)
-    if (upgraded !== undefined) await upgraded
     const loading = loadDefaults(lists.store, query.actor, caller)
     if (loading !== undefined) await loading
     this.#requireCapacity(1)

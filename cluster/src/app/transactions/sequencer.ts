@@ -1,6 +1,5 @@
 /** [TB4, TB5] Commits uncontended transactions at once, and queues the others for batches (contended-batch.ts). */
 import { AsyncResource } from 'node:async_hooks'
-import { supports } from '@synod/runtime/protocol'
 import { Refused, Unavailable } from '../../client/errors.ts'
 import { hasRanges, isConflict } from '../../client/optimistic-retry.ts'
 import type { Caller } from '../model/environment.ts'
@@ -39,7 +38,6 @@ interface Reservation {
 
 export class Sequencer {
   readonly #store: Store
-  readonly #level: () => number
   /** The rows of this process's running commits and batches. */
   readonly #busy = new Map<string, Reservation>()
   readonly #hotUntilMs = new Map<string, number>()
@@ -53,8 +51,7 @@ export class Sequencer {
   #batchMs = 0
   #separateUntilMs = 0
 
-  constructor(store: Store, level: () => number) {
-    this.#level = level
+  constructor(store: Store) {
     this.#store = store
   }
 
@@ -183,7 +180,6 @@ export class Sequencer {
     const releaseAny = this.#reserve(isCombined ? [anyRow] : [], maxSharedWaitMs)
     const ports = {
       store: this.#store,
-      hasFastClaims: supports(this.#level(), 'fastClaims'),
       nextVersion: () => --this.#version,
       onContended: this.#markHot,
       onStalled: isCombined ? this.#separate : undefined,

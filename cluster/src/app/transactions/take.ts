@@ -40,8 +40,6 @@ export interface Wanted {
   read(row: string): Promise<readonly Found[]>
   /** One that has got the value in this transaction. */
   own(): Promise<string | undefined>
-  /** [VD3] Awaited before the reads from which an empty result follows. */
-  readonly track: (() => Promise<unknown>) | undefined
 }
 
 /** One call of `take`. */
@@ -87,10 +85,8 @@ export class Taking {
       ends: this.#ends,
     }
     const groups = this.#order()
-    // Others wait for the claims of a validated retry, so it must not wait for them.
-    const isUrgent = wanted.track !== undefined && wanted.ahead.size > 0
     for (let round = 0; round <= boldRound; round++) {
-      const isBold = isUrgent || round === boldRound
+      const isBold = round === boldRound
       for (const group of groups) {
         const row = this.#isNear(group, search)
           ? await this.#here(group, search, isBold)
@@ -216,7 +212,7 @@ export class Taking {
       index,
       told.status === 'none' ? 'values_differ' : told.mismatch,
     )
-    const all = { of: actor.type, index: undefined, after: undefined, limit: rowsOnPage, scan }
+    const all = { of: actor.type, after: undefined, limit: rowsOnPage, scan }
     for await (const page of pagesIn(remoteClient, new Map([[group, point]]), all, caller)) {
       for (const { kept } of page)
         if (holdsActor(kept) && isRow(kept)) search.versions.add(stateVersionOf(kept))
@@ -238,7 +234,6 @@ export class Taking {
             otherIn(group.indexes.candidates(actor, index, value), row => isOver(search, row)),
           )
         : this.#choice(group, search, 'look')
-    if (search.track !== undefined) await search.track()
     for (let time = 0; time < 2; time++) {
       search.points = await this.#ports.catchUp()
       const others = await Promise.all(this.#ports.groups.all.map(otherOf))

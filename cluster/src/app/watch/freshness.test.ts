@@ -117,14 +117,6 @@ test.each([1, 3])('[WS6, WS7] application %i reports counters and deletions', at
   }),
 )
 
-test('[WS7] counters need cluster version 5', () =>
-  playLive(
-    {},
-    ({ apps: [app] }) =>
-      expect(app.watch(Lot, '', { counters: true }).next()).rejects.toThrow('needs cluster version 5'),
-    { level: () => 4 },
-  ))
-
 test('[WS1] slow responses make no subscription stale', () =>
   playLive({}, async ({ apps: [app] }) => {
     const updates = collect(app.watch(Lot, ''))

@@ -1,6 +1,5 @@
 /** Requests the read points by which subscriptions and live queries know that they are current (SPEC.md, WS1). */
-import { errorMessage, type NodeId, supports } from '@synod/runtime/protocol'
-import { Unavailable } from '../../client/errors.ts'
+import { errorMessage, type NodeId } from '@synod/runtime/protocol'
 import { detached } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
 import { type Group, type Groups, nowhereIn } from '../groups/groups.ts'
@@ -12,7 +11,6 @@ export interface FreshnessPorts {
   readonly readPoints: ReadPoints
   readonly environment: Environment
   readonly log: Log
-  level(): number
 }
 
 /** A logical time in this process. Unlike a clock, it orders any two events. */
@@ -23,7 +21,6 @@ export interface ReadPoint {
   readonly ticket: Ticket
   readonly requestedMs: number
   readonly point: number
-  /** Unknown if the members run 0.3.0. */
   readonly member: NodeId | undefined
 }
 
@@ -55,14 +52,6 @@ export class Freshness {
 
   probe(group: Group): Probe {
     return this.#probes.get(group) as Probe
-  }
-
-  /** Call it once a read point has arrived, because a starting member does not know the cluster version. */
-  requireVersion(feature: string): void {
-    if (supports(this.#ports.level(), 'liveQueries')) return
-    throw new Unavailable(
-      `${feature} needs cluster version 5. Upgrade all members and workers to 0.5.0, and run: synod upgrade --confirm`,
-    )
   }
 
   /** Keeps the read points of these groups current, and calls `onTick` once a second. Returns the function that stops both. */
@@ -209,7 +198,7 @@ export class Probe {
   }
 
   #ask(): ReturnType<ReadPoints['attempt']> {
-    const { groups, readPoints, environment } = this.#ports
+    const { groups, readPoints } = this.#ports
     const group = this.#group
     const barrier = {
       prefix: nowhereIn(group, groups).key,
@@ -217,11 +206,6 @@ export class Probe {
       awaitsPrepared: true,
       subscribes: true,
     }
-    return readPoints.attempt(
-      group,
-      barrier,
-      { dueAt: environment.nowMs() + tickMs },
-      { prefer: this.member },
-    )
+    return readPoints.attempt(group, barrier, { prefer: this.member })
   }
 }

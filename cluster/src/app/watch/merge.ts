@@ -165,17 +165,13 @@ export class Merge {
     const page = await members.round(
       group,
       seekRequest(this.#range.type, { ...seek, index: undefined }, point),
-      {
-        prefer: freshness.probe(group).member,
-        isGood: ({ isOrdered }) => isOrdered === true,
-      },
+      { prefer: freshness.probe(group).member },
     )
     const changes = page && (await tail.request(this.#range, 0, page.member))
     if (!this.#isFollowing) return
-    const isUsable = page?.isOrdered && changes?.status === 'ok' && changes.member === page.member
+    const isUsable = page !== undefined && changes?.status === 'ok' && changes.member === page.member
     if (isUsable) snapshot.addBatch(at, page.items as readonly Entry[], page.more)
-    // 0.2.0 cannot seek, but sends a whole snapshot.
-    tail.apply(page && !page.isOrdered ? { status: 'forgotten' } : changes)
+    tail.apply(changes)
     if (this.#isFollowing) tail.start(this.#range)
     if (!isUsable) await environment.sleep(retryMs)
     else if (page.member === group.replica.node && !snapshot.hasPart) await environment.sleep(yieldMs)

@@ -111,5 +111,5 @@ const from = Number(process.env.SEED ?? 1)
 const seeds = Array.from({ length: Number(process.env.SEEDS ?? 12) }, (_, at) => from + at)
 
 test.each(seeds)('[WS2, WS3, WS4, WS8, WS10] seed %i', { timeout: 300_000 }, seed =>
-  playLive({}, run, { seed, ...[{ replicas: 3 }, {}, { level: () => 4 }, {}][seed % 4] }),
+  playLive({}, run, { seed, ...(seed % 4 === 0 && { replicas: 3 }) }),
 )

@@ -23,7 +23,7 @@ export interface Part {
   readonly nextKey: string | undefined
 }
 
-/** Members of 0.3.0 ignore the byte limit of a batch, so the row limit starts low, and follows the size of the rows. */
+/** The row limit starts low, and follows the size of the rows. */
 const firstBatchRows = 100
 
 export class Snapshot {

@@ -104,12 +104,7 @@ export class Subscription {
 
   async #resume(): Promise<void> {
     const { isOne } = this.#range
-    if (this.#hasCounters) {
-      // Once a read has succeeded, this process knows the cluster version.
-      await this.#readActor(this.#name.keys || '~')
-      if (!this.isClosed) this.#ports.freshness.requireVersion('watch with counters')
-      if (isOne) return
-    }
+    if (this.#hasCounters && isOne) return
     const { after, nextKey } = splitCursor(this.#options.after)
     if (nextKey !== undefined) {
       if (!this.#hasRows || isOne || !nextKey.startsWith(this.#name.keys)) return

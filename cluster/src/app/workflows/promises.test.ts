@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { type WorkflowContext, workflow } from '../index.ts'
+import { type UndoContext, type WorkflowContext, workflow } from '../index.ts'
 import { newWorkflow, workflowLimits } from '../model/workflows/state.ts'
 import { Replay, type Run } from './replay.ts'
 import {
@@ -193,6 +193,26 @@ test('[WF21] a failure does not repeat the compensation, and a restart repeats i
     await cluster.app.sagas.restart(flows, 'a')
     await cluster.settles('completed')
     expect(await cluster.ledger()).toEqual(['x', '-x', 'x', '-x'])
+  }))
+
+test('[WF21] an undo gets the keys of its step, which differ between steps', () =>
+  withCluster(async cluster => {
+    const keys: Record<string, string[]> = {}
+    const note = (name: string, { key, idempotencyKey }: UndoContext): void => {
+      keys[name] = [key, idempotencyKey]
+    }
+    cluster.deploy(
+      flow(async ctx => {
+        for (const name of ['a', 'b']) {
+          const undo = (_: unknown, context: UndoContext) => note(`undo ${name}`, context)
+          await ctx.undo(ctx.step('charge', context => note(name, context), { undo }))
+        }
+      }),
+    )
+    await cluster.start()
+    await cluster.settles('completed')
+    expect([keys['undo a'], keys['undo b']]).toEqual([keys.a, keys.b])
+    expect(new Set(Object.values(keys).flat()).size).toBe(4)
   }))
 
 test('[WF21] a compensation with one attempt is not repeated when its outcome is unknown', () =>

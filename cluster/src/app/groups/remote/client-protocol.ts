@@ -49,7 +49,7 @@ export interface MemberInfo {
   readonly node: NodeId
   /** Undefined until the cluster has chosen it. */
   readonly clusterId: string | undefined
-  /** The cluster whose current point this one continues (CN34). Release 0.6.0 has no `lineage`, and uses only this. */
+  /** The cluster whose current point this one continues (CN34). */
   readonly predecessorId?: string
   /** Absent for the first cluster of an application. */
   readonly lineage?: Lineage
@@ -63,7 +63,7 @@ export interface MemberInfo {
   readonly canWrite: boolean
   /** [CN10] Whether the member reaches no majority of the members. */
   readonly isIsolated: boolean
-  /** [FN5] It accepts labels and `app.call`. Members of 0.6.0 do not. */
+  /** [FN5] It accepts labels and `app.call`. It is absent without a recorder. */
   readonly recordsCalls?: true
 }
 
@@ -73,7 +73,7 @@ export interface GroupInfo {
   readonly members: readonly NodeId[]
   /** Of the member that responds. */
   readonly isLeader: boolean
-  /** [AP73] Absent if the member has no replica of the group, or runs 0.5.0. */
+  /** [AP73] Absent if the member has no replica of the group. */
   readonly clock?: QueryResponses['time']
 }
 
@@ -83,11 +83,11 @@ export interface WorkQuery {
   readonly types: readonly string[]
   /** With 0, no member responds, so each one learns that the types have a worker. */
   readonly limit: number
-  /** [WT19] The leader counts these runs, and responds without work. 0.3.0 ignores them. */
+  /** [WT19] The leader counts these runs, and responds without work. */
   readonly dropped?: DropReport
-  /** [CN15] From the leader to another member: a type to poll for. 0.3.0 ignores it. */
+  /** [CN15] From the leader to another member: a type to poll for. */
   readonly wanted?: string
-  /** [SG41] The leader responds to these even with a `limit` of 0. 0.3.0 neither sends nor observes them. */
+  /** [SG41] The leader responds to these even with a `limit` of 0. */
   readonly lanes?: readonly LaneCapacity[]
   /** A poll replaces the previous one of the same worker. */
   readonly worker?: string
@@ -103,9 +103,9 @@ export interface WorkQuery {
   }
   /** From the leader of another group: the steps of this queue have changed there. */
   readonly changedQueue?: string
-  /** [SG54] From a worker whose event loop is blocked. Any member renews these leases. 0.6.0 ignores them. */
+  /** [SG54] From a worker whose event loop is blocked. Any member renews these leases. */
   readonly renewals?: readonly Renewal[]
-  /** [WK1] From a worker to every member. 0.6.0 ignores it. */
+  /** [WK1] From a worker to every member. */
   readonly announcement?: WorkerAnnouncement
 }
 
@@ -145,6 +145,6 @@ export interface WorkResponse {
   readonly backlog?: readonly string[]
   /** [BW5] Present while storage rejects new data. */
   readonly isStorageFull?: true
-  /** In response to `changedQueue`: the lanes in which its steps wait, in any group. A member of 0.5.0 omits it. */
+  /** In response to `changedQueue`: the lanes in which its steps wait, in any group. */
   readonly waitingLanes?: readonly string[]
 }

@@ -109,13 +109,13 @@ async function readAtPoint(
     )
   } catch (error) {
     if (!(error instanceof Unavailable || error instanceof StorageError)) throw error
-    return query.acceptsNotReady && { notReady: error.message }
+    return { notReady: error.message }
   }
 }
 
 function indexFor(query: GroupQuery, ports: HandlerPorts): NamedIndex | undefined {
   if (query.type !== 'page' && query.type !== 'choice') return undefined
-  const id = query.type === 'page' ? (query.seek?.index ?? query.index) : query.index
+  const id = query.type === 'page' ? query.seek?.index : query.index
   return id && ownIndex(id, ports)
 }
 
@@ -125,7 +125,7 @@ function read(group: Group, query: GroupQuery, ports: HandlerPorts): AnyResponse
     case 'snapshot':
       return snapshot(group, query)
     case 'page':
-      return orderedPage(group, query, ports) ?? page(group, query, ports)
+      return orderedPage(group, query, ports) ?? page(group, query)
     case 'indexedRows':
       return indexedRows(group, query, ports)
     case 'types':
@@ -144,8 +144,7 @@ function types({ indexes, feed, journals }: Group): QueryResponses['types'] {
 }
 
 function snapshot(group: Group, { range, maxBytes }: QueryOf<'snapshot'>): QueryResponses['snapshot'] {
-  // 0.2.0 would take a rejection for an empty snapshot. While it runs, the data of a group fits in memory.
-  const limit = maxBytes === undefined ? Number.POSITIVE_INFINITY : Math.min(maxBytes, maxSnapshotBytes())
+  const limit = Math.min(maxBytes, maxSnapshotBytes())
   const items = snapshotRows(group, range, limit)
   const position = { place: positionOf(group.feed), point: group.feed.point }
   return items === undefined ? { ...position, items: [], exceededBytes: limit } : { ...position, items }
@@ -307,21 +306,11 @@ function orderedPage(
   }
 }
 
-function page(
-  group: Group,
-  { of, index, after, limit, scan }: QueryOf<'page'>,
-  ports: HandlerPorts,
-): QueryResponses['page'] {
-  const own = index && usableIndex(group, index, ports)
-  if (after === undefined && own === undefined)
-    group.scans.count(of, scan ?? { index: index?.name ?? '', cause: 'old_release' })
-  const rows =
-    index && own
-      ? group.indexes.find(own.actor, own.index, untag(index.value) as IndexedValue, after)
-      : group.indexes.ofType(of, after)
+function page(group: Group, { of, after, limit, scan }: QueryOf<'page'>): QueryResponses['page'] {
+  if (after === undefined && scan !== undefined) group.scans.count(of, scan)
   const items: Change[] = []
   let bytes = 0
-  for (const change of rows) {
+  for (const change of group.indexes.ofType(of, after)) {
     if (items.length >= limit || bytes > batchBytes) return { items, more: true }
     items.push(change)
     bytes += sizeOf(change.kept as unknown as Json)

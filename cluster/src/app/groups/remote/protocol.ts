@@ -98,7 +98,7 @@ export function summaryOf(actor: Actor): DefinitionSummary {
 
 /** `point`: a log position. A member that does not reach it within `maxQueryWaitMs` does not respond. */
 export type GroupQuery = QueryBody & {
-  /** The sender understands `NotReady`. 0.2.0 does not, and gets no response instead. */
+  /** A member of 0.7.0 sends `NotReady` only if this is set. */
   readonly acceptsNotReady?: true
 }
 
@@ -120,30 +120,30 @@ export interface Barrier {
   /** Of rows in the group. */
   readonly prefix: string
   readonly maxAgeMs: number
-  /** Waits for the prepared transactions of the whole group, which may be acknowledged already. 0.4.0 ignores it. */
+  /** Waits for the prepared transactions of the whole group, which may be acknowledged already. */
   readonly awaitsPrepared?: boolean
-  /** The sender waits for the next changes on this member, so the leader announces them at once. 0.5.0 ignores it. */
+  /** The sender waits for the next changes on this member, so the leader announces them at once. */
   readonly subscribes?: boolean
 }
 
 type QueryBody =
   | RunQuery
   | { readonly type: 'time' }
-  /** [DA1] The number of stored actors of each type. 0.3.0 does not respond. */
+  /** [DA1] The number of stored actors of each type. */
   | { readonly type: 'types'; readonly point: number }
-  /** [MG9] The actor types of the member's own code. 0.5.0 does not respond. */
+  /** [MG9] The actor types of the member's own code. */
   | { readonly type: 'definitions'; readonly point: number }
   /** All rows of a subscription, at one log position. */
   | {
       readonly type: 'snapshot'
       readonly range: RangeName
       readonly point: number
-      /** 0 requests no rows. 0.2.0 neither sends nor observes it. */
-      readonly maxBytes?: number
-      /** [OQ20] The member only passes it, and reports its position. 0.3.0 ignores it. */
+      /** 0 requests no rows. */
+      readonly maxBytes: number
+      /** [OQ20] The member only passes it, and reports its position. */
       readonly barrier?: Barrier
     }
-  /** [CO3] The row of an actor, and those of a page of its collection. It needs cluster version 6. */
+  /** [CO3] The row of an actor, and those of a page of its collection. */
   | ({
       readonly type: 'entries'
       readonly of: string
@@ -159,18 +159,17 @@ type QueryBody =
       readonly after: LogPosition
       readonly waitMs: number
     }
-  /** Rows of a type, in their order. With an index, the member may leave out those that it has with other values. */
+  /** Rows of a type, in their order. */
   | {
       readonly type: 'page'
       readonly of: string
-      readonly index: IndexName | undefined
       readonly after: string | undefined
       readonly limit: number
-      /** Requests a page in key or index order instead. 0.2.0 ignores it. */
+      /** Requests a page in key or index order instead. */
       readonly seek?: Seek & { readonly index: IndexId | undefined }
       /** [OQ18] Why the caller scans the type. */
       readonly scan?: ScanNotice | undefined
-      /** [OQ20] The member passes it before it reads. It needs cluster version 6. */
+      /** [OQ20] The member passes it before it reads. */
       readonly barrier?: Barrier
       readonly point: number
     }
@@ -194,8 +193,7 @@ type QueryBody =
 
 /** By query type. `items` are sent in chunks, and `place` is a log position with its history. */
 export interface QueryResponses extends RunResponses {
-  /** 0.2.0 sends no `keyCount`, and takes the retention of idempotency keys from `rememberMs`. */
-  readonly time: ClusterTime & { readonly rememberMs: number; readonly keyCount?: number }
+  readonly time: ClusterTime & { readonly rememberMs: number; readonly keyCount: number }
   readonly types: {
     readonly items: readonly TypeCount[]
     readonly more: boolean
@@ -220,8 +218,8 @@ export interface QueryResponses extends RunResponses {
         readonly status: 'ok'
         readonly items: readonly Commit[]
         readonly place: LogPosition
-        /** The position of the replica. No actor has changed between `place` and it. 0.4.0 omits it. */
-        readonly point?: number
+        /** The position of the replica. No actor has changed between `place` and it. */
+        readonly point: number
       }
     | { readonly status: 'behind' | 'forgotten' }
   readonly page: {
@@ -229,7 +227,7 @@ export interface QueryResponses extends RunResponses {
     readonly more: boolean
     /** The member has served `seek`. Items without a position have unknown index values. */
     readonly isOrdered?: true
-    /** Why it has not. 0.3.0 gives no reason. */
+    /** Why it has not. */
     readonly mismatch?: Mismatch
     /** [OQ23] Present if the member has served the `skip` of the seek. */
     readonly skipped?: SkipResult | undefined
@@ -254,7 +252,7 @@ export interface QueryResponses extends RunResponses {
         readonly definitionId?: string | undefined
         readonly shape?: StoredShape | undefined
       }
-    | { readonly status: 'otherCode'; readonly mismatch?: Mismatch }
+    | { readonly status: 'otherCode'; readonly mismatch: Mismatch }
 }
 
 export type QueryOf<Type extends GroupQuery['type']> = Extract<GroupQuery, { readonly type: Type }>

@@ -28,9 +28,9 @@ export interface RunSummary {
   readonly key: string
   /** Its current state. */
   readonly state: SagaState
-  /** As in `SagaStatus`. Missing if a member of 0.5.0 or earlier has served the list. */
-  readonly phase?: RunPhase
-  /** In Unix milliseconds. Missing if an earlier release started the run. */
+  /** As in `SagaStatus`. */
+  readonly phase: RunPhase
+  /** In Unix milliseconds. Missing if the journal does not record it. */
   readonly startedAt?: number
   /** When it reached its final state. */
   readonly endedAt?: number
@@ -75,11 +75,10 @@ export interface RunResponses {
     readonly items: readonly {
       readonly position: string
       readonly run: RunSummary
-      /** A member of 0.5.0 omits it. */
-      readonly awaited?: readonly AwaitedLane[]
+      readonly awaited: readonly AwaitedLane[]
     }[]
     readonly more: boolean
-    /** Of all runs, whatever the filter is. A member of 0.4.0 ignores `withCounts`. */
+    /** Of all runs, whatever the filter is. Present with `withCounts`. */
     readonly counts?: readonly RunCount[]
   }
   readonly queueCounts: {

@@ -1,7 +1,7 @@
 /**
  * Converts between an actor's row in memory and in the store. They differ only if the row or one of its collections has
- * tags (../values/tags.ts). The stored row then has the highest possible state version, which marks it, so that
- * no reader takes a tag for an object (VL3).
+ * tags (../values/tags.ts). The stored row then has the highest possible state version as a marker, and its own in
+ * `taggedForm` (VL2).
  */
 import { needsTags, tag, untag } from '../values/tags.ts'
 import type { Row } from './row.ts'

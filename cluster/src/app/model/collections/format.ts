@@ -18,7 +18,7 @@ export type Head = {
   readonly length: number
   /** [CO6] The number of leading entries that came from an array. */
   readonly packed?: number
-  /** An entry has tags, so earlier releases must not read the collection (VL3). */
+  /** An entry has tags (VL2). */
   readonly isTagged?: true
 }
 

@@ -1,7 +1,7 @@
 /** The scheduled work in an actor's row, and when it is due. Pure. */
 import type { Json } from '@synod/runtime/protocol'
 import type { ClusterTime } from '../environment.ts'
-import { isJournalState, type StoredTrace } from '../sagas/journal-format.ts'
+import type { StoredTrace } from '../sagas/journal-format.ts'
 import type { Schedule } from './cron.ts'
 
 export interface DateTimer {
@@ -56,10 +56,4 @@ export function dueTimers(row: Scheduled | undefined, clock: () => ClusterTime):
   return Object.keys({ ...row.timers, ...row.dates })
     .filter(name => overdueMs(row, name, now) >= 0)
     .sort((a, b) => overdueMs(row, b, now) - overdueMs(row, a, now))
-}
-
-/** [WT7] Whether a stored value has fields that earlier releases would drop. Sagas check the version when they start (SG29). */
-export function needsVersionCheck(value: unknown): boolean {
-  const row = value as (Scheduled & { readonly state: object }) | null | undefined
-  return (row?.dates !== undefined || row?.outbox !== undefined) && !isJournalState(row.state)
 }

@@ -71,7 +71,7 @@ test('[VL2] comparisons and digests distinguish a value from its text and its ta
   for (const one of all) expect(all.filter(other => valuesEqual(copyValue(one), other))).toEqual([one])
 })
 
-test('[VL2] a signal ID that ends inside an emoji has the digest that 0.4.0 stored', () => {
+test('[VL2] a signal ID that ends inside an emoji keeps its stored digest', () => {
   expect(digestOf(['\ud83d'])).toBe(createHash('sha256').update('["\\ud83d"]').digest('base64url'))
 })
 

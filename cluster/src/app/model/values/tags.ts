@@ -1,6 +1,6 @@
 /**
  * The stored form of values that JSON lacks. Each becomes a _tag_, such as `{ "$bigint": "7" }`. An application may use
- * such keys itself, and earlier releases stored them unchanged. So a reader never infers tags from keys: the row records
+ * such keys itself, and an untagged row stores them unchanged. So a reader never infers tags from keys: the row records
  * that it is tagged, and only then do the application's own keys of this form have an additional `$` (VL2).
  */
 import { type Json, usageError } from '@synod/runtime/protocol'

@@ -51,7 +51,7 @@ test('[VL7] generic helpers compile', () => {
   expectTypeOf([box(1, z.number()), plain(() => ({}))]).toExtend<Actor[]>()
 })
 
-test('[AP123] definitions that compile with 0.4.0 still do', () => {
+test('[AP123] loosely typed definitions compile', () => {
   type State = { count: number }
   const base = { type: 'counts', state: (): State => ({ count: 0 }) }
   const annotated: Actor<{ add(state: State, by: number): number }, State> = actor({
